@@ -18,6 +18,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -102,6 +103,11 @@ var (
 	PriorityClass         = Kind{Group: "scheduling.k8s.io", Version: "v1", Kind: "PriorityClass", Resource: "priorityclasses", Singular: "priorityclass", ShortNames: []string{"pc"}, New: func() runtime.Object { return new(schedulingv1.PriorityClass) }}
 	DisruptionBudget      = Kind{Group: "policy", Version: "v1", Kind: "PodDisruptionBudget", Resource: "poddisruptionbudgets", Singular: "poddisruptionbudget", ShortNames: []string{"pdb"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(policyv1.PodDisruptionBudget) }}
 	NetworkPolicy         = Kind{Group: "networking.k8s.io", Version: "v1", Kind: "NetworkPolicy", Resource: "networkpolicies", Singular: "networkpolicy", ShortNames: []string{"netpol"}, Namespaced: true, New: func() runtime.Object { return new(networkingv1.NetworkPolicy) }}
+	Ingress               = Kind{Group: "networking.k8s.io", Version: "v1", Kind: "Ingress", Resource: "ingresses", Singular: "ingress", ShortNames: []string{"ing"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(networkingv1.Ingress) }}
+	IngressClass          = Kind{Group: "networking.k8s.io", Version: "v1", Kind: "IngressClass", Resource: "ingressclasses", Singular: "ingressclass", New: func() runtime.Object { return new(networkingv1.IngressClass) }}
+	PersistentVolumeClaim = Kind{Version: "v1", Kind: "PersistentVolumeClaim", Resource: "persistentvolumeclaims", Singular: "persistentvolumeclaim", ShortNames: []string{"pvc"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(corev1.PersistentVolumeClaim) }}
+	PersistentVolume      = Kind{Version: "v1", Kind: "PersistentVolume", Resource: "persistentvolumes", Singular: "persistentvolume", ShortNames: []string{"pv"}, Status: true, New: func() runtime.Object { return new(corev1.PersistentVolume) }}
+	StorageClass          = Kind{Group: "storage.k8s.io", Version: "v1", Kind: "StorageClass", Resource: "storageclasses", Singular: "storageclass", ShortNames: []string{"sc"}, New: func() runtime.Object { return new(storagev1.StorageClass) }}
 	DependencyKind        = Kind{Group: Group, Version: Version, Kind: "Dependency", Resource: "dependencies", Singular: "dependency", ShortNames: []string{"dep"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(Dependency) }}
 	GrantKind             = Kind{Group: Group, Version: Version, Kind: "Grant", Resource: "grants", Singular: "grant", System: true, New: func() runtime.Object { return new(Grant) }}
 	ReleaseKind           = Kind{Group: Group, Version: Version, Kind: "Release", Resource: "releases", Singular: "release", Namespaced: true, New: func() runtime.Object { return new(Release) }}
