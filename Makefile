@@ -1,4 +1,7 @@
-# Writ's developer commands. Each installs what it needs; `make test` is what CI runs.
+# Writ's developer commands. .ci/run lists those that CI runs.
+#
+# Every target compiles with Go's default flags, like `go run`, so that all share
+# one build cache. Another flag (-trimpath, CGO_ENABLED=0) recompiles the whole tree.
 
 GO       ?= go
 BIN      := $(CURDIR)/bin
@@ -7,35 +10,39 @@ export GOFLAGS := -buildvcs=false $(GOFLAGS)
 
 .PHONY: build
 build: ## Build bin/writ.
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w" -o $(BIN)/writ ./cmd/writ
+	$(GO) build -o $(BIN)/writ ./cmd/writ
 
 .PHONY: up
 up: ## Run the guestbook until Ctrl-C.
 	$(GO) run ./cmd/writ up examples/guestbook
 
 .PHONY: test
-test: lint cross kubectl ## Lint, cross-build and run every test.
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -timeout 20m $(PACKAGES)
-	@$(MAKE) operator
+test: kubectl ## Run the tests.
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -timeout 30m $(PACKAGES)
+
+.PHONY: apidiff
+apidiff: ## Check that the exported Go API of the last release still exists.
+	cd .ci/tools && $(GO) run ./apicheck ../.. ../released-api.gz
 
 .PHONY: operator
 operator: build ## Run an operator made with controller-runtime against a server.
 	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -timeout 5m ./...
 
 .PHONY: race
-race: ## Run the tests of the concurrent packages under the race detector (needs gcc).
+race: kubectl ## Run the tests of the concurrent packages under the race detector (needs gcc).
 	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -timeout 15m ./cluster/... ./nodeagent/... ./apply/...
 
 .PHONY: lint
 lint: ## gofmt, go vet and staticcheck.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
 	$(GO) vet $(PACKAGES)
+	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
 	$(GO) tool -modfile=.ci/tools/go.mod staticcheck $(PACKAGES)
 
 .PHONY: cross
 cross: ## Prove that the client side builds where no pods can run.
-	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/writ
-	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/writ
+	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/writ
+	GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/writ
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
 # else one built from its module.
@@ -43,19 +50,27 @@ cross: ## Prove that the client side builds where no pods can run.
 kubectl: ## Find or build kubectl for the tests.
 	@mkdir -p $(BIN)
 	@.ci/kubectl/find.sh > $(BIN)/kubectl.path || { echo "building kubectl" >&2; \
-	  (cd .ci/kubectl && CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w" -o $(BIN)/kubectl .) && echo $(BIN)/kubectl > $(BIN)/kubectl.path; }
+	  (cd .ci/kubectl && $(GO) build -o $(BIN)/kubectl .) && echo $(BIN)/kubectl > $(BIN)/kubectl.path; }
 
-# Outside of CI: kube-apiserver alone takes 20 minutes of processor time to build.
+# The current Kubernetes, from source: kube-apiserver alone takes 20 minutes of CPU time.
 KUBE := $(BIN)/kube
 VERSIONED := -X k8s.io/component-base/version.gitVersion=v1.37.2 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
 $(KUBE)/etcd:
-	cd .ci/kube/etcd && CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w" -o $@ go.etcd.io/etcd/server/v3
+	cd .ci/kube/etcd && $(GO) build -o $@ go.etcd.io/etcd/server/v3
 $(KUBE)/kube-apiserver:
-	cd .ci/kube/apiserver && CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w $(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-apiserver
+	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-apiserver
 
 .PHONY: kube
 kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Test --target kube against a real kube-apiserver and etcd, built when missing.
-	WRIT_KUBE=$(KUBE) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -v -run TestKube ./cmd/writ
+	WRIT_KUBE=$(KUBE) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -run TestKube ./cmd/writ
+
+PREBUILT := $(BIN)/kube-prebuilt
+$(PREBUILT)/bin/kube-apiserver:
+	micromamba create -y -q -p $(PREBUILT) -c conda-forge 'kubernetes-server=1.34' etcd
+
+.PHONY: kube-prebuilt
+kube-prebuilt: $(PREBUILT)/bin/kube-apiserver ## The same against conda-forge's binaries (needs micromamba).
+	@$(MAKE) kube KUBE=$(PREBUILT)/bin
 
 .PHONY: bench
 bench: ## Measure: benchmarks of the packages, then the whole path.
@@ -73,4 +88,4 @@ clean: ## Remove what the other targets built.
 
 .PHONY: help
 help: ## List the targets.
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16

@@ -20,9 +20,9 @@ stop() { # the last first: kube-apiserver waits a minute for an etcd that is gon
 trap 'stop; rm -rf "$dir"' EXIT
 mkdir "$dir/rows"
 : >"$dir/rows/none" # for what has no peer
-export CGO_ENABLED=0 GOFLAGS=-buildvcs=false
+export GOFLAGS=-buildvcs=false
 
-go build -trimpath -ldflags "-s -w" -o "$dir/writ" ./cmd/writ
+go build -ldflags "-s -w" -o "$dir/writ" ./cmd/writ
 go build -o "$dir/load" ./.ci/load
 
 now() { date +%s%N; }

@@ -17,7 +17,7 @@ trap 'rm -rf "$dir"' EXIT
 export WRIT_CACHE=$dir/cache
 
 writ=${WRIT:-$dir/writ} peers=${PEERS:-$dir/bin}
-[ -n "${WRIT:-}" ] || CGO_ENABLED=0 go build -buildvcs=false -trimpath -ldflags "-s -w" -o "$writ" ./cmd/writ
+[ -n "${WRIT:-}" ] || go build -buildvcs=false -ldflags "-s -w" -o "$writ" ./cmd/writ
 if [ -z "${PEERS:-}" ]; then
 	GOBIN=$peers go install cuelang.org/go/cmd/cue@v0.17.1
 	GOBIN=$peers go install github.com/google/go-jsonnet/cmd/jsonnet@v0.22.0

@@ -7,7 +7,7 @@ dir=$(mktemp -d)
 server=
 trap '[ -z "$server" ] || kill "$server" 2>/dev/null || true; rm -rf "$dir"' EXIT
 
-CGO_ENABLED=0 go build -buildvcs=false -trimpath -ldflags "-s -w" -o "$dir/writ" ./cmd/writ
+go build -buildvcs=false -ldflags "-s -w" -o "$dir/writ" ./cmd/writ
 row() { printf '%-52s %s\n' "$1" "$2"; }
 now() { date +%s%N; }
 

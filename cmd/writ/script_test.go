@@ -97,6 +97,8 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			e.Setenv("GOFLAGS", "-buildvcs=false")
 			e.Setenv("KUBECTL", os.Getenv("WRIT_KUBECTL"))
 			e.Setenv("NO_COLOR", "1")
+			// No script may contact a public registry: nothing listens on this port.
+			e.Setenv("WRIT_REGISTRY_MIRRORS", "*=127.0.0.1:1")
 			for name, v := range more {
 				e.Setenv(name, v)
 			}
