@@ -9,14 +9,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
 // errDamaged tells that stored bytes are not those that were stored.
-var errDamaged = errors.New("does not match its digest: the image store is damaged; build or load the image again")
+var errDamaged = errors.New("does not match its digest: the image store is damaged; pull, build or load the image again")
 
 // document reads a small blob whole and checks its digest.
 func (s *Store) document(h v1.Hash) ([]byte, error) {
@@ -55,6 +54,10 @@ func (s *Store) config(image v1.Hash, m *v1.Manifest) (*v1.ConfigFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("image %s: config %s: %w", image, m.Config.Digest, err)
 	}
+	return parseConfig(data, image, m)
+}
+
+func parseConfig(data []byte, image v1.Hash, m *v1.Manifest) (*v1.ConfigFile, error) {
 	c, err := v1.ParseConfigFile(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("image %s: config %s: %w", image, m.Config.Digest, err)
@@ -67,33 +70,43 @@ func (s *Store) config(image v1.Hash, m *v1.Manifest) (*v1.ConfigFile, error) {
 
 // put stores an image's blobs and gives it a name. An older image of that
 // name loses it.
-func (s *Store) put(img v1.Image, ref Reference) (Result, error) {
-	digest, err := img.Digest()
+func (s *Store) put(img v1.Image, ref Reference, indexes ...string) (Result, error) {
+	entry, err := describeImage(img)
 	if err != nil {
 		return Result{}, err
 	}
-	size, err := img.Size()
-	if err != nil {
-		return Result{}, err
+	if err := s.addImage(entry, ref.Tagged(), origin{indexes: indexes}, func() error { return s.putBlobs(img) }); err != nil {
+		return Result{}, fmt.Errorf("store image %s: %w", ref.Tagged(), err)
 	}
-	mediaType, err := img.MediaType()
-	if err != nil {
-		return Result{}, err
+	return Result{Ref: ref.Name + "@" + entry.Digest.String(), Digest: entry.Digest.String()}, nil
+}
+
+func describeImage(img v1.Image) (d v1.Descriptor, err error) {
+	if d.Digest, err = img.Digest(); err != nil {
+		return d, err
 	}
-	entry := v1.Descriptor{MediaType: mediaType, Digest: digest, Size: size}
-	// Blobs are written under the lock, so that a concurrent Remove cannot
-	// take them for garbage before the index names them.
-	err = s.changeIndex(func(index *v1.IndexManifest) error {
-		if err := s.putBlobs(img); err != nil {
-			return fmt.Errorf("store image %s: %w", ref.Tagged(), err)
+	if d.Size, err = img.Size(); err != nil {
+		return d, err
+	}
+	d.MediaType, err = img.MediaType()
+	return d, err
+}
+
+// addImage adds an image entirely or not at all. addBlobs runs under the lock,
+// so that a concurrent Remove cannot take the new blobs for garbage.
+func (s *Store) addImage(entry v1.Descriptor, name string, from origin, addBlobs func() error) error {
+	return s.withIndex(func(index *v1.IndexManifest) error {
+		changed := index.DeepCopy()
+		addEntry(changed, entry, name, from)
+		err := addBlobs()
+		if err == nil {
+			err = s.writeIndex(changed)
 		}
-		rename(index, entry, ref.Tagged())
+		if err != nil {
+			return errors.Join(err, s.collect(index))
+		}
 		return nil
 	})
-	if err != nil {
-		return Result{}, err
-	}
-	return Result{Ref: ref.Name + "@" + digest.String(), Digest: digest.String()}, nil
 }
 
 // name gives a stored image one more name. It reports false, and changes
@@ -113,7 +126,7 @@ func (s *Store) name(digest v1.Hash, ref Reference) (found bool, err error) {
 		for _, d := range index.Manifests {
 			if d.Digest == digest {
 				found = true
-				rename(index, d, ref.Tagged())
+				addEntry(index, d, ref.Tagged(), origin{})
 				return nil
 			}
 		}
@@ -166,15 +179,27 @@ func (s *Store) putBlobs(img v1.Image) error {
 // putBlob stores content under its digest, in one step. What is there already
 // is kept only if it is sound, so that storing again repairs a damaged store.
 func (s *Store) putBlob(h v1.Hash, content io.Reader) error {
-	path := filepath.Join(s.dir, "blobs", h.Algorithm, h.Hex)
-	if old, err := os.Open(path); err == nil {
-		have, _, err := v1.SHA256(old)
-		old.Close()
-		if err == nil && have == h {
-			return nil
-		}
+	if hasDigest(s.blobPath(h.Hex), h) {
+		return nil
 	}
-	tmp, err := os.CreateTemp(filepath.Join(s.dir, "tmp"), "blob-")
+	return writeBlob(filepath.Join(s.dir, "tmp"), s.blobPath(h.Hex), h, content)
+}
+
+func (s *Store) blobPath(hex string) string { return filepath.Join(s.dir, "blobs", "sha256", hex) }
+
+func hasDigest(path string, h v1.Hash) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	have, _, err := v1.SHA256(file)
+	return err == nil && have == h
+}
+
+// writeBlob streams content to a file in tmpDir, verifies it and renames it to path.
+func writeBlob(tmpDir, path string, h v1.Hash, content io.Reader) error {
+	tmp, err := os.CreateTemp(tmpDir, "blob-")
 	if err != nil {
 		return err
 	}
@@ -186,36 +211,9 @@ func (s *Store) putBlob(h v1.Hash, content io.Reader) error {
 		return err
 	}
 	if hex.EncodeToString(sum.Sum(nil)) != h.Hex {
-		return errors.New("content does not match its digest")
+		return errWrongDigest
 	}
 	return os.Rename(tmp.Name(), path)
-}
-
-// rename makes the index name one image tagged. The image that had the name
-// stays in the index, without one, because a running release may still refer
-// to it by digest.
-func rename(index *v1.IndexManifest, image v1.Descriptor, tagged string) {
-	kept := make([]v1.Descriptor, 0, len(index.Manifests)+1)
-	var old []v1.Descriptor
-	for _, d := range index.Manifests {
-		switch {
-		case d.Annotations[refAnnotation] == tagged:
-			d.Annotations = nil
-			old = append(old, d)
-		case d.Digest == image.Digest && d.Annotations[refAnnotation] == "":
-			// It has a name now.
-		default:
-			kept = append(kept, d)
-		}
-	}
-	image.Annotations = map[string]string{refAnnotation: tagged}
-	kept = append(kept, image)
-	for _, d := range old {
-		if !slices.ContainsFunc(kept, func(k v1.Descriptor) bool { return k.Digest == d.Digest }) {
-			kept = append(kept, d)
-		}
-	}
-	index.Manifests = kept
 }
 
 // stale tells whether a temporary file can no longer be in use: no build or

@@ -3,35 +3,28 @@
 package image
 
 import (
-	"fmt"
+	"errors"
 	"os"
-	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
 
-// lock takes the store for a change of its index; call the result to give it
-// back. The kernel gives it back too when the process dies.
-func (s *Store) lock() (unlock func(), err error) {
-	s.mu.Lock()
-	file, err := os.OpenFile(filepath.Join(s.dir, "lock"), os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		s.mu.Unlock()
-		return nil, fmt.Errorf("lock image store: %w", err)
+// tryLockFile returns errLocked if a conflicting lock is held.
+func tryLockFile(file *os.File, mode lockMode) error {
+	how := unix.LOCK_SH
+	if mode == exclusive {
+		how = unix.LOCK_EX
 	}
-	for {
-		err = unix.Flock(int(file.Fd()), unix.LOCK_EX)
-		if err != unix.EINTR {
-			break
-		}
+	err := unix.Flock(int(file.Fd()), how|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.EINTR) {
+		return errLocked
 	}
-	if err != nil {
-		file.Close()
-		s.mu.Unlock()
-		return nil, fmt.Errorf("lock image store %s: %w", s.dir, err)
-	}
-	return func() {
-		file.Close()
-		s.mu.Unlock()
-	}, nil
+	return err
+}
+
+// unlockFile unlocks before closing, because a child between fork and exec
+// shares the descriptor.
+func unlockFile(file *os.File) {
+	_ = unix.Flock(int(file.Fd()), unix.LOCK_UN)
+	file.Close()
 }

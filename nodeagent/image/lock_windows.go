@@ -1,30 +1,23 @@
 package image
 
 import (
-	"fmt"
+	"errors"
 	"os"
-	"path/filepath"
 
 	"golang.org/x/sys/windows"
 )
 
-// lock takes the store for a change of its index; call the result to give it
-// back. The kernel gives it back too when the process dies.
-func (s *Store) lock() (unlock func(), err error) {
-	s.mu.Lock()
-	file, err := os.OpenFile(filepath.Join(s.dir, "lock"), os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		s.mu.Unlock()
-		return nil, fmt.Errorf("lock image store: %w", err)
+// tryLockFile returns errLocked if a conflicting lock is held.
+func tryLockFile(file *os.File, mode lockMode) error {
+	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
+	if mode == exclusive {
+		flags |= windows.LOCKFILE_EXCLUSIVE_LOCK
 	}
-	err = windows.LockFileEx(windows.Handle(file.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK, 0, 1, 0, &windows.Overlapped{})
-	if err != nil {
-		file.Close()
-		s.mu.Unlock()
-		return nil, fmt.Errorf("lock image store %s: %w", s.dir, err)
+	err := windows.LockFileEx(windows.Handle(file.Fd()), flags, 0, 1, 0, &windows.Overlapped{})
+	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+		return errLocked
 	}
-	return func() {
-		file.Close()
-		s.mu.Unlock()
-	}, nil
+	return err
 }
+
+func unlockFile(file *os.File) { file.Close() }

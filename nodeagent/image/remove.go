@@ -6,38 +6,26 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
 // Remove takes a name, or with a digest the image under all its names, out of
 // the store, and deletes the blobs that no image needs any more. ErrNotFound
-// if there is none. Running containers are not disturbed: unpacked layers
-// stay.
+// if there is none. Running containers are not disturbed: their unpacked
+// image stays until a later Remove or Prune.
 func (s *Store) Remove(ref string) error {
 	r, err := ParseReference(ref)
 	if err != nil {
 		return err
 	}
-	return s.changeIndex(func(index *v1.IndexManifest) error {
-		kept := make([]v1.Descriptor, 0, len(index.Manifests))
-		for _, d := range index.Manifests {
-			gone := r.Digest != "" && d.Digest.String() == r.Digest ||
-				r.Digest == "" && d.Annotations[refAnnotation] == r.Tagged()
-			if !gone {
-				kept = append(kept, d)
-			}
-		}
-		if len(kept) == len(index.Manifests) {
+	return s.removeEntries(func(index *v1.IndexManifest, _ func(string) bool) error {
+		if !slices.ContainsFunc(index.Manifests, r.matches) {
 			return fmt.Errorf("%s: %w", ref, ErrNotFound)
 		}
-		index.Manifests = kept
-		// The index is written first: a crash then leaves blobs too many,
-		// never too few.
-		if err := s.writeIndex(index); err != nil {
-			return err
-		}
-		return s.collect(index)
+		index.Manifests = slices.DeleteFunc(index.Manifests, r.matches)
+		return nil
 	})
 }
 

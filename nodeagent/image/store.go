@@ -1,17 +1,18 @@
 // Package image keeps container images in a local directory, builds them from
-// Go packages, and unpacks them for a runtime.
+// Go packages, pulls and pushes them, and unpacks them for a runtime.
 //
-// The store is an OCI image layout (index.json, blobs/) with two directories
-// of its own beside it: rootfs/ holds unpacked layers and builds/ remembers
+// The store is an OCI image layout (index.json, blobs/) with directories
+// of its own beside it: rootfs/ holds unpacked images, locks/ shows which are
+// in use, and builds/ remembers
 // which inputs gave which image. Several processes may use one store at the
 // same time: the index changes under a file lock and by rename, blobs and
-// unpacked layers appear by rename only.
+// unpacked images appear by rename only.
 //
 // Invariants: a blob is named by its digest and content is checked against it
 // whenever it is read; a directory below rootfs/ is complete; building the
 // same sources for the same platform gives the same digest wherever they lie.
 //
-// The package never talks to a registry and never runs a container.
+// Only Pull and Push contact a registry. The package never runs a container.
 //
 //	store, err := image.Open(dir)
 //	built, err := store.Build(ctx, image.BuildOptions{Dir: "./web", Ref: "guestbook/web"})
@@ -28,6 +29,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
@@ -42,6 +44,8 @@ const (
 	refAnnotation = "org.opencontainers.image.ref.name"
 	// maxManifest bounds index, manifest and config documents, in bytes.
 	maxManifest = 4 << 20
+	// maxLayer bounds an unpacked layer in bytes, maxEntries its number of files.
+	maxLayer, maxEntries = 16 << 30, 1 << 20
 )
 
 // Store is a local image store. Make one with Open; it needs no Close.
@@ -49,6 +53,9 @@ type Store struct {
 	dir string
 	// mu orders the writers of this process; the file lock orders processes.
 	mu sync.Mutex
+	// retryDelay is the first pause between attempts at a request; stallTimeout
+	// ends a pull that receives nothing.
+	retryDelay, stallTimeout time.Duration
 }
 
 // Result names an image: Ref is name@digest (or the digest alone where no name
@@ -56,6 +63,8 @@ type Store struct {
 type Result struct {
 	Ref    string `json:"ref"`
 	Digest string `json:"digest"`
+	// Warning is set for a loaded image that is built for another platform.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Listed is one entry of List. Ref is name:tag, empty for an image whose name
@@ -72,8 +81,8 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open image store %s: %w", dir, err)
 	}
-	s := &Store{dir: abs}
-	for _, sub := range []string{filepath.Join("blobs", "sha256"), "rootfs", "builds", "tmp"} {
+	s := &Store{dir: abs, retryDelay: defaultRetryDelay, stallTimeout: defaultStallTimeout}
+	for _, sub := range []string{filepath.Join("blobs", "sha256"), "rootfs", "builds", "locks", "tmp"} {
 		if err := os.MkdirAll(filepath.Join(abs, sub), 0o755); err != nil {
 			return nil, fmt.Errorf("open image store: %w", err)
 		}
@@ -153,8 +162,8 @@ func (s *Store) writeFile(path string, data []byte) error {
 	return os.Rename(tmp.Name(), path)
 }
 
-// changeIndex applies change to index.json under the store's lock.
-func (s *Store) changeIndex(change func(*v1.IndexManifest) error) error {
+// withIndex reads index.json and calls use under the store's lock.
+func (s *Store) withIndex(use func(*v1.IndexManifest) error) error {
 	unlock, err := s.lock()
 	if err != nil {
 		return err
@@ -164,43 +173,51 @@ func (s *Store) changeIndex(change func(*v1.IndexManifest) error) error {
 	if err != nil {
 		return fmt.Errorf("read image store %s: %w", s.dir, err)
 	}
-	if err := change(index); err != nil {
-		return err
-	}
-	if err := s.writeIndex(index); err != nil {
-		return fmt.Errorf("write image store %s: %w", s.dir, err)
-	}
-	return nil
+	return use(index)
+}
+
+// changeIndex applies change to index.json under the store's lock.
+func (s *Store) changeIndex(change func(*v1.IndexManifest) error) error {
+	return s.withIndex(func(index *v1.IndexManifest) error {
+		if err := change(index); err != nil {
+			return err
+		}
+		if err := s.writeIndex(index); err != nil {
+			return fmt.Errorf("write image store %s: %w", s.dir, err)
+		}
+		return nil
+	})
 }
 
 // Resolve finds the image that ref means. A digest wins over a tag; without
 // either the tag is "latest". The result names it by digest. ErrNotFound when
 // the store does not hold it.
 func (s *Store) Resolve(ref string) (Result, error) {
-	r, err := ParseReference(ref)
+	r, d, err := s.findEntry(ref)
 	if err != nil {
 		return Result{}, err
 	}
+	result := Result{Ref: d.Digest.String(), Digest: d.Digest.String()}
+	if r.Name != "" {
+		result.Ref = r.Name + "@" + result.Digest
+	}
+	return result, nil
+}
+
+func (s *Store) findEntry(ref string) (Reference, v1.Descriptor, error) {
+	r, err := ParseReference(ref)
+	if err != nil {
+		return r, v1.Descriptor{}, err
+	}
 	index, err := s.readIndex()
 	if err != nil {
-		return Result{}, fmt.Errorf("read image store %s: %w", s.dir, err)
+		return r, v1.Descriptor{}, fmt.Errorf("read image store %s: %w", s.dir, err)
 	}
-	want := r.Tagged()
-	for _, d := range index.Manifests {
-		found := d.Annotations[refAnnotation] == want
-		if r.Digest != "" {
-			found = d.Digest.String() == r.Digest
-		}
-		if !found {
-			continue
-		}
-		result := Result{Ref: d.Digest.String(), Digest: d.Digest.String()}
-		if r.Name != "" {
-			result.Ref = r.Name + "@" + result.Digest
-		}
-		return result, nil
+	i := slices.IndexFunc(index.Manifests, r.matches)
+	if i < 0 {
+		return r, v1.Descriptor{}, fmt.Errorf("%s: %w", ref, ErrNotFound)
 	}
-	return Result{}, fmt.Errorf("%s: %w", ref, ErrNotFound)
+	return r, index.Manifests[i], nil
 }
 
 // List returns every image, ordered by name.

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"archive/tar"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -9,6 +10,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
@@ -19,68 +22,137 @@ type Rootfs struct {
 	// Digest is that of the manifest, ConfigDigest that of the config (what
 	// Kubernetes calls the image ID).
 	Digest, ConfigDigest string
-	// Layers are directories to use read-only as overlay lower layers, the
-	// bottom one first as in the manifest. Whiteouts are in overlayfs's own
-	// form, opaque directories in that of its userxattr mount option.
+	// Layers are directories to use read-only as overlay lower layers. There
+	// is one, to which all layers of the image have been applied: overlayfs
+	// limits their number, and cannot express links between layers.
 	Layers []string
 	Config Config
+	// Pulled is false for an image that was built or loaded.
+	Pulled bool
 }
 
 // Config is how the image wants to be run.
 type Config struct {
 	Entrypoint, Cmd, Env []string
 	WorkingDir, User     string
+	// StopSignal is a signal's name or number, or empty.
+	StopSignal string
 }
 
-// Unpack returns the image's layers as directories, unpacking those that no
-// image has been unpacked for before. It may be called by several at once.
-// Unpacked layers stay until the store's directory is deleted.
+// treePrefix versions the directories in rootfs/. Change it whenever the same
+// image would be unpacked differently.
+const treePrefix = "v2-"
+
+// Unpack is Acquire without protection from a later Remove or Prune.
 func (s *Store) Unpack(ctx context.Context, ref string) (Rootfs, error) {
-	found, err := s.Resolve(ref)
+	root, release, err := s.Acquire(ctx, ref)
+	if err == nil {
+		release()
+	}
+	return root, err
+}
+
+// Acquire returns an image's files, unpacking them on first use. No process
+// deletes them until release is called or this process ends.
+func (s *Store) Acquire(ctx context.Context, ref string) (root Rootfs, release func(), err error) {
+	entry, release, err := s.leaseEntry(ctx, ref)
+	if err != nil {
+		return Rootfs{}, nil, s.explainDiskFull(err)
+	}
+	if root, err = s.unpackEntry(ctx, entry); err != nil {
+		release()
+		return Rootfs{}, nil, fmt.Errorf("unpack image %s: %w", ref, s.explainDiskFull(err))
+	}
+	return root, release, nil
+}
+
+// leaseEntry finds an image and protects it from garbage collection.
+func (s *Store) leaseEntry(ctx context.Context, ref string) (entry v1.Descriptor, release func(), err error) {
+	if _, entry, err = s.findEntry(ref); err != nil {
+		return entry, nil, err
+	}
+	if release, err = s.leaseImage(ctx, entry.Digest.Hex); err != nil {
+		return entry, nil, err
+	}
+	// It may have been collected before the lease was granted.
+	if _, _, err := s.findEntry(entry.Digest.String()); err != nil {
+		release()
+		return entry, nil, err
+	}
+	return entry, release, nil
+}
+
+func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, error) {
+	manifest, err := s.manifest(entry.Digest)
 	if err != nil {
 		return Rootfs{}, err
 	}
-	digest, err := v1.NewHash(found.Digest)
-	if err != nil {
-		return Rootfs{}, fmt.Errorf("image %s: %w", ref, err)
-	}
-	manifest, err := s.manifest(digest)
+	config, err := s.config(entry.Digest, manifest)
 	if err != nil {
 		return Rootfs{}, err
 	}
-	config, err := s.config(digest, manifest)
-	if err != nil {
-		return Rootfs{}, err
-	}
-	root := Rootfs{Digest: found.Digest, ConfigDigest: manifest.Config.Digest.String(), Config: Config{
-		Entrypoint: config.Config.Entrypoint, Cmd: config.Config.Cmd, Env: config.Config.Env,
-		WorkingDir: config.Config.WorkingDir, User: config.Config.User}}
-	for i, diffID := range config.RootFS.DiffIDs {
-		dir := filepath.Join(s.dir, "rootfs", rootfsName(diffID))
-		if _, err := os.Stat(dir); err != nil {
-			if err := s.unpackLayer(ctx, digest, manifest.Layers[i].Digest, diffID, dir); err != nil {
-				return Rootfs{}, fmt.Errorf("unpack image %s: layer %s: %w", ref, manifest.Layers[i].Digest, err)
+	dir := filepath.Join(s.dir, "rootfs", treePrefix+entry.Digest.Hex+"-"+idMappingKey())
+	if _, err := os.Stat(dir); err != nil {
+		err := s.buildTree(ctx, dir, func(tmp string) error {
+			img, err := layout.Path(s.dir).Image(entry.Digest)
+			if err != nil {
+				return err
 			}
+			for i, layer := range manifest.Layers {
+				if err := unpackLayer(ctx, img, layer.Digest, config.RootFS.DiffIDs[i], tmp); err != nil {
+					return fmt.Errorf("layer %s: %w", layer.Digest, err)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return Rootfs{}, err
 		}
-		root.Layers = append(root.Layers, dir)
 	}
-	return root, nil
+	c := config.Config
+	return Rootfs{
+		Digest: entry.Digest.String(), ConfigDigest: manifest.Config.Digest.String(), Layers: []string{dir}, Pulled: originOf(entry).pulled,
+		Config: Config{Entrypoint: c.Entrypoint, Cmd: c.Cmd, Env: c.Env, WorkingDir: c.WorkingDir, User: c.User, StopSignal: c.StopSignal},
+	}, nil
 }
 
-// rootfsName names the directory of an unpacked layer. Who may not give files
-// away unpacks them all as his own, which is another directory.
-func rootfsName(diffID v1.Hash) string {
-	if keepsOwners() {
-		return diffID.Hex
-	}
-	return diffID.Hex + ".own"
-}
+// idMappingKey identifies what determines the owners of unpacked files on disk.
+var idMappingKey = sync.OnceValue(func() string {
+	// The files are absent on systems without user namespaces.
+	users, _ := os.ReadFile("/proc/self/uid_map")
+	groups, _ := os.ReadFile("/proc/self/gid_map")
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d/%s/%s", os.Geteuid(), users, groups))
+	return hex.EncodeToString(sum[:8])
+})
 
-func (s *Store) unpackLayer(ctx context.Context, image, layer, diffID v1.Hash, dir string) error {
-	img, err := layout.Path(s.dir).Image(image)
+// buildTree makes dir appear complete or not at all. Its mode stays 0700, so
+// that other users of the host cannot run an image's set-user-ID programs.
+func (s *Store) buildTree(ctx context.Context, dir string, fill func(tmp string) error) error {
+	unlock, err := s.lockTask(ctx, filepath.Base(dir))
 	if err != nil {
 		return err
 	}
+	defer unlock()
+	if _, err := os.Stat(dir); err == nil {
+		return nil // Another caller was faster.
+	}
+	tmp, err := s.makeTaskDir(filepath.Base(dir))
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tmp)
+	// A layer can backdate its root, which must not make tmp look stale.
+	root := filepath.Join(tmp, "root")
+	if err := os.Mkdir(root, 0o700); err != nil {
+		return err
+	}
+	if err := fill(root); err != nil {
+		return err
+	}
+	return os.Rename(root, dir)
+}
+
+func unpackLayer(ctx context.Context, img v1.Image, layer, diffID v1.Hash, dir string) error {
 	blob, err := img.LayerByDigest(layer)
 	if err != nil {
 		return err
@@ -90,14 +162,9 @@ func (s *Store) unpackLayer(ctx context.Context, image, layer, diffID v1.Hash, d
 		return fmt.Errorf("read: %w", err)
 	}
 	defer content.Close()
-	tmp, err := os.MkdirTemp(filepath.Join(s.dir, "tmp"), "layer-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(tmp)
 	sum := sha256.New()
 	stream := io.TeeReader(&source{ctx: ctx, r: content, left: maxLayer}, sum)
-	if err := extract(stream, tmp); err != nil {
+	if err := applyLayer(ctx, stream, dir); err != nil {
 		return err
 	}
 	// What follows the archive's end belongs to the digest too.
@@ -107,13 +174,17 @@ func (s *Store) unpackLayer(ctx context.Context, image, layer, diffID v1.Hash, d
 	if diffID.Algorithm != "sha256" || hex.EncodeToString(sum.Sum(nil)) != diffID.Hex {
 		return errDamaged
 	}
-	if err := os.Rename(tmp, dir); err != nil {
-		if _, statErr := os.Stat(dir); statErr == nil {
-			return nil // Another process was faster.
-		}
-		return err
-	}
 	return nil
+}
+
+// isSparse detects entries whose few bytes could expand to fill the disk.
+func isSparse(h *tar.Header) bool {
+	for record := range h.PAXRecords {
+		if strings.HasPrefix(record, "GNU.sparse.") {
+			return true
+		}
+	}
+	return h.Typeflag == tar.TypeGNUSparse
 }
 
 // source ends a stream when its context does or when it is too long.

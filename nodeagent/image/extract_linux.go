@@ -1,0 +1,139 @@
+package image
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	ctrarchive "github.com/containerd/containerd/v2/pkg/archive"
+	"golang.org/x/sys/unix"
+)
+
+// Whiteout file names of the OCI image spec.
+const whiteoutPrefix, whiteoutOpaque = ".wh.", ".wh..wh..opq"
+
+// layerApplier adapts the entries of one layer for containerd's extraction.
+type layerApplier struct {
+	root    string
+	entries int
+	// current is the name of the entry being applied, for errors.
+	current string
+	// written holds this layer's paths and their parents.
+	written map[string]bool
+	// owners caches canChown.
+	owners map[[2]int]bool
+}
+
+// applyLayer applies a layer to dir, which holds the layers below it. Links
+// are resolved as if dir were the root directory.
+func applyLayer(ctx context.Context, r io.Reader, dir string) error {
+	a := &layerApplier{root: dir, written: map[string]bool{dir: true}, owners: map[[2]int]bool{}}
+	_, err := ctrarchive.Apply(ctx, dir, r, ctrarchive.WithFilter(a.filterEntry), ctrarchive.WithConvertWhiteout(a.applyWhiteout))
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil && a.entries == 0, errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, tar.ErrHeader):
+		return fmt.Errorf("is not a readable archive: %w", err)
+	case err != nil:
+		return fmt.Errorf("entry %q: %w", a.current, err)
+	}
+	return nil
+}
+
+// filterEntry validates an entry. Device nodes are omitted: /dev is the runtime's.
+func (a *layerApplier) filterEntry(h *tar.Header) (bool, error) {
+	a.entries++
+	a.current = h.Name
+	switch {
+	case a.entries > maxEntries:
+		return false, fmt.Errorf("the layer holds more than %d files", maxEntries)
+	case h.Typeflag == tar.TypeChar, h.Typeflag == tar.TypeBlock, h.Typeflag == tar.TypeXGlobalHeader:
+		return false, nil
+	case !filepath.IsLocal("./" + h.Name):
+		return false, errors.New("leads out of the image")
+	case h.Typeflag == tar.TypeLink && !filepath.IsLocal("./"+h.Linkname):
+		return false, errors.New("its target leads out of the image")
+	case filepath.Join("/", h.Name) == "/" && h.Typeflag != tar.TypeDir:
+		return false, errors.New("replaces the image's root")
+	case isSparse(h):
+		return false, errors.New("is a sparse file, which image layers cannot have")
+	}
+	if !a.canChown(h.Uid, -1) {
+		h.Uid, h.Mode = os.Geteuid(), h.Mode&^unix.S_ISUID
+	}
+	if !a.canChown(-1, h.Gid) {
+		h.Gid, h.Mode = os.Getegid(), h.Mode&^unix.S_ISGID
+	}
+	if h.Typeflag == tar.TypeDir && os.Geteuid() != 0 {
+		h.Mode |= 0o700 // Only root can fill a read-only directory.
+	}
+	maps.DeleteFunc(h.PAXRecords, func(key, _ string) bool {
+		name, ok := strings.CutPrefix(key, "SCHILY.xattr.")
+		return ok && !a.keepsXattr(name)
+	})
+	return true, nil
+}
+
+// canChown asks the kernel whether this process can give files to an owner.
+func (a *layerApplier) canChown(uid, gid int) bool {
+	ok, known := a.owners[[2]int{uid, gid}]
+	if !known {
+		err := os.Lchown(a.root, uid, gid)
+		ok = !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.EPERM)
+		_ = os.Lchown(a.root, os.Geteuid(), os.Getegid()) // Undo the probe.
+		a.owners[[2]int{uid, gid}] = ok
+	}
+	return ok
+}
+
+// keepsXattr excludes attributes that would instruct overlayfs or the host's
+// security module, and those that this process cannot set.
+func (a *layerApplier) keepsXattr(name string) bool {
+	switch name {
+	case "security.capability":
+		return os.Geteuid() == 0
+	case "system.posix_acl_access", "system.posix_acl_default":
+		return a.canChown(1, 1)
+	}
+	return strings.HasPrefix(name, "user.") && !strings.HasPrefix(name, "user.overlay.")
+}
+
+// applyWhiteout replaces containerd's default, which depends on the order of
+// entries: a whiteout must never hide files of its own layer.
+func (a *layerApplier) applyWhiteout(_ *tar.Header, path string) (write bool, err error) {
+	dir, base := filepath.Dir(path), filepath.Base(path)
+	hidden, isWhiteout := strings.CutPrefix(base, whiteoutPrefix)
+	for p := path; !a.written[p]; p = filepath.Dir(p) {
+		a.written[p] = true
+	}
+	switch {
+	case base == whiteoutOpaque:
+		return false, a.removeLower(dir)
+	case isWhiteout:
+		return false, a.removeLower(filepath.Join(dir, hidden))
+	}
+	return true, nil
+}
+
+// removeLower deletes what lower layers put at or below path.
+func (a *layerApplier) removeLower(path string) error {
+	return filepath.WalkDir(path, func(p string, d fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil || a.written[p] {
+			return err
+		}
+		if err := os.RemoveAll(p); err != nil || !d.IsDir() {
+			return err
+		}
+		return filepath.SkipDir
+	})
+}
