@@ -32,6 +32,8 @@ type SandboxConfig struct {
 	Hostname string
 	// ResolvConf and Hosts are the contents of /etc/resolv.conf and /etc/hosts.
 	ResolvConf, Hosts string
+	// Options may be nil.
+	Options *SandboxOptions
 }
 
 // Mount makes a host directory or file visible in a container.
@@ -58,6 +60,19 @@ type ContainerConfig struct {
 	RunAsNonRoot bool
 	ReadOnlyRoot bool
 	Mounts       []Mount
+	// SupplementalGroups (include the pod's fsGroup) are added to the user's
+	// groups in the image's /etc/group, or replace them if StrictGroups is set.
+	SupplementalGroups []int64
+	StrictGroups       bool
+	// AddCapabilities and DropCapabilities change the default set. They are
+	// named as in Kubernetes; "ALL" can be dropped.
+	AddCapabilities, DropCapabilities []string
+	// AllowPrivilegeEscalation lets set-user-ID programs and file capabilities
+	// take effect. Kubernetes' default is true.
+	AllowPrivilegeEscalation bool
+	Resources                Resources
+	// Labels are returned by ListContainers.
+	Labels map[string]string
 	Streams
 }
 
@@ -104,6 +119,8 @@ type Usage struct {
 type ImageInfo struct {
 	// ID is the config digest, RepoDigest the manifest digest.
 	ID, RepoDigest string
+	// Pulled is false for a built or loaded image, which no registry may have.
+	Pulled bool
 }
 
 // Runtime runs containers. All methods are safe for concurrent use.

@@ -57,18 +57,23 @@ func Run(t *testing.T, open func(t *testing.T) Fixture) {
 		{"unknown names", testUnknown},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			s := &suite{Fixture: open(t), ctx: ctx}
-			t.Cleanup(func() {
-				if err := s.Runtime.Close(); err != nil {
-					t.Errorf("Close: %v", err)
-				}
-			})
-			s.sandbox(t, "pod")
-			test.run(t, s)
+			test.run(t, newSuite(t, open(t)))
 		})
 	}
+}
+
+// newSuite creates the sandbox "pod" and closes the runtime after the test.
+func newSuite(t *testing.T, f Fixture) *suite {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	s := &suite{Fixture: f, ctx: ctx}
+	t.Cleanup(func() {
+		cancel()
+		if err := s.Runtime.Close(); err != nil {
+			t.Errorf("Close: %v", err)
+		}
+	})
+	s.sandbox(t, "pod")
+	return s
 }
 
 type suite struct {

@@ -5,25 +5,72 @@ package sandbox
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-// kept are the capabilities of root in a container: those that concern its
-// own files, users and ports. Docker's NET_RAW is left out because raw packets
-// could carry another pod's address, MKNOD because no device cgroup guards
-// the host's disks, SYS_CHROOT, SETFCAP and AUDIT_WRITE for want of a need.
-var kept = []int{
-	unix.CAP_CHOWN, unix.CAP_DAC_OVERRIDE, unix.CAP_FOWNER, unix.CAP_FSETID, unix.CAP_KILL,
-	unix.CAP_NET_BIND_SERVICE, unix.CAP_SETGID, unix.CAP_SETUID, unix.CAP_SETPCAP,
+// defaultCapabilities concern a container's own files, users and ports.
+const defaultCapabilities uint64 = 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID |
+	1<<unix.CAP_KILL | 1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_SETGID | 1<<unix.CAP_SETUID | 1<<unix.CAP_SETPCAP
+
+// supportedCapabilities are those that a container may have. NET_RAW and
+// NET_ADMIN would let it use another pod's address. SYS_PTRACE would expose the
+// host's files through an exec process that has not yet entered the container.
+var supportedCapabilities = map[string]uintptr{
+	"AUDIT_WRITE":      unix.CAP_AUDIT_WRITE,
+	"CHOWN":            unix.CAP_CHOWN,
+	"DAC_OVERRIDE":     unix.CAP_DAC_OVERRIDE,
+	"FOWNER":           unix.CAP_FOWNER,
+	"FSETID":           unix.CAP_FSETID,
+	"IPC_LOCK":         unix.CAP_IPC_LOCK,
+	"KILL":             unix.CAP_KILL,
+	"MKNOD":            unix.CAP_MKNOD,
+	"NET_BIND_SERVICE": unix.CAP_NET_BIND_SERVICE,
+	"SETFCAP":          unix.CAP_SETFCAP,
+	"SETGID":           unix.CAP_SETGID,
+	"SETPCAP":          unix.CAP_SETPCAP,
+	"SETUID":           unix.CAP_SETUID,
+	"SYS_CHROOT":       unix.CAP_SYS_CHROOT,
+	"SYS_NICE":         unix.CAP_SYS_NICE,
+	"SYS_RESOURCE":     unix.CAP_SYS_RESOURCE,
 }
 
-// dropBounding takes all but kept out of the bounding set for good.
-func dropBounding() error {
+func capabilityName(s string) string { return strings.TrimPrefix(strings.ToUpper(s), "CAP_") }
+
+// mergeCapabilities drops ALL, then adds, then drops by name, as containerd does.
+func mergeCapabilities(add, drop []string) (uint64, error) {
+	set, dropped := defaultCapabilities, uint64(0)
+	for _, name := range drop {
+		if c, ok := supportedCapabilities[capabilityName(name)]; ok {
+			dropped |= 1 << c
+		} else if capabilityName(name) == "ALL" {
+			set = 0
+		}
+	}
+	for _, name := range add {
+		c, ok := supportedCapabilities[capabilityName(name)]
+		if !ok {
+			return 0, fmt.Errorf("capability %s is %w; supported are %s", name, runtime.ErrUnsupported,
+				strings.Join(slices.Sorted(maps.Keys(supportedCapabilities)), ", "))
+		}
+		if held, _ := unix.PrctlRetInt(unix.PR_CAPBSET_READ, c, 0, 0, 0); held != 1 {
+			return 0, fmt.Errorf("capability %s is %w, because writ itself lacks it; remove it from capabilities.add, or grant it to writ", name, runtime.ErrUnsupported)
+		}
+		set |= 1 << c
+	}
+	return set &^ dropped, nil
+}
+
+// dropBounding reduces the bounding set to mask for good.
+func dropBounding(mask uint64) error {
 	// 63 is the highest number that the interface has room for.
 	for c := range 64 {
-		if slices.Contains(kept, c) {
+		if mask&(1<<c) != 0 {
 			continue
 		}
 		err := unix.Prctl(unix.PR_CAPBSET_DROP, uintptr(c), 0, 0, 0)
@@ -38,15 +85,12 @@ func dropBounding() error {
 }
 
 // keepCapabilities sets the thread's own sets. Whoever is not root has none.
-func keepCapabilities(uid int) error {
+func keepCapabilities(uid int, mask uint64) error {
 	if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
 		return fmt.Errorf("clear ambient capabilities: %w", err)
 	}
-	var mask uint64
-	if uid == 0 {
-		for _, c := range kept {
-			mask |= 1 << c
-		}
+	if uid != 0 {
+		mask = 0
 	}
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	data := [2]unix.CapUserData{

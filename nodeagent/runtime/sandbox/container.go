@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,13 +25,17 @@ import (
 // container is one running or ended container. Its fields but exit are set
 // before ready closes, exit before done does.
 type container struct {
-	id, dir     string
-	pod         *pod
-	spec        spec
-	ready, done chan struct{}
-	process     *os.Process
-	started     time.Time
-	exit        runtime.Exit
+	id, dir string
+	pod     *pod
+	spec    spec
+	labels  map[string]string
+	// image is protected from garbage collection until releaseImage is called.
+	image        image.Rootfs
+	releaseImage func()
+	ready, done  chan struct{}
+	process      *os.Process
+	started      time.Time
+	exit         runtime.Exit
 	// pidfd is open until the container is removed: it names the process even
 	// after its number is somebody else's. fdMu guards it.
 	fdMu  sync.Mutex
@@ -88,9 +93,13 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	root, err := r.unpack(ctx, cc.Image)
+	root, release, err := r.acquireImage(ctx, cc.Image)
 	if err != nil {
 		return err
+	}
+	c.image, c.releaseImage, c.labels = root, release, maps.Clone(cc.Labels)
+	if _, err := parseSignal(root.Config.StopSignal); err != nil {
+		return fmt.Errorf("the image's STOPSIGNAL: %w", err)
 	}
 	if c.spec, err = merge(cc, root.Config, c.pod.hostname); err != nil {
 		return err
@@ -116,8 +125,9 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 
 // place makes the directories of the container's root and completes the spec.
 func (c *container) place(root image.Rootfs) error {
-	if len(root.Layers) == 0 {
-		return errors.New("its image has no layers")
+	// Private, because the container may create set-user-ID files in it.
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
+		return err
 	}
 	for _, dir := range []string{"upper", "work", "root"} {
 		if err := os.MkdirAll(filepath.Join(c.dir, dir), 0o755); err != nil {
@@ -127,9 +137,13 @@ func (c *container) place(root image.Rootfs) error {
 	s := &c.spec
 	s.Upper, s.Work, s.Root = filepath.Join(c.dir, "upper"), filepath.Join(c.dir, "work"), filepath.Join(c.dir, "root")
 	s.OldRoot = ".writ-" + rand.Text()
-	s.LayerDir = filepath.Dir(root.Layers[0])
-	for _, layer := range slices.Backward(root.Layers) {
-		s.Layers = append(s.Layers, filepath.Base(layer))
+	s.Lower, s.Shm = root.Layers[0], filepath.Join(c.pod.dir, "shm")
+	// The upper directory gives the container's root its mode, whatever the umask.
+	if err := os.Chmod(s.Upper, 0o755); err != nil {
+		return err
+	}
+	for i, m := range s.Mounts {
+		s.Mounts[i].Source = c.pod.localPath(m.Source)
 	}
 	// The pod's own files come last in order but first by depth only if the
 	// container mounts nothing there itself.
@@ -248,6 +262,9 @@ func (c *container) free() error {
 	if c.pidfd >= 0 {
 		err = unix.Close(c.pidfd)
 		c.pidfd = -1
+	}
+	if c.releaseImage != nil {
+		c.releaseImage()
 	}
 	return errors.Join(err, os.RemoveAll(c.dir))
 }

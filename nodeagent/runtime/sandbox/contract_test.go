@@ -46,7 +46,7 @@ func TestContractAsNobody(t *testing.T) {
 	dir, env := nobodyHome(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, filepath.Join(dir, "sandbox.test"), "-test.v", "-test.run", "^(TestContract|TestNothingIsLeft|TestDiesWithParent|TestLayersAreOneTree|TestLinksStayInside|TestImageUser)$", "-test.timeout", "170s")
+	cmd := exec.CommandContext(ctx, filepath.Join(dir, "sandbox.test"), "-test.v", "-test.run", "^(TestContract|TestEngineContract|TestNothingIsLeft|TestDiesWithParent|TestLayersAreOneTree|TestLinksStayInside|TestImageUser)$", "-test.timeout", "170s")
 	cmd.Dir, cmd.Env = dir, env
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	out, err := cmd.CombinedOutput()

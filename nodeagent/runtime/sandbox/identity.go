@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,7 +18,8 @@ import (
 // identity is who a container runs as.
 type identity struct {
 	uid, gid int
-	home     string
+	// name is empty for a user without an entry in /etc/passwd.
+	name, home string
 }
 
 // resolveUser finds user[:group] in the container's own /etc/passwd and
@@ -37,6 +39,7 @@ func resolveUser(s string) (identity, error) {
 	}
 	switch {
 	case entry != nil:
+		who.name = entry[0]
 		who.uid, _ = strconv.Atoi(entry[2])
 		who.gid, _ = strconv.Atoi(entry[3])
 		if entry[5] != "" {
@@ -103,7 +106,8 @@ type idMaps struct {
 	setGroups bool
 }
 
-type idRange struct{ first, count uint64 }
+// idRange is count IDs from first. In a namespace's map, host is first's ID outside.
+type idRange struct{ first, host, count uint64 }
 
 func readIDMaps(dir string) (idMaps, error) {
 	var m idMaps
@@ -131,7 +135,7 @@ func readIDMap(file string) ([]idRange, error) {
 		if _, err := fmt.Sscan(line, &first, &outside, &count); err != nil {
 			return nil, fmt.Errorf("read user namespace: %s: %w", file, err)
 		}
-		ranges = append(ranges, idRange{first, count})
+		ranges = append(ranges, idRange{first, outside, count})
 	}
 	return ranges, nil
 }
@@ -145,30 +149,89 @@ func mapped(ranges []idRange, id int) bool {
 	return false
 }
 
-// check refuses who does not exist in the user namespace.
-func (m idMaps) check(who identity) error {
-	if mapped(m.users, who.uid) && mapped(m.groups, who.gid) {
-		return nil
-	}
-	return unsupported(fmt.Sprintf("run as user %d, group %d: writ was started by an ordinary user, who has only user 0 to give to containers; leave runAsUser out (root there is that user, without privileges), or start writ as root", who.uid, who.gid))
+// unmappedError names an ID that does not exist in the user namespace. The
+// parent, which can see the host's configuration, adds the remedy.
+func unmappedError(kind string, id int, source string) error {
+	return unsupported(fmt.Sprintf("running as %s %d (from %s)", kind, id, source))
 }
 
-// dropPrivileges becomes who, with no more capabilities than kept.
-func dropPrivileges(who identity, setGroups bool) error {
-	// Output may be opened again by name, as in /dev/stderr.
-	for fd := 0; fd <= 2; fd++ {
-		_ = unix.Fchown(fd, who.uid, -1)
+// check refuses who does not exist in the user namespace.
+func (m idMaps) check(who identity, p privileges) error {
+	if !mapped(m.users, who.uid) {
+		return unmappedError("user", who.uid, p.UserSource)
 	}
-	if err := dropBounding(); err != nil {
+	if !mapped(m.groups, who.gid) {
+		return unmappedError("group", who.gid, p.GroupSource)
+	}
+	return nil
+}
+
+// applyGroups sets the supplementary groups. Without subordinate IDs there is
+// nothing to set: the only user owns every file.
+func (m idMaps) applyGroups(who identity, p privileges) error {
+	if !m.setGroups {
+		return nil
+	}
+	groups := append([]int{who.gid}, p.Groups...)
+	for _, gid := range p.Groups {
+		if !mapped(m.groups, gid) {
+			return unmappedError("group", gid, "supplementalGroups or fsGroup")
+		}
+	}
+	if who.name != "" && !p.StrictGroups {
+		_, err := lookupEntry("/etc/group", 4, func(f []string) bool {
+			// An unmapped group owns no file of the image.
+			if gid, _ := strconv.Atoi(f[2]); mapped(m.groups, gid) && slices.Contains(strings.Split(f[3], ","), who.name) {
+				groups = append(groups, gid)
+			}
+			return false
+		})
+		if err != nil {
+			return err
+		}
+	}
+	slices.Sort(groups)
+	if err := unix.Setgroups(slices.Compact(groups)); err != nil {
+		return fmt.Errorf("set groups: %w", err)
+	}
+	return nil
+}
+
+// shareStreams lets the container reopen its streams by name, as in
+// /dev/stderr, even after it changes user. Anything but a pipe or a terminal,
+// such as /dev/null, belongs to the host and is left alone.
+func shareStreams(uid int) {
+	for fd := range 3 {
+		var fs unix.Statfs_t
+		if unix.Fstatfs(fd, &fs) != nil {
+			continue
+		}
+		// After a failure the open descriptor still works.
+		switch fs.Type {
+		case unix.PIPEFS_MAGIC:
+			_ = unix.Fchmod(fd, 0o666)
+		case unix.DEVPTS_SUPER_MAGIC:
+			_ = unix.Fchown(fd, uid, -1)
+		}
+	}
+}
+
+// dropPrivileges becomes who, with no more than p allows.
+func dropPrivileges(who identity, p privileges) error {
+	shareStreams(who.uid)
+	if err := dropBounding(p.Capabilities); err != nil {
 		return err
 	}
 	// Keys of the parent's session are none of the container's business; not
 	// every kernel has keys.
 	_, _ = unix.KeyctlJoinSessionKeyring("")
-	if setGroups {
-		if err := rawCall("set groups", unix.SYS_SETGROUPS, 0, 0, 0); err != nil {
-			return err
-		}
+	// Without no_new_privs, installing a filter needs CAP_SYS_ADMIN.
+	filter, err := seccompProgram()
+	if err != nil {
+		return err
+	}
+	if err := installFilter(filter); err != nil {
+		return err
 	}
 	// The raw calls change this thread alone, which is the one that goes on.
 	gid, uid := uintptr(who.gid), uintptr(who.uid)
@@ -178,8 +241,11 @@ func dropPrivileges(who identity, setGroups bool) error {
 	if err := rawCall("set user", unix.SYS_SETRESUID, uid, uid, uid); err != nil {
 		return err
 	}
-	if err := keepCapabilities(who.uid); err != nil {
+	if err := keepCapabilities(who.uid, p.Capabilities); err != nil {
 		return err
+	}
+	if p.AllowEscalation {
+		return nil
 	}
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("forbid new privileges: %w", err)

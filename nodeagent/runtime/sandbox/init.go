@@ -18,6 +18,9 @@ import (
 // containers). In a process that a Runtime started to become a container, or
 // to guard containers, it never returns; in any other it returns at once.
 func Init() {
+	if !awaitIDMaps() {
+		os.Exit(1)
+	}
 	if len(os.Args) != 2 {
 		return
 	}
@@ -45,7 +48,7 @@ func Init() {
 	os.Exit(127)
 }
 
-// unsupported is a runtime.ErrUnsupported whose text the parent completes.
+// unsupported is a runtime.ErrUnsupported about an unmapped ID, whose text the parent completes.
 type unsupported string
 
 func (u unsupported) Error() string { return string(u) }
@@ -85,7 +88,10 @@ func becomeContainer(control *os.File) error {
 	if err != nil {
 		return err
 	}
-	if err := ids.check(who); err != nil {
+	if err := ids.check(who, s.Privileges); err != nil {
+		return err
+	}
+	if err := ids.applyGroups(who, s.Privileges); err != nil {
 		return err
 	}
 	if err := os.Chdir(s.Dir); err != nil {
@@ -95,7 +101,7 @@ func becomeContainer(control *os.File) error {
 		return err
 	}
 	unix.Umask(0o022)
-	if err := dropPrivileges(who, ids.setGroups); err != nil {
+	if err := dropPrivileges(who, s.Privileges); err != nil {
 		return err
 	}
 	return runCommand(&s, who, control)
@@ -141,10 +147,6 @@ func runCommand(s *spec, who identity, control *os.File) error {
 	if err != nil {
 		return err
 	}
-	filter, err := seccompProgram()
-	if err != nil {
-		return err
-	}
 	// Everything but standard input, output and error closes with exec.
 	if err := unix.CloseRange(controlFD, ^uint(0), unix.CLOSE_RANGE_CLOEXEC); err != nil {
 		return fmt.Errorf("close files: %w", err)
@@ -156,9 +158,6 @@ func runCommand(s *spec, who identity, control *os.File) error {
 	}
 	if err := json.NewEncoder(control).Encode(report{Ready: true}); err != nil {
 		return fmt.Errorf("parent is gone: %w", err)
-	}
-	if err := installFilter(filter); err != nil {
-		return err
 	}
 	return execError(s.Argv[0], unix.Exec(file, s.Argv, env))
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/static"
@@ -26,6 +27,7 @@ import (
 type entry struct {
 	name, data, link string
 	mode             int64
+	owner            int
 }
 
 func layer(t *testing.T, entries ...entry) []byte {
@@ -34,7 +36,7 @@ func layer(t *testing.T, entries ...entry) []byte {
 	w := tar.NewWriter(&out)
 	for _, e := range entries {
 		h := &tar.Header{Name: e.name, Typeflag: tar.TypeReg, Mode: e.mode, Size: int64(len(e.data)), Linkname: e.link,
-			Uid: os.Getuid(), Gid: os.Getgid()}
+			Uid: e.owner, Gid: e.owner}
 		if h.Mode == 0 {
 			h.Mode = 0o755
 		}
@@ -57,8 +59,8 @@ func layer(t *testing.T, entries ...entry) []byte {
 	return out.Bytes()
 }
 
-// loadImage stores an image of the probe program with further layers on it.
-func loadImage(t *testing.T, store *image.Store, ref, user string, layers ...[]byte) {
+// probeImage makes an image of the probe program with further layers on it.
+func probeImage(t *testing.T, store *image.Store, config v1.Config, layers ...[]byte) v1.Image {
 	t.Helper()
 	root, err := store.Unpack(t.Context(), probe64)
 	if err != nil {
@@ -79,10 +81,17 @@ func loadImage(t *testing.T, store *image.Store, ref, user string, layers ...[]b
 		t.Fatal(err)
 	}
 	file = file.DeepCopy()
-	file.Config.Entrypoint, file.Config.User = []string{"/bin/probe"}, user
+	file.Config = config
+	file.Config.Entrypoint = []string{"/bin/probe"}
 	if img, err = mutate.ConfigFile(img, file); err != nil {
 		t.Fatal(err)
 	}
+	return img
+}
+
+func loadImage(t *testing.T, store *image.Store, ref, user string, layers ...[]byte) {
+	t.Helper()
+	img := probeImage(t, store, v1.Config{User: user}, layers...)
 	tag, err := name.NewTag(ref)
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +177,8 @@ func TestImageUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	passwd := layer(t, entry{name: "etc/passwd", data: "broken\nroot:x:0:0::/root:\napp:x:1234:567::/home/app:\n", mode: 0o644},
-		entry{name: "etc/group", data: "staff:x:890:\n", mode: 0o644})
+		entry{name: "etc/group", data: "staff:x:890:\nextra:x:2000:root,app\nother:x:3000:apple\n", mode: 0o644},
+		entry{name: "home/app/", owner: 1234, mode: 0o700})
 	loadImage(t, store, "test/user:root", "root", passwd)
 	if got := runImage(t, "test/user:root", "ids", "env:HOME"); got != "0 0 1\nHOME=/root\n" {
 		t.Errorf("root: %q", got)
@@ -177,11 +187,15 @@ func TestImageUser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !mapped(ids.users, 1234) {
-		return // The contract's test of users covers the refusal.
-	}
 	loadImage(t, store, "test/user:app", "app:staff", passwd)
-	if got := runImage(t, "test/user:app", "ids", "env:HOME"); got != "1234 890 1\nHOME=/home/app\n" {
+	if !mapped(ids.users, 1234) {
+		err := openPod(t).StartContainer(t.Context(), runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: "test/user:app"})
+		if err == nil || !strings.Contains(err.Error(), "USER app:staff") || strings.Contains(err.Error(), "runAsUser") {
+			t.Errorf("got %v, want an error that names the image's USER", err)
+		}
+		return
+	}
+	if got := runImage(t, "test/user:app", "ids", "env:HOME", "status:Groups", "write:/home/app/a=x"); got != "1234 890 1\nHOME=/home/app\n890 2000\n" {
 		t.Errorf("app: %q", got)
 	}
 }

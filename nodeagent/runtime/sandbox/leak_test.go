@@ -46,6 +46,9 @@ func playRole(role string) int {
 		fmt.Println("ready", os.Getuid(), Privileged())
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		return 0
+	case "remedy":
+		fmt.Printf("remedy %q\n", UserRemedy())
+		return 0
 	case "nested":
 		return playNested()
 	}

@@ -5,6 +5,7 @@ package sandbox
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	goruntime "runtime"
@@ -23,8 +24,11 @@ const namespaces = unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS
 // so the thread lives as long as the pod.
 type pod struct {
 	id, hostname, dir string
-	// netNS is set before ready closes.
-	netNS int
+	// netNS, labels and procDir, the thread's directory in /proc, are set before
+	// ready closes.
+	netNS   int
+	labels  map[string]string
+	procDir string
 	// work is done by the thread, one at a time.
 	work chan func()
 	// ready closes when start is over, quit ends the thread, ended tells that
@@ -65,14 +69,21 @@ func (p *pod) start(c runtime.SandboxConfig) error {
 	}
 	hostname := []byte(c.Hostname + "\n")
 	for name, data := range map[string][]byte{"hostname": hostname, "hosts": []byte(c.Hosts), "resolv.conf": []byte(c.ResolvConf)} {
-		if err := os.WriteFile(filepath.Join(p.dir, name), data, 0o644); err != nil {
+		file := filepath.Join(p.dir, name)
+		// Every user of a container reads them, whatever the umask.
+		if err := errors.Join(os.WriteFile(file, data, 0o644), os.Chmod(file, 0o644)); err != nil {
 			return errors.Join(err, os.RemoveAll(p.dir))
 		}
 	}
+	var options runtime.SandboxOptions
+	if c.Options != nil {
+		options = *c.Options
+	}
+	p.labels = maps.Clone(options.Labels)
 	result := make(chan error)
 	onThread(func() {
 		defer close(p.ended)
-		err := p.enter()
+		err := p.enter(options.Sysctls)
 		result <- err
 		if err != nil {
 			return
@@ -93,20 +104,31 @@ func (p *pod) start(c runtime.SandboxConfig) error {
 }
 
 // enter runs on the pod's thread.
-func (p *pod) enter() error {
-	if err := unix.Unshare(namespaces); err != nil {
+func (p *pod) enter(sysctls map[string]string) error {
+	if err := unix.Unshare(namespaces | unix.CLONE_NEWNS); err != nil {
 		return fmt.Errorf("make namespaces: %w", err)
 	}
 	if err := unix.Sethostname([]byte(p.hostname)); err != nil {
 		return fmt.Errorf("set hostname: %w", err)
 	}
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return fmt.Errorf("separate mounts: %w", err)
+	}
+	if _, err := p.mountMemory("shm", shmSize, 0o1777); err != nil {
+		return err
+	}
+	if err := setSysctls(sysctls); err != nil {
+		return err
+	}
+	thread, err := os.Readlink("/proc/thread-self")
+	if err != nil {
+		return err
+	}
+	p.procDir = "/proc/" + thread
 	fd, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("open network namespace: %w", err)
 	}
-	// A container may bind any port whoever it runs as: the ports are its own.
-	// Kernels without the setting ask for a capability, which root has.
-	_ = os.WriteFile("/proc/sys/net/ipv4/ip_unprivileged_port_start", []byte("0"), 0)
 	p.netNS = fd
 	return nil
 }

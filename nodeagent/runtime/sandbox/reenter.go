@@ -34,7 +34,8 @@ func Privileged() bool {
 // new user namespace, where the caller is root, and waits for it. Nothing but
 // the user namespace changes: files, network and process IDs are the caller's.
 // Signals are passed on; code is the exit code to end with, 128+signal if a
-// signal ended it. The second program dies with the first.
+// signal ended it. The second program dies with the first. The caller's
+// subordinate IDs, if any, become the IDs from 1; the program must call Init.
 //
 // The error says which setting of the system forbids user namespaces.
 func Reenter(args []string) (code int, err error) {
@@ -44,20 +45,11 @@ func Reenter(args []string) (code int, err error) {
 	// Pdeathsig is about the thread that forks: it must stay until the end.
 	goruntime.LockOSThread()
 	defer goruntime.UnlockOSThread()
-	cmd := exec.Command("/proc/self/exe", args...)
-	cmd.Args[0] = os.Args[0]
-	cmd.Env = append(os.Environ(), reentered+"=1")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags:  syscall.CLONE_NEWUSER,
-		UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Geteuid(), Size: 1}},
-		GidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getegid(), Size: 1}},
-		Pdeathsig:   syscall.SIGKILL,
-	}
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
-	if err := cmd.Start(); err != nil {
+	cmd, err := startInUserNS(args)
+	if err != nil {
 		return 0, fmt.Errorf("enter a user namespace: %w: %s", err, explainUserNS("/proc/sys"))
 	}
 	stop, stopped := make(chan struct{}), make(chan struct{})
@@ -121,6 +113,10 @@ func explainUserNS(dir string) string {
 	} {
 		data, err := os.ReadFile(filepath.Join(dir, strings.ReplaceAll(setting.name, ".", "/")))
 		if err == nil && strings.TrimSpace(string(data)) == setting.bad {
+			if strings.Contains(setting.name, "apparmor") {
+				return fmt.Sprintf("AppArmor restricts user namespaces; install Writ's profile with `%s`, or lift the restriction for all programs with `sudo sysctl -w %s=%s`",
+					AppArmorInstallCommand, setting.name, setting.good)
+			}
 			return fmt.Sprintf("%[1]s is %[2]s, which forbids user namespaces to ordinary users; allow them with `sudo sysctl -w %[1]s=%[3]s`, or run as root",
 				setting.name, setting.bad, setting.good)
 		}

@@ -107,6 +107,7 @@ func TestExplainUserNS(t *testing.T) {
 	for _, test := range []struct{ name, file, value, want string }{
 		{"debian", "kernel/unprivileged_userns_clone", "0\n", "kernel.unprivileged_userns_clone=1"},
 		{"ubuntu", "kernel/apparmor_restrict_unprivileged_userns", "1\n", "kernel.apparmor_restrict_unprivileged_userns=0"},
+		{"profile", "kernel/apparmor_restrict_unprivileged_userns", "1\n", "writ apparmor | sudo tee"},
 		{"limit", "user/max_user_namespaces", "0\n", "user.max_user_namespaces=15000"},
 		{"allowed", "kernel/unprivileged_userns_clone", "1\n", "no user namespaces"},
 	} {

@@ -35,7 +35,7 @@ func buildRoot(s *spec) error {
 	old := "/" + s.OldRoot
 	for _, step := range []func() error{
 		mountProc,
-		func() error { return mountDev(old) },
+		func() error { return mountDev(old, s.Shm) },
 		func() error { return makeDir("/tmp", 0o1777) },
 		func() error { return mountVolumes(old, s.Mounts) },
 		hideProc,
@@ -59,17 +59,10 @@ func buildRoot(s *spec) error {
 
 // mountOverlay puts the image's layers and a fresh writable one together.
 func mountOverlay(s *spec) error {
-	// Relative names keep the option short: the kernel takes one page.
-	if err := os.Chdir(s.LayerDir); err != nil {
-		return fmt.Errorf("find image layers: %w", err)
-	}
 	// userxattr works for root and others alike; volatile, because nobody
 	// needs these files after a crash.
-	data := "lowerdir=" + strings.Join(s.Layers, ":") +
+	data := "lowerdir=" + escape(s.Lower) +
 		",upperdir=" + escape(s.Upper) + ",workdir=" + escape(s.Work) + ",userxattr,volatile"
-	if len(data) >= os.Getpagesize() {
-		return fmt.Errorf("mount image: its %d layers are too many to mount at once", len(s.Layers))
-	}
 	err := unix.Mount("overlay", s.Root, "overlay", unix.MS_NODEV, data)
 	switch {
 	case errors.Is(err, unix.ENODEV):
@@ -118,12 +111,12 @@ func mountProc() error {
 }
 
 // mountDev makes a /dev of the few devices that every program may expect.
-func mountDev(old string) error {
+func mountDev(old, shm string) error {
 	if err := makeDir("/dev", 0o755); err != nil {
 		return err
 	}
 	const flags = unix.MS_NOSUID | unix.MS_NOEXEC
-	if err := unix.Mount("tmpfs", "/dev", "tmpfs", unix.MS_NOSUID, "mode=755,size=64k"); err != nil {
+	if err := unix.Mount("tmpfs", "/dev", "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755,size=64k"); err != nil {
 		return fmt.Errorf("mount /dev: %w", err)
 	}
 	for _, name := range []string{"null", "zero", "full", "random", "urandom", "tty"} {
@@ -131,16 +124,14 @@ func mountDev(old string) error {
 			return err
 		}
 	}
-	for _, m := range []struct{ dir, kind, data string }{
-		{"/dev/pts", "devpts", "newinstance,ptmxmode=0666,mode=0620"},
-		{"/dev/shm", "tmpfs", "mode=1777,size=64m"},
-	} {
-		if err := makeDir(m.dir, 0o755); err != nil {
-			return err
-		}
-		if err := unix.Mount(m.kind, m.dir, m.kind, flags, m.data); err != nil {
-			return fmt.Errorf("mount %s: %w", m.dir, err)
-		}
+	if err := makeDir("/dev/pts", 0o755); err != nil {
+		return err
+	}
+	if err := unix.Mount("devpts", "/dev/pts", "devpts", flags, "newinstance,ptmxmode=0666,mode=0620"); err != nil {
+		return fmt.Errorf("mount /dev/pts: %w", err)
+	}
+	if err := bind(old+shm, "/dev/shm"); err != nil {
+		return err
 	}
 	for _, l := range [][2]string{
 		{"/proc/self/fd", "/dev/fd"}, {"/proc/self/fd/0", "/dev/stdin"}, {"/proc/self/fd/1", "/dev/stdout"},
@@ -157,6 +148,10 @@ func mountVolumes(old string, mounts []runtime.Mount) error {
 	for _, m := range mounts {
 		if err := bind(old+m.Source, m.Target); err != nil {
 			return err
+		}
+		// No device cgroup guards the host, so nodes made with MKNOD must not open.
+		if err := unix.MountSetattr(unix.AT_FDCWD, m.Target, unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_NODEV}); err != nil {
+			return fmt.Errorf("mount at %s: disable devices (needs Linux 5.12 or later): %w", m.Target, err)
 		}
 		if m.ReadOnly {
 			if err := readOnly(m.Target, unix.AT_RECURSIVE); err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-var _ runtime.Runtime = (*Runtime)(nil)
+var _ runtime.Engine = (*Runtime)(nil)
 
 const (
 	// startTimeout bounds how long a container's root may take to build.
@@ -68,6 +68,11 @@ func New(o Options) (*Runtime, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make sandbox runtime: %w", err)
 	}
+	// Paths below dir are also resolved under other roots, where an absolute
+	// link would lead elsewhere.
+	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+	}
 	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("make sandbox runtime: %w", err)
@@ -104,23 +109,6 @@ func probe() error {
 		result <- err
 	})
 	return <-result
-}
-
-// Image looks an image up and unpacks it.
-func (r *Runtime) Image(ctx context.Context, ref string) (runtime.ImageInfo, error) {
-	root, err := r.unpack(ctx, ref)
-	if err != nil {
-		return runtime.ImageInfo{}, err
-	}
-	return runtime.ImageInfo{ID: root.ConfigDigest, RepoDigest: root.Digest}, nil
-}
-
-func (r *Runtime) unpack(ctx context.Context, ref string) (image.Rootfs, error) {
-	root, err := r.images.Unpack(ctx, ref)
-	if errors.Is(err, image.ErrNotFound) {
-		return root, fmt.Errorf("%s: %w", ref, runtime.ErrImageNotFound)
-	}
-	return root, err
 }
 
 // CreateSandbox makes a pod's namespaces.

@@ -1,14 +1,14 @@
-// Package sandbox runs containers with nothing but the kernel: no daemon, no
-// helper program, and no root where user namespaces are allowed. It implements
-// nodeagent/runtime.
+// Package sandbox runs containers with nothing but the kernel: no daemon, and
+// no root where user namespaces are allowed. It implements runtime.Engine, but
+// does not enforce resource limits.
 //
-// A pod is one operating system thread that has its own network, ipc and uts
+// A pod is one operating system thread that has its own network, ipc, uts and mount
 // namespaces and forks the pod's containers. A container is this same program
 // started again (Init takes over in it) in new pid and mount namespaces; it
 // builds the container's root and then becomes the container's process, which
 // is pid 1 there as in Docker.
 //
-// Invariants: no mount is ever made outside a container's own mount namespace;
+// Invariants: no mount is ever made in the host's mount namespace;
 // every namespace is held only by processes and file descriptors of this
 // program; a container's first process gets SIGKILL when its pod's thread
 // ends, from the kernel or, if it has changed its user, from a guard process

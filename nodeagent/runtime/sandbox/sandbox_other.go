@@ -12,7 +12,7 @@ import (
 // Runtime runs nothing here.
 type Runtime struct{}
 
-var _ runtime.Runtime = (*Runtime)(nil)
+var _ runtime.Engine = (*Runtime)(nil)
 
 // Init returns at once.
 func Init() {}
@@ -68,3 +68,42 @@ func (*Runtime) Dial(context.Context, string, uint16) (net.Conn, error) { return
 
 // Close does nothing.
 func (*Runtime) Close() error { return nil }
+
+// PullImage returns ErrNeedsLinux.
+func (*Runtime) PullImage(context.Context, string, runtime.PullConfig) (runtime.ImageInfo, error) {
+	return runtime.ImageInfo{}, ErrNeedsLinux
+}
+
+// PruneImages returns ErrNeedsLinux.
+func (*Runtime) PruneImages(context.Context, runtime.PruneConfig) ([]string, error) {
+	return nil, ErrNeedsLinux
+}
+
+// StopContainer returns ErrNeedsLinux.
+func (*Runtime) StopContainer(context.Context, string, runtime.StopConfig) error {
+	return ErrNeedsLinux
+}
+
+// ListSandboxes returns ErrNeedsLinux.
+func (*Runtime) ListSandboxes(context.Context) ([]runtime.SandboxStatus, error) {
+	return nil, ErrNeedsLinux
+}
+
+// ListContainers returns ErrNeedsLinux.
+func (*Runtime) ListContainers(context.Context) ([]runtime.ContainerStatus, error) {
+	return nil, ErrNeedsLinux
+}
+
+// CreateMemoryVolume returns ErrNeedsLinux.
+func (*Runtime) CreateMemoryVolume(context.Context, string, string, int64) (string, error) {
+	return "", ErrNeedsLinux
+}
+
+// UserRemedy is empty.
+func (*Runtime) UserRemedy() string { return "" }
+
+// UserRemedy is empty.
+func UserRemedy() string { return "" }
+
+// HasSubordinateIDs is false.
+func HasSubordinateIDs() bool { return false }

@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -172,7 +173,8 @@ func converse(ctx context.Context, control *os.File, s spec) error {
 		case err != nil:
 			return fail(fmt.Errorf("set up process: %w", err))
 		case last.Unsupported:
-			return fmt.Errorf("%s: %w", last.Error, runtime.ErrUnsupported)
+			remedy := cmp.Or(UserRemedy(), "the ID exceeds your subordinate IDs; use one below 65536, or add more with `sudo usermod --add-subuids FIRST-LAST --add-subgids FIRST-LAST $USER` and restart writ")
+			return fmt.Errorf("%s is %w: %s", last.Error, runtime.ErrUnsupported, remedy)
 		case last.Error != "":
 			return errors.New(last.Error)
 		}
@@ -195,7 +197,7 @@ func socketPair() (ours, theirs *os.File, err error) {
 
 // execIn runs a command in a container's namespaces and waits for it.
 func execIn(ctx context.Context, c *container, e runtime.ExecConfig) (int, error) {
-	s := spec{Exec: true, Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User}
+	s := spec{Exec: true, Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User, Privileges: c.spec.Privileges}
 	process, err := c.handle()
 	if err != nil {
 		return 0, err

@@ -3,8 +3,10 @@
 package sandbox
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -22,11 +24,10 @@ const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 type spec struct {
 	// Exec: join a running container instead of building a root.
 	Exec bool
-	// Layers are directory names below LayerDir, top first; Upper, Work and
-	// Root are directories for the overlay.
-	LayerDir          string
-	Layers            []string
-	Upper, Work, Root string
+	// Lower (the image), Upper, Work and Root are the overlay's directories.
+	Lower, Upper, Work, Root string
+	// Shm is the pod's /dev/shm.
+	Shm string
 	// OldRoot is the name under which the host is visible in the container's
 	// root while it is built: not to be guessed by a link in the image.
 	OldRoot      string
@@ -36,7 +37,38 @@ type spec struct {
 	Argv, Env []string
 	Dir       string
 	// User is user[:group], by number or name; empty means root.
-	User string
+	User       string
+	Privileges privileges
+}
+
+// privileges are what a container's processes get besides their user.
+type privileges struct {
+	// UserSource and GroupSource name the settings that chose the IDs, for errors.
+	UserSource, GroupSource string
+	Groups                  []int
+	StrictGroups            bool
+	// Capabilities is the bounding set, as a bit mask.
+	Capabilities    uint64
+	AllowEscalation bool
+}
+
+func mergePrivileges(c runtime.ContainerConfig, imageUser string) (p privileges, err error) {
+	p = privileges{UserSource: "the image's USER " + cmp.Or(imageUser, "root"), StrictGroups: c.StrictGroups, AllowEscalation: c.AllowPrivilegeEscalation}
+	if c.User != nil {
+		p.UserSource = "runAsUser"
+	}
+	p.GroupSource = p.UserSource
+	if c.Group != nil {
+		p.GroupSource = "runAsGroup"
+	}
+	for _, id := range c.SupplementalGroups {
+		if id < 0 || id > math.MaxInt32 {
+			return p, fmt.Errorf("supplemental group %d is not a group ID", id)
+		}
+		p.Groups = append(p.Groups, int(id))
+	}
+	p.Capabilities, err = mergeCapabilities(c.AddCapabilities, c.DropCapabilities)
+	return p, err
 }
 
 // merge makes of an image's wishes and a container's the process to run, by
@@ -69,6 +101,9 @@ func merge(c runtime.ContainerConfig, img image.Config, hostname string) (spec, 
 	var err error
 	s.User, err = mergeUser(c, img.User)
 	if err != nil {
+		return s, err
+	}
+	if s.Privileges, err = mergePrivileges(c, img.User); err != nil {
 		return s, err
 	}
 	s.ReadOnlyRoot = c.ReadOnlyRoot

@@ -95,6 +95,17 @@ func more(name, arg string) error {
 		<-signals
 		fmt.Println("terminated")
 		return act("exit", arg)
+	case "signal":
+		signals := make(chan os.Signal, 1)
+		signal.Notify(signals, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
+		fmt.Println("ready")
+		fmt.Println(<-signals)
+	case "chown":
+		return os.Chown(arg, 1234, 1234)
+	case "readlink":
+		target, err := os.Readlink(arg)
+		fmt.Println(target)
+		return err
 	case "fork":
 		// Leaves children behind that would run for a minute. The argument
 		// makes them findable.

@@ -1,0 +1,59 @@
+//go:build linux
+
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/nodeagent/runtime"
+)
+
+// Image looks an image up and unpacks it.
+func (r *Runtime) Image(ctx context.Context, ref string) (runtime.ImageInfo, error) {
+	root, release, err := r.acquireImage(ctx, ref)
+	if err != nil {
+		return runtime.ImageInfo{}, err
+	}
+	release()
+	return describeImage(root), nil
+}
+
+func describeImage(root image.Rootfs) runtime.ImageInfo {
+	return runtime.ImageInfo{ID: root.ConfigDigest, RepoDigest: root.Digest, Pulled: root.Pulled}
+}
+
+func (r *Runtime) acquireImage(ctx context.Context, ref string) (root image.Rootfs, release func(), err error) {
+	root, release, err = r.images.Acquire(ctx, ref)
+	if errors.Is(err, image.ErrNotFound) {
+		err = fmt.Errorf("%s: %w", ref, runtime.ErrImageNotFound)
+	}
+	return root, release, err
+}
+
+// PullImage fetches an image from its registry and unpacks it.
+func (r *Runtime) PullImage(ctx context.Context, ref string, c runtime.PullConfig) (runtime.ImageInfo, error) {
+	options := image.PullOptions{Progress: c.Progress}
+	for _, secret := range c.Secrets {
+		options.Secrets = append(options.Secrets, image.PullSecret(secret))
+	}
+	pulled, err := r.images.Pull(ctx, ref, options)
+	if err != nil {
+		return runtime.ImageInfo{}, err
+	}
+	return r.Image(ctx, pulled.Ref)
+}
+
+// PruneImages removes pulled images that no process sharing the store uses.
+func (r *Runtime) PruneImages(_ context.Context, c runtime.PruneConfig) ([]string, error) {
+	removed, err := r.images.Prune(image.PruneOptions(c))
+	var digests []string
+	for _, entry := range removed {
+		digests = append(digests, entry.Digest)
+	}
+	slices.Sort(digests)
+	return slices.Compact(digests), err
+}
