@@ -15,13 +15,13 @@ import (
 func (a *app) imageCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "image",
-		Short: "Build images without a registry, and look at the local store",
+		Short: "Build, pull and push images, and manage the local store",
 		Example: `  writ image build ./web -t shop/web
   writ image ls`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.imageBuildCmd(), a.imageListCmd(), a.imageLoadCmd(), a.imageRemoveCmd())
+	cmd.AddCommand(a.imageBuildCmd(), a.imageListCmd(), a.imageLoadCmd(), a.imageRemoveCmd(), a.imagePullCmd(), a.imagePushCmd(), a.imagePruneCmd())
 	return cmd
 }
 
@@ -73,11 +73,7 @@ is printed as NAME@DIGEST, which is what a program should be given as input.`,
 			if err != nil {
 				return err
 			}
-			if output != "" {
-				return a.encode(output, r)
-			}
-			_, err = fmt.Fprintln(a.out, r.Ref)
-			return err
+			return a.printImage(output, r)
 		},
 	}
 	a.outputFlag(cmd, &output)
@@ -118,7 +114,7 @@ func (a *app) imageListCmd() *cobra.Command {
 }
 
 func (a *app) imageLoadCmd() *cobra.Command {
-	var output string
+	var name, output string
 	cmd := &cobra.Command{
 		Use:     "load FILE",
 		Short:   "Load an image from a tar file (docker save, OCI layout)",
@@ -129,9 +125,14 @@ func (a *app) imageLoadCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			loaded, err := store.Load(cmd.Context(), args[0])
+			loaded, err := store.LoadAs(cmd.Context(), args[0], name)
 			if err != nil {
 				return err
+			}
+			for _, r := range loaded {
+				if r.Warning != "" {
+					a.step("warning", "%s", r.Warning)
+				}
 			}
 			if output != "" {
 				return a.encode(output, loaded)
@@ -143,6 +144,7 @@ func (a *app) imageLoadCmd() *cobra.Command {
 		},
 	}
 	a.outputFlag(cmd, &output)
+	cmd.Flags().StringVar(&name, "name", "", "name for an image that has none in the archive, or only a tag")
 	return cmd
 }
 
@@ -153,6 +155,9 @@ func (a *app) imageRemoveCmd() *cobra.Command {
 		Example: `  writ image rm shop/web shop/api`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if done, err := rerunWithSubordinateIDs(); done {
+				return err
+			}
 			store, err := openImages()
 			if err != nil {
 				return err
@@ -165,4 +170,12 @@ func (a *app) imageRemoveCmd() *cobra.Command {
 			return nil
 		},
 	}
+}
+
+func (a *app) printImage(output string, r image.Result) error {
+	if output != "" {
+		return a.encode(output, r)
+	}
+	_, err := fmt.Fprintln(a.out, r.Ref)
+	return err
 }
