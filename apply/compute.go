@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -167,7 +168,12 @@ func (p *planner) documents(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !ok || kind.APIVersion() != d.Object.APIVersion() {
+		if ok && kind.APIVersion() != it.doc.APIVersion() {
+			if it.doc, err = admission.ToStorageVersion(it.doc); err != nil {
+				return err
+			}
+		}
+		if !ok || kind.APIVersion() != it.doc.APIVersion() {
 			hint := "add its CustomResourceDefinition to the documents"
 			if ok {
 				hint = "write apiVersion: " + kind.APIVersion()
@@ -207,6 +213,14 @@ func (p *planner) documents(ctx context.Context) error {
 				it.Why, it.From, it.previous = "taken over from release "+holder.name(), holder.name(), holder.document(k)
 				p.others[holder.object.Key()] = holder
 			}
+		}
+		if kind.GVK() == api.Autoscaler.GVK() && it.previous["apiVersion"] == admission.AutoscalerV1.APIVersion() {
+			previous, err := object.FromTree(it.previous)
+			if err != nil {
+				return err
+			}
+			it.previous = previous.Tree() // a copy: the record keeps its version
+			admission.ConvertAutoscalerToV2(it.previous)
 		}
 		if err := p.decide(it); err != nil {
 			return err

@@ -161,7 +161,7 @@ func (p *planner) replaceImmutable(err error, items []*item) (bool, error) {
 // sake: not where that would take other things with it.
 func replaceable(k api.Kind) bool {
 	switch k.Kind {
-	case api.Namespace.Kind, api.Node.Kind, api.Definition.Kind:
+	case api.Namespace.Kind, api.Node.Kind, api.Definition.Kind, api.PersistentVolumeClaim.Kind, api.PersistentVolume.Kind:
 		return false
 	}
 	return !k.System

@@ -7,8 +7,10 @@
 // the cluster itself), Validate. All of them report every problem they see,
 // not the first.
 //
-// A field that Kubernetes has and Writ does not honour is refused by name and
-// never dropped: honour_fields.go lists what is honoured.
+// Validation has two stages. Kubernetes' rules apply to every target; see
+// ValidateForKubernetes. ValidateForWrit then rejects by name the fields that
+// Writ does not support. Each kind has one strategy record, in a kind_*.go file;
+// the supported pod fields are listed in supported_*.go.
 //
 // Rules that need to see other objects are not here: dependency rules are in
 // cluster/access, preconditions and allocation in cluster/registry.

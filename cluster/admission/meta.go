@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -15,76 +18,13 @@ import (
 // maxAnnotations is Kubernetes' bound on the size of all annotations, in bytes.
 const maxAnnotations = 256 << 10
 
-// problems collects what is wrong with one object.
-type problems struct {
-	list []Problem
-}
-
-func (p *problems) add(code, path, hint, format string, args ...any) {
-	if len(p.list) < maxProblems {
-		p.list = append(p.list, Problem{Code: code, Path: path, Message: fmt.Sprintf(format, args...), Hint: hint})
-	}
-}
-
-func (p *problems) required(path, hint string) {
-	p.add(api.CodeRequired, path, hint, "is required")
-}
-
-func (p *problems) invalid(path, format string, args ...any) {
-	p.add(api.CodeInvalid, path, "", format, args...)
-}
-
-func (p *problems) duplicate(path string, v any) {
-	p.add(api.CodeDuplicate, path, "", "%v occurs twice", v)
-}
-
-// check reports the first complaint of one of Kubernetes' validators.
-func (p *problems) check(path, value string, complaints []string) {
-	if len(complaints) > 0 {
-		p.invalid(path, "%q: %s", value, complaints[0])
-	}
-}
-
-// named is check for a rule about names. They are regular expressions, and most names
-// fulfil all of them.
-func (p *problems) named(path, value string, rule func(string) []string) {
-	if !simpleName(value) {
-		p.check(path, value, rule(value))
-	}
-}
-
-// simpleName says whether s is of lower-case letters, digits and inner hyphens, and no
-// longer than a DNS label.
-func simpleName(s string) bool {
-	if s == "" || len(s) > validation.DNS1123LabelMaxLength || s[0] == '-' || s[len(s)-1] == '-' {
-		return false
-	}
-	for i := range len(s) {
-		if c := s[i]; (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' {
-			return false
-		}
-	}
-	return true
-}
-
-// atLeast reports a number below low.
-func (p *problems) atLeast(path string, v, low int64) {
-	if v < low {
-		p.invalid(path, "must be at least %d, but is %d", low, v)
-	}
-}
-
-func (p *problems) meta(k api.Kind, o object.Object) {
-	m := o.Meta()
-	p.name(k, m)
-	switch {
-	case !k.Namespaced && m.Namespace != "":
-		p.add(api.CodeInvalid, ".metadata.namespace", "remove it", "a %s has no namespace", k.Kind)
-	case m.Namespace != "":
+func (p *problems) validateMetadata(k api.Kind, s *strategy, m *object.Meta) {
+	p.validateName(s, m)
+	if k.Namespaced && m.Namespace != "" {
 		p.named(".metadata.namespace", m.Namespace, validation.IsDNS1123Label)
 	}
-	p.labels(".metadata.labels", m.Labels)
-	p.annotations(".metadata.annotations", m.Annotations)
+	p.validateLabels(".metadata.labels", m.Labels)
+	p.validateAnnotations(".metadata.annotations", m.Annotations)
 	controllers := 0
 	for i, r := range m.OwnerReferences {
 		path := api.IndexPath(".metadata.ownerReferences", i)
@@ -99,37 +39,56 @@ func (p *problems) meta(k api.Kind, o object.Object) {
 			}
 		}
 	}
-	for i, f := range m.Finalizers {
-		p.named(api.IndexPath(".metadata.finalizers", i), f, validation.IsQualifiedName)
-	}
+	p.validateFinalizers(".metadata.finalizers", m.Finalizers, s.plainFinalizers)
 }
 
-func (p *problems) name(k api.Kind, m *object.Meta) {
-	if m.Name == "" {
-		if m.GenerateName == "" {
-			p.required(".metadata.name", "")
-			return
+var standardFinalizers = []string{string(corev1.FinalizerKubernetes), metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
+
+func (p *problems) validateFinalizers(at string, names []string, plain bool) {
+	for i, name := range names {
+		p.named(api.IndexPath(at, i), name, validation.IsQualifiedName)
+		if !plain && !strings.Contains(name, "/") && !slices.Contains(standardFinalizers, name) {
+			p.add(api.CodeInvalid, api.IndexPath(at, i), "add a domain, as in example.com/"+name, "%q is neither a standard finalizer nor fully qualified", name)
 		}
-		p.check(".metadata.generateName", m.GenerateName, validation.IsDNS1123Subdomain(m.GenerateName+"x"))
-		return
 	}
-	if k.Custom {
-		p.named(".metadata.name", m.Name, validation.IsDNS1123Subdomain)
-		return
-	}
-	switch k.Kind {
-	case api.Service.Kind:
-		p.check(".metadata.name", m.Name, validation.IsDNS1123Label(m.Name))
-	case api.Namespace.Kind:
-		p.named(".metadata.name", m.Name, validation.IsDNS1123Label)
-	case api.Role.Kind, api.ClusterRole.Kind, api.RoleBinding.Kind, api.ClusterRoleBinding.Kind:
-		p.pathSegment(".metadata.name", m.Name)
-	default:
-		p.named(".metadata.name", m.Name, validation.IsDNS1123Subdomain)
+	if slices.Contains(names, metav1.FinalizerOrphanDependents) && slices.Contains(names, metav1.FinalizerDeleteDependents) {
+		p.add(api.CodeInvalid, at, "keep one", "orphan and foregroundDeletion exclude each other")
 	}
 }
 
-func (p *problems) labels(path string, labels map[string]string) {
+func (p *problems) validateName(s *strategy, m *object.Meta) {
+	at, name := ".metadata.name", m.Name
+	if name == "" && m.GenerateName != "" {
+		at, name = ".metadata.generateName", m.GenerateName+"x"
+	}
+	switch {
+	case name == "":
+		p.required(at, "")
+	case s.name != nil:
+		p.validateFormat(at, name, s.name)
+	default:
+		p.named(at, name, validation.IsDNS1123Subdomain)
+	}
+}
+
+// limitLength adds a maximum length to a name rule.
+func limitLength(limit int, check func(string) []string) func(string) []string {
+	return func(name string) []string {
+		if len(name) > limit {
+			return []string{fmt.Sprintf("must be no more than %d characters", limit)}
+		}
+		return check(name)
+	}
+}
+
+// warnHostName warns of a valid name from which pods cannot derive a host name.
+func (p *problems) warnHostName(name string) {
+	if !simpleName(name) && len(validation.IsDNS1123Subdomain(name)) == 0 {
+		p.warn(api.CodeInvalid, ".metadata.name", "use at most 63 letters, digits and hyphens", "pods get their host names from it, which cannot have dots or be this long")
+	}
+}
+
+func (p *problems) validateLabels(path string, labels map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		at := api.FieldPath(path, key)
 		p.named(at, key, validation.IsQualifiedName)
@@ -137,13 +96,50 @@ func (p *problems) labels(path string, labels map[string]string) {
 	}
 }
 
-func (p *problems) annotations(path string, annotations map[string]string) {
+func (p *problems) validateAnnotations(path string, annotations map[string]string) {
 	size := 0
 	for _, key := range slices.Sorted(maps.Keys(annotations)) {
-		p.check(api.FieldPath(path, key), key, validation.IsQualifiedName(strings.ToLower(key)))
+		p.validateFormat(api.FieldPath(path, key), strings.ToLower(key), validation.IsQualifiedName)
 		size += len(key) + len(annotations[key])
 	}
 	if size > maxAnnotations {
-		p.invalid(path, "%d bytes of annotations; at most %d", size, maxAnnotations)
+		p.add(api.CodeInvalid, path, "keep large data in a ConfigMap", "has %d bytes and may have %d", size, maxAnnotations)
 	}
+}
+
+func pathSegment(s string) []string {
+	if s == "." || s == ".." || strings.ContainsAny(s, "/%") {
+		return []string{`must not be "." or "..", nor contain "/" or "%"`}
+	}
+	return nil
+}
+
+// validateLabelSelector checks a selector and gives it in a form that can be applied.
+func (p *problems) validateLabelSelector(at string, s *metav1.LabelSelector) (labels.Selector, bool) {
+	if s == nil {
+		return labels.Nothing(), true
+	}
+	before := len(p.list)
+	p.validateLabels(at+".matchLabels", s.MatchLabels)
+	for i, e := range s.MatchExpressions {
+		path := api.IndexPath(at+".matchExpressions", i)
+		p.requireName(path+".key", e.Key, validation.IsQualifiedName)
+		switch e.Operator {
+		default:
+			p.requireEnum(path+".operator", string(e.Operator), "In", "NotIn", "Exists", "DoesNotExist")
+		case metav1.LabelSelectorOpIn, metav1.LabelSelectorOpNotIn:
+			if len(e.Values) == 0 {
+				p.add(api.CodeRequired, path+".values", "", "is required with operator %s", e.Operator)
+			}
+		case metav1.LabelSelectorOpExists, metav1.LabelSelectorOpDoesNotExist:
+			if len(e.Values) > 0 {
+				p.add(api.CodeImmutable, path+".values", "remove it", "has no meaning with operator %s", e.Operator)
+			}
+		}
+		for j, v := range e.Values {
+			p.validateFormat(api.IndexPath(path+".values", j), v, validation.IsValidLabelValue)
+		}
+	}
+	sel, err := metav1.LabelSelectorAsSelector(s)
+	return sel, err == nil && len(p.list) == before
 }

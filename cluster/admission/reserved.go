@@ -22,29 +22,28 @@ func Reserved(k api.Kind, new, old object.Object) []Problem {
 		p.reserved("", "", "only the cluster writes a %s", k.Kind)
 		return p.list
 	}
-	before := &object.Meta{}
-	if !old.IsZero() {
-		before = old.Meta()
-	}
-	m := new.Meta()
+	m, before := new.Meta(), metaOrEmpty(old)
 	p.reservedKeys(".metadata.labels", m.Labels, before.Labels)
 	if k.Kind != api.EventKind.Kind { // node agents tell of refused access in annotations
 		p.reservedKeys(".metadata.annotations", m.Annotations, before.Annotations)
 	}
-	if k.Custom {
-		return p.list
-	}
-	switch k.Kind {
-	case api.Pod.Kind:
-		p.controllerReference(m, before)
-		decode(p, new, func(pod *corev1.Pod) { p.reservedPod(pod, old) })
-	case api.ReplicaSet.Kind, api.Job.Kind:
-		p.controllerReference(m, before)
-		p.reservedTemplate(new, old)
-	case api.Deployment.Kind, api.DaemonSet.Kind, api.StatefulSet.Kind, api.ReplicationController.Kind, api.CronJob.Kind:
-		p.reservedTemplate(new, old)
+	if s := findStrategy(k); s.reserved != nil {
+		s.reserved(p, new, old)
 	}
 	return p.list
+}
+
+func metaOrEmpty(o object.Object) *object.Meta {
+	if o.IsZero() {
+		return &object.Meta{}
+	}
+	return o.Meta()
+}
+
+// reservedOwnerAndTemplate is for workloads that another workload may control.
+func (p *problems) reservedOwnerAndTemplate(new, old object.Object) {
+	p.controllerReference(new.Meta(), metaOrEmpty(old))
+	p.reservedTemplate(new, old)
 }
 
 func (p *problems) reserved(at, hint, format string, args ...any) {

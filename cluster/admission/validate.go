@@ -1,12 +1,18 @@
 package admission
 
 import (
-	corev1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
+	"cmp"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
+
+// Result is the outcome of validating one object.
+type Result struct {
+	// Problems reject the object. Warnings do not.
+	Problems, Warnings []Problem
+}
 
 // Validate reports what is wrong with an object that passed Strict and
 // Default. old is the stored object on update and zero on create.
@@ -16,128 +22,111 @@ func Validate(k api.Kind, new, old object.Object) []Problem {
 
 // ValidateTree is Validate for a caller that has new's tree.
 func ValidateTree(k api.Kind, new object.Object, tree map[string]any, old object.Object) []Problem {
+	return ValidateForWrit(k, new, tree, old).Problems
+}
+
+// ValidateForWrit applies Kubernetes' rules and then Writ's restrictions to an
+// object that passed Strict and Default. old is zero on create. On update,
+// problems that old already has are not reported.
+func ValidateForWrit(k api.Kind, new object.Object, tree map[string]any, old object.Object) Result {
 	p := &problems{}
-	p.meta(k, new)
-	if k.Custom {
-		return p.list // its schema says the rest
+	p.validateObject(k, new, tree)
+	if old.IsZero() {
+		return p.result()
 	}
-	p.list = append(p.list, unhonoured(k, tree)...)
-	p.kind(k, new, tree)
-	if !old.IsZero() {
-		p.immutable(k, new, old)
+	if len(p.list) > 0 {
+		if existing := findStoredProblems(k, old); len(existing) > 0 {
+			// Existing problems must not use up the limit and hide new ones.
+			p = &problems{unlimited: true}
+			p.validateObject(k, new, tree)
+			p.list = dropExisting(p.list, existing)
+		}
 	}
-	return p.list
+	// On update, CodeImmutable tells the planner to replace the object, so only
+	// update rules may use it.
+	for i := range p.list {
+		if p.list[i].Code == api.CodeImmutable {
+			p.list[i].Code = api.CodeInvalid
+		}
+	}
+	if !k.Custom {
+		p.validateMetadataUpdate(new, old)
+	}
+	if s := findStrategy(k); s.update != nil {
+		s.update(p, new, old)
+	}
+	return p.result()
 }
 
-func (p *problems) kind(k api.Kind, o object.Object, t tree) {
-	switch k.Kind {
-	case api.Pod.Kind:
-		decode(p, o, p.pod)
-	case api.Deployment.Kind:
-		decode(p, o, p.deployment)
-	case api.ReplicaSet.Kind:
-		decode(p, o, p.replicaSet)
-	case api.DaemonSet.Kind:
-		decode(p, o, p.daemonSet)
-	case api.StatefulSet.Kind:
-		decode(p, o, p.statefulSet)
-	case api.ReplicationController.Kind:
-		decode(p, o, p.replicationController)
-	case api.Job.Kind:
-		decode(p, o, p.job)
-	case api.CronJob.Kind:
-		decode(p, o, p.cronJob)
-	case api.Service.Kind:
-		decode(p, o, p.service)
-	case api.ConfigMap.Kind:
-		p.configMap(t)
-	case api.Secret.Kind:
-		decode(p, o, p.secret)
-	case api.AdmissionPolicy.Kind:
-		decode(p, o, p.admissionPolicy)
-	case api.PolicyBinding.Kind:
-		decode(p, o, p.policyBinding)
-	case api.Autoscaler.Kind:
-		decode(p, o, p.autoscaler)
-	case api.PriorityClass.Kind:
-		decode(p, o, p.priorityClass)
-	case api.DisruptionBudget.Kind:
-		decode(p, o, p.disruptionBudget)
-	case api.NetworkPolicy.Kind:
-		decode(p, o, p.networkPolicy)
-	case api.ResourceQuota.Kind:
-		decode(p, o, p.resourceQuota)
-	case api.LimitRange.Kind:
-		decode(p, o, p.limitRange)
-	case api.EndpointSlice.Kind:
-		decode(p, o, p.endpointSlice)
-	case api.Node.Kind:
-		decode(p, o, p.node)
-	case api.Lease.Kind:
-		decode(p, o, p.lease)
-	case api.EventKind.Kind:
-		decode(p, o, p.event)
-	case api.Role.Kind:
-		decode(p, o, p.role)
-	case api.ClusterRole.Kind:
-		decode(p, o, p.clusterRole)
-	case api.RoleBinding.Kind:
-		decode(p, o, func(b *rbacv1.RoleBinding) { p.binding(b.RoleRef, b.Subjects, true) })
-	case api.ClusterRoleBinding.Kind:
-		decode(p, o, func(b *rbacv1.ClusterRoleBinding) { p.binding(b.RoleRef, b.Subjects, false) })
-	case api.DependencyKind.Kind:
-		decode(p, o, p.dependency)
-	case api.SourceKind.Kind:
-		decode(p, o, p.gitSource)
-	case api.ReleaseKind.Kind:
-		decode(p, o, p.release)
-	case api.RevisionKind.Kind:
-		decode(p, o, p.releaseRevision)
+func (p *problems) validateObject(k api.Kind, o object.Object, t tree) {
+	s := findStrategy(k)
+	if s != &genericStrategy {
+		p.validateSchema(k, t)
 	}
+	if !k.Namespaced && o.Namespace() != "" {
+		p.add(api.CodeInvalid, ".metadata.namespace", "remove it", "a %s has no namespace", k.Kind)
+	}
+	p.validateMetadata(k, s, o.Meta())
+	if s.validate != nil {
+		s.validate(p, o, t)
+	}
+	p.rejectUnsupported(s, o, t)
 }
 
-// decode hands the typed form of o to check, or reports why there is none.
-func decode[T any](p *problems, o object.Object, check func(*T)) {
-	v, err := api.Decode[T](o)
-	if err != nil {
+// ValidateForKubernetes validates a document as written: it applies the schema,
+// the defaults and Kubernetes' rules, but not Writ's restrictions. k need not
+// be served by Writ. Of a custom kind only the metadata is validated.
+func ValidateForKubernetes(k api.Kind, o object.Object) Result {
+	p, t := &problems{}, o.Tree()
+	p.validateSchema(k, t)
+	if k.GVK() == AutoscalerV1.GVK() {
+		k = api.Autoscaler
+		ConvertAutoscalerToV2(t)
+	}
+	s := findStrategy(k)
+	p.validateMetadata(k, s, o.Meta())
+	if s.validate == nil || slices.ContainsFunc(p.list, func(x Problem) bool { return x.Code == api.CodeType }) {
+		return p.result()
+	}
+	DefaultTree(k, t)
+	if full, err := object.FromTree(t); err != nil {
 		p.invalid("", "%v", err)
+	} else {
+		s.validate(p, full, t)
+	}
+	RestorePaths(o, p.list)
+	return p.result()
+}
+
+// RestorePaths points problems at the fields of the document as written, where
+// defaulting or version conversion moved a value.
+func RestorePaths(written object.Object, list []Problem) {
+	if len(list) == 0 {
 		return
 	}
-	check(v)
+	moved := map[string]string{}
+	if api.Secret.Is(written) {
+		for key := range tree(written.Tree()).sub("stringData") {
+			moved[api.FieldPath(".data", key)] = api.FieldPath(".stringData", key)
+		}
+	}
+	if isAutoscalerV1(written) {
+		moved[".spec.metrics[0].resource.target.averageUtilization"] = ".spec." + targetCPUField
+	}
+	for i := range list {
+		list[i].Path = cmp.Or(moved[list[i].Path], list[i].Path)
+	}
 }
 
 // ValidateStatus reports what is wrong with a status update; only the status
 // of new counts.
 func ValidateStatus(k api.Kind, new, old object.Object) []Problem {
 	p := &problems{}
-	if k.Kind != api.Pod.Kind || k.Custom {
-		return nil
+	if old.IsZero() {
+		old = new
 	}
-	decode(p, new, func(pod *corev1.Pod) {
-		seen := map[corev1.PodConditionType]bool{}
-		for i, c := range pod.Status.Conditions {
-			at := api.IndexPath(".status.conditions", i)
-			if c.Type == "" {
-				p.required(at+".type", "")
-			}
-			if seen[c.Type] {
-				p.duplicate(at+".type", c.Type)
-			}
-			seen[c.Type] = true
-		}
-		if old.IsZero() {
-			return
-		}
-		decode(p, old, func(was *corev1.Pod) {
-			if terminal(was.Status.Phase) && pod.Status.Phase != was.Status.Phase {
-				p.add(api.CodeImmutable, ".status.phase", "", "a pod that has %s stays so", was.Status.Phase)
-			}
-			if ip := was.Status.PodIP; ip != "" && pod.Status.PodIP != "" && pod.Status.PodIP != ip {
-				p.add(api.CodeImmutable, ".status.podIP", "", "a pod keeps its address %s", ip)
-			}
-		})
-	})
+	if s := findStrategy(k); s.status != nil {
+		s.status(p, new, old)
+	}
 	return p.list
 }
-
-func terminal(p corev1.PodPhase) bool { return p == corev1.PodSucceeded || p == corev1.PodFailed }

@@ -21,7 +21,7 @@ spec: {podSelector: {}}`
 	}{
 		{``, nil},
 		{`spec: {ingress: [{}], egress: [{}], policyTypes: [Egress]}`, nil},
-		{`spec: {podSelector: {matchExpressions: [{key: a, operator: In}]}}`, []string{`.spec.podSelector: values: Invalid value: null: for 'in', 'notin' operators, values set can't be empty`}},
+		{`spec: {podSelector: {matchExpressions: [{key: a, operator: In}]}}`, []string{`.spec.podSelector.matchExpressions[0].values: is required with operator In`}},
 		{`spec: {ingress: [{ports: [{endPort: 9}, {port: 9, endPort: 8}, {port: web, endPort: 9}, {port: 70000}, {port: a_b}]}]}`, []string{
 			`.spec.ingress[0].ports[0].endPort: may not be specified when port is not specified; add port`,
 			`.spec.ingress[0].ports[1].endPort: must be greater than or equal to port 9, but is 8`,

@@ -16,10 +16,8 @@ func Warnings(k api.Kind, o object.Object) []string {
 	if t, at := api.PodTemplate(o); t != nil {
 		w.podSpec(at+".spec", &t.Spec)
 	}
-	if k.GVK() == api.Service.GVK() {
-		if s, err := api.Decode[corev1.Service](o); err == nil && len(s.Spec.Selector) == 0 {
-			w.add(".spec.selector", "a Service without a selector has no endpoints in Writ")
-		}
+	if s := findStrategy(k); s.warnings != nil {
+		s.warnings(w, o)
 	}
 	return w.list
 }

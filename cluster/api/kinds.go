@@ -117,7 +117,8 @@ var (
 
 // Kinds is every kind served, in apply order: what others need comes first.
 var Kinds = []Kind{
-	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy, Service, EndpointSlice,
+	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
+	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, EndpointSlice, IngressClass, Ingress,
 	DependencyKind, GrantKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, EventKind, ReleaseKind, RevisionKind, SourceKind,
 }
 

@@ -16,6 +16,7 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -193,6 +194,12 @@ func duplicates(strict []error, validation string) ([]string, error) {
 func (c *call) complete(tree map[string]any, k api.Kind) (changed bool, err error) {
 	if changed, err = complete(tree, c.info, c.as(k)); err != nil || c.alias == nil {
 		return changed, err
+	}
+	if c.alias.GVK() == admission.AutoscalerV1.GVK() && c.info.query.Get("fieldValidation") == registry.Strict {
+		// After conversion, a field that only v2 has would pass.
+		if problems := admission.StrictTree(c.alias.Kind, tree); len(problems) > 0 {
+			return false, api.Invalid(c.alias.Kind, c.info.name, problems)
+		}
 	}
 	c.alias.In(tree)
 	return true, nil

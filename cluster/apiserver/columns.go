@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -96,7 +97,12 @@ var printers = map[string]printer{
 		}
 		return []any{v.Name, v.Spec.ConsumerNamespace + "/" + v.Spec.Consumer, v.Spec.ServiceNamespace + "/" + v.Spec.ServiceName, orNone(v.Spec.ClusterIP), len(v.Spec.From), ends, age(o, now)}
 	})},
-	"Source": {sourceColumns, typed(sourceCells)},
+	"Ingress":               ingressPrinter,
+	"IngressClass":          ingressClassPrinter,
+	"PersistentVolumeClaim": claimPrinter,
+	"PersistentVolume":      volumePrinter,
+	"StorageClass":          storageClassPrinter,
+	"Source":                {sourceColumns, typed(sourceCells)},
 	"Release": {[]column{colName, count("Revision"), text("Digest"), count("Objects"), text("Applied"), wideText("By"), colAge}, typed(func(v *api.Release, o object.Object, now time.Time) []any {
 		return []any{v.Name, v.Spec.Revision, shortDigest(v.Spec.Digest), len(v.Spec.Inventory), since(v.Spec.AppliedAt.Time, now), v.Spec.AppliedBy, age(o, now)}
 	})},
@@ -248,6 +254,13 @@ func serviceCells(v *corev1.Service, o object.Object, now time.Time) []any {
 	external := "<none>"
 	if v.Spec.Type == corev1.ServiceTypeExternalName {
 		external = v.Spec.ExternalName
+	}
+	if v.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		var addresses []string
+		for _, a := range v.Status.LoadBalancer.Ingress {
+			addresses = append(addresses, cmp.Or(a.IP, a.Hostname))
+		}
+		external = cmp.Or(strings.Join(addresses, ","), "<pending>")
 	}
 	var ports []string
 	for _, p := range v.Spec.Ports {

@@ -29,7 +29,11 @@ type description struct {
 
 // kindsWith is everything that is served.
 func kindsWith(set *custom.Set) []api.Kind {
-	kinds := append(slices.Clone(api.Kinds), registry.EventAlias.Kind, api.Definition)
+	kinds := slices.Clone(api.Kinds)
+	for _, a := range registry.Aliases {
+		kinds = append(kinds, a.Kind)
+	}
+	kinds = append(kinds, api.Definition)
 	for _, c := range set.Kinds() {
 		for _, version := range c.Versions {
 			kinds = append(kinds, c.In(version))

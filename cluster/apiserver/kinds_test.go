@@ -48,6 +48,11 @@ func TestKubectlKinds(t *testing.T) {
 		"ClusterRole":                      `rules: [{apiGroups: [""], resources: [pods], verbs: [get]}]`,
 		"RoleBinding":                      `{roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: a}, subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: jane}]}`,
 		"ClusterRoleBinding":               `{roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}, subjects: [{kind: ServiceAccount, name: default, namespace: default}]}`,
+		"Ingress":                          `spec: {defaultBackend: {service: {name: a, port: {number: 80}}}}`,
+		"IngressClass":                     `spec: {controller: example.com/ingress}`,
+		"StorageClass":                     `provisioner: example.com/disk`,
+		"PersistentVolumeClaim":            `spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`,
+		"PersistentVolume":                 `spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, local: {path: /a}, nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: a, operator: Exists}]}]}}}`,
 		"Namespace":                        ``,
 		"ServiceAccount":                   ``,
 	}

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // TestTableParts: they are what encoding/json makes of the table.
@@ -31,6 +34,23 @@ func TestTableParts(t *testing.T) {
 		}
 		if got := bytes.Join(parts, nil); string(got) != string(bytes.TrimSpace(want.Bytes())) {
 			t.Errorf("got  %s\nwant %s", got, want.Bytes())
+		}
+	}
+}
+
+func TestEveryKindHasColumns(t *testing.T) {
+	for _, k := range api.Kinds {
+		p, ok := printers[k.Kind]
+		if !ok {
+			t.Errorf("%s has no entry in printers", k.Kind)
+			continue
+		}
+		o, err := api.Encode(k, k.New())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if cells, err := p.cells(o, time.Now()); err != nil || len(cells) != len(p.columns) {
+			t.Errorf("%s: %d cells for %d columns: %v", k.Kind, len(cells), len(p.columns), err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -37,14 +38,16 @@ func (v *virtualResource) supported() []string {
 
 // virtuals are they, by group/version/resource.
 var virtuals = map[string]virtualResource{
-	api.Group + "/" + api.Version + "/transactions":     {kind: "Transaction", singular: "transaction", handle: (*Server).transact},
-	"metrics.k8s.io/v1beta1/nodes":                      {kind: "NodeMetrics", singular: "", verbs: []string{"get", "list"}, handle: (*Server).nodeMetrics},
-	"metrics.k8s.io/v1beta1/pods":                       {kind: "PodMetrics", singular: "", namespaced: true, verbs: []string{"get", "list"}, handle: (*Server).podMetrics},
-	api.Group + "/" + api.Version + "/changes":          {kind: "Change", singular: "change", namespaced: true, verbs: []string{"list"}, handle: (*Server).changes},
-	"/v1/endpoints":                                     lacking("Endpoints", "ep", true, "use an EndpointSlice"),
-	"/v1/persistentvolumeclaims":                        lacking("PersistentVolumeClaim", "pvc", true, "volumes are ConfigMaps, Secrets and emptyDir"),
-	"/v1/persistentvolumes":                             lacking("PersistentVolume", "pv", false, "volumes are ConfigMaps, Secrets and emptyDir"),
-	"networking.k8s.io/v1/ingresses":                    lacking("Ingress", "ing", true, "publish ports with a Service of type NodePort"),
+	api.Group + "/" + api.Version + "/transactions": {kind: "Transaction", singular: "transaction", handle: (*Server).transact},
+	"metrics.k8s.io/v1beta1/nodes":                  {kind: "NodeMetrics", singular: "", verbs: []string{"get", "list"}, handle: (*Server).nodeMetrics},
+	"metrics.k8s.io/v1beta1/pods":                   {kind: "PodMetrics", singular: "", namespaced: true, verbs: []string{"get", "list"}, handle: (*Server).podMetrics},
+	api.Group + "/" + api.Version + "/changes":      {kind: "Change", singular: "change", namespaced: true, verbs: []string{"list"}, handle: (*Server).changes},
+	"/v1/endpoints":                                 unsupportedKind("Endpoints", true, "use an EndpointSlice", "ep"),
+
+	"admissionregistration.k8s.io/v1/mutatingwebhookconfigurations":   unsupportedKind("MutatingWebhookConfiguration", false, admission.HintTargetKube),
+	"admissionregistration.k8s.io/v1/validatingwebhookconfigurations": unsupportedKind("ValidatingWebhookConfiguration", false, admission.HintTargetKube),
+	"apiregistration.k8s.io/v1/apiservices":                           unsupportedKind("APIService", false, admission.HintTargetKube),
+
 	"authentication.k8s.io/v1/selfsubjectreviews":       {kind: "SelfSubjectReview", singular: "selfsubjectreview", handle: (*Server).selfSubjectReview},
 	"authentication.k8s.io/v1/tokenreviews":             {kind: "TokenReview", singular: "tokenreview", handle: (*Server).tokenReview},
 	"authorization.k8s.io/v1/selfsubjectaccessreviews":  {kind: "SelfSubjectAccessReview", singular: "selfsubjectaccessreview", handle: (*Server).selfSubjectAccessReview},

@@ -54,6 +54,8 @@ func Resources(q *corev1.ResourceQuota) []schema.GroupResource {
 			r = schema.ParseGroupResource(rest)
 		} else if slices.Contains(counted, base) {
 			r.Resource = base
+		} else if name == corev1.ResourceRequestsStorage {
+			r.Resource = api.PersistentVolumeClaim.Resource
 		}
 		if !slices.Contains(out, r) {
 			out = append(out, r)

@@ -58,6 +58,11 @@ func usage(k api.Kind, o object.Object) corev1.ResourceList {
 				count("services.loadbalancers", 1)
 			}
 		}
+	case api.PersistentVolumeClaim.Kind:
+		count(k.Resource, 1)
+		if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil {
+			out[corev1.ResourceRequestsStorage] = c.Spec.Resources.Requests.Storage().DeepCopy()
+		}
 	default:
 		count(k.Resource, 1)
 	}

@@ -34,8 +34,8 @@ func urls(paths ...string) rbacv1.PolicyRule {
 // The resources of namespaces that people work with, by group. Secrets are not
 // among what may be viewed: who reads a Secret can act for its owner.
 var (
-	coreView  = []string{"configmaps", "events", "limitranges", "pods", "pods/log", "pods/status", "replicationcontrollers", "replicationcontrollers/scale", "replicationcontrollers/status", "resourcequotas", "resourcequotas/status", "serviceaccounts", "services", "services/status", "namespaces", "namespaces/status"}
-	coreEdit  = []string{"configmaps", "events", "pods", "replicationcontrollers", "replicationcontrollers/scale", "secrets", "serviceaccounts", "services"}
+	coreView  = []string{"configmaps", "events", "limitranges", "persistentvolumeclaims", "persistentvolumeclaims/status", "pods", "pods/log", "pods/status", "replicationcontrollers", "replicationcontrollers/scale", "replicationcontrollers/status", "resourcequotas", "resourcequotas/status", "serviceaccounts", "services", "services/status", "namespaces", "namespaces/status"}
+	coreEdit  = []string{"configmaps", "events", "persistentvolumeclaims", "pods", "replicationcontrollers", "replicationcontrollers/scale", "secrets", "serviceaccounts", "services"}
 	coreRun   = []string{"pods/attach", "pods/exec", "pods/portforward", "pods/eviction"}
 	appsView  = []string{"controllerrevisions", "daemonsets", "daemonsets/status", "deployments", "deployments/scale", "deployments/status", "replicasets", "replicasets/scale", "replicasets/status", "statefulsets", "statefulsets/scale", "statefulsets/status"}
 	appsEdit  = []string{"daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale", "statefulsets", "statefulsets/scale"}
@@ -62,7 +62,7 @@ var aggregated = []struct {
 		rule(read, "events.k8s.io", "events"),
 		rule([]string{"get", "list"}, "metrics.k8s.io", "pods"),
 		rule(read, "autoscaling", "horizontalpodautoscalers", "horizontalpodautoscalers/status"),
-		rule(read, "networking.k8s.io", "networkpolicies"),
+		rule(read, "networking.k8s.io", "ingresses", "ingresses/status", "networkpolicies"),
 		rule(read, "policy", "poddisruptionbudgets", "poddisruptionbudgets/status"),
 		rule(read, api.Group, writView...),
 	}},
@@ -76,7 +76,7 @@ var aggregated = []struct {
 		rule(write, "batch", batchEdit...),
 		rule(write, "events.k8s.io", "events"),
 		rule(write, "autoscaling", "horizontalpodautoscalers"),
-		rule(write, "networking.k8s.io", "networkpolicies"),
+		rule(write, "networking.k8s.io", "ingresses", "networkpolicies"),
 		rule(write, "policy", "poddisruptionbudgets"),
 		rule(write, api.Group, writEdit...),
 		rule(slices.Concat(read, write), "coordination.k8s.io", "leases"),

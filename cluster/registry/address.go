@@ -146,19 +146,12 @@ func (t *tx) pick(p pool, uid string) (string, error) {
 
 // allocate gives next the addresses its kind has. live is zero on create.
 func (t *tx) allocate(k api.Kind, next, live object.Object) (object.Object, error) {
-	var allocate func(k api.Kind, next, live object.Object, tree map[string]any) error
-	switch k.GVK().GroupKind() {
-	case api.Service.GVK().GroupKind():
-		allocate = t.allocateService
-	case api.Node.GVK().GroupKind():
-		allocate = t.allocateNode
-	case api.Pod.GVK().GroupKind():
-		allocate = t.bindPod
-	default:
+	allocate := findHooks(k.Group, k.Kind).allocate
+	if allocate == nil {
 		return next, nil
 	}
 	tree := next.Tree()
-	if err := allocate(k, next, live, tree); err != nil {
+	if err := allocate(t, k, next, live, tree); err != nil {
 		return next, err
 	}
 	return object.FromTree(tree)
@@ -264,26 +257,31 @@ func setCondition(status, c map[string]any) {
 
 // release gives back what a removed object held.
 func (t *tx) release(k api.Kind, o object.Object) {
-	tree, uid := o.Tree(), o.Meta().UID
-	spec := child(tree, "spec")
-	switch k.GVK().GroupKind() {
-	case api.Service.GVK().GroupKind():
-		ips, ports := serviceAddresses(spec)
-		for _, ip := range ips {
-			t.give(clusterIPPool, ip, uid)
-		}
-		for _, port := range ports {
-			t.give(nodePortPool, port, uid)
-		}
-	case api.Node.GVK().GroupKind():
-		if cidr, _ := spec["podCIDR"].(string); cidr != "" {
-			t.give(podCIDRPool, cidrName(cidr), uid)
-		}
-	case api.Pod.GVK().GroupKind():
-		ip, _ := child(tree, "status")["podIP"].(string)
-		if p, err := podPool(ip24(ip)); err == nil {
-			t.give(p, ip, uid)
-		}
+	if release := findHooks(k.Group, k.Kind).release; release != nil {
+		release(t, o.Meta().UID, o.Tree())
+	}
+}
+
+func (t *tx) releaseService(uid string, tree map[string]any) {
+	ips, ports := serviceAddresses(child(tree, "spec"))
+	for _, ip := range ips {
+		t.give(clusterIPPool, ip, uid)
+	}
+	for _, port := range ports {
+		t.give(nodePortPool, port, uid)
+	}
+}
+
+func (t *tx) releaseNode(uid string, tree map[string]any) {
+	if cidr, _ := child(tree, "spec")["podCIDR"].(string); cidr != "" {
+		t.give(podCIDRPool, cidrName(cidr), uid)
+	}
+}
+
+func (t *tx) releasePod(uid string, tree map[string]any) {
+	ip, _ := child(tree, "status")["podIP"].(string)
+	if p, err := podPool(ip24(ip)); err == nil {
+		t.give(p, ip, uid)
 	}
 }
 

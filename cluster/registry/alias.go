@@ -6,17 +6,20 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Alias is a kind in a form beside the one in which it is stored: in another
-// version, or in another group. The forms differ in names only.
+// version, or in another group.
 type Alias struct {
 	api.Kind
 	Stored api.Kind
 	// names are those of fields, by what they are in the stored form.
 	names map[string]string
+	// toStored and fromStored convert forms that differ in more than names.
+	toStored, fromStored func(map[string]any)
 }
 
 // EventAlias is what newer programs write of the same Events.
@@ -30,11 +33,19 @@ var EventAlias = &Alias{
 	},
 }
 
+// Aliases are the other forms in which built-in kinds are served.
+var Aliases = []*Alias{
+	EventAlias,
+	{Kind: admission.AutoscalerV1, Stored: api.Autoscaler, toStored: admission.ConvertAutoscalerToV2, fromStored: admission.ConvertAutoscalerToV1},
+}
+
 // Serve finds the kind of a resource as it is stored, and the alias by which it
 // was asked for; nil when that is the stored form.
 func (r *Registry) Serve(group, version, resource string) (api.Kind, *Alias, bool) {
-	if a := EventAlias; group == a.Group && version == a.Version && resource == a.Resource {
-		return a.Stored, a, true
+	for _, a := range Aliases {
+		if group == a.Group && version == a.Version && resource == a.Resource {
+			return a.Stored, a, true
+		}
 	}
 	k, ok := r.ByResource(group, resource)
 	if !ok || !k.Custom {
@@ -53,6 +64,9 @@ func (r *Registry) Serve(group, version, resource string) (api.Kind, *Alias, boo
 // Out returns a stored object in this form.
 func (a *Alias) Out(o object.Object) object.Object {
 	tree := o.Tree()
+	if a.fromStored != nil {
+		a.fromStored(tree)
+	}
 	for stored, name := range a.names {
 		rename(tree, stored, name)
 	}
@@ -71,6 +85,9 @@ func (a *Alias) In(tree map[string]any) {
 	}
 	if tree["apiVersion"] == a.APIVersion() {
 		tree["apiVersion"] = a.Stored.APIVersion()
+		if a.toStored != nil {
+			a.toStored(tree)
+		}
 	}
 }
 

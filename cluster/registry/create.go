@@ -54,8 +54,8 @@ func (t *tx) createShaped(k api.Kind, tree map[string]any, own func(api.Kind, ma
 	if err := own(k, tree); err != nil {
 		return outcome{}, err
 	}
-	if k.GVK() == api.Job.GVK() {
-		if err := selectPods(tree); err != nil {
+	if prepare := findHooks(k.Group, k.Kind).prepare; prepare != nil {
+		if err := prepare(t, tree); err != nil {
 			return outcome{}, err
 		}
 	}
@@ -94,12 +94,8 @@ func (t *tx) stamp(k api.Kind, tree map[string]any) {
 	if k.Status && k.GVK() != api.Node.GVK() {
 		delete(tree, "status")
 	}
-	switch k.GVK().GroupKind() {
-	case api.Pod.GVK().GroupKind():
-		tree["status"] = map[string]any{"phase": "Pending"}
-	case api.Namespace.GVK().GroupKind():
-		child(tree, "spec")["finalizers"] = []any{namespaceFinalizer}
-		tree["status"] = map[string]any{"phase": "Active"}
+	if phase := findHooks(k.Group, k.Kind).initialPhase; phase != "" {
+		tree["status"] = map[string]any{"phase": phase}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	kjson "sigs.k8s.io/json"
 
 	"github.com/writ-dev/writ/cluster/admission"
@@ -186,11 +187,6 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 	if k.Custom {
 		return t.admitCustom(k, tree, old)
 	}
-	if k.GVK() == api.Pod.GVK() && old.IsZero() {
-		if err := t.prioritise(tree); err != nil {
-			return object.Object{}, err
-		}
-	}
 	if isDefinition(k.Group, k.Kind) {
 		if err := t.admitDefinition(tree, old); err != nil {
 			return object.Object{}, err
@@ -220,19 +216,38 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 			return o, invalid(k, keyName(o), ps)
 		}
 	}
-	if ps := admission.ValidateTree(k, o, tree, old); len(ps) > 0 {
+	found := admission.ValidateForWrit(k, o, tree, old)
+	if ps := t.dropInherited(found.Problems, o, old); len(ps) > 0 {
 		return o, invalid(k, keyName(o), ps)
 	}
 	if err := limited(k, o, ranges); err != nil {
 		return o, err
 	}
-	if k.GVK() == api.PriorityClass.GVK() {
-		if err := t.oneDefault(o); err != nil {
+	if validate := findHooks(k.Group, k.Kind).validate; validate != nil {
+		if err := validate(t, o, old); err != nil {
 			return o, err
 		}
 	}
+	for _, w := range found.Warnings {
+		t.warnings = append(t.warnings, w.String())
+	}
 	t.warnings = append(t.warnings, admission.Warnings(k, o)...)
 	return o, nil
+}
+
+// dropInherited excuses the problems that a controller copied from the stored
+// owner of a new object.
+func (t *tx) dropInherited(problems []admission.Problem, o, old object.Object) []admission.Problem {
+	ref := o.Controller()
+	if len(problems) == 0 || ref == nil || !old.IsZero() || !t.u.system() {
+		return problems
+	}
+	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
+	owner, ok := t.get(object.Key{Group: group, Kind: ref.Kind, Namespace: o.Namespace(), Name: ref.Name})
+	if !ok {
+		return problems
+	}
+	return admission.DropInherited(problems, owner)
 }
 
 // dropNulls removes null fields: in Kubernetes null means absent.

@@ -17,6 +17,9 @@ import (
 // remains says in the status of a namespace that is going what it waits for, in
 // Kubernetes' words.
 func (t *tx) remains(o object.Object) error {
+	if o.Meta().DeletionTimestamp == "" {
+		return nil
+	}
 	ns, err := api.Decode[corev1.Namespace](o)
 	if err != nil {
 		return apierrors.NewInternalError(err)
@@ -58,4 +61,21 @@ func (t *tx) remains(o object.Object) error {
 	say(corev1.NamespaceContentRemaining, "SomeResourcesRemain", "Some resources are remaining: ", "%s has %d resource instances", objects)
 	say(corev1.NamespaceFinalizersRemaining, "SomeFinalizersRemain", "Some content in the namespace has finalizers remaining: ", "%s in %d resource instances", finalizers)
 	return t.stageStatus(o, s)
+}
+
+func (t *tx) prepareNamespace(tree map[string]any) error {
+	child(tree, "spec")["finalizers"] = []any{namespaceFinalizer}
+	return nil
+}
+
+func (t *tx) carryNamespace(tree, was map[string]any) {
+	child(metadata(tree), "labels")[corev1.LabelMetadataName] = treeName(was)
+	if !t.u.system() {
+		copyField(child(tree, "spec"), child(was, "spec"), "finalizers")
+	}
+}
+
+func (t *tx) isNamespaceInUse(tree map[string]any) bool {
+	finalizers, _ := child(tree, "spec")["finalizers"].([]any)
+	return len(finalizers) > 0 || t.inhabited(treeName(tree))
 }

@@ -74,7 +74,7 @@ func (t *tx) defaultClass() *schedulingv1.PriorityClass {
 }
 
 // oneDefault refuses a second default class.
-func (t *tx) oneDefault(o object.Object) error {
+func (t *tx) oneDefault(o, _ object.Object) error {
 	c, err := api.Decode[schedulingv1.PriorityClass](o)
 	if err != nil {
 		return apierrors.NewInternalError(err)

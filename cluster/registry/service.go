@@ -33,9 +33,42 @@ func hasNodePorts(spec map[string]any) bool {
 	return spec["type"] == "NodePort" || spec["type"] == "LoadBalancer"
 }
 
-// carryService keeps the live addresses where an update leaves them out. Who
+func (t *tx) carryService(tree, was map[string]any) {
+	spec, old := child(tree, "spec"), child(was, "spec")
+	carryServiceAddresses(spec, old)
+	if spec["type"] == old["type"] {
+		return
+	}
+	// A change of type drops the unchanged fields that the new type cannot have.
+	drop := func(names ...string) {
+		for _, name := range names {
+			if reflect.DeepEqual(spec[name], old[name]) {
+				delete(spec, name)
+			}
+		}
+	}
+	if old["type"] == "LoadBalancer" {
+		drop("allocateLoadBalancerNodePorts")
+		tree["status"] = map[string]any{"loadBalancer": map[string]any{}}
+	}
+	if !hasClusterIP(spec) {
+		drop("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy")
+	}
+	if hasNodePorts(old) && !hasNodePorts(spec) {
+		drop("externalTrafficPolicy")
+		_, allocated := serviceAddresses(old)
+		ports, _ := spec["ports"].([]any)
+		for _, p := range ports {
+			if port, _ := p.(map[string]any); slices.Contains(allocated, strconv.Itoa(number(port["nodePort"]))) {
+				delete(port, "nodePort")
+			}
+		}
+	}
+}
+
+// carryServiceAddresses keeps the live addresses where an update leaves them out. Who
 // changes clusterIP alone, as old clients do, means clusterIPs too.
-func carryService(spec, was map[string]any) {
+func carryServiceAddresses(spec, was map[string]any) {
 	if ip, _ := spec["clusterIP"].(string); ip != "" && ip != was["clusterIP"] && reflect.DeepEqual(spec["clusterIPs"], was["clusterIPs"]) {
 		spec["clusterIPs"] = []any{ip}
 	}

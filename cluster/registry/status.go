@@ -2,7 +2,6 @@ package registry
 
 import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -18,24 +17,11 @@ func (t *tx) statuses(outs []outcome, errs []error) {
 		if s == nil || s.next.IsZero() || o.removed {
 			continue
 		}
-		switch (schema.GroupKind{Group: o.key.Group, Kind: o.key.Kind}) {
-		case api.AdmissionPolicy.GVK().GroupKind():
-			if err := t.typeCheck(s.next); err != nil {
+		if status := findHooks(o.key.Group, o.key.Kind).status; status != nil {
+			if err := status(t, s.next); err != nil {
 				errs[i] = err
 			}
-		case api.DisruptionBudget.GVK().GroupKind():
-			if err := t.disruptions(s.next); err != nil {
-				errs[i] = err
-			}
-		case api.Namespace.GVK().GroupKind():
-			if s.next.Meta().DeletionTimestamp == "" {
-				continue
-			}
-			if err := t.remains(s.next); err != nil {
-				errs[i] = err
-			}
-		case api.ResourceQuota.GVK().GroupKind():
-		default:
+		} else if !api.ResourceQuota.Is(s.next) {
 			continue
 		}
 		o.object = s.next

@@ -127,27 +127,8 @@ func (t *tx) carry(k api.Kind, tree, was map[string]any) {
 	if k.Status {
 		copyField(tree, was, "status")
 	}
-	switch k.GVK().GroupKind() {
-	case api.Namespace.GVK().GroupKind():
-		child(m, "labels")["kubernetes.io/metadata.name"] = old["name"]
-		if !t.u.system() {
-			copyField(child(tree, "spec"), child(was, "spec"), "finalizers")
-		}
-	case api.Pod.GVK().GroupKind():
-		spec, oldSpec := child(tree, "spec"), child(was, "spec")
-		for _, f := range []string{"priority", "preemptionPolicy", "priorityClassName"} {
-			if spec[f] == nil {
-				copyField(spec, oldSpec, f)
-			}
-		}
-	case api.Service.GVK().GroupKind():
-		carryService(child(tree, "spec"), child(was, "spec"))
-	case api.Node.GVK().GroupKind():
-		spec, oldSpec := child(tree, "spec"), child(was, "spec")
-		if spec["podCIDR"] == nil {
-			copyField(spec, oldSpec, "podCIDR")
-			copyField(spec, oldSpec, "podCIDRs")
-		}
+	if carry := findHooks(k.Group, k.Kind).carry; carry != nil {
+		carry(t, tree, was)
 	}
 }
 
@@ -207,16 +188,8 @@ func (t *tx) goes(k api.Kind, o object.Object) bool {
 	if o.Meta().DeletionTimestamp == "" || len(o.Meta().Finalizers) > 0 {
 		return false
 	}
-	tree := o.Tree()
-	switch k.GVK().GroupKind() {
-	case api.Namespace.GVK().GroupKind():
-		f, _ := child(tree, "spec")["finalizers"].([]any)
-		return len(f) == 0 && !t.inhabited(o.Name())
-	case api.Pod.GVK().GroupKind():
-		grace, ok := metadata(tree)["deletionGracePeriodSeconds"].(json.Number)
-		return !ok || grace == "0"
-	}
-	return true
+	held := findHooks(k.Group, k.Kind).held
+	return held == nil || !held(t, o.Tree())
 }
 
 // updateStatus stages only the status of o.

@@ -211,6 +211,9 @@ func (c *checker) enum(s *Schema, at place, v any) {
 	if len(s.Enum) == 0 {
 		return
 	}
+	if _, ok := v.(string); ok && slices.Contains(s.Enum, v) {
+		return
+	}
 	want := canonical(v)
 	if slices.ContainsFunc(s.Enum, func(e any) bool { return canonical(e) == want }) {
 		return

@@ -3,7 +3,6 @@ package structural
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -22,6 +21,11 @@ const maxProblems = 100
 // types are checked.
 func (s *Schema) Validate(kind string, v any) []api.Problem {
 	c := checker{kind: kind}
+	// Most values are valid, and finding that out needs no paths.
+	if c.value(s, place{pathless: true}, v); len(c.problems) == 0 {
+		return nil
+	}
+	c.problems = nil
 	c.value(s, place{}, v)
 	return c.problems
 }
@@ -37,18 +41,26 @@ type place struct {
 	// part says that unknown members are another schema's business: inside of
 	// allOf, anyOf, oneOf and not.
 	part bool
+	// pathless skips building paths and sorting keys.
+	pathless bool
 }
 
 func (p place) field(name string) place {
 	if p.path == "" && name == "status" && !p.part {
 		p.loose = true
 	}
+	if p.pathless {
+		p.path, p.name = ".", name
+		return p
+	}
 	p.path, p.name = api.FieldPath(p.path, name), name
 	return p
 }
 
 func (p place) index(i int) place {
-	p.path = api.IndexPath(p.path, i)
+	if !p.pathless {
+		p.path = api.IndexPath(p.path, i)
+	}
 	return p
 }
 
@@ -115,7 +127,14 @@ func (c *checker) typed(s *Schema, at place, v any) bool {
 }
 
 func (c *checker) object(s *Schema, at place, m map[string]any) {
-	for _, key := range slices.Sorted(maps.Keys(m)) {
+	keys := make([]string, 0, 16)
+	for key := range m {
+		keys = append(keys, key)
+	}
+	if !at.pathless {
+		slices.Sort(keys)
+	}
+	for _, key := range keys {
 		if c.full() {
 			return
 		}

@@ -26,10 +26,7 @@ import (
 // these as well: see 'make kube'.
 func TestKube(t *testing.T) {
 	t.Run("writ", func(t *testing.T) {
-		dir := t.TempDir()
-		kubeconfig := filepath.Join(dir, "data", "admin.kubeconfig")
-		ended := serve(t, dir, filepath.Join(binDir, "writ"), "server", "--data", filepath.Join(dir, "data"), "--listen", "127.0.0.1:0")
-		ready(t, kubeconfig, ended)
+		kubeconfig := startWritServer(t)
 		testscript.Run(t, scripts(t, "testdata/kube", map[string]string{"KUBECONFIG": kubeconfig}))
 	})
 	bin := os.Getenv("WRIT_KUBE")
@@ -39,6 +36,15 @@ func TestKube(t *testing.T) {
 	t.Run("kubernetes", func(t *testing.T) {
 		testscript.Run(t, scripts(t, "testdata/kube", map[string]string{"KUBECONFIG": kubernetes(t, bin), "CONTROLLERS": "no"}))
 	})
+}
+
+// startWritServer starts Writ's server and returns a kubeconfig for it.
+func startWritServer(t *testing.T) string {
+	dir := t.TempDir()
+	kubeconfig := filepath.Join(dir, "data", "admin.kubeconfig")
+	ended := serve(t, dir, filepath.Join(binDir, "writ"), "server", "--data", filepath.Join(dir, "data"), "--listen", "127.0.0.1:0")
+	ready(t, kubeconfig, ended)
+	return kubeconfig
 }
 
 // serve runs a program until the test ends, and returns a channel that is closed
@@ -125,13 +131,15 @@ func kubernetes(t *testing.T, bin string) string {
 			t.Fatal(err)
 		}
 	}
-	serve(t, dir, filepath.Join(bin, "etcd"), "--data-dir", "etcd", "--unsafe-no-fsync", "--log-level", "error",
+	serve(t, dir, filepath.Join(bin, "etcd"), "--data-dir", "etcd", "--log-level", "error",
 		"--listen-client-urls", "http://"+store, "--advertise-client-urls", "http://"+store,
 		"--listen-peer-urls", "http://"+peer, "--initial-advertise-peer-urls", "http://"+peer, "--initial-cluster", "default=http://"+peer)
 	ended := serve(t, dir, filepath.Join(bin, "kube-apiserver"), "--etcd-servers", "http://"+store,
 		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--secure-port", secure, "--cert-dir", "certificates",
 		"--token-auth-file", "tokens.csv", "--authorization-mode", "RBAC", "--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none",
 		"--service-account-issuer", "https://test", "--service-account-key-file", "accounts.pem", "--service-account-signing-key-file", "accounts.pem",
+		// The watch cache needs progress notifications, which etcd 3.4 lacks.
+		"--watch-cache=false", "--allow-privileged",
 		// No controller gives accounts to namespaces.
 		"--disable-admission-plugins", "ServiceAccount")
 	ready(t, kubeconfig, ended)

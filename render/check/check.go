@@ -7,7 +7,7 @@
 // Run is the whole check. A document is right when it is valid Kubernetes: its
 // fields (render/schema, or the CustomResourceDefinition of its kind), and the
 // rules of its kind. With the target Writ, documents of kinds that Writ serves
-// are also held to what Writ's cluster would refuse, and others get a warning.
+// are also held to what Writ's cluster would refuse, and other built-in kinds are errors.
 // Then come the declared dependencies, references between documents, and
 // policies. Rules that need more than the bundle to be decided give warnings.
 //
@@ -22,6 +22,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -178,6 +179,9 @@ func (c *gate) findings(list []Finding) {
 // served finds the kind of a document among those that Writ serves.
 func served(o object.Object) (api.Kind, bool) {
 	k, ok := api.Lookup(o.Group(), o.Kind())
+	if api.Autoscaler.Is(o) && o.APIVersion() == admission.AutoscalerV1.APIVersion() {
+		return admission.AutoscalerV1, true
+	}
 	return k, ok && k.APIVersion() == o.APIVersion()
 }
 
@@ -316,7 +320,9 @@ func unknownKind(d render.Document) diag.Diagnostic {
 		}
 		kinds = append(kinds, k.Kind)
 	}
-	if near := api.Nearest(d.Object.Kind(), kinds); near != "" {
+	if _, ok := schema.Lookup(d.Object.APIVersion(), d.Object.Kind()); ok {
+		out.Hint = admission.HintTargetKube
+	} else if near := api.Nearest(d.Object.Kind(), kinds); near != "" {
 		out.Hint = api.DidYouMean(near)
 	}
 	return out

@@ -122,12 +122,13 @@ func TestUnknownKindsAreCounted(t *testing.T) {
 }
 
 func TestAnywhere(t *testing.T) {
-	balancer := strings.Replace(service("s"), `"spec":{`, `"spec":{"type":"LoadBalancer",`, 1)
+	balancer := strings.Replace(service("s"), `"spec":{`, `"spec":{"type":"LoadBalancer","sessionAffinity":"ClientIP",`, 1)
 	ingress := `{"apiVersion":"networking.k8s.io/v1","kind":"Ingress","metadata":{"name":"i"},"spec":{"defaultBackend":{"service":{"name":"s","port":{"number":80}}}}}`
-	if _, err := check.Bundle(t.Context(), bundle(t, balancer, ingress), check.Options{}); len(diag.From(err)) != 2 {
+	driver := `{"apiVersion":"storage.k8s.io/v1","kind":"CSIDriver","metadata":{"name":"d"},"spec":{}}`
+	if _, err := check.Bundle(t.Context(), bundle(t, balancer, driver), check.Options{}); len(diag.From(err)) != 2 {
 		t.Errorf("Writ's cluster says %v", err)
 	}
-	verdict, err := check.Bundle(t.Context(), bundle(t, balancer, ingress), check.Options{Anywhere: true})
+	verdict, err := check.Bundle(t.Context(), bundle(t, balancer, driver), check.Options{Anywhere: true})
 	if err != nil || verdict.Checked != 2 {
 		t.Errorf("%d checked, %v", verdict.Checked, err)
 	}

@@ -155,6 +155,10 @@ func admit(k api.Kind, o object.Object) Judgement {
 	if len(j.Problems) > 0 {
 		return j
 	}
+	if k.GVK() == admission.AutoscalerV1.GVK() {
+		k = api.Autoscaler
+		admission.ConvertAutoscalerToV2(tree)
+	}
 	admission.DefaultTree(k, tree)
 	full, err := object.FromTree(tree)
 	if err != nil {
@@ -162,10 +166,13 @@ func admit(k api.Kind, o object.Object) Judgement {
 		return j
 	}
 	j.full = full
-	j.Problems = slices.Concat(admission.Reserved(k, full, object.Object{}), admission.ValidateTree(k, full, tree, object.Object{}))
+	found := admission.ValidateForWrit(k, full, tree, object.Object{})
+	j.Problems = slices.Concat(admission.Reserved(k, full, object.Object{}), found.Problems)
 	if len(j.Problems) > 0 {
+		admission.RestorePaths(o, j.Problems)
 		return j
 	}
+	j.Warnings = found.Warnings
 	for _, text := range admission.Warnings(k, full) {
 		j.Warnings = append(j.Warnings, warning(text))
 	}
@@ -176,6 +183,9 @@ func admit(k api.Kind, o object.Object) Judgement {
 func (j Judgement) object(o object.Object) object.Object {
 	if !j.full.IsZero() {
 		return j.full
+	}
+	if stored, err := admission.ToStorageVersion(o); err == nil {
+		o = stored
 	}
 	if k, ok := served(o); ok {
 		if full, err := admission.Default(k, o); err == nil {

@@ -105,12 +105,14 @@ type looked struct {
 }
 
 func (s Subject) look(o object.Object) (l looked) {
-	k, ok := schema.Lookup(o.APIVersion(), o.Kind())
-	if l.builtin = ok; ok {
-		l.schema = schema.Check(k, o)
-	}
 	if k, ok := served(o); ok && !s.elsewhere(k) {
 		l.admitted = admit(k, o)
+	}
+	k, ok := schema.Lookup(o.APIVersion(), o.Kind())
+	// Admission decides for served kinds. It stops at unknown fields, so the report
+	// of a rejected document is completed here.
+	if l.builtin = ok; ok && (!l.admitted.Served || len(l.admitted.Problems) > 0) {
+		l.schema = schema.Check(k, o)
 	}
 	return l
 }
@@ -166,7 +168,7 @@ func (c *checker) cluster(d render.Document, known bool, found *schema.Result, a
 	}
 }
 
-// notServed warns of kinds that Writ does not serve, once each.
+// notServed rejects kinds that Writ does not serve, once each.
 func (c *checker) notServed() {
 	for _, key := range slices.Sorted(maps.Keys(c.unserved)) {
 		list := c.unserved[key]
@@ -175,9 +177,9 @@ func (c *checker) notServed() {
 		if len(list) > 1 {
 			others = fmt.Sprintf(", and %d others", len(list)-1)
 		}
-		c.problems(list[0], Warning, []api.Problem{{
+		c.problems(list[0], Error, []api.Problem{{
 			Code: CodeNotServed, Path: ".kind", Message: fmt.Sprintf("Writ does not serve %s of %s: plan and apply refuse it%s", kind, apiVersion, others),
-			Hint: "check with --target kube if it is for a Kubernetes cluster",
+			Hint: admission.HintTargetKube,
 		}})
 	}
 }

@@ -51,6 +51,7 @@ func thing(version, spec string) string {
 }
 
 const (
+	driver  = `{apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: d}, spec: {}}`
 	ingress = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: i, namespace: default}, spec: {rules: [{http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: s, port: {number: %d}}}}]}}]}}`
 	good    = `{apiVersion: v1, kind: ConfigMap, metadata: {name: good}}`
 )
@@ -64,13 +65,13 @@ func TestRun(t *testing.T) {
 		unchecked int
 	}{
 		{name: "good", docs: []string{deployment("web", ""), service("web"), dependency("web", "web", "http", "none"), good}},
-		{name: "kind that Writ does not serve", docs: []string{ingressDoc(80), service("s")},
-			want: "warning NotServed 1 Ingress.networking.k8s.io default/i .kind: Writ does not serve Ingress of networking.k8s.io/v1: plan and apply refuse it; check with --target kube if it is for a Kubernetes cluster"},
-		{name: "several of a kind that Writ does not serve", docs: []string{ingressDoc(80), strings.Replace(ingressDoc(80), "name: i,", "name: j,", 1), service("s")},
-			want: "warning NotServed 1 Ingress.networking.k8s.io default/i .kind: Writ does not serve Ingress of networking.k8s.io/v1: plan and apply refuse it, and 1 others; check with --target kube if it is for a Kubernetes cluster"},
-		{name: "the same for Kubernetes", target: check.Kubernetes, docs: []string{ingressDoc(80), service("s")}},
+		{name: "kind that Writ does not serve", docs: []string{driver},
+			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply refuse it; use --target kube to deploy it to a Kubernetes cluster"},
+		{name: "several of a kind that Writ does not serve", docs: []string{driver, strings.Replace(driver, "name: d", "name: e", 1)},
+			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply refuse it, and 1 others; use --target kube to deploy it to a Kubernetes cluster"},
+		{name: "the same for Kubernetes", target: check.Kubernetes, docs: []string{driver}},
 		{name: "field that Writ does not honour", docs: []string{strings.Replace(deployment("web", ""), `"containers"`, `"hostNetwork":true,"containers"`, 1)},
-			want: "error DEP010 1 Deployment.apps default/web .spec.template.spec.hostNetwork: a pod on the host's network would bypass its declared dependencies; remove it; publish ports with a Service of type NodePort"},
+			want: "error DEP010 1 Deployment.apps default/web .spec.template.spec.hostNetwork: a pod on the host's network would bypass its declared dependencies; remove it; publish ports with a Service of type NodePort, or use --target kube"},
 		{name: "the same for Kubernetes too", target: check.Kubernetes, docs: []string{strings.Replace(deployment("web", ""), `"containers"`, `"hostNetwork":true,"containers"`, 1)}},
 		{name: "what both know is said once", docs: []string{deployment("web", `,"imagePullPolcy":"x","ports":[{"containerPort":0}],"env":[{"name":"A"},{"name":"A"}]}, {"name":"c","image":"i:1"`)},
 			want: `warning Repeated 1 Deployment.apps default/web .spec.template.spec.containers[0].env[1]: name "A" is in the list twice, first as env[0]; remove one, or give it another name` + "\n" +

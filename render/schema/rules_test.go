@@ -142,9 +142,9 @@ func TestBad(t *testing.T) {
 			`FieldValueRequired .spec.rules[0].http.paths[0].pathType: is required; use Exact, ImplementationSpecific or Prefix`,
 			`FieldValueRequired .spec.rules[0].http.paths[0].backend: must have one of resource or service`}},
 		{"network policy", object1("networking.k8s.io/v1", "NetworkPolicy", ", spec: {podSelector: {}, ingress: [{from: [{}], ports: [{port: 9, endPort: 8}]}]}"), []string{
-			`FieldValueInvalid .spec.ingress[0].ports[0].endPort: must be at least the port 9, but is 8`,
-			`FieldValueRequired .spec.ingress[0].from[0]: names nobody; add ipBlock, podSelector or namespaceSelector`}},
-		{"budget", object1("policy/v1", "PodDisruptionBudget", ", spec: {minAvailable: 1, maxUnavailable: 1}"), []string{`FieldValueInvalid .spec: has both minAvailable and maxUnavailable; keep one`}},
+			`FieldValueInvalid .spec.ingress[0].ports[0].endPort: must be greater than or equal to port 9, but is 8`,
+			`FieldValueRequired .spec.ingress[0].from[0]: must specify a peer; add podSelector, namespaceSelector or ipBlock; for everybody leave out the list`}},
+		{"budget", object1("policy/v1", "PodDisruptionBudget", ", spec: {minAvailable: 1, maxUnavailable: 1}"), []string{`FieldValueInvalid .spec: minAvailable and maxUnavailable cannot be both set; remove one`}},
 		{"autoscaler", object1("autoscaling/v2", "HorizontalPodAutoscaler", ", spec: {minReplicas: 3, maxReplicas: 2, scaleTargetRef: {kind: Deployment, name: a}, metrics: [{type: Resource, pods: {metric: {name: a}, target: {type: Value}}}]}"), []string{
 			`FieldValueInvalid .spec.scaleTargetRef.apiVersion: must have an API group; write the one that the Deployment has, such as apps/v1`,
 			`FieldValueInvalid .spec.maxReplicas: must be at least minReplicas 3, but is 2`, `FieldValueRequired .spec.metrics[0].resource: is required with type Resource`,
@@ -152,7 +152,7 @@ func TestBad(t *testing.T) {
 		{"autoscaler's behavior", object1("autoscaling/v2", "HorizontalPodAutoscaler", ", spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: a}, behavior: {scaleDown: {policies: [{type: Pods, value: 1, periodSeconds: 3600}]}}}"), []string{
 			`FieldValueInvalid .spec.behavior.scaleDown.policies[0].periodSeconds: must be 1 to 1800, but is 3600`}},
 		{"limits", object1("v1", "LimitRange", ", spec: {limits: [{type: Container, default: {cpu: 1}, defaultRequest: {cpu: 2}}, {type: Container}]}"), []string{
-			`FieldValueInvalid .spec.limits[0].defaultRequest.cpu: 2 is more than the default 1`, `FieldValueDuplicate .spec.limits[1].type: Container has limits in limits[0] already; make one of the two`}},
+			`FieldValueInvalid .spec.limits[0].defaultRequest.cpu: defaultRequest value 2 is greater than default value 1`, `FieldValueDuplicate .spec.limits[1].type: Container occurs twice; merge the two entries`}},
 		{"failure policy", object1("batch/v1", "Job", ", spec: {podFailurePolicy: {rules: [{action: Ignore}]}, template: "+pod("", ", restartPolicy: Never")+"}"), []string{`FieldValueRequired .spec.podFailurePolicy.rules[0]: must have one of onExitCodes or onPodConditions`}},
 		{"ingress class", object1("networking.k8s.io/v1", "IngressClass", ", spec: {controller: nginx}"), []string{`FieldValueInvalid .spec.controller: "nginx" is not the name of a controller; write a domain and a path, such as example.com/ingress`}},
 		{"role", object1("rbac.authorization.k8s.io/v1", "Role", ", rules: [{apiGroups: [''], resources: [pods]}]"), []string{`FieldValueRequired .rules[0].verbs: is required`}},
@@ -165,7 +165,7 @@ func TestBad(t *testing.T) {
 			`FieldValueInvalid .webhooks[0].name: must be a domain name with three parts, but is "a"; write a name such as check.example.com`,
 			`FieldValueInvalid .webhooks[0].clientConfig.url: "http://a" is not an https URL; begin it with https://`,
 			`FieldValueNotSupported .webhooks[0].sideEffects: "Some" is not allowed; use None or NoneOnDryRun`}},
-		{"expression", object1("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", ", spec: {validations: [{expression: 'object.spec.'}]}"), []string{`FieldValueInvalid .spec.validations[0].expression: line 1, column 13 of the expression: syntax error: no viable alternative at input '.'`}},
+		{"expression", object1("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", ", spec: {validations: [{expression: 'object.spec.'}]}"), []string{`FieldValueRequired .spec.matchConstraints: is required; name the resources in resourceRules`, `FieldValueInvalid .spec.validations[0].expression: line 1, column 13 of the expression: syntax error: no viable alternative at input '.'`}},
 		{"status is only looked at for names", object1("apps/v1", "Deployment", ", spec: {selector: {matchLabels: {app: a}}, template: "+pod("", "")+"}, status: {conditions: [{}], replicaz: 1}"), []string{`UnknownField .status.replicaz: status has no field "replicaz"; did you mean "replicas"?`}},
 	} {
 		t.Run(x.name, func(t *testing.T) {

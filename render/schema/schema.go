@@ -3,23 +3,23 @@
 // Kubernetes release of k8s.io/api in go.mod would accept a document, as far as
 // the document alone decides that.
 //
-// The schemas are the data of cluster/builtin. The rules are written here, by kind, in rule_*.go. What an API server
+// The schemas are the data of cluster/builtin. The rules are those of
+// cluster/admission, without Writ's restrictions. What an API server
 // accepts with a warning is reported as a warning.
 //
 // It is pure: no files, no cluster, no clock.
 package schema
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/builtin"
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/structural"
 )
 
@@ -54,21 +54,16 @@ func group(apiVersion string) string {
 type catalog struct {
 	kinds map[string]Kind
 	list  []Kind
-
-	mu      sync.Mutex
-	types   map[string]json.RawMessage
-	schemas map[string]*structural.Schema
 }
 
 var load = sync.OnceValue(func() *catalog {
 	var file struct {
-		Kinds []Kind                     `json:"kinds"`
-		Types map[string]json.RawMessage `json:"types"`
+		Kinds []Kind `json:"kinds"`
 	}
 	if err := json.Unmarshal(builtin.JSON(), &file); err != nil {
 		panic("schema: kubernetes.json: " + err.Error())
 	}
-	c := &catalog{kinds: map[string]Kind{}, list: file.Kinds, types: file.Types, schemas: map[string]*structural.Schema{}}
+	c := &catalog{kinds: map[string]Kind{}, list: file.Kinds}
 	for _, k := range file.Kinds {
 		c.kinds[k.APIVersion+" "+k.Kind] = k
 	}
@@ -96,45 +91,11 @@ func (k Kind) Fields() *structural.Schema {
 	if k.Ref == "" {
 		return nil
 	}
-	return load().schema(k.Ref)
+	return admission.TypeSchema(k.Ref)
 }
 
 // Metadata is the schema of the metadata of every kind.
-func Metadata() *structural.Schema { return load().schema("meta/v1.ObjectMeta") }
-
-// schema makes the schema of a type and of all that it refers to. They are
-// complete once the lock is given back, and never changed after that.
-func (c *catalog) schema(name string) *structural.Schema {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s := c.resolve(name)
-	if s == nil {
-		panic("schema: kubernetes.json has no type " + name)
-	}
-	return s
-}
-
-func (c *catalog) resolve(name string) *structural.Schema {
-	if s, ok := c.schemas[name]; ok {
-		return s
-	}
-	raw, ok := c.types[name]
-	if !ok {
-		return nil
-	}
-	s := &structural.Schema{}
-	c.schemas[name] = s // first, for types that contain themselves
-	tree, err := object.Unmarshal(bytes.TrimSpace(raw))
-	if err != nil {
-		panic("schema: kubernetes.json: " + name + ": " + err.Error())
-	}
-	parsed, problems := structural.Parse(tree.(map[string]any), "", c.resolve)
-	if len(problems) > 0 {
-		panic("schema: kubernetes.json: " + name + ": " + problems[0].String())
-	}
-	*s = *parsed
-	return s
-}
+func Metadata() *structural.Schema { return admission.TypeSchema("meta/v1.ObjectMeta") }
 
 // Unknown explains an apiVersion and kind that are in a built-in group but are
 // no built-in kind. ok is false when the group is not built in.
@@ -188,7 +149,7 @@ func nearGroup(apiVersion, kind string) (api.Problem, bool) {
 const (
 	CodeUnknownKind = "UnknownKind"
 	CodeRemoved     = "RemovedAPI"
-	CodeDeprecated  = "DeprecatedAPI"
+	CodeDeprecated  = admission.CodeDeprecated
 	// CodeReference: a name refers to nothing in the same document.
 	CodeReference = api.CodeNotFound
 )

@@ -1,0 +1,72 @@
+package admission
+
+import (
+	"net/netip"
+
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+var endpointSliceStrategy = strategy{
+	kind: api.EndpointSlice,
+	defaults: func(t tree) {
+		for _, port := range t.list("ports") {
+			port.init("name", "")
+			port.fill("protocol", "TCP")
+		}
+	},
+	validate: typed((*problems).validateEndpointSlice),
+	update: typedUpdate(func(p *problems, n, o *discoveryv1.EndpointSlice) {
+		p.fixed(".addressType", n.AddressType, o.AddressType)
+	}),
+	supported: `
+addressType = IPv4
+endpoints[].*
+ports[].*`,
+}
+
+// The bounds on one EndpointSlice.
+const (
+	maxEndpoints     = 1000
+	maxEndpointPorts = 100
+)
+
+func (p *problems) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
+	if n := len(s.Endpoints); n > maxEndpoints {
+		p.invalid(".endpoints", "has %d endpoints and may have %d", n, maxEndpoints)
+	}
+	if n := len(s.Ports); n > maxEndpointPorts {
+		p.invalid(".ports", "has %d ports and may have %d", n, maxEndpointPorts)
+	}
+	p.requireValue(".addressType", string(s.AddressType))
+	names := map[string]bool{}
+	for i, port := range s.Ports {
+		at, name := api.IndexPath(".ports", i), deref(port.Name)
+		if names[name] {
+			p.add(api.CodeDuplicate, at+".name", "", "the name %q occurs twice", name)
+		}
+		names[name] = true
+		p.validateOptional(at+".name", name, validation.IsDNS1123Label)
+		if port.Port != nil {
+			p.portNumber(at+".port", int64(*port.Port))
+		}
+	}
+	for i, e := range s.Endpoints {
+		at := api.IndexPath(".endpoints", i)
+		if len(e.Addresses) == 0 {
+			p.required(at+".addresses", "")
+		}
+		for j, a := range e.Addresses {
+			ip, err := netip.ParseAddr(a)
+			ok := err == nil && ip.Is4() == (s.AddressType == discoveryv1.AddressTypeIPv4)
+			if s.AddressType == discoveryv1.AddressTypeFQDN {
+				ok = len(validation.IsDNS1123Subdomain(a)) == 0
+			}
+			if !ok {
+				p.invalid(api.IndexPath(at+".addresses", j), "%q is not an address of type %s", a, s.AddressType)
+			}
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package admission
+
+import (
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+var nodeStrategy = strategy{
+	kind:     api.Node,
+	validate: typed((*problems).validateNode),
+	update: typedUpdate(func(p *problems, n, o *corev1.Node) {
+		if o.Spec.PodCIDR != "" {
+			p.fixed(".spec.podCIDR", n.Spec.PodCIDR, o.Spec.PodCIDR)
+		}
+	}),
+	supported: `
+spec.podCIDR
+spec.podCIDRs[]
+spec.providerID
+spec.taints[].effect = NoSchedule
+spec.taints[].key
+spec.taints[].timeAdded
+spec.taints[].value
+spec.unschedulable`,
+	refusals: []refusal{
+		{".spec.taints[].effect", "", api.CodeUnsupported, "not supported by Writ yet: taints that make pods leave, or are a mere preference", "use NoSchedule"},
+	},
+	restrict: typed((*problems).restrictNode),
+}
+
+func (p *problems) validateNode(n *corev1.Node) {
+	if n.Spec.PodCIDR != "" {
+		p.validateCIDR(".spec.podCIDR", n.Spec.PodCIDR)
+	}
+	for i, t := range n.Spec.Taints {
+		at := api.IndexPath(".spec.taints", i)
+		p.requireName(at+".key", t.Key, validation.IsQualifiedName)
+		p.validateFormat(at+".value", t.Value, validation.IsValidLabelValue)
+		p.requireValue(at+".effect", string(t.Effect))
+		if slices.ContainsFunc(n.Spec.Taints[:i], func(o corev1.Taint) bool { return t.MatchTaint(&o) }) {
+			p.duplicate(at, t.Key)
+		}
+	}
+}
+
+func (p *problems) restrictNode(n *corev1.Node) {
+	if c := n.Spec.PodCIDR; c != "" {
+		if prefix, err := netip.ParsePrefix(c); err != nil || !prefix.Addr().Is4() {
+			p.invalid(".spec.podCIDR", "%q is not an IPv4 network", c)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package admission
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+var persistentVolumeStrategy = strategy{
+	kind: api.PersistentVolume,
+	defaults: inSpec(func(spec tree) {
+		spec.fill("persistentVolumeReclaimPolicy", "Retain")
+		spec.init("volumeMode", "Filesystem")
+	}),
+	validate: typed((*problems).validatePersistentVolume),
+	update: typedUpdate(func(p *problems, n, o *corev1.PersistentVolume) {
+		p.fixed(".spec", n.Spec.PersistentVolumeSource, o.Spec.PersistentVolumeSource)
+		p.fixed(".spec.volumeMode", n.Spec.VolumeMode, o.Spec.VolumeMode)
+		if o.Spec.NodeAffinity != nil {
+			p.fixed(".spec.nodeAffinity", n.Spec.NodeAffinity, o.Spec.NodeAffinity)
+		}
+	}),
+	supported: `
+spec.accessModes[]
+spec.capacity.*
+spec.claimRef.*
+spec.local.path
+spec.nodeAffinity.*
+spec.persistentVolumeReclaimPolicy = Retain Delete
+spec.storageClassName
+spec.volumeMode = Filesystem`,
+	refusals: []refusal{
+		{".spec.hostPath", "", api.CodeHostAccess, "not supported by Writ: hostPath volumes", "use a claim of the default StorageClass"},
+	},
+}
+
+func (p *problems) validatePersistentVolume(v *corev1.PersistentVolume) {
+	rejectEmpty(p, ".spec.volumeMode", v.Spec.VolumeMode)
+	p.validateAccessModes(".spec.accessModes", v.Spec.AccessModes)
+	p.validateOptional(".spec.storageClassName", v.Spec.StorageClassName, validation.IsDNS1123Subdomain)
+	if len(v.Spec.Capacity) > 1 {
+		p.invalid(".spec.capacity", "must have only storage")
+	}
+	if q, ok := v.Spec.Capacity[corev1.ResourceStorage]; !ok {
+		p.add(api.CodeRequired, ".spec.capacity.storage", "say how large, such as 10Gi", "is required")
+	} else if q.Sign() <= 0 {
+		p.invalid(".spec.capacity.storage", "must be more than 0, but is %s", q.String())
+	}
+	sources := members(&v.Spec.PersistentVolumeSource)
+	p.requireOne(".spec", sources)
+	p.warnRemovedVolume(".spec", sources)
+	p.warnClassAnnotation(v.Annotations)
+	if n := v.Spec.NFS; n != nil {
+		p.validateNFS(".spec.nfs", n)
+	}
+	if n := v.Spec.NodeAffinity; n != nil && n.Required == nil {
+		p.required(".spec.nodeAffinity.required", "")
+	} else if n != nil {
+		p.validateNodeSelector(".spec.nodeAffinity.required", n.Required)
+	}
+	if h := v.Spec.HostPath; h != nil {
+		p.validateHostPath(".spec.hostPath.path", h.Path)
+	}
+	if l := v.Spec.Local; l != nil {
+		p.validateHostPath(".spec.local.path", l.Path)
+	}
+	if l := v.Spec.Local; l != nil && v.Spec.NodeAffinity == nil {
+		p.add(api.CodeRequired, ".spec.nodeAffinity", "say on which node it is", "a local volume needs it")
+	}
+}

@@ -1,0 +1,57 @@
+package admission
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+var podStrategy = strategy{
+	kind: api.Pod,
+	defaults: inSpec(func(spec tree) {
+		defaultPodSpec(spec)
+		defaultPod(spec)
+	}),
+	validate: typed(func(p *problems, pod *corev1.Pod) {
+		p.warnHostName(pod.Name)
+		newPodRules(p, &pod.Spec, nil).validatePodSpec(".spec")
+	}),
+	update:    typedUpdate((*problems).validatePodUpdate),
+	status:    typedUpdate((*problems).validatePodStatus),
+	supported: "spec",
+	podSpec:   "spec",
+	reserved: func(p *problems, new, old object.Object) {
+		p.controllerReference(new.Meta(), metaOrEmpty(old))
+		decode(p, new, func(pod *corev1.Pod) { p.reservedPod(pod, old) })
+	},
+}
+
+// validatePodUpdate allows nothing of a pod's spec to change but its binding to a node.
+func (p *problems) validatePodUpdate(n, o *corev1.Pod) {
+	now, was := n.Spec, o.Spec
+	if was.NodeName == "" {
+		was.NodeName = now.NodeName
+	}
+	p.fixed(".spec", now, was)
+}
+
+func terminal(p corev1.PodPhase) bool { return p == corev1.PodSucceeded || p == corev1.PodFailed }
+
+func (p *problems) validatePodStatus(pod, was *corev1.Pod) {
+	seen := map[corev1.PodConditionType]bool{}
+	for i, c := range pod.Status.Conditions {
+		at := api.IndexPath(".status.conditions", i) + ".type"
+		p.requireValue(at, string(c.Type))
+		if seen[c.Type] {
+			p.duplicate(at, c.Type)
+		}
+		seen[c.Type] = true
+	}
+	if terminal(was.Status.Phase) && pod.Status.Phase != was.Status.Phase {
+		p.add(api.CodeImmutable, ".status.phase", "", "a pod that has %s stays so", was.Status.Phase)
+	}
+	if ip := was.Status.PodIP; ip != "" && pod.Status.PodIP != "" && pod.Status.PodIP != ip {
+		p.add(api.CodeImmutable, ".status.podIP", "", "a pod keeps its address %s", ip)
+	}
+}

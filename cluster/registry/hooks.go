@@ -1,0 +1,84 @@
+package registry
+
+import (
+	"encoding/json"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// hooks are the steps of a write that differ by kind. Rules that need nothing
+// but the object are in cluster/admission. Nil functions are skipped.
+type hooks struct {
+	// initialPhase is the status.phase of a new object.
+	initialPhase string
+	// prepare completes a new object before defaulting.
+	prepare func(t *tx, tree map[string]any) error
+	// carry copies server-set fields that an update omits from the live object.
+	carry func(t *tx, tree, was map[string]any)
+	// validate applies rules that read other objects. old is zero on create.
+	validate func(t *tx, o, old object.Object) error
+	// allocate assigns addresses, and release frees them on removal.
+	allocate func(t *tx, k api.Kind, next, live object.Object, tree map[string]any) error
+	release  func(t *tx, uid string, tree map[string]any)
+	// held reports whether a terminating object without finalizers must stay.
+	held func(t *tx, tree map[string]any) bool
+	// status stages a status that the registry computes.
+	status func(t *tx, o object.Object) error
+}
+
+// findHooks is the table of per-kind behaviour. It is a switch because a map
+// of methods that use it would be an initialization cycle.
+func findHooks(group, kind string) hooks {
+	is := func(k *api.Kind) bool { return k.Kind == kind && k.Group == group }
+	switch {
+	case is(&api.Pod):
+		return hooks{initialPhase: "Pending", prepare: (*tx).prioritise, carry: (*tx).carryPod, allocate: (*tx).bindPod, release: (*tx).releasePod, held: (*tx).isPodStopping}
+	case is(&api.Service):
+		return hooks{carry: (*tx).carryService, allocate: (*tx).allocateService, release: (*tx).releaseService}
+	case is(&api.Node):
+		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).releaseNode}
+	case is(&api.Namespace):
+		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, held: (*tx).isNamespaceInUse, status: (*tx).remains}
+	case is(&api.Job):
+		return hooks{prepare: func(_ *tx, tree map[string]any) error { return selectPods(tree) }}
+	case is(&api.PriorityClass):
+		return hooks{validate: (*tx).oneDefault}
+	case is(&api.AdmissionPolicy):
+		return hooks{status: (*tx).typeCheck}
+	case is(&api.DisruptionBudget):
+		return hooks{status: (*tx).disruptions}
+	case is(&api.PersistentVolumeClaim):
+		return hooks{initialPhase: "Pending", prepare: (*tx).setDefaultStorageClass, carry: (*tx).carryClaim, validate: (*tx).validateClaimResize}
+	case is(&api.PersistentVolume):
+		return hooks{initialPhase: "Pending"}
+	case is(&api.Ingress):
+		return hooks{prepare: (*tx).setDefaultIngressClass}
+	}
+	return hooks{}
+}
+
+// carrySpecFields copies the named spec fields from was where tree omits them.
+func carrySpecFields(tree, was map[string]any, names ...string) {
+	spec := child(tree, "spec")
+	for _, name := range names {
+		if spec[name] == nil {
+			copyField(spec, child(was, "spec"), name)
+		}
+	}
+}
+
+func (t *tx) carryPod(tree, was map[string]any) {
+	carrySpecFields(tree, was, "priority", "preemptionPolicy", "priorityClassName")
+}
+
+func (t *tx) carryNode(tree, was map[string]any) { carrySpecFields(tree, was, "podCIDR", "podCIDRs") }
+
+func (t *tx) carryClaim(tree, was map[string]any) {
+	carrySpecFields(tree, was, "volumeName", "storageClassName")
+}
+
+func (t *tx) isPodStopping(tree map[string]any) bool {
+	grace, ok := metadata(tree)["deletionGracePeriodSeconds"].(json.Number)
+	return ok && grace != "0"
+}
