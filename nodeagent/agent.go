@@ -46,6 +46,9 @@ type Options struct {
 	// TLS is how the node serves logs: its certificate, and in ClientCAs the
 	// cluster's authority.
 	TLS *tls.Config
+	// CA is the cluster's certificate authority, in PEM. Pods get API credentials
+	// if it is set and Client is a pod.TokenIssuer.
+	CA string
 	// Listen is where logs are served; 127.0.0.1 and any port when empty.
 	Listen string
 	// Publish is the address on which node ports are published; 127.0.0.1
@@ -54,7 +57,7 @@ type Options struct {
 	// MaxPods is what the node offers; 110 when 0.
 	MaxPods int
 	// StopGrace bounds how long a pod may take to stop when Run's context
-	// ends; 2 s when 0.
+	// ends. When 0 it is 30 s for a pod with a claim and 2 s for others.
 	StopGrace time.Duration
 	// Logger may be nil.
 	Logger *slog.Logger

@@ -43,6 +43,8 @@ var scratch string
 // nobody. Without root they run in a user namespace.
 func TestMain(m *testing.M) {
 	sandbox.Init()
+	// No test may reach a public registry.
+	os.Setenv(image.MirrorsEnv, "*=127.0.0.1:1")
 	if !sandbox.Privileged() {
 		code, err := sandbox.Reenter(os.Args[1:])
 		if err != nil {
@@ -196,7 +198,7 @@ func (c *cluster) start(client api.Client) {
 	done := make(chan error, 1)
 	go func() {
 		done <- Run(ctx, Options{
-			Name: nodeName, Client: client, Runtime: rt, Dir: filepath.Join(c.dir, "agent"),
+			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: rt, Dir: filepath.Join(c.dir, "agent"),
 			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()},
 		})
 	}()

@@ -9,6 +9,7 @@ import (
 	goruntime "runtime"
 	"runtime/debug"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -33,6 +34,9 @@ const lastWords = time.Second
 
 // node keeps the Node object and its Lease.
 type node struct {
+	// allocatable is set by register.
+	allocatable atomic.Pointer[corev1.ResourceList]
+
 	o    Options
 	logs net.Addr
 	log  *slog.Logger
@@ -107,6 +111,7 @@ func (n *node) object() (*corev1.Node, error) {
 		corev1.ResourceMemory: *resource.NewQuantity(machine.memory, resource.BinarySI),
 		corev1.ResourcePods:   *resource.NewQuantity(int64(n.o.MaxPods), resource.DecimalSI),
 	}
+	n.allocatable.Store(new(resources.DeepCopy()))
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.o.Name, Labels: map[string]string{
 			corev1.LabelHostname: n.o.Name, corev1.LabelOSStable: goruntime.GOOS, corev1.LabelArchStable: goruntime.GOARCH,

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/dns"
 	"github.com/writ-dev/writ/nodeagent/network"
 	"github.com/writ-dev/writ/nodeagent/pod"
+	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
 // podSet is the pods bound to this node, each with its worker.
@@ -46,6 +47,9 @@ func (s *podSet) run(ctx context.Context) error {
 	s.mu.Lock()
 	s.ctx = ctx
 	s.mu.Unlock()
+	if engine, ok := s.a.o.Runtime.(runtime.Engine); ok {
+		s.workers.Go(func() { s.collectImages(ctx, engine) })
+	}
 	err := s.a.follow(ctx, api.Pod, api.ListOptions{FieldSelector: "spec.nodeName=" + s.a.o.Name}, s)
 	s.workers.Wait()
 	return err
@@ -164,6 +168,10 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 	a, uid, ctx := s.a, string(p.UID), s.ctx
 	ip, _ := netip.ParseAddr(p.Status.PodIP)
 	h := &hostedPod{pod: p, status: newStatusWriter(a.o.Client, p, a.log)}
+	var tokens pod.TokenIssuer
+	if a.o.CA != "" {
+		tokens, _ = a.o.Client.(pod.TokenIssuer)
+	}
 	h.worker = pod.New(pod.Options{
 		Pod: p, Runtime: a.o.Runtime, Logs: a.logs, Consoles: &a.consoles, Dir: filepath.Join(a.o.Dir, "volumes"),
 		ResolvConf: dns.ResolvConf(network.Gateway(), p.Namespace), Domain: dns.SearchList(p.Namespace)[0], HostIP: a.node.address(),
@@ -179,6 +187,10 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		Secret: func(ctx context.Context, name string) (*corev1.Secret, error) {
 			return get[corev1.Secret](ctx, a.o.Client, api.Secret.Key(p.Namespace, name))
 		},
+		ServiceAccount: func(ctx context.Context, name string) (*corev1.ServiceAccount, error) {
+			return get[corev1.ServiceAccount](ctx, a.o.Client, api.ServiceAccount.Key(p.Namespace, name))
+		},
+		Tokens: tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Report: h.status.set,
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})

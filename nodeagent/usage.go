@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -136,7 +137,7 @@ func (a *agent) usageReport(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, p := range a.pods.hosted() {
 		one := metricsv1beta1.PodMetrics{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name}, Timestamp: at, Window: window}
-		for _, s := range p.Status.ContainerStatuses {
+		for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 			if u, ok := m.containers[strings.TrimPrefix(s.ContainerID, pod.IDPrefix)]; ok {
 				one.Containers = append(one.Containers, metricsv1beta1.ContainerMetrics{Name: s.Name, Usage: u})
 			}

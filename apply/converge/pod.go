@@ -15,6 +15,7 @@ import (
 var hopeless = []string{
 	"CrashLoopBackOff", "ImagePullBackOff", "ErrImagePull", "ErrImageNeverPull", "InvalidImageName",
 	"ImageInspectError", "CreateContainerConfigError", "CreateContainerError", "RunContainerError",
+	"FailedCreatePodSandBox",
 }
 
 // podStatus is done when the pod is ready, or has ended well.
@@ -27,7 +28,7 @@ func podStatus(o object.Object) (Status, error) {
 	case corev1.PodSucceeded:
 		return Status{Done, "Succeeded", "has ended"}, nil
 	case corev1.PodFailed:
-		if s, ok := containerTrouble(p); ok {
+		if s, ok := containerTrouble(p); ok && p.Status.Reason == "" {
 			s.State = Failed
 			return s, nil
 		}
@@ -47,6 +48,28 @@ func podStatus(o object.Object) (Status, error) {
 	return Status{Moving, word(string(p.Status.Phase), "Pending"), phase(p)}, nil
 }
 
+// describeSetup returns what the node reports about creating a pod's containers,
+// such as the progress of a pull or a claim that it waits for.
+func describeSetup(o object.Object) string {
+	p, err := api.Decode[corev1.Pod](o)
+	if err != nil {
+		return ""
+	}
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+		if w := c.State.Waiting; w != nil && w.Reason == "ContainerCreating" && w.Message != "" {
+			return w.Message
+		}
+	}
+	return ""
+}
+
+// isSidecar reports whether a container's exit code has no bearing on its pod.
+func isSidecar(p *corev1.Pod, name string) bool {
+	return slices.ContainsFunc(p.Spec.InitContainers, func(c corev1.Container) bool {
+		return c.Name == name && c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+	})
+}
+
 // containerTrouble looks for a container that will not run as it is.
 func containerTrouble(p *corev1.Pod) (Status, bool) {
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
@@ -57,7 +80,7 @@ func containerTrouble(p *corev1.Pod) (Status, bool) {
 				message = fmt.Sprintf("has ended %d times%s", c.RestartCount+1, ending(c.LastTerminationState.Terminated))
 			}
 			return Status{Stuck, w.Reason, "container " + c.Name + ": " + word(message, w.Reason)}, true
-		case t != nil && t.ExitCode != 0 && p.Status.Phase == corev1.PodFailed:
+		case t != nil && t.ExitCode != 0 && p.Status.Phase == corev1.PodFailed && !isSidecar(p, c.Name):
 			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has ended" + ending(t)}, true
 		}
 	}
@@ -98,7 +121,7 @@ func phase(p *corev1.Pod) string {
 			return c.Message
 		}
 	}
-	for _, c := range p.Status.ContainerStatuses {
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		if !c.Ready && c.State.Running != nil {
 			return "container " + c.Name + " runs but is not ready"
 		}

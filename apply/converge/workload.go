@@ -185,7 +185,7 @@ func job(o object.Object, v View) (Status, error) {
 }
 
 // because adds the trouble of the first troubled pod to s: a workload whose
-// pod is stuck is stuck.
+// pod is stuck is stuck. Without trouble it adds the progress of a starting pod.
 func because(s Status, pods []object.Object) Status {
 	for _, p := range pods {
 		ps, err := podStatus(p)
@@ -194,6 +194,12 @@ func because(s Status, pods []object.Object) Status {
 				s.State = Stuck
 			}
 			return Status{s.State, ps.Reason, fmt.Sprintf("%s; pod %s: %s", s.Message, p.Name(), ps.Message)}
+		}
+	}
+	for _, p := range pods {
+		if setup := describeSetup(p); setup != "" {
+			s.Message += "; " + setup
+			break
 		}
 	}
 	return s

@@ -64,6 +64,7 @@ type Client struct {
 	http  *http.Client
 	token string
 	agent string
+	ca    string
 	// served are the kinds beside those of api.Kinds, as last seen.
 	served atomic.Pointer[[]api.Kind]
 }
@@ -106,7 +107,7 @@ func New(c Config) (*Client, error) {
 	if agent == "" {
 		agent = api.ManagerApply
 	}
-	return &Client{base: u, token: c.Token, agent: agent, http: &http.Client{
+	return &Client{base: u, token: c.Token, agent: agent, ca: string(c.CA), http: &http.Client{
 		Transport: &http.Transport{
 			Proxy:                 http.ProxyFromEnvironment,
 			DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
@@ -136,6 +137,9 @@ func Over(server string, h *http.Client) (*Client, error) {
 
 // URL returns the server's base URL.
 func (c *Client) URL() string { return c.base.String() }
+
+// CA returns Config.CA.
+func (c *Client) CA() string { return c.ca }
 
 // Close drops idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,43 +23,57 @@ func runtimeID(c *container) string { return strings.TrimPrefix(c.id, IDPrefix) 
 // LogName is the name of a container's log in the log store.
 func LogName(podUID, container string) string { return podUID + "/" + container }
 
-// configError is something missing that may still come.
-type configError struct{ error }
+// waitError keeps a container waiting for another attempt. It carries the
+// reasons for the status and for the event.
+type waitError struct {
+	error
+	reason, event string
+}
 
 // start begins a run: everything up to the process, then the wait for its end.
-func (w *Worker) start(ctx context.Context, c *container) {
+func (w *Worker) start(ctx, setup context.Context, c *container) {
 	c.id = fmt.Sprintf("%s%s-%s-%d", IDPrefix, w.pod.UID, c.spec.Name, c.run)
 	id, number := runtimeID(c), c.run
 	w.task(func() {
-		info, r, err := w.launch(ctx, c.spec, id, number-1)
+		var config runtime.ContainerConfig
+		info, err := w.ensureImage(setup, c)
+		if err == nil {
+			config, err = w.config(setup, c.spec, id)
+		}
 		if err != nil {
-			w.failed(c, err)
+			w.postponeStart(setup, c, err)
+			return
+		}
+		r, err := w.launch(ctx, c.spec, config, number-1)
+		if err != nil {
+			w.o.Event(corev1.EventTypeWarning, eventFailed, fmt.Sprintf("start container %s: %v", c.spec.Name, err))
+			w.ended(c, runtime.Exit{Code: 128, Message: err.Error()}, reasonStartError)
 			return
 		}
 		w.o.Event(corev1.EventTypeNormal, "Started", "Started container "+c.spec.Name)
-		w.send(func(m *machine) { m.up(c, info, w.o.Now()) })
+		hookOK := w.runHook(setup, "PostStart", c.lifecycle().PostStart, c, id)
+		w.send(func(m *machine) {
+			m.up(c, info, w.o.Now())
+			if !hookOK {
+				m.kill(c, gracePeriod(w.pod, nil), w.o.Now())
+			}
+		})
 		exit, err := w.o.Runtime.Wait(ctx, id)
 		if err != nil {
 			exit = runtime.Exit{Code: 137, Message: err.Error()}
 		}
 		w.finish(id, r)
+		exit.Message = cmp.Or(exit.Message, w.readTerminationMessage(ctx, c.spec, exit.Code != 0))
 		w.ended(c, exit, "")
 	})
 }
 
 // launch starts the process.
-func (w *Worker) launch(ctx context.Context, spec *corev1.Container, id string, number int) (runtime.ImageInfo, *run, error) {
-	info, err := w.o.Runtime.Image(ctx, spec.Image)
-	if err != nil {
-		return info, nil, err
-	}
-	config, err := w.config(ctx, spec, id)
-	if err != nil {
-		return info, nil, configError{err}
-	}
+func (w *Worker) launch(ctx context.Context, spec *corev1.Container, config runtime.ContainerConfig, number int) (*run, error) {
+	id := config.ID
 	log, err := w.o.Logs.Create(LogName(string(w.pod.UID), spec.Name), number)
 	if err != nil {
-		return info, nil, err
+		return nil, err
 	}
 	r := &run{log: log, console: w.o.Consoles.Open(id, console.Options{
 		Stdin: spec.Stdin, Once: spec.StdinOnce, TTY: spec.TTY, Stdout: log.Stdout(), Stderr: log.Stderr(),
@@ -66,9 +81,9 @@ func (w *Worker) launch(ctx context.Context, spec *corev1.Container, id string, 
 	config.Streams = r.console.Streams()
 	if err := w.o.Runtime.StartContainer(ctx, config); err != nil {
 		w.finish(id, r)
-		return info, nil, err
+		return nil, err
 	}
-	return info, r, nil
+	return r, nil
 }
 
 // run is what a run of a container has open.
@@ -90,21 +105,18 @@ func (w *Worker) finish(id string, r *run) {
 	}
 }
 
-// failed sorts out why a run did not begin.
-func (w *Worker) failed(c *container, err error) {
-	message := err.Error()
-	switch {
-	case errors.Is(err, runtime.ErrImageNotFound):
-		message = fmt.Sprintf("image %q is not in this node's store: build it there with \"writ image build\" (images are never pulled)", c.spec.Image)
-		w.o.Event(corev1.EventTypeWarning, reasonNoImage, message)
-		w.send(func(m *machine) { m.missing(c, reasonNoImage, message, w.o.Now()) })
-	case errors.As(err, new(configError)):
-		w.o.Event(corev1.EventTypeWarning, "Failed", message)
-		w.send(func(m *machine) { m.missing(c, reasonConfigError, message, w.o.Now()) })
-	default:
-		w.o.Event(corev1.EventTypeWarning, "Failed", fmt.Sprintf("start container %s: %s", c.spec.Name, message))
-		w.ended(c, runtime.Exit{Code: 128, Message: message}, reasonStartError)
+// postponeStart reports why a run could not begin and schedules another attempt.
+func (w *Worker) postponeStart(setup context.Context, c *container, err error) {
+	if setup.Err() != nil {
+		w.send(func(m *machine) { m.missing(c, reasonCreating, "", w.o.Now()) })
+		return
 	}
+	wait, ok := errors.AsType[waitError](err)
+	if !ok {
+		wait = waitError{err, reasonConfigError, eventFailed}
+	}
+	w.o.Event(corev1.EventTypeWarning, wait.event, err.Error())
+	w.send(func(m *machine) { m.missing(c, wait.reason, err.Error(), w.o.Now()) })
 }
 
 // ended tells the machine that a run is over.
@@ -112,6 +124,8 @@ func (w *Worker) ended(c *container, e runtime.Exit, reason string) {
 	w.send(func(m *machine) {
 		if reason == reasonStartError {
 			c.startedAt = w.o.Now()
+		} else if e.Code != 0 && !c.stop {
+			e.Message = w.addUserRemedy(c, e.Message)
 		}
 		m.exit(c, e, reason, w.o.Now())
 		if c.reason == reasonCrashLoop && c.phase == waiting {
@@ -126,7 +140,10 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) 
 	if err != nil {
 		return runtime.ContainerConfig{}, err
 	}
-	mounts, err := w.mounts(ctx, spec)
+	mounts, err := w.prepareMounts(ctx, spec, env)
+	if err == nil {
+		mounts, err = w.addMessageFile(spec, mounts)
+	}
 	if err != nil {
 		return runtime.ContainerConfig{}, err
 	}
@@ -135,22 +152,8 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) 
 		Command: env.expandAll(spec.Command), Args: env.expandAll(spec.Args),
 		Env: env.list(), WorkingDir: spec.WorkingDir, Mounts: mounts,
 	}
-	if s := w.pod.Spec.SecurityContext; s != nil {
-		c.User, c.Group = s.RunAsUser, s.RunAsGroup
-		c.RunAsNonRoot = s.RunAsNonRoot != nil && *s.RunAsNonRoot
-	}
-	if s := spec.SecurityContext; s != nil {
-		if s.RunAsUser != nil {
-			c.User = s.RunAsUser
-		}
-		if s.RunAsGroup != nil {
-			c.Group = s.RunAsGroup
-		}
-		if s.RunAsNonRoot != nil {
-			c.RunAsNonRoot = *s.RunAsNonRoot
-		}
-		c.ReadOnlyRoot = s.ReadOnlyRootFilesystem != nil && *s.ReadOnlyRootFilesystem
-	}
+	c.Resources = runtime.Resources{MilliCPU: spec.Resources.Limits.Cpu().MilliValue(), MemoryBytes: spec.Resources.Limits.Memory().Value()}
+	applySecurity(&c, valueOf(w.pod.Spec.SecurityContext), valueOf(spec.SecurityContext))
 	return c, nil
 }
 
@@ -164,7 +167,8 @@ func (w *Worker) superviseProbes(ctx context.Context) {
 			// Not the run's context alone: a restart begins with new probes.
 			ctx, cancel := context.WithCancel(ctx)
 			w.probes[c] = cancel
-			w.task(func() { w.probe(ctx, c, runtimeID(c), c.run) })
+			id, run := runtimeID(c), c.run
+			w.task(func() { w.probe(ctx, c, id, run) })
 		case !should && probed:
 			cancel()
 			delete(w.probes, c)
@@ -172,14 +176,19 @@ func (w *Worker) superviseProbes(ctx context.Context) {
 	}
 }
 
-// probe runs the probes of one run: startup first, then the others.
-func (w *Worker) probe(ctx context.Context, c *container, id string, run int) {
-	target := probe.Target{
+// probeTarget is how probes and hooks reach a run.
+func (w *Worker) probeTarget(c *container, id string) probe.Target {
+	return probe.Target{
 		IP: w.pod.Status.PodIP, Ports: c.spec.Ports, Dial: w.o.Dial,
 		Exec: func(ctx context.Context, argv []string, out io.Writer) (int, error) {
 			return w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdout: out, Stderr: out}})
 		},
 	}
+}
+
+// probe runs the probes of one run: startup first, then the others.
+func (w *Worker) probe(ctx context.Context, c *container, id string, run int) {
+	target := w.probeTarget(c, id)
 	// tell hands a verdict to the machine if it is still about this run.
 	tell := func(f func(*machine)) {
 		w.send(func(m *machine) {
@@ -245,13 +254,13 @@ func (w *Worker) unhealthy(c *container, kind string, err error) {
 	w.o.Event(corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe of container %s failed: %v", kind, c.spec.Name, err))
 }
 
-// gracePeriod is how long a container may take to end when its probe failed.
+// gracePeriod is how long a container may take to end; by is the failed probe, or nil.
 func gracePeriod(p *corev1.Pod, by *corev1.Probe) time.Duration {
 	seconds := int64(30)
 	if s := p.Spec.TerminationGracePeriodSeconds; s != nil {
 		seconds = *s
 	}
-	if s := by.TerminationGracePeriodSeconds; s != nil {
+	if s := valueOf(by).TerminationGracePeriodSeconds; s != nil {
 		seconds = *s
 	}
 	return time.Duration(seconds) * time.Second

@@ -9,7 +9,9 @@
 // Invariants: no container starts before the sandbox is attached to the
 // network and the pod's grants are enforced (Worker.Granted); the containers of
 // a deleted pod are not asked to end before nobody is sent to them any more, for
-// which half of the grace period is there at most; init containers run alone, in
-// order; a pod that ended never starts again; Run returns only when nothing of
+// which half of the grace period is there at most; init containers run in order,
+// beside the sidecars before them; sidecars stop last, in reverse order; the
+// directory of a claim is never removed;
+// a pod that ended never starts again; Run returns only when nothing of
 // the pod is left running.
 package pod

@@ -43,6 +43,7 @@ func (e *environment) expandAll(list []string) []string {
 // environment resolves a container's env and envFrom.
 func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*environment, error) {
 	e := &environment{values: map[string]string{}}
+	e.setAPIVariables()
 	for _, from := range spec.EnvFrom {
 		values, err := w.envFrom(ctx, from)
 		if err != nil {
@@ -57,7 +58,7 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 		if v.ValueFrom != nil {
 			var ok bool
 			var err error
-			if value, ok, err = w.valueFrom(ctx, v.ValueFrom); err != nil {
+			if value, ok, err = w.valueFrom(ctx, v.ValueFrom, spec.Name); err != nil {
 				return nil, fmt.Errorf("variable %s: %w", v.Name, err)
 			}
 			if !ok {
@@ -72,15 +73,15 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 func (w *Worker) envFrom(ctx context.Context, from corev1.EnvFromSource) (map[string]string, error) {
 	switch {
 	case from.ConfigMapRef != nil:
-		return w.configData(ctx, from.ConfigMapRef.Name, optional(from.ConfigMapRef.Optional))
+		return w.configData(ctx, from.ConfigMapRef.Name, valueOf(from.ConfigMapRef.Optional))
 	case from.SecretRef != nil:
-		return w.secretData(ctx, from.SecretRef.Name, optional(from.SecretRef.Optional))
+		return w.secretData(ctx, from.SecretRef.Name, valueOf(from.SecretRef.Optional))
 	}
 	return nil, errors.New("envFrom has no source")
 }
 
 // valueFrom returns false for an optional value that is absent.
-func (w *Worker) valueFrom(ctx context.Context, from *corev1.EnvVarSource) (string, bool, error) {
+func (w *Worker) valueFrom(ctx context.Context, from *corev1.EnvVarSource, container string) (string, bool, error) {
 	var data map[string]string
 	var key, what string
 	var opt bool
@@ -89,13 +90,16 @@ func (w *Worker) valueFrom(ctx context.Context, from *corev1.EnvVarSource) (stri
 	case from.FieldRef != nil:
 		v, err := w.field(from.FieldRef.FieldPath)
 		return v, err == nil, err
+	case from.ResourceFieldRef != nil:
+		v, err := w.readResource(from.ResourceFieldRef, container)
+		return v, err == nil, err
 	case from.ConfigMapKeyRef != nil:
 		r := from.ConfigMapKeyRef
-		key, what, opt = r.Key, "configmap "+r.Name, optional(r.Optional)
+		key, what, opt = r.Key, "configmap "+r.Name, valueOf(r.Optional)
 		data, err = w.configData(ctx, r.Name, opt)
 	case from.SecretKeyRef != nil:
 		r := from.SecretKeyRef
-		key, what, opt = r.Key, "secret "+r.Name, optional(r.Optional)
+		key, what, opt = r.Key, "secret "+r.Name, valueOf(r.Optional)
 		data, err = w.secretData(ctx, r.Name, opt)
 	default:
 		return "", false, errors.New("this source is not supported")
@@ -110,41 +114,35 @@ func (w *Worker) valueFrom(ctx context.Context, from *corev1.EnvVarSource) (stri
 	return v, ok, nil
 }
 
-func optional(b *bool) bool { return b != nil && *b }
+// valueOf returns the value of an optional field, or the zero value.
+func valueOf[T any](p *T) (value T) {
+	if p != nil {
+		value = *p
+	}
+	return value
+}
 
-// field reads a field of the pod by its path in the downward API.
-func (w *Worker) field(path string) (string, error) {
-	p := w.pod
-	if name, ok := strings.CutSuffix(path, "']"); ok {
-		if key, ok := strings.CutPrefix(name, "metadata.labels['"); ok {
-			return p.Labels[key], nil
+// expandStrictly is expand, but an undefined or empty variable is an error.
+func (e *environment) expandStrictly(s string) (expanded string, err error) {
+	expanded = expandFunc(s, func(name string) (string, bool) {
+		if e.values[name] == "" {
+			err = fmt.Errorf("variable %s has no value; set it in env", name)
 		}
-		if key, ok := strings.CutPrefix(name, "metadata.annotations['"); ok {
-			return p.Annotations[key], nil
-		}
-	}
-	switch path {
-	case "metadata.name":
-		return p.Name, nil
-	case "metadata.namespace":
-		return p.Namespace, nil
-	case "metadata.uid":
-		return string(p.UID), nil
-	case "spec.nodeName":
-		return p.Spec.NodeName, nil
-	case "spec.serviceAccountName":
-		return p.Spec.ServiceAccountName, nil
-	case "status.podIP", "status.podIPs":
-		return p.Status.PodIP, nil
-	case "status.hostIP", "status.hostIPs":
-		return w.o.HostIP, nil
-	}
-	return "", fmt.Errorf("field %q is not supported", path)
+		return e.values[name], true
+	})
+	return expanded, err
 }
 
 // expand replaces $(NAME) by the variable's value. What is not defined stays
 // as it is, and $$ is a dollar sign, as in Kubernetes.
 func expand(s string, values map[string]string) string {
+	return expandFunc(s, func(name string) (string, bool) {
+		value, defined := values[name]
+		return value, defined
+	})
+}
+
+func expandFunc(s string, lookup func(name string) (string, bool)) string {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(s, "$")
@@ -158,7 +156,7 @@ func expand(s string, values map[string]string) string {
 			s = after[1:]
 		case strings.HasPrefix(after, "("):
 			name, rest, closed := strings.Cut(after[1:], ")")
-			value, defined := values[name]
+			value, defined := lookup(name)
 			switch {
 			case !closed:
 				out.WriteString("$(")

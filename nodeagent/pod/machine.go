@@ -11,17 +11,24 @@ import (
 
 // Reasons in statuses and events, as in Kubernetes.
 const (
-	reasonCreating    = "ContainerCreating"
-	reasonInitWait    = "PodInitializing"
-	reasonCrashLoop   = "CrashLoopBackOff"
-	reasonNoImage     = "ErrImageNeverPull"
-	reasonConfigError = "CreateContainerConfigError"
-	reasonCompleted   = "Completed"
-	reasonError       = "Error"
-	reasonStartError  = "StartError"
-	reasonUnknown     = "ContainerStatusUnknown"
-	reasonSandbox     = "FailedCreatePodSandBox"
-	reasonGrants      = "WaitingForGrants"
+	reasonCreating     = "ContainerCreating"
+	reasonInitWait     = "PodInitializing"
+	reasonCrashLoop    = "CrashLoopBackOff"
+	reasonNoImage      = "ErrImageNeverPull"
+	reasonConfigError  = "CreateContainerConfigError"
+	reasonCompleted    = "Completed"
+	reasonError        = "Error"
+	reasonStartError   = "StartError"
+	reasonUnknown      = "ContainerStatusUnknown"
+	reasonSandbox      = "FailedCreatePodSandBox"
+	reasonGrants       = "WaitingForGrants"
+	reasonPullError    = "ErrImagePull"
+	reasonPullBackOff  = "ImagePullBackOff"
+	reasonInvalidImage = "InvalidImageName"
+	reasonCreateError  = "CreateContainerError"
+	reasonDeadline     = "DeadlineExceeded"
+	eventFailed        = "Failed"
+	eventFailedMount   = "FailedMount"
 )
 
 // Back-off of restarts: the first comes at once, the second after backoffBase,
@@ -33,7 +40,11 @@ const (
 	backoffReset = 10 * time.Minute
 	// Back-off of what is missing: an image or a ConfigMap may come any moment.
 	retryBase = time.Second
-	retryMax  = time.Minute
+	retryMax  = 15 * time.Second
+	// Back-off of pulls, up to backoffMax. The status says ErrImagePull for
+	// pullErrorShown, then ImagePullBackOff.
+	pullBase       = 5 * time.Second
+	pullErrorShown = 2 * time.Second
 )
 
 // phase is where a container is.
@@ -59,28 +70,48 @@ const (
 
 // container is the state of one container.
 type container struct {
-	spec  *corev1.Container
-	init  bool
-	phase phase
+	spec *corev1.Container
+	// A sidecar is an init container that keeps running. It has passed once it
+	// has started in this sandbox, even if it restarts later.
+	init, sidecar, passed bool
+	phase                 phase
 	// run counts the runs begun; the restart count is one less.
 	run int
 	// crashes counts ends since the last long run, and failures failed
 	// attempts to start in a row.
 	crashes, failures int
 	// reason and message say why it waits, retryAt until when.
-	reason, message string
-	retryAt         time.Time
-	id              string
-	image           runtime.ImageInfo
-	startedAt       time.Time
+	reason, message   string
+	failedAt, retryAt time.Time
+	id                string
+	image             runtime.ImageInfo
+	startedAt         time.Time
 	// state is how the latest run ended, last how the one before did.
 	state, last *corev1.ContainerStateTerminated
 	// started and ready are the verdicts of the probes.
 	started, ready bool
+	termination
+}
+
+// termination is how far the stopping of a run has come.
+type termination struct {
 	// stop says that the run should end, with grace until killAt.
-	stop             bool
-	killAt           time.Time
-	signalled, slain bool
+	stop                      bool
+	killAt                    time.Time
+	signalled, slain          bool
+	preStopBegun, preStopDone bool
+	// overtime postpones the kill of a container whose stop signal was delayed.
+	overtime time.Time
+}
+
+func (c *container) lifecycle() corev1.Lifecycle { return valueOf(c.spec.Lifecycle) }
+
+// isInitDone reports whether an init container lets the next container start.
+func (c *container) isInitDone() bool {
+	if c.sidecar {
+		return c.passed
+	}
+	return c.phase == exited && c.state.ExitCode == 0
 }
 
 // alive says that a process may exist.
@@ -102,6 +133,8 @@ type machine struct {
 	// leaving says that the pod must stop: it is deleted or the agent ends.
 	leaving bool
 	leaveBy time.Time
+	// forced means that there is no grace period, and so no overtime.
+	forced bool
 	// held is until when the containers of a deleted pod are not asked to end,
 	// because others may still be sent to them; the zero time when they may be.
 	held time.Time
@@ -109,7 +142,9 @@ type machine struct {
 	withdrawing bool
 	// ended is the final phase, once reached.
 	ended corev1.PodPhase
-	since map[corev1.PodConditionType]corev1.PodCondition
+	// expired means that activeDeadlineSeconds ended the pod.
+	expired bool
+	since   map[corev1.PodConditionType]corev1.PodCondition
 }
 
 // newMachine takes up a pod, which may have run under an earlier agent: its
@@ -120,7 +155,9 @@ func newMachine(p *corev1.Pod, now time.Time) *machine {
 		m.startTime = t.Time
 	}
 	for i := range p.Spec.InitContainers {
-		m.containers = append(m.containers, &container{spec: &p.Spec.InitContainers[i], init: true})
+		spec := &p.Spec.InitContainers[i]
+		sidecar := valueOf(spec.RestartPolicy) == corev1.ContainerRestartPolicyAlways
+		m.containers = append(m.containers, &container{spec: spec, init: true, sidecar: sidecar})
 	}
 	for i := range p.Spec.Containers {
 		m.containers = append(m.containers, &container{spec: &p.Spec.Containers[i]})
@@ -133,8 +170,26 @@ func newMachine(p *corev1.Pod, now time.Time) *machine {
 	}
 	m.resume(now)
 	m.update(p, now)
+	m.conclude()
+	m.resetInit()
 	return m
 }
+
+// resetInit makes completed init containers run again: what they prepared was
+// lost with the previous sandbox. That loss does not count as a crash.
+func (m *machine) resetInit() {
+	for _, c := range m.containers {
+		c.crashes = 0
+		if m.isStopping() {
+			c.passed = c.state != nil
+		} else if c.init {
+			c.phase = waiting
+		}
+	}
+}
+
+// isStopping reports whether no container will start again.
+func (m *machine) isStopping() bool { return m.leaving || m.ended != "" }
 
 // resume takes over what the status says of earlier runs.
 func (m *machine) resume(now time.Time) {
@@ -154,9 +209,7 @@ func (m *machine) resume(now time.Time) {
 		case s.State.Terminated != nil:
 			c.run++
 			c.phase, c.state = exited, s.State.Terminated
-			if m.ended == "" && !(c.init && c.state.ExitCode == 0) {
-				m.settle(c, now)
-			}
+			m.settle(c, now)
 		case s.State.Running != nil:
 			c.run++
 			c.startedAt = s.State.Running.StartedAt.Time
@@ -171,7 +224,7 @@ func (m *machine) resume(now time.Time) {
 // maxHold bounds how long a deleted pod waits until nobody is sent to it any more.
 const maxHold = 10 * time.Second
 
-// update takes a newer version of the object: only its deletion matters.
+// update takes a newer version of the object.
 func (m *machine) update(p *corev1.Pod, now time.Time) {
 	m.pod = p
 	if p.DeletionTimestamp == nil {
@@ -194,6 +247,7 @@ func (m *machine) withdrawn() { m.held = time.Time{} }
 // leave makes the pod stop within grace. Only ever sooner.
 func (m *machine) leave(grace time.Duration, now time.Time) {
 	by := now.Add(grace)
+	m.forced = m.forced || grace == 0
 	if m.leaving && !by.Before(m.leaveBy) {
 		return
 	}
@@ -228,8 +282,19 @@ func (m *machine) up(c *container, info runtime.ImageInfo, now time.Time) {
 func (m *machine) missing(c *container, reason, message string, now time.Time) {
 	c.phase, c.reason, c.message = waiting, reason, message
 	c.retryAt = now.Add(backoff(retryBase, retryMax, c.failures))
+	if reason == reasonPullError {
+		c.retryAt = now.Add(backoff(pullBase, backoffMax, c.failures))
+	}
+	c.failedAt = now
 	c.failures++
 	c.run--
+}
+
+// setProgress says what a starting container is busy with.
+func (m *machine) setProgress(c *container, message string) {
+	if c.phase == starting {
+		c.reason, c.message = reasonCreating, message
+	}
 }
 
 // exit takes the end of a run and decides about the next.
@@ -246,7 +311,7 @@ func (m *machine) exit(c *container, e runtime.Exit, reason string, now time.Tim
 	c.last = c.state
 	c.state = terminated(c, e, reason)
 	c.phase, c.ready, c.started = exited, false, false
-	c.stop, c.signalled, c.slain = false, false, false
+	c.termination = termination{}
 	if !c.startedAt.IsZero() && now.Sub(c.startedAt) >= backoffReset {
 		c.crashes = 0
 	}
@@ -255,7 +320,7 @@ func (m *machine) exit(c *container, e runtime.Exit, reason string, now time.Tim
 
 // settle makes an ended container wait for its next run, if it gets one.
 func (m *machine) settle(c *container, now time.Time) {
-	if m.leaving || !m.restarts(c) {
+	if m.isStopping() || !m.restarts(c) {
 		return
 	}
 	c.phase, c.reason, c.message = waiting, reasonCreating, ""
@@ -271,6 +336,9 @@ func (m *machine) settle(c *container, now time.Time) {
 
 // restarts applies the restart policy to how c ended.
 func (m *machine) restarts(c *container) bool {
+	if c.sidecar {
+		return true
+	}
 	switch m.pod.Spec.RestartPolicy {
 	case corev1.RestartPolicyNever:
 		return false
@@ -280,7 +348,7 @@ func (m *machine) restarts(c *container) bool {
 	return !c.init || c.state.ExitCode != 0
 }
 
-// kill ends a run because of a failed probe; the restart policy goes on.
+// kill ends a run because of a failed probe or hook; the restart policy goes on.
 func (m *machine) kill(c *container, grace time.Duration, now time.Time) {
 	if c.phase == running && !c.stop {
 		c.stop, c.killAt, c.ready = true, now.Add(grace), false

@@ -39,6 +39,9 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 			s.ContainerStatuses = append(s.ContainerStatuses, m.containerStatus(c))
 		}
 	}
+	if m.expired {
+		s.Reason, s.Message = reasonDeadline, "the pod was active for longer than its activeDeadlineSeconds"
+	}
 	s.Conditions = m.conditions(old.Conditions, now)
 	return s
 }
@@ -46,7 +49,7 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 // phase is the pod's, as Kubernetes words it: Pending until every init
 // container is done and a container has run.
 func (m *machine) phase() corev1.PodPhase {
-	if m.ended != "" {
+	if m.ended != "" && !slices.ContainsFunc(m.containers, (*container).alive) {
 		return m.ended
 	}
 	for _, c := range m.containers {
@@ -60,7 +63,7 @@ func (m *machine) phase() corev1.PodPhase {
 func (m *machine) containerStatus(c *container) corev1.ContainerStatus {
 	s := corev1.ContainerStatus{
 		Name: c.spec.Name, Image: c.spec.Image, ImageID: c.image.ID, ContainerID: c.id,
-		RestartCount: int32(max(0, c.run-1)), Ready: c.ready || c.init && c.phase == exited && c.state.ExitCode == 0,
+		RestartCount: int32(max(0, c.run-1)), Ready: c.ready || c.init && !c.sidecar && c.isInitDone(),
 	}
 	started := c.started
 	s.Started = &started
@@ -101,7 +104,7 @@ func (m *machine) waitingState(c *container) *corev1.ContainerStateWaiting {
 // initialized says that every init container is done.
 func (m *machine) initialized() bool {
 	for _, c := range m.containers {
-		if c.init && (c.phase != exited || c.state.ExitCode != 0) {
+		if c.init && !c.isInitDone() {
 			return false
 		}
 	}
@@ -113,7 +116,7 @@ func (m *machine) initialized() bool {
 func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.PodCondition {
 	var unready []string
 	for _, c := range m.containers {
-		if !c.init && !c.ready {
+		if (!c.init || c.sidecar) && !c.ready {
 			unready = append(unready, c.spec.Name)
 		}
 	}
@@ -126,6 +129,12 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 	case len(unready) > 0:
 		readyReason = "ContainersNotReady"
 	}
+	podReason := readyReason
+	for _, gate := range m.pod.Spec.ReadinessGates {
+		if podReason == "" && !hasCondition(m.pod, gate.ConditionType) {
+			podReason = "ReadinessGatesNotReady"
+		}
+	}
 	initReason := ""
 	if !m.initialized() {
 		initReason = "ContainersNotInitialized"
@@ -133,7 +142,7 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 	own := []corev1.PodCondition{
 		condition(corev1.PodReadyToStartContainers, m.stage == ready, ""),
 		condition(corev1.PodInitialized, initReason == "", initReason),
-		condition(corev1.PodReady, readyReason == "", readyReason),
+		condition(corev1.PodReady, podReason == "", podReason),
 		condition(corev1.ContainersReady, readyReason == "", readyReason),
 		condition(corev1.PodScheduled, true, ""),
 	}
@@ -163,9 +172,11 @@ func condition(t corev1.PodConditionType, ok bool, reason string) corev1.PodCond
 }
 
 // Granted reports whether the object says that the pod's grants are committed.
-func Granted(p *corev1.Pod) bool {
+func Granted(p *corev1.Pod) bool { return hasCondition(p, api.ConditionGranted) }
+
+func hasCondition(p *corev1.Pod, t corev1.PodConditionType) bool {
 	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == api.ConditionGranted && c.Status == corev1.ConditionTrue
+		return c.Type == t && c.Status == corev1.ConditionTrue
 	})
 }
 

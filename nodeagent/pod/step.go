@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +16,7 @@ const (
 	// withdrawPod waits until nobody is sent to the pod any more.
 	withdrawPod
 	startContainer
+	runPreStop
 	// termContainer asks a container to end, killContainer makes it.
 	termContainer
 	killContainer
@@ -35,8 +37,10 @@ func (m *machine) step(now time.Time) (todo []action, wake time.Time) {
 		}
 	}
 	m.conclude()
-	if m.leaving || m.ended != "" {
-		return m.windDown(now, at), wake
+	m.enforceDeadline(now, at)
+	if m.isStopping() {
+		todo = m.windDown(now, at)
+		return todo, wake
 	}
 	todo = m.stopping(now, at)
 	switch m.stage {
@@ -55,15 +59,28 @@ func (m *machine) step(now time.Time) (todo []action, wake time.Time) {
 	return todo, wake
 }
 
+// enforceDeadline fails a pod that has outlived activeDeadlineSeconds.
+func (m *machine) enforceDeadline(now time.Time, at func(time.Time)) {
+	seconds := m.pod.Spec.ActiveDeadlineSeconds
+	if seconds == nil || m.isStopping() {
+		return
+	}
+	if deadline := m.startTime.Add(time.Duration(*seconds) * time.Second); now.Before(deadline) {
+		at(deadline)
+		return
+	}
+	m.ended, m.expired = corev1.PodFailed, true
+}
+
 // conclude finds out whether the pod has ended by itself.
 func (m *machine) conclude() {
-	if m.ended != "" || m.leaving {
+	if m.isStopping() {
 		return
 	}
 	failed := false
 	for _, c := range m.containers {
 		if c.init {
-			if c.phase == exited && c.state.ExitCode != 0 {
+			if !c.sidecar && c.phase == exited && c.state.ExitCode != 0 {
 				m.ended = corev1.PodFailed
 				return
 			}
@@ -84,46 +101,72 @@ func (m *machine) conclude() {
 func (m *machine) starting(now time.Time, at func(time.Time)) []action {
 	var todo []action
 	for _, c := range m.containers {
-		if c.init && c.phase == exited {
-			continue // Done: a failed one has ended the pod.
-		}
+		c.passed = c.passed || c.started && !c.stop
 		if c.phase == waiting {
 			if now.Before(c.retryAt) {
 				at(c.retryAt)
+				c.showPullBackOff(now, at)
 			} else {
 				c.phase = starting
 				c.run++
 				todo = append(todo, action{startContainer, c})
 			}
 		}
-		if c.init {
+		if c.init && !c.isInitDone() || c.phase == starting && c.lifecycle().PostStart != nil {
 			break
 		}
 	}
 	return todo
 }
 
-// stopping returns what the containers that shall end need.
+// showPullBackOff turns ErrImagePull into ImagePullBackOff, keeping the cause.
+func (c *container) showPullBackOff(now time.Time, at func(time.Time)) {
+	if c.reason != reasonPullError {
+		return
+	}
+	if until := c.failedAt.Add(pullErrorShown); now.Before(until) {
+		at(until)
+		return
+	}
+	c.reason = reasonPullBackOff
+}
+
+// minStopTime is what a container gets after its stop signal if a preStop hook
+// or other containers used up the grace period.
+const minStopTime = 2 * time.Second
+
+// stopping takes containers through preStop hook, stop signal and kill.
 func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 	var todo []action
-	for _, c := range m.containers {
-		if !c.stop || c.phase != running {
+	for i, c := range m.containers {
+		if !c.stop || c.phase != running || c.slain {
 			continue
 		}
+		inGrace, hooked := now.Before(c.killAt), c.lifecycle().PreStop != nil
+		delayed := (hooked || c.sidecar) && !m.forced
 		switch {
-		case !now.Before(c.killAt):
-			if !c.slain {
-				c.slain = true
-				todo = append(todo, action{killContainer, c})
-			}
-		case now.Before(m.held):
+		case c.signalled:
+		case inGrace && now.Before(m.held):
 			at(m.held)
-		default:
-			if !c.signalled {
-				c.signalled = true
-				todo = append(todo, action{termContainer, c})
+		case inGrace && hooked && !c.preStopDone:
+			if !c.preStopBegun {
+				c.preStopBegun = true
+				todo = append(todo, action{runPreStop, c})
 			}
+		case inGrace && c.sidecar && m.isStopping() && slices.ContainsFunc(m.containers[i+1:], (*container).alive):
+			// A sidecar outlives the containers that started after it.
+		case inGrace || delayed:
+			c.signalled, c.overtime = true, now.Add(minStopTime)
+			todo = append(todo, action{termContainer, c})
+		}
+		switch {
+		case inGrace:
 			at(c.killAt)
+		case delayed && now.Before(c.overtime):
+			at(c.overtime)
+		default:
+			c.slain = true
+			todo = append(todo, action{killContainer, c})
 		}
 	}
 	return todo
@@ -134,10 +177,13 @@ func (m *machine) windDown(now time.Time, at func(time.Time)) []action {
 	alive := m.stage == preparing
 	for _, c := range m.containers {
 		alive = alive || c.alive()
+		if m.ended != "" && c.phase == waiting && c.state != nil {
+			c.phase = exited // its restart will not come
+		}
 		if c.phase != running {
 			continue
 		}
-		by := now
+		by := now.Add(gracePeriod(m.pod, nil))
 		if m.leaving {
 			by = m.leaveBy
 		}

@@ -5,226 +5,161 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-// dataLink is the name of the link to a volume's files. Files are reached
-// through it, so that all of them appear at once.
-const dataLink = "..data"
-
-// defaultFileMode is that of files whose volume gives none.
-const defaultFileMode = 0o644
-
-// configData returns the contents of a ConfigMap, nothing if it is optional
-// and absent.
-func (w *Worker) configData(ctx context.Context, name string, optional bool) (map[string]string, error) {
-	c, err := w.o.ConfigMap(ctx, name)
-	if apierrors.IsNotFound(err) && optional {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("get configmap %s: %w", name, err)
-	}
-	data := maps.Clone(c.Data)
-	if data == nil {
-		data = map[string]string{}
-	}
-	for k, v := range c.BinaryData {
-		data[k] = string(v)
-	}
-	return data, nil
+// volumeSet holds the volumes that are set up.
+type volumeSet struct {
+	mu     sync.Mutex // serializes setup and refresh: containers start concurrently
+	byName map[string]*volume
+	// stale asks for a refresh before the next period.
+	stale chan struct{}
 }
 
-// secretData is configData for a Secret.
-func (w *Worker) secretData(ctx context.Context, name string, optional bool) (map[string]string, error) {
-	s, err := w.o.Secret(ctx, name)
-	if apierrors.IsNotFound(err) && optional {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("get secret %s: %w", name, err)
-	}
-	data := make(map[string]string, len(s.Data))
-	for k, v := range s.Data {
-		data[k] = string(v)
-	}
-	maps.Copy(data, s.StringData)
-	return data, nil
+// volume is a directory that containers can mount.
+type volume struct {
+	dir      string
+	readOnly bool
+	// projection is set if the agent writes the contents; files is what it wrote.
+	projection *corev1.ProjectedVolumeSource
+	files      []file
+	tokens     map[string]token // by path
 }
 
-// mounts makes the volumes that a container uses and says where they go.
-func (w *Worker) mounts(ctx context.Context, spec *corev1.Container) ([]runtime.Mount, error) {
-	// Containers start side by side and may share a volume.
-	w.volumes.Lock()
-	defer w.volumes.Unlock()
+// prepareMounts sets up the volumes that a container uses.
+func (w *Worker) prepareMounts(ctx context.Context, spec *corev1.Container, env *environment) ([]runtime.Mount, error) {
 	var list []runtime.Mount
 	for _, m := range spec.VolumeMounts {
-		v := w.volume(m.Name)
-		if v == nil {
+		i := slices.IndexFunc(w.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == m.Name })
+		if i < 0 {
 			return nil, fmt.Errorf("volume %q is not defined", m.Name)
 		}
-		source, err := w.makeVolume(ctx, v)
+		source := &w.pod.Spec.Volumes[i]
+		v, err := w.setUpVolume(ctx, source)
+		if err != nil {
+			reason := reasonConfigError
+			if source.PersistentVolumeClaim != nil {
+				reason = reasonCreating // it is usually about to be bound
+			}
+			return nil, waitError{fmt.Errorf("volume %s: %w", m.Name, err), reason, eventFailedMount}
+		}
+		mount, err := w.mountVolume(v, m, env)
 		if err != nil {
 			return nil, fmt.Errorf("volume %s: %w", m.Name, err)
 		}
-		readOnly := m.ReadOnly || v.EmptyDir == nil
-		if m.SubPath != "" {
-			if v.EmptyDir != nil {
-				return nil, fmt.Errorf("volume %s: subPath is supported for configMap and secret volumes only", m.Name)
-			}
-			if source, err = subPath(source, m.SubPath); err != nil {
-				return nil, fmt.Errorf("volume %s: subPath %s: %w", m.Name, m.SubPath, err)
-			}
-		}
-		list = append(list, runtime.Mount{Source: source, Target: m.MountPath, ReadOnly: readOnly})
+		list = append(list, mount)
 	}
-	return list, nil
+	return w.addAPIAccess(ctx, list)
 }
 
-func (w *Worker) volume(name string) *corev1.Volume {
-	for i := range w.pod.Spec.Volumes {
-		if v := &w.pod.Spec.Volumes[i]; v.Name == name {
-			return v
+// mountVolume resolves a mount's subPath, and creates it if it is missing.
+func (w *Worker) mountVolume(v *volume, m corev1.VolumeMount, env *environment) (mount runtime.Mount, err error) {
+	mount = runtime.Mount{Source: v.dir, SubPath: m.SubPath, Target: m.MountPath, ReadOnly: m.ReadOnly || v.readOnly}
+	if m.SubPathExpr != "" {
+		if mount.SubPath, err = env.expandStrictly(m.SubPathExpr); err != nil {
+			return mount, fmt.Errorf("subPathExpr %q: %w", m.SubPathExpr, err)
 		}
 	}
-	return nil
+	if mount.SubPath == "" {
+		return mount, nil
+	}
+	if err := createSubPath(v.dir, mount.SubPath); err != nil {
+		return mount, fmt.Errorf("subPath %q: %w", mount.SubPath, err)
+	}
+	if w.engine != nil {
+		return mount, nil
+	}
+	// Resolving the path here is safe only where no container can plant a link.
+	if v.projection == nil {
+		return mount, fmt.Errorf("subPath of a writable volume is %w", runtime.ErrUnsupported)
+	}
+	mount.Source, err = filepath.EvalSymlinks(filepath.Join(v.dir, mount.SubPath))
+	mount.SubPath = ""
+	return mount, err
 }
 
-// makeVolume makes a volume's directory, unless another container has.
-func (w *Worker) makeVolume(ctx context.Context, v *corev1.Volume) (string, error) {
-	dir := filepath.Join(w.dir(), "volumes", v.Name)
-	if _, err := os.Stat(dir); err == nil {
-		return dir, nil
+// createSubPath creates missing directories with the mode of the volume's root.
+func createSubPath(dir, subPath string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
 	}
-	var data map[string]string
-	var items []corev1.KeyToPath
-	var mode *int32
-	var err error
+	defer root.Close()
+	top, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	return createDirs(root, filepath.Clean(subPath), top.Mode())
+}
+
+// createDirs is MkdirAll without the umask. It accepts an existing file.
+func createDirs(root *os.Root, path string, mode fs.FileMode) error {
+	if _, err := root.Stat(path); path == "." || !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := createDirs(root, filepath.Dir(path), mode); err != nil {
+		return err
+	}
+	if err := root.Mkdir(path, mode.Perm()); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return root.Chmod(path, mode)
+}
+
+// setUpVolume returns a volume, setting it up on first use.
+func (w *Worker) setUpVolume(ctx context.Context, spec *corev1.Volume) (v *volume, err error) {
+	w.volumes.mu.Lock()
+	defer w.volumes.mu.Unlock()
+	if v := w.volumes.byName[spec.Name]; v != nil {
+		return v, nil
+	}
+	v = &volume{dir: filepath.Join(w.dir(), "volumes", spec.Name), projection: asProjection(spec)}
 	switch {
-	case v.EmptyDir != nil:
-		if err := os.MkdirAll(dir, 0o777); err != nil {
-			return "", err
-		}
-		// Against the umask: any user of the container may write.
-		return dir, os.Chmod(dir, 0o777)
-	case v.ConfigMap != nil:
-		s := v.ConfigMap
-		items, mode = s.Items, s.DefaultMode
-		data, err = w.configData(ctx, s.Name, optional(s.Optional))
-	case v.Secret != nil:
-		s := v.Secret
-		items, mode = s.Items, s.DefaultMode
-		data, err = w.secretData(ctx, s.SecretName, optional(s.Optional))
+	case v.projection != nil:
+		v.readOnly, v.tokens = true, map[string]token{}
+		err = w.writeProjection(ctx, v)
+	case spec.EmptyDir != nil && spec.EmptyDir.Medium == corev1.StorageMediumMemory:
+		v.dir, err = w.createMemoryVolume(ctx, spec)
+	case spec.EmptyDir != nil:
+		err = createVolumeDir(v.dir, 0o777)
+	case spec.PersistentVolumeClaim != nil && w.o.Claim != nil:
+		v.readOnly = spec.PersistentVolumeClaim.ReadOnly
+		v.dir, err = w.o.Claim(ctx, spec.PersistentVolumeClaim.ClaimName)
 	default:
-		return "", errors.New("this kind of volume is not supported")
+		err = errors.New("this node does not support the volume's type")
+	}
+	if err == nil && !v.readOnly {
+		err = applyFSGroup(ctx, v.dir, w.pod.Spec.SecurityContext, 0o660)
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	files, err := project(data, items, mode)
-	if err != nil {
-		return "", err
-	}
-	return dir, publish(dir, files)
+	w.volumes.byName[spec.Name] = v
+	return v, nil
 }
 
-// file is one file of a volume.
-type file struct {
-	path, data string
-	mode       fs.FileMode
-}
-
-// project chooses the files: all keys, or the items.
-func project(data map[string]string, items []corev1.KeyToPath, mode *int32) ([]file, error) {
-	normal := fs.FileMode(defaultFileMode)
-	if mode != nil {
-		normal = fs.FileMode(*mode) & 0o777
-	}
-	if len(items) == 0 {
-		for _, k := range sortedKeys(data) {
-			items = append(items, corev1.KeyToPath{Key: k, Path: k})
-		}
-	}
-	var files []file
-	for _, it := range items {
-		v, ok := data[it.Key]
-		if !ok {
-			if data == nil {
-				continue // The whole source is optional and absent.
-			}
-			return nil, fmt.Errorf("key %q does not exist", it.Key)
-		}
-		if !filepath.IsLocal(it.Path) {
-			return nil, fmt.Errorf("path %q leaves the volume", it.Path)
-		}
-		f := file{path: it.Path, data: v, mode: normal}
-		if it.Mode != nil {
-			f.mode = fs.FileMode(*it.Mode) & 0o777
-		}
-		files = append(files, f)
-	}
-	return files, nil
-}
-
-// publish writes the files so that they appear at once: into a hidden
-// directory that dataLink then names, and beside it a link per top-level name.
-// The directory itself appears last.
-func publish(dir string, files []file) error {
-	build := dir + ".new"
-	if err := os.RemoveAll(build); err != nil {
+// createVolumeDir creates dir below parents that other users of the host cannot enter.
+func createVolumeDir(dir string, mode fs.FileMode) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	const hidden = "..files"
-	if err := os.MkdirAll(filepath.Join(build, hidden), 0o755); err != nil {
-		return err
-	}
-	if err := os.Symlink(hidden, filepath.Join(build, dataLink)); err != nil {
-		return err
-	}
-	for _, f := range files {
-		path := filepath.Join(build, hidden, f.path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, []byte(f.data), f.mode); err != nil {
-			return err
-		}
-		if err := os.Chmod(path, f.mode); err != nil {
-			return err
-		}
-		top := firstElement(f.path)
-		err := os.Symlink(filepath.Join(dataLink, top), filepath.Join(build, top))
-		if err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-	}
-	return os.Rename(build, dir)
+	return os.Chmod(dir, mode)
 }
 
-func firstElement(path string) string {
-	path = filepath.Clean(path)
-	for {
-		parent := filepath.Dir(path)
-		if parent == "." {
-			return path
-		}
-		path = parent
+func (w *Worker) createMemoryVolume(ctx context.Context, spec *corev1.Volume) (string, error) {
+	if w.engine == nil {
+		return "", fmt.Errorf("medium Memory is %w", runtime.ErrUnsupported)
 	}
-}
-
-// subPath finds a path inside a volume of files that the agent wrote and
-// nobody can change. In a writable volume another container could replace the
-// path by a link to a place outside between here and the mount.
-func subPath(volume, sub string) (string, error) {
-	if !filepath.IsLocal(sub) {
-		return "", errors.New("leaves the volume")
+	var size int64
+	if limit := spec.EmptyDir.SizeLimit; limit != nil {
+		size = limit.Value()
 	}
-	return filepath.EvalSymlinks(filepath.Join(volume, sub))
+	return w.engine.CreateMemoryVolume(ctx, string(w.pod.UID), spec.Name, size)
 }

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -47,12 +49,22 @@ type Options struct {
 	// ConfigMap and Secret fetch objects of the pod's namespace.
 	ConfigMap func(ctx context.Context, name string) (*corev1.ConfigMap, error)
 	Secret    func(ctx context.Context, name string) (*corev1.Secret, error)
+	// Claim returns the directory of a PersistentVolumeClaim, which the worker
+	// never removes. It is called again after an error. Optional.
+	Claim func(ctx context.Context, claimName string) (hostDir string, err error)
+	// ServiceAccount, Tokens and CA (PEM) give the pod its API credentials. Optional.
+	ServiceAccount func(ctx context.Context, name string) (*corev1.ServiceAccount, error)
+	Tokens         TokenIssuer
+	CA             string
+	// Allocatable stands in for missing limits in the downward API. Optional.
+	Allocatable corev1.ResourceList
 	// Report receives each new status; it must not block.
 	Report func(corev1.PodStatus)
 	// Event records an event about the pod; it must not block. Kind is Normal
 	// or Warning.
 	Event func(kind, reason, message string)
-	// StopGrace bounds a pod's grace period when Run's context ends; 2 s when 0.
+	// StopGrace bounds a pod's grace period when Run's context ends. When 0 it
+	// is 30 s for a pod with a claim and 2 s for others.
 	StopGrace time.Duration
 	// Now is the clock; time.Now when nil.
 	Now    func() time.Time
@@ -66,7 +78,10 @@ type Worker struct {
 	log  *slog.Logger
 	wake chan struct{}
 
-	volumes sync.Mutex // held while volumes are made
+	engine    runtime.Engine // nil if the runtime is not one
+	latest    atomic.Pointer[corev1.Pod]
+	automount atomic.Pointer[bool] // the ServiceAccount's setting, once read
+	volumes   volumeSet
 
 	mu     sync.Mutex // guards the mailbox
 	inbox  []func(*machine)
@@ -87,13 +102,17 @@ func New(o Options) *Worker {
 		o.Now = time.Now
 	}
 	if o.StopGrace <= 0 {
-		o.StopGrace = 2 * time.Second
+		o.StopGrace = defaultStopGrace(o.Pod)
 	}
-	return &Worker{
+	w := &Worker{
 		o: o, pod: o.Pod, log: o.Logger.With("pod", o.Pod.Namespace+"/"+o.Pod.Name),
 		wake: make(chan struct{}, 1), probes: map[*container]context.CancelFunc{},
 		machine: newMachine(o.Pod, o.Now()),
+		volumes: volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
 	}
+	w.engine, _ = o.Runtime.(runtime.Engine)
+	w.latest.Store(o.Pod)
+	return w
 }
 
 // send puts a message for the machine into the mailbox. The senders are few,
@@ -113,6 +132,12 @@ func (w *Worker) send(f func(*machine)) {
 
 // Update takes a newer version of the object.
 func (w *Worker) Update(p *corev1.Pod) {
+	if old := w.latest.Swap(p); !maps.Equal(old.Labels, p.Labels) || !maps.Equal(old.Annotations, p.Annotations) {
+		select {
+		case w.volumes.stale <- struct{}{}:
+		default:
+		}
+	}
 	w.send(func(m *machine) { m.update(p, w.o.Now()) })
 }
 
@@ -139,13 +164,24 @@ func (w *Worker) report() {
 func (w *Worker) Run(ctx context.Context) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
+	setup, cancelSetup := context.WithCancel(work)
+	defer cancelSetup()
+	refresh, cancelRefresh := context.WithCancel(work)
+	defer cancelRefresh()
+	w.task(func() { w.refreshVolumes(refresh) })
 	m := w.machine
 	ending := ctx.Done()
 	w.report()
 	for !m.gone() {
 		todo, wake := m.step(w.o.Now())
 		for _, a := range todo {
-			w.perform(work, a)
+			w.perform(work, setup, a)
+		}
+		if m.isStopping() {
+			cancelSetup()
+		}
+		if m.stage == removed {
+			cancelRefresh()
 		}
 		w.superviseProbes(work)
 		w.report()
@@ -158,7 +194,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		case <-timer:
 		case <-ending:
 			ending = nil
-			m.leave(w.o.StopGrace, w.o.Now())
+			m.leave(min(w.o.StopGrace, gracePeriod(w.pod, nil)), w.o.Now())
 			m.withdrawn() // there is nobody left who could be told
 		}
 		stop()
@@ -211,11 +247,12 @@ func (w *Worker) task(f func()) {
 	}()
 }
 
-// perform begins an action; its end comes as a message.
-func (w *Worker) perform(ctx context.Context, a action) {
+// perform begins an action; its end comes as a message. setup ends as soon as
+// the pod starts to stop, which cancels pulls, volume setup and postStart hooks.
+func (w *Worker) perform(ctx, setup context.Context, a action) {
 	switch a.verb {
 	case prepareSandbox:
-		w.task(func() { w.prepare(ctx) })
+		w.task(func() { w.prepare(setup) })
 	case removeSandbox:
 		w.task(func() {
 			w.removeSandbox()
@@ -230,10 +267,12 @@ func (w *Worker) perform(ctx context.Context, a action) {
 			w.send(func(m *machine) { m.withdrawn() })
 		})
 	case startContainer:
-		w.start(ctx, a.container)
+		w.start(ctx, setup, a.container)
+	case runPreStop:
+		w.startPreStop(ctx, a.container)
 	case termContainer:
 		w.o.Event(corev1.EventTypeNormal, "Killing", "Stopping container "+a.container.spec.Name)
-		w.signal(a.container, sigTerm)
+		w.sendStopSignal(ctx, a.container)
 	case killContainer:
 		w.signal(a.container, sigKill)
 	}
@@ -251,18 +290,17 @@ func (w *Worker) signal(c *container, signal int) {
 	}
 }
 
-// prepare makes the sandbox, connects it, and has the images unpacked
-// meanwhile, so that a granted pod starts at once.
+// prepare makes the sandbox, connects it, and has the images unpacked and the
+// API credentials fetched meanwhile, so that a granted pod starts at once.
 func (w *Worker) prepare(ctx context.Context) {
-	var images sync.WaitGroup
+	// Errors of a prefetch are met again, and reported, when a container starts.
+	var prefetch sync.WaitGroup
+	prefetch.Go(func() { _, _ = w.setUpAPIAccess(ctx) })
 	for _, c := range w.machine.containers {
-		images.Go(func() {
-			// An error is met again, and reported, when the container starts.
-			_, _ = w.o.Runtime.Image(ctx, c.spec.Image)
-		})
+		prefetch.Go(func() { _, _ = w.o.Runtime.Image(ctx, c.spec.Image) })
 	}
-	err := w.makeSandbox(ctx)
-	images.Wait()
+	err := w.makeSandbox(context.WithoutCancel(ctx))
+	prefetch.Wait()
 	if err != nil && ctx.Err() == nil {
 		w.removeSandbox()
 		w.o.Event(corev1.EventTypeWarning, reasonSandbox, err.Error())
@@ -273,7 +311,8 @@ func (w *Worker) prepare(ctx context.Context) {
 func (w *Worker) makeSandbox(ctx context.Context) error {
 	netNS, err := w.o.Runtime.CreateSandbox(ctx, runtime.SandboxConfig{
 		ID: string(w.pod.UID), Hostname: hostname(w.pod),
-		ResolvConf: w.o.ResolvConf, Hosts: hosts(w.pod, w.o.Domain),
+		ResolvConf: formatResolvConf(w.pod, w.o.ResolvConf), Hosts: formatHosts(w.pod, w.o.Domain),
+		Options: &runtime.SandboxOptions{Sysctls: collectSysctls(w.pod)},
 	})
 	if err != nil {
 		return fmt.Errorf("create sandbox: %w", err)
@@ -294,20 +333,4 @@ func (w *Worker) removeSandbox() {
 	if err := w.o.Runtime.RemoveSandbox(ctx, string(w.pod.UID)); err != nil {
 		w.log.Error("remove sandbox", "error", err.Error())
 	}
-}
-
-func hostname(p *corev1.Pod) string {
-	name := p.Spec.Hostname
-	if name == "" {
-		name = p.Name
-	}
-	return name[:min(len(name), 63)]
-}
-
-func hosts(p *corev1.Pod, domain string) string {
-	names := hostname(p)
-	if p.Spec.Subdomain != "" {
-		names = names + "." + p.Spec.Subdomain + "." + domain + "\t" + names
-	}
-	return fmt.Sprintf("127.0.0.1\tlocalhost\n::1\tlocalhost\n%s\t%s\n", p.Status.PodIP, names)
 }

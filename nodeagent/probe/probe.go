@@ -1,4 +1,4 @@
-// Package probe asks containers how they are: by HTTP, by connecting, or by
+// Package probe asks containers how they are: by HTTP or gRPC, by connecting, or by
 // running a command inside. Everything goes through the dialer and the exec
 // function of the caller, so a probe reaches the pod and nothing else; a
 // redirect to another host is taken as the answer and not followed.
@@ -27,6 +27,8 @@ import (
 // maxOutput bounds what is kept of a body or a command's output, in bytes.
 const maxOutput = 1 << 10
 
+const userAgent = "writ-probe/1"
+
 // Target is the container that a probe asks.
 type Target struct {
 	// IP is the pod's address, Ports the container's, for ports given by name.
@@ -47,7 +49,12 @@ func Check(ctx context.Context, p *corev1.Probe, t Target) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
 	defer cancel()
-	err := Handle(ctx, handler(p.ProbeHandler), t)
+	var err error
+	if p.GRPC != nil {
+		err = checkGRPC(ctx, p.GRPC, t)
+	} else {
+		err = Handle(ctx, handler(p.ProbeHandler), t)
+	}
 	if err != nil && errors.Is(err, context.DeadlineExceeded) {
 		return context.Cause(ctx)
 	}
@@ -152,7 +159,7 @@ func httpGet(ctx context.Context, a *corev1.HTTPGetAction, t Target) error {
 	if err != nil {
 		return err
 	}
-	req.Header.Set("User-Agent", "writ-probe/1")
+	req.Header.Set("User-Agent", userAgent)
 	req.Header.Set("Accept", "*/*")
 	for _, h := range a.HTTPHeaders {
 		if strings.EqualFold(h.Name, "Host") {

@@ -21,6 +21,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrImageNotFound: the image is not in the local store.
 	ErrImageNotFound = errors.New("image not found")
+	// ErrInvalidImageName: the image reference cannot be parsed.
+	ErrInvalidImageName = errors.New("invalid image name")
 	// ErrUnsupported: this runtime or this user cannot do what was asked, for
 	// example run as another user inside a single-user namespace.
 	ErrUnsupported = errors.New("not supported by this runtime")
@@ -41,6 +43,9 @@ type Mount struct {
 	Source   string
 	Target   string
 	ReadOnly bool
+	// SubPath mounts an existing path inside Source instead. An Engine rejects
+	// one that escapes Source, even if a container changes it concurrently.
+	SubPath string
 }
 
 // ContainerConfig describes a container to start. ID is unique on the node.

@@ -5,12 +5,11 @@ package sandbox
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/cluster/podsecurity"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -18,45 +17,21 @@ import (
 const defaultCapabilities uint64 = 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID |
 	1<<unix.CAP_KILL | 1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_SETGID | 1<<unix.CAP_SETUID | 1<<unix.CAP_SETPCAP
 
-// supportedCapabilities are those that a container may have. NET_RAW and
-// NET_ADMIN would let it use another pod's address. SYS_PTRACE would expose the
-// host's files through an exec process that has not yet entered the container.
-var supportedCapabilities = map[string]uintptr{
-	"AUDIT_WRITE":      unix.CAP_AUDIT_WRITE,
-	"CHOWN":            unix.CAP_CHOWN,
-	"DAC_OVERRIDE":     unix.CAP_DAC_OVERRIDE,
-	"FOWNER":           unix.CAP_FOWNER,
-	"FSETID":           unix.CAP_FSETID,
-	"IPC_LOCK":         unix.CAP_IPC_LOCK,
-	"KILL":             unix.CAP_KILL,
-	"MKNOD":            unix.CAP_MKNOD,
-	"NET_BIND_SERVICE": unix.CAP_NET_BIND_SERVICE,
-	"SETFCAP":          unix.CAP_SETFCAP,
-	"SETGID":           unix.CAP_SETGID,
-	"SETPCAP":          unix.CAP_SETPCAP,
-	"SETUID":           unix.CAP_SETUID,
-	"SYS_CHROOT":       unix.CAP_SYS_CHROOT,
-	"SYS_NICE":         unix.CAP_SYS_NICE,
-	"SYS_RESOURCE":     unix.CAP_SYS_RESOURCE,
-}
-
-func capabilityName(s string) string { return strings.TrimPrefix(strings.ToUpper(s), "CAP_") }
-
 // mergeCapabilities drops ALL, then adds, then drops by name, as containerd does.
 func mergeCapabilities(add, drop []string) (uint64, error) {
 	set, dropped := defaultCapabilities, uint64(0)
 	for _, name := range drop {
-		if c, ok := supportedCapabilities[capabilityName(name)]; ok {
+		if c, ok := podsecurity.LookupCapability(name); ok {
 			dropped |= 1 << c
-		} else if capabilityName(name) == "ALL" {
+		} else if strings.EqualFold(name, "ALL") {
 			set = 0
 		}
 	}
 	for _, name := range add {
-		c, ok := supportedCapabilities[capabilityName(name)]
+		c, ok := podsecurity.LookupCapability(name)
 		if !ok {
 			return 0, fmt.Errorf("capability %s is %w; supported are %s", name, runtime.ErrUnsupported,
-				strings.Join(slices.Sorted(maps.Keys(supportedCapabilities)), ", "))
+				strings.Join(podsecurity.Capabilities(), ", "))
 		}
 		if held, _ := unix.PrctlRetInt(unix.PR_CAPBSET_READ, c, 0, 0, 0); held != 1 {
 			return 0, fmt.Errorf("capability %s is %w, because writ itself lacks it; remove it from capabilities.add, or grant it to writ", name, runtime.ErrUnsupported)

@@ -27,6 +27,9 @@ func describeImage(root image.Rootfs) runtime.ImageInfo {
 }
 
 func (r *Runtime) acquireImage(ctx context.Context, ref string) (root image.Rootfs, release func(), err error) {
+	if _, err := image.ParseReference(ref); err != nil {
+		return root, nil, fmt.Errorf("%w: %w", runtime.ErrInvalidImageName, err)
+	}
 	root, release, err = r.images.Acquire(ctx, ref)
 	if errors.Is(err, image.ErrNotFound) {
 		err = fmt.Errorf("%s: %w", ref, runtime.ErrImageNotFound)

@@ -13,8 +13,6 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
 // buildRoot makes the container's file system in the mount namespace that
@@ -139,24 +137,6 @@ func mountDev(old, shm string) error {
 	} {
 		if err := os.Symlink(l[0], l[1]); err != nil {
 			return fmt.Errorf("make %s: %w", l[1], err)
-		}
-	}
-	return nil
-}
-
-func mountVolumes(old string, mounts []runtime.Mount) error {
-	for _, m := range mounts {
-		if err := bind(old+m.Source, m.Target); err != nil {
-			return err
-		}
-		// No device cgroup guards the host, so nodes made with MKNOD must not open.
-		if err := unix.MountSetattr(unix.AT_FDCWD, m.Target, unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_NODEV}); err != nil {
-			return fmt.Errorf("mount at %s: disable devices (needs Linux 5.12 or later): %w", m.Target, err)
-		}
-		if m.ReadOnly {
-			if err := readOnly(m.Target, unix.AT_RECURSIVE); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func runAgent(ctx context.Context, c agentConfig) error {
 	}
 	close(c.joined)
 	err = nodeagent.Run(ctx, nodeagent.Options{
-		Name: c.name, Client: own, Runtime: rt, Dir: c.dir, TLS: serving, Logger: c.log,
+		Name: c.name, Client: own, Runtime: rt, Dir: c.dir, TLS: serving, CA: own.CA(), Logger: c.log,
 	})
 	return errors.Join(err, rt.Close())
 }

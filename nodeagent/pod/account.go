@@ -1,0 +1,121 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/nodeagent/runtime"
+)
+
+// Where in-cluster clients look for the API and their credentials.
+const (
+	apiHost, apiPort = "10.96.0.1", "443"
+	apiAccessPath    = "/var/run/secrets/kubernetes.io/serviceaccount"
+	rootCAConfigMap  = "kube-root-ca.crt"
+	defaultAccount   = "default"
+)
+
+// TokenIssuer issues ServiceAccount tokens, as client.Client does.
+type TokenIssuer interface {
+	CreateToken(ctx context.Context, namespace, account string, spec authenticationv1.TokenRequestSpec) (authenticationv1.TokenRequestStatus, error)
+}
+
+type token struct {
+	value   string
+	renewAt time.Time
+}
+
+// setAPIVariables defines the variables of the kubernetes Service.
+func (e *environment) setAPIVariables() {
+	const url, link = "tcp://" + apiHost + ":" + apiPort, "PORT_" + apiPort + "_TCP"
+	for _, v := range [][2]string{
+		{"SERVICE_HOST", apiHost}, {"SERVICE_PORT", apiPort}, {"SERVICE_PORT_HTTPS", apiPort}, {"PORT", url},
+		{link, url}, {link + "_PROTO", "tcp"}, {link + "_PORT", apiPort}, {link + "_ADDR", apiHost},
+	} {
+		e.set("KUBERNETES_"+v[0], v[1])
+	}
+}
+
+func (w *Worker) accountName() string {
+	return cmp.Or(w.pod.Spec.ServiceAccountName, w.pod.Spec.DeprecatedServiceAccount, defaultAccount)
+}
+
+// addAPIAccess adds the mount of the pod's credentials, unless its path is taken.
+func (w *Worker) addAPIAccess(ctx context.Context, mounts []runtime.Mount) ([]runtime.Mount, error) {
+	if slices.ContainsFunc(mounts, func(m runtime.Mount) bool { return path.Clean(m.Target) == apiAccessPath }) {
+		return mounts, nil
+	}
+	v, err := w.setUpAPIAccess(ctx)
+	switch {
+	case w.accountName() == defaultAccount && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)):
+		w.o.Event(corev1.EventTypeWarning, eventFailedMount, "starting without API credentials: "+err.Error())
+	case apierrors.IsNotFound(err):
+		return nil, waitError{fmt.Errorf("%w; create it, or change serviceAccountName", err), reasonConfigError, eventFailedMount}
+	case err != nil:
+		return nil, waitError{err, reasonCreating, eventFailedMount}
+	case v != nil:
+		mounts = append(mounts, runtime.Mount{Source: v.dir, Target: apiAccessPath, ReadOnly: true})
+	}
+	return mounts, nil
+}
+
+// setUpAPIAccess returns the volume with the pod's credentials, or nil if the
+// pod or else its ServiceAccount opts out.
+func (w *Worker) setUpAPIAccess(ctx context.Context) (*volume, error) {
+	if w.o.Tokens == nil || w.o.ServiceAccount == nil {
+		return nil, nil
+	}
+	automount := cmp.Or(w.pod.Spec.AutomountServiceAccountToken, w.automount.Load())
+	if automount == nil {
+		account, err := w.o.ServiceAccount(ctx, w.accountName())
+		if err != nil {
+			return nil, fmt.Errorf("get ServiceAccount: %w", err)
+		}
+		automount = cmp.Or(account.AutomountServiceAccountToken, new(true))
+		w.automount.Store(automount)
+	}
+	if !*automount {
+		return nil, nil
+	}
+	spec := &corev1.Volume{Name: "kube-api.access"} // no declared volume has a dot in its name
+	spec.Projected = &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{
+		{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: corev1.ServiceAccountTokenKey}},
+		{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: rootCAConfigMap}}},
+		{DownwardAPI: &corev1.DownwardAPIProjection{Items: []corev1.DownwardAPIVolumeFile{
+			{Path: corev1.ServiceAccountNamespaceKey, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}},
+		}}},
+	}}
+	return w.setUpVolume(ctx, spec)
+}
+
+// renewToken returns old, or a new token once half of old's lifetime has passed.
+func (w *Worker) renewToken(ctx context.Context, old token, p *corev1.ServiceAccountTokenProjection) (token, error) {
+	now := w.o.Now().Round(0) // wall time: tokens also age while the machine sleeps
+	if now.Before(old.renewAt) {
+		return old, nil
+	}
+	if w.o.Tokens == nil {
+		return old, errors.New("this node cannot request ServiceAccount tokens")
+	}
+	spec := authenticationv1.TokenRequestSpec{
+		ExpirationSeconds: p.ExpirationSeconds,
+		BoundObjectRef:    &authenticationv1.BoundObjectReference{APIVersion: "v1", Kind: "Pod", Name: w.pod.Name, UID: w.pod.UID},
+	}
+	if p.Audience != "" {
+		spec.Audiences = []string{p.Audience}
+	}
+	issued, err := w.o.Tokens.CreateToken(ctx, w.pod.Namespace, w.accountName(), spec)
+	if err != nil {
+		return old, fmt.Errorf("request token: %w", err)
+	}
+	return token{issued.Token, now.Add(issued.ExpirationTimestamp.Sub(now) / 2)}, nil
+}

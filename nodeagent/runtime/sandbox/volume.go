@@ -1,0 +1,70 @@
+//go:build linux
+
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime"
+)
+
+// mountVolumes mounts in order. A volume becomes read-only last, because later
+// ones may need a mount point inside it.
+func mountVolumes(old string, mounts []runtime.Mount) error {
+	protect := map[int]string{}
+	for _, m := range mounts {
+		if err := bindVolume(old+m.Source, m.SubPath, m.Target); err != nil {
+			return err
+		}
+		fd, err := unix.Open(m.Target, unix.O_PATH|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return fmt.Errorf("mount at %s: %w", m.Target, err)
+		}
+		defer unix.Close(fd)
+		// No device cgroup guards the host, so nodes made with MKNOD must not open.
+		attr := unix.MountAttr{Attr_set: unix.MOUNT_ATTR_NODEV}
+		if m.ReadOnly {
+			attr.Attr_set |= unix.MOUNT_ATTR_RDONLY
+		}
+		if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH|unix.AT_RECURSIVE, &attr); err != nil {
+			return fmt.Errorf("mount at %s: set options (needs Linux 5.12 or later): %w", m.Target, err)
+		}
+		// Only the top mount is writable meanwhile, if the kernel permits it.
+		if m.ReadOnly && unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_RDONLY}) == nil {
+			protect[fd] = m.Target
+		}
+	}
+	for fd, target := range protect {
+		if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
+			return fmt.Errorf("make %s read-only: %w", target, err)
+		}
+	}
+	return nil
+}
+
+// bindVolume mounts a subPath by descriptor, so that a running container cannot
+// swap in a symbolic link between the check and the mount.
+func bindVolume(source, subPath, target string) error {
+	if subPath == "" {
+		return bind(source, target)
+	}
+	volume, err := unix.Open(source, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("mount at %s: %w", target, err)
+	}
+	defer unix.Close(volume)
+	fd, err := unix.Openat2(volume, subPath, &unix.OpenHow{
+		Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS,
+	})
+	if errors.Is(err, unix.EXDEV) {
+		return fmt.Errorf("mount at %s: subPath %q escapes the volume", target, subPath)
+	}
+	if err != nil {
+		return fmt.Errorf("mount at %s: open subPath %q: %w", target, subPath, err)
+	}
+	defer unix.Close(fd)
+	return bind(fmt.Sprintf("/proc/self/fd/%d", fd), target)
+}
