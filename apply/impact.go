@@ -31,7 +31,7 @@ func (p *planner) impact(ctx context.Context) (opened, closed []Access, err erro
 	for _, it := range p.items {
 		if it.Action != Unchanged {
 			touched[it.Key] = it
-			declares = declares || it.kind.GVK() == api.DependencyKind.GVK()
+			declares = declares || it.kind.GVK() == api.DependencyKind.GVK() || it.kind.GVK() == api.Service.GVK()
 			decides = decides || slices.ContainsFunc(narrowing, func(k api.Kind) bool { return k.GVK() == it.kind.GVK() })
 		}
 	}
@@ -42,9 +42,9 @@ func (p *planner) impact(ctx context.Context) (opened, closed []Access, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	kinds := []api.Kind{api.DependencyKind}
+	kinds := []api.Kind{api.DependencyKind, api.Service} // an ExternalName decides where a Dependency leads
 	if len(live) > 0 || slices.ContainsFunc(p.items, func(it *item) bool { return it.kind.GVK() == api.NetworkPolicy.GVK() }) {
-		kinds = slices.Concat(kinds, narrowing[1:])
+		kinds = slices.Concat(kinds, narrowing[2:])
 	} else if !declares {
 		return nil, nil, nil
 	}
@@ -72,7 +72,7 @@ func (p *planner) impact(ctx context.Context) (opened, closed []Access, err erro
 }
 
 // narrowing are the kinds that decide what NetworkPolicies close, these first.
-var narrowing = append([]api.Kind{api.NetworkPolicy, api.Namespace, api.Service}, api.Workloads...)
+var narrowing = append([]api.Kind{api.NetworkPolicy, api.Service, api.Namespace}, api.Workloads...)
 
 // list reads the objects of a kind: all, or those that one may read in the
 // namespaces of the plan.
@@ -113,7 +113,7 @@ func CompareAccess(before, after []render.Document) (opened, closed []Access, er
 	var was, is *access.Outlook
 	split := map[object.Key]bool{}
 	if slices.ContainsFunc(before, restricts) || slices.ContainsFunc(after, restricts) {
-		was, is = outlookOf(before), outlookOf(after)
+		was, is = access.NewOutlook(stateOf(before)), access.NewOutlook(stateOf(after))
 		if err := errors.Join(narrowed(split, before, was), narrowed(split, after, is)); err != nil {
 			return nil, nil, err
 		}
@@ -138,12 +138,12 @@ func CompareAccess(before, after []render.Document) (opened, closed []Access, er
 
 func restricts(d render.Document) bool { return api.NetworkPolicy.Is(d.Object) }
 
-func outlookOf(documents []render.Document) *access.Outlook {
+func stateOf(documents []render.Document) access.State {
 	objects := make([]object.Object, len(documents))
 	for i, d := range documents {
 		objects[i] = d.Object
 	}
-	return access.NewOutlook(access.NewObjects(objects))
+	return access.NewObjects(objects)
 }
 
 // narrowed adds the Dependencies of which something is closed. They are told port
@@ -165,6 +165,7 @@ func narrowed(into map[object.Key]bool, documents []render.Document, o *access.O
 // with where the policy is written that does it.
 func connections(documents []render.Document, o *access.Outlook, split map[object.Key]bool) (open, shut map[Access]diag.Position, err error) {
 	open, shut = map[Access]diag.Position{}, map[Access]diag.Position{}
+	state := stateOf(documents)
 	for _, doc := range documents {
 		d, err := dependency(doc.Object)
 		if err != nil {
@@ -173,10 +174,20 @@ func connections(documents []render.Document, o *access.Outlook, split map[objec
 		if d == nil {
 			continue
 		}
-		t := d.Spec.Target.Service
-		service := cmp.Or(t.Namespace, d.Namespace) + "/" + t.Name
-		a := Access{Namespace: d.Namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name, Target: service}
+		a := Access{Namespace: d.Namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name}
 		pos := doc.Origin.Field(".spec.target")
+		external := access.ExternalTargets(state, d)
+		for _, e := range external {
+			for _, a.Target = range e.Destinations() {
+				open[a] = pos
+			}
+		}
+		t := d.Spec.Target.Service
+		if t == nil || len(external) > 0 {
+			continue
+		}
+		service := cmp.Or(t.Namespace, d.Namespace) + "/" + t.Name
+		a.Target = service
 		closed := map[string]string{}
 		ports := t.Ports
 		if split[doc.Object.Key()] {
@@ -213,11 +224,7 @@ func dependency(o object.Object) (*api.Dependency, error) {
 	if !api.DependencyKind.Is(o) {
 		return nil, nil
 	}
-	d, err := api.Decode[api.Dependency](o)
-	if err != nil || d.Spec.Target.Service == nil {
-		return nil, err
-	}
-	return d, nil
+	return api.Decode[api.Dependency](o)
 }
 
 // written finds where the first of some policies is written.

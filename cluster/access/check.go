@@ -81,10 +81,13 @@ func checkPorts(service *corev1.Service, namespace string, t *api.ServiceTarget)
 	}
 	var out []api.Problem
 	for i, w := range t.Ports {
-		if slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return isPort(p, w) }) {
+		if slices.ContainsFunc(offeredPorts(service, t.Ports), func(p corev1.ServicePort) bool { return isPort(p, w) }) {
 			continue
 		}
 		hint := "it has " + strings.Join(have, ", ")
+		if len(have) == 0 {
+			hint = "add the port to the Service"
+		}
 		if near := api.Nearest(string(w), names); near != "" {
 			hint = api.DidYouMean(near)
 		}

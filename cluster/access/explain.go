@@ -19,8 +19,8 @@ type Decision struct {
 	Reason string
 }
 
-// Allow decides about one packet that opens a connection. protocol is "TCP" or
-// "UDP".
+// Allow decides about one packet that opens a connection inside the pod network.
+// protocol is "TCP" or "UDP".
 func (p Policy) Allow(from, to netip.AddrPort, protocol string) Decision {
 	known, closed := "", ""
 	for _, e := range p.Edges {
@@ -73,6 +73,9 @@ func (e Edge) reaches(from string, to netip.AddrPort, protocol string) (declared
 
 func (e Edge) why() string {
 	service := e.Spec.ServiceNamespace + "/" + e.Spec.ServiceName
+	if e.Spec.Observed {
+		return fmt.Sprintf("namespace %s is in observe mode", e.Spec.ConsumerNamespace)
+	}
 	if e.Spec.Dependency == "" {
 		return fmt.Sprintf("%s is behind Service %s itself", e.Spec.Consumer, service)
 	}

@@ -16,6 +16,10 @@ func (r *resolver) narrow(g *api.GrantSpec) {
 	if len(r.restrictions(g.ServiceNamespace)) == 0 && len(r.restrictions(g.ConsumerNamespace)) == 0 {
 		return
 	}
+	if len(g.External) > 0 {
+		r.limitEgress(g)
+		return
+	}
 	var from []string
 	for _, f := range g.From {
 		from = append(from, f.PodUID)

@@ -14,9 +14,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// podNetwork is where cluster/registry takes the addresses of pods from.
-var podNetwork = netip.MustParsePrefix("10.64.0.0/16")
-
 // party is one end of a connection as NetworkPolicies see it: a pod, or what a
 // workload's pods will be.
 type party struct {
@@ -232,8 +229,8 @@ func (p peer) holds(ip netip.Addr) bool {
 	if ip.IsValid() {
 		return p.block.Contains(ip) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool { return e.Contains(ip) })
 	}
-	return p.block.Overlaps(podNetwork) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool {
-		return e.Bits() <= podNetwork.Bits() && e.Contains(podNetwork.Addr())
+	return p.block.Overlaps(api.PodNetwork) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool {
+		return e.Bits() <= api.PodNetwork.Bits() && e.Contains(api.PodNetwork.Addr())
 	})
 }
 

@@ -67,7 +67,7 @@ func (o *Outlook) Ports(namespace string, d *api.Dependency) []DeclaredPort {
 	}
 	var out []DeclaredPort
 	for _, p := range service.Spec.Ports {
-		if len(t.Ports) == 0 || slices.ContainsFunc(t.Ports, func(w api.PortName) bool { return isPort(p, w) }) {
+		if isWanted(p, t.Ports) {
 			out = append(out, DeclaredPort{Port: p, ClosedBy: o.closedBy(consumer, behind, p)})
 		}
 	}

@@ -55,7 +55,10 @@ type Policy struct {
 
 // Resolve works out the policy for the consumers of one namespace, or of all
 // when it is empty. It is deterministic.
-func Resolve(s State, namespace string) Policy {
+func Resolve(s State, namespace string) Policy { return Options{}.Resolve(s, namespace) }
+
+// Resolve is the package's Resolve with these options.
+func (options Options) Resolve(s State, namespace string) Policy {
 	r := newResolver(s)
 	var p Policy
 	for _, ns := range r.namespaces(namespace) {
@@ -66,6 +69,7 @@ func Resolve(s State, namespace string) Policy {
 			}
 		}
 		p.Edges = append(p.Edges, r.own(ns, consumers)...)
+		p.Edges = append(p.Edges, r.resolveObserved(ns, options)...)
 	}
 	slices.SortFunc(p.Edges, func(a, b Edge) int { return strings.Compare(a.Grant, b.Grant) })
 	return p
@@ -152,19 +156,13 @@ func (r *resolver) consumers(namespace string) map[string]consumer {
 		out[b.workload.String()] = c
 	}
 	for _, c := range out {
-		slices.SortFunc(c.from, func(a, b api.GrantSource) int {
-			return cmp.Or(compareIPs(a.IP, b.IP), strings.Compare(a.PodUID, b.PodUID))
-		})
+		slices.SortFunc(c.from, compareSources)
 	}
 	return out
 }
 
 // declared resolves a Dependency.
 func (r *resolver) declared(o object.Object, d *api.Dependency, consumers map[string]consumer) Edge {
-	t := d.Spec.Target.Service
-	if t == nil {
-		t = &api.ServiceTarget{}
-	}
 	name := d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name
 	e := Edge{
 		Grant:      "d-" + o.Meta().UID,
@@ -173,11 +171,17 @@ func (r *resolver) declared(o object.Object, d *api.Dependency, consumers map[st
 		Spec: api.GrantSpec{
 			Dependency: o.Namespace() + "/" + o.Name(), DependencyUID: o.Meta().UID,
 			ConsumerNamespace: o.Namespace(), Consumer: name,
-			ServiceNamespace: cmp.Or(t.Namespace, o.Namespace()), ServiceName: t.Name,
 			From: consumers[name].from,
 		},
 	}
-	missing := r.target(&e.Spec, t.Ports, nil)
+	var missing []string
+	if t := d.Spec.Target.Service; t != nil {
+		e.Spec.ServiceNamespace, e.Spec.ServiceName = cmp.Or(t.Namespace, o.Namespace()), t.Name
+		r.followAlias(&e.Spec)
+		missing = r.target(&e.Spec, t.Ports, nil)
+	} else {
+		e.Spec.External = ExternalTargets(r.s, d)
+	}
 	r.narrow(&e.Spec)
 	r.judge(&e, d, missing)
 	return e
@@ -200,12 +204,13 @@ func (r *resolver) judge(e *Edge, d *api.Dependency, missing []string) {
 			unready = cmp.Or(p.Name, strconv.Itoa(int(p.Port)))
 		}
 	}
-	_, exists := r.s.Get(api.Service.Key(e.Spec.ServiceNamespace, e.Spec.ServiceName))
 	switch {
 	case !consumerExists(r.s, e.Spec.ConsumerNamespace, d.Spec.Consumer):
 		e.Phase, e.Reason = Degraded, ReasonConsumerMissing
 		e.Message = fmt.Sprintf("%s %s/%s does not exist", d.Spec.Consumer.Kind, e.Spec.ConsumerNamespace, d.Spec.Consumer.Name)
-	case !exists:
+	case len(e.Spec.External) > 0 && len(missing) == 0:
+		e.Phase, e.Reason, e.Message = Ready, ReasonExternal, "access is granted; the destination is not probed"
+	case getService(r.s, e.Spec.ServiceNamespace, e.Spec.ServiceName) == nil:
 		e.Phase, e.Reason = Pending, ReasonServiceMissing
 		e.Message = fmt.Sprintf("Service %s does not exist", service)
 	case len(missing) > 0:
@@ -271,6 +276,10 @@ func workloadKind(kind string) (api.Kind, bool) {
 		return api.Kind{}, false
 	}
 	return api.Workloads[i], true
+}
+
+func compareSources(a, b api.GrantSource) int {
+	return cmp.Or(compareIPs(a.IP, b.IP), strings.Compare(a.PodUID, b.PodUID))
 }
 
 func compareIPs(a, b string) int {

@@ -17,22 +17,24 @@ import (
 // endpoints to one workload's pods. It returns the wanted ports that the
 // Service lacks. A Service that does not exist has no ports.
 func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload) (missing []string) {
-	o, ok := r.s.Get(api.Service.Key(g.ServiceNamespace, g.ServiceName))
-	if !ok {
-		return nil
-	}
-	service, err := api.Decode[corev1.Service](o)
-	if err != nil {
+	service := getService(r.s, g.ServiceNamespace, g.ServiceName)
+	if service == nil {
 		return nil
 	}
 	g.ClusterIP = service.Spec.ClusterIP
 	for _, w := range want {
-		if !slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return isPort(p, w) }) {
+		if !slices.ContainsFunc(offeredPorts(service, want), func(p corev1.ServicePort) bool { return isPort(p, w) }) {
 			missing = append(missing, string(w))
 		}
 	}
+	if g.ClusterIP == api.APIServiceIP || externalName(service) != "" {
+		if only == nil { // no workload is behind these Services, whatever an EndpointSlice says
+			g.External = serviceTargets(service, want)
+		}
+		return missing
+	}
 	for _, p := range service.Spec.Ports {
-		if len(want) > 0 && !slices.ContainsFunc(want, func(w api.PortName) bool { return isPort(p, w) }) {
+		if !isWanted(p, want) {
 			continue
 		}
 		port := api.GrantPort{Name: p.Name, Protocol: string(cmp.Or(p.Protocol, corev1.ProtocolTCP)), Port: p.Port}
@@ -40,6 +42,22 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 		g.Ports = append(g.Ports, port)
 	}
 	return missing
+}
+
+// serviceTargets returns what the API's Service or an ExternalName leads to.
+func serviceTargets(service *corev1.Service, want []api.PortName) []api.ExternalTarget {
+	switch {
+	case service.Spec.ClusterIP == api.APIServiceIP:
+		return []api.ExternalTarget{{CIDR: api.APIServiceIP + "/32", Ports: []int32{api.APIServicePort}}}
+	case api.IsClusterName(externalName(service)):
+		return nil // followAlias could not follow it
+	}
+	return externalNameTargets(service, want)
+}
+
+// isWanted reports whether p is among the wanted ports; none means all.
+func isWanted(p corev1.ServicePort, want []api.PortName) bool {
+	return len(want) == 0 || slices.ContainsFunc(want, func(w api.PortName) bool { return isPort(p, w) })
 }
 
 // isPort reports whether w names p, by name or by number.

@@ -22,6 +22,9 @@ var namespaceStrategy = strategy{
 		}
 		p.validateFinalizers(".spec.finalizers", names, false)
 	}),
+	restrict: typed(func(p *problems, n *corev1.Namespace) {
+		p.oneOf(api.FieldPath(".metadata.labels", api.LabelAccessMode), n.Labels[api.LabelAccessMode], api.ModeEnforce, api.ModeObserve)
+	}),
 	supported: `
 spec.finalizers[] = kubernetes`,
 }

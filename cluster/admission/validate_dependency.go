@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,21 +34,77 @@ func (p *problems) dependency(d *api.Dependency) {
 	}
 	p.oneOf(".spec.start", s.Start, "none", "ready")
 	if s.Mode == "observe" {
-		p.add(api.CodeUnsupported, ".spec.mode", "use enforce", "not supported by Writ yet: mode observe")
+		p.add(api.CodeUnsupported, ".spec.mode", "label the Namespace "+api.LabelAccessMode+": observe", "observe mode is set per namespace")
 	} else {
 		p.oneOf(".spec.mode", s.Mode, "enforce")
 	}
-	if s.Target.Service == nil {
-		p.required(".spec.target.service", "name the Service that is used")
-		return
+	switch t := s.Target; {
+	case t.Service != nil && t.External != nil:
+		p.add(api.CodeInvalid, ".spec.target", "write one Dependency for each", "must not have both service and external")
+	case t.External != nil:
+		p.validateExternalTarget(t.External)
+	case t.Service != nil:
+		p.serviceTarget(t.Service)
+	default:
+		p.required(".spec.target.service", "name the Service that is used, or a host or CIDR in .spec.target.external")
 	}
-	p.serviceTarget(s.Target.Service)
+}
+
+func (p *problems) validateExternalTarget(t *api.ExternalTarget) {
+	const at = ".spec.target.external"
+	switch {
+	case (t.Host == "") == (t.CIDR == ""):
+		p.invalid(at, "must have exactly one of host and cidr")
+	case t.Host != "":
+		p.validateExternalHost(at+".host", t.Host)
+	default:
+		p.validateExternalCIDR(at+".cidr", t.CIDR)
+	}
+	p.oneOf(at+".protocol", t.Protocol, "TCP", "UDP")
+	if len(t.Ports) == 0 {
+		p.required(at+".ports", "list the ports, such as [443]")
+	}
+	seen := map[int32]bool{}
+	for i, port := range t.Ports {
+		if seen[port] {
+			p.duplicate(api.IndexPath(at+".ports", i), port)
+		}
+		seen[port] = true
+		p.portNumber(api.IndexPath(at+".ports", i), int64(port))
+	}
+}
+
+func (p *problems) validateExternalHost(at, host string) {
+	domain, wildcard := strings.CutPrefix(host, "*.")
+	switch _, err := netip.ParseAddr(host); {
+	case err == nil:
+		p.add(api.CodeInvalid, at, "use cidr instead of host", "%q is an IP address", host)
+	case host == "*" || wildcard && !strings.Contains(domain, "."):
+		p.add(api.CodeExternal, at, "name a domain, as in *.example.com", "%q covers a whole top-level domain", host)
+	case len(validation.IsDNS1123Subdomain(domain)) > 0:
+		p.add(api.CodeInvalid, at, "use a lower-case name without scheme, port or path, such as api.example.com", "%q is not a host name", host)
+	case api.IsClusterName(host):
+		p.add(api.CodeExternal, at, `depend on the Service instead: "namespace/name:port"`, "%q is a name inside the cluster", host)
+	}
+}
+
+func (p *problems) validateExternalCIDR(at, cidr string) {
+	prefix, err := netip.ParsePrefix(cidr)
+	if err != nil || !prefix.Addr().Is4() {
+		p.add(api.CodeInvalid, at, "use a range such as 192.0.2.0/24, or /32 for one address", "%q is not an IPv4 CIDR", cidr)
+	} else if prefix != prefix.Masked() {
+		p.add(api.CodeInvalid, at, "use "+prefix.Masked().String()+" or "+prefix.Addr().String()+"/32", "%q has bits set beyond its prefix length", cidr)
+	} else if r, reserved := api.FindReservedRange(prefix); reserved {
+		p.add(api.CodeExternal, at, "depend on a Service or on an address outside that range", "%s is reserved for %s", r.Prefix, r.Use)
+	}
 }
 
 func (p *problems) serviceTarget(t *api.ServiceTarget) {
 	const at = ".spec.target.service"
 	if t.Name == "" {
 		p.required(at+".name", "")
+	} else if strings.Contains(t.Name, ".") {
+		p.add(api.CodeInvalid, at+".name", "set namespace separately, or use .spec.target.external for a host outside the cluster", "%q is not the name of a Service", t.Name)
 	} else {
 		p.check(at+".name", t.Name, validation.IsDNS1123Label(t.Name))
 	}

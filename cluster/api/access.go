@@ -19,4 +19,8 @@ type AccessCount struct {
 	Declared bool   `json:"declared"`
 	Packets  uint64 `json:"packets"`
 	Bytes    uint64 `json:"bytes"`
+	// External access is relayed, so it counts Connections and payload Bytes
+	// instead of packets. Its Target may be a FormatDestination.
+	External    bool   `json:"external,omitempty"`
+	Connections uint64 `json:"connections,omitempty"`
 }

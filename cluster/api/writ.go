@@ -65,7 +65,7 @@ type DependencySpec struct {
 	// start: "none" (default): the rules; "ready": at least one ready endpoint
 	// of the target.
 	Start string `json:"start,omitempty"`
-	// Mode is "enforce", the only mode so far and the default.
+	// Mode is "enforce", the default. Observe mode is set per namespace.
 	Mode string `json:"mode,omitempty"`
 }
 
@@ -78,7 +78,8 @@ type WorkloadReference struct {
 
 // DependencyTarget has exactly one field set.
 type DependencyTarget struct {
-	Service *ServiceTarget `json:"service,omitempty"`
+	Service  *ServiceTarget  `json:"service,omitempty"`
+	External *ExternalTarget `json:"external,omitempty"`
 }
 
 // ServiceTarget is a Service of the same cluster; it need not exist yet.
@@ -143,6 +144,16 @@ type GrantSpec struct {
 	Ports            []GrantPort `json:"ports,omitempty"`
 	// From are the pods of the consumer.
 	From []GrantSource `json:"from,omitempty"`
+	// Alias is the ExternalName Service, "namespace/name", that leads to the target.
+	Alias string `json:"alias,omitempty"`
+	// External are the destinations outside the pod network; one without ports
+	// has all.
+	External []ExternalTarget `json:"external,omitempty"`
+	// Limits are what NetworkPolicies leave of External.
+	Limits []EgressLimit `json:"limits,omitempty"`
+	// Observed marks access that nobody declared: observe mode allows it to all
+	// pods of a namespace, and nodes record its use.
+	Observed bool `json:"observed,omitempty"`
 }
 
 // GrantPort is one Service port with the endpoints behind it.
@@ -204,6 +215,8 @@ type GrantSource struct {
 	// IP is the pod's address, PodUID its UID.
 	IP     string `json:"ip"`
 	PodUID string `json:"podUID"`
+	// Workload is the pod's, such as "Deployment/web", in an observed grant.
+	Workload string `json:"workload,omitempty"`
 }
 
 // Release records the present application of a bundle: what, by whom, when, and

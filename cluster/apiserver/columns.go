@@ -95,7 +95,11 @@ var printers = map[string]printer{
 		for _, p := range v.Spec.Ports {
 			ends += len(p.Endpoints)
 		}
-		return []any{v.Name, v.Spec.ConsumerNamespace + "/" + v.Spec.Consumer, v.Spec.ServiceNamespace + "/" + v.Spec.ServiceName, orNone(v.Spec.ClusterIP), len(v.Spec.From), ends, age(o, now)}
+		service := "<external>"
+		if v.Spec.ServiceName != "" {
+			service = v.Spec.ServiceNamespace + "/" + v.Spec.ServiceName
+		}
+		return []any{v.Name, v.Spec.ConsumerNamespace + "/" + v.Spec.Consumer, service, orNone(v.Spec.ClusterIP), len(v.Spec.From), ends, age(o, now)}
 	})},
 	"Ingress":               ingressPrinter,
 	"IngressClass":          ingressClassPrinter,
@@ -300,6 +304,10 @@ func eventCells(v *corev1.Event, _ object.Object, now time.Time) []any {
 
 func dependencyCells(v *api.Dependency, o object.Object, now time.Time) []any {
 	target, ports := "<none>", "*"
+	if e := v.Spec.Target.External; e != nil {
+		target = e.Host + e.CIDR
+		ports = strings.ReplaceAll(strings.Join(e.Destinations(), ","), target+":", "")
+	}
 	if s := v.Spec.Target.Service; s != nil {
 		ns := s.Namespace
 		if ns == "" {

@@ -2,11 +2,14 @@ package apiserver
 
 import (
 	"context"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 )
 
@@ -39,10 +42,33 @@ func (s *Server) facts() auth.Facts {
 				if resource == "serviceaccounts" && accountOf(p) == name || resource != "serviceaccounts" && refers(&p.Spec, resource == "secrets", name) {
 					return true
 				}
+				if resource == "secrets" && isPullSecretOf(c, api.ServiceAccount.Key(namespace, accountOf(p)), name) {
+					return true
+				}
 			}
-			return false
+			return resource == "secrets" && isIngressCertificate(c, namespace, name)
 		},
 	}
+}
+
+// isPullSecretOf reports whether a ServiceAccount lists an image pull secret.
+func isPullSecretOf(c api.Client, account object.Key, secret string) bool {
+	o, err := c.Get(context.Background(), account)
+	if err != nil {
+		return false
+	}
+	a, err := api.Decode[corev1.ServiceAccount](o)
+	return err == nil && slices.Contains(a.ImagePullSecrets, corev1.LocalObjectReference{Name: secret})
+}
+
+// isIngressCertificate reports whether an Ingress names a Secret for TLS. Any
+// node may become the one that serves it.
+func isIngressCertificate(c api.Client, namespace, secret string) bool {
+	l, err := c.List(context.Background(), api.Ingress, api.ListOptions{Namespace: namespace})
+	return err == nil && namespace != "" && slices.ContainsFunc(l.Items, func(o object.Object) bool {
+		in, err := api.Decode[networkingv1.Ingress](o)
+		return err == nil && slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == secret })
+	})
 }
 
 // refers says whether a pod names a Secret, or else a ConfigMap.

@@ -17,7 +17,8 @@ type Facts struct {
 	// whether it exists.
 	PodNode func(namespace, name string) (node string, exists bool)
 	// NodeReads says whether any pod bound to node refers to the ConfigMap,
-	// Secret or ServiceAccount (resource is the plural).
+	// Secret or ServiceAccount (resource is the plural), or an Ingress to
+	// the TLS Secret.
 	NodeReads func(node, resource, namespace, name string) bool
 }
 
@@ -87,6 +88,7 @@ func Refusal(u User, a Attributes, reason string) string {
 var nodeReadable = map[string]bool{
 	"/nodes": true, "/pods": true, "/services": true, "/events": true,
 	"discovery.k8s.io/endpointslices": true, "coordination.k8s.io/leases": true, "writ.dev/grants": true,
+	"networking.k8s.io/ingresses": true, "networking.k8s.io/ingressclasses": true,
 }
 
 func authorizeNode(node string, a Attributes, f Facts) Decision {
@@ -101,7 +103,7 @@ func authorizeNode(node string, a Attributes, f Facts) Decision {
 		if a.Subresource == "" && nodeReadable[res] {
 			return allow("nodes may do this for their pods")
 		}
-		if a.Group == "" && (a.Resource == "secrets" || a.Resource == "configmaps") {
+		if a.Group == "" && (a.Resource == "secrets" || a.Resource == "configmaps" || a.Resource == "serviceaccounts") {
 			if a.Verb == "get" && a.Name != "" && f.NodeReads(node, a.Resource, a.Namespace, a.Name) {
 				return allow("nodes may do this for their pods")
 			}
@@ -113,6 +115,10 @@ func authorizeNode(node string, a Attributes, f Facts) Decision {
 	case "/serviceaccounts":
 		if a.Verb == "create" && a.Subresource == "token" && f.NodeReads(node, a.Resource, a.Namespace, a.Name) {
 			return allow("nodes may do this for their pods")
+		}
+	case "/services", "networking.k8s.io/ingresses":
+		if a.Verb == "update" && a.Subresource == "status" {
+			return allow("nodes report the addresses that they publish")
 		}
 	case "/nodes":
 		return nodeOwn(node, a)

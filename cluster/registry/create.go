@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -176,5 +177,12 @@ func (t *tx) expired(o object.Object) bool {
 	if err != nil {
 		return true
 	}
+	if event, err := api.Decode[corev1.Event](o); err == nil && event.Reason == api.ReasonObserved {
+		return t.now.Sub(e) > max(t.r.o.EventTTL, observedTTL)
+	}
 	return t.now.Sub(e) > t.r.o.EventTTL
 }
+
+// observedTTL keeps what observe mode records long enough to include
+// connections that are made only at startup or once a week.
+const observedTTL = 7 * 24 * time.Hour

@@ -106,7 +106,7 @@ func protocol(port map[string]any) string {
 // that its author chose, and gives back those that it no longer has.
 func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[string]any) error {
 	spec, uid := child(tree, "spec"), next.Meta().UID
-	if err := t.serviceIP(k, next.Name(), uid, spec); err != nil {
+	if err := t.serviceIP(k, next.Key(), uid, spec); err != nil {
 		return err
 	}
 	if err := t.servicePorts(k, next.Name(), uid, spec); err != nil {
@@ -130,7 +130,8 @@ func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[stri
 	return nil
 }
 
-func (t *tx) serviceIP(k api.Kind, name, uid string, spec map[string]any) error {
+func (t *tx) serviceIP(k api.Kind, key object.Key, uid string, spec map[string]any) error {
+	name := key.Name
 	if !hasClusterIP(spec) {
 		delete(spec, "clusterIP")
 		delete(spec, "clusterIPs")
@@ -139,6 +140,7 @@ func (t *tx) serviceIP(k api.Kind, name, uid string, spec map[string]any) error 
 	ip, _ := spec["clusterIP"].(string)
 	switch {
 	case ip == "None":
+	case ip == api.APIServiceIP && key == api.Service.Key(api.APIServiceNamespace, api.APIServiceName):
 	case ip == "":
 		free, err := t.pick(clusterIPPool, uid)
 		if err != nil {

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/controllers/autoscaler"
 	"github.com/writ-dev/writ/cluster/controllers/clusterrole"
@@ -24,7 +25,7 @@ import (
 
 // controllers makes every loop of a control plane. The order means nothing:
 // they meet only in the store. usage tells what pods use.
-func controllers(env controller.Env, usage autoscaler.Usage) ([]*controller.Controller, error) {
+func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options) ([]*controller.Controller, error) {
 	var loops []*controller.Controller
 	for _, make := range []func(controller.Env) (*controller.Controller, error){
 		deployment.New,
@@ -40,7 +41,8 @@ func controllers(env controller.Env, usage autoscaler.Usage) ([]*controller.Cont
 		clusterrole.New,
 		disruption.New,
 		quota.New,
-		dependency.New,
+		func(env controller.Env) (*controller.Controller, error) { return dependency.NewWithOptions(env, mode) },
+		newAPIServiceController,
 		scheduler.New,
 		func(env controller.Env) (*controller.Controller, error) { return autoscaler.New(env, usage) },
 		func(env controller.Env) (*controller.Controller, error) {

@@ -27,6 +27,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/apiserver"
@@ -65,6 +66,9 @@ type Options struct {
 	AuditPath       string
 	AuditMaxSize    int64
 	AuditMaxBackups int
+	// Observe makes observe mode the default of namespaces: undeclared
+	// connections are allowed and recorded. It is not stored.
+	Observe bool
 	// Version is Writ's version, shown by the API.
 	Version string
 	// Loops are run with the control plane's own, as the user that Companion is.
@@ -163,8 +167,11 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	if err := system.Bootstrap(ctx); err != nil {
 		return err
 	}
+	if err := ensureAPIService(ctx, system); err != nil {
+		s.o.Logger.Warn("pods cannot reach the API yet", "error", err) // its controller retries
+	}
 	reach := reachable(l.Addr())
-	creds, err := auth.Open(auth.Options{Dir: filepath.Join(s.o.Data, "pki"), Hosts: reach.hosts})
+	creds, err := auth.Open(auth.Options{Dir: filepath.Join(s.o.Data, "pki"), Hosts: append(reach.hosts, api.APIServiceIP, "kubernetes.default.svc.cluster.local")})
 	if err != nil {
 		return err
 	}
@@ -184,7 +191,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	nodes := agents.New(system, creds.NodeTLS())
 	defer nodes.Close()
-	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods)
+	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods, access.Options{Observe: s.o.Observe})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -84,7 +85,7 @@ func (w *world) start(loops ...*controller.Controller) (stop func()) {
 // serve starts all loops of a control plane.
 func (w *world) serve() (stop func()) {
 	w.t.Helper()
-	loops, err := controllers(controller.Env{Client: w.client}, w.usage)
+	loops, err := controllers(controller.Env{Client: w.client}, w.usage, access.Options{})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -66,14 +67,27 @@ func from(s access.State, e access.Edge, d *api.Dependency) map[string]any {
 func to(s access.State, pods pods, e access.Edge, d *api.Dependency) map[string]any {
 	out := map[string]any{
 		"namespace": e.Spec.ServiceNamespace, "service": e.Spec.ServiceName,
-		"labels": map[string]any{}, "workloads": []any{}, "ports": []any{},
+		"labels": map[string]any{}, "workloads": []any{}, "ports": []any{}, "host": "", "cidr": "",
 	}
 	o, ok := s.Get(api.Service.Key(e.Spec.ServiceNamespace, e.Spec.ServiceName))
+	if ok {
+		out["labels"] = textMap(o.Meta().Labels)
+	}
+	if len(e.Spec.External) > 0 {
+		ports := []any{}
+		for _, t := range e.Spec.External {
+			out["host"], out["cidr"] = t.Host, t.CIDR
+			for _, port := range t.Ports {
+				ports = append(ports, map[string]any{"name": "", "port": number(port), "protocol": cmp.Or(t.Protocol, "TCP")})
+			}
+		}
+		out["ports"] = ports
+		return out
+	}
 	if !ok {
 		out["ports"] = declaredPorts(d)
 		return out
 	}
-	out["labels"] = textMap(o.Meta().Labels)
 	var ports []any
 	for _, p := range e.Spec.Ports {
 		ports = append(ports, map[string]any{"name": p.Name, "port": number(p.Port), "protocol": p.Protocol})

@@ -96,6 +96,8 @@ func (r *referrer) document(o object.Object) {
 	case k.Group == api.Group && k.Kind == "Dependency":
 		if d := typed[api.Dependency](o); d != nil && d.Spec.Target.Service != nil {
 			r.dependency(cmp.Or(d.Spec.Target.Service.Namespace, k.Namespace), d.Spec.Target.Service.Name)
+		} else if d != nil && d.Spec.Target.External != nil {
+			r.checkExternalHost(d.Spec.Target.External.Host)
 		}
 	}
 	if name, ok := r.scaled[o.Key()]; ok {
@@ -124,6 +126,15 @@ func (r *referrer) dependency(namespace, name string) {
 	}
 	if near != "" {
 		r.warn(".spec.target.service.name", "did you mean "+near+"?", "no document is Service %s", name)
+	}
+}
+
+// checkExternalHost warns of a host such as "db.shop" that is probably meant to
+// be the Service db in the namespace shop.
+func (r *referrer) checkExternalHost(host string) {
+	name, namespace, _ := strings.Cut(host, ".")
+	if key := api.Service.Key(namespace, name); r.services[key] != nil || key == api.Service.Key(api.APIServiceNamespace, api.APIServiceName) {
+		r.warn(".spec.target.external.host", "for the Service, use "+namespace+"/"+name, "%s is declared as a host outside the cluster", host)
 	}
 }
 

@@ -30,15 +30,20 @@ import (
 
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
+	return NewWithOptions(env, access.Options{})
+}
+
+// NewWithOptions makes the controller with cluster-wide settings.
+func NewWithOptions(env controller.Env, options access.Options) (*controller.Controller, error) {
 	env = env.WithDefaults()
-	targets := newTargets()
+	r := &reconciler{client: env.Client, now: env.Now, options: options}
 	own := func(_ context.Context, c controller.Change) []object.Key {
 		return keys(c.Object().Namespace())
 	}
 	// What serves others concerns the consumers of its namespace as well.
 	served := func(_ context.Context, c controller.Change) []object.Key {
 		ns := c.Object().Namespace()
-		return append(keys(ns), targets.consumers(ns)...)
+		return append(keys(ns), r.readers.consumers(ns)...)
 	}
 	identity := when(func(o object.Object) any {
 		r := o.Controller()
@@ -51,17 +56,17 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Name: "dependency",
 		Env:  env,
 		Watches: []controller.Watch{
-			{Kind: api.DependencyKind, Map: func(ctx context.Context, c controller.Change) []object.Key {
-				targets.follow(c)
-				return own(ctx, c)
-			}},
+			{Kind: api.DependencyKind, Map: own},
 			{Kind: api.Pod, Map: when(podFacts, served)},
 			{Kind: api.EndpointSlice, Map: served},
 			{Kind: api.Service, Map: served},
 			{Kind: api.NetworkPolicy, Map: served},
 			{Kind: api.Namespace, Map: when(func(o object.Object) any { return labelsOf(o) }, func(_ context.Context, c controller.Change) []object.Key {
 				ns := c.Object().Name()
-				return append(keys(ns), targets.consumers(ns)...)
+				if options.Observes(c.Old) != options.Observes(c.New) {
+					return append(keys(ns), r.readers.consumers("")...)
+				}
+				return append(keys(ns), r.readers.consumers(ns)...)
 			})},
 			{Kind: api.Deployment, Map: identity},
 			{Kind: api.ReplicaSet, Map: identity},
@@ -72,7 +77,7 @@ func New(env controller.Env) (*controller.Controller, error) {
 			{Kind: api.CronJob, Map: identity},
 			{Kind: api.GrantKind, Map: grantNamespace},
 		},
-		Reconciler: &reconciler{client: env.Client, now: env.Now},
+		Reconciler: r,
 		Workers:    2,
 	})
 }

@@ -26,8 +26,10 @@ const maxOperations = 500
 const attempts = 5
 
 type reconciler struct {
-	client api.Client
-	now    func() time.Time
+	client  api.Client
+	now     func() time.Time
+	options access.Options
+	readers readers
 }
 
 // Reconcile brings the Grants of the namespace k names in line.
@@ -45,11 +47,18 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 }
 
 func (r *reconciler) once(ctx context.Context, namespace string) error {
-	v := newView(ctx, r.client)
-	policy := access.Resolve(v, namespace)
+	r.readers.forget(namespace)
+	v := newView(func(k api.Kind, in string) (*api.List, error) {
+		r.readers.record(namespace, in)
+		return r.client.List(ctx, k, api.ListOptions{Namespace: in})
+	})
+	policy := r.options.Resolve(v, namespace)
 	live := v.list(api.Group, api.GrantKind.Kind, "")
 	if v.err != nil {
 		return v.err
+	}
+	if len(policy.Edges) == 0 {
+		r.readers.forget(namespace) // only its own objects can give it edges
 	}
 	write, remove, err := grants(policy, live, namespace)
 	if err != nil {

@@ -1,7 +1,6 @@
 package dependency
 
 import (
-	"context"
 	"errors"
 	"iter"
 	"slices"
@@ -22,10 +21,7 @@ type view struct {
 	err   error
 }
 
-func newView(ctx context.Context, c api.Client) *view {
-	read := func(k api.Kind, namespace string) (*api.List, error) {
-		return c.List(ctx, k, api.ListOptions{Namespace: namespace})
-	}
+func newView(read func(k api.Kind, namespace string) (*api.List, error)) *view {
 	return &view{read: read, lists: map[[3]string][]object.Object{}}
 }
 

@@ -39,6 +39,7 @@ type rule struct {
 //	edge.from.namespace, .kind, .name     the workload that declares it
 //	edge.from.labels                      its labels, if it is among the documents
 //	edge.to.namespace, .service           the Service that it may use
+//	edge.to.host, .cidr                   the external destination, or ""
 //	edge.to.ports                         a list of {name, port, protocol}; of a Service
 //	                                      that is elsewhere {name} or {port} as declared
 //	edge.to.labels, .workloads            the Service's labels, and the workloads behind it
