@@ -21,6 +21,10 @@ func (a *agent) accessReport(w http.ResponseWriter, _ *http.Request) {
 	}
 	report := api.AccessReport{Node: a.o.Name, Access: []api.AccessCount{}}
 	for _, g := range a.grants.all() {
+		if g.Spec.Observed {
+			continue
+		}
+		report.Access = append(report.Access, a.countExternal(&g.Spec)...)
 		report.Access = append(report.Access, countGrant(&g.Spec, a.pods.tenants(), counts)...)
 	}
 	slices.SortFunc(report.Access, func(x, y api.AccessCount) int {

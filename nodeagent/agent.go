@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"time"
 
@@ -29,6 +30,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/console"
 	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/egress"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/network"
 	"github.com/writ-dev/writ/nodeagent/runtime"
@@ -51,9 +53,16 @@ type Options struct {
 	CA string
 	// Listen is where logs are served; 127.0.0.1 and any port when empty.
 	Listen string
-	// Publish is the address on which node ports are published; 127.0.0.1
-	// when empty.
+	// Publish is the address on which node ports, LoadBalancer Services and
+	// Ingresses are published; 127.0.0.1 when empty.
 	Publish string
+	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
+	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
+	HTTPPort, HTTPSPort uint16
+	// APIAddress is the API server's host:port, for pods that depend on the API.
+	APIAddress string
+	// DNSServer resolves external names; the default is the host's resolver.
+	DNSServer netip.AddrPort
 	// MaxPods is what the node offers; 110 when 0.
 	MaxPods int
 	// StopGrace bounds how long a pod may take to stop when Run's context
@@ -69,6 +78,7 @@ type agent struct {
 	log *slog.Logger
 
 	fabric   *network.Fabric
+	egress   *egress.Gateway
 	names    *dns.Server
 	logs     *logs.Store
 	consoles console.Set
@@ -129,19 +139,22 @@ func (a *agent) run(ctx context.Context) error {
 		return fmt.Errorf("listen for log readers: %w", err)
 	}
 	defer logListener.Close()
-	gateway := net.JoinHostPort(network.Gateway().String(), "53")
-	udp, err := a.fabric.ListenPacket(ctx, "udp4", gateway)
+	udp, tcp, err := a.listenOnGateway(ctx, 53)
 	if err != nil {
 		return fmt.Errorf("listen for DNS: %w", err)
 	}
 	defer udp.Close()
-	tcp, err := a.fabric.Listen(ctx, "tcp4", gateway)
-	if err != nil {
-		return fmt.Errorf("listen for DNS: %w", err)
-	}
 	defer tcp.Close()
+	relayUDP, relayTCP, err := a.listenOnGateway(ctx, network.RelayPort)
+	if err != nil {
+		return fmt.Errorf("listen for outbound connections: %w", err)
+	}
+	defer relayUDP.Close()
+	defer relayTCP.Close()
 
-	a.names = dns.New(dns.Options{Logger: a.log})
+	resolver := newResolver(a.o.DNSServer)
+	a.egress = a.newEgress(resolver)
+	a.names = dns.New(dns.Options{Logger: a.log, External: a.egress, Resolver: resolver, Resolved: a.reportObservedLookup})
 	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}
 	a.node = &node{o: a.o, logs: logListener.Addr(), log: a.log}
@@ -157,7 +170,8 @@ func (a *agent) run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, a.pods.run,
+		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, newPublisher(a).run, a.pods.run,
+		func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) },
 		func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) },
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },
 		func(ctx context.Context) error {

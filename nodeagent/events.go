@@ -70,16 +70,11 @@ func newRecorder(c api.Client, node string, log *slog.Logger) *recorder {
 
 // pod records an event about a pod.
 func (r *recorder) pod(p *corev1.Pod, e event) {
-	r.record(corev1.ObjectReference{
-		APIVersion: "v1", Kind: api.Pod.Kind, Namespace: p.Namespace, Name: p.Name, UID: p.UID,
-	}, e)
+	r.record(referTo(api.Pod, &p.ObjectMeta), e)
 }
 
-// service records an event about a Service.
-func (r *recorder) service(s *corev1.Service, e event) {
-	r.record(corev1.ObjectReference{
-		APIVersion: "v1", Kind: api.Service.Kind, Namespace: s.Namespace, Name: s.Name, UID: s.UID,
-	}, e)
+func referTo(k api.Kind, m *metav1.ObjectMeta) corev1.ObjectReference {
+	return corev1.ObjectReference{APIVersion: k.APIVersion(), Kind: k.Kind, Namespace: m.Namespace, Name: m.Name, UID: m.UID}
 }
 
 func (r *recorder) record(about corev1.ObjectReference, e event) {

@@ -112,8 +112,14 @@ type builder struct {
 
 // add takes one grant. What it does not understand allows nothing.
 func (b *builder) add(g *api.GrantSpec) {
+	if g.ServiceName == "" {
+		return // only external targets, which are the egress gateway's
+	}
 	virtual, _ := netip.ParseAddr(g.ClusterIP) // None and empty are headless
 	name := dns.Service{Namespace: g.ServiceNamespace, Name: g.ServiceName, IP: virtual, Hosts: map[string]netip.Addr{}}
+	if len(g.External) > 0 {
+		name.ExternalName = g.External[0].Host
+	}
 	for _, p := range g.Ports {
 		proto, err := network.ParseProtocol(p.Protocol)
 		if err != nil {
@@ -128,7 +134,7 @@ func (b *builder) add(g *api.GrantSpec) {
 				}
 			}
 		}
-		b.edges(g.From, p, proto)
+		b.edges(g, p, proto)
 		if virtual.IsValid() {
 			k := serviceKey{netip.AddrPortFrom(virtual, port.Port), proto}
 			if b.services[k] == nil {
@@ -140,6 +146,11 @@ func (b *builder) add(g *api.GrantSpec) {
 		}
 		name.Ports = append(name.Ports, port)
 	}
+	names := []dns.Service{name}
+	if g.Alias != "" {
+		name.Namespace, name.Name, _ = strings.Cut(g.Alias, "/")
+		names = append(names, name)
+	}
 	for _, f := range g.From {
 		ip, err := netip.ParseAddr(f.IP)
 		if err != nil {
@@ -147,7 +158,7 @@ func (b *builder) add(g *api.GrantSpec) {
 		}
 		if here, ok := b.pods.holds(ip, f.PodUID); here && ok {
 			v := b.views[ip]
-			v.Services = append(v.Services, name)
+			v.Services = append(v.Services, names...)
 			b.views[ip] = v
 		}
 	}
@@ -165,8 +176,12 @@ func (b *builder) endpoint(e api.GrantEndpoint) (netip.AddrPort, bool) {
 
 // edges allows every source to reach every endpoint, ready or not, but what is
 // closed.
-func (b *builder) edges(from []api.GrantSource, p api.GrantPort, proto network.Protocol) {
-	for _, f := range from {
+func (b *builder) edges(g *api.GrantSpec, p api.GrantPort, proto network.Protocol) {
+	edges := &b.state.Edges
+	if g.Observed {
+		edges = &b.state.Observed
+	}
+	for _, f := range g.From {
 		source, err := netip.ParseAddr(f.IP)
 		if err != nil {
 			continue
@@ -181,7 +196,7 @@ func (b *builder) edges(from []api.GrantSource, p api.GrantPort, proto network.P
 				if _, toHere := b.pods[end.Addr()]; !ok || !fromHere && !toHere || p.ClosedBy(f.PodUID, e.PodUID) != "" {
 					continue
 				}
-				b.state.Edges = append(b.state.Edges, network.Edge{From: source, To: end.Addr(), Proto: proto, Port: end.Port()})
+				*edges = append(*edges, network.Edge{From: source, To: end.Addr(), Proto: proto, Port: end.Port()})
 			}
 		}
 	}
@@ -226,10 +241,11 @@ func grantedTo(g *api.GrantSpec, ip netip.Addr, uid string) bool {
 // workload names what a pod belongs to, as events do: "Deployment/web". A
 // grant knows; without one it is read off the owner. It is for people only.
 func workload(grants []*api.Grant, p *corev1.Pod) string {
-	ip, _ := netip.ParseAddr(p.Status.PodIP)
 	for _, g := range grants {
-		if g.Spec.Consumer != "" && grantedTo(&g.Spec, ip, string(p.UID)) {
-			return g.Spec.Consumer
+		for _, f := range g.Spec.From {
+			if name := cmp.Or(g.Spec.Consumer, f.Workload); name != "" && f.PodUID == string(p.UID) {
+				return name
+			}
 		}
 	}
 	for _, r := range p.OwnerReferences {

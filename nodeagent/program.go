@@ -18,6 +18,8 @@ type programmer struct {
 	advanced chan struct{}
 	// offers is where the last program leads to, by pod.
 	offers map[string][]offer
+	// undeclared are the Service names that only observe mode lets pods resolve.
+	undeclared map[serviceLookup]bool
 }
 
 func newProgrammer(a *agent) *programmer {
@@ -63,6 +65,13 @@ func (p *programmer) offersTo(uid string) ([]offer, <-chan struct{}) {
 	return p.offers[uid], p.advanced
 }
 
+// isUndeclared reports whether only observe mode allows a lookup.
+func (p *programmer) isUndeclared(l serviceLookup) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.undeclared[l]
+}
+
 // run programs whenever something has changed, until ctx ends. After an error
 // it tries again, from the whole.
 func (p *programmer) run(ctx context.Context) error {
@@ -95,10 +104,13 @@ func (p *programmer) once() error {
 	if err := p.a.fabric.Program(state); err != nil {
 		return err
 	}
+	if err := p.a.egress.SetPods(groupExternalGrants(grants, pods)); err != nil {
+		return err
+	}
 	p.a.names.SetViews(views)
-	offers := offersOf(grants, pods)
+	offers, undeclared := offersOf(grants, pods), findUndeclaredNames(grants)
 	p.mu.Lock()
-	p.done, p.offers = count, offers
+	p.done, p.offers, p.undeclared = count, offers, undeclared
 	close(p.advanced)
 	p.advanced = make(chan struct{})
 	p.mu.Unlock()

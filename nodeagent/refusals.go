@@ -1,9 +1,11 @@
 package nodeagent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +37,7 @@ func (a *agent) watchRefusals(ctx context.Context) error {
 		for _, r := range refused {
 			a.reportPackets(r)
 		}
+		a.reportObservations()
 		for _, r := range a.names.Refused() {
 			if p := a.pods.at(r.From); p != nil {
 				target, name := a.services.named(r.Name, p.Namespace), r.Name
@@ -51,12 +54,17 @@ func (a *agent) reportPackets(r network.Refusal) {
 	if p == nil {
 		return
 	}
-	declared, closedBy := declares(a.grants.all(), r.From, string(p.UID), r)
+	grants := a.grants.all()
+	declared, closedBy := declares(grants, r.From, string(p.UID), r)
 	if declared && closedBy == "" {
+		enforced := slices.DeleteFunc(grants, func(g *api.Grant) bool { return g.Spec.Observed })
+		if declared, _ := declares(enforced, r.From, string(p.UID), r); !declared {
+			a.reportObservedPackets(p, r)
+		}
 		return
 	}
-	to := netip.AddrPortFrom(r.To, r.Port).String()
-	how := fmt.Sprintf("tried %s over %s", to, r.Proto)
+	address := netip.AddrPortFrom(r.To, r.Port)
+	to, how := a.egress.Describe(r.From, address, r.Proto), fmt.Sprintf("tried %s over %s", address, r.Proto)
 	if r.Proto != network.TCP && r.Proto != network.UDP {
 		to = r.To.String()
 		how = fmt.Sprintf("sent %s (IP protocol %d) to %s", r.Proto, uint8(r.Proto), to)
@@ -75,17 +83,17 @@ func (a *agent) reportPackets(r network.Refusal) {
 // reportUndeclared records that a pod tried to use something undeclared.
 func (a *agent) reportUndeclared(p *corev1.Pod, target, how string, attempts uint64) {
 	from := workload(a.grants.all(), p)
-	a.reportRefused(p, api.ReasonUndeclared, from, target, fmt.Sprintf("%s does not declare %s: refused (%s)", from, target, how), attempts)
+	a.reportAccess(p, api.ReasonUndeclared, from, target, fmt.Sprintf("%s does not declare %s: refused (%s)", from, target, how), attempts)
 }
 
 // reportClosed records that a pod tried to use what it declares and
 // NetworkPolicies close.
 func (a *agent) reportClosed(p *corev1.Pod, target, how, by string, attempts uint64) {
 	from := workload(a.grants.all(), p)
-	a.reportRefused(p, api.ReasonClosed, from, target, fmt.Sprintf("NetworkPolicy %s closes %s to %s: refused (%s)", by, target, from, how), attempts)
+	a.reportAccess(p, api.ReasonClosed, from, target, fmt.Sprintf("NetworkPolicy %s closes %s to %s: refused (%s)", by, target, from, how), attempts)
 }
 
-func (a *agent) reportRefused(p *corev1.Pod, reason, from, target, message string, attempts uint64) {
+func (a *agent) reportAccess(p *corev1.Pod, reason, from, target, message string, attempts uint64) {
 	a.events.pod(p, event{
 		kind: corev1.EventTypeWarning, reason: reason, key: target, message: message, count: int32(min(attempts, 1<<30)),
 		annotations: map[string]string{api.AnnotationFrom: from, api.AnnotationTo: target},
@@ -103,7 +111,12 @@ func (t *serviceTable) addressed(r network.Refusal) string {
 			}
 		}
 	}
-	for _, s := range t.services.all() {
+	// A pod's address most likely came from a headless Service: "None" sorts first.
+	services := t.services.all()
+	slices.SortFunc(services, func(a, b *corev1.Service) int {
+		return cmp.Or(cmp.Compare(b.Spec.ClusterIP, a.Spec.ClusterIP), cmp.Compare(a.Name, b.Name))
+	})
+	for _, s := range services {
 		for _, p := range s.Spec.Ports {
 			for _, e := range t.endpoints(s, p.Name) {
 				if e.address == netip.AddrPortFrom(r.To, r.Port) && string(p.Protocol) == proto {
@@ -124,9 +137,13 @@ func (t *serviceTable) named(name, namespace string) string {
 		ns = namespace
 	}
 	for _, s := range t.services.all() {
-		if s.Namespace == ns && s.Name == service && len(s.Spec.Ports) > 0 {
-			return fmt.Sprintf("%s/%s:%d", ns, service, s.Spec.Ports[0].Port)
+		if s.Namespace != ns || s.Name != service {
+			continue
 		}
+		if len(s.Spec.Ports) == 0 {
+			return ns + "/" + service
+		}
+		return fmt.Sprintf("%s/%s:%d", ns, service, s.Spec.Ports[0].Port)
 	}
 	return name
 }

@@ -2,56 +2,63 @@ package nodeagent
 
 import (
 	"context"
-	"fmt"
-	"net"
 	"net/netip"
-	"strconv"
+	"slices"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
-
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/ingress"
 )
 
-// portRetry is how long a port that is taken is left alone.
-const portRetry = 2 * time.Second
-
 // serviceTable mirrors Services and their endpoints. They name refused
-// addresses for people, and the node ports of Services are published on the
-// host. Nothing here allows a pod anything.
+// addresses for people, and are the backends of published ports. Nothing here
+// allows a pod anything.
 type serviceTable struct {
 	a        *agent
 	services mirror[corev1.Service]
 	slices   mirror[discoveryv1.EndpointSlice]
-	wake     chan struct{}
+	// changed is called after a Service has changed.
+	changed func()
 
-	proxies sync.WaitGroup
-	open    map[int32]*publication // by node port; belongs to publish
+	mu sync.Mutex
+	// pools caches ready endpoints until a Service or EndpointSlice changes.
+	pools map[poolKey]*pool
+}
+
+type poolKey struct {
+	backend  ingress.Backend
+	protocol corev1.Protocol
+}
+
+// pool is the ready endpoints of a Service port.
+type pool struct {
+	ready       []netip.AddrPort
+	appProtocol string
+	next        int
 }
 
 func newServiceTable(a *agent) *serviceTable {
-	t := &serviceTable{a: a, wake: make(chan struct{}, 1), open: map[int32]*publication{}}
-	t.services.changed, t.slices.changed = t.poke, t.poke
+	t := &serviceTable{a: a, pools: map[poolKey]*pool{}}
+	t.slices.changed = t.clearPools
+	t.services.changed = func() { t.clearPools(); t.changed() }
 	return t
 }
 
-func (t *serviceTable) poke() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+func (t *serviceTable) clearPools() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	clear(t.pools)
 }
 
-// run follows both kinds and publishes node ports until ctx ends.
+// run follows both kinds until ctx ends.
 func (t *serviceTable) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return t.a.follow(ctx, api.Service, api.ListOptions{}, &t.services) })
 	g.Go(func() error { return t.a.follow(ctx, api.EndpointSlice, api.ListOptions{}, &t.slices) })
-	g.Go(func() error { return t.publish(ctx) })
 	return g.Wait()
 }
 
@@ -85,80 +92,41 @@ func (t *serviceTable) endpoints(s *corev1.Service, port string) []endpoint {
 	return list
 }
 
-// nodePort is a Service port to be published.
-type nodePort struct {
-	service *corev1.Service
-	port    corev1.ServicePort
-}
-
-// key tells whether a publication is still of the same port.
-func (n nodePort) key() string { return fmt.Sprintf("%s:%s", n.service.UID, n.port.Name) }
-
-// publish opens and closes node ports until ctx ends, then closes all.
-func (t *serviceTable) publish(ctx context.Context) error {
-	defer func() {
-		for _, p := range t.open {
-			p.close()
-		}
-		t.proxies.Wait()
-	}()
-	tick := time.NewTicker(portRetry)
-	defer tick.Stop()
-	for {
-		select {
-		case <-t.wake:
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		t.reconcile(ctx)
+// pickEndpoints returns the ready endpoints of a Service port, starting with
+// another one each time, and the port's appProtocol.
+func (t *serviceTable) pickEndpoints(b ingress.Backend, protocol corev1.Protocol) ([]netip.AddrPort, string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	key := poolKey{b, protocol}
+	p := t.pools[key]
+	if p == nil {
+		p = t.buildPool(b, protocol)
+		t.pools[key] = p
 	}
+	p.next = (p.next + 1) % max(1, len(p.ready))
+	return slices.Concat(p.ready[p.next:], p.ready[:p.next]), p.appProtocol
 }
 
-func (t *serviceTable) reconcile(ctx context.Context) {
-	want := map[int32]nodePort{}
+func (t *serviceTable) buildPool(b ingress.Backend, protocol corev1.Protocol) *pool {
+	p := new(pool)
 	for _, s := range t.services.all() {
-		if s.Spec.Type != corev1.ServiceTypeNodePort {
+		if s.Namespace != b.Namespace || s.Name != b.Service {
 			continue
 		}
-		for _, p := range s.Spec.Ports {
-			if p.NodePort != 0 {
-				want[p.NodePort] = nodePort{s, p}
+		for _, port := range s.Spec.Ports {
+			if port.Protocol != protocol || port.Port != b.Port.Number && (port.Name == "" || port.Name != b.Port.Name) {
+				continue
+			}
+			if port.AppProtocol != nil {
+				p.appProtocol = *port.AppProtocol
+			}
+			for _, e := range t.endpoints(s, port.Name) {
+				// An EndpointSlice may name any address, such as the node's own.
+				if e.ready && api.PodNetwork.Contains(e.address.Addr()) {
+					p.ready = append(p.ready, e.address)
+				}
 			}
 		}
 	}
-	for number, p := range t.open {
-		if w, ok := want[number]; !ok || w.key() != p.key {
-			p.close()
-			delete(t.open, number)
-		}
-	}
-	for number, w := range want {
-		if t.open[number] == nil {
-			t.openPort(ctx, number, w)
-		}
-		if p := t.open[number]; p != nil {
-			p.offer(t.endpoints(w.service, w.port.Name))
-		}
-	}
-}
-
-// openPort starts publishing one port, or says why not.
-func (t *serviceTable) openPort(ctx context.Context, number int32, w nodePort) {
-	warn := func(reason, format string, args ...any) {
-		t.a.events.service(w.service, event{kind: corev1.EventTypeWarning, reason: reason, message: fmt.Sprintf(format, args...)})
-	}
-	if w.port.Protocol == corev1.ProtocolUDP {
-		warn("NodePortUnsupported", "node port %d is not published: only TCP is", number)
-		return
-	}
-	address := net.JoinHostPort(t.a.o.Publish, strconv.Itoa(int(number)))
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		warn("NodePortUnavailable", "cannot publish port %d of the Service on %s: %v", w.port.Port, address, err)
-		return
-	}
-	p := newPublication(w.key(), l, t.a.fabric.Dial, t.a.log)
-	t.open[number] = p
-	t.proxies.Go(func() { p.run(ctx) })
+	return p
 }

@@ -30,7 +30,7 @@ func (s *Server) serve(w dns.ResponseWriter, q *dns.Msg) {
 	_ = w.WriteMsg(r)
 }
 
-// answer is the pure part: who asks, what, and from which view.
+// answer builds the reply from the view of the pod that asks.
 func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 	r := new(dns.Msg)
 	if q.Opcode != dns.OpcodeQuery || len(q.Question) != 1 {
@@ -47,6 +47,9 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 		return refuse(r)
 	}
 	name := strings.ToLower(strings.TrimSuffix(question.Name, "."))
+	if external, ok := s.findExternal(from, z, name); ok {
+		return s.answerExternal(r, from, external)
+	}
 	if question.Qtype == dns.TypeSRV {
 		service, port := z.findPort(name)
 		if service == nil {
@@ -63,6 +66,9 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 			return s.refuseName(r, from, name, z)
 		}
 		return refuse(r)
+	}
+	if s.resolved != nil {
+		s.resolved(from, service.Namespace+"/"+service.Name)
 	}
 	if question.Qtype == dns.TypeA || question.Qtype == dns.TypeANY {
 		r.Answer = addressRecords(question.Name, service)

@@ -4,8 +4,8 @@
 // unknown to everybody, the answer is the same, REFUSED with the extended
 // error 18 (RFC 8914, "prohibited") and the text "undeclared dependency".
 //
-// Every answer comes from memory. The server asks nobody else, so it is no
-// path out of the node.
+// Cluster names are answered from memory. Only names that Options.External
+// authorizes are resolved upstream, so DNS is no undeclared path out of the node.
 package dns
 
 import (
@@ -40,6 +40,13 @@ type Options struct {
 	Logger *slog.Logger
 	// Now is the clock; time.Now when nil.
 	Now func() time.Time
+	// External handles names outside the cluster; when nil, all are refused.
+	External External
+	// Resolver looks up their SRV, MX and TXT records; nil is the host's.
+	Resolver *net.Resolver
+	// Resolved, if set, is called for each Service, "namespace/name", that a pod
+	// resolves inside the cluster.
+	Resolved func(from netip.Addr, service string)
 }
 
 // Refusal is a name that a pod asked for and was refused.
@@ -53,8 +60,13 @@ type Refusal struct {
 
 // Server answers DNS queries. It is safe for concurrent use.
 type Server struct {
-	log *slog.Logger
-	now func() time.Time
+	log      *slog.Logger
+	now      func() time.Time
+	external External
+	resolver *net.Resolver
+	resolved func(netip.Addr, string)
+	// lookups holds a token for each upstream lookup in progress.
+	lookups chan struct{}
 	// views is replaced as a whole and never changed.
 	views atomic.Pointer[map[netip.Addr]*zone]
 
@@ -74,7 +86,10 @@ type attempts struct {
 
 // New makes a server in which nobody can resolve anything.
 func New(o Options) *Server {
-	s := &Server{log: o.Logger, now: o.Now, refused: map[refusedName]*attempts{}}
+	s := &Server{
+		log: o.Logger, now: o.Now, external: o.External, resolver: o.Resolver, resolved: o.Resolved,
+		lookups: make(chan struct{}, maxLookups), refused: map[refusedName]*attempts{},
+	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

@@ -26,6 +26,8 @@ type Service struct {
 	// Hosts are the pods behind a headless Service that have a name there:
 	// web-0 of the Service peers is web-0.peers.
 	Hosts map[string]netip.Addr
+	// ExternalName is the host that an ExternalName Service stands for.
+	ExternalName string
 }
 
 // Port is one port of a Service.

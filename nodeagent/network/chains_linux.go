@@ -9,12 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Registers: 32 bits each, four of them make the longest key.
+// Registers: 32 bits each, five of them make the longest key.
 const (
 	reg0 = unix.NFT_REG32_00
 	reg1 = reg0 + 1
 	reg2 = reg0 + 2
 	reg3 = reg0 + 3
+	reg4 = reg0 + 4
 )
 
 // Offsets in the IPv4, TCP, UDP and ICMP headers.
@@ -33,6 +34,8 @@ const (
 const (
 	// agentMark is the connection mark of connections made by the agent.
 	agentMark = 1
+	// egressMark is that of connections redirected to RelayPort.
+	egressMark = 2
 	// Connection states, as bits.
 	stateRelated = expr.CtStateBitRELATED
 	stateNew     = expr.CtStateBitNEW
@@ -41,8 +44,9 @@ const (
 	adminProhibited = 13
 )
 
-// addChains adds the hooks, in the order in which a packet meets them.
-func (r *rules) addChains() {
+// addChains adds the hooks, in the order in which a packet meets them, and
+// returns the chain that translates destinations.
+func (r *rules) addChains() *nftables.Chain {
 	hook := func(name string, t nftables.ChainType, h *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
 		return r.w.conn.AddChain(&nftables.Chain{
 			Table: r.table, Name: name, Type: t, Hooknum: h, Priority: &priority,
@@ -50,12 +54,14 @@ func (r *rules) addChains() {
 	}
 	filter, nat := nftables.ChainTypeFilter, nftables.ChainTypeNAT
 	r.spoofing(hook("source", filter, nftables.ChainHookPrerouting, -300))
-	r.translation(hook("service", nat, nftables.ChainHookPrerouting, -100))
+	service := hook("service", nat, nftables.ChainHookPrerouting, -100)
+	r.translation(service)
 	// After translation, so that edges speak of endpoints, and before routing,
 	// so that one chain sees what is for pods, for the node, and for nobody.
 	r.verdict(hook("access", filter, nftables.ChainHookPrerouting, -90))
 	r.marking(hook("agent", filter, nftables.ChainHookOutput, 0))
 	r.hairpin(hook("hairpin", nat, nftables.ChainHookPostrouting, 100))
+	return service
 }
 
 func (r *rules) rule(c *nftables.Chain, parts ...[]expr.Any) {
@@ -95,16 +101,16 @@ func (r *rules) translation(c *nftables.Chain) {
 // verdict decides about every packet that enters the node.
 func (r *rules) verdict(c *nftables.Chain) {
 	r.rule(c, fromLoopback(), accept())
-	r.rule(c, direction(original), r.edge(offSource, offDestination, offPort), accept())
-	r.rule(c, direction(reply), r.edge(offDestination, offSource, offSourcePort), accept())
+	r.acceptEdges(c, r.sets.edges)
+	r.rule(c, direction(original), toGateway(), marked(egressMark), accept())
+	r.rule(c, state(stateNew), matchEdge(r.sets.observable, offSource, offDestination, offPort), countAttempt(r.sets.observed))
+	r.acceptEdges(c, r.sets.observable)
 	for _, p := range []Protocol{UDP, TCP} {
 		r.rule(c, direction(original), toGateway(), protocol(p), []expr.Any{
 			transport(reg0, offPort), equal(reg0, binaryutil.BigEndian.PutUint16(53)),
 		}, accept())
 	}
-	r.rule(c, direction(reply), toGateway(), []expr.Any{
-		&expr.Ct{Register: reg0, Key: expr.CtKeyMARK}, equal(reg0, binaryutil.NativeEndian.PutUint32(agentMark)),
-	}, accept())
+	r.rule(c, direction(reply), toGateway(), marked(agentMark), accept())
 	// Errors about allowed packets: path MTU, port unreachable.
 	for _, icmpType := range []byte{3, 11, 12} {
 		r.rule(c, state(stateRelated), protocol(ICMP), []expr.Any{
@@ -123,16 +129,7 @@ func (r *rules) verdict(c *nftables.Chain) {
 
 // refuse counts attempts by their original destination, and answers.
 func (r *rules) refuse(c *nftables.Chain) {
-	count := []expr.Any{
-		network(reg0, offSource),
-		&expr.Ct{Register: reg1, Key: expr.CtKeyDST, Direction: original},
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2},
-		&expr.Ct{Register: reg3, Key: expr.CtKeyPROTODST, Direction: original},
-		&expr.Dynset{
-			SrcRegKey: reg0, SetName: r.sets.refused.Name, SetID: r.sets.refused.ID,
-			Operation: unix.NFT_DYNSET_OP_UPDATE,
-		},
-	}
+	count := countAttempt(r.sets.refused)
 	const finSynRstAck, syn = 0x17, 0x02
 	r.rule(c, direction(original), protocol(TCP), []expr.Any{
 		&expr.Payload{DestRegister: reg0, Base: expr.PayloadBaseTransportHeader, Offset: offTCPFlags, Len: 1},
@@ -150,10 +147,7 @@ func (r *rules) refuse(c *nftables.Chain) {
 // marking marks the connections that the agent opens, so that their answers
 // are let in.
 func (r *rules) marking(c *nftables.Chain) {
-	r.rule(c, direction(original), state(stateNew), []expr.Any{
-		&expr.Immediate{Register: reg0, Data: binaryutil.NativeEndian.PutUint32(agentMark)},
-		&expr.Ct{Register: reg0, SourceRegister: true, Key: expr.CtKeyMARK},
-	})
+	r.rule(c, direction(original), state(stateNew), setMark(agentMark))
 }
 
 // hairpin gives a pod that reached itself through a Service another source:
@@ -179,12 +173,43 @@ func (r *rules) dropIPv6() {
 	}
 }
 
-func (r *rules) edge(from, to, port uint32) []expr.Any {
+// countAttempt counts a packet in a set by its source and original destination.
+func countAttempt(set *nftables.Set) []expr.Any {
+	return []expr.Any{
+		network(reg0, offSource),
+		&expr.Ct{Register: reg1, Key: expr.CtKeyDST, Direction: original},
+		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2},
+		&expr.Ct{Register: reg3, Key: expr.CtKeyPROTODST, Direction: original},
+		&expr.Dynset{
+			SrcRegKey: reg0, SetName: set.Name, SetID: set.ID,
+			Operation: unix.NFT_DYNSET_OP_UPDATE,
+		},
+	}
+}
+
+func setMark(mark uint32) []expr.Any {
+	return []expr.Any{
+		&expr.Immediate{Register: reg0, Data: binaryutil.NativeEndian.PutUint32(mark)},
+		&expr.Ct{Register: reg0, SourceRegister: true, Key: expr.CtKeyMARK},
+	}
+}
+
+func marked(mark uint32) []expr.Any {
+	return []expr.Any{&expr.Ct{Register: reg0, Key: expr.CtKeyMARK}, equal(reg0, binaryutil.NativeEndian.PutUint32(mark))}
+}
+
+// acceptEdges accepts both directions of the edges in a set.
+func (r *rules) acceptEdges(c *nftables.Chain, set *nftables.Set) {
+	r.rule(c, direction(original), matchEdge(set, offSource, offDestination, offPort), accept())
+	r.rule(c, direction(reply), matchEdge(set, offDestination, offSource, offSourcePort), accept())
+}
+
+func matchEdge(set *nftables.Set, from, to, port uint32) []expr.Any {
 	return []expr.Any{
 		network(reg0, from), network(reg1, to),
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2},
 		transport(reg3, port),
-		&expr.Lookup{SourceRegister: reg0, SetName: r.sets.edges.Name, SetID: r.sets.edges.ID},
+		&expr.Lookup{SourceRegister: reg0, SetName: set.Name, SetID: set.ID},
 	}
 }
 

@@ -23,14 +23,14 @@ func (r *rules) counters() (map[Edge]Count, error) {
 	return counts, nil
 }
 
-// refusals dumps the refused attempts and returns what is new since the last
+// readAttempts dumps a set of attempts and returns what is new since the last
 // dump. An element that timed out starts from zero when it comes back.
-func (r *rules) refusals() ([]Refusal, error) {
+func (r *rules) readAttempts(set *nftables.Set) ([]Refusal, error) {
 	r.read.Lock()
 	defer r.read.Unlock()
-	elements, err := r.dump(r.sets.refused)
+	elements, err := r.dump(set)
 	if err != nil {
-		return nil, fmt.Errorf("read refused attempts: %w", err)
+		return nil, fmt.Errorf("read %s attempts: %w", set.Name, err)
 	}
 	var list []Refusal
 	present := make(map[[keyLen]byte]uint64, len(elements))
@@ -41,7 +41,7 @@ func (r *rules) refusals() ([]Refusal, error) {
 		}
 		key, packets := [keyLen]byte(e.Key), e.Counter.Packets
 		present[key] = packets
-		before := r.seen[key]
+		before := r.seen[set][key]
 		if packets < before {
 			before = 0
 		}
@@ -53,7 +53,7 @@ func (r *rules) refusals() ([]Refusal, error) {
 		}
 		list = append(list, Refusal{From: edge.From, To: edge.To, Proto: edge.Proto, Port: edge.Port, Packets: packets - before})
 	}
-	r.seen = present
+	r.seen[set] = present
 	return list, nil
 }
 

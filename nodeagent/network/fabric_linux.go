@@ -286,7 +286,13 @@ func (f *Fabric) Counters() (map[Edge]Count, error) { return f.rules.counters() 
 
 // Refusals returns what was refused since the last call. It costs a dump of a
 // set that is nearly empty; call it a few times a second.
-func (f *Fabric) Refusals() ([]Refusal, error) { return f.rules.refusals() }
+func (f *Fabric) Refusals() ([]Refusal, error) { return f.rules.readAttempts(f.rules.sets.refused) }
+
+// Observations is like Refusals, for the connections that only State.Observed
+// allowed.
+func (f *Fabric) Observations() ([]Refusal, error) {
+	return f.rules.readAttempts(f.rules.sets.observed)
+}
 
 func writeSysctl(path, value string) error {
 	return os.WriteFile("/proc/sys/net/"+path, []byte(value), 0o644)

@@ -38,6 +38,22 @@ func (f *Fabric) Counters() (map[Edge]Count, error) { return nil, ErrUnsupported
 // Refusals returns ErrUnsupported.
 func (f *Fabric) Refusals() ([]Refusal, error) { return nil, ErrUnsupported }
 
+// Observations returns ErrUnsupported.
+func (f *Fabric) Observations() ([]Refusal, error) { return nil, ErrUnsupported }
+
+// ProgramEgress returns ErrUnsupported.
+func (f *Fabric) ProgramEgress([]Egress) error { return ErrUnsupported }
+
+// StreamDestination returns ErrUnsupported.
+func (f *Fabric) StreamDestination(net.Conn) (netip.AddrPort, error) {
+	return netip.AddrPort{}, ErrUnsupported
+}
+
+// DatagramDestination returns ErrUnsupported.
+func (f *Fabric) DatagramDestination(netip.AddrPort) (netip.AddrPort, error) {
+	return netip.AddrPort{}, ErrUnsupported
+}
+
 // Dial returns ErrUnsupported.
 func (f *Fabric) Dial(context.Context, string, string) (net.Conn, error) {
 	return nil, ErrUnsupported

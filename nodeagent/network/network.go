@@ -10,6 +10,8 @@
 //     programs in which neither the old nor the new rules hold.
 //   - Every packet is looked up, in both directions; an established connection
 //     has no privilege. Removing an edge stops its live connections.
+//   - The namespace has no uplink. Connections that match an Egress end at a
+//     socket on RelayPort, whose owner carries them on and ends revoked ones.
 //   - A pod can only send from its own address.
 //   - What is refused is answered at once (TCP reset, ICMP administratively
 //     prohibited) and counted with its original destination.
@@ -108,6 +110,23 @@ type Service struct {
 type State struct {
 	Edges    []Edge
 	Services []Service
+	// Observed edges are allowed like Edges, and their new connections are
+	// counted for Observations unless they are among Edges too.
+	Observed []Edge
+}
+
+// RelayPort is the TCP and UDP port on Gateway to which connections that match
+// an Egress are redirected. Pods cannot connect to it directly.
+const RelayPort = 15001
+
+// Egress lets a pod open connections to addresses outside the pod network.
+type Egress struct {
+	From netip.Addr
+	// To never covers api.ReservedRanges, unless it is a single address.
+	To    netip.Prefix
+	Proto Protocol
+	// Port is 0 for all ports.
+	Port uint16
 }
 
 // Count is the traffic of an edge, both directions together, since it was

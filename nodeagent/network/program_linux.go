@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// keyLen is the length of the longest key: four registers.
+	// keyLen is the length of an edge's key: four registers.
 	keyLen = 16
 	// elementSize is more than one element takes in a message, chunk how many
 	// go into one: attributes are shorter than 64 KiB.
@@ -20,8 +20,8 @@ const (
 
 // programmed is what the kernel holds, in our terms.
 type programmed struct {
-	edges map[Edge]bool
-	slots map[slot]slotTarget
+	edges, observed map[Edge]bool
+	slots           map[slot]slotTarget
 }
 
 // slot is one of the equal shares of a Service.
@@ -60,12 +60,13 @@ func (r *rules) program(s State) (map[backend]bool, error) {
 
 // resolve checks s and lays it out as elements.
 func resolve(s State) (programmed, error) {
-	p := programmed{edges: make(map[Edge]bool, len(s.Edges)), slots: map[slot]slotTarget{}}
-	for _, e := range s.Edges {
-		if !e.From.Is4() || !e.To.Is4() {
-			return p, fmt.Errorf("edge %s to %s is not IPv4", e.From, e.To)
-		}
-		p.edges[e] = true
+	p := programmed{slots: map[slot]slotTarget{}}
+	var err error
+	if p.edges, err = collectEdges(s.Edges); err != nil {
+		return p, err
+	}
+	if p.observed, err = collectEdges(s.Observed); err != nil {
+		return p, err
 	}
 	for _, v := range s.Services {
 		if !v.IP.Is4() {
@@ -89,6 +90,28 @@ func resolve(s State) (programmed, error) {
 	return p, nil
 }
 
+func collectEdges(list []Edge) (map[Edge]bool, error) {
+	set := make(map[Edge]bool, len(list))
+	for _, e := range list {
+		if !e.From.Is4() || !e.To.Is4() {
+			return nil, fmt.Errorf("edge %s to %s is not IPv4", e.From, e.To)
+		}
+		set[e] = true
+	}
+	return set, nil
+}
+
+// subtract returns the elements for the members of a that are not in b.
+func subtract[T comparable](a, b map[T]bool, key func(T) []byte) []nftables.SetElement {
+	var elements []nftables.SetElement
+	for member := range a {
+		if !b[member] {
+			elements = append(elements, nftables.SetElement{Key: key(member)})
+		}
+	}
+	return elements
+}
+
 // departed lists the endpoints that are in was and not in want.
 func departed(was, want programmed) map[backend]bool {
 	gone := map[backend]bool{}
@@ -104,23 +127,16 @@ func departed(was, want programmed) map[backend]bool {
 // delta is the elements to add and to delete.
 type delta struct {
 	// rebuild says that the kernel's content is unknown: empty the sets first.
-	rebuild            bool
-	addEdges, delEdges []nftables.SetElement
-	addSlots, delSlots []nftables.SetElement
+	rebuild                  bool
+	addEdges, delEdges       []nftables.SetElement
+	addObserved, delObserved []nftables.SetElement
+	addSlots, delSlots       []nftables.SetElement
 }
 
 func difference(now, want programmed) *delta {
 	d := &delta{rebuild: now.edges == nil}
-	for e := range want.edges {
-		if !now.edges[e] {
-			d.addEdges = append(d.addEdges, nftables.SetElement{Key: edgeKey(e)})
-		}
-	}
-	for e := range now.edges {
-		if !want.edges[e] {
-			d.delEdges = append(d.delEdges, nftables.SetElement{Key: edgeKey(e)})
-		}
-	}
+	d.addEdges, d.delEdges = subtract(want.edges, now.edges, edgeKey), subtract(now.edges, want.edges, edgeKey)
+	d.addObserved, d.delObserved = subtract(want.observed, now.observed, edgeKey), subtract(now.observed, want.observed, edgeKey)
 	for s, t := range want.slots {
 		old, ok := now.slots[s]
 		if ok && old == t {
@@ -145,23 +161,34 @@ func difference(now, want programmed) *delta {
 func (r *rules) send(d *delta) error {
 	if d.rebuild {
 		r.w.conn.FlushSet(r.sets.edges)
+		r.w.conn.FlushSet(r.sets.observable)
 		r.w.conn.FlushSet(r.sets.services)
 	}
-	pending := 0
-	for _, step := range []struct {
-		set      *nftables.Set
-		elements []nftables.SetElement
-		change   func(*nftables.Set, []nftables.SetElement) error
-	}{
+	return r.changeSets([]setChange{
 		{r.sets.edges, d.addEdges, r.w.conn.SetAddElements},
+		{r.sets.observable, d.addObserved, r.w.conn.SetAddElements},
 		{r.sets.services, d.delSlots, r.w.conn.SetDeleteElements},
 		{r.sets.services, d.addSlots, r.w.conn.SetAddElements},
 		{r.sets.edges, d.delEdges, r.w.conn.SetDeleteElements},
-	} {
+		{r.sets.observable, d.delObserved, r.w.conn.SetDeleteElements},
+	})
+}
+
+// setChange adds elements to a set or deletes them.
+type setChange struct {
+	set      *nftables.Set
+	elements []nftables.SetElement
+	change   func(*nftables.Set, []nftables.SetElement) error
+}
+
+// changeSets applies changes in order, in as few transactions as the socket allows.
+func (r *rules) changeSets(steps []setChange) error {
+	pending := 0
+	for _, step := range steps {
 		for rest := step.elements; len(rest) > 0; {
 			n := min(chunk, len(rest))
 			// A Service's old and new slots stay together.
-			if pending > 0 && pending+n*elementSize > r.w.budget && step.set == r.sets.edges {
+			if pending > 0 && pending+n*elementSize > r.w.budget && step.set != r.sets.services {
 				if err := r.w.flush(); err != nil {
 					return err
 				}

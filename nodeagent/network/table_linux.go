@@ -36,10 +36,12 @@ type rules struct {
 	w     *channel
 	now   programmed
 	dirty bool
+	// egress is the content of sets.egress; nil when it is unknown.
+	egress map[Egress]bool
 
 	read sync.Mutex // serialises dumps and guards what follows
 	r    *channel
-	seen map[[keyLen]byte]uint64
+	seen map[*nftables.Set]map[[keyLen]byte]uint64
 }
 
 // sets are the table's sets and maps.
@@ -54,6 +56,10 @@ type sets struct {
 	services *nftables.Set
 	// refused is filled by the rules: ip saddr . original ip daddr . proto . port.
 	refused *nftables.Set
+	// observable is like edges and observed like refused, for State.Observed.
+	observable, observed *nftables.Set
+	// egress holds ip saddr . masked ip daddr . proto . port . prefix length.
+	egress *nftables.Set
 }
 
 // channel is a netlink socket with the options we need.
@@ -119,7 +125,7 @@ func (c *channel) close() error { return c.conn.CloseLasting() }
 // loadRules makes the table, empty of pods and edges.
 func loadRules(t *thread) (*rules, error) {
 	r := &rules{
-		thread: t, seen: map[[keyLen]byte]uint64{},
+		thread: t, seen: map[*nftables.Set]map[[keyLen]byte]uint64{},
 		now:   programmed{edges: map[Edge]bool{}, slots: map[slot]slotTarget{}},
 		table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "writ"},
 	}
@@ -134,9 +140,12 @@ func loadRules(t *thread) (*rules, error) {
 	if err := r.addSets(); err != nil {
 		return nil, err
 	}
-	r.addChains()
+	nat := r.addChains()
 	r.dropIPv6()
-	return r, r.w.flush()
+	if err := r.w.flush(); err != nil {
+		return r, err
+	}
+	return r, r.addEgressRules(nat)
 }
 
 func (r *rules) close() error {
@@ -170,9 +179,16 @@ func (r *rules) addSets() error {
 	r.sets.services.IsMap = true
 	r.sets.services.DataType = nftables.MustConcatSetType(ip, port)
 	r.sets.refused = concat("refused", ip, ip, proto, port)
-	r.sets.refused.Counter, r.sets.refused.Dynamic = true, true
-	r.sets.refused.HasTimeout, r.sets.refused.Timeout, r.sets.refused.Size = true, refusedAge, maxRefused
-	for _, s := range []*nftables.Set{r.sets.pods, r.sets.hairpin, r.sets.edges, r.sets.services, r.sets.refused} {
+	r.sets.observable = concat("observable", ip, ip, proto, port)
+	r.sets.observed = concat("observed", ip, ip, proto, port)
+	for _, s := range []*nftables.Set{r.sets.refused, r.sets.observed} {
+		s.Counter, s.Dynamic = true, true
+		s.HasTimeout, s.Timeout, s.Size = true, refusedAge, maxRefused
+	}
+	r.sets.egress = concat("egress", ip, ip, proto, port, nftables.TypeInteger)
+	for _, s := range []*nftables.Set{
+		r.sets.pods, r.sets.hairpin, r.sets.edges, r.sets.services, r.sets.refused, r.sets.observable, r.sets.observed, r.sets.egress,
+	} {
 		if err := r.w.conn.AddSet(s, nil); err != nil {
 			return fmt.Errorf("add set %s: %w", s.Name, err)
 		}

@@ -1,0 +1,64 @@
+package nodeagent
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/nodeagent/internal/relay"
+)
+
+// hostPort is an open port in the host's network. It has one of tcp and udp.
+type hostPort struct {
+	tcp    net.Listener
+	udp    net.PacketConn
+	number int32
+	// stop ends what serves the port and waits for it.
+	stop func()
+}
+
+// withFallbacks lists the ports to try for one that may be privileged or in use:
+// itself, 8080 for 80 and the like, then any free port.
+func withFallbacks(port int32) []int32 {
+	if port < 1024 {
+		return []int32{port, port + 8000, 0}
+	}
+	return []int32{port, 0}
+}
+
+// openHostPort opens the first of some ports that is available. The error is
+// that of the first port.
+func openHostPort(protocol corev1.Protocol, host string, ports []int32) (*hostPort, error) {
+	var first error
+	for _, port := range ports {
+		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
+		if protocol == corev1.ProtocolUDP {
+			udp, err := net.ListenPacket("udp", address)
+			if err == nil {
+				return &hostPort{udp: udp, number: int32(relay.AddrPort(udp.LocalAddr()).Port())}, nil
+			}
+			first = cmp.Or(first, err)
+			continue
+		}
+		tcp, err := net.Listen("tcp", address)
+		if err == nil {
+			return &hostPort{tcp: tcp, number: int32(relay.AddrPort(tcp.Addr()).Port())}, nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return nil, first
+}
+
+// start runs serve, which must close the socket when its context ends.
+func (p *hostPort) start(ctx context.Context, serve func(context.Context)) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	p.stop = func() { cancel(); <-done }
+	go func() {
+		defer close(done)
+		serve(ctx)
+	}()
+}

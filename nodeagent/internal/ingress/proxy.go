@@ -1,0 +1,144 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	networkingv1 "k8s.io/api/networking/v1"
+)
+
+// Options configure a Proxy. All are required.
+type Options struct {
+	// Endpoints returns a backend's ready endpoints in the order to try them, and
+	// the appProtocol of its port.
+	Endpoints func(Backend) (endpoints []netip.AddrPort, appProtocol string)
+	// Dial connects to a pod. Its errors are *net.OpError with Op "dial".
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Logger *slog.Logger
+}
+
+// Proxy serves Ingresses. It is safe for concurrent use.
+type Proxy struct {
+	o                   Options
+	http1, h2c          *http.Transport
+	config              atomic.Pointer[config]
+	fallbackCertificate func() (*tls.Certificate, error)
+}
+
+type config struct {
+	routes       routeTable
+	certificates map[string]*tls.Certificate
+}
+
+// New returns a Proxy without routes.
+func New(o Options) *Proxy {
+	p := &Proxy{o: o, fallbackCertificate: sync.OnceValues(generateFallbackCertificate)}
+	p.http1 = &http.Transport{DialContext: o.Dial, DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second}
+	p.h2c = p.http1.Clone()
+	p.h2c.Protocols = new(http.Protocols)
+	p.h2c.Protocols.SetUnencryptedHTTP2(true)
+	p.config.Store(new(config))
+	return p
+}
+
+// Configure replaces all routes and certificates. On a conflict the oldest
+// Ingress wins.
+func (p *Proxy) Configure(list []*networkingv1.Ingress, secret SecretGetter) []Warning {
+	list = slices.SortedFunc(slices.Values(list), func(a, b *networkingv1.Ingress) int {
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+	routes, warnings := buildRoutes(list)
+	certificates, more := loadCertificates(list, secret)
+	p.config.Store(&config{routes, certificates})
+	return append(warnings, more...)
+}
+
+// Serve serves HTTP, or HTTPS if secure is set, until ctx ends. It closes l.
+func (p *Proxy) Serve(ctx context.Context, l net.Listener, secure bool) error {
+	server := &http.Server{
+		Handler: p, ReadHeaderTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, Protocols: new(http.Protocols),
+		BaseContext: func(net.Listener) context.Context { return ctx },
+		ErrorLog:    slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),
+	}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetHTTP2(true)
+	server.Protocols.SetUnencryptedHTTP2(true)
+	defer p.http1.CloseIdleConnections()
+	defer p.h2c.CloseIdleConnections()
+	defer context.AfterFunc(ctx, func() { server.Close() })()
+	if secure {
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: p.selectCertificate})
+	}
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// ServeHTTP routes one request.
+func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// A backend would resolve /public/../admin to a path that no rule exposes.
+	if slices.Contains(strings.Split(r.URL.Path, "/"), "..") {
+		http.Error(w, `the path must not contain ".."`, http.StatusBadRequest)
+		return
+	}
+	backend, ok := p.config.Load().routes.findBackend((&url.URL{Host: r.Host}).Hostname(), r.URL.Path)
+	if !ok {
+		http.Error(w, "no Ingress rule matches this host and path", http.StatusNotFound)
+		return
+	}
+	endpoints, appProtocol := p.o.Endpoints(backend)
+	if len(endpoints) == 0 {
+		http.Error(w, fmt.Sprintf("Service %s/%s has no ready endpoint on this port", backend.Namespace, backend.Service), http.StatusServiceUnavailable)
+		return
+	}
+	transport := p.http1
+	if appProtocol == "kubernetes.io/h2c" || appProtocol == "grpc" {
+		transport = p.h2c
+	}
+	proxy := httputil.ReverseProxy{
+		Rewrite: func(pr *httputil.ProxyRequest) {
+			pr.Out.URL.RawQuery = pr.In.URL.RawQuery // not interpreted here, so passed on as it is
+			pr.SetXForwarded()
+		},
+		Transport: failover{transport, endpoints},
+		ErrorLog:  slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),
+	}
+	proxy.ServeHTTP(w, r)
+}
+
+// failover sends a request to the first endpoint that accepts a connection.
+type failover struct {
+	transport http.RoundTripper
+	endpoints []netip.AddrPort
+}
+
+func (f failover) RoundTrip(r *http.Request) (response *http.Response, err error) {
+	for _, endpoint := range f.endpoints {
+		attempt := r.Clone(r.Context())
+		attempt.URL.Scheme, attempt.URL.Host = "http", endpoint.String()
+		if r.Body != nil {
+			attempt.Body = io.NopCloser(r.Body) // a failed dial closes it; ReverseProxy closes the real one
+		}
+		response, err = f.transport.RoundTrip(attempt)
+		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
+			break
+		}
+	}
+	return response, err
+}

@@ -1,0 +1,136 @@
+// Package ingress is the HTTP reverse proxy that serves Ingresses. It routes by
+// host and path as the Kubernetes API specifies and terminates TLS. Its caller
+// watches the objects and opens the listeners.
+package ingress
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	networkingv1 "k8s.io/api/networking/v1"
+)
+
+// Controller is the spec.controller of an IngressClass that Writ serves.
+const Controller = "writ.dev/ingress"
+
+// IsServed reports whether Writ serves an Ingress. It serves all but those whose
+// class exists and names another controller, so that manifests written for a
+// class such as "nginx" work unchanged.
+func IsServed(in *networkingv1.Ingress, classes []*networkingv1.IngressClass) bool {
+	name := in.Annotations["kubernetes.io/ingress.class"]
+	if in.Spec.IngressClassName != nil {
+		name = *in.Spec.IngressClassName
+	}
+	return !slices.ContainsFunc(classes, func(c *networkingv1.IngressClass) bool {
+		selected := c.Name == name || name == "" && c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true"
+		return selected && c.Spec.Controller != Controller
+	})
+}
+
+// Backend is a port of a Service, by name or by number.
+type Backend struct {
+	Namespace, Service string
+	Port               networkingv1.ServiceBackendPort
+}
+
+// Warning is a part of an Ingress that is not served as written.
+type Warning struct {
+	Ingress         *networkingv1.Ingress
+	Reason, Message string
+}
+
+type route struct {
+	// path has no trailing slash unless exact is set.
+	path  string
+	exact bool
+	// fallback marks a default backend, which matches after all paths.
+	fallback bool
+	backend  Backend
+	owner    *networkingv1.Ingress
+}
+
+// routeTable holds each host's routes in order of precedence; "" is any host.
+type routeTable map[string][]route
+
+// buildRoutes merges Ingresses. On a conflict the first one wins.
+func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
+	table := routeTable{}
+	var warnings []Warning
+	for _, in := range list {
+		add := func(host string, r route, b *networkingv1.IngressBackend) {
+			if b == nil || b.Service == nil {
+				return
+			}
+			r.owner, r.backend = in, Backend{in.Namespace, b.Service.Name, b.Service.Port}
+			i := slices.IndexFunc(table[host], func(o route) bool { return o.path == r.path && o.exact == r.exact && o.fallback == r.fallback })
+			if i < 0 {
+				table[host] = append(table[host], r)
+			} else if other := table[host][i]; other.backend != r.backend {
+				warnings = append(warnings, Warning{in, "RouteConflict", fmt.Sprintf("%s%s is already routed by Ingress %s/%s; change the host or the path",
+					cmp.Or(host, "*"), cmp.Or(r.path, "/"), other.owner.Namespace, other.owner.Name)})
+			}
+		}
+		add("", route{fallback: true}, in.Spec.DefaultBackend)
+		for _, rule := range in.Spec.Rules {
+			add(rule.Host, route{fallback: true}, in.Spec.DefaultBackend)
+			if rule.HTTP == nil {
+				continue
+			}
+			for _, p := range rule.HTTP.Paths {
+				r := route{path: strings.TrimRight(p.Path, "/")}
+				if p.PathType != nil && *p.PathType == networkingv1.PathTypeExact {
+					r = route{path: p.Path, exact: true}
+				}
+				add(rule.Host, r, &p.Backend)
+			}
+		}
+		warnings = append(warnings, checkAnnotations(in)...)
+	}
+	for _, routes := range table {
+		slices.SortStableFunc(routes, func(a, b route) int { return b.precedence() - a.precedence() })
+	}
+	return table, warnings
+}
+
+// precedence is higher for a longer path, and for Exact than for Prefix.
+func (r route) precedence() int {
+	if r.exact {
+		return 2*len(r.path) + 1
+	}
+	return 2 * len(r.path)
+}
+
+func checkAnnotations(in *networkingv1.Ingress) []Warning {
+	foreign := slices.DeleteFunc(slices.Sorted(maps.Keys(in.Annotations)), func(key string) bool {
+		return !strings.Contains(key, "ingress.kubernetes.io/") && !strings.HasPrefix(key, "nginx.org/") && !strings.HasPrefix(key, "haproxy.org/")
+	})
+	if len(foreign) == 0 {
+		return nil
+	}
+	return []Warning{{in, "UnsupportedAnnotation", "these annotations belong to another ingress controller and have no effect: " + strings.Join(foreign, ", ")}}
+}
+
+// hostPatterns lists the rule hosts that match a host, the most specific first.
+// A wildcard covers exactly one label.
+func hostPatterns(host string) []string {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	_, parent, _ := strings.Cut(host, ".")
+	return []string{host, "*." + parent, ""}
+}
+
+func (t routeTable) findBackend(host, path string) (Backend, bool) {
+	var fallback Backend
+	for _, pattern := range hostPatterns(host) {
+		for _, r := range t[pattern] {
+			if r.fallback {
+				fallback = cmp.Or(fallback, r.backend)
+			} else if path == r.path || !r.exact && strings.HasPrefix(path, r.path+"/") {
+				return r.backend, true
+			}
+		}
+	}
+	return fallback, fallback != Backend{}
+}

@@ -1,0 +1,103 @@
+package nodeagent
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/egress"
+	"github.com/writ-dev/writ/nodeagent/network"
+)
+
+// outboundDialTimeout bounds an attempt to connect to an external host.
+const outboundDialTimeout = 30 * time.Second
+
+// newResolver returns the resolver for external names: the host's, or one that
+// asks only a given DNS server.
+func newResolver(server netip.AddrPort) *net.Resolver {
+	r := &net.Resolver{PreferGo: true}
+	if server.IsValid() {
+		r.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, server.String())
+		}
+	}
+	return r
+}
+
+func (a *agent) newEgress(resolver *net.Resolver) *egress.Gateway {
+	return egress.New(egress.Options{
+		Network: a.fabric, LookupIP: resolver.LookupNetIP, Dial: (&net.Dialer{Timeout: outboundDialTimeout}).DialContext,
+		IsLocal: egress.IsHostAddress, APIAddress: a.o.APIAddress, Report: a.reportOutbound, Logger: a.log,
+	})
+}
+
+// listenOnGateway opens a port for pods, over UDP and TCP.
+func (a *agent) listenOnGateway(ctx context.Context, port uint16) (net.PacketConn, net.Listener, error) {
+	address := netip.AddrPortFrom(network.Gateway(), port).String()
+	udp, err := a.fabric.ListenPacket(ctx, "udp4", address)
+	if err != nil {
+		return nil, nil, err
+	}
+	tcp, err := a.fabric.Listen(ctx, "tcp4", address)
+	if err != nil {
+		udp.Close()
+		return nil, nil, err
+	}
+	return udp, tcp, nil
+}
+
+// groupExternalGrants returns the grants with external targets by local pod.
+func groupExternalGrants(grants []*api.Grant, pods tenants) map[netip.Addr]egress.Pod {
+	out := map[netip.Addr]egress.Pod{}
+	for _, g := range grants {
+		if len(g.Spec.External) == 0 {
+			continue
+		}
+		for _, f := range g.Spec.From {
+			ip, _ := netip.ParseAddr(f.IP)
+			if here, ok := pods.holds(ip, f.PodUID); here && ok {
+				out[ip] = egress.Pod{UID: f.PodUID, Grants: append(out[ip].Grants, &g.Spec)}
+			}
+		}
+	}
+	return out
+}
+
+// reportOutbound turns a report of the egress gateway into an Event.
+func (a *agent) reportOutbound(r egress.Report) {
+	p := a.pods.at(r.From)
+	if p == nil {
+		return
+	}
+	switch r.Reason {
+	case api.ReasonObserved:
+		a.reportObserved(p, r.Target, 1)
+	case api.ReasonUndeclared:
+		a.reportUndeclared(p, r.Target, r.Detail, 1)
+	case api.ReasonClosed:
+		a.reportClosed(p, r.Target, r.Detail, r.ClosedBy, 1)
+	default:
+		a.events.pod(p, event{kind: corev1.EventTypeWarning, reason: r.Reason, key: r.Target, message: fmt.Sprintf("cannot reach %s: %s", r.Target, r.Detail)})
+	}
+}
+
+// countExternal reports the traffic of a grant's external targets.
+func (a *agent) countExternal(g *api.GrantSpec) []api.AccessCount {
+	var out []api.AccessCount
+	for _, t := range g.External {
+		for _, destination := range t.Destinations() {
+			c := api.AccessCount{Namespace: g.ConsumerNamespace, Consumer: g.Consumer, Declared: true, External: true, Target: destination}
+			if g.ClusterIP == api.APIServiceIP {
+				c.Target = fmt.Sprintf("%s/%s:%d", g.ServiceNamespace, g.ServiceName, api.APIServicePort)
+			}
+			c.Connections, c.Bytes = a.egress.Traffic(g.DependencyUID, destination)
+			out = append(out, c)
+		}
+	}
+	return out
+}
