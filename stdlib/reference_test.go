@@ -61,6 +61,8 @@ func TestReferences(t *testing.T) {
 		{name: "an environment that differs", cue: strings.Replace(environments, `name: "dev"`, `name: "prod"`, 1), jsonnet: strings.Replace(environmentsJsonnet, "'dev',", "'prod',", 1), want: `data: {a: "5", level: info, replicas: "3"}`},
 		{name: "no such environment", cue: strings.Replace(environments, `name: "dev"`, `name: "stage"`, 1), jsonnet: strings.Replace(environmentsJsonnet, "'dev',", "'stage',", 1), wrong: "there is no environment stage; there are: dev, prod"},
 		{name: "a setting that is misspelt", cue: environments, jsonnet: environmentsJsonnet, old: "replicas: 3", new: "replica: 3", wrong: "of.prod.replica"},
+		{name: "an external host", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"api.pay.example:443"`, want: "external: {host: api.pay.example, ports: [443]}"},
+		{name: "an external address", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"192.0.2.7:123/UDP"`, want: "external: {cidr: 192.0.2.7/32, ports: [123], protocol: UDP}"},
 		{name: "a service of others", cue: store, jsonnet: storeJsonnet, want: "service: {name: store, namespace: back, ports: [redis]}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -3,6 +3,8 @@ package app
 import (
 	"list"
 	"regexp"
+	"strconv"
+	"strings"
 )
 
 // #Service gives a workload that the library does not make an address and
@@ -88,9 +90,12 @@ import (
 }
 
 // #ServicePort is a port of a service: "name:port" or "namespace/name:port", the
-// port a name or a number; or an address that an #App or #Service has.
-#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$" |
-	error("a service is written \"name:port\" or \"namespace/name:port\"")
+// port a name or a number; or an address that an #App or #Service has. The
+// cluster's API is "default/kubernetes:443". A name with a dot is outside the
+// cluster: "api.example.com:443", "*.example.com:443", "192.0.2.7:5432" or
+// "192.0.2.0/24:5432", with "/UDP" after the port for UDP.
+#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?:[0-9]{1,5}(/UDP)?$" |
+	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\"")
 
 // #Dependency is a service in use.
 #Dependency: {
@@ -116,7 +121,8 @@ _#Edges: {
 				spec: {
 					...
 					"consumer": consumer
-					target: "service": (_#Target & {service: d.service}).out
+					if !strings.Contains(d.service, ".") {target: "service": (_#Target & {service: d.service}).out}
+					if strings.Contains(d.service, ".") {target: external: (_#External & {service: d.service}).out}
 					if d.start != _|_ {start: d.start}
 				}
 			}
@@ -137,7 +143,22 @@ _#Target: {
 	}
 }
 
-// _#Address puts it together, for each port.
+// _#External parses "host:port" or "CIDR:port", with an optional "/UDP".
+_#External: {
+	service: string
+	let Parts = regexp.FindSubmatch("^([^:]*):([0-9]+)(/UDP)?$", service)
+	out: {
+		if len(Parts) == 4 {
+			if Parts[1] =~ "/" {cidr: Parts[1]}
+			if Parts[1] =~ "^[.0-9]+$" {cidr: "\(Parts[1])/32"}
+			if Parts[1] !~ "/|^[.0-9]+$" {host: strings.TrimRight(Parts[1], ".")}
+			ports: [strconv.Atoi(Parts[2])]
+			if Parts[3] != "" {protocol: "UDP"}
+		}
+	}
+}
+
+// _#Address builds "namespace/name:port" for each port.
 _#Address: {
 	name:       string
 	namespace?: string

@@ -32,7 +32,7 @@ import (
 	// replaced when the content changes.
 	config: [#FileName]: string
 	configDir: *"/etc/\(name)" | =~"^/" | error("a path begins with /")
-	// mounts are directories by name: of Secrets, ConfigMaps, or empty ones.
+	// mounts are directories by name: of Secrets, ConfigMaps, claims, or empty ones.
 	// The name "config" is taken by the config files.
 	mounts: [#Name & !="config"]: #Mount
 
@@ -76,7 +76,7 @@ import (
 			for n in list.SortStrings([for n, _ in mounts {n}]) {
 				"name":    n
 				mountPath: mounts[n].path
-				if mounts[n].emptyDir == _|_ {readOnly: true}
+				if mounts[n].emptyDir == _|_ && mounts[n].claim == _|_ {readOnly: true}
 			},
 		]
 		if len(Mounts) > 0 {volumeMounts: Mounts}
@@ -129,12 +129,15 @@ import (
 	}
 }
 
-// #Mount is a directory in the container: one of secret, configMap and emptyDir.
+// #Mount is a directory in the container: one of secret, configMap, claim and
+// emptyDir.
 #Mount: {
 	path!: #Path
 	// secret and configMap name what the files are from. They are read-only.
 	secret?:    #ObjectName
 	configMap?: #ObjectName
+	// claim names a PersistentVolumeClaim, whose data outlives the pod.
+	claim?: #ObjectName
 	// emptyDir is empty when the pod starts and goes with it.
 	emptyDir?: {
 		sizeLimit?: #Quantity
@@ -196,11 +199,12 @@ _#EnvFromSource: {
 _#Volume: {
 	mount: _
 	at:    string
-	let Sources = [for s in ["secret", "configMap", "emptyDir"] if mount[s] != _|_ {s}]
+	let Sources = [for s in ["secret", "configMap", "claim", "emptyDir"] if mount[s] != _|_ {s}]
 	out: {
-		if len(Sources) != 1 {error("\(at) has one of secret, configMap and emptyDir")}
+		if len(Sources) != 1 {error("\(at) has one of secret, configMap, claim and emptyDir")}
 		if mount.secret != _|_ {secret: secretName: mount.secret}
 		if mount.configMap != _|_ {configMap: name: mount.configMap}
+		if mount.claim != _|_ {persistentVolumeClaim: claimName: mount.claim}
 		if mount.emptyDir != _|_ {emptyDir: mount.emptyDir}
 	}
 }

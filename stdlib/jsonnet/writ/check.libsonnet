@@ -30,6 +30,13 @@ local isServicePort(s) =
   local last = std.split(slash[std.length(slash) - 1], ':');
   std.length(slash) <= 2 && std.length(last) == 2 && isWord(last[0]) && isWord(last[1])
   && (std.length(slash) == 1 || isWord(slash[0]));
+local isExternal(s) =
+  local sides = std.split(if std.endsWith(s, '/UDP') then s[:std.length(s) - 4] else s, ':');
+  local address = std.split(sides[0], '/');
+  local labels = std.splitLimit(address[0], '.', 1);
+  std.length(sides) == 2 && isNumber(sides[1]) && std.length(sides[1]) <= 5
+  && (std.length(address) == 1 || std.length(address) == 2 && isNumber(address[1]))
+  && std.length(labels) == 2 && labels[0] != '' && only(labels[0], lower + digits + '-*') && only(labels[1], lower + digits + '-.');
 local isSchedule(s) =
   local fields = std.split(s, ' ');
   std.length(fields) == 5 && !std.member(fields, '')
@@ -110,7 +117,7 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
   path:: text(isPath, 'a path begins with /'),
   portName:: text(isPortName, "the name of a port is lower-case letters, digits and '-', at most 15, at least one a letter"),
   image:: text(function(s) s != '' && !std.member(s, ' '), 'an image is a reference, without spaces'),
-  servicePort:: text(isServicePort, 'a service is written "name:port" or "namespace/name:port"'),
+  servicePort:: text(function(s) isServicePort(s) || isExternal(s), 'a service is written "name:port", "namespace/name:port", or outside the cluster "host.example.com:443" or "192.0.2.0/24:123/UDP"'),
   schedule:: text(isSchedule, 'a schedule has five fields, such as "0 3 * * *", or is one word such as "@daily"'),
   timeZone:: text(function(s) s != '' && std.member(lower + upper, s[0]) && only(s, lower + upper + digits + '-+_/'), 'a time zone is a name such as "Europe/Berlin"'),
   resourceName:: text(isResource, 'a resource is cpu, memory, ephemeral-storage, or one with a domain'),

@@ -4,6 +4,15 @@ local c = import 'check.libsonnet';
 
 local get(v, field, default) = if std.objectHas(v, field) then v[field] else default;
 
+// external parses "host:port" or "CIDR:port", with an optional "/UDP".
+local external(s) =
+  local sides = std.split(s, ':');
+  local port = std.split(sides[1], '/');
+  { ports: [std.parseInt(port[0])], [if std.length(port) == 2 then 'protocol']: port[1] }
+  + if std.member(sides[0], '/') then { cidr: sides[0] }
+  else if std.stripChars(sides[0], '.0123456789') == '' then { cidr: sides[0] + '/32' }
+  else { host: std.rstripChars(sides[0], '.') };
+
 {
   port(at, v)::
     local p = c.record({
@@ -56,7 +65,7 @@ local get(v, field, default) = if std.objectHas(v, field) then v[field] else def
         metadata: meta(prefix + '-' + d),
         spec: {
           consumer: consumer,
-          target: {
+          target: if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],
               name: last[0],

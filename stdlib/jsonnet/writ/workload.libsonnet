@@ -25,8 +25,9 @@ local mount = c.oneWay(c.record({
   path: c.path,
   secret: c.objectName,
   configMap: c.objectName,
+  claim: c.objectName,
   emptyDir: c.record({ sizeLimit: c.quantity, medium: c.oneOf(['Memory']) }),
-}, ['path']), ['secret', 'configMap', 'emptyDir']);
+}, ['path']), ['secret', 'configMap', 'claim', 'emptyDir']);
 
 // label is of the pods of a workload, and what selects them.
 local label = 'app.kubernetes.io/name';
@@ -50,6 +51,7 @@ local written = {
     name: name,
     [if std.objectHas(v, 'secret') then 'secret']: { secretName: v.secret },
     [if std.objectHas(v, 'configMap') then 'configMap']: { name: v.configMap },
+    [if std.objectHas(v, 'claim') then 'persistentVolumeClaim']: { claimName: v.claim },
     [if std.objectHas(v, 'emptyDir') then 'emptyDir']: v.emptyDir,
   },
 };
@@ -102,7 +104,7 @@ local written = {
         [if hasConfig || std.length(mounts) > 0 then 'volumeMounts']:
           (if hasConfig then [{ name: 'config', mountPath: service.get(s, 'configDir', '/etc/' + name), readOnly: true }] else [])
           + [
-            { name: m, mountPath: mounts[m].path, [if !std.objectHas(mounts[m], 'emptyDir') then 'readOnly']: true }
+            { name: m, mountPath: mounts[m].path, [if !std.objectHas(mounts[m], 'emptyDir') && !std.objectHas(mounts[m], 'claim') then 'readOnly']: true }
             for m in std.objectFields(mounts)
           ],
       } + more,
