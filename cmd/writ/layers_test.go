@@ -34,7 +34,7 @@ cluster/policy: cluster/expression cluster/api cluster/object
 cluster/schedule:
 cluster/affinity:
 cluster/podstate:
-cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object
+cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object
 cluster/disruption: cluster/api cluster/object
@@ -53,7 +53,7 @@ cluster/client: cluster/api cluster/object
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object
 cluster/agents: cluster/api cluster/object
-cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/h2 cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics
+cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/h2 cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission
 cluster/controller: cluster/api cluster/object
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object
@@ -72,9 +72,9 @@ cluster/controllers/quota: cluster/controller cluster/api cluster/object
 cluster/controllers/node: cluster/controller cluster/api cluster/object
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
-render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object
+render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object cluster/admission
 render/cache: lang
 render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy
 render/units: lang lang/diag render render/cache render/check
@@ -89,7 +89,7 @@ render/rendertest: render render/check render/test lang lang/diag lang/jsonnet/b
 apply/converge: cluster/object cluster/api
 apply/git:
 apply/git/gittest:
-apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota
+apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission
 apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object
 apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag
@@ -98,6 +98,9 @@ nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
 nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image
 nodeagent/image:
+nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
+nodeagent/internal/ingress:
+nodeagent/internal/relay:
 nodeagent/network: cluster/api
 nodeagent/dns:
 nodeagent/probe: nodeagent/runtime
@@ -105,19 +108,25 @@ nodeagent/logs:
 nodeagent/console: nodeagent/runtime
 nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api
-nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream
+nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube cmd/writ/internal/published cmd/writ/internal/undeclared
+cmd/writ/internal/published: cluster/api cluster/object render
+cmd/writ/internal/undeclared: cluster/api
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox
 examples/guestbook/api:
 examples/guestbook/intruder:
 examples/guestbook/store:
 examples/guestbook/web:
+examples/shop/api:
 `
 
 // only names the one package that may import each heavy dependency.
 var only = map[string]string{
 	"cuelang.org/go":                          "lang/cue",
+	"github.com/containerd/containerd":        "nodeagent/image",
+	"github.com/gomodule/redigo":              "examples/shop/api",
+	"github.com/lib/pq":                       "examples/shop/api",
 	"github.com/google/cel-go":                "cluster/expression",
 	"github.com/google/go-containerregistry":  "nodeagent/image",
 	"github.com/google/go-jsonnet":            "lang/jsonnet",

@@ -117,12 +117,13 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			return false, fmt.Errorf("unknown condition %q", cond)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"kubectl": kubectl,
-			"waitfor": waitFor,
-			"family":  family,
-			"nothing": nothing,
-			"capture": capture,
-			"fetch":   fetch,
+			"kubectl":    kubectl,
+			"waitfor":    waitFor,
+			"eventually": eventually,
+			"family":     family,
+			"nothing":    nothing,
+			"capture":    capture,
+			"fetch":      fetch,
 		},
 	}
 }
@@ -190,6 +191,29 @@ func waitFor(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Fatalf("%s does not match %q within %d s:\n%s", args[0], args[1], limit, b)
 		}
 		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// eventually runs a program until its standard output matches a pattern, for at
+// most 60 s.
+//
+//	eventually 'Running' writ get pods
+func eventually(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) < 2 || neg {
+		ts.Fatalf("usage: eventually PATTERN PROGRAM [ARG...]")
+	}
+	re, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	deadline := time.Now().Add(time.Minute)
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+		err := ts.Exec(args[1], args[2:]...)
+		if re.MatchString(ts.ReadFile("stdout")) {
+			return
+		}
+		if time.Now().After(deadline) {
+			ts.Fatalf("no match for %q within 60 s (last error: %v)", args[0], err)
+		}
+		time.Sleep(pause)
 	}
 }
 

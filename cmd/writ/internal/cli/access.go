@@ -35,7 +35,11 @@ func (a *app) getAccess(cmd *cobra.Command, c *client.Client, o getOptions) erro
 		if o.allNamespaces {
 			consumer = e.Namespace + "/" + consumer
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%d\t%d\n", consumer, e.Target, e.Packets, e.Bytes)
+		packets := fmt.Sprint(e.Packets)
+		if e.External {
+			packets = "-"
+		}
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\n", consumer, e.Target, packets, e.Bytes)
 	}
 	return tw.Flush()
 }
@@ -58,7 +62,7 @@ func access(ctx context.Context, c *client.Client, namespace string) ([]api.Acce
 				continue
 			}
 			id := [3]string{e.Namespace, e.Consumer, e.Target}
-			if e.Packets >= merged[id].Packets {
+			if e.Bytes >= merged[id].Bytes {
 				merged[id] = e
 			}
 		}

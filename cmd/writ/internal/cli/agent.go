@@ -8,6 +8,7 @@ import (
 
 type agentOptions struct {
 	name, dir, images string
+	network           networkFlags
 	verbose           bool
 }
 
@@ -33,6 +34,7 @@ with it. It needs Linux, but no root and no daemon.`,
 	f.StringVar(&o.name, "name", "", "the node's name (default: the host's)")
 	f.StringVar(&o.dir, "dir", "", "directory for what pods write (default: a temporary one)")
 	f.StringVar(&o.images, "images", "", "the image store (default: the one of 'writ image')")
+	o.network.register(f)
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what the agent does")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
 	"os"
 
 	"github.com/writ-dev/writ/cluster/client"
@@ -56,7 +58,7 @@ func (a *app) agent(ctx context.Context, o agentOptions) (err error) {
 	}()
 	return runAgent(ctx, agentConfig{
 		kubeconfig: a.kubeconfig, name: o.name, dir: o.dir,
-		images: images, log: a.logger(o.verbose), joined: joined,
+		images: images, log: a.logger(o.verbose), joined: joined, network: o.network,
 	})
 }
 
@@ -64,6 +66,7 @@ type agentConfig struct {
 	kubeconfig, name, dir string
 	images                *image.Store
 	log                   *slog.Logger
+	network               networkFlags
 	// joined is closed once the node has its certificate.
 	joined chan<- struct{}
 }
@@ -75,6 +78,10 @@ func runAgent(ctx context.Context, c agentConfig) error {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	defer own.Close()
+	server, err := url.Parse(own.URL())
+	if err != nil {
+		return err
+	}
 	rt, err := sandbox.New(sandbox.Options{Dir: c.dir, Images: c.images, Logger: c.log})
 	if err != nil {
 		return err
@@ -82,6 +89,8 @@ func runAgent(ctx context.Context, c agentConfig) error {
 	close(c.joined)
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: c.name, Client: own, Runtime: rt, Dir: c.dir, TLS: serving, CA: own.CA(), Logger: c.log,
+		APIAddress: net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), "443")),
+		HTTPPort:   c.network.httpPort, HTTPSPort: c.network.httpsPort, DNSServer: c.network.dnsServer,
 	})
 	return errors.Join(err, rt.Close())
 }

@@ -10,38 +10,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
-
-// published lists where the Services of a bundle can be reached from this
-// machine.
-func published(ctx context.Context, c *client.Client, b *render.Bundle) ([]string, error) {
-	var urls []string
-	for _, d := range b.Documents {
-		if d.Object.Kind() != api.Service.Kind || d.Object.Group() != "" {
-			continue
-		}
-		live, err := c.Get(ctx, d.Object.Key())
-		if err != nil {
-			return nil, err
-		}
-		service, err := api.Decode[corev1.Service](live)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range service.Spec.Ports {
-			if p.NodePort == 0 {
-				continue
-			}
-			scheme := ""
-			if strings.HasPrefix(p.Name, "http") {
-				scheme = "http://"
-			}
-			urls = append(urls, fmt.Sprintf("%s127.0.0.1:%d  (%s)", scheme, p.NodePort, service.Name))
-		}
-	}
-	return urls, nil
-}
 
 // follow prints refused access and warnings until ctx ends. A repeated one is
 // printed again when its count has doubled: often enough to be seen, seldom
@@ -77,14 +47,15 @@ func (a *app) followOne(ctx context.Context, c *client.Client, e api.Event, show
 	if err != nil || event.Type != corev1.EventTypeWarning {
 		return
 	}
-	where, err := origins(ctx, c)
+	where, err := undeclared.ReadOrigins(ctx, c)
 	if err != nil {
 		return
 	}
-	r, refused := refusalOf(event, where)
+	r, refused := undeclared.FromEvent(event, where)
+	refused = refused && event.Reason != api.ReasonClosed
 	id := event.InvolvedObject.Name + event.Reason + event.Message
 	if refused {
-		id = r.Namespace + r.Consumer + r.Target
+		id = event.Reason + r.Namespace + r.Consumer + r.Target
 	}
 	before, known := shown[id]
 	if known && event.Count < 2*before {
@@ -93,6 +64,12 @@ func (a *app) followOne(ctx context.Context, c *client.Client, e api.Event, show
 	shown[id] = max(event.Count, 1)
 	if !refused {
 		a.step("warning", "%s/%s: %s: %s", strings.ToLower(event.InvolvedObject.Kind), event.InvolvedObject.Name, event.Reason, event.Message)
+		return
+	}
+	if event.Reason == api.ReasonObserved {
+		if !known && strings.Contains(r.Target, ":") { // a lookup precedes the connection
+			a.step("observed", "%s → %s  not declared, allowed", r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"))
+		}
 		return
 	}
 	fmt.Fprintf(a.err, "%s %s → %s  not declared, %s\n",

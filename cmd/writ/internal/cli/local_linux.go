@@ -42,11 +42,13 @@ func runPart(ctx context.Context, run func(context.Context) error) *part {
 }
 
 type localOptions struct {
-	run    *runDir
-	data   string
-	listen string
-	images *image.Store
-	log    *slog.Logger
+	run     *runDir
+	data    string
+	listen  string
+	observe bool
+	network networkFlags
+	images  *image.Store
+	log     *slog.Logger
 }
 
 // startLocal returns when the API answers and the node is there. The contexts
@@ -59,7 +61,7 @@ func startLocal(ctx context.Context, o localOptions) (*local, error) {
 	if err != nil {
 		return nil, err
 	}
-	so := server.Options{Data: data, Listen: o.listen, Version: buildVersion(), Logger: o.log}
+	so := server.Options{Data: data, Listen: o.listen, Observe: o.observe, Version: buildVersion(), Logger: o.log}
 	if err := (syncing{on: true, files: true}).beside(&so); err != nil {
 		return nil, err
 	}
@@ -89,7 +91,7 @@ func startLocal(ctx context.Context, o localOptions) (*local, error) {
 	l.agent = runPart(agentCtx, func(ctx context.Context) error {
 		return runAgent(ctx, agentConfig{
 			kubeconfig: s.NodeKubeconfig(), name: nodeName(), dir: filepath.Join(o.run.path, "node"),
-			images: o.images, log: o.log, joined: joined,
+			images: o.images, log: o.log, joined: joined, network: o.network,
 		})
 	})
 	select {

@@ -94,6 +94,7 @@ Prometheus' text format are at /metrics, for who may read that.`,
 	f.StringVar(&o.AuditPath, "audit-log-path", "", "file of the audit log (default: none is kept)")
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "how many rotated audit logs are kept")
+	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	f.BoolVar(&sync.on, "sync", true, "keep Sources applied")
 	f.BoolVar(&sync.files, "sync-files", false, "let Sources name repositories of this machine, as file:///PATH")
 	f.BoolVarP(&verbose, "verbose", "v", false, "log what the control plane does")

@@ -12,6 +12,8 @@ type upOptions struct {
 	listen     string
 	timeout    time.Duration
 	untilReady bool
+	observe    bool
+	network    networkFlags
 	verbose    bool
 }
 
@@ -45,6 +47,8 @@ work with the running cluster.`,
 	f.StringVar(&o.listen, "listen", "127.0.0.1:0", "address to serve the API on (port 0: any free one)")
 	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
 	f.BoolVar(&o.untilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")
+	f.BoolVar(&o.observe, "observe", false, observeUsage)
+	o.network.register(f)
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what server and agent do")
 	return cmd
 }

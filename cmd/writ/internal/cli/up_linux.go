@@ -10,6 +10,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 	"github.com/writ-dev/writ/render"
@@ -45,13 +46,17 @@ func (a *app) up(ctx context.Context, dir string, o upOptions) (err error) {
 	begin := time.Now()
 	quickstart.Stay()
 	cluster, err := startLocal(ctx, localOptions{
-		run: run, data: o.data, listen: o.listen, images: images, log: a.logger(o.verbose),
+		run: run, data: o.data, listen: o.listen, observe: o.observe, network: o.network, images: images, log: a.logger(o.verbose),
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	a.step("cluster", "%s  ready in %s", cluster.client.URL(), time.Since(begin).Round(time.Millisecond))
+	if o.observe {
+		a.step("observe", "undeclared connections are allowed and recorded; 'writ suggest' prints their declarations")
+		defer a.suggestAtExit(ctx, cluster.client)
+	}
 
 	ctx, cancel := cluster.watch(ctx)
 	defer cancel()
@@ -66,6 +71,18 @@ func (a *app) up(ctx context.Context, dir string, o upOptions) (err error) {
 	}
 	a.follow(ctx, cluster.client)
 	return cluster.failure()
+}
+
+// suggestAtExit prints the missing declarations, since without --data the
+// records end with the cluster.
+func (a *app) suggestAtExit(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	time.Sleep(500 * time.Millisecond) // the node reports connections several times a second
+	a.step("suggest", "declarations that enforce mode needs:")
+	if err := a.printSuggestions(ctx, c, "", ""); err != nil {
+		a.step("warning", "read the recorded connections: %v", err)
+	}
 }
 
 // enterNamespace makes sure that this process may make network namespaces. If
@@ -106,7 +123,7 @@ func (a *app) deploy(ctx context.Context, c *client.Client, b *render.Bundle, o 
 
 // welcome prints what to open and how to look further.
 func (a *app) welcome(ctx context.Context, c *client.Client, b *render.Bundle, run *runDir) error {
-	urls, err := published(ctx, c, b)
+	urls, err := published.List(ctx, c, b.Documents)
 	if err != nil {
 		return err
 	}

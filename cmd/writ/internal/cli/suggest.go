@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+)
+
+func (a *app) suggestCmd() *cobra.Command {
+	var namespace, output string
+	cmd := &cobra.Command{
+		Use:   "suggest",
+		Short: "Print the dependencies that workloads use but do not declare",
+		Long: `Prints a declaration for each undeclared connection that the running cluster has
+recorded, in the language of the workload's source: Dependency documents for YAML, and
+fields of the standard library for CUE and Jsonnet.
+
+Start the application with 'writ up --observe' and exercise it first: only connections
+that were attempted are known. Review the result, since it allows whatever was tried.`,
+		Example: `  writ suggest > app/dependencies.yaml
+  writ suggest -n shop -o cue`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch undeclared.Language(output) {
+			case "", "json", undeclared.YAML, undeclared.CUE, undeclared.Jsonnet:
+			default:
+				return usageError{fmt.Errorf("unknown output format %q; use yaml, cue, jsonnet or json", output)}
+			}
+			c, err := a.connect()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			return a.printSuggestions(cmd.Context(), c, namespace, output)
+		},
+	}
+	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "namespace (default: all)")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "yaml, cue or jsonnet for declarations, json for a report (default: the language of each workload)")
+	a.completeNamespace(cmd)
+	return cmd
+}
+
+func (a *app) printSuggestions(ctx context.Context, c api.Client, namespace, output string) error {
+	list, skipped, err := undeclared.Suggest(ctx, c, namespace)
+	if err != nil {
+		return err
+	}
+	for _, s := range skipped {
+		a.step("skipped", "%s → %s: %s", s.Consumer, s.Target, s.Fix)
+	}
+	if output == "json" {
+		return a.encode(output, append([]undeclared.Suggestion{}, list...))
+	}
+	if len(list)+len(skipped) == 0 {
+		fmt.Fprintln(a.err, "no undeclared connection was recorded")
+	}
+	_, err = fmt.Fprint(a.out, undeclared.Format(list, undeclared.Language(output)))
+	return err
+}

@@ -1,0 +1,153 @@
+// Package undeclared reads the Events that nodes record about undeclared
+// connections, and writes the declarations that would allow them.
+package undeclared
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// Attempt is access that a workload tried and that is undeclared, or closed by
+// a NetworkPolicy.
+type Attempt struct {
+	Namespace string    `json:"namespace"`
+	Consumer  string    `json:"consumer"`
+	Target    string    `json:"target"`
+	Attempts  int32     `json:"attempts"`
+	Last      time.Time `json:"last"`
+	// Origin is the consumer's source position, if a release records it.
+	Origin string `json:"origin,omitempty"`
+	Fix    string `json:"fix"`
+}
+
+// Origins maps "namespace/Kind/name" to a source position.
+type Origins map[string]string
+
+// ReadOrigins collects the source positions of the objects of all releases.
+func ReadOrigins(ctx context.Context, c api.Client) (Origins, error) {
+	releases, err := listTyped[api.Release](ctx, c, api.ReleaseKind, api.ListOptions{})
+	origins := Origins{}
+	for _, r := range releases {
+		for _, i := range r.Spec.Inventory {
+			origins[i.Namespace+"/"+i.Kind+"/"+i.Name] = i.Origin
+		}
+	}
+	return origins, err
+}
+
+// FromEvent reads an Event about access; ok is false for any other.
+func FromEvent(e *corev1.Event, origins Origins) (a Attempt, ok bool) {
+	a = Attempt{
+		Namespace: e.Namespace, Consumer: e.Annotations[api.AnnotationFrom], Target: e.Annotations[api.AnnotationTo],
+		Attempts: e.Count, Last: e.LastTimestamp.Time,
+	}
+	if e.Reason != api.ReasonClosed {
+		a.Origin = origins[a.Namespace+"/"+a.Consumer]
+		a.Fix = a.describeFix()
+	}
+	return a, a.Consumer != ""
+}
+
+// ListRefused returns the refused attempts in a namespace, or in all if it is
+// empty, newest first. It omits what has been declared or opened since.
+func ListRefused(ctx context.Context, c api.Client, namespace string) ([]Attempt, error) {
+	list, err := listAttempts(ctx, c, namespace, []string{api.ReasonUndeclared, api.ReasonClosed}, func(a *Attempt, reason string, d *declaration) bool {
+		if reason == api.ReasonUndeclared {
+			return d == nil || a.Last.After(d.since)
+		}
+		if d == nil || d.closedBy == "" {
+			return false
+		}
+		a.Fix = "allow it in NetworkPolicy " + d.closedBy
+		return true
+	})
+	slices.SortStableFunc(list, func(a, b Attempt) int { return b.Last.Compare(a.Last) })
+	return list, err
+}
+
+// listAttempts merges the Events that keep accepts, by workload and target.
+func listAttempts(ctx context.Context, c api.Client, namespace string, reasons []string, keep func(a *Attempt, reason string, d *declaration) bool) ([]Attempt, error) {
+	origins, err := ReadOrigins(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	grants, err := listTyped[api.Grant](ctx, c, api.GrantKind, api.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	merged := map[[3]string]Attempt{}
+	for _, reason := range reasons {
+		events, err := listTyped[corev1.Event](ctx, c, api.EventKind, api.ListOptions{Namespace: namespace, FieldSelector: "reason=" + reason})
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range events {
+			a, ok := FromEvent(e, origins)
+			if !ok || !keep(&a, reason, findDeclaration(grants, a)) {
+				continue
+			}
+			key := [3]string{a.Namespace, a.Consumer, a.Target}
+			a.Attempts += merged[key].Attempts
+			if last := merged[key].Last; last.After(a.Last) {
+				a.Last = last
+			}
+			merged[key] = a
+		}
+	}
+	list := slices.AppendSeq([]Attempt{}, maps.Values(merged))
+	slices.SortFunc(list, func(a, b Attempt) int {
+		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Consumer, b.Consumer), strings.Compare(a.Target, b.Target))
+	})
+	return list, nil
+}
+
+// declaration is the grant that covers an attempt.
+type declaration struct {
+	since time.Time
+	// observed says that it comes from observe mode, not from a Dependency.
+	observed bool
+	// closedBy names the NetworkPolicies that close some or all of it.
+	closedBy string
+}
+
+// findDeclaration prefers a Dependency's grant. It returns nil if none covers a.
+func findDeclaration(grants []*api.Grant, a Attempt) (found *declaration) {
+	t, _ := parseTarget(a.Target)
+	for _, g := range grants {
+		if g.Spec.ConsumerNamespace != a.Namespace || g.Spec.Consumer != a.Consumer && !g.Spec.Observed {
+			continue
+		}
+		// Implicit and observed grants declare nothing; they only explain what is closed.
+		closedBy, ok := t.findIn(&g.Spec)
+		if !ok || g.Spec.Dependency == "" && closedBy == "" {
+			continue
+		}
+		found = &declaration{g.CreationTimestamp.Time, g.Spec.Observed, closedBy}
+		if g.Spec.Dependency != "" {
+			break
+		}
+	}
+	return found
+}
+
+func listTyped[T any](ctx context.Context, c api.Client, k api.Kind, o api.ListOptions) ([]*T, error) {
+	list, err := c.List(ctx, k, o)
+	if err != nil {
+		return nil, err
+	}
+	typed := make([]*T, len(list.Items))
+	for i, item := range list.Items {
+		if typed[i], err = api.Decode[T](item); err != nil {
+			return nil, err
+		}
+	}
+	return typed, nil
+}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// TestOutside runs the scripts that need hosts outside the cluster.
+func TestOutside(t *testing.T) {
+	if enterIsolatedNetwork(t) {
+		startOutside(t)
+		testscript.Run(t, scripts(t, "testdata/outside", nil))
+	}
+}
+
+// enterIsolatedNetwork runs the test again in new network and mount namespaces,
+// with no route out. It returns true in that second run.
+func enterIsolatedNetwork(t *testing.T) bool {
+	const marker = "WRIT_TEST_ISOLATED"
+	if os.Getenv(marker) != "" {
+		return true
+	}
+	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), t.Name()+"/")
+	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$/"+subtests, "-test.timeout=20m", fmt.Sprint("-test.v=", testing.Verbose()))
+	cmd.Env = append(os.Environ(), marker+"=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS}
+	if os.Geteuid() != 0 {
+		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
+		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
+		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
+	}
+	out, err := cmd.CombinedOutput()
+	t.Logf("in the isolated network:\n%s", out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return false
+}
+
+// outsideHosts is the zone of the DNS server at 192.0.2.53.
+var outsideHosts = map[string]string{
+	"example.com.":       "192.0.2.10",
+	"example.net.":       "192.0.2.11",
+	"api.pay.example.":   "192.0.2.10",
+	"tracker.example.":   "192.0.2.11",
+	"img.cdn.example.":   "192.0.2.12",
+	"db.vendor.example.": "192.0.2.13",
+	"node.cdn.example.":  "198.51.100.1", // the node's own address
+}
+
+// startOutside plays the hosts of 192.0.2.0/24. On port 8000 each answers HTTP
+// with its address; /queries lists the names that the DNS server was asked for.
+// Some also answer on port 80, or echo UDP on port 8000.
+func startOutside(t *testing.T) {
+	lo, err := netlink.LinkByName("lo")
+	must(t, err)
+	must(t, netlink.LinkSetUp(lo))
+	must(t, netlink.AddrAdd(lo, &netlink.Addr{IPNet: netlink.NewIPNet(net.IPv4(198, 51, 100, 1))}))
+	// A local route delivers the range without making it an interface's address.
+	_, outside, _ := net.ParseCIDR("192.0.2.0/24")
+	must(t, netlink.RouteAdd(&netlink.Route{LinkIndex: lo.Attrs().Index, Dst: outside, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST}))
+
+	var queries sync.Map
+	names, err := net.ListenPacket("udp4", "192.0.2.53:53")
+	must(t, err)
+	t.Cleanup(func() { names.Close() })
+	go dns.ActivateAndServe(nil, names, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		r, name := new(dns.Msg).SetReply(q), q.Question[0].Name
+		r.Authoritative = true
+		queries.Store(name, true)
+		if outsideHosts[name] == "" {
+			r.Rcode = dns.RcodeNameError
+		} else if q.Question[0].Qtype == dns.TypeA {
+			r.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(outsideHosts[name])}}
+		}
+		_ = w.WriteMsg(r)
+	}))
+
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintln(w, r.Context().Value(http.LocalAddrContextKey))
+		if r.URL.Path == "/queries" {
+			for name := range queries.Range {
+				fmt.Fprintln(w, name)
+			}
+		}
+	})
+	for _, address := range []string{":8000", "192.0.2.10:80", "192.0.2.11:80"} {
+		web, err := net.Listen("tcp4", address)
+		must(t, err)
+		t.Cleanup(func() { web.Close() })
+		go http.Serve(web, handler)
+	}
+
+	for _, address := range []string{"192.0.2.10:8000", "192.0.2.130:8000"} {
+		echo, err := net.ListenPacket("udp4", address)
+		must(t, err)
+		t.Cleanup(func() { echo.Close() })
+		go func() {
+			for b := make([]byte, 1500); ; {
+				n, from, err := echo.ReadFrom(b)
+				if err != nil {
+					return
+				}
+				_, _ = echo.WriteTo(b[:n], from)
+			}
+		}()
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
