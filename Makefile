@@ -28,6 +28,14 @@ apidiff: ## Check that the exported Go API of the last release still exists.
 operator: build ## Run an operator made with controller-runtime against a server.
 	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -timeout 5m ./...
 
+SHOP_IMAGES := cmd/writ/testdata/shop/images
+$(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
+	$(SHOP_IMAGES)/build.sh $(BIN)/shop
+
+.PHONY: shop
+shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop as root and rootless (needs root, Debian and uidmap).
+	WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
+
 .PHONY: race
 race: kubectl ## Run the tests of the concurrent packages under the race detector (needs gcc).
 	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -timeout 15m ./cluster/... ./nodeagent/... ./apply/...

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/rogpeppe/go-internal/testscript"
+	"golang.org/x/sys/unix"
+)
+
+// mirror is the registry's address in the isolated network.
+const mirror = "127.0.0.1:5000"
+
+// TestShop runs examples/shop with real nginx, PostgreSQL and Redis. WRIT_SHOP
+// names the output of testdata/shop/images/build.sh.
+func TestShop(t *testing.T) {
+	parts := os.Getenv("WRIT_SHOP")
+	if parts == "" {
+		t.Skip("needs root and Debian's packages: run 'make shop'")
+	}
+	if os.Geteuid() != 0 {
+		t.Fatal("this test needs root, to run the shop as several users")
+	}
+	if !enterIsolatedNetwork(t) {
+		return
+	}
+	startOutside(t)
+	startRegistry(t, parts)
+	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "nginx:1.28", "SIGQUIT")
+	pushStandIn(t, filepath.Join(parts, "postgres.tar"), "postgres:17", "SIGINT")
+	pushStandIn(t, filepath.Join(parts, "redis.tar"), "redis:7", "")
+
+	// These mounts exist only in the test's mount namespace.
+	shared := worldReadable(t)
+	for file, text := range map[string]string{"resolv.conf": "nameserver 192.0.2.53\n", "subuid": "nobody:300000:65536\n", "subgid": "nobody:300000:65536\n"} {
+		must(t, os.WriteFile(filepath.Join(shared, file), []byte(text), 0o644))
+		bindMount(t, filepath.Join(shared, file), "/etc/"+file)
+	}
+	_, modules, _ := goEnv()
+	readableModules := filepath.Join(shared, "modules")
+	must(t, os.Mkdir(readableModules, 0o755))
+	bindMount(t, modules, readableModules)
+
+	for _, c := range []struct{ name, script, uid string }{
+		{"root", "shop", "0"}, {"rootless", "shop", "65534"}, {"unconfigured", "no_subordinate_ids", "1"}, {"api", "incluster", "0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			env := map[string]string{"WRIT_REGISTRY_MIRRORS": "*=" + mirror, "OWNER": c.uid + ":" + c.uid}
+			if c.uid != "0" {
+				env["RUN"] = "setpriv --clear-groups --reuid=" + c.uid + " --regid=" + c.uid
+				env["GOMODCACHE"], env["GOCACHE"] = readableModules, ""
+			}
+			p := scripts(t, "", env)
+			p.Files = []string{"testdata/shop/" + c.script + ".txtar"}
+			testscript.Run(t, p)
+		})
+	}
+}
+
+// bindMount mounts read-only until the test ends.
+func bindMount(t *testing.T, source, target string) {
+	must(t, unix.Mount(source, target, "", unix.MS_BIND, ""))
+	t.Cleanup(func() { must(t, unix.Unmount(target, unix.MNT_DETACH)) })
+	must(t, unix.Mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+}
+
+func startRegistry(t *testing.T, parts string) {
+	dir := t.TempDir()
+	config := "version: 0.1\nlog: {level: error, accesslog: {disabled: true}}\nstorage: {filesystem: {rootdirectory: " + dir + "}}\nhttp: {addr: '" + mirror + "'}\n"
+	must(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o644))
+	ended := serve(t, dir, filepath.Join(parts, "docker-registry"), "serve", "config.yaml")
+	for {
+		if c, err := net.Dial("tcp", mirror); err == nil {
+			c.Close()
+			return
+		}
+		select {
+		case <-ended:
+			t.Fatal("the registry has exited")
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// pushStandIn publishes a file system behind an index, like a public image.
+func pushStandIn(t *testing.T, archive, tag, stopSignal string) {
+	layer, err := tarball.LayerFromFile(archive, tarball.WithCompressedCaching)
+	must(t, err)
+	config := &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: v1.Config{
+		Entrypoint: []string{"/docker-entrypoint.sh"}, Env: []string{"PATH=/usr/sbin:/usr/bin"}, StopSignal: stopSignal,
+	}}
+	image, err := mutate.ConfigFile(empty.Image, config)
+	must(t, err)
+	image, err = mutate.AppendLayers(image, layer)
+	must(t, err)
+	ref, err := name.NewTag(mirror + "/library/" + tag)
+	must(t, err)
+	must(t, remote.WriteIndex(ref, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})))
+}

@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# Usage: build.sh DIR
+#
+# Builds the file systems of stand-ins for the public nginx, postgres and redis
+# images from Debian's packages, as DIR/NAME.tar, and unpacks Debian's registry as
+# DIR/docker-registry. It installs nothing.
+set -euo pipefail
+umask 022
+here=$(cd "$(dirname "$0")" && pwd)
+mkdir -p "$1"
+out=$(cd "$1" && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+# unpack ROOT PACKAGE... unpacks packages and the shared libraries that they need.
+unpack() {
+	local root=$1 libraries package
+	shift
+	libraries=$(apt-cache depends --recurse --important "$@" | grep -E '^z?lib[^:]*$' | grep -vE 'llvm|perl|z3|elogind|l10n|debian|newt|slang|textwrap')
+	apt-get -qq -o APT::Sandbox::User="$(id -un)" download "$@" $libraries
+	mkdir -p "$root"/usr/{bin,sbin,lib,lib64} "$root"/{etc,run,tmp,var}
+	chmod 1777 "$root/tmp"
+	ln -s usr/{bin,sbin,lib,lib64} "$root"
+	ln -s ../run "$root/var/run"
+	for package in "$@" $libraries; do
+		dpkg-deb --fsys-tarfile "${package}"_*.deb | tar -x --keep-directory-symlink --exclude=./usr/share/{doc,man,locale} -C "$root"
+	done
+}
+
+# build NAME UID PACKAGE... adds a user of that name and the files in ./NAME.
+build() {
+	local name=$1 uid=$2
+	unpack "$name" dash coreutils util-linux "${@:3}"
+	printf 'root:x:0:0::/root:/bin/sh\n%s:x:%d:%d::/:/bin/sh\n' "$name" "$uid" "$uid" >"$name/etc/passwd"
+	printf 'root:x:0:\n%s:x:%d:\n' "$name" "$uid" >"$name/etc/group"
+	cp -r "$here/$name/." "$name"
+	chmod 755 "$name/docker-entrypoint.sh"
+}
+
+postgres=$(apt-cache depends postgresql | sed -n 's/.*Depends: postgresql-\([0-9]*\)$/\1/p')
+build nginx 101 nginx nginx-common
+build redis 999 redis-server redis-tools
+build postgres 999 "postgresql-$postgres" "postgresql-client-$postgres" tzdata
+ln -s /dev/stdout nginx/var/log/nginx/access.log
+ln -s /dev/stderr nginx/var/log/nginx/error.log
+ln -sr postgres/usr/lib/postgresql/*/bin/* postgres/usr/bin
+for name in nginx redis postgres; do
+	tar -c --owner=0 --group=0 -f "$out/$name.tar" -C "$name" .
+done
+unpack registry docker-registry
+cp registry/usr/bin/docker-registry "$out"

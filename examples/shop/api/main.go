@@ -1,0 +1,115 @@
+// Command api is the shop's backend. It stores orders in PostgreSQL, counts
+// views in Redis and calls external hosts.
+package main
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"github.com/lib/pq"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	db, err := sql.Open("postgres", os.Getenv("DATABASE_URL"))
+	if err != nil {
+		log.Fatalf("DATABASE_URL: %v", err)
+	}
+	s := shop{db: db, redisAddress: os.Getenv("REDIS_ADDRESS")}
+	mux := http.NewServeMux()
+	mux.Handle("GET /healthz", handler(s.ensureSchema))
+	mux.Handle("GET /api/orders", handler(s.listOrders))
+	mux.Handle("POST /api/orders", handler(s.addOrder))
+	mux.Handle("GET /api/supplier", callExternal(os.Getenv("SUPPLIER_URL")))
+	mux.Handle("GET /api/tracker", callExternal(os.Getenv("TRACKER_URL")))
+
+	server := &http.Server{Addr: ":8080", Handler: http.TimeoutHandler(mux, 20*time.Second, "timeout"), ReadTimeout: 20 * time.Second}
+	go func() {
+		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+			log.Fatal(err)
+		}
+	}()
+	<-ctx.Done()
+	if err := server.Shutdown(context.Background()); err != nil {
+		log.Print(err)
+	}
+}
+
+// handler answers 502 if a dependency fails.
+type handler func(http.ResponseWriter, *http.Request) error
+
+func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := h(w, r); err != nil {
+		log.Printf("%s: %v", r.Pattern, err)
+		http.Error(w, err.Error(), http.StatusBadGateway)
+	}
+}
+
+type shop struct {
+	db           *sql.DB
+	redisAddress string
+}
+
+// ensureSchema is the readiness check: the API is ready once its table exists.
+func (s shop) ensureSchema(_ http.ResponseWriter, r *http.Request) error {
+	_, err := s.db.ExecContext(r.Context(), `CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, item text NOT NULL)`)
+	return err
+}
+
+func (s shop) addOrder(w http.ResponseWriter, r *http.Request) error {
+	item := r.PostFormValue("item")
+	if item == "" || len(item) > 200 {
+		http.Error(w, "item must be 1 to 200 bytes long", http.StatusBadRequest)
+		return nil
+	}
+	if _, err := s.db.ExecContext(r.Context(), `INSERT INTO orders (item) VALUES ($1)`, item); err != nil {
+		return err
+	}
+	http.Redirect(w, r, "/api/orders", http.StatusSeeOther)
+	return nil
+}
+
+func (s shop) listOrders(w http.ResponseWriter, r *http.Request) error {
+	var page struct {
+		Orders pq.StringArray `json:"orders"`
+		Views  int            `json:"views"`
+	}
+	err := s.db.QueryRowContext(r.Context(), `SELECT ARRAY(SELECT item FROM orders ORDER BY id DESC LIMIT 100)`).Scan(&page.Orders)
+	if err != nil {
+		return err
+	}
+	cache, err := redis.DialContext(r.Context(), "tcp", s.redisAddress)
+	if err != nil {
+		return err
+	}
+	defer cache.Close()
+	if page.Views, err = redis.Int(redis.DoContext(cache, r.Context(), "INCR", "views")); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(page)
+}
+
+func callExternal(url string) handler {
+	client := &http.Client{Timeout: 15 * time.Second}
+	return func(w http.ResponseWriter, _ *http.Request) error {
+		response, err := client.Get(url)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		_, err = fmt.Fprintf(w, "%s answered %d\n", url, response.StatusCode)
+		return err
+	}
+}

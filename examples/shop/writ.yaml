@@ -1,0 +1,7 @@
+# Run it with: writ up examples/shop --data DIR
+name: shop
+entry: shop.cue
+
+# The API is built from source. nginx, PostgreSQL and Redis are pulled.
+images:
+  api: {go: api}
