@@ -494,12 +494,17 @@ func rank(k object.Key) int {
 	if k.Group == api.Definition.Group && k.Kind == api.Definition.Kind {
 		return -1
 	}
-	i := slices.IndexFunc(api.Kinds, func(s api.Kind) bool { return s.Group == k.Group && s.Kind == k.Kind })
-	if i < 0 {
+	is := func(s api.Kind) bool { return s.Group == k.Group && s.Kind == k.Kind }
+	i := slices.IndexFunc(api.Kinds, is)
+	if i < 0 || slices.ContainsFunc(unranked, is) {
 		return len(api.Kinds)
 	}
 	return i
 }
+
+// unranked are served kinds that keep the place of unknown ones, which they had
+// in a release: users' snapshots and the digests of saved plans depend on it.
+var unranked = []api.Kind{api.StorageClass, api.PersistentVolume, api.PersistentVolumeClaim, api.IngressClass, api.Ingress}
 
 // digest is over the canonical documents, one a line, without the values of
 // Secrets: a digest is shown to many, and a short value could be guessed by it.
