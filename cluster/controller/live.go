@@ -22,3 +22,28 @@ func Live[T any](ctx context.Context, c api.Client, k object.Key) (object.Object
 	typed, err := api.Decode[T](o)
 	return o, typed, err
 }
+
+// Get reads and decodes one object. The result is shared: copy it to change it.
+func Get[T any](ctx context.Context, c api.Client, k object.Key) (*T, error) {
+	o, err := c.Get(ctx, k)
+	if err != nil {
+		return nil, err
+	}
+	return api.Decode[T](o)
+}
+
+// List reads and decodes the objects of a kind in a namespace, or in all if it
+// is empty. The objects are shared, like the result of Get.
+func List[T any](ctx context.Context, c api.Client, k api.Kind, namespace string) ([]*T, error) {
+	list, err := c.List(ctx, k, api.ListOptions{Namespace: namespace})
+	if err != nil {
+		return nil, err
+	}
+	typed := make([]*T, len(list.Items))
+	for i, o := range list.Items {
+		if typed[i], err = api.Decode[T](o); err != nil {
+			return nil, err
+		}
+	}
+	return typed, nil
+}

@@ -1,0 +1,140 @@
+// Package localvolume manages the directories of a node's persistent volumes.
+//
+// A directory is created at the first mount, and that is recorded on the
+// PersistentVolume before any pod can write to it. From then on a missing
+// directory is an error. Data is deleted only for a volume that is Released
+// with the policy Delete, never because an object is absent.
+package localvolume
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+const (
+	component         = "local-volume"
+	diskCheckInterval = 15 * time.Second
+)
+
+// Manager manages the persistent volumes of one node.
+type Manager struct {
+	env       controller.Env
+	node, dir string
+}
+
+// New returns a Manager that keeps volumes in dir, which it creates on first
+// use. log may be nil.
+func New(client api.Client, node, dir string, log *slog.Logger) *Manager {
+	return &Manager{env: controller.Env{Client: client, Logger: log}, node: node, dir: dir}
+}
+
+// Run reclaims released volumes and reports a full disk until ctx ends.
+func (m *Manager) Run(ctx context.Context) error {
+	c, err := controller.New(controller.Options{
+		Name: component, Env: m.env, Watches: []controller.Watch{{Kind: api.PersistentVolume}}, Reconciler: controller.Func(m.reconcile),
+	})
+	if err != nil {
+		return err
+	}
+	return c.Run(ctx)
+}
+
+// ClaimDir returns the absolute host directory of a claim's volume. Its errors
+// are meant for the pod's status, and the call may be retried.
+func (m *Manager) ClaimDir(ctx context.Context, namespace, name string) (string, error) {
+	for {
+		v, err := m.findVolume(ctx, namespace, name)
+		if err != nil {
+			return "", err
+		}
+		dir, err := filepath.Abs(filepath.Join(m.dir, v.Name))
+		if err != nil {
+			return "", err
+		}
+		isNew := v.Annotations[volume.StateAnnotation] == ""
+		if err := prepareDir(dir, isNew); err != nil {
+			return "", fmt.Errorf("PersistentVolume %q: %w", v.Name, err)
+		}
+		if isNew {
+			err = m.setState(ctx, v, volume.StateCreated)
+		}
+		if err == nil {
+			return dir, nil
+		}
+		if !apierrors.IsConflict(err) {
+			return "", err
+		}
+	}
+}
+
+func (m *Manager) findVolume(ctx context.Context, namespace, name string) (*corev1.PersistentVolume, error) {
+	c, err := controller.Get[corev1.PersistentVolumeClaim](ctx, m.env.Client, api.PersistentVolumeClaim.Key(namespace, name))
+	if err != nil {
+		return nil, err
+	}
+	var v *corev1.PersistentVolume
+	if c.Spec.VolumeName != "" {
+		if v, err = controller.Get[corev1.PersistentVolume](ctx, m.env.Client, api.PersistentVolume.Key("", c.Spec.VolumeName)); err != nil {
+			return nil, err
+		}
+	}
+	if !volume.IsBound(v, c) {
+		return nil, fmt.Errorf("PersistentVolumeClaim %q is not bound; see its events", name)
+	}
+	if node := volume.NodeName(v); node != m.node {
+		return nil, fmt.Errorf("PersistentVolume %q is on node %q; delete the pod so that it is scheduled there", v.Name, node)
+	}
+	return v, nil
+}
+
+func (m *Manager) setState(ctx context.Context, v *corev1.PersistentVolume, state string) error {
+	v = v.DeepCopy()
+	metav1.SetMetaDataAnnotation(&v.ObjectMeta, volume.StateAnnotation, state)
+	o, err := api.Encode(api.PersistentVolume, v)
+	if err != nil {
+		return err
+	}
+	if _, err := m.env.Client.Update(ctx, o); err != nil {
+		return fmt.Errorf("mark PersistentVolume %q as %s: %w", v.Name, state, err)
+	}
+	return nil
+}
+
+func (m *Manager) reconcile(ctx context.Context, k object.Key) (controller.Result, error) {
+	o, err := m.env.Client.Get(ctx, k)
+	if apierrors.IsNotFound(err) {
+		return controller.Result{}, nil
+	}
+	if err != nil {
+		return controller.Result{}, err
+	}
+	v, err := api.Decode[corev1.PersistentVolume](o)
+	if err != nil || volume.NodeName(v) != m.node || v.Annotations[volume.StateAnnotation] == volume.StateDeleted {
+		return controller.Result{}, err
+	}
+	dir := filepath.Join(m.dir, v.Name)
+	if !volume.ShouldDelete(v) {
+		if ref := v.Spec.ClaimRef; ref != nil && isDiskFull(dir) {
+			m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeDiskFull",
+				fmt.Sprintf("the disk of claim %s/%s is full; free space on the file system of %s on node %s", ref.Namespace, ref.Name, dir, m.node))
+		}
+		return controller.Result{RequeueAfter: diskCheckInterval}, nil
+	}
+	if err := removeDir(dir, string(v.UID)); err != nil {
+		m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeFailedDelete", err.Error())
+		return controller.Result{}, err
+	}
+	return controller.Result{}, m.setState(ctx, v, volume.StateDeleted)
+}
