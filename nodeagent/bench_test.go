@@ -13,9 +13,10 @@ import (
 )
 
 // BenchmarkPodStart measures from a bound pod's creation, with its grant right
-// after, to the status Running, image local.
+// after, to the status Running, image local, API token mounted.
 func BenchmarkPodStart(b *testing.B) {
 	c := newCluster(b)
+	c.enableTokens()
 	c.run(app("warm", "serve"))
 	i := 0
 	for b.Loop() {

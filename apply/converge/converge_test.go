@@ -75,6 +75,8 @@ func TestOf(t *testing.T) {
 		{"pod failed", podWith("r", `"phase":"Failed","containerStatuses":[{"name":"c","state":{"terminated":{"exitCode":3}}}]`), nil, Failed, "exit code 3"},
 		{"replica set done", `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"r","uid":"r","generation":1},"spec":{"replicas":1},"status":{"observedGeneration":1,"replicas":1,"availableReplicas":1}}`, nil, Done, "1 of 1"},
 		{"replica set with a crashing pod", `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"r","uid":"r","generation":1},"spec":{"replicas":1},"status":{"observedGeneration":1,"replicas":1}}`, []string{podWith("r", crash)}, Stuck, "5 times"},
+		{"replica set that pulls", `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"r","uid":"r"}}`, []string{podWith("r", `"phase":"Pending","containerStatuses":[{"name":"c","state":{"waiting":{"reason":"ContainerCreating","message":"pulling redis"}}}]`)}, Moving, "ready; pulling redis"},
+		{"pod rate limited", podWith("r", `"phase":"Pending","containerStatuses":[{"name":"c","state":{"waiting":{"reason":"ImagePullBackOff","message":"429"}}}]`), nil, Stuck, "429"},
 		{"job running", jobWith(`"active":1`), nil, Moving, "0 of 1"},
 		{"job complete", jobWith(`"succeeded":1,"conditions":[{"type":"Complete","status":"True"}]`), nil, Done, "1 of 1"},
 		{"job failed", jobWith(`"conditions":[{"type":"Failed","status":"True","reason":"BackoffLimitExceeded","message":"limit reached"}]`), nil, Failed, "limit reached"},

@@ -118,11 +118,11 @@ func (p *problems) restrictPodSpec(at string, s *corev1.PodSpec) {
 		for i := range containers {
 			here := api.IndexPath(at+list, i)
 			p.restrictContainer(here, &containers[i])
-			p.restrictMounts(here, &containers[i], s.Volumes)
 		}
 	}
 	restrictAll(".initContainers", s.InitContainers)
 	restrictAll(".containers", s.Containers)
+	p.restrictPodRuntime(at, s)
 	p.restrictScheduling(at, s)
 }
 

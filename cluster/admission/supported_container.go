@@ -9,29 +9,48 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podsecurity"
 )
 
 // containerFields are the supported pod fields for containers, security and
 // DNS. Entries for containers also apply to initContainers, and entries for
 // livenessProbe to all probes.
 const containerFields = `
-	activeDeadlineSeconds = 0
+	activeDeadlineSeconds
 	automountServiceAccountToken
 	containers[].args[]
 	containers[].command[]
+	containers[].envFrom[].configMapRef.*
+	containers[].envFrom[].prefix
+	containers[].envFrom[].secretRef.*
 	containers[].env[].name
 	containers[].env[].value
 	containers[].env[].valueFrom.configMapKeyRef.*
 	containers[].env[].valueFrom.fieldRef.apiVersion = v1
 	containers[].env[].valueFrom.fieldRef.fieldPath
+	containers[].env[].valueFrom.resourceFieldRef.*
 	containers[].env[].valueFrom.secretKeyRef.*
-	containers[].envFrom[].configMapRef.*
-	containers[].envFrom[].prefix
-	containers[].envFrom[].secretRef.*
 	containers[].image
 	containers[].imagePullPolicy
+	containers[].lifecycle.postStart.exec.command[]
+	containers[].lifecycle.postStart.httpGet.host
+	containers[].lifecycle.postStart.httpGet.httpHeaders[].*
+	containers[].lifecycle.postStart.httpGet.path
+	containers[].lifecycle.postStart.httpGet.port
+	containers[].lifecycle.postStart.httpGet.scheme
+	containers[].lifecycle.postStart.sleep.seconds
+	containers[].lifecycle.preStop.exec.command[]
+	containers[].lifecycle.preStop.httpGet.host
+	containers[].lifecycle.preStop.httpGet.httpHeaders[].*
+	containers[].lifecycle.preStop.httpGet.path
+	containers[].lifecycle.preStop.httpGet.port
+	containers[].lifecycle.preStop.httpGet.scheme
+	containers[].lifecycle.preStop.sleep.seconds
+	containers[].lifecycle.stopSignal
 	containers[].livenessProbe.exec.command[]
 	containers[].livenessProbe.failureThreshold
+	containers[].livenessProbe.grpc.port
+	containers[].livenessProbe.grpc.service
 	containers[].livenessProbe.httpGet.host
 	containers[].livenessProbe.httpGet.httpHeaders[].*
 	containers[].livenessProbe.httpGet.path
@@ -48,9 +67,12 @@ const containerFields = `
 	containers[].ports[].containerPort
 	containers[].ports[].name
 	containers[].ports[].protocol = TCP UDP
+	containers[].resizePolicy[].*
 	containers[].resources.limits.*
 	containers[].resources.requests.*
-	containers[].securityContext.allowPrivilegeEscalation = false
+	containers[].restartPolicy = Always
+	containers[].securityContext.allowPrivilegeEscalation
+	containers[].securityContext.appArmorProfile.type = RuntimeDefault Unconfined
 	containers[].securityContext.capabilities.add[]
 	containers[].securityContext.capabilities.drop[]
 	containers[].securityContext.procMount = Default
@@ -61,19 +83,31 @@ const containerFields = `
 	containers[].securityContext.seccompProfile.type = RuntimeDefault
 	containers[].stdin
 	containers[].stdinOnce
-	containers[].terminationMessagePath = /dev/termination-log
-	containers[].terminationMessagePolicy = File
+	containers[].terminationMessagePath
+	containers[].terminationMessagePolicy
 	containers[].tty
 	containers[].workingDir
-	dnsPolicy = ClusterFirst
+	dnsConfig.*
+	dnsPolicy
 	enableServiceLinks
+	hostAliases[].*
 	hostUsers = true
 	hostname
+	imagePullSecrets[].name
+	os.name = linux
+	readinessGates[].conditionType
 	restartPolicy
+	securityContext.appArmorProfile.type = RuntimeDefault Unconfined
+	securityContext.fsGroup
+	securityContext.fsGroupChangePolicy
 	securityContext.runAsGroup
 	securityContext.runAsNonRoot
 	securityContext.runAsUser
+	securityContext.seLinuxChangePolicy
 	securityContext.seccompProfile.type = RuntimeDefault
+	securityContext.supplementalGroupsPolicy
+	securityContext.supplementalGroups[]
+	securityContext.sysctls[].*
 	serviceAccount
 	serviceAccountName
 	subdomain
@@ -86,12 +120,21 @@ var containerRefusals = []refusal{
 	{".spec.hostIPC", "", api.CodeHostAccess, "a pod in the host's IPC namespace could talk past its declared dependencies", "remove it"},
 	{".spec.containers[].ports[].hostPort", "", api.CodeHostAccess, "a host port would be reachable by what did not declare it", "remove it; publish ports with a Service of type NodePort"},
 	{".spec.containers[].securityContext.privileged", "", api.CodeHostAccess, "a privileged container could switch enforcement off", "remove it"},
-	{".spec.containers[].securityContext.allowPrivilegeEscalation", "", api.CodeUnsupported, "not supported by Writ: containers never gain privileges", "use false, or remove it"},
-	{".spec.containers[].lifecycle", "", api.CodeUnsupported, "not supported by Writ yet: lifecycle hooks", "remove it; handle SIGTERM in the program"},
-	{".spec.containers[].livenessProbe.grpc", "", api.CodeUnsupported, "not supported by Writ yet: gRPC probes", "use httpGet, tcpSocket or exec"},
-	{".spec.containers[].restartPolicy", "", api.CodeUnsupported, "not supported by Writ yet: sidecar containers", "move it to containers"},
-	{".spec.containers[].terminationMessagePolicy", "", api.CodeUnsupported, "not supported by Writ yet: termination messages", "use File, or remove it"},
-	{".spec.imagePullSecrets", "", api.CodeUnsupported, "not supported by Writ yet: images come from the local store", "remove it"},
+}
+
+// restrictPodRuntime rejects unsafe sysctls, and a restartPolicy on anything but
+// a sidecar. at is the path of the pod spec.
+func (p *problems) restrictPodRuntime(at string, s *corev1.PodSpec) {
+	for i, sysctl := range deref(s.SecurityContext).Sysctls {
+		if !podsecurity.IsSafeSysctl(sysctl.Name) {
+			p.add(api.CodeUnsupported, api.IndexPath(at+".securityContext.sysctls", i)+".name", "remove it"+orTargetKube, "not supported by Writ: unsafe sysctl %s", sysctl.Name)
+		}
+	}
+	for i := range s.Containers {
+		if deref(s.Containers[i].RestartPolicy) == corev1.ContainerRestartPolicyAlways {
+			p.add(api.CodeUnsupported, api.IndexPath(at+".containers", i)+".restartPolicy", "remove it, or move the sidecar to initContainers", "not supported by Writ yet: restartPolicy of a regular container")
+		}
+	}
 }
 
 // restrictContainer rejects container settings that nodes cannot or must not run.
@@ -152,10 +195,6 @@ func (p *problems) restrictProbeHost(at, host string) {
 	}
 }
 
-// usual are the capabilities that root has in every container; other users
-// have none. Adding them changes nothing.
-var usual = []string{"CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "NET_BIND_SERVICE", "SETGID", "SETPCAP", "SETUID"}
-
 // bypass are the capabilities with which a container could get around
 // enforcement (rule DEP010).
 var bypass = []string{"ALL", "NET_ADMIN", "NET_RAW", "SYS_ADMIN"}
@@ -166,11 +205,12 @@ func (p *problems) restrictCapabilities(at string, s *corev1.SecurityContext) {
 	}
 	for i, c := range s.Capabilities.Add {
 		path := api.IndexPath(at+".capabilities.add", i)
+		_, supported := podsecurity.LookupCapability(string(c))
 		switch name := strings.TrimPrefix(strings.ToUpper(string(c)), "CAP_"); {
 		case slices.Contains(bypass, name):
 			p.add(api.CodeHostAccess, path, "remove it"+orTargetKube, "with %s a container could get around its declared dependencies", c)
-		case !slices.Contains(usual, name):
-			p.add(api.CodeUnsupported, path, "remove it", "not supported by Writ yet: capability %s", c)
+		case !supported:
+			p.add(api.CodeUnsupported, path, "remove it"+orTargetKube, "not supported by Writ yet: capability %s", c)
 		}
 	}
 }

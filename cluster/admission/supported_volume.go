@@ -1,35 +1,57 @@
 package admission
 
-import (
-	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/writ-dev/writ/cluster/api"
-)
+import "github.com/writ-dev/writ/cluster/api"
 
 // volumeFields are the supported pod fields for volumes and their mounts.
 const volumeFields = `
 	containers[].volumeMounts[].mountPath
+	containers[].volumeMounts[].mountPropagation = None
 	containers[].volumeMounts[].name
 	containers[].volumeMounts[].readOnly
+	containers[].volumeMounts[].recursiveReadOnly
 	containers[].volumeMounts[].subPath
-	volumes[].configMap.*
+	containers[].volumeMounts[].subPathExpr
+	volumes[].configMap.defaultMode
+	volumes[].configMap.items[].key
+	volumes[].configMap.items[].mode
+	volumes[].configMap.items[].path
+	volumes[].configMap.name
+	volumes[].configMap.optional
+	volumes[].downwardAPI.defaultMode
+	volumes[].downwardAPI.items[].fieldRef.*
+	volumes[].downwardAPI.items[].mode
+	volumes[].downwardAPI.items[].path
+	volumes[].downwardAPI.items[].resourceFieldRef.*
+	volumes[].emptyDir.medium = Memory
 	volumes[].emptyDir.sizeLimit
 	volumes[].name
-	volumes[].secret.*
+	volumes[].persistentVolumeClaim.*
+	volumes[].projected.defaultMode
+	volumes[].projected.sources[].configMap.items[].key
+	volumes[].projected.sources[].configMap.items[].mode
+	volumes[].projected.sources[].configMap.items[].path
+	volumes[].projected.sources[].configMap.name
+	volumes[].projected.sources[].configMap.optional
+	volumes[].projected.sources[].downwardAPI.items[].fieldRef.*
+	volumes[].projected.sources[].downwardAPI.items[].mode
+	volumes[].projected.sources[].downwardAPI.items[].path
+	volumes[].projected.sources[].downwardAPI.items[].resourceFieldRef.*
+	volumes[].projected.sources[].secret.items[].key
+	volumes[].projected.sources[].secret.items[].mode
+	volumes[].projected.sources[].secret.items[].path
+	volumes[].projected.sources[].secret.name
+	volumes[].projected.sources[].secret.optional
+	volumes[].projected.sources[].serviceAccountToken.audience
+	volumes[].projected.sources[].serviceAccountToken.expirationSeconds
+	volumes[].projected.sources[].serviceAccountToken.path
+	volumes[].secret.defaultMode
+	volumes[].secret.items[].key
+	volumes[].secret.items[].mode
+	volumes[].secret.items[].path
+	volumes[].secret.optional
+	volumes[].secret.secretName
 `
 
 var volumeRefusals = []refusal{
-	{".spec.volumes[].hostPath", "", api.CodeUnsupported, "not supported by Writ: a host path could be shared behind the back of declared dependencies", "use emptyDir, configMap or secret" + orTargetKube},
-	{".spec.volumes[].persistentVolumeClaim", "", api.CodeUnsupported, "not supported by Writ yet: persistent volumes", "use emptyDir for data that may go with the pod"},
-}
-
-// restrictMounts rejects the mounts of a container that nodes cannot set up.
-func (p *problems) restrictMounts(at string, c *corev1.Container, volumes []corev1.Volume) {
-	for i, m := range c.VolumeMounts {
-		if m.SubPath != "" && slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.Name == m.Name && v.EmptyDir != nil }) {
-			p.add(api.CodeUnsupported, api.IndexPath(at+".volumeMounts", i)+".subPath", "mount the whole volume, or use two", "not supported by Writ yet: subPath of an emptyDir")
-		}
-	}
+	{".spec.volumes[].hostPath", "", api.CodeUnsupported, "not supported by Writ: a host path could be shared behind the back of declared dependencies", "use persistentVolumeClaim, emptyDir, configMap or secret" + orTargetKube},
 }

@@ -20,6 +20,12 @@ func testPod(policy corev1.RestartPolicy, containers ...string) *corev1.Pod {
 	p.Spec.RestartPolicy = policy
 	for _, name := range containers {
 		c := corev1.Container{Name: name, Image: "image-" + name}
+		if strings.Contains(name, "side") {
+			c.RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
+		}
+		if strings.Contains(name, "hook") {
+			c.Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{}}
+		}
 		if strings.HasPrefix(name, "init") {
 			p.Spec.InitContainers = append(p.Spec.InitContainers, c)
 		} else {
@@ -68,6 +74,8 @@ func (s *script) do(line string) {
 		s.m.exit(c, runtime.Exit{Code: code}, "", s.now)
 	case "missing":
 		s.m.missing(c, reasonNoImage, "no image", s.now)
+	case "pullerror":
+		s.m.missing(c, reasonPullError, "429", s.now)
 	case "kill":
 		s.m.kill(c, 5*time.Second, s.now)
 	case "down":
@@ -94,7 +102,7 @@ func (s *script) step() {
 	for _, a := range todo {
 		name := map[verb]string{
 			prepareSandbox: "prepare sandbox", removeSandbox: "remove sandbox", startContainer: "start ",
-			withdrawPod: "withdraw pod", termContainer: "term ", killContainer: "kill ",
+			runPreStop: "prestop ", withdrawPod: "withdraw pod", termContainer: "term ", killContainer: "kill ",
 		}[a.verb]
 		if a.container != nil {
 			name += a.container.spec.Name

@@ -3,6 +3,7 @@
 //	app serve          HTTP on :8080 (see below), and a UDP echo on :8080
 //	app stubborn       serve, but ignore SIGTERM
 //	app say TEXT CODE  print TEXT and exit with CODE
+//	app do STEP...     see runSteps
 //	app echo           copy its input to its output, and END to its errors
 //	app terminal W     wait until the terminal is W wide, then say its size
 //	app install NAME   copy itself to /bin/NAME; as tar it does what kubectl cp needs
@@ -29,6 +30,9 @@ func main() {
 		return
 	}
 	switch os.Args[1] {
+	case "do":
+		runSteps(os.Args[2:])
+		return
 	case "echo":
 		_, _ = io.Copy(os.Stdout, os.Stdin)
 		fmt.Fprint(os.Stderr, "END")

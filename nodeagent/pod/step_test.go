@@ -1,0 +1,38 @@
+package pod
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+func TestLastStep(t *testing.T) {
+	const sidecars, started = "initside1 initside2 web", "up initside1; up initside2; up web; "
+	for _, c := range []struct{ containers, lines, want string }{
+		{sidecars, "up initside1", "start initside2 Pending"},
+		{sidecars, started + "exit initside1 0", "start initside1 Running"},
+		{sidecars, started + "delete 30s", "term web (wake in 30s)"},
+		{sidecars, started + "exit web 0", "term initside2 (wake in 30s) Running"},
+		{sidecars, started + "exit web 0; exit initside2 1", "term initside1"},
+		{sidecars, started + "exit web 0; exit initside2 1; exit initside1 1", "remove sandbox Succeeded"},
+		{sidecars, started + "delete 30s; wait 30s", "term initside1 term initside2 kill web (wake in 2s)"},
+		{"initside init web", "up initside; up init; exit init 1; exit initside 0", "remove sandbox Failed"},
+		{"hook", "up hook; delete 5s", "prestop hook (wake in 5s)"},
+		{"hook", "up hook; delete 5s; wait 5s", "term hook (wake in 2s)"},
+		{"hook", "up hook; delete 5s; wait 5s; wait 2s", "kill hook"},
+		{"hook", "up hook; delete 0s", "kill hook"},
+		{"web", "pullerror web", "(wake in 2s) Pending web=ErrImagePull/0"},
+		{"web", "pullerror web; wait 5s; pullerror web; wait 2s", "(wake in 8s) Pending web=ImagePullBackOff/0"},
+	} {
+		s := newScript(testPod(corev1.RestartPolicyNever, strings.Fields(c.containers)...))
+		for line := range strings.SplitSeq("granted; sandbox; "+c.lines, "; ") {
+			s.out.Reset()
+			s.do(line)
+		}
+		_, got, _ := strings.Cut(s.out.String(), "\n")
+		if got = strings.Join(strings.Fields(got), " "); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.lines, got, c.want)
+		}
+	}
+}
