@@ -31,6 +31,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/console"
 	"github.com/writ-dev/writ/nodeagent/dns"
 	"github.com/writ-dev/writ/nodeagent/internal/egress"
+	"github.com/writ-dev/writ/nodeagent/internal/localvolume"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/network"
 	"github.com/writ-dev/writ/nodeagent/runtime"
@@ -45,6 +46,8 @@ type Options struct {
 	Runtime runtime.Runtime
 	// Dir holds the pods' logs and volumes.
 	Dir string
+	// VolumeDir holds persistent volumes; Dir/persistent-volumes when empty.
+	VolumeDir string
 	// TLS is how the node serves logs: its certificate, and in ClientCAs the
 	// cluster's authority.
 	TLS *tls.Config
@@ -88,6 +91,7 @@ type agent struct {
 	services *serviceTable
 	events   *recorder
 	node     *node
+	volumes  *localvolume.Manager
 	meter    *meter
 }
 
@@ -114,6 +118,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.VolumeDir == "" {
+		o.VolumeDir = filepath.Join(o.Dir, "persistent-volumes")
 	}
 	if o.Listen == "" {
 		o.Listen = "127.0.0.1:0"
@@ -159,6 +166,7 @@ func (a *agent) run(ctx context.Context) error {
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}
 	a.node = &node{o: a.o, logs: logListener.Addr(), log: a.log}
 	a.services = newServiceTable(a)
+	a.volumes = localvolume.New(a.o.Client, a.o.Name, a.o.VolumeDir, a.log)
 	a.pods = newPodSet(a)
 	a.grants = newGrantTable(a.o.Client)
 	a.programs = newProgrammer(a)
@@ -170,7 +178,7 @@ func (a *agent) run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, newPublisher(a).run, a.pods.run,
+		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, newPublisher(a).run, a.volumes.Run, a.pods.run,
 		func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) },
 		func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) },
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },

@@ -190,6 +190,9 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		ServiceAccount: func(ctx context.Context, name string) (*corev1.ServiceAccount, error) {
 			return get[corev1.ServiceAccount](ctx, a.o.Client, api.ServiceAccount.Key(p.Namespace, name))
 		},
+		Claim: func(ctx context.Context, name string) (string, error) {
+			return a.volumes.ClaimDir(ctx, p.Namespace, name)
+		},
 		Tokens: tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Report: h.status.set,
 		Event: func(kind, reason, message string) {

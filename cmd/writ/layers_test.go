@@ -34,6 +34,7 @@ cluster/policy: cluster/expression cluster/api cluster/object
 cluster/schedule:
 cluster/affinity:
 cluster/podstate:
+cluster/podsecurity:
 cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object
@@ -73,6 +74,7 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object
 cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access
+cluster/volume:
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
 render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object cluster/admission
 render/cache: lang
@@ -96,11 +98,12 @@ apply/review: apply apply/secret render cluster/diff cluster/api cluster/object 
 apply/gitsync: apply apply/converge apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
-nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image
+nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity
 nodeagent/image:
 nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
 nodeagent/internal/ingress:
 nodeagent/internal/relay:
+nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume
 nodeagent/network: cluster/api
 nodeagent/dns:
 nodeagent/probe: nodeagent/runtime
@@ -108,7 +111,7 @@ nodeagent/logs:
 nodeagent/console: nodeagent/runtime
 nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api
-nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay
+nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume
 cmd/writ/internal/quickstart:
 cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube cmd/writ/internal/published cmd/writ/internal/undeclared
 cmd/writ/internal/published: cluster/api cluster/object render

@@ -16,6 +16,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"path/filepath"
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
@@ -33,7 +34,13 @@ func (a *app) agent(ctx context.Context, o agentOptions) (err error) {
 	if o.name == "" {
 		o.name = nodeName()
 	}
+	var volumeDir string
 	if o.dir == "" {
+		state, stateErr := stateHome()
+		if stateErr != nil {
+			return fmt.Errorf("find a directory for persistent volumes: %w; name one with --dir", stateErr)
+		}
+		volumeDir = filepath.Join(state, "nodes", o.name, "persistent-volumes")
 		if o.dir, err = os.MkdirTemp("", "writ-agent-"); err != nil {
 			return err
 		}
@@ -57,16 +64,16 @@ func (a *app) agent(ctx context.Context, o agentOptions) (err error) {
 		}
 	}()
 	return runAgent(ctx, agentConfig{
-		kubeconfig: a.kubeconfig, name: o.name, dir: o.dir,
+		kubeconfig: a.kubeconfig, name: o.name, dir: o.dir, volumeDir: volumeDir,
 		images: images, log: a.logger(o.verbose), joined: joined, network: o.network,
 	})
 }
 
 type agentConfig struct {
-	kubeconfig, name, dir string
-	images                *image.Store
-	log                   *slog.Logger
-	network               networkFlags
+	kubeconfig, name, dir, volumeDir string
+	images                           *image.Store
+	log                              *slog.Logger
+	network                          networkFlags
 	// joined is closed once the node has its certificate.
 	joined chan<- struct{}
 }
@@ -88,7 +95,7 @@ func runAgent(ctx context.Context, c agentConfig) error {
 	}
 	close(c.joined)
 	err = nodeagent.Run(ctx, nodeagent.Options{
-		Name: c.name, Client: own, Runtime: rt, Dir: c.dir, TLS: serving, CA: own.CA(), Logger: c.log,
+		Name: c.name, Client: own, Runtime: rt, Dir: c.dir, VolumeDir: c.volumeDir, TLS: serving, CA: own.CA(), Logger: c.log,
 		APIAddress: net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), "443")),
 		HTTPPort:   c.network.httpPort, HTTPSPort: c.network.httpsPort, DNSServer: c.network.dnsServer,
 	})
