@@ -13,12 +13,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
 // Where in-cluster clients look for the API and their credentials.
 const (
-	apiHost, apiPort = "10.96.0.1", "443"
+	apiHost, apiPort = api.APIServiceIP, "443"
 	apiAccessPath    = "/var/run/secrets/kubernetes.io/serviceaccount"
 	rootCAConfigMap  = "kube-root-ca.crt"
 	defaultAccount   = "default"
