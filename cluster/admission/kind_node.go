@@ -22,14 +22,11 @@ var nodeStrategy = strategy{
 spec.podCIDR
 spec.podCIDRs[]
 spec.providerID
-spec.taints[].effect = NoSchedule
+spec.taints[].effect
 spec.taints[].key
 spec.taints[].timeAdded
 spec.taints[].value
 spec.unschedulable`,
-	refusals: []refusal{
-		{".spec.taints[].effect", "", api.CodeUnsupported, "not supported by Writ yet: taints that make pods leave, or are a mere preference", "use NoSchedule"},
-	},
 	restrict: typed((*problems).restrictNode),
 }
 

@@ -5,6 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 var persistentVolumeStrategy = strategy{
@@ -32,7 +33,22 @@ spec.storageClassName
 spec.volumeMode = Filesystem`,
 	refusals: []refusal{
 		{".spec.hostPath", "", api.CodeHostAccess, "not supported by Writ: hostPath volumes", "use a claim of the default StorageClass"},
+		refuseBlockMode(""),
 	},
+	restrict: typed((*problems).restrictPersistentVolume),
+}
+
+// restrictPersistentVolume confines a volume to its own directory on one node.
+func (p *problems) restrictPersistentVolume(v *corev1.PersistentVolume) {
+	if v.Spec.Local == nil {
+		return
+	}
+	if want := volume.PathPrefix + v.Name; v.Spec.Local.Path != want {
+		p.add(api.CodeHostAccess, ".spec.local.path", "use "+want+", a directory that the node manages"+orTargetKube, "not supported by Writ: local volumes at a host path")
+	}
+	if v.Spec.NodeAffinity != nil && volume.NodeName(v) == "" {
+		p.add(api.CodeUnsupported, ".spec.nodeAffinity", "use the single expression "+corev1.LabelHostname+" In [NODE]", "not supported by Writ: a local volume that does not name exactly one node")
+	}
 }
 
 func (p *problems) validatePersistentVolume(v *corev1.PersistentVolume) {

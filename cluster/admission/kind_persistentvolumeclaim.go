@@ -23,13 +23,21 @@ var claimStrategy = strategy{
 			p.invalid(".status.capacity.storage", "must not be negative, but is %s", size)
 		}
 	}),
-	supported: `
+	supported: claimFields,
+	refusals:  []refusal{refuseBlockMode("")},
+}
+
+// claimFields are the supported fields of a claim and of a claim template.
+const claimFields = `
 spec.accessModes[]
 spec.resources.*
 spec.selector.*
 spec.storageClassName
 spec.volumeMode = Filesystem
-spec.volumeName`,
+spec.volumeName`
+
+func refuseBlockMode(at string) refusal {
+	return refusal{at + ".spec.volumeMode", "Block", api.CodeUnsupported, "not supported by Writ: volumeMode Block", "use Filesystem" + orTargetKube}
 }
 
 func defaultClaimSpec(spec tree) { spec.init("volumeMode", "Filesystem") }

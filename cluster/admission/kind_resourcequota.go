@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 var resourceQuotaStrategy = strategy{
@@ -21,6 +22,9 @@ var resourceQuotaStrategy = strategy{
 	supported: allFields,
 	restrict: typed(func(p *problems, q *corev1.ResourceQuota) {
 		for _, key := range sortedKeys(q.Spec.Hard) {
+			if _, resource, _ := strings.Cut(string(key), volume.QuotaClassInfix); resource == "requests.storage" || resource == "persistentvolumeclaims" {
+				continue
+			}
 			if name := string(key); strings.Contains(name, "/") && !strings.HasPrefix(name, "count/") && !strings.HasPrefix(name, "requests.") {
 				p.add(api.CodeUnsupported, api.FieldPath(".spec.hard", name), "remove it", "not supported by Writ yet: a quota on %s", name)
 			}

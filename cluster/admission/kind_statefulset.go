@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -23,12 +24,12 @@ var statefulSetStrategy = strategy{
 		p.fixed(".spec.volumeClaimTemplates", n.Spec.VolumeClaimTemplates, o.Spec.VolumeClaimTemplates)
 	}),
 	podSpec:  "spec.template.spec",
-	reserved: (*problems).reservedTemplate,
+	reserved: (*problems).reservedStatefulSet,
 	supported: `
 spec.minReadySeconds
 spec.ordinals.start
-spec.persistentVolumeClaimRetentionPolicy.whenDeleted = Retain
-spec.persistentVolumeClaimRetentionPolicy.whenScaled = Retain
+spec.persistentVolumeClaimRetentionPolicy.whenDeleted
+spec.persistentVolumeClaimRetentionPolicy.whenScaled
 spec.podManagementPolicy
 spec.replicas
 spec.revisionHistoryLimit
@@ -36,10 +37,12 @@ spec.selector.*
 spec.serviceName
 spec.template.metadata.*
 spec.updateStrategy.rollingUpdate.partition
-spec.updateStrategy.type`,
-	refusals: []refusal{
-		{".spec.volumeClaimTemplates", "", api.CodeUnsupported, "not supported by Writ yet: persistent volumes", "remove it; use emptyDir for data that may go with the pod"},
-	},
+spec.updateStrategy.type
+spec.volumeClaimTemplates[].apiVersion
+spec.volumeClaimTemplates[].kind
+spec.volumeClaimTemplates[].metadata.*
+spec.volumeClaimTemplates[].status.*` + strings.ReplaceAll(claimFields, "\n", "\nspec.volumeClaimTemplates[]."),
+	refusals: []refusal{refuseBlockMode(".spec.volumeClaimTemplates[]")},
 	restrict: func(p *problems, o object.Object, _ tree) {
 		if n := len(o.Name()); n > maxStatefulSetName {
 			p.invalid(".metadata.name", "must be at most %d characters, got %d: the names of its pods and revisions begin with it", maxStatefulSetName, n)
@@ -100,4 +103,19 @@ func (p *problems) validateStatefulSet(s *appsv1.StatefulSet) {
 		claims = append(claims, c.Name)
 	}
 	p.validateTemplate(".spec.template", &spec.Template, claims, corev1.RestartPolicyAlways)
+}
+
+// reservedStatefulSet also covers the claim templates, whose metadata the
+// controller copies with the system identity.
+func (p *problems) reservedStatefulSet(new, old object.Object) {
+	p.reservedTemplate(new, old)
+	s, err := api.Decode[appsv1.StatefulSet](new)
+	if err != nil {
+		return // validation reports it
+	}
+	for i, c := range s.Spec.VolumeClaimTemplates {
+		at := api.IndexPath(".spec.volumeClaimTemplates", i)
+		p.reservedKeys(at+".metadata.labels", c.Labels, nil)
+		p.reservedKeys(at+".metadata.annotations", c.Annotations, nil)
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // Reserved reports what only the cluster itself may write (rule DEP012):
@@ -57,7 +58,7 @@ func isReserved(key string) bool {
 		return false
 	}
 	// These are for everybody to say.
-	return key != api.AnnotationPrune && key != api.AnnotationApprove && key != api.AnnotationSync && key != api.LabelAccessMode
+	return key != api.AnnotationPrune && key != api.AnnotationApprove && key != api.AnnotationSync && key != volume.StateAnnotation && key != api.LabelAccessMode
 }
 
 func (p *problems) reservedKeys(at string, now, was map[string]string) {

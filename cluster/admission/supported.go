@@ -230,7 +230,7 @@ func (s *strategy) refuse(path, pattern string, v any) Problem {
 		what = fmt.Sprintf("%s %s", name, literal(v))
 	}
 	key = strings.NewReplacer("initContainers[]", "containers[]", "startupProbe", "livenessProbe", "readinessProbe", "livenessProbe").Replace(key)
-	for _, r := range slices.Concat(s.refusals, containerRefusals, schedulingRefusals, volumeRefusals) {
+	for _, r := range slices.Concat(s.refusals, containerRefusals, volumeRefusals) {
 		if key == r.pattern && (r.value == "" || r.value == literal(v)) {
 			if r.code == api.CodeHostAccess {
 				r.hint += orTargetKube

@@ -8,12 +8,7 @@ import (
 
 // schedulingFields are the supported pod fields that decide where a pod runs.
 const schedulingFields = `
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchExpressions[].key
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchExpressions[].operator
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchExpressions[].values[]
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchFields[].key
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchFields[].operator
-	affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[].matchFields[].values[]
+	affinity.*
 	nodeName
 	nodeSelector.*
 	preemptionPolicy
@@ -23,12 +18,10 @@ const schedulingFields = `
 	tolerations[].effect
 	tolerations[].key
 	tolerations[].operator = Exists Equal
+	tolerations[].tolerationSeconds
 	tolerations[].value
+	topologySpreadConstraints[].*
 `
-
-var schedulingRefusals = []refusal{
-	{".spec.tolerations[].tolerationSeconds", "", api.CodeUnsupported, "not supported by Writ: pods leave a node that is silent after a minute", "remove it"},
-}
 
 // restrictScheduling rejects unsupported placement. at is the path of the pod spec.
 func (p *problems) restrictScheduling(at string, s *corev1.PodSpec) {

@@ -31,7 +31,7 @@ func TestUnhonoured(t *testing.T) {
 			c + ".securityContext.capabilities.add[0]: with NET_RAW a container could get around its declared dependencies (DEP010); remove it, or use --target kube",
 			c + ".securityContext.capabilities.add[1]: with CAP_SYS_ADMIN a container could get around its declared dependencies (DEP010); remove it, or use --target kube",
 			c + ".securityContext.capabilities.add[2]: not supported by Writ yet: capability SYS_TIME; remove it, or use --target kube"}},
-		{"affinity", aDeployment, spec(`affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: x}]}}`), []string{".spec.template.spec.affinity.podAntiAffinity: not supported by Writ yet: podAntiAffinity; remove it"}},
+		{"affinity", aDeployment, spec(`affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: x}]}}`), nil},
 		{"scheduler", aDeployment, spec(`schedulerName: mine`), []string{".spec.template.spec.schedulerName: not supported by Writ yet: schedulerName mine; use default-scheduler, or remove it"}},
 		{"dnsPolicy", aDeployment, spec(`dnsPolicy: Default`), nil},
 		{"hostPath", aDeployment, spec(`volumes: [{name: v, hostPath: {path: /}}]`), []string{".spec.template.spec.volumes[0].hostPath: not supported by Writ: a host path could be shared behind the back of declared dependencies; use persistentVolumeClaim, emptyDir, configMap or secret, or use --target kube"}},

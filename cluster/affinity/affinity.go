@@ -4,6 +4,9 @@
 package affinity
 
 import (
+	"slices"
+	"time"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
@@ -16,7 +19,7 @@ func Refuse(node *corev1.Node, spec *corev1.PodSpec) string {
 		return "unschedulable"
 	}
 	for i := range node.Spec.Taints {
-		if t := &node.Spec.Taints[i]; t.Effect == corev1.TaintEffectNoSchedule && !tolerates(spec, t) {
+		if t := &node.Spec.Taints[i]; t.Effect != corev1.TaintEffectPreferNoSchedule && !tolerates(spec, t) {
 			name := "tainted " + t.Key
 			if t.Value != "" {
 				name += "=" + t.Value
@@ -38,12 +41,43 @@ func Refuse(node *corev1.Node, spec *corev1.PodSpec) string {
 }
 
 func tolerates(spec *corev1.PodSpec, t *corev1.Taint) bool {
+	_, ok := TolerationLimit(spec, t)
+	return ok
+}
+
+// Forever is the limit of a toleration without tolerationSeconds.
+const Forever = 100 * 365 * 24 * time.Hour
+
+// TolerationLimit returns how long a pod tolerates a taint, by its first
+// matching toleration, and whether it has one.
+func TolerationLimit(spec *corev1.PodSpec, t *corev1.Taint) (time.Duration, bool) {
 	for i := range spec.Tolerations {
-		if spec.Tolerations[i].ToleratesTaint(klog.Background(), t, false) {
-			return true
+		if !spec.Tolerations[i].ToleratesTaint(klog.Background(), t, false) {
+			continue
+		}
+		if s := spec.Tolerations[i].TolerationSeconds; s != nil && *s < int64(Forever/time.Second) {
+			return time.Duration(max(*s, 0)) * time.Second, true
+		}
+		return Forever, true
+	}
+	return 0, false
+}
+
+// CountAvoidedTaints counts the PreferNoSchedule taints that a pod does not tolerate.
+func CountAvoidedTaints(node *corev1.Node, spec *corev1.PodSpec) (count int) {
+	for i := range node.Spec.Taints {
+		if t := &node.Spec.Taints[i]; t.Effect == corev1.TaintEffectPreferNoSchedule && !tolerates(spec, t) {
+			count++
 		}
 	}
-	return false
+	return count
+}
+
+// IsReady reports whether a node's Ready condition is true.
+func IsReady(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
 }
 
 // Pin returns spec's affinity with the requirement to run on the node named,

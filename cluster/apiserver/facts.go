@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // facts lets authorization see which pods a node runs.
@@ -39,7 +40,7 @@ func (s *Server) facts() auth.Facts {
 				if err != nil {
 					continue
 				}
-				if resource == "serviceaccounts" && accountOf(p) == name || resource != "serviceaccounts" && refers(&p.Spec, resource == "secrets", name) {
+				if podRefersTo(p, resource, name) {
 					return true
 				}
 				if resource == "secrets" && isPullSecretOf(c, api.ServiceAccount.Key(namespace, accountOf(p)), name) {
@@ -69,6 +70,16 @@ func isIngressCertificate(c api.Client, namespace, secret string) bool {
 		in, err := api.Decode[networkingv1.Ingress](o)
 		return err == nil && slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == secret })
 	})
+}
+
+func podRefersTo(p *corev1.Pod, resource, name string) bool {
+	switch resource {
+	case api.ServiceAccount.Resource:
+		return accountOf(p) == name
+	case api.PersistentVolumeClaim.Resource:
+		return slices.Contains(volume.ClaimNames(&p.Spec), name)
+	}
+	return refers(&p.Spec, resource == api.Secret.Resource, name)
 }
 
 // refers says whether a pod names a Secret, or else a ConfigMap.

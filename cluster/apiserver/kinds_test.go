@@ -52,7 +52,7 @@ func TestKubectlKinds(t *testing.T) {
 		"IngressClass":                     `spec: {controller: example.com/ingress}`,
 		"StorageClass":                     `provisioner: example.com/disk`,
 		"PersistentVolumeClaim":            `spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`,
-		"PersistentVolume":                 `spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, local: {path: /a}, nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: a, operator: Exists}]}]}}}`,
+		"PersistentVolume":                 `spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, local: {path: /writ/volumes/a}, nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [n1]}]}]}}}`,
 		"Namespace":                        ``,
 		"ServiceAccount":                   ``,
 	}

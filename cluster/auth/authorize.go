@@ -17,7 +17,7 @@ type Facts struct {
 	// whether it exists.
 	PodNode func(namespace, name string) (node string, exists bool)
 	// NodeReads says whether any pod bound to node refers to the ConfigMap,
-	// Secret or ServiceAccount (resource is the plural), or an Ingress to
+	// Secret, ServiceAccount or claim (resource is the plural), or an Ingress to
 	// the TLS Secret.
 	NodeReads func(node, resource, namespace, name string) bool
 }
@@ -86,7 +86,7 @@ func Refusal(u User, a Attributes, reason string) string {
 // nodeReadable are the resources that a node may read without being named by
 // one of its pods. Lists of pods show it only its own: the caller narrows them.
 var nodeReadable = map[string]bool{
-	"/nodes": true, "/pods": true, "/services": true, "/events": true,
+	"/nodes": true, "/pods": true, "/services": true, "/events": true, "/persistentvolumes": true,
 	"discovery.k8s.io/endpointslices": true, "coordination.k8s.io/leases": true, "writ.dev/grants": true,
 	"networking.k8s.io/ingresses": true, "networking.k8s.io/ingressclasses": true,
 }
@@ -103,7 +103,7 @@ func authorizeNode(node string, a Attributes, f Facts) Decision {
 		if a.Subresource == "" && nodeReadable[res] {
 			return allow("nodes may do this for their pods")
 		}
-		if a.Group == "" && (a.Resource == "secrets" || a.Resource == "configmaps" || a.Resource == "serviceaccounts") {
+		if a.Group == "" && (a.Resource == "secrets" || a.Resource == "configmaps" || a.Resource == "serviceaccounts" || a.Resource == "persistentvolumeclaims") {
 			if a.Verb == "get" && a.Name != "" && f.NodeReads(node, a.Resource, a.Namespace, a.Name) {
 				return allow("nodes may do this for their pods")
 			}
@@ -119,6 +119,10 @@ func authorizeNode(node string, a Attributes, f Facts) Decision {
 	case "/services", "networking.k8s.io/ingresses":
 		if a.Verb == "update" && a.Subresource == "status" {
 			return allow("nodes report the addresses that they publish")
+		}
+	case "/persistentvolumes":
+		if a.Verb == "update" && a.Subresource == "" { // the registry limits which, and what
+			return allow("nodes report the state of their volumes")
 		}
 	case "/nodes":
 		return nodeOwn(node, a)

@@ -3,6 +3,7 @@
 package podstate
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -48,4 +49,16 @@ func EndTime(p *corev1.Pod) time.Time {
 		}
 	}
 	return t
+}
+
+// LongRunningContainers returns a pod's containers followed by its sidecars,
+// which are the init containers that keep running.
+func LongRunningContainers(s *corev1.PodSpec) []corev1.Container {
+	containers := slices.Clip(s.Containers)
+	for _, c := range s.InitContainers {
+		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
+			containers = append(containers, c)
+		}
+	}
+	return containers
 }

@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // AnnotationLimits says on a pod which requests and limits it has from a
@@ -80,12 +82,36 @@ func Limited(s *corev1.PodSpec, ranges []*corev1.LimitRange) error {
 				}
 			case corev1.LimitTypePod:
 				requests, limits := podResources(s)
-				everywhere(requests, s.Containers, func(c corev1.Container) corev1.ResourceList { return c.Resources.Requests })
-				everywhere(limits, s.Containers, func(c corev1.Container) corev1.ResourceList { return c.Resources.Limits })
+				everywhere(requests, podstate.LongRunningContainers(s), func(c corev1.Container) corev1.ResourceList { return c.Resources.Requests })
+				everywhere(limits, podstate.LongRunningContainers(s), func(c corev1.Container) corev1.ResourceList { return c.Resources.Limits })
 				wrong = append(wrong, outside(l, requests, limits)...)
 			}
 		}
 	}
+	return joinViolations(wrong)
+}
+
+// ValidateClaim checks the size of a claim against LimitRanges.
+func ValidateClaim(s *corev1.PersistentVolumeClaimSpec, ranges []*corev1.LimitRange) error {
+	var wrong []string
+	size := s.Resources.Requests.Storage()
+	for _, r := range ranges {
+		for _, l := range r.Spec.Limits {
+			if l.Type != corev1.LimitTypePersistentVolumeClaim {
+				continue
+			}
+			if low := l.Min.Storage(); size.Cmp(*low) < 0 {
+				wrong = append(wrong, fmt.Sprintf("minimum storage usage per %s is %s, but request is %s", l.Type, low, size))
+			}
+			if high, ok := l.Max[corev1.ResourceStorage]; ok && size.Cmp(high) > 0 {
+				wrong = append(wrong, fmt.Sprintf("maximum storage usage per %s is %s, but request is %s", l.Type, &high, size))
+			}
+		}
+	}
+	return joinViolations(wrong)
+}
+
+func joinViolations(wrong []string) error {
 	switch len(wrong) {
 	case 0:
 		return nil

@@ -14,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // Take is what an object takes of what a quota limits; nothing when the quota
@@ -54,7 +55,7 @@ func Resources(q *corev1.ResourceQuota) []schema.GroupResource {
 			r = schema.ParseGroupResource(rest)
 		} else if slices.Contains(counted, base) {
 			r.Resource = base
-		} else if name == corev1.ResourceRequestsStorage {
+		} else if name == corev1.ResourceRequestsStorage || strings.Contains(string(name), volume.QuotaClassInfix) {
 			r.Resource = api.PersistentVolumeClaim.Resource
 		}
 		if !slices.Contains(out, r) {

@@ -11,9 +11,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	resourcehelpers "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 const (
@@ -62,6 +64,10 @@ func usage(k api.Kind, o object.Object) corev1.ResourceList {
 		count(k.Resource, 1)
 		if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil {
 			out[corev1.ResourceRequestsStorage] = c.Spec.Resources.Requests.Storage().DeepCopy()
+			if class := c.Spec.StorageClassName; class != nil {
+				count(*class+volume.QuotaClassInfix+k.Resource, 1)
+				out[corev1.ResourceName(*class+volume.QuotaClassInfix)+corev1.ResourceRequestsStorage] = c.Spec.Resources.Requests.Storage().DeepCopy()
+			}
 		}
 	default:
 		count(k.Resource, 1)
@@ -87,26 +93,10 @@ func addPod(out corev1.ResourceList, s *corev1.PodSpec) {
 	}
 }
 
-// podResources is what a pod may hold at one time: all its containers together,
-// or its largest init container, and the overhead.
+// podResources is a pod's peak demand, including sidecars and overhead.
 func podResources(s *corev1.PodSpec) (requests, limits corev1.ResourceList) {
-	requests, limits = corev1.ResourceList{}, corev1.ResourceList{}
-	for _, c := range s.Containers {
-		add(requests, c.Resources.Requests)
-		add(limits, c.Resources.Limits)
-	}
-	for _, c := range s.InitContainers {
-		atLeast(requests, c.Resources.Requests)
-		atLeast(limits, c.Resources.Limits)
-	}
-	add(requests, s.Overhead)
-	for name, q := range s.Overhead {
-		if sum, ok := limits[name]; ok {
-			sum.Add(q)
-			limits[name] = sum
-		}
-	}
-	return requests, limits
+	p, options := &corev1.Pod{Spec: *s}, resourcehelpers.PodResourcesOptions{}
+	return resourcehelpers.PodRequests(p, options), resourcehelpers.PodLimits(p, options)
 }
 
 func add(to, what corev1.ResourceList) {
@@ -114,13 +104,5 @@ func add(to, what corev1.ResourceList) {
 		sum := to[name].DeepCopy()
 		sum.Add(q)
 		to[name] = sum
-	}
-}
-
-func atLeast(to, what corev1.ResourceList) {
-	for name, q := range what {
-		if have, ok := to[name]; !ok || have.Cmp(q) < 0 {
-			to[name] = q.DeepCopy()
-		}
 	}
 }

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 
 	corev1 "k8s.io/api/core/v1"
@@ -8,7 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 const (
@@ -39,33 +40,23 @@ func setClass(tree map[string]any, field, annotation, class string) {
 func (t *tx) findDefaultClass(k api.Kind, annotation string) string {
 	var name, created string
 	for o := range (view{t}).List(k.Group, k.Kind, "") {
-		if m := o.Meta(); m.Annotations[annotation] == "true" && m.CreationTimestamp > created {
+		switch m := o.Meta(); {
+		case m.Annotations[annotation] != "true":
+		case api.StorageClass.Is(o) && m.Name == volume.DefaultClass:
+			name = cmp.Or(name, m.Name) // the built-in class yields to any other default
+		case m.CreationTimestamp > created:
 			name, created = m.Name, m.CreationTimestamp
 		}
 	}
 	return name
 }
 
-// validateClaimResize lets a claim grow only if its class allows expansion.
-func (t *tx) validateClaimResize(o, old object.Object) error {
-	if old.IsZero() {
-		return nil
-	}
-	claim, err := api.Decode[corev1.PersistentVolumeClaim](o)
-	if err != nil {
-		return apierrors.NewInternalError(err)
-	}
-	was, err := api.Decode[corev1.PersistentVolumeClaim](old)
-	if err != nil {
-		return apierrors.NewInternalError(err)
-	}
-	if claim.Spec.Resources.Requests.Storage().Cmp(*was.Spec.Resources.Requests.Storage()) <= 0 {
-		return nil
-	}
+// validateExpansion lets a claim grow only if its class allows it.
+func (t *tx) validateExpansion(claim *corev1.PersistentVolumeClaim) error {
 	if name := claim.Spec.StorageClassName; name != nil {
 		if class, ok := t.get(api.StorageClass.Key("", *name)); ok && class.Tree()["allowVolumeExpansion"] == true {
 			return nil
 		}
 	}
-	return apierrors.NewForbidden(resourceOf(api.PersistentVolumeClaim), o.Name(), errors.New("a claim can grow only if its StorageClass sets allowVolumeExpansion"))
+	return apierrors.NewForbidden(resourceOf(api.PersistentVolumeClaim), claim.Name, errors.New("a claim can grow only if its StorageClass sets allowVolumeExpansion"))
 }

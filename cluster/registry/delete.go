@@ -190,14 +190,7 @@ func (t *tx) disown(o object.Object, uid string) {
 	tree := o.Tree()
 	m := metadata(tree)
 	delete(m, "resourceVersion")
-	refs, _ := m["ownerReferences"].([]any)
-	refs = slices.DeleteFunc(refs, func(r any) bool {
-		ref, _ := r.(map[string]any)
-		return ref["uid"] == uid
-	})
-	if m["ownerReferences"] = refs; len(refs) == 0 {
-		delete(m, "ownerReferences")
-	}
+	removeOwnerReference(m, uid)
 	if next, err := object.FromTree(tree); err == nil {
 		t.stage(o.Key(), next)
 	}

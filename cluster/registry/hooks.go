@@ -40,6 +40,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).releaseNode}
 	case is(&api.Namespace):
 		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, held: (*tx).isNamespaceInUse, status: (*tx).remains}
+	case is(&api.StatefulSet):
+		return hooks{prepare: (*tx).keepReplacedClaims}
 	case is(&api.Job):
 		return hooks{prepare: func(_ *tx, tree map[string]any) error { return selectPods(tree) }}
 	case is(&api.PriorityClass):
@@ -49,9 +51,9 @@ func findHooks(group, kind string) hooks {
 	case is(&api.DisruptionBudget):
 		return hooks{status: (*tx).disruptions}
 	case is(&api.PersistentVolumeClaim):
-		return hooks{initialPhase: "Pending", prepare: (*tx).setDefaultStorageClass, carry: (*tx).carryClaim, validate: (*tx).validateClaimResize}
+		return hooks{initialPhase: "Pending", prepare: (*tx).prepareClaim, carry: (*tx).carryClaim, validate: (*tx).validateClaim}
 	case is(&api.PersistentVolume):
-		return hooks{initialPhase: "Pending"}
+		return hooks{initialPhase: "Pending", prepare: (*tx).prepareVolume, carry: (*tx).carryVolume, validate: (*tx).restrictNodeVolumeUpdate}
 	case is(&api.Ingress):
 		return hooks{prepare: (*tx).setDefaultIngressClass}
 	}
@@ -70,13 +72,10 @@ func carrySpecFields(tree, was map[string]any, names ...string) {
 
 func (t *tx) carryPod(tree, was map[string]any) {
 	carrySpecFields(tree, was, "priority", "preemptionPolicy", "priorityClassName")
+	t.orphanRelabelledPod(tree, was)
 }
 
 func (t *tx) carryNode(tree, was map[string]any) { carrySpecFields(tree, was, "podCIDR", "podCIDRs") }
-
-func (t *tx) carryClaim(tree, was map[string]any) {
-	carrySpecFields(tree, was, "volumeName", "storageClassName")
-}
 
 func (t *tx) isPodStopping(tree map[string]any) bool {
 	grace, ok := metadata(tree)["deletionGracePeriodSeconds"].(json.Number)

@@ -24,16 +24,9 @@ func (t *tx) complete(k api.Kind, o object.Object) (object.Object, []*corev1.Lim
 	if k.GVK() != api.Pod.GVK() {
 		return o, nil, nil
 	}
-	var ranges []*corev1.LimitRange
-	for r := range t.each(api.LimitRange.Group, api.LimitRange.Kind, o.Namespace()) {
-		typed, err := api.Decode[corev1.LimitRange](r)
-		if err != nil {
-			return o, nil, apierrors.NewInternalError(err)
-		}
-		ranges = append(ranges, typed)
-	}
-	if len(ranges) == 0 {
-		return o, nil, nil
+	ranges, err := t.listLimitRanges(o.Namespace())
+	if err != nil || len(ranges) == 0 {
+		return o, nil, err
 	}
 	was, err := api.Decode[corev1.Pod](o)
 	if err != nil {
@@ -50,6 +43,18 @@ func (t *tx) complete(k api.Kind, o object.Object) (object.Object, []*corev1.Lim
 	p.Annotations[quota.AnnotationLimits] = said
 	next, err := api.Encode(k, p)
 	return next, ranges, err
+}
+
+func (t *tx) listLimitRanges(namespace string) ([]*corev1.LimitRange, error) {
+	var ranges []*corev1.LimitRange
+	for r := range t.each(api.LimitRange.Group, api.LimitRange.Kind, namespace) {
+		typed, err := api.Decode[corev1.LimitRange](r)
+		if err != nil {
+			return nil, apierrors.NewInternalError(err)
+		}
+		ranges = append(ranges, typed)
+	}
+	return ranges, nil
 }
 
 // limited refuses a pod that is outside of the ranges.

@@ -218,6 +218,9 @@ func (c *Client) Bootstrap(ctx context.Context) error {
 	if err := c.bootstrapClasses(ctx); err != nil {
 		return err
 	}
+	if err := c.bootstrapStorageClass(ctx); err != nil {
+		return err
+	}
 	return c.bootstrapRoles(ctx)
 }
 

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
+	"github.com/writ-dev/writ/cluster/internal/binding"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -25,6 +26,10 @@ type Snapshot struct {
 	Bound []Pod
 	// Budgets say which pods are better not preempted.
 	Budgets []*policyv1.PodDisruptionBudget
+	// Namespaces are matched by the namespaceSelector of pod affinity terms.
+	Namespaces []*corev1.Namespace
+	// Storage holds the Claims, Volumes and Classes.
+	Storage binding.Objects
 }
 
 // Decision says where a pod goes, or why nowhere.
@@ -40,6 +45,9 @@ type Decision struct {
 	Message string
 	// Score is the chosen node's, from 0 to 1; for people who wonder.
 	Score float64
+
+	// bindings are written together with the pod.
+	bindings []binding.Binding
 }
 
 // Place decides for each waiting pod, in their order, which must be by priority. It
@@ -55,52 +63,51 @@ func Place(s Snapshot, waiting []Pod) []Decision {
 	slices.SortFunc(nodes, func(a, b *room) int { return strings.Compare(a.node.Name, b.node.Name) })
 	for _, p := range s.Bound {
 		if r := byName[p.Spec.NodeName]; r != nil {
-			r.take(p.Pod, workload(p.Object))
-			if !ended(p.Pod) {
-				r.holders = append(r.holders, holder{Pod: p, leaving: p.DeletionTimestamp != nil})
-			}
+			r.addHolder(holder{Pod: p, terms: parseTerms(p.Pod, s.Namespaces), leaving: p.DeletionTimestamp != nil})
 		}
 	}
-	budgets := newBudgets(s.Budgets)
+	budgets, storage := newBudgets(s.Budgets), binding.NewIndex(s.Storage)
 	out := make([]Decision, 0, len(waiting))
 	for _, p := range waiting {
-		d := place(nodes, p)
+		c, err := newCandidate(holder{Pod: p, terms: parseTerms(p.Pod, s.Namespaces)}, nodes, storage)
+		if err != nil {
+			out = append(out, Decision{Pod: p, Message: err.Error()})
+			continue
+		}
+		d := place(nodes, c)
 		if d.Node == "" {
-			preempt(nodes, budgets, &d)
+			preempt(nodes, budgets, c, &d)
+		}
+		for _, b := range d.bindings {
+			storage.Assume(b)
 		}
 		out = append(out, d)
 	}
 	return out
 }
 
-func place(nodes []*room, p Pod) Decision {
-	d := Decision{Pod: p}
-	owner := workload(p.Object)
-	need := requests(p.Pod)
+func place(nodes []*room, c *candidate) Decision {
+	d := Decision{Pod: c.Pod}
 	var refusals []refusal
 	var fit []*room
-	most := 0
 	for _, r := range nodes {
-		if why := r.refuse(p.Pod, need); len(why) > 0 {
+		if why := r.refuse(c); len(why) > 0 {
 			refusals = append(refusals, why...)
 			continue
 		}
 		fit = append(fit, r)
-		most = max(most, r.workloads[owner])
 	}
-	var best *room
-	for _, r := range fit {
-		// Nodes are sorted, so equal scores go to the first by name.
-		if s := r.score(need, owner, most); best == nil || s > d.Score {
-			best, d.Score = r, s
-		}
-	}
-	if best == nil {
+	if len(fit) == 0 {
 		d.Message = explain(len(nodes), refusals)
 		return d
 	}
+	scores := c.scoreNodes(fit)
+	d.Score = slices.Max(scores)
+	// Nodes are sorted, so equal scores go to the first by name.
+	best := fit[slices.Index(scores, d.Score)]
 	d.Node = best.node.Name
-	best.take(p.Pod, owner)
+	d.bindings, _ = c.volumes.findBindings(best.node)
+	best.addHolder(c.holder)
 	return d
 }
 

@@ -16,7 +16,10 @@ import (
 // asked to.
 type holder struct {
 	Pod
+	terms   podTerms
 	leaving bool
+	// nominated is set for a pod that waits for preemption on the node.
+	nominated bool
 }
 
 func priority(p *corev1.Pod) int32 {
@@ -80,18 +83,17 @@ func (o *offer) better(than *offer) bool {
 
 // preempt finds the node that can best make room for a pod that fits nowhere, and
 // keeps that room for it.
-func preempt(nodes []*room, b *budgets, d *Decision) {
+func preempt(nodes []*room, b *budgets, c *candidate, d *Decision) {
 	p := d.Pod
 	if p.Spec.PreemptionPolicy != nil && *p.Spec.PreemptionPolicy == corev1.PreemptNever {
 		return
 	}
 	var best *offer
-	need := requests(p.Pod)
 	for _, r := range nodes {
 		if r.exclude(p.Pod) != "" {
 			continue
 		}
-		if o := r.makeRoom(p, need, b); o != nil && (best == nil || o.better(best)) {
+		if o := r.makeRoom(c, b); o != nil && (best == nil || o.better(best)) {
 			best = o
 		}
 	}
@@ -110,24 +112,41 @@ func preempt(nodes []*room, b *budgets, d *Decision) {
 	} else {
 		d.Message += "; room is being made on " + d.Nominated
 	}
-	best.room.take(p.Pod, workload(p.Object))
+	best.room.addHolder(holder{Pod: p, terms: c.terms, nominated: true})
 }
 
 // makeRoom says which pods of lower priority must go for p to fit; nil when it
 // would not fit without all of them.
-func (r *room) makeRoom(p Pod, need amounts, b *budgets) *offer {
+func (r *room) makeRoom(p *candidate, b *budgets) *offer {
 	after := &room{allocatable: r.allocatable, used: amounts{}, pods: r.pods, addresses: r.addresses, maxPods: r.maxPods, workloads: map[string]int{}}
 	after.used.add(r.used)
+	fits := func() bool { return len(after.full(p.need)) == 0 && p.filter(r.node) == "" }
+	removed := map[int]bool{}
+	remove := func(i int) {
+		after.give(r.holders[i].Pod.Pod)
+		p.count(&r.holders[i], r.node, -1)
+		removed[i] = true
+	}
+	restore := func(i int) {
+		after.take(r.holders[i].Pod.Pod, "")
+		p.count(&r.holders[i], r.node, 1)
+		delete(removed, i)
+	}
+	defer func() { // the next node must see p's counts unchanged
+		for i := range removed {
+			restore(i)
+		}
+	}()
 	var lower []int
 	for i, h := range r.holders {
-		if priority(h.Pod.Pod) >= priority(p.Pod) {
+		if priority(h.Pod.Pod) >= priority(p.Pod.Pod) {
 			continue
 		}
-		if after.give(h.Pod.Pod); !h.leaving {
+		if remove(i); !h.leaving {
 			lower = append(lower, i)
 		}
 	}
-	if len(after.full(need)) > 0 {
+	if !fits() {
 		return nil
 	}
 	// Those that matter most may stay if there is still room: first those that
@@ -145,11 +164,10 @@ func (r *room) makeRoom(p Pod, need amounts, b *budgets) *offer {
 	o := &offer{room: r}
 	for _, i := range lower {
 		h := r.holders[i]
-		after.take(h.Pod.Pod, "")
-		if len(after.full(need)) == 0 {
+		if restore(i); fits() {
 			continue
 		}
-		after.give(h.Pod.Pod)
+		remove(i)
 		if o.victims = append(o.victims, i); promised(i) == 0 {
 			o.violations++
 		}

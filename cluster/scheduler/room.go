@@ -1,12 +1,14 @@
 package scheduler
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
+	resourcehelpers "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/affinity"
 )
@@ -32,12 +34,6 @@ func (a amounts) add(b amounts) {
 	}
 }
 
-func (a amounts) atLeast(b amounts) {
-	for name, n := range b {
-		a[name] = max(a[name], n)
-	}
-}
-
 func toAmounts(l corev1.ResourceList) amounts {
 	out := make(amounts, len(l))
 	for name, q := range l {
@@ -53,26 +49,10 @@ func amount(name corev1.ResourceName, q resource.Quantity) int64 {
 	return q.Value()
 }
 
-// requests is what a pod needs at any time: all its containers together, or
-// the largest init container, and the pod's overhead.
+// requests is a pod's peak demand, including sidecars and overhead. Defaulting
+// has already turned limits into missing requests.
 func requests(p *corev1.Pod) amounts {
-	sum := amounts{}
-	for _, c := range p.Spec.Containers {
-		sum.add(containerRequests(&c))
-	}
-	for _, c := range p.Spec.InitContainers {
-		sum.atLeast(containerRequests(&c))
-	}
-	sum.add(toAmounts(p.Spec.Overhead))
-	return sum
-}
-
-// containerRequests is a container's requests; a limit is a request where
-// there is none.
-func containerRequests(c *corev1.Container) amounts {
-	out := toAmounts(c.Resources.Limits)
-	maps.Copy(out, toAmounts(c.Resources.Requests))
-	return out
+	return toAmounts(resourcehelpers.PodRequests(p, resourcehelpers.PodResourcesOptions{}))
 }
 
 // room is a node with what is taken of it.
@@ -85,6 +65,8 @@ type room struct {
 	workloads                map[string]int
 	// holders are the pods that have not ended.
 	holders []holder
+	// hasTerms is set if a holder has pod affinity or anti-affinity.
+	hasTerms bool
 }
 
 func newRoom(n *corev1.Node) *room {
@@ -112,12 +94,21 @@ func (r *room) take(p *corev1.Pod, owner string) {
 	}
 }
 
+// addHolder records a pod that is bound or nominated to the node.
+func (r *room) addHolder(h holder) {
+	r.take(h.Pod.Pod, workload(h.Object))
+	if !ended(h.Pod.Pod) {
+		r.holders = append(r.holders, h)
+		r.hasTerms = r.hasTerms || !h.terms.isEmpty()
+	}
+}
+
 // refuse returns why the node cannot take the pod; nothing when it can.
-func (r *room) refuse(p *corev1.Pod, need amounts) []refusal {
-	if why := r.exclude(p); why != "" {
+func (r *room) refuse(c *candidate) []refusal {
+	if why := cmp.Or(r.exclude(c.Pod.Pod), c.filter(r.node)); why != "" {
 		return []refusal{why}
 	}
-	return r.full(need)
+	return r.full(c.need)
 }
 
 // exclude returns why the node is not for the pod, however much room it has.
@@ -125,7 +116,7 @@ func (r *room) exclude(p *corev1.Pod) refusal {
 	switch {
 	case r.node.DeletionTimestamp != nil:
 		return "being deleted"
-	case !ready(r.node):
+	case !affinity.IsReady(r.node):
 		return "not ready"
 	}
 	return refusal(affinity.Refuse(r.node, &p.Spec))
@@ -167,15 +158,9 @@ func (r *room) score(need amounts, owner string, most int) float64 {
 	return (2*spread + free/kinds) / 3
 }
 
-func ready(n *corev1.Node) bool {
-	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-}
-
 // sameOffer reports whether two states of a node are equal to the scheduler.
 func sameOffer(a, b *corev1.Node) bool {
-	return a.UID == b.UID && ready(a) == ready(b) && a.Spec.Unschedulable == b.Spec.Unschedulable &&
+	return a.UID == b.UID && affinity.IsReady(a) == affinity.IsReady(b) && a.Spec.Unschedulable == b.Spec.Unschedulable &&
 		equality.Semantic.DeepEqual(a.Spec.Taints, b.Spec.Taints) &&
 		maps.Equal(a.Labels, b.Labels) && (a.DeletionTimestamp == nil) == (b.DeletionTimestamp == nil) &&
 		equality.Semantic.DeepEqual(a.Status.Allocatable, b.Status.Allocatable) &&

@@ -22,6 +22,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,6 +33,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/binding"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -57,33 +59,29 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Watches: []controller.Watch{
 			{Kind: api.Pod, Map: podMatters},
 			{Kind: api.Node, Map: nodeMatters},
+			{Kind: api.Namespace, Map: startRound},
+			{Kind: api.PersistentVolumeClaim, Map: startRound},
+			{Kind: api.PersistentVolume, Map: startRound},
+			{Kind: api.StorageClass, Map: startRound},
 		},
 		Reconciler: &reconciler{env},
 	})
 }
 
-// podMatters starts a round for a pod that waits, and for one that has left or
-// ended, which makes room.
+func startRound(context.Context, controller.Change) []object.Key { return []object.Key{round} }
+
+// podMatters starts a round for every change of a pod that can make it or
+// another pod schedulable.
 func podMatters(_ context.Context, c controller.Change) []object.Key {
-	if c.New.IsZero() {
-		return []object.Key{round}
-	}
-	p, err := api.Decode[corev1.Pod](c.New)
-	if err != nil {
-		return nil
-	}
-	if c.Old.IsZero() {
-		if !waits(p) {
+	if !c.Old.IsZero() && !c.New.IsZero() {
+		a, errA := api.Decode[corev1.Pod](c.Old)
+		b, errB := api.Decode[corev1.Pod](c.New)
+		if errA == nil && errB == nil && a.UID == b.UID && a.Spec.NodeName == b.Spec.NodeName && ended(a) == ended(b) &&
+			a.DeletionTimestamp.Equal(b.DeletionTimestamp) && maps.Equal(a.Labels, b.Labels) {
 			return nil
 		}
-		return []object.Key{round}
 	}
-	was, err := api.Decode[corev1.Pod](c.Old)
-	// What no longer waits may have kept room for itself.
-	if err != nil || waits(p) != waits(was) && p.Spec.NodeName == "" || ended(p) && !ended(was) {
-		return []object.Key{round}
-	}
-	return nil
+	return []object.Key{round}
 }
 
 // nodeMatters starts a round when what a node offers has changed.
@@ -109,33 +107,49 @@ func ended(p *corev1.Pod) bool {
 
 // Reconcile runs one round.
 func (r *reconciler) Reconcile(ctx context.Context, _ object.Key) (controller.Result, error) {
-	s, waiting, err := r.snapshot(ctx)
-	if err != nil || len(waiting) == 0 {
-		return controller.Result{}, err
+	failed := map[object.Key]error{}
+	for {
+		s, waiting, err := r.snapshot(ctx)
+		if err != nil {
+			return controller.Result{}, err
+		}
+		waiting = slices.DeleteFunc(waiting, func(p Pod) bool { return failed[p.Object.Key()] != nil })
+		if len(waiting) == 0 || r.commitAll(ctx, Place(s, waiting), failed) {
+			return controller.Result{}, errors.Join(slices.Collect(maps.Values(failed))...)
+		}
 	}
-	decisions := Place(s, waiting)
-	var errs []error
+}
+
+// commitAll commits decisions in batches, and singly once a batch is rejected.
+// It adds the rejected pods to failed. It stops and returns false at a decision
+// that may rely on a rejected one: the rest must be placed again.
+func (r *reconciler) commitAll(ctx context.Context, decisions []Decision, failed map[object.Key]error) bool {
+	stale := false
 	for batch := range slices.Chunk(decisions, maxBatch) {
-		errs = append(errs, r.commit(ctx, batch))
+		if !stale && len(batch) > 1 && r.commit(ctx, batch) == nil {
+			continue
+		}
+		for _, d := range batch {
+			if stale && dependsOnOtherPods(d.Pod.Pod) {
+				return false
+			}
+			err := r.commit(ctx, []Decision{d})
+			if err == nil {
+				continue
+			}
+			stale, failed[d.Pod.Object.Key()] = true, err
+			if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
+				r.Record(ctx, component, d.Pod.Object, corev1.EventTypeWarning, "FailedScheduling", "Binding was refused: "+err.Error())
+			}
+		}
 	}
-	return controller.Result{}, errors.Join(errs...)
+	return true
 }
 
 // snapshot reads the nodes, what runs on them, and what waits, the most important
 // and of those the oldest first.
 func (r *reconciler) snapshot(ctx context.Context) (Snapshot, []Pod, error) {
 	var s Snapshot
-	nodes, err := r.Client.List(ctx, api.Node, api.ListOptions{})
-	if err != nil {
-		return s, nil, err
-	}
-	for _, o := range nodes.Items {
-		n, err := api.Decode[corev1.Node](o)
-		if err != nil {
-			return s, nil, err
-		}
-		s.Nodes = append(s.Nodes, n)
-	}
 	pods, err := r.Client.List(ctx, api.Pod, api.ListOptions{})
 	if err != nil {
 		return s, nil, err
@@ -156,22 +170,19 @@ func (r *reconciler) snapshot(ctx context.Context) (Snapshot, []Pod, error) {
 	slices.SortStableFunc(waiting, func(a, b Pod) int {
 		return cmp.Or(cmp.Compare(priority(b.Pod), priority(a.Pod)), a.CreationTimestamp.Compare(b.CreationTimestamp.Time))
 	})
-	budgets, err := r.Client.List(ctx, api.DisruptionBudget, api.ListOptions{})
-	if err != nil {
-		return s, nil, err
+	if len(waiting) == 0 {
+		return s, nil, nil
 	}
-	for _, o := range budgets.Items {
-		b, err := api.Decode[policyv1.PodDisruptionBudget](o)
-		if err != nil {
-			return s, nil, err
-		}
-		s.Budgets = append(s.Budgets, b)
-	}
-	return s, waiting, nil
+	// These are read after the pods, so what was applied with a pod is present.
+	var errs [4]error
+	s.Nodes, errs[0] = controller.List[corev1.Node](ctx, r.Client, api.Node, "")
+	s.Budgets, errs[1] = controller.List[policyv1.PodDisruptionBudget](ctx, r.Client, api.DisruptionBudget, "")
+	s.Namespaces, errs[2] = controller.List[corev1.Namespace](ctx, r.Client, api.Namespace, "")
+	s.Storage, errs[3] = binding.Load(ctx, r.Client)
+	return s, waiting, errors.Join(errs[:]...)
 }
 
-// commit binds the placed pods of a batch and tells why the others wait. When
-// the batch is refused because of one of them, each goes alone.
+// commit binds the placed pods of a batch and tells why the others wait.
 func (r *reconciler) commit(ctx context.Context, batch []Decision) error {
 	var ops []api.Operation
 	var refused []Decision
@@ -188,17 +199,7 @@ func (r *reconciler) commit(ctx context.Context, batch []Decision) error {
 		return nil
 	}
 	if _, err := r.Client.Transact(ctx, api.Transaction{Operations: ops}); err != nil {
-		if len(batch) == 1 {
-			if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-				r.Record(ctx, component, batch[0].Pod.Object, corev1.EventTypeWarning, "FailedScheduling", "Binding was refused: "+err.Error())
-			}
-			return err
-		}
-		var errs []error
-		for i := range batch {
-			errs = append(errs, r.commit(ctx, batch[i:i+1]))
-		}
-		return errors.Join(errs...)
+		return err
 	}
 	for _, d := range refused {
 		r.Record(ctx, component, d.Pod.Object, corev1.EventTypeWarning, "FailedScheduling", d.Message)
@@ -251,6 +252,13 @@ func (r *reconciler) bind(d Decision) ([]api.Operation, error) {
 	}
 	m := next.Meta()
 	ops := []api.Operation{{Action: api.ActionUpdate, Object: next, UID: m.UID, ResourceVersion: m.ResourceVersion}}
+	for _, b := range d.bindings {
+		more, err := b.Operations()
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, more...)
+	}
 	if d.Pod.Status.NominatedNodeName != "" {
 		s := d.Pod.Status.DeepCopy()
 		s.NominatedNodeName = ""

@@ -20,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controllers/quota"
 	"github.com/writ-dev/writ/cluster/controllers/replicaset"
 	"github.com/writ-dev/writ/cluster/controllers/statefulset"
+	"github.com/writ-dev/writ/cluster/controllers/storage"
 	"github.com/writ-dev/writ/cluster/scheduler"
 )
 
@@ -33,6 +34,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 		replicaset.NewReplicationController,
 		daemonset.New,
 		statefulset.New,
+		storage.New,
 		job.New,
 		cronjob.New,
 		endpoint.New,

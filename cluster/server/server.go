@@ -12,6 +12,7 @@
 //	pki/               the certificate authority and what it issued
 //	admin.kubeconfig   for people
 //	node.kubeconfig    for node agents that join
+//	node-name          the name of Options.LocalNode
 package server
 
 import (
@@ -66,6 +67,10 @@ type Options struct {
 	AuditPath       string
 	AuditMaxSize    int64
 	AuditMaxBackups int
+	// LocalNode, if set, names a node whose agent runs in the server's process.
+	// What it reported in an earlier run is reset at start. Volumes are tied to
+	// the name, so Data keeps the first one; see Server.LocalNode.
+	LocalNode string
 	// Observe makes observe mode the default of namespaces: undeclared
 	// connections are allowed and recorded. It is not stored.
 	Observe bool
@@ -88,10 +93,11 @@ var Companion = registry.User{Name: "system:writ:companion", Groups: []string{au
 
 // Server is a control plane of one member.
 type Server struct {
-	o     Options
-	ready chan struct{}
-	url   string     // set before ready is closed
-	audit *audit.Log // set by Run; may be nil
+	o         Options
+	ready     chan struct{}
+	localNode string     // set before ready is closed
+	url       string     // set before ready is closed
+	audit     *audit.Log // set by Run; may be nil
 }
 
 // New checks o and makes a Server that does nothing until Run.
@@ -165,6 +171,9 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	system := reg.As(registry.System)
 	if err := system.Bootstrap(ctx); err != nil {
+		return err
+	}
+	if err := s.prepareLocalNode(ctx, system); err != nil {
 		return err
 	}
 	if err := ensureAPIService(ctx, system); err != nil {

@@ -17,6 +17,8 @@ const (
 	// PathPrefix stands for the node's volume directory in spec.local.path.
 	// It is not a host path.
 	PathPrefix = "/writ/volumes/"
+	// QuotaClassInfix joins a class name and a resource name in a ResourceQuota.
+	QuotaClassInfix = ".storageclass.storage.k8s.io/"
 
 	// ClaimFinalizer keeps a claim while a pod uses it.
 	ClaimFinalizer = "kubernetes.io/pvc-protection"

@@ -457,8 +457,8 @@ metadata: {name: data}
 spec:
   accessModes: [ReadWriteOnce]
   capacity: {storage: 1Gi}
-  local: {path: /data}
-  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}}
+  local: {path: /writ/volumes/data}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [n1]}]}]}}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -8,6 +8,8 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // tolerance is how far from its target a metric may be without consequence.
@@ -100,7 +102,7 @@ func source(m autoscalingv2.MetricSpec) (corev1.ResourceName, string, autoscalin
 // request is what a pod, or one of its containers, asks for.
 func request(p *corev1.Pod, name corev1.ResourceName, container string) (float64, bool) {
 	sum := 0.0
-	for _, c := range p.Spec.Containers {
+	for _, c := range podstate.LongRunningContainers(&p.Spec) {
 		if container != "" && c.Name != container {
 			continue
 		}

@@ -69,14 +69,21 @@ func plan(in input) *decision {
 		on[name] = append(on[name], q)
 	}
 	spec := specFor(in.set)
+	// NoSchedule taints keep new pods away but do not evict running ones.
+	running := spec.DeepCopy()
+	running.Tolerations = append(running.Tolerations, corev1.Toleration{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule})
 	var places []*place
 	for _, n := range in.nodes {
 		pods := on[n.Name]
 		delete(on, n.Name)
 		if affinity.Refuse(n, spec) != "" {
-			if p.clear(pods) {
+			if len(pods) > 0 {
 				p.status.NumberMisscheduled++
 			}
+			if affinity.Refuse(n, running) == "" {
+				pods = slices.DeleteFunc(pods, func(q pod) bool { return q.Spec.NodeName != "" && !podstate.Ended(q.Pod) })
+			}
+			p.clear(pods)
 			continue
 		}
 		places = append(places, p.look(in, n.Name, pods))
@@ -99,14 +106,13 @@ func plan(in input) *decision {
 	return p
 }
 
-// clear removes pods that should not be; it reports whether there were any.
-func (p *decision) clear(pods []pod) bool {
+// clear deletes pods that do not belong on their node.
+func (p *decision) clear(pods []pod) {
 	for _, q := range pods {
 		if q.DeletionTimestamp == nil {
 			p.delete = append(p.delete, q)
 		}
 	}
-	return len(pods) > 0
 }
 
 // look finds out what a node that should have a pod has, and counts it. It

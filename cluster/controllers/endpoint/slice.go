@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // maxEndpoints is how many endpoints one slice holds, as in Kubernetes.
@@ -127,7 +128,7 @@ func targetPort(sp *corev1.ServicePort, p *corev1.Pod) (int32, bool) {
 		}
 		return sp.TargetPort.IntVal, true
 	}
-	for _, c := range p.Spec.Containers {
+	for _, c := range podstate.LongRunningContainers(&p.Spec) {
 		for _, cp := range c.Ports {
 			protocol := cp.Protocol
 			if protocol == "" {

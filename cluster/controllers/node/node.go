@@ -8,6 +8,10 @@
 // removed, so that their owners replace them. An agent that cannot renew its
 // lease for that long must have stopped its pods.
 //
+// NoExecute taints evict the pods that do not tolerate them. A not-ready or
+// unreachable node counts as having the taint of that name, so tolerationSeconds
+// can shorten or extend a pod's stay.
+//
 // Pods bound to a node that no longer exists are removed at once.
 package node
 
@@ -47,6 +51,9 @@ type reconciler struct {
 	Options
 	mu    sync.Mutex // guards heard
 	heard map[string]heartbeat
+	// exposed holds, by node, when each exposure was first seen. Only the one
+	// worker uses it.
+	exposed map[string]map[exposure]time.Time
 }
 
 // heartbeat is the last renewal seen of a node's lease.
@@ -61,7 +68,7 @@ func New(o Options) (*controller.Controller, error) {
 	if o.EvictAfter <= 0 {
 		o.EvictAfter = time.Minute
 	}
-	r := &reconciler{Options: o, heard: map[string]heartbeat{}}
+	r := &reconciler{Options: o, heard: map[string]heartbeat{}, exposed: map[string]map[exposure]time.Time{}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  o.Env,
@@ -78,8 +85,8 @@ func leaseToNode(_ context.Context, c controller.Change) []object.Key {
 	return []object.Key{api.Node.Key("", c.Object().Name())}
 }
 
-// bound names the node that a pod has just been bound to: it may be gone, or
-// silent already.
+// bound names the node that a pod has just been bound to or deleted from: it
+// may be gone, tainted or unreachable.
 func bound(_ context.Context, c controller.Change) []object.Key {
 	if c.New.IsZero() {
 		return nil
@@ -89,7 +96,7 @@ func bound(_ context.Context, c controller.Change) []object.Key {
 		return nil
 	}
 	if !c.Old.IsZero() {
-		if was, err := api.Decode[corev1.Pod](c.Old); err == nil && was.Spec.NodeName == p.Spec.NodeName {
+		if was, err := api.Decode[corev1.Pod](c.Old); err == nil && was.Spec.NodeName == p.Spec.NodeName && was.DeletionTimestamp.Equal(p.DeletionTimestamp) {
 			return nil
 		}
 	}
@@ -101,7 +108,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	o, err := r.Client.Get(ctx, k)
 	if apierrors.IsNotFound(err) {
 		r.forget(k.Name)
-		return controller.Result{}, r.evict(ctx, k.Name, "its node no longer exists")
+		return controller.Result{}, r.evict(ctx, k.Name, "its node no longer exists", func(object.Object) bool { return false })
 	}
 	if err != nil {
 		return controller.Result{}, err
@@ -115,16 +122,20 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 		return controller.Result{}, err
 	}
 	silent := r.Now().Sub(last)
+	next, err := r.evictIntolerant(ctx, n.Name, listEvictingTaints(n, silent >= duration))
+	if err != nil {
+		return controller.Result{}, err
+	}
 	if left := duration - silent; left > 0 {
-		return controller.Result{RequeueAfter: left}, nil
+		return controller.Result{RequeueAfter: min(left, next)}, nil
 	}
 	if err := r.silence(ctx, o, n); err != nil {
 		return controller.Result{}, err
 	}
 	if left := duration + r.EvictAfter - silent; left > 0 {
-		return controller.Result{RequeueAfter: left}, nil
+		return controller.Result{RequeueAfter: min(left, next)}, nil
 	}
-	return controller.Result{}, r.evict(ctx, k.Name, "its node has not been heard of for too long")
+	return controller.Result{RequeueAfter: next}, r.evict(ctx, k.Name, "its node has not been heard of for too long", r.staysOnLostNode)
 }
 
 // listen returns when the node was last heard of, by our clock, and how long
@@ -165,6 +176,7 @@ func (r *reconciler) forget(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.heard, name)
+	delete(r.exposed, name)
 }
 
 func readiness(s *corev1.NodeStatus) *corev1.NodeCondition {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -85,11 +86,12 @@ func unready(o object.Object, now metav1.Time) (api.Operation, bool, error) {
 
 // evict fails and removes the pods of a node that does not run them any more.
 // A failed pod has nothing left to stop, so it goes without its node's word.
-func (r *reconciler) evict(ctx context.Context, node, why string) error {
+func (r *reconciler) evict(ctx context.Context, node, why string, keep func(object.Object) bool) error {
 	pods, err := r.pods(ctx, node)
 	if err != nil {
 		return err
 	}
+	pods = slices.DeleteFunc(slices.Clone(pods), keep)
 	for len(pods) > 0 {
 		batch := pods[:min(len(pods), maxBatch)]
 		pods = pods[len(batch):]

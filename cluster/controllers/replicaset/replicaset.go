@@ -1,8 +1,10 @@
 // Package replicaset keeps as many pods as each ReplicaSet asks for, and each
 // ReplicationController, which is its ancestor and worked on as one.
 //
-// A ReplicaSet's pods are those that name it as controller by UID; labels play
-// no part, so nothing is ever adopted. All pods missing are created in one
+// A ReplicaSet's pods are those that name it as controller by UID. The registry
+// releases a relabelled pod, and nothing is ever adopted.
+//
+// All pods missing are created in one
 // transaction together with the status that counts them, and likewise deleted.
 // Pods that failed stay a while as evidence, and slow down their replacement:
 // the delay is worked out from them, so a restart of the server changes nothing.
@@ -12,12 +14,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -67,6 +71,7 @@ func decode(o object.Object) (*appsv1.ReplicaSet, error) {
 		return nil, err
 	}
 	rs := &appsv1.ReplicaSet{ObjectMeta: c.ObjectMeta, Spec: appsv1.ReplicaSetSpec{Replicas: c.Spec.Replicas, MinReadySeconds: c.Spec.MinReadySeconds}}
+	rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: c.Spec.Selector}
 	if c.Spec.Template != nil {
 		rs.Spec.Template = *c.Spec.Template
 	}
@@ -95,6 +100,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if err != nil {
 		return controller.Result{}, err
 	}
+	if released, err := r.releaseUnselected(ctx, rs, pods); err != nil || released {
+		return controller.Result{}, err // the pod changes trigger the next pass
+	}
 	now := r.Now()
 	p := plan(rs, pods, now)
 	ops, err := r.operations(o, rs, p)
@@ -113,6 +121,32 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 		return controller.Result{RequeueAfter: time.Nanosecond}, nil
 	}
 	return controller.Result{RequeueAfter: p.again}, nil
+}
+
+// releaseUnselected orphans the pods that the selector no longer matches, as
+// after a change to a ReplicationController's selector.
+func (r *reconciler) releaseUnselected(ctx context.Context, rs *appsv1.ReplicaSet, pods []pod) (bool, error) {
+	selector, err := metav1.LabelSelectorAsSelector(rs.Spec.Selector)
+	if err != nil || !selector.Matches(labels.Set(rs.Spec.Template.Labels)) {
+		return false, err // replacements would not match either
+	}
+	var ops []api.Operation
+	for _, p := range pods {
+		if len(ops) == maxBatch || selector.Matches(labels.Set(p.Labels)) {
+			continue
+		}
+		next := p.DeepCopy()
+		next.OwnerReferences = slices.DeleteFunc(next.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == rs.UID })
+		op, err := controller.UpdateOperation(api.Pod, next)
+		if err != nil {
+			return false, err
+		}
+		ops = append(ops, op)
+	}
+	if len(ops) > 0 {
+		_, err = r.Client.Transact(ctx, api.Transaction{Operations: ops})
+	}
+	return len(ops) > 0, err
 }
 
 // fewer creates the pods that nothing was wrong with, such as those that a quota

@@ -42,14 +42,16 @@ type reconciler struct {
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
+	r := &reconciler{env}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.StatefulSet},
 			{Kind: api.Pod, Map: controller.ToController(api.StatefulSet)},
+			{Kind: api.PersistentVolumeClaim, Map: r.mapRemoval},
 		},
-		Reconciler: &reconciler{env},
+		Reconciler: r,
 		Workers:    4,
 	})
 }
@@ -79,10 +81,15 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if in.pods, in.taken, err = r.pods(ctx, o); err != nil {
 		return controller.Result{}, err
 	}
+	claims, err := r.loadClaims(ctx, o, in)
+	if err != nil {
+		return controller.Result{}, err
+	}
 	p := plan(in)
+	p.create = slices.DeleteFunc(p.create, claims.hasDoomedClaim)
 	ops = append(ops, history.Forget(s.Spec.RevisionHistoryLimit, in.uses)...)
 	err = r.Commit(ctx, component, o, len(p.create), func(n int) ([]api.Operation, error) {
-		more, err := p.operations(o, n)
+		more, err := p.operations(o, claims, n)
 		return slices.Concat(ops, more), err
 	})
 	if err != nil {
@@ -124,13 +131,18 @@ func (r *reconciler) pods(ctx context.Context, o object.Object) (map[int]pod, ma
 func podName(set string, number int) string { return fmt.Sprintf("%s-%d", set, number) }
 
 // operations puts the decision into one transaction that creates n pods.
-func (p *decision) operations(o object.Object, n int) ([]api.Operation, error) {
-	var ops []api.Operation
+func (p *decision) operations(o object.Object, claims claimSet, n int) ([]api.Operation, error) {
+	ops, err := claims.operations(p.create[:n])
+	if err != nil {
+		return nil, err
+	}
 	for _, v := range p.delete {
 		ops = append(ops, controller.DeleteOperation(v.object))
 	}
 	for _, c := range p.create[:n] {
-		op, err := controller.CreateOperation(api.Pod, newPod(o, c))
+		pod := newPod(o, c)
+		addClaimVolumes(pod, claims.set.Spec.VolumeClaimTemplates)
+		op, err := controller.CreateOperation(api.Pod, pod)
 		if err != nil {
 			return nil, err
 		}

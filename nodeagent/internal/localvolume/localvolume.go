@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -126,15 +127,29 @@ func (m *Manager) reconcile(ctx context.Context, k object.Key) (controller.Resul
 	}
 	dir := filepath.Join(m.dir, v.Name)
 	if !volume.ShouldDelete(v) {
-		if ref := v.Spec.ClaimRef; ref != nil && isDiskFull(dir) {
-			m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeDiskFull",
-				fmt.Sprintf("the disk of claim %s/%s is full; free space on the file system of %s on node %s", ref.Namespace, ref.Name, dir, m.node))
+		if v.Spec.ClaimRef != nil && isDiskFull(dir) {
+			err = m.reportFullDisk(ctx, v.Spec.ClaimRef, dir)
 		}
-		return controller.Result{RequeueAfter: diskCheckInterval}, nil
+		return controller.Result{RequeueAfter: diskCheckInterval}, err
 	}
 	if err := removeDir(dir, string(v.UID)); err != nil {
 		m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeFailedDelete", err.Error())
 		return controller.Result{}, err
 	}
 	return controller.Result{}, m.setState(ctx, v, volume.StateDeleted)
+}
+
+// reportFullDisk records an Event on each pod that uses the claim.
+func (m *Manager) reportFullDisk(ctx context.Context, claim *corev1.ObjectReference, dir string) error {
+	pods, err := m.env.Client.List(ctx, api.Pod, api.ListOptions{Namespace: claim.Namespace, FieldSelector: "spec.nodeName=" + m.node})
+	if err != nil {
+		return err
+	}
+	for _, o := range pods.Items {
+		if p, err := api.Decode[corev1.Pod](o); err == nil && slices.Contains(volume.ClaimNames(&p.Spec), claim.Name) {
+			m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeDiskFull",
+				fmt.Sprintf("the disk of claim %s/%s is full; free space on the file system of %s on node %s", claim.Namespace, claim.Name, dir, m.node))
+		}
+	}
+	return nil
 }

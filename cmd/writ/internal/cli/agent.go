@@ -32,7 +32,7 @@ with it. It needs Linux, but no root and no daemon.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.name, "name", "", "the node's name (default: the host's)")
-	f.StringVar(&o.dir, "dir", "", "directory for what pods write (default: a temporary one)")
+	f.StringVar(&o.dir, "dir", "", "directory for what pods write (default: a temporary one, with persistent volumes in the user's state directory)")
 	f.StringVar(&o.images, "images", "", "the image store (default: the one of 'writ image')")
 	o.network.register(f)
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what the agent does")

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -61,7 +62,7 @@ func startLocal(ctx context.Context, o localOptions) (*local, error) {
 	if err != nil {
 		return nil, err
 	}
-	so := server.Options{Data: data, Listen: o.listen, Observe: o.observe, Version: buildVersion(), Logger: o.log}
+	so := server.Options{Data: data, Listen: o.listen, Observe: o.observe, LocalNode: nodeName(), Version: buildVersion(), Logger: o.log}
 	if err := (syncing{on: true, files: true}).beside(&so); err != nil {
 		return nil, err
 	}
@@ -90,8 +91,8 @@ func startLocal(ctx context.Context, o localOptions) (*local, error) {
 	joined := make(chan struct{})
 	l.agent = runPart(agentCtx, func(ctx context.Context) error {
 		return runAgent(ctx, agentConfig{
-			kubeconfig: s.NodeKubeconfig(), name: nodeName(), dir: filepath.Join(o.run.path, "node"),
-			images: o.images, log: o.log, joined: joined, network: o.network,
+			kubeconfig: s.NodeKubeconfig(), name: s.LocalNode(), dir: filepath.Join(o.run.path, "node"),
+			images: o.images, log: o.log, joined: joined, network: o.network, volumeDir: filepath.Join(data, "persistent-volumes"),
 		})
 	})
 	select {
@@ -207,7 +208,7 @@ func copyFile(from, to string) error {
 
 func nodeName() string {
 	if h, err := os.Hostname(); err == nil && h != "" {
-		return h
+		return strings.ToLower(h)
 	}
 	return "node"
 }

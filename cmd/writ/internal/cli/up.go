@@ -43,7 +43,7 @@ work with the running cluster.`,
 	}
 	o.src.register(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.data, "data", "", "keep the cluster's state in this directory (default: none is kept)")
+	f.StringVar(&o.data, "data", "", "keep the cluster's state and persistent volumes in this directory (default: none is kept)")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:0", "address to serve the API on (port 0: any free one)")
 	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
 	f.BoolVar(&o.untilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")

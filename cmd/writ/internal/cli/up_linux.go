@@ -53,6 +53,12 @@ func (a *app) up(ctx context.Context, dir string, o upOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	a.step("cluster", "%s  ready in %s", cluster.client.URL(), time.Since(begin).Round(time.Millisecond))
+	if o.data == "" {
+		a.step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
+	}
+	if remedy := sandbox.UserRemedy(); remedy != "" {
+		a.step("warning", "%s", remedy)
+	}
 	if o.observe {
 		a.step("observe", "undeclared connections are allowed and recorded; 'writ suggest' prints their declarations")
 		defer a.suggestAtExit(ctx, cluster.client)
