@@ -174,6 +174,9 @@ func (a *agent) run(ctx context.Context) error {
 	a.grants.changed, a.pods.changed = a.programs.poke, a.programs.poke
 
 	if err := a.node.register(ctx); err != nil {
+		if errors.Is(err, context.Canceled) {
+			return nil
+		}
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)

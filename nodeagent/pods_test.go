@@ -3,6 +3,7 @@
 package nodeagent
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
@@ -232,4 +234,19 @@ func TestPodAPICredentials(t *testing.T) {
 	c.awaitStatus(c.launch("unknown", spec+"serviceAccountName: absent"), "change serviceAccountName")
 	c.must(c.system.Delete(t.Context(), api.ServiceAccount.Key("default", "default"), ""))
 	c.running(c.launch("no-default", spec))
+}
+
+// stalledClient never completes a Create.
+type stalledClient struct{ api.Client }
+
+func (stalledClient) Create(ctx context.Context, o object.Object) (object.Object, error) {
+	<-ctx.Done()
+	return o, ctx.Err()
+}
+
+func TestStopDuringRegistration(t *testing.T) {
+	c := newCluster(t)
+	c.stop()
+	c.start(stalledClient{c.client()})
+	c.stop() // fails the test if Run returns an error
 }
