@@ -35,9 +35,9 @@ cluster/schedule:
 cluster/affinity:
 cluster/podstate:
 cluster/podsecurity:
-cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural
+cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume
 cluster/rbac: cluster/api cluster/object
-cluster/quota: cluster/api cluster/object
+cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
 cluster/disruption: cluster/api cluster/object
 cluster/expression:
 cluster/structural: cluster/expression cluster/api
@@ -52,29 +52,31 @@ cluster/consensus: cluster/store cluster/seal cluster/object
 cluster/auth: cluster/rbac
 cluster/client: cluster/api cluster/object
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
-cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object
+cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume
 cluster/agents: cluster/api cluster/object
-cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/h2 cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission
+cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/h2 cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume
 cluster/controller: cluster/api cluster/object
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object
 cluster/controllers/replicaset: cluster/controller cluster/podstate cluster/api cluster/object
 cluster/controllers/daemonset: cluster/controller cluster/revision cluster/affinity cluster/podstate cluster/api cluster/object
 cluster/controllers/statefulset: cluster/controller cluster/revision cluster/podstate cluster/api cluster/object
+cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume
 cluster/controllers/job: cluster/controller cluster/podstate cluster/api cluster/object
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
-cluster/controllers/endpoint: cluster/controller cluster/api cluster/object
+cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate
 cluster/controllers/gc: cluster/controller cluster/api cluster/object
 cluster/controllers/namespace: cluster/controller cluster/api cluster/object
 cluster/controllers/clusterrole: cluster/controller cluster/rbac cluster/api cluster/object
-cluster/controllers/autoscaler: cluster/controller cluster/api cluster/object
+cluster/controllers/autoscaler: cluster/controller cluster/api cluster/object cluster/podstate
 cluster/controllers/disruption: cluster/controller cluster/disruption cluster/api cluster/object
 cluster/controllers/quota: cluster/controller cluster/api cluster/object
-cluster/controllers/node: cluster/controller cluster/api cluster/object
+cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/affinity cluster/podstate
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object
-cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access
+cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage
 cluster/volume:
+cluster/internal/binding: cluster/api cluster/controller cluster/volume
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
 render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object cluster/admission
 render/cache: lang

@@ -92,7 +92,7 @@ cache: app.#App & {
 	name:  "cache"
 	image: "redis:7"
 	ports: redis: port: 6379
-	probes: {tcp: {}, period: 2}
+	probes: {tcp: port: "redis", period: 2}
 }
 
 // The password is here so that the example runs with one command. A real project
