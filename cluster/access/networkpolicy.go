@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // party is one end of a connection as NetworkPolicies see it: a pod, or what a
@@ -29,8 +30,8 @@ type party struct {
 func (r *resolver) newParty(namespace string, m metav1.ObjectMeta, spec *corev1.PodSpec, ip string) *party {
 	p := &party{namespace: namespace, labels: m.Labels}
 	p.ip, _ = netip.ParseAddr(ip)
-	for i := range spec.Containers {
-		p.ports = append(p.ports, spec.Containers[i].Ports...)
+	for _, c := range podstate.LongRunningContainers(spec) {
+		p.ports = append(p.ports, c.Ports...)
 	}
 	for _, x := range r.restrictions(namespace) {
 		if x.pods.Matches(p.labels) {

@@ -138,3 +138,13 @@ func TestClosedDependency(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicyNamesASidecarPort(t *testing.T) {
+	p := Resolve(state(t,
+		"Pod store-1-a: {spec: {initContainers: [{name: proxy, restartPolicy: Always, ports: [{name: db, containerPort: 7000}]}]}}",
+		"NetworkPolicy p: {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: p, namespace: d}, spec: {ingress: [{ports: [{port: db}]}]}}",
+	), "d")
+	if e := p.Edges[0]; e.Phase != Ready {
+		t.Errorf("%s: %s", e.Phase, e.Message)
+	}
+}

@@ -49,6 +49,7 @@ spec.ports[].targetPort
 spec.publishNotReadyAddresses
 spec.selector.*
 spec.sessionAffinity = None
+spec.trafficDistribution
 spec.type`,
 	refusals: []refusal{
 		{".spec.externalIPs", "", api.CodeUnsupported, "not supported by Writ: external IPs could take over other addresses", "use type NodePort"},

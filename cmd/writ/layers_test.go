@@ -27,7 +27,7 @@ cluster/object:
 cluster/api: cluster/object
 cluster/builtin:
 cluster/builtin/gen:
-cluster/access: cluster/api cluster/object
+cluster/access: cluster/api cluster/object cluster/podstate
 cluster/diff: cluster/object cluster/api
 cluster/ownership: cluster/builtin cluster/api cluster/object
 cluster/policy: cluster/expression cluster/api cluster/object

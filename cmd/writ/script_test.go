@@ -40,6 +40,9 @@ func runTests(m *testing.M) int {
 		binDir = dir
 		err = installWrit(dir)
 	}
+	if kubectl := os.Getenv("WRIT_KUBECTL"); kubectl != "" && err == nil {
+		err = os.Symlink(kubectl, filepath.Join(dir, "kubectl")) // for scripts that run it through PATH
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "install the command for the tests:", err)
 		return 1

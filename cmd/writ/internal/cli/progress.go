@@ -69,7 +69,7 @@ func (p *progress) update(news apply.Progress) {
 // event shows a warning, once.
 func (p *progress) event(o object.Object) {
 	e, err := api.Decode[corev1.Event](o)
-	if err != nil || e.Type != corev1.EventTypeWarning {
+	if err != nil || e.Type != corev1.EventTypeWarning || e.Reason == api.ReasonObserved {
 		return
 	}
 	text := fmt.Sprintf("%s/%s: %s: %s", e.InvolvedObject.Kind, e.InvolvedObject.Name, e.Reason, e.Message)
@@ -120,10 +120,10 @@ func (p *progress) line(k object.Key) string {
 	if s.State != converge.Done && s.Reason != "" && !strings.Contains(text, s.Reason) {
 		text = strings.TrimSpace(s.Reason + " " + text)
 	}
-	if len(text) > 100 {
+	if p.live && len(text) > 100 { // a wrapped line cannot be redrawn
 		text = text[:97] + "..."
 	}
-	return fmt.Sprintf("  %s %-28s %s", mark, k.Kind+"/"+k.Name, paint(p.color, dim, text))
+	return fmt.Sprintf("  %s %-28s %s", mark, k.Kind+"/"+k.Name, paint(p.color, dim, printable(text)))
 }
 
 // done leaves what is drawn on the screen.

@@ -114,6 +114,9 @@ func (a *app) deploy(ctx context.Context, c *client.Client, b *render.Bundle, o 
 	fmt.Fprintln(a.out)
 	plan.Print(a.out, a.color)
 	fmt.Fprintln(a.out)
+	if claims := plan.DeletedClaims(); len(claims) > 0 && !o.deleteClaims {
+		return fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
+	}
 	result, err := apply.Apply(ctx, c, plan, apply.CommitOptions{Bundle: b, AllowDeletes: -1})
 	if err != nil {
 		return o.src.locate(err)
