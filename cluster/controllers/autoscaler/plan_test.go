@@ -95,3 +95,24 @@ func TestPace(t *testing.T) {
 		t.Errorf("shrinks to %d though it may not", n)
 	}
 }
+
+func TestUtilizationCountsSidecarsButNotInitContainers(t *testing.T) {
+	samples := pods(100, 100)
+	for _, s := range samples {
+		oneCPU := s.Spec.Containers[0].Resources
+		s.Spec.InitContainers = []corev1.Container{
+			{Name: "init", Resources: oneCPU},
+			{Name: "sidecar", Resources: oneCPU, RestartPolicy: new(corev1.ContainerRestartPolicyAlways)},
+		}
+		s.usage["sidecar"] = corev1.ResourceList{"cpu": resource.MustParse("2")}
+	}
+	target := autoscalingv2.MetricTarget{AverageUtilization: new(int32(50))}
+	for want, m := range map[int32]autoscalingv2.MetricSpec{
+		6: {Resource: &autoscalingv2.ResourceMetricSource{Name: "cpu", Target: target}},
+		8: {ContainerResource: &autoscalingv2.ContainerResourceMetricSource{Name: "cpu", Container: "sidecar", Target: target}},
+	} {
+		if got, err := propose(m, samples, 2); err != nil || got.replicas != want {
+			t.Errorf("got %d replicas, %v; want %d", got.replicas, err, want)
+		}
+	}
+}
