@@ -178,3 +178,10 @@ func TestWarnings(t *testing.T) {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }
+
+func TestNegativeGracePeriodBecomesOneSecond(t *testing.T) {
+	pod := built(t, aPod, `spec: {terminationGracePeriodSeconds: -5}`).object
+	if got := literal(tree(pod.Tree()).sub("spec")["terminationGracePeriodSeconds"]); got != "1" {
+		t.Errorf("grace period is %s, want 1", got)
+	}
+}

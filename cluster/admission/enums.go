@@ -54,7 +54,7 @@ var enums = map[reflect.Type][]string{
 	reflect.TypeFor[corev1.TolerationOperator]():                       {"Exists", "Equal", "Lt", "Gt"},
 	reflect.TypeFor[appsv1.DeploymentStrategyType]():                   {"Recreate", "RollingUpdate"},
 	reflect.TypeFor[appsv1.DaemonSetUpdateStrategyType]():              {"RollingUpdate", "OnDelete"},
-	reflect.TypeFor[appsv1.StatefulSetUpdateStrategyType]():            {"RollingUpdate", "OnDelete"},
+	reflect.TypeFor[appsv1.StatefulSetUpdateStrategyType]():            {"RollingUpdate", "OnDelete", "Recreate"},
 	reflect.TypeFor[appsv1.PodManagementPolicyType]():                  {"OrderedReady", "Parallel"},
 	reflect.TypeFor[appsv1.PersistentVolumeClaimRetentionPolicyType](): {"Retain", "Delete"},
 	reflect.TypeFor[corev1.NodeSelectorOperator]():                     {"In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"},

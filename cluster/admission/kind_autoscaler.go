@@ -19,6 +19,7 @@ var autoscalerStrategy = strategy{
 			spec.init("metrics", []any{newCPUMetric(json.Number("80"))})
 		}
 	}),
+	written:  (*problems).rejectEmptyPolicies,
 	validate: typed((*problems).validateAutoscaler),
 	supported: `
 spec.behavior.scaleDown.policies[].*
@@ -104,15 +105,20 @@ func (p *problems) validateScalingRules(at string, s *autoscalingv2.HPAScalingRu
 		p.invalid(at+".stabilizationWindowSeconds", "must be 0 to %d, but is %d", maxStabilization, *w)
 	}
 	rejectEmpty(p, at+".selectPolicy", s.SelectPolicy)
-	if s.Policies != nil && len(s.Policies) == 0 {
-		p.required(at+".policies", "")
-	}
 	for i, x := range s.Policies {
 		path := api.IndexPath(at+".policies", i)
 		p.requireEnum(path+".type", string(x.Type), "Pods", "Percent")
 		p.atLeast(path+".value", int64(x.Value), 1)
 		if x.PeriodSeconds < 1 || x.PeriodSeconds > maxPeriod {
 			p.invalid(path+".periodSeconds", "must be 1 to %d, but is %d", maxPeriod, x.PeriodSeconds)
+		}
+	}
+}
+
+func (p *problems) rejectEmptyPolicies(t tree) {
+	for _, direction := range []string{"scaleUp", "scaleDown"} {
+		if list, ok := t.sub("spec").sub("behavior").sub(direction)["policies"].([]any); ok && len(list) == 0 {
+			p.required(".spec.behavior."+direction+".policies", "add a policy, or remove the field to use the defaults")
 		}
 	}
 }

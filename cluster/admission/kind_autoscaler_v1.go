@@ -33,17 +33,6 @@ func isAutoscalerV1(o object.Object) bool {
 	return o.Kind() == AutoscalerV1.Kind && o.APIVersion() == AutoscalerV1.APIVersion()
 }
 
-// ToStorageVersion converts a document of a served built-in version to the
-// version that is stored. It returns all other documents unchanged.
-func ToStorageVersion(o object.Object) (object.Object, error) {
-	if o.IsZero() || !isAutoscalerV1(o) {
-		return o, nil
-	}
-	t := o.Tree()
-	ConvertAutoscalerToV2(t)
-	return object.FromTree(t)
-}
-
 // ConvertAutoscalerToV2 converts a decoded autoscaling/v1 object in place.
 func ConvertAutoscalerToV2(document map[string]any) {
 	t := tree(document)

@@ -25,6 +25,7 @@ var endpointSliceStrategy = strategy{
 addressType = IPv4
 endpoints[].*
 ports[].*`,
+	restrict: typed((*problems).restrictEndpointPorts),
 }
 
 // The bounds on one EndpointSlice.
@@ -49,9 +50,6 @@ func (p *problems) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
 		}
 		names[name] = true
 		p.validateOptional(at+".name", name, validation.IsDNS1123Label)
-		if port.Port != nil {
-			p.portNumber(at+".port", int64(*port.Port))
-		}
 	}
 	for i, e := range s.Endpoints {
 		at := api.IndexPath(".endpoints", i)
@@ -67,6 +65,15 @@ func (p *problems) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
 			if !ok {
 				p.invalid(api.IndexPath(at+".addresses", j), "%q is not an address of type %s", a, s.AddressType)
 			}
+		}
+	}
+}
+
+// restrictEndpointPorts rejects numbers that Kubernetes stores but that no node can dial.
+func (p *problems) restrictEndpointPorts(s *discoveryv1.EndpointSlice) {
+	for i, port := range s.Ports {
+		if port.Port != nil {
+			p.portNumber(api.IndexPath(".ports", i)+".port", int64(*port.Port))
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (p *problems) validateLimits(at string, l corev1.LimitRangeItem) {
 				p.validateResourceName(path, string(name))
 			}
 			if low.Sign() < 0 {
-				p.invalid(path, "must not be negative, but is %s", low.String())
+				p.warnings = append(p.warnings, Problem{Code: api.CodeInvalid, Path: path, Message: low.String() + " is negative", Hint: "use 0 or more"})
 			}
 			for _, b := range order[i+1:] {
 				if high, ok := b.list[name]; ok && low.Cmp(high) > 0 {

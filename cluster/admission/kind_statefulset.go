@@ -37,7 +37,7 @@ spec.selector.*
 spec.serviceName
 spec.template.metadata.*
 spec.updateStrategy.rollingUpdate.partition
-spec.updateStrategy.type
+spec.updateStrategy.type = RollingUpdate OnDelete
 spec.volumeClaimTemplates[].apiVersion
 spec.volumeClaimTemplates[].kind
 spec.volumeClaimTemplates[].metadata.*

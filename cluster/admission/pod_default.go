@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"encoding/json"
 	"strings"
 )
 
@@ -13,6 +14,10 @@ func defaultTemplate(spec tree) {
 // defaultPod is for Pods only, not for templates.
 func defaultPod(spec tree) {
 	spec.init("enableServiceLinks", true)
+	grace, _ := spec["terminationGracePeriodSeconds"].(json.Number)
+	if seconds, _ := grace.Int64(); seconds < 0 {
+		spec["terminationGracePeriodSeconds"] = json.Number("1")
+	}
 	spec.fill("serviceAccountName", "default")
 	for _, list := range []string{"initContainers", "containers"} {
 		for _, c := range spec.list(list) {

@@ -38,8 +38,8 @@ func (p *podRules) validatePodSpec(at string) {
 	for i := range s.Containers {
 		p.validateContainer(api.IndexPath(at+".containers", i), &s.Containers[i])
 	}
-	if g := s.TerminationGracePeriodSeconds; g != nil {
-		p.atLeast(at+".terminationGracePeriodSeconds", *g, 0)
+	if g := s.TerminationGracePeriodSeconds; g != nil && *g < 0 {
+		p.warnings = append(p.warnings, Problem{Code: api.CodeInvalid, Path: at + ".terminationGracePeriodSeconds", Message: "a negative grace period is treated as 1 second", Hint: "use 0 or more"})
 	}
 	if d := s.ActiveDeadlineSeconds; d != nil {
 		p.atLeast(at+".activeDeadlineSeconds", *d, 1)

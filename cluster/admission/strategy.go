@@ -16,6 +16,8 @@ type strategy struct {
 	// plainFinalizers permits finalizers without a domain prefix.
 	plainFinalizers bool
 	defaults        func(tree)
+	// written holds Kubernetes' rules on what normalization erases, such as an empty list.
+	written func(*problems, tree)
 	// validate, update and status are Kubernetes' rules for an object, for an
 	// update and for a status update.
 	validate       rule
@@ -50,7 +52,7 @@ type (
 )
 
 var strategies = []*strategy{
-	&namespaceStrategy, &nodeStrategy, &leaseStrategy, &eventStrategy, &serviceAccountStrategy,
+	&namespaceStrategy, &nodeStrategy, &leaseStrategy, &eventStrategy, &eventsV1Strategy, &serviceAccountStrategy,
 	&configMapStrategy, &secretStrategy, &resourceQuotaStrategy, &limitRangeStrategy,
 	&podStrategy, &deploymentStrategy, &replicaSetStrategy, &daemonSetStrategy, &statefulSetStrategy,
 	&replicationControllerStrategy, &controllerRevisionStrategy, &jobStrategy, &cronJobStrategy,
@@ -74,6 +76,12 @@ func findStrategy(k api.Kind) *strategy {
 		}
 	}
 	return &genericStrategy
+}
+
+func (s *strategy) validateWritten(p *problems, t tree) {
+	if s.written != nil {
+		s.written(p, t)
+	}
 }
 
 // typed adapts a rule that takes the kind's Go type.

@@ -185,7 +185,7 @@ func (a *allow) walk(s *strategy, out *[]Problem, path, pattern string, v any) {
 			return
 		}
 		p := s.refuse(path, pattern, v)
-		if p.Hint == "remove it" && len(a.values) > 0 {
+		if p.Hint == "remove it"+orTargetKube && len(a.values) > 0 {
 			p.Hint = "use " + strings.Join(a.values, " or ") + ", or remove it"
 		}
 		*out = append(*out, p)
@@ -238,7 +238,7 @@ func (s *strategy) refuse(path, pattern string, v any) Problem {
 			return Problem{Code: r.code, Path: path, Message: r.message, Hint: r.hint}
 		}
 	}
-	return Problem{Code: api.CodeUnsupported, Path: path, Message: "not supported by Writ yet: " + what, Hint: "remove it"}
+	return Problem{Code: api.CodeUnsupported, Path: path, Message: "not supported by Writ yet: " + what, Hint: "remove it" + orTargetKube}
 }
 
 // refusal explains why a field, or one value of it, is unsupported.

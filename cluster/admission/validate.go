@@ -58,6 +58,14 @@ func ValidateForWrit(k api.Kind, new object.Object, tree map[string]any, old obj
 	return p.result()
 }
 
+// ValidateWritten reports the problems that normalization or conversion to the
+// storage version would hide. k is the kind in the document's own version.
+func ValidateWritten(k api.Kind, tree map[string]any) []Problem {
+	p := &problems{}
+	findStrategy(k).validateWritten(p, tree)
+	return p.list
+}
+
 func (p *problems) validateObject(k api.Kind, o object.Object, t tree) {
 	s := findStrategy(k)
 	if s != &genericStrategy {
@@ -67,6 +75,7 @@ func (p *problems) validateObject(k api.Kind, o object.Object, t tree) {
 		p.add(api.CodeInvalid, ".metadata.namespace", "remove it", "a %s has no namespace", k.Kind)
 	}
 	p.validateMetadata(k, s, o.Meta())
+	s.validateWritten(p, t)
 	if s.validate != nil {
 		s.validate(p, o, t)
 	}
@@ -85,6 +94,7 @@ func ValidateForKubernetes(k api.Kind, o object.Object) Result {
 	}
 	s := findStrategy(k)
 	p.validateMetadata(k, s, o.Meta())
+	s.validateWritten(p, t)
 	if s.validate == nil || slices.ContainsFunc(p.list, func(x Problem) bool { return x.Code == api.CodeType }) {
 		return p.result()
 	}
@@ -112,6 +122,12 @@ func RestorePaths(written object.Object, list []Problem) {
 	}
 	if isAutoscalerV1(written) {
 		moved[".spec.metrics[0].resource.target.averageUtilization"] = ".spec." + targetCPUField
+	}
+	if EventsV1.Is(written) {
+		for stored, name := range eventFieldNames {
+			moved["."+stored] = "." + name
+		}
+		moved[".involvedObject.namespace"] = ".regarding.namespace"
 	}
 	for i := range list {
 		list[i].Path = cmp.Or(moved[list[i].Path], list[i].Path)

@@ -72,6 +72,7 @@ func TestValidateWorkloads(t *testing.T) {
 		{"stateful set", aStatefulSet, ``, nil},
 		{"block claims", aStatefulSet, `spec: {volumeClaimTemplates: [{metadata: {name: v}, spec: {volumeMode: Block, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]}`, []string{unsupported + " .spec.volumeClaimTemplates[0].spec.volumeMode"}},
 		{"a claim that is mounted", aStatefulSet, `spec: {volumeClaimTemplates: [{metadata: {name: v}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}], template: {spec: {containers: [{name: a, image: a, volumeMounts: [{name: v, mountPath: /v}]}]}}}`, nil},
+		{"recreate", aStatefulSet, `spec: {updateStrategy: {type: Recreate}}`, []string{unsupported + " .spec.updateStrategy.type"}},
 		{"numbers", aStatefulSet, `spec: {replicas: -1, ordinals: {start: -1}, updateStrategy: {rollingUpdate: {partition: -1}}}`,
 			[]string{invalid + " .spec.replicas", invalid + " .spec.ordinals.start", invalid + " .spec.updateStrategy.rollingUpdate.partition"}},
 		{"its service", aStatefulSet, `spec: {serviceName: a.b}`, []string{invalid + " .spec.serviceName"}},

@@ -195,9 +195,14 @@ func (c *call) complete(tree map[string]any, k api.Kind) (changed bool, err erro
 	if changed, err = complete(tree, c.info, c.as(k)); err != nil || c.alias == nil {
 		return changed, err
 	}
-	if c.alias.GVK() == admission.AutoscalerV1.GVK() && c.info.query.Get("fieldValidation") == registry.Strict {
-		// After conversion, a field that only v2 has would pass.
+	if !c.alias.Stored.Custom && c.info.query.Get("fieldValidation") == registry.Strict {
+		// After conversion, a field that only the storage version has would pass.
 		if problems := admission.StrictTree(c.alias.Kind, tree); len(problems) > 0 {
+			return false, api.Invalid(c.alias.Kind, c.info.name, problems)
+		}
+	}
+	if c.info.verb == "create" {
+		if problems := admission.ValidateWritten(c.alias.Kind, tree); len(problems) > 0 {
 			return false, api.Invalid(c.alias.Kind, c.info.name, problems)
 		}
 	}

@@ -3,9 +3,6 @@ package registry
 import (
 	"slices"
 
-	eventsv1 "k8s.io/api/events/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -16,22 +13,12 @@ import (
 type Alias struct {
 	api.Kind
 	Stored api.Kind
-	// names are those of fields, by what they are in the stored form.
-	names map[string]string
-	// toStored and fromStored convert forms that differ in more than names.
+	// toStored and fromStored convert forms that differ in more than apiVersion.
 	toStored, fromStored func(map[string]any)
 }
 
 // EventAlias is what newer programs write of the same Events.
-var EventAlias = &Alias{
-	Kind: api.Kind{Group: eventsv1.GroupName, Version: "v1", Kind: "Event", Resource: "events", Singular: "event", ShortNames: []string{"ev"},
-		Namespaced: true, New: func() runtime.Object { return new(eventsv1.Event) }},
-	Stored: api.EventKind,
-	names: map[string]string{
-		"involvedObject": "regarding", "message": "note", "reportingComponent": "reportingController", "source": "deprecatedSource",
-		"firstTimestamp": "deprecatedFirstTimestamp", "lastTimestamp": "deprecatedLastTimestamp", "count": "deprecatedCount",
-	},
-}
+var EventAlias = &Alias{Kind: admission.EventsV1, Stored: api.EventKind, toStored: admission.ConvertEventToCore, fromStored: admission.ConvertEventFromCore}
 
 // Aliases are the other forms in which built-in kinds are served.
 var Aliases = []*Alias{
@@ -67,9 +54,6 @@ func (a *Alias) Out(o object.Object) object.Object {
 	if a.fromStored != nil {
 		a.fromStored(tree)
 	}
-	for stored, name := range a.names {
-		rename(tree, stored, name)
-	}
 	tree["apiVersion"] = a.APIVersion()
 	n, err := object.FromTree(tree)
 	if err != nil {
@@ -80,20 +64,12 @@ func (a *Alias) Out(o object.Object) object.Object {
 
 // In changes the tree of an object from this form to the stored one.
 func (a *Alias) In(tree map[string]any) {
-	for stored, name := range a.names {
-		rename(tree, name, stored)
+	named := tree["apiVersion"] == a.APIVersion()
+	// Events only rename fields, which also works on a part of a document.
+	if a.toStored != nil && (named || a == EventAlias) {
+		a.toStored(tree)
 	}
-	if tree["apiVersion"] == a.APIVersion() {
+	if named {
 		tree["apiVersion"] = a.Stored.APIVersion()
-		if a.toStored != nil {
-			a.toStored(tree)
-		}
-	}
-}
-
-func rename(tree map[string]any, from, to string) {
-	if e, ok := tree[from]; ok {
-		delete(tree, from)
-		tree[to] = e
 	}
 }

@@ -72,6 +72,9 @@ func (t *tx) shape(k api.Kind, o object.Object, validation string) (map[string]a
 	if k.Custom {
 		return t.shapeCustom(k, tree, validation)
 	}
+	if problems := admission.ValidateWritten(k, tree); len(problems) > 0 {
+		return nil, invalid(k, keyName(o), problems)
+	}
 	if !admission.Normal(k, tree) {
 		if err := t.strict(admission.Strict(k, o), validation); err != nil {
 			return nil, err

@@ -209,7 +209,7 @@ func (c *checker) list(s *Schema, at place, items []any) {
 	case ListMap:
 		c.keyed(s, at, items)
 	case ListSet:
-		c.set(at, items)
+		c.set(s, at, items)
 	}
 }
 
@@ -226,11 +226,7 @@ func (c *checker) keyed(s *Schema, at place, items []any) {
 			continue
 		}
 		if j, twice := first[key]; twice {
-			code := api.CodeDuplicate
-			if s.Repeatable {
-				code = CodeRepeated
-			}
-			c.add(code, at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", words, api.IndexPath(at.name, j)), "remove one, or give it another "+s.MapKeys[0])
+			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", words, api.IndexPath(at.name, j)), "remove one, or give it another "+s.MapKeys[0])
 			continue
 		}
 		first[key] = i
@@ -240,6 +236,13 @@ func (c *checker) keyed(s *Schema, at place, items []any) {
 // CodeRepeated is the code of a problem that the API only warns of: two
 // elements of a list with the same key, of which the later one wins.
 const CodeRepeated = "Repeated"
+
+func (s *Schema) duplicateCode() string {
+	if s.Repeatable {
+		return CodeRepeated
+	}
+	return api.CodeDuplicate
+}
 
 // keysOf returns an element's keys as one comparable text and in words. An
 // element without any of its keys has none.
@@ -264,12 +267,12 @@ func keysOf(s *Schema, m map[string]any) (key, words string, ok bool) {
 	return key, strings.Join(said, " and "), ok
 }
 
-func (c *checker) set(at place, items []any) {
+func (c *checker) set(s *Schema, at place, items []any) {
 	first := map[string]int{}
 	for i, item := range items {
 		key := canonical(item)
 		if j, twice := first[key]; twice {
-			c.add(api.CodeDuplicate, at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", describe(item), api.IndexPath(at.name, j)), "remove one")
+			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", describe(item), api.IndexPath(at.name, j)), "remove one")
 			continue
 		}
 		first[key] = i

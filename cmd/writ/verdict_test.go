@@ -157,7 +157,7 @@ func collectionPath(o object.Object) string {
 	if o.Group() == "" {
 		prefix = "/api/v1"
 	}
-	if k, _ := api.Lookup(o.Group(), o.Kind()); k.Namespaced {
+	if k, _ := api.Lookup(o.Group(), o.Kind()); k.Namespaced || o.Kind() == api.EventKind.Kind {
 		prefix += "/namespaces/default"
 	}
 	plural, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(o.APIVersion(), o.Kind()))

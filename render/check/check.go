@@ -178,10 +178,10 @@ func (c *gate) findings(list []Finding) {
 
 // served finds the kind of a document among those that Writ serves.
 func served(o object.Object) (api.Kind, bool) {
-	k, ok := api.Lookup(o.Group(), o.Kind())
-	if api.Autoscaler.Is(o) && o.APIVersion() == admission.AutoscalerV1.APIVersion() {
-		return admission.AutoscalerV1, true
+	if c, ok := admission.FindConversion(o); ok {
+		return c.Served, true
 	}
+	k, ok := api.Lookup(o.Group(), o.Kind())
 	return k, ok && k.APIVersion() == o.APIVersion()
 }
 

@@ -155,9 +155,12 @@ func admit(k api.Kind, o object.Object) Judgement {
 	if len(j.Problems) > 0 {
 		return j
 	}
-	if k.GVK() == admission.AutoscalerV1.GVK() {
-		k = api.Autoscaler
-		admission.ConvertAutoscalerToV2(tree)
+	if c, ok := admission.FindConversion(o); ok {
+		if j.Problems = admission.ValidateWritten(k, tree); len(j.Problems) > 0 {
+			return j
+		}
+		k = c.Stored
+		c.ToStored(tree)
 	}
 	admission.DefaultTree(k, tree)
 	full, err := object.FromTree(tree)

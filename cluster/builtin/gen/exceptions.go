@@ -59,7 +59,7 @@ var requirements = map[string]bool{
 	"core/v1.Sysctl.Value":                       false,
 }
 
-// repeatable are the keyed lists in which the API server only warns of two
+// repeatable are the keyed lists and sets in which the API server accepts two
 // elements with the same key.
 var repeatable = map[string]bool{
 	"core/v1.Container.Env":                   true,
@@ -69,5 +69,6 @@ var repeatable = map[string]bool{
 	"core/v1.PodSpec.ImagePullSecrets":        true,
 	"core/v1.PodSpec.HostAliases":             true,
 	"core/v1.ServiceAccount.ImagePullSecrets": true,
+	"discovery/v1.Endpoint.Addresses":         true,
 	"core/v1.ServiceAccount.Secrets":          true,
 }
