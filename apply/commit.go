@@ -114,7 +114,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 func prepare(ctx context.Context, c api.Client, p *Plan, o CommitOptions, transaction string) (cm *commit, err error) {
 	kinds := newKinds(c, p.documents)
 	if o.Bundle != nil {
-		if o.Bundle, err = kinds.place(ctx, o.Bundle, p.Namespace); err != nil {
+		if o.Bundle, err = kinds.place(ctx, o.Bundle, p.Namespace, p.Target); err != nil {
 			return nil, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -81,7 +82,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	kinds := newKinds(c, documentsOf(b))
-	if b, err = kinds.place(ctx, b, o.Namespace); err != nil {
+	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
 		return nil, err
 	}
 	p := &planner{client: c, kinds: kinds, live: newReader(c, kinds), bundle: b, options: o, release: r, sealer: secret.NewSealer(), others: map[object.Key]*handover{}}
@@ -102,6 +103,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	}
 	if err := p.prune(ctx); err != nil {
 		return nil, err
+	}
+	if o.Target != Kube { // which has stages instead
+		moveClassesFirst(p.items)
 	}
 	if err := p.rehearse(ctx); err != nil {
 		return nil, err
@@ -206,7 +210,8 @@ func (p *planner) documents(ctx context.Context) error {
 		it.live, it.previous = live, p.release.previous[k]
 		if !live.IsZero() && !p.release.holds(live) {
 			if !p.options.Adopt {
-				refuse("APPLY004", "exists already, and is not of this release"+madeBy(live), "--adopt takes it over; else give it another name, or delete it")
+				message, hint := p.describeCollision(live)
+				refuse("APPLY004", message, hint)
 				continue
 			}
 			if it.Why = "exists already; the release takes it over"; holder != nil {
@@ -228,6 +233,15 @@ func (p *planner) documents(ctx context.Context) error {
 		p.items = append(p.items, it)
 	}
 	return errs.Err()
+}
+
+// describeCollision explains that a document names an object outside the release.
+func (p *planner) describeCollision(live object.Object) (message, hint string) {
+	if p.options.Target != Kube && live.Key() == api.StorageClass.Key("", volume.DefaultClass) {
+		return "has the name of Writ's built-in StorageClass",
+			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: " + volume.Provisioner
+	}
+	return "exists already, and is not of this release" + madeBy(live), "--adopt takes it over; else give it another name, or delete it"
 }
 
 // madeBy says by whom an object was made, as far as it tells.

@@ -228,3 +228,15 @@ func vary(r *rand.Rand, v any, depth int) any {
 var respelled = map[string]any{
 	"100m": "0.1", "0.1": "100m", "250m": "0.25", "500m": "0.5", "1000m": json.Number("1"), "1": "1000m", "64Mi": "65536Ki", "128Mi": "134217728", "1Gi": "1024Mi", "1024Mi": "1Gi",
 }
+
+func TestEventsGroupConverges(t *testing.T) {
+	w := newWorld(t)
+	b := bundle(t, `{"apiVersion":"events.k8s.io/v1","kind":"Event","metadata":{"name":"a"},"eventTime":"2026-01-01T00:00:00.000000Z","note":"deployed"}`)
+	w.apply(b)
+	if got := w.get(api.EventKind.Key("default", "a")).Tree()["message"]; got != "deployed" {
+		t.Errorf("message is %v", got)
+	}
+	if !w.plan(b).Empty() {
+		t.Error("the next plan is not empty")
+	}
+}

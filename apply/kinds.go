@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -111,7 +112,8 @@ func (p *Plan) documents(yield func(object.Object) bool) {
 
 // place gives documents that name no namespace the release's, and takes it from those
 // whose kind has none, where render could not know that: of the others it does.
-func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string) (_ *render.Bundle, err error) {
+// For Writ it also converts Events to the core group, which their keys have in the store.
+func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string, target Target) (_ *render.Bundle, err error) {
 	out := *b
 	out.Documents = slices.Clone(b.Documents)
 	outside := false
@@ -136,6 +138,13 @@ func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string) (
 		}
 		if out.Documents[i].Object, err = object.FromTree(tree); err != nil {
 			return nil, err
+		}
+	}
+	for i, d := range out.Documents {
+		if target != Kube && admission.EventsV1.Is(d.Object) {
+			if out.Documents[i].Object, err = admission.ToStorageVersion(d.Object); err != nil {
+				return nil, err
+			}
 		}
 	}
 	if outside {

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -68,11 +70,22 @@ func (e *WaitError) Diagnostic(message string) diag.Diagnostic {
 // gone.
 type Goal struct {
 	Done, Gone []object.Key
+	// Since is the cluster revision up to which Events belong to earlier runs.
+	// Those about pods are dropped, as a pod's status has the current cause. The
+	// others may be the only explanation, and are reported after a delay if
+	// their object is still not done.
+	Since uint64
 }
+
+// earlierEventDelay is how long Events up to Goal.Since are held back.
+const earlierEventDelay = 10 * time.Second
 
 // Goal returns what the cluster has to come to when p is applied.
 func (p *Plan) Goal() Goal {
 	var g Goal
+	if p.Target != Kube { // where Events may have revisions of their own
+		g.Since = p.Revision
+	}
 	for _, o := range p.Objects {
 		switch o.Action {
 		case Delete:
@@ -115,12 +128,14 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 	defer f.wait()
 	defer cancel()
 
-	w := &waiter{objects: objects, gone: goal.Gone, progress: progress, last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}}
-	unread := len(kinds)
+	w := &waiter{objects: objects, gone: goal.Gone, since: goal.Since, progress: progress, last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}}
+	unread, overdue := len(kinds), time.After(earlierEventDelay)
 	for {
 		select {
 		case <-ctx.Done():
 			return w.pending(ctx.Err())
+		case <-overdue:
+			w.events = append(w.events, w.earlier...)
 		case n := <-f.news:
 			if n.err != nil {
 				return n.err
@@ -178,6 +193,17 @@ type waiter struct {
 	seen     map[object.Key]object.Object
 	// events are those not told yet.
 	events []object.Object
+	// earlier are the Events up to revision since that are held back.
+	earlier []object.Object
+	since   uint64
+}
+
+func (w *waiter) queueEvent(o object.Object) {
+	if revision, err := strconv.ParseUint(o.Meta().ResourceVersion, 10, 64); err != nil || revision > w.since {
+		w.events = append(w.events, o)
+	} else if e, err := api.Decode[corev1.Event](o); err == nil && e.InvolvedObject.Kind != api.Pod.Kind {
+		w.earlier = append(w.earlier, o)
+	}
 }
 
 // take updates what has been seen.
@@ -194,7 +220,7 @@ func (w *waiter) take(n news) {
 		case e.Object.IsZero():
 		case e.Object.Kind() == api.EventKind.Kind && e.Object.Group() == "":
 			if e.Type != api.Deleted && !n.again {
-				w.events = append(w.events, e.Object)
+				w.queueEvent(e.Object)
 			}
 		case e.Type == api.Deleted:
 			delete(w.seen, e.Object.Key())

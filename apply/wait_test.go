@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/writ-dev/writ/apply"
@@ -158,4 +159,33 @@ func TestWaitUntilGone(t *testing.T) {
 	if got := strings.Join(states, ", "); got != "is being deleted, gone" {
 		t.Errorf("progress is %q", got)
 	}
+}
+
+func TestWaitDoesNotReplayEarlierEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		b := bundle(t, deployment("a", "web:1", ""), `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{"name":"c","image":"web:1"}]}}`)
+		warn := func(name string, k api.Kind) {
+			w.create(fmt.Sprintf(`{"apiVersion":"v1","kind":"Event","metadata":{"name":%q},"type":"Warning",
+				"involvedObject":{"apiVersion":%q,"kind":%q,"namespace":"default","name":"a"}}`, name, k.APIVersion(), k.Kind))
+		}
+		w.apply(b)
+		warn("old-pod", api.Pod)
+		warn("old-deployment", api.Deployment)
+		goal := w.apply(b).Goal()
+		warn("new-pod", api.Pod)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var events []string
+		start := time.Now()
+		err := apply.Wait(ctx, w.user, goal, func(p apply.Progress) {
+			if !p.Event.IsZero() {
+				events = append(events, fmt.Sprint(p.Event.Name(), " ", time.Since(start)))
+			}
+		})
+		if got, want := strings.Join(events, ", "), "new-pod 0s, old-deployment 10s"; got != want || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	})
 }

@@ -52,6 +52,7 @@ func newWork(c *Cluster, ops []api.Operation) *work {
 const (
 	defineStage = iota
 	namespaceStage
+	classStage
 	baseStage
 	workStage
 	gateStage
@@ -62,7 +63,7 @@ const (
 // base are the kinds that workloads need to start.
 var base = []string{
 	"ClusterRole", "ClusterRoleBinding", "ConfigMap", "IngressClass", "LimitRange", "NetworkPolicy", "PersistentVolume", "PersistentVolumeClaim",
-	"PriorityClass", "ResourceQuota", "Role", "RoleBinding", "RuntimeClass", "Secret", "Service", "ServiceAccount", "StorageClass",
+	"PriorityClass", "ResourceQuota", "Role", "RoleBinding", "RuntimeClass", "Secret", "Service", "ServiceAccount",
 }
 
 // stage is when operation i has its turn. Both halves of a replacement are done
@@ -77,6 +78,8 @@ func (w *work) stage(i int) int {
 		return defineStage
 	case group == "" && o.Kind() == api.Namespace.Kind:
 		return namespaceStage
+	case api.StorageClass.Is(o):
+		return classStage // a claim gets the default class when it is created
 	case group == "admissionregistration.k8s.io" || group == "apiregistration.k8s.io":
 		return gateStage // it may refuse everything until its workload runs
 	case slices.Contains(base, o.Kind()) && (group == "" || strings.HasSuffix(group, ".k8s.io")):
