@@ -15,7 +15,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -237,9 +236,9 @@ func (p *planner) documents(ctx context.Context) error {
 
 // describeCollision explains that a document names an object outside the release.
 func (p *planner) describeCollision(live object.Object) (message, hint string) {
-	if p.options.Target != Kube && live.Key() == api.StorageClass.Key("", volume.DefaultClass) {
+	if p.options.Target != Kube && admission.IsBuiltInStorageClass(live) {
 		return "has the name of Writ's built-in StorageClass",
-			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: " + volume.Provisioner
+			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
 	}
 	return "exists already, and is not of this release" + madeBy(live), "--adopt takes it over; else give it another name, or delete it"
 }

@@ -7,6 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 var storageClassStrategy = strategy{
@@ -35,4 +37,9 @@ parameters.*
 provisioner
 reclaimPolicy
 volumeBindingMode`,
+}
+
+// IsBuiltInStorageClass reports whether o has the name of the class that the server creates.
+func IsBuiltInStorageClass(o object.Object) bool {
+	return api.StorageClass.Is(o) && o.Name() == volume.DefaultClass
 }

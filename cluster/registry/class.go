@@ -8,8 +8,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/volume"
 )
 
 const (
@@ -42,7 +42,7 @@ func (t *tx) findDefaultClass(k api.Kind, annotation string) string {
 	for o := range (view{t}).List(k.Group, k.Kind, "") {
 		switch m := o.Meta(); {
 		case m.Annotations[annotation] != "true":
-		case api.StorageClass.Is(o) && m.Name == volume.DefaultClass:
+		case admission.IsBuiltInStorageClass(o):
 			name = cmp.Or(name, m.Name) // the built-in class yields to any other default
 		case m.CreationTimestamp > created:
 			name, created = m.Name, m.CreationTimestamp
