@@ -71,9 +71,9 @@ func (e *WaitError) Diagnostic(message string) diag.Diagnostic {
 type Goal struct {
 	Done, Gone []object.Key
 	// Since is the cluster revision up to which Events belong to earlier runs.
-	// Those about pods are dropped, as a pod's status has the current cause. The
-	// others may be the only explanation, and are reported after a delay if
-	// their object is still not done.
+	// One is reported if its object's status still has its message. Otherwise it
+	// is dropped if it is about a pod, whose status has the current cause, or else
+	// reported after a delay, since it may be the only explanation.
 	Since uint64
 }
 
@@ -135,7 +135,7 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 		case <-ctx.Done():
 			return w.pending(ctx.Err())
 		case <-overdue:
-			w.events = append(w.events, w.earlier...)
+			w.overdue = true
 		case n := <-f.news:
 			if n.err != nil {
 				return n.err
@@ -193,17 +193,15 @@ type waiter struct {
 	seen     map[object.Key]object.Object
 	// events are those not told yet.
 	events []object.Object
-	// earlier are the Events up to revision since that are held back.
-	earlier []object.Object
+	// since is Goal.Since. overdue is set once earlierEventDelay has passed.
 	since   uint64
+	overdue bool
 }
 
-func (w *waiter) queueEvent(o object.Object) {
-	if revision, err := strconv.ParseUint(o.Meta().ResourceVersion, 10, 64); err != nil || revision > w.since {
-		w.events = append(w.events, o)
-	} else if e, err := api.Decode[corev1.Event](o); err == nil && e.InvolvedObject.Kind != api.Pod.Kind {
-		w.earlier = append(w.earlier, o)
-	}
+// isStale reports whether e is from an earlier run and k's status does not confirm it.
+func (w *waiter) isStale(e *corev1.Event, k object.Key) bool {
+	revision, err := strconv.ParseUint(e.ResourceVersion, 10, 64)
+	return err == nil && revision <= w.since && !strings.Contains(w.last[k].Message, e.Message)
 }
 
 // take updates what has been seen.
@@ -220,7 +218,7 @@ func (w *waiter) take(n news) {
 		case e.Object.IsZero():
 		case e.Object.Kind() == api.EventKind.Kind && e.Object.Group() == "":
 			if e.Type != api.Deleted && !n.again {
-				w.queueEvent(e.Object)
+				w.events = append(w.events, e.Object)
 			}
 		case e.Type == api.Deleted:
 			delete(w.seen, e.Object.Key())
@@ -270,6 +268,7 @@ func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 // tell passes events on that are about an object waited for that is not done,
 // or about something below it.
 func (w *waiter) tell() {
+	var held []object.Object
 	for _, o := range w.events {
 		e, err := api.Decode[corev1.Event](o)
 		if err != nil {
@@ -279,9 +278,15 @@ func (w *waiter) tell() {
 		if !ok || w.last[k].State == converge.Done {
 			continue
 		}
-		w.progress(Progress{Key: k, Status: w.last[k], Event: o})
+		switch stale := w.isStale(e, k); {
+		case stale && e.InvolvedObject.Kind == api.Pod.Kind:
+		case stale && !w.overdue:
+			held = append(held, o)
+		default:
+			w.progress(Progress{Key: k, Status: w.last[k], Event: o})
+		}
 	}
-	w.events = nil
+	w.events = held
 }
 
 // about finds the object waited for that a reference is to, or is below.

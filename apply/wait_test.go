@@ -166,7 +166,7 @@ func TestWaitDoesNotReplayEarlierEvents(t *testing.T) {
 		w := newWorld(t)
 		b := bundle(t, deployment("a", "web:1", ""), `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{"name":"c","image":"web:1"}]}}`)
 		warn := func(name string, k api.Kind) {
-			w.create(fmt.Sprintf(`{"apiVersion":"v1","kind":"Event","metadata":{"name":%q},"type":"Warning",
+			w.create(fmt.Sprintf(`{"apiVersion":"v1","kind":"Event","metadata":{"name":%q},"message":"disk full","type":"Warning",
 				"involvedObject":{"apiVersion":%q,"kind":%q,"namespace":"default","name":"a"}}`, name, k.APIVersion(), k.Kind))
 		}
 		w.apply(b)
