@@ -23,7 +23,7 @@ func TestGRPC(t *testing.T) {
 	healthpb.RegisterHealthServer(server, status)
 	go server.Serve(l)
 	defer server.Stop()
-	for service, want := range map[string]string{"": "<nil>", "down": "NOT_SERVING", "unsure": "UNKNOWN", "absent": "status 5: unknown service"} {
+	for service, want := range map[string]string{"": "<nil>", "down": "NOT_SERVING", "unsure": "UNKNOWN", "absent": "status NotFound: unknown service"} {
 		p := &corev1.Probe{TimeoutSeconds: 60}
 		p.GRPC = &corev1.GRPCAction{Port: int32(l.Addr().(*net.TCPAddr).Port), Service: &service}
 		if err := Check(t.Context(), p, Target{IP: "127.0.0.1", Dial: new(net.Dialer).DialContext}); !strings.Contains(fmt.Sprint(err), want) {
@@ -32,11 +32,15 @@ func TestGRPC(t *testing.T) {
 	}
 }
 
-func FuzzParseHealthResponse(f *testing.F) {
-	f.Add([]byte{0, 0, 0, 0, 2, 8, 1})
-	f.Fuzz(func(t *testing.T, body []byte) {
-		if parseHealthResponse(body) == nil && len(body) < grpcPrefix+2 {
-			t.Errorf("%x is too short to say SERVING", body)
-		}
-	})
+func TestGRPCTimeout(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	p := &corev1.Probe{}
+	p.GRPC = &corev1.GRPCAction{Port: int32(l.Addr().(*net.TCPAddr).Port)}
+	if err := Check(t.Context(), p, Target{IP: "127.0.0.1", Dial: new(net.Dialer).DialContext}); fmt.Sprint(err) != "no answer within 1s" {
+		t.Errorf("got %v, want a timeout", err)
+	}
 }
