@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -28,6 +29,7 @@ import (
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
@@ -83,7 +85,8 @@ func runAll(m *testing.M) (code int, err error) {
 		return code, nil
 	}
 	fmt.Println("once more as nobody:")
-	if err := asNobody(); err != nil {
+	args := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(a string) bool { return hasPrefixAny(a, "-test.testlogfile", "-test.coverprofile=") })
+	if err := asNobody(os.Stdout, args...); err != nil {
 		return 1, err
 	}
 	return code, nil
@@ -96,9 +99,12 @@ func realRoot() bool {
 }
 
 // asNobody runs this program as a user without rights, on copies of its own.
-func asNobody() error {
+func asNobody(out io.Writer, args ...string) error {
 	const nobody = 65534
-	home := filepath.Join(scratch, "nobody")
+	home, err := os.MkdirTemp(scratch, "nobody")
+	if err != nil {
+		return err
+	}
 	program := filepath.Join(home, "agent.test")
 	self, err := os.ReadFile("/proc/self/exe")
 	if err != nil {
@@ -115,17 +121,27 @@ func asNobody() error {
 			return err
 		}
 	}
-	var args []string
-	for _, a := range os.Args[1:] {
-		if a != "-test.testlogfile" && !hasPrefixAny(a, "-test.testlogfile=", "-test.coverprofile=") {
-			args = append(args, a)
-		}
-	}
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = home, os.Stdout, os.Stderr
+	cmd.Dir, cmd.Stdout, cmd.Stderr = home, out, out
 	cmd.Env = []string{scratchEnv + "=" + home, "TMPDIR=" + filepath.Join(home, "tmp"), "PATH=" + os.Getenv("PATH")}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	return cmd.Run()
+}
+
+// enterMountNamespace runs the test again in a private mount namespace, and
+// reports whether the caller is that second run.
+func enterMountNamespace(t *testing.T) bool {
+	const env = "WRIT_AGENT_TEST_MOUNTS"
+	if os.Getenv(env) != "" {
+		return true
+	}
+	cmd := exec.CommandContext(t.Context(), "/proc/self/exe", "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), env+"=1", scratchEnv+"="+scratch)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return false
 }
 
 func hasPrefixAny(s string, prefixes ...string) bool {
@@ -147,6 +163,9 @@ type cluster struct {
 	ca       *auth.Authority
 	dir      string
 	stop     func()
+	// imageDir and plainRuntime, which hides runtime.Engine, apply at the next start.
+	imageDir     string
+	plainRuntime bool
 }
 
 const nodeName = "n1"
@@ -158,7 +177,7 @@ func newCluster(t testing.TB) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{t: t, registry: r, system: r.As(registry.System), dir: t.TempDir()}
+	c := &cluster{t: t, registry: r, system: r.As(registry.System), dir: t.TempDir(), imageDir: filepath.Join(scratch, "images")}
 	if c.creds, err = auth.Open(auth.Options{Dir: t.TempDir()}); err != nil {
 		t.Fatal(err)
 	}
@@ -178,13 +197,17 @@ func (c *cluster) client() api.Client {
 // start starts the agent; c.stop ends it and checks that it ends well.
 func (c *cluster) start(client api.Client) {
 	c.t.Helper()
-	images, err := image.Open(filepath.Join(scratch, "images"))
+	images, err := image.Open(c.imageDir)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	rt, err := sandbox.New(sandbox.Options{Dir: filepath.Join(c.dir, "run"), Images: images})
 	if err != nil {
 		c.t.Fatal(err)
+	}
+	var offered runtime.Runtime = rt
+	if c.plainRuntime {
+		offered = struct{ runtime.Runtime }{rt}
 	}
 	pair, err := c.ca.Issue(auth.Subject{Name: "system:node:" + nodeName, Groups: []string{"system:nodes"}, Hosts: []string{"127.0.0.1"}})
 	if err != nil {
@@ -198,7 +221,7 @@ func (c *cluster) start(client api.Client) {
 	done := make(chan error, 1)
 	go func() {
 		done <- Run(ctx, Options{
-			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: rt, Dir: filepath.Join(c.dir, "agent"),
+			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: offered, Dir: filepath.Join(c.dir, "agent"),
 			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()},
 		})
 	}()

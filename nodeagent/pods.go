@@ -14,7 +14,6 @@ import (
 	"github.com/writ-dev/writ/nodeagent/dns"
 	"github.com/writ-dev/writ/nodeagent/network"
 	"github.com/writ-dev/writ/nodeagent/pod"
-	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
 // podSet is the pods bound to this node, each with its worker.
@@ -47,9 +46,7 @@ func (s *podSet) run(ctx context.Context) error {
 	s.mu.Lock()
 	s.ctx = ctx
 	s.mu.Unlock()
-	if engine, ok := s.a.o.Runtime.(runtime.Engine); ok {
-		s.workers.Go(func() { s.collectImages(ctx, engine) })
-	}
+	s.workers.Go(func() { s.collectImages(ctx) })
 	err := s.a.follow(ctx, api.Pod, api.ListOptions{FieldSelector: "spec.nodeName=" + s.a.o.Name}, s)
 	s.workers.Wait()
 	return err
@@ -193,7 +190,8 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		Claim: func(ctx context.Context, name string) (string, error) {
 			return a.volumes.ClaimDir(ctx, p.Namespace, name)
 		},
-		Tokens: tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
+		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
+		Tokens:     tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Report: h.status.set,
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})

@@ -5,8 +5,13 @@ package nodeagent
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
@@ -148,9 +153,31 @@ containers:
   volumeMounts: [{name: data, mountPath: /data, subPath: a/b}, {name: keys, mountPath: /keys}]`)
 	if remedy := sandbox.UserRemedy(); remedy != "" {
 		c.awaitStatus(p, remedy)
-		return
+		t.Skip("the rest needs subordinate IDs")
 	}
 	c.awaitLog(p, "/data/f -rw-r--r-- 2000", "/keys/b -r--r----- 2000", "=two", "1001 2000 3000")
+}
+
+func TestPodFSGroupWithSubordinateIDs(t *testing.T) {
+	if _, err := exec.LookPath("newuidmap"); err != nil || !realRoot() {
+		t.Skip("needs root and newuidmap")
+	}
+	if !enterMountNamespace(t) {
+		return
+	}
+	ranges := filepath.Join(t.TempDir(), "subid")
+	if err := os.WriteFile(ranges, []byte("nobody:300000:65536\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, target := range []string{"/etc/subuid", "/etc/subgid"} {
+		if err := syscall.Mount(ranges, target, "", syscall.MS_BIND, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var out strings.Builder
+	if err := asNobody(&out, "-test.v", "-test.run=^TestPodFSGroup$"); err != nil || !strings.Contains(out.String(), "--- PASS: TestPodFSGroup ") {
+		t.Fatalf("%v\n%s", err, &out)
+	}
 }
 
 func TestPodSubPathStaysInVolume(t *testing.T) {
@@ -198,6 +225,63 @@ containers:
 - {name: main, args: [do, append /data/f main-, append /dev/termination-log bye], volumeMounts: [{name: data, mountPath: /data}]}`)
 	c.awaitStatus(p, "Phase:Succeeded", "Message:bye")
 	c.awaitLog(p, "got user defined signal 1", "=post-main-pre")
+}
+
+func TestPodHTTPHooks(t *testing.T) {
+	c := newCluster(t)
+	// The sidecar listens before the first hook and after the last.
+	const sidecar = `
+restartPolicy: Never
+initContainers: [{name: app, restartPolicy: Always, args: [serve], startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 60}}]`
+	p := c.launch("web", sidecar+`
+containers:
+- name: main
+  args: [do, append /tmp/up x, wait]
+  ports: [{name: web, containerPort: 8080}]
+  startupProbe: {exec: {command: [APP, do, cat /tmp/up]}, timeoutSeconds: 30}
+  livenessProbe: {tcpSocket: {port: 1}, failureThreshold: 1, periodSeconds: 1}
+  lifecycle:
+    postStart: {httpGet: {port: web, path: "/print?text=post"}}
+    preStop: {httpGet: {port: 8080, path: "/print?text=pre"}}`)
+	c.awaitLog(p, "post\npre\n")
+	c.awaitStatus(c.launch("refused", `
+restartPolicy: Never
+terminationGracePeriodSeconds: 1
+containers: [{name: app, args: [serve], lifecycle: {postStart: {httpGet: {port: 1}}}}]`), "Phase:Failed")
+}
+
+func TestPodSleepHooks(t *testing.T) {
+	c := newCluster(t)
+	begun := time.Now()
+	p := c.running(c.launch("web", `
+terminationGracePeriodSeconds: 600
+containers: [{name: app, args: [do, wait, wait], lifecycle: {postStart: {sleep: {seconds: 1}}, preStop: {sleep: {seconds: 2}}}}]`))
+	if took := time.Since(begun); took < time.Second {
+		t.Errorf("running after %v, before postStart ended", took)
+	}
+	c.awaitLog(p, "waiting")
+	begun = time.Now()
+	c.must(c.system.Delete(t.Context(), api.Pod.Key(p.Namespace, p.Name), ""))
+	c.awaitLog(p, "got terminated")
+	if took := time.Since(begun); took < 2*time.Second {
+		t.Errorf("signaled after %v, before preStop ended", took)
+	}
+}
+
+func TestPodOnRuntimeWithoutEngine(t *testing.T) {
+	c := newCluster(t)
+	c.stop()
+	c.plainRuntime = true
+	c.start(c.client())
+	c.createYAML(api.ConfigMap, "conf", "data: {a: one}")
+	const container = "containers: [{name: app, args: [do, cat /a, wait, wait], volumeMounts: [{name: v, mountPath: /a, subPath: a}]}]\n"
+	c.awaitStatus(c.launch("pull", "containers: [{name: app, image: registry.test/absent}]"), "its runtime cannot pull")
+	c.awaitStatus(c.launch("memory", container+"volumes: [{name: v, emptyDir: {medium: Memory}}]"), "medium Memory is not supported")
+	c.awaitStatus(c.launch("writable", container+"volumes: [{name: v}]"), "subPath of a writable volume is not supported")
+	p := c.launch("web", container+"volumes: [{name: v, configMap: {name: conf}}]")
+	c.awaitLog(p, "/a=one", "waiting")
+	c.must(c.system.Delete(t.Context(), api.Pod.Key(p.Namespace, p.Name), ""))
+	c.awaitLog(p, "got terminated")
 }
 
 func TestPodFailures(t *testing.T) {

@@ -77,7 +77,7 @@ func (s *Store) removeEntries(remove func(index *v1.IndexManifest, claim func(he
 		// The index is written first, so that a crash leaves no entry without
 		// its blobs. On a full disk only the other order can succeed.
 		err := s.writeIndex(index)
-		if isDiskFull(err) {
+		if IsDiskFull(err) {
 			return errors.Join(s.emptyTrash(), s.collect(index), s.writeIndex(index))
 		}
 		if err != nil {

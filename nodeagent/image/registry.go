@@ -79,12 +79,13 @@ func (at location) explainError(err error) error {
 
 // explainDiskFull adds the remedy to an error that a full disk caused.
 func (s *Store) explainDiskFull(err error) error {
-	if isDiskFull(err) {
+	if IsDiskFull(err) {
 		return fmt.Errorf("the disk that holds %s is full; free space, for example with `writ image prune` (%w)", s.dir, err)
 	}
 	return err
 }
 
-func isDiskFull(err error) bool {
+// IsDiskFull reports whether a full disk or an exhausted quota caused err.
+func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -30,6 +30,8 @@ type waitError struct {
 	reason, event string
 }
 
+func (e waitError) Unwrap() error { return e.error }
+
 // start begins a run: everything up to the process, then the wait for its end.
 func (w *Worker) start(ctx, setup context.Context, c *container) {
 	c.id = fmt.Sprintf("%s%s-%s-%d", IDPrefix, w.pod.UID, c.spec.Name, c.run)

@@ -14,9 +14,24 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-// ensureImage applies a container's imagePullPolicy. A built or loaded image is
-// never replaced by a pull.
+// ensureImage makes a container's image ready to run. On a full disk it frees
+// unused images and tries once more.
 func (w *Worker) ensureImage(ctx context.Context, c *container) (runtime.ImageInfo, error) {
+	info, err := w.applyPullPolicy(ctx, c)
+	if !errors.Is(err, runtime.ErrDiskFull) || w.o.FreeImages == nil {
+		return info, err
+	}
+	removed := w.o.FreeImages(ctx)
+	if removed == 0 {
+		return info, err
+	}
+	w.o.Event(corev1.EventTypeWarning, "ImagesRemoved", fmt.Sprintf("The disk is full: removed %d unused pulled image(s) to make room for %q", removed, c.spec.Image))
+	return w.applyPullPolicy(ctx, c)
+}
+
+// applyPullPolicy applies a container's imagePullPolicy. A built or loaded image is
+// never replaced by a pull.
+func (w *Worker) applyPullPolicy(ctx context.Context, c *container) (runtime.ImageInfo, error) {
 	ref, policy := c.spec.Image, c.spec.ImagePullPolicy
 	info, err := w.o.Runtime.Image(ctx, ref)
 	absent := errors.Is(err, runtime.ErrImageNotFound)

@@ -52,6 +52,9 @@ type Options struct {
 	// Claim returns the directory of a PersistentVolumeClaim, which the worker
 	// never removes. It is called again after an error. Optional.
 	Claim func(ctx context.Context, claimName string) (hostDir string, err error)
+	// FreeImages removes unused images when the disk is full, and returns how
+	// many. Optional.
+	FreeImages func(ctx context.Context) int
 	// ServiceAccount, Tokens and CA (PEM) give the pod its API credentials. Optional.
 	ServiceAccount func(ctx context.Context, name string) (*corev1.ServiceAccount, error)
 	Tokens         TokenIssuer

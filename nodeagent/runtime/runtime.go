@@ -23,6 +23,8 @@ var (
 	ErrImageNotFound = errors.New("image not found")
 	// ErrInvalidImageName: the image reference cannot be parsed.
 	ErrInvalidImageName = errors.New("invalid image name")
+	// ErrDiskFull: there is no space to pull or unpack an image.
+	ErrDiskFull = errors.New("disk full")
 	// ErrUnsupported: this runtime or this user cannot do what was asked, for
 	// example run as another user inside a single-user namespace.
 	ErrUnsupported = errors.New("not supported by this runtime")

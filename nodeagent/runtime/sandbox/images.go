@@ -34,7 +34,19 @@ func (r *Runtime) acquireImage(ctx context.Context, ref string) (root image.Root
 	if errors.Is(err, image.ErrNotFound) {
 		err = fmt.Errorf("%s: %w", ref, runtime.ErrImageNotFound)
 	}
-	return root, release, err
+	return root, release, markDiskFull(err)
+}
+
+// diskFullError is a runtime.ErrDiskFull with the image store's message.
+type diskFullError struct{ error }
+
+func (e diskFullError) Unwrap() []error { return []error{e.error, runtime.ErrDiskFull} }
+
+func markDiskFull(err error) error {
+	if image.IsDiskFull(err) {
+		return diskFullError{err}
+	}
+	return err
 }
 
 // PullImage fetches an image from its registry and unpacks it.
@@ -45,7 +57,7 @@ func (r *Runtime) PullImage(ctx context.Context, ref string, c runtime.PullConfi
 	}
 	pulled, err := r.images.Pull(ctx, ref, options)
 	if err != nil {
-		return runtime.ImageInfo{}, err
+		return runtime.ImageInfo{}, markDiskFull(err)
 	}
 	return r.Image(ctx, pulled.Ref)
 }
