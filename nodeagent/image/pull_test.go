@@ -221,7 +221,7 @@ func TestPullOnFullDisk(t *testing.T) {
 	s := must(Open(disk))
 	publish(t, "large", imageFor(t, runtime.GOARCH, strings.Repeat("x", 4<<20)))
 	_, err := s.Pull(t.Context(), "large", PullOptions{})
-	wantError(t, err, "is full", "writ image prune")
+	wantError(t, err, "is full", "`writ image prune` (no space left on device)")
 	wantEmpty(t, s)
 
 	publish(t, "medium", imageFor(t, runtime.GOARCH, strings.Repeat("x", 2<<20)))

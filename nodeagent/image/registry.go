@@ -79,6 +79,10 @@ func (at location) explainError(err error) error {
 
 // explainDiskFull adds the remedy to an error that a full disk caused.
 func (s *Store) explainDiskFull(err error) error {
+	// The name of a temporary file would make each retry a different event.
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && IsDiskFull(errno) {
+		err = errno
+	}
 	if IsDiskFull(err) {
 		return fmt.Errorf("the disk that holds %s is full; free space, for example with `writ image prune` (%w)", s.dir, err)
 	}

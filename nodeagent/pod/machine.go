@@ -80,6 +80,8 @@ type container struct {
 	// crashes counts ends since the last long run, and failures failed
 	// attempts to start in a row.
 	crashes, failures int
+	// pullError is why the last pull failed, until one succeeds.
+	pullError string
 	// reason and message say why it waits, retryAt until when.
 	reason, message   string
 	failedAt, retryAt time.Time
@@ -283,15 +285,21 @@ func (m *machine) missing(c *container, reason, message string, now time.Time) {
 	c.phase, c.reason, c.message = waiting, reason, message
 	c.retryAt = now.Add(backoff(retryBase, retryMax, c.failures))
 	if reason == reasonPullError {
-		c.retryAt = now.Add(backoff(pullBase, backoffMax, c.failures))
+		c.retryAt, c.pullError = now.Add(backoff(pullBase, backoffMax, c.failures)), message
 	}
 	c.failedAt = now
 	c.failures++
 	c.run--
 }
 
-// setProgress says what a starting container is busy with.
+// setProgress shows the progress of a pull; an empty message means success.
 func (m *machine) setProgress(c *container, message string) {
+	if message == "" {
+		c.pullError = ""
+	}
+	if c.pullError != "" {
+		message += "; the last attempt failed: " + c.pullError
+	}
 	if c.phase == starting {
 		c.reason, c.message = reasonCreating, message
 	}

@@ -3,6 +3,7 @@ package pod
 import (
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -33,6 +34,19 @@ func TestLastStep(t *testing.T) {
 		_, got, _ := strings.Cut(s.out.String(), "\n")
 		if got = strings.Join(strings.Fields(got), " "); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.lines, got, c.want)
+		}
+	}
+}
+
+func TestPullRetryKeepsCause(t *testing.T) {
+	now := time.Now()
+	m := newMachine(testPod(corev1.RestartPolicyNever, "web"), now)
+	c := m.containers[0]
+	m.missing(c, reasonPullError, "truncated", now)
+	m.starting(c.retryAt, func(time.Time) {})
+	for _, step := range [][2]string{{"pulling", "pulling; the last attempt failed: truncated"}, {"", ""}, {"pulling", "pulling"}} {
+		if m.setProgress(c, step[0]); c.message != step[1] {
+			t.Errorf("got %q, want %q", c.message, step[1])
 		}
 	}
 }
