@@ -107,11 +107,13 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 	if err := c.place(root); err != nil {
 		return err
 	}
-	child, err := spawn(ctx, spawnOptions{
-		spec: c.spec, streams: cc.Streams,
-		flags: unix.CLONE_NEWPID | unix.CLONE_NEWNS, fork: c.pod.do, watch: r.guard.watch,
-	})
-	if err != nil {
+	child := c.pod.standby.take(cc.Streams)
+	if child == nil {
+		if child, err = r.startContainerChild(c.pod, cc.Streams); err != nil {
+			return err
+		}
+	}
+	if err := child.runSpec(ctx, c.spec, cc.Streams); err != nil {
 		return err
 	}
 	c.process, c.pidfd, c.started = child.cmd.Process, child.pidfd, time.Now()
@@ -121,6 +123,11 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 		r.log.Debug("container ended", "container", c.id, "code", c.exit.Code)
 	}()
 	return nil
+}
+
+// startContainerChild starts a process that can become a container of p.
+func (r *Runtime) startContainerChild(p *pod, s runtime.Streams) (*child, error) {
+	return startChild(spawnOptions{streams: s, flags: unix.CLONE_NEWPID | unix.CLONE_NEWNS, fork: p.do, watch: r.guard.watch})
 }
 
 // place makes the directories of the container's root and completes the spec.
@@ -273,6 +280,8 @@ func (c *container) free() error {
 type child struct {
 	cmd   *exec.Cmd
 	pidfd int
+	// control carries the spec and the reports.
+	control *os.File
 	// terminal is the process's, or nil.
 	terminal *terminal
 }

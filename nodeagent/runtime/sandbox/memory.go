@@ -37,6 +37,7 @@ func (r *Runtime) CreateMemoryVolume(ctx context.Context, sandboxID, name string
 	if err != nil {
 		return "", fmt.Errorf("create memory volume %s: %w", name, err)
 	}
+	p.standby.discard() // Its copy of the mount namespace lacks the volume.
 	return p.procDir + "/root" + dir, nil
 }
 

@@ -37,6 +37,7 @@ type pod struct {
 	// closing is guarded by Runtime.mu: no container may be added.
 	closing bool
 	once    sync.Once
+	standby standby
 }
 
 // onThread runs f on a thread of its own, which ends with it: f may change
@@ -149,6 +150,7 @@ func (p *pod) do(f func()) bool {
 func (p *pod) stop() error {
 	var err error
 	p.once.Do(func() {
+		p.standby.discard()
 		close(p.quit)
 		<-p.ended
 		if p.netNS >= 0 {

@@ -136,6 +136,9 @@ func (r *Runtime) CreateSandbox(ctx context.Context, c runtime.SandboxConfig) (i
 		return -1, fmt.Errorf("create sandbox %s: it exists", c.ID)
 	}
 	err := p.start(c)
+	if err == nil {
+		r.startStandby(p)
+	}
 	close(p.ready)
 	if err != nil {
 		r.mu.Lock()

@@ -37,7 +37,6 @@ type report struct {
 }
 
 type spawnOptions struct {
-	spec    spec
 	streams runtime.Streams
 	// flags are the namespaces to make with the process.
 	flags uintptr
@@ -50,14 +49,17 @@ type spawnOptions struct {
 	fork func(func()) bool
 }
 
-// spawn starts this program anew as a container's process and returns when it
-// has become the command. Whatever fails, no process is left.
-func spawn(ctx context.Context, o spawnOptions) (*child, error) {
+// startChild re-executes this program, which then waits for runSpec or discard.
+func startChild(o spawnOptions) (_ *child, err error) {
 	control, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
 	}
-	defer control.Close()
+	defer func() {
+		if err != nil {
+			control.Close()
+		}
+	}()
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Args = []string{"writ", initArg}
 	// The child only has a few files to mount: a collector and many threads
@@ -68,7 +70,7 @@ func spawn(ctx context.Context, o spawnOptions) (*child, error) {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, o.extra)
 	}
 	cmd.WaitDelay = drainTimeout
-	c := &child{cmd: cmd, pidfd: -1}
+	c := &child{cmd: cmd, control: control, pidfd: -1}
 	stdin, err := c.connect(o.streams, o.extra)
 	if err != nil {
 		theirs.Close()
@@ -94,22 +96,35 @@ func spawn(ctx context.Context, o spawnOptions) (*child, error) {
 	if err == nil && o.watch != nil {
 		err = o.watch(c.pidfd)
 	}
-	if err == nil {
-		err = converse(ctx, control, o.spec)
-	}
 	if err != nil {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		c.hangUp()
-		if c.pidfd >= 0 {
-			_ = unix.Close(c.pidfd)
-		}
+		c.discard()
 		return nil, err
 	}
-	if c.terminal != nil {
-		c.terminal.connect(o.streams)
-	}
 	return c, nil
+}
+
+// runSpec makes the child become the command, or discards it.
+func (c *child) runSpec(ctx context.Context, s spec, streams runtime.Streams) error {
+	if err := converse(ctx, c.control, s); err != nil {
+		c.discard()
+		return err
+	}
+	c.control.Close()
+	if c.terminal != nil {
+		c.terminal.connect(streams)
+	}
+	return nil
+}
+
+// discard kills and frees a child that has not become the command.
+func (c *child) discard() {
+	_ = c.cmd.Process.Kill()
+	_ = c.cmd.Wait()
+	c.control.Close()
+	c.hangUp()
+	if c.pidfd >= 0 {
+		_ = unix.Close(c.pidfd)
+	}
 }
 
 // connect gives the process its ends of s. What it reads from is returned, for the
@@ -207,7 +222,10 @@ func execIn(ctx context.Context, c *container, e runtime.ExecConfig) (int, error
 	defer close(thread.quit)
 	setup, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("it took longer than %v", startTimeout))
 	defer cancel()
-	child, err := spawn(setup, spawnOptions{spec: s, streams: e.Streams, extra: process, fork: thread.do})
+	child, err := startChild(spawnOptions{streams: e.Streams, extra: process, fork: thread.do})
+	if err == nil {
+		err = child.runSpec(setup, s, e.Streams)
+	}
 	if err != nil {
 		return 0, errors.Join(thread.err, err)
 	}
