@@ -223,5 +223,5 @@ func (p *planner) cascades(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return p.addOwnedClaims(ctx, items, add)
 }
