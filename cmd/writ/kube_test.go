@@ -20,26 +20,41 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 )
 
-// TestKube runs the scripts of testdata/kube, which use --target kube, against
-// Writ's own server, of which they ask nothing that Kubernetes does not have. With
-// WRIT_KUBE, a directory that holds etcd and kube-apiserver, they run against
-// these as well: see 'make kube'.
+// TestApply runs the scripts of testdata/apply, which work on either target, and
+// those of testdata/kube, which use --target kube, against Writ's own server. The
+// scripts share the server, so each uses namespaces of its own.
+func TestApply(t *testing.T) {
+	runApplyScripts(t, "writ", startWritServer(t))
+}
+
+// TestKube runs the same scripts against Kubernetes. WRIT_KUBE names a directory
+// with etcd, kube-apiserver and kube-controller-manager: see 'make kube'.
 func TestKube(t *testing.T) {
-	t.Run("writ", func(t *testing.T) {
-		kubeconfig := startWritServer(t)
-		testscript.Run(t, scripts(t, "testdata/kube", map[string]string{"KUBECONFIG": kubeconfig}))
-	})
+	runApplyScripts(t, "kube", startKubernetes(t))
+}
+
+func runApplyScripts(t *testing.T, target, kubeconfig string) {
+	for _, dir := range []string{"testdata/apply", "testdata/kube"} {
+		testscript.Run(t, scripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target}))
+	}
+}
+
+// startKubernetes starts a control plane with controllers and without nodes, and
+// returns a kubeconfig for it.
+func startKubernetes(t testing.TB) string {
 	bin := os.Getenv("WRIT_KUBE")
 	if bin == "" {
-		return
+		t.Skip("WRIT_KUBE is not set: run 'make kube-prebuilt'")
 	}
-	t.Run("kubernetes", func(t *testing.T) {
-		testscript.Run(t, scripts(t, "testdata/kube", map[string]string{"KUBECONFIG": kubernetes(t, bin), "CONTROLLERS": "no"}))
-	})
+	kubeconfig := kubernetes(t, bin)
+	serve(t, filepath.Dir(kubeconfig), filepath.Join(bin, "kube-controller-manager"), "--kubeconfig", kubeconfig,
+		"--secure-port", "0", "--leader-elect=false", "--kube-api-qps", "500", "--kube-api-burst", "500",
+		"--service-account-private-key-file", "accounts.pem", "--flex-volume-plugin-dir", "plugins")
+	return kubeconfig
 }
 
 // startWritServer starts Writ's server and returns a kubeconfig for it.
-func startWritServer(t *testing.T) string {
+func startWritServer(t testing.TB) string {
 	dir := t.TempDir()
 	kubeconfig := filepath.Join(dir, "data", "admin.kubeconfig")
 	ended := serve(t, dir, filepath.Join(binDir, "writ"), "server", "--data", filepath.Join(dir, "data"), "--listen", "127.0.0.1:0")
@@ -49,7 +64,7 @@ func startWritServer(t *testing.T) string {
 
 // serve runs a program until the test ends, and returns a channel that is closed
 // when it does before. What it says is shown when the test fails.
-func serve(t *testing.T, dir, program string, args ...string) (ended <-chan struct{}) {
+func serve(t testing.TB, dir, program string, args ...string) (ended <-chan struct{}) {
 	t.Helper()
 	name := filepath.Join(dir, filepath.Base(program)+".log")
 	log, err := os.Create(name)
@@ -80,7 +95,7 @@ func serve(t *testing.T, dir, program string, args ...string) (ended <-chan stru
 }
 
 // ready waits until a server answers, or has ended.
-func ready(t *testing.T, kubeconfig string, ended <-chan struct{}) {
+func ready(t testing.TB, kubeconfig string, ended <-chan struct{}) {
 	t.Helper()
 	var err error
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -106,7 +121,7 @@ func ready(t *testing.T, kubeconfig string, ended <-chan struct{}) {
 
 // kubernetes starts a real control plane, without controllers and nodes, and
 // returns a kubeconfig for it.
-func kubernetes(t *testing.T, bin string) string {
+func kubernetes(t testing.TB, bin string) string {
 	dir := t.TempDir()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -147,7 +162,7 @@ func kubernetes(t *testing.T, bin string) string {
 }
 
 // address is a free one on this machine.
-func address(t *testing.T) string {
+func address(t testing.TB) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

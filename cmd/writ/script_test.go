@@ -114,8 +114,8 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			if cond == "kubectl" {
 				return os.Getenv("WRIT_KUBECTL") != "", nil
 			}
-			if cond == "controllers" { // what the server itself does not do
-				return more["CONTROLLERS"] != "no", nil
+			if cond == "kubernetes" { // the server is kube-apiserver
+				return more["TARGET"] == "kube", nil
 			}
 			return false, fmt.Errorf("unknown condition %q", cond)
 		},
