@@ -24,6 +24,9 @@ type CommitOptions struct {
 	// Bundle is what the plan was made of. A plan that was read from a file
 	// needs it when it holds Secrets.
 	Bundle *render.Bundle
+	// Server is the cluster's URL. It must be the plan's if the cluster's
+	// identity cannot be read.
+	Server string
 	// AllowDeletes is how many objects may be deleted. Where it is 0, a plan is
 	// refused that deletes everything, or more than half of many; where it is
 	// negative, none is.
@@ -59,7 +62,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 	if err := p.Guard(o.AllowDeletes); err != nil {
 		return nil, err
 	}
-	if err := p.belongs(ctx, c); err != nil {
+	if err := p.checkCluster(ctx, c, o.Server); err != nil {
 		return nil, err
 	}
 	if o.Bundle != nil && p.Target == Kube {
@@ -128,16 +131,21 @@ func prepare(ctx context.Context, c api.Client, p *Plan, o CommitOptions, transa
 	return cm, err
 }
 
-// belongs refuses a plan that was made for another cluster.
-func (p *Plan) belongs(ctx context.Context, c api.Client) error {
-	if p.Cluster == "" {
-		return nil
-	}
+// checkCluster refuses a plan that was made for another cluster. The identity
+// decides where it is known, because one cluster can have several URLs.
+func (p *Plan) checkCluster(ctx context.Context, c api.Client, server string) error {
 	id, err := clusterID(ctx, c)
-	if err != nil || id == "" || id == p.Cluster {
+	if err != nil {
 		return err
 	}
-	return diag.List{{Code: "FOREIGN", Message: fmt.Sprintf("the plan was made for another cluster: for %s, and this is %s", p.Cluster, id), Hint: "choose the cluster with --kubeconfig, or plan again"}}
+	planned, actual := p.Cluster, id
+	if planned == "" || actual == "" {
+		planned, actual = p.Server, server
+	}
+	if planned == "" || actual == "" || planned == actual {
+		return nil
+	}
+	return diag.List{{Code: "FOREIGN", Message: fmt.Sprintf("the plan was made for another cluster: for %s, and this is %s", planned, actual), Hint: "choose the cluster with --kubeconfig or --context, or plan again"}}
 }
 
 // manyDeletes is how many deletions are many.

@@ -25,6 +25,8 @@ type Options struct {
 	Release string
 	// Target is what kind of cluster it is.
 	Target Target
+	// ClusterName names the cluster for the plan's reader, and Server is its URL.
+	ClusterName, Server string
 	// Namespace is where the Release object lives; empty means "default".
 	Namespace string
 	// By names who applies, and Source where the documents come from, for the
@@ -320,6 +322,7 @@ func (p *planner) operations() ([]api.Operation, []*item) {
 func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	plan := &Plan{
 		Release: p.options.Release, Namespace: p.options.Namespace, Target: p.options.Target, Cluster: p.cluster,
+		ClusterName: p.options.ClusterName, Server: p.options.Server,
 		Digest: p.bundle.Digest, Source: p.options.Source, Rollback: p.options.Rollback,
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,

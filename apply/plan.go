@@ -53,6 +53,9 @@ type Plan struct {
 	Target    Target `json:"target,omitempty"`
 	// Cluster is the cluster's identity, empty when it could not be read.
 	Cluster string `json:"cluster,omitempty"`
+	// ClusterName and Server are as in Options.
+	ClusterName string `json:"clusterName,omitempty"`
+	Server      string `json:"server,omitempty"`
 	// Digest is the bundle's.
 	Digest string `json:"digest"`
 	// Secrets is, in a file, what the bundle's Secrets are held against: see sealed.
