@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/secret"
 )
 
@@ -17,7 +18,7 @@ func (p *Plan) Differences() []string {
 		case Delete, Orphan:
 			all = append(all, o.Key.String()+" is not in the documents")
 		}
-		for _, c := range o.Changes {
+		for _, c := range o.alignChanges() {
 			if secret.Is(o.Key) {
 				all = append(all, fmt.Sprintf("%s %s is not as in the documents", o.Key, c.Path))
 				continue
@@ -26,15 +27,9 @@ func (p *Plan) Differences() []string {
 			if c.By != nil {
 				by = ", set by " + ownerText(*c.By)
 			}
-			all = append(all, printable(fmt.Sprintf("%s %s is %s, not %s%s", o.Key, c.Path, orAbsent(c.Old), orAbsent(c.New), by)))
+			texts := display.Contrast("absent", c.Old, c.New)
+			all = append(all, display.Escape(fmt.Sprintf("%s %s is %s, not %s%s", o.Key, c.Path, texts[0], texts[1], by)))
 		}
 	}
 	return all
-}
-
-func orAbsent(v any) string {
-	if v == nil {
-		return "absent"
-	}
-	return valueText(v)
 }

@@ -1,12 +1,12 @@
 package apply
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"unicode"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -21,9 +21,6 @@ const (
 	reset  = "\x1b[0m"
 )
 
-// maxValue is how much of a value is printed, in bytes.
-const maxValue = 120
-
 // Print writes p for people: what is created, changed and deleted, field by
 // field with source positions, and what access that opens and closes. colour
 // adds ANSI colours.
@@ -34,19 +31,20 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 		back = fmt.Sprintf(", back to revision %d", p.Rollback)
 	}
 	out.line("", "release %s/%s%s: %s", p.Namespace, p.Release, back, p.summary())
+	for _, o := range p.Objects {
+		if o.isPrintedFirst() {
+			out.object(o, nil)
+		}
+	}
+	before := out.text.Len()
+	p.printAccess(out)
+	if out.text.Len() > before && slices.ContainsFunc(p.Objects, ObjectPlan.isPrintedLater) {
+		out.line("", "objects:")
+	}
 	p.printObjects(out)
 	p.printRollouts(out)
 	p.printConflicts(out)
 	p.printDrift(out)
-	if len(p.Opened)+len(p.Closed) > 0 {
-		out.line("", "access:")
-		for _, a := range p.Opened {
-			out.access(green, "+", a, "may now reach")
-		}
-		for _, a := range p.Closed {
-			out.access(red, "-", a, "may no longer reach")
-		}
-	}
 	for _, warning := range p.Warnings {
 		out.line(yellow, "warning: %s", warning)
 	}
@@ -84,22 +82,11 @@ type printer struct {
 }
 
 func (out *printer) line(colour, format string, args ...any) {
-	text := printable(fmt.Sprintf(format, args...))
+	text := display.Escape(fmt.Sprintf(format, args...))
 	if out.colour && colour != "" {
 		text = colour + text + reset
 	}
 	out.text.WriteString(text + "\n")
-}
-
-// printable takes out what would command a terminal: names and values come
-// from others.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return '\uFFFD'
-		}
-		return r
-	}, text)
 }
 
 // at is a position, as the last thing on a line.
@@ -110,7 +97,15 @@ func at(pos diag.Position) string {
 	return "  (" + pos.String() + ")"
 }
 
-// printObjects shows what happens to the objects. Those to which the same
+func (o ObjectPlan) isPrintedFirst() bool {
+	return o.Action == Delete || o.Action == Replace || o.Action == Orphan || o.Action == Keep
+}
+
+func (o ObjectPlan) isPrintedLater() bool {
+	return o.Action == Create || o.Action == Update || o.onlyTaken()
+}
+
+// printObjects shows created and updated objects. Those to which the same
 // happens, as when one definition is used by many, are shown together.
 func (p *Plan) printObjects(out *printer) {
 	type group struct {
@@ -120,7 +115,7 @@ func (p *Plan) printObjects(out *printer) {
 	var order []*group
 	same := map[string]*group{}
 	for _, o := range p.Objects {
-		if o.Action == Unchanged && !o.onlyTaken() {
+		if !o.isPrintedLater() {
 			continue
 		}
 		id := o.likeness()
@@ -212,7 +207,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 	if len(more) > 0 {
 		out.line("", "    the same in %d more: %s", len(more), some(more))
 	}
-	for _, c := range o.Changes {
+	for _, c := range o.alignChanges() {
 		// What a controller noted on the old object goes with it, as its status does.
 		if o.Action == Replace && c.New == nil && c.By != nil && c.By.Manager == api.ManagerSystem {
 			continue
@@ -221,7 +216,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		if c.By != nil {
 			by = "  set by " + ownerText(*c.By)
 		}
-		out.line("", "      %s: %s%s%s", c.Path, changeText(c.Change), at(c.Pos), by)
+		out.printChange("", "      ", c.Change, at(c.Pos)+by)
 	}
 	if len(o.Lost) > 0 {
 		out.line(red, "      lost: %s", strings.Join(o.Lost, ", "))
@@ -237,7 +232,8 @@ func (p *Plan) printConflicts(out *printer) {
 		out.line(red, "conflicts:")
 	}
 	for _, c := range p.Conflicts {
-		out.line(red, "  ! %s %s: %s was set by %s; the documents want %s%s", c.Key, c.Path, valueText(c.Live), ownerText(c.By), wantedText(c.Wanted), at(c.Pos))
+		live, wanted := c.formatValues()
+		out.line(red, "  ! %s %s: %s was set by %s; the documents want %s%s", c.Key, c.Path, live, ownerText(c.By), wanted, at(c.Pos))
 	}
 }
 
@@ -253,14 +249,14 @@ func (p *Plan) printDrift(out *printer) {
 	if listed := len(p.Drift) - count[Edited] - count[Controlled]; count[Edited]+listed > 0 {
 		out.line("", "drift: %d edited, %d owned by controllers, %d defaulted", count[Edited], count[Controlled], count[DefaultedField])
 	}
-	for _, d := range p.Drift {
+	for _, d := range p.alignDrift() {
 		by := ""
 		if d.By != nil {
 			by = "  set by " + ownerText(*d.By)
 		}
 		switch d.Class {
 		case Edited:
-			out.line(yellow, "  ~ %s %s: %s%s", d.Key, d.Path, changeText(diff.Change{Path: d.Path, Old: d.Applied, New: d.Live}), by)
+			out.printChange(yellow, "  ~ "+d.Key.String()+" ", diff.Change{Path: d.Path, Old: d.Applied, New: d.Live}, by)
 		case DefaultedField:
 			out.line("", "    %s %s: %s, by default", d.Key, d.Path, valueText(d.Live))
 		}
@@ -283,31 +279,4 @@ func cascadeText(keys []object.Key) string {
 		names = append(names, k.String())
 	}
 	return strings.Join(names, ", ")
-}
-
-// changeText is "old -> new", with what is absent left out.
-func changeText(c diff.Change) string {
-	switch {
-	case c.Old == nil:
-		return "set to " + valueText(c.New)
-	case c.New == nil:
-		return "removed, was " + valueText(c.Old)
-	}
-	return valueText(c.Old) + " -> " + valueText(c.New)
-}
-
-// valueText is compact JSON, cut when long; text that reads the same without
-// quotes goes without them.
-func valueText(v any) string {
-	if s, ok := v.(string); ok && s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '"' || r == ',' }) && len(s) <= maxValue {
-		return s
-	}
-	b, err := object.Marshal(v)
-	if err != nil {
-		return fmt.Sprint(v)
-	}
-	if _, ok := v.(json.Number); ok || len(b) <= maxValue {
-		return string(b)
-	}
-	return strings.ToValidUTF8(string(b[:maxValue]), "") + "…"
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -53,6 +54,11 @@ func (e *StaleError) diagnostics() diag.List {
 		}
 		for _, c := range m.Deltas {
 			d.Notes = append(d.Notes, diag.Note{Text: c.text()})
+			if c.Base != nil && c.Live != nil && !display.FitsInline(c.Base, c.Live) {
+				for _, line := range display.DiffValues(c.Base, c.Live) {
+					d.Notes = append(d.Notes, diag.Note{Text: "  " + display.Truncate(line, display.MaxLine)})
+				}
+			}
 		}
 		list = append(list, d)
 	}
@@ -64,14 +70,8 @@ func (d Delta) text() string {
 	if d.By != "" {
 		by = ", set by " + d.By
 	}
-	return fmt.Sprintf("%s: was %s, is now %s%s; the plan wants %s", d.Path, stateText(d.Base), stateText(d.Live), by, stateText(d.Wanted))
-}
-
-func stateText(v any) string {
-	if v == nil {
-		return "absent"
-	}
-	return valueText(v)
+	texts := display.Contrast("absent", d.Base, d.Live, d.Wanted)
+	return fmt.Sprintf("%s: was %s, is now %s%s; the plan wants %s", d.Path, texts[0], texts[1], by, texts[2])
 }
 
 // deltas are the changes between a plan's base and the live object, with what

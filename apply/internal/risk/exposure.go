@@ -1,0 +1,144 @@
+package risk
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service or Ingress
+// admits and did not before. Each text continues a sentence that starts with the
+// object's name.
+func DescribeOpenedAccess(old, new object.Object) []string {
+	is := func(k api.Kind) bool { return !old.IsZero() && k.Is(old) || !new.IsZero() && k.Is(new) }
+	switch {
+	case is(api.NetworkPolicy):
+		return compareAs(old, new, comparePolicies)
+	case is(api.Service):
+		return compareAs(old, new, compareServices)
+	case is(api.Ingress):
+		return compareAs(old, new, compareIngresses)
+	}
+	return nil
+}
+
+func compareServices(old, new *corev1.Service) []string {
+	out := findAdded(listExposedPorts(old), listExposedPorts(new))
+	if old.Spec.Type != corev1.ServiceTypeLoadBalancer || new.Spec.Type != old.Spec.Type {
+		return out
+	}
+	if isInternal(old) && !isInternal(new) {
+		out = append(out, "no longer asks for an internal load balancer")
+	}
+	return append(out, compareSources(old.Spec.LoadBalancerSourceRanges, new.Spec.LoadBalancerSourceRanges)...)
+}
+
+// isInternal recognizes the annotations by which clouds keep a load balancer private.
+func isInternal(s *corev1.Service) bool {
+	for name, value := range s.Annotations {
+		if strings.Contains(name, "load-balancer") && (strings.EqualFold(value, "internal") || strings.HasSuffix(name, "-internal") && value != "false") {
+			return true
+		}
+	}
+	return false
+}
+
+// compareSources compares two allowlists of CIDRs. An empty one allows everything.
+func compareSources(old, new []string) []string {
+	if len(old) == 0 {
+		return nil
+	}
+	if len(new) == 0 {
+		return []string{"accepts clients from anywhere"}
+	}
+	var out []string
+	for _, cidr := range new {
+		if !containsCIDR(old, cidr) {
+			out = append(out, "accepts clients from "+cidr)
+		}
+	}
+	return out
+}
+
+func containsCIDR(ranges []string, cidr string) bool {
+	inner, innerErr := netip.ParsePrefix(cidr)
+	return slices.ContainsFunc(ranges, func(text string) bool {
+		outer, err := netip.ParsePrefix(text)
+		return text == cidr || err == nil && innerErr == nil && outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
+	})
+}
+
+func listExposedPorts(s *corev1.Service) []string {
+	ways := slices.Clone(s.Spec.ExternalIPs)
+	if t := s.Spec.Type; t == corev1.ServiceTypeLoadBalancer || t == corev1.ServiceTypeNodePort {
+		ways = append(ways, string(t))
+	}
+	var out []string
+	for _, way := range ways {
+		for _, p := range s.Spec.Ports {
+			out = append(out, fmt.Sprintf("exposes port %d/%s outside the cluster (%s)", p.Port, p.Protocol, way))
+		}
+	}
+	return out
+}
+
+func compareIngresses(old, new *networkingv1.Ingress) []string {
+	out := findAdded(listRoutes(old), listRoutes(new))
+	if old.Name == "" || new.Name == "" {
+		return out
+	}
+	if class := findIngressClass(new); class != "" && class != findIngressClass(old) {
+		out = append(out, "is served by ingress class "+class)
+	}
+	return append(out, compareSources(listIngressSources(old), listIngressSources(new))...)
+}
+
+func findIngressClass(in *networkingv1.Ingress) string {
+	if in.Spec.IngressClassName != nil {
+		return *in.Spec.IngressClassName
+	}
+	return in.Annotations["kubernetes.io/ingress.class"]
+}
+
+func listIngressSources(in *networkingv1.Ingress) []string {
+	const prefix = "nginx.ingress.kubernetes.io/"
+	list := cmp.Or(in.Annotations[prefix+"allowlist-source-range"], in.Annotations[prefix+"whitelist-source-range"])
+	return strings.Fields(strings.ReplaceAll(list, ",", " "))
+}
+
+func listRoutes(in *networkingv1.Ingress) []string {
+	var out []string
+	add := func(b networkingv1.IngressBackend, at string) {
+		backend := "a backend"
+		if s := b.Service; s != nil {
+			backend = "Service " + s.Name + ":" + cmp.Or(s.Port.Name, fmt.Sprint(s.Port.Number))
+		} else if b.Resource != nil {
+			backend = b.Resource.Kind + " " + b.Resource.Name
+		}
+		out = append(out, "exposes "+backend+" at "+at)
+	}
+	if b := in.Spec.DefaultBackend; b != nil {
+		add(*b, "any host and path")
+	}
+	for _, r := range in.Spec.Rules {
+		if r.HTTP == nil {
+			continue
+		}
+		for _, p := range r.HTTP.Paths {
+			at := cmp.Or(r.Host, "*") + p.Path
+			if p.PathType != nil && *p.PathType == networkingv1.PathTypeExact {
+				at = "exactly " + at
+			}
+			add(p.Backend, at)
+		}
+	}
+	return out
+}
