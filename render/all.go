@@ -246,6 +246,7 @@ func Merge(targets []Target, bundles []*Bundle, definitions ...Document) (*Bundl
 	c := collector{docs: make([]Document, 0, documents)}
 	for i, b := range bundles {
 		c.docs = append(c.docs, b.Documents...)
+		out.Pins = append(out.Pins, b.Pins...)
 		for name, value := range b.Inputs {
 			// Units may be given different values for one name.
 			if have, ok := out.Inputs[name]; ok && have != value {

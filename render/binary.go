@@ -20,6 +20,12 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	var pins []byte
+	if len(b.Pins) > 0 {
+		if pins, err = json.Marshal(b.Pins); err != nil {
+			return nil, err
+		}
+	}
 	size := 0
 	for _, d := range b.Documents {
 		size += 3 * len(d.Object.JSON()) // with the value and where all of it was written
@@ -27,6 +33,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	out = slices.Grow(out, size)
 	out = appendBytes(out, b.Digest)
 	out = appendBytes(out, inputs)
+	out = appendBytes(out, pins)
 	out = binary.AppendUvarint(out, uint64(len(b.Documents)))
 	var value []byte
 	for _, d := range b.Documents {
@@ -58,6 +65,9 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 		if err := json.Unmarshal(inputs, &out.Inputs); err != nil {
 			return nil, nil, errBinary
 		}
+	}
+	if pins := d.bytes(); len(pins) > 0 && json.Unmarshal(pins, &out.Pins) != nil {
+		return nil, nil, errBinary
 	}
 	n := d.count()
 	if n > len(d.b) { // each takes more than a byte

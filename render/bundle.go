@@ -38,6 +38,8 @@ type Bundle struct {
 	Digest    string
 	Inputs    map[string]string
 	Reads     []lang.Read
+	// Pins are the clusters that Tanka environments name.
+	Pins []ClusterPin
 }
 
 // Origin maps the fields of a document to source positions.

@@ -26,13 +26,13 @@ const defaultNamespace = "default"
 type collector struct {
 	namespace string // of documents that name none; empty means the default one
 	docs      []Document
+	pins      []ClusterPin
 	errs      diag.List
 }
 
 // collect finds, identifies and orders the documents in v, the value of a program
 // in a language: those that are right, whatever is wrong with others.
-func collect(v lang.Value, language Language, o Options) ([]Document, error) {
-	c := collector{namespace: o.Namespace}
+func (c *collector) collect(v lang.Value, language Language, o Options) ([]Document, error) {
 	if language == YAML {
 		c.stream(v)
 	} else {

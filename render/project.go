@@ -107,7 +107,10 @@ type Environment struct {
 	// Units are the names of those that belong to it, or patterns of such
 	// names; empty means all.
 	Units []string
-	Pos   diag.Position
+	// Target ("writ" or "kube"), Context and Server name the cluster that the
+	// environment is applied to. Each may be empty.
+	Target, Context, Server string
+	Pos                     diag.Position
 }
 
 // Limits bound one evaluation; zero means the default of the evaluator.

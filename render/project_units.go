@@ -70,8 +70,14 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 		return
 	}
 	if resolved(n).Tag != "!!null" {
-		r.fields(n, at, []string{"namespace", "inputs", "units"}, func(key string, v *yaml.Node) {
+		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server"}, func(key string, v *yaml.Node) {
 			switch key {
+			case "target":
+				e.Target = r.readTarget(v, at+".target")
+			case "context":
+				e.Context = r.readNonEmpty(v, at+".context")
+			case "server":
+				e.Server = r.readServer(v, at+".server")
 			case "namespace":
 				e.Namespace = r.name(v, at+".namespace")
 			case "inputs":

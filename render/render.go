@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ type Options struct {
 	// Optional says that having no document is no mistake.
 	Optional bool
 	// Namespace is given to documents of namespaced kinds that name none;
-	// empty means "default".
-	Namespace string
+	// empty means that of Tanka's spec.json, then FallbackNamespace, then "default".
+	Namespace, FallbackNamespace string
 	// Evaluators run the languages; for a language without one, the front end
 	// runs in this process. Programs that are not trusted to end belong in a
 	// worker process.
@@ -52,12 +53,15 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	if language == Jsonnet && o.Namespace == "" {
+	c := collector{namespace: cmp.Or(o.Namespace, o.FallbackNamespace)}
+	if language == Jsonnet {
 		reader := lang.NewReader(lang.Program{FS: o.FS, Still: o.Still, Shared: o.Shared})
-		o.Namespace = tankaBeside(reader, o.Entry)
+		spec := c.readTankaSpec(reader, o.Entry)
+		c.namespace = cmp.Or(o.Namespace, tankaNamespace(spec), o.FallbackNamespace)
+		c.addTankaPin(spec, spec.Pos)
 		result.Reads = union(result.Reads, reader.Reads())
 	}
-	docs, err := collect(result.Value, language, o)
+	docs, err := c.collect(result.Value, language, o)
 	if err != nil {
 		err = asWritten(o.FS, err)
 	}
@@ -66,6 +70,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		Digest:    digest(docs),
 		Inputs:    result.Inputs,
 		Reads:     result.Reads,
+		Pins:      c.pins,
 	}, err
 }
 

@@ -1,9 +1,12 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +30,7 @@ func isTanka(apiVersion, kind string) bool {
 
 // tanka takes the documents of an Environment.
 func (c *collector) tanka(v lang.Value, path string, near diag.Position) {
+	c.addTankaPin(v, near)
 	outer := c.namespace
 	c.namespace = cmp.Or(tankaNamespace(v), outer)
 	data, _ := v.Field("data")
@@ -41,24 +45,54 @@ func tankaNamespace(v lang.Value) string {
 	return namespace
 }
 
-// tankaBeside is the namespace of the Environment beside a program in Jsonnet; it is
-// empty without one.
-func tankaBeside(r *lang.Reader, entry string) string {
+// addTankaPin records the cluster that an Environment names.
+func (c *collector) addTankaPin(v lang.Value, pos diag.Position) {
+	spec, _ := v.Field("spec")
+	server, _ := spec.Field("apiServer")
+	names, _ := spec.Field("contextNames")
+	if server.Kind != lang.Null && server.Kind != lang.String {
+		c.fail(own(pos, server.Pos), "", ".spec.apiServer", "must be a string", "")
+	}
+	if names.Kind != lang.Null && names.Kind != lang.List {
+		c.fail(own(pos, names.Pos), "", ".spec.contextNames", "must be a list", "")
+	}
+	pin := ClusterPin{Pos: pos}
+	pin.Server, _ = stringField(spec, "apiServer")
+	for _, name := range names.Items {
+		if _, err := regexp.Compile(name.Text); err != nil || name.Kind != lang.String {
+			c.fail(own(pos, name.Pos), "", ".spec.contextNames", "must hold context names or regular expressions", "")
+		}
+		pin.Contexts = append(pin.Contexts, name.Text)
+	}
+	if pin.Server != "" || len(pin.Contexts) > 0 {
+		c.pins = append(c.pins, pin)
+	}
+}
+
+// readTankaSpec returns the Environment beside a Jsonnet program, or null.
+func (c *collector) readTankaSpec(r *lang.Reader, entry string) lang.Value {
 	if path.Base(entry) == JsonnetMain {
 		entry = path.Dir(entry)
 	} else if entries, err := r.ReadDir(entry); err != nil || !slices.ContainsFunc(entries, isSpec) {
-		return "" // to look for it would be one more thing to look for each time
+		return lang.Value{} // to look for it would be one more thing to look for each time
 	}
 	file := path.Join(entry, tankaSpec)
 	data, err := r.ReadFile(file)
 	if err != nil {
-		return ""
+		if !errors.Is(err, fs.ErrNotExist) {
+			c.errs = append(c.errs, diag.From(lang.Failure(diag.Position{}, file, err))...)
+		}
+		return lang.Value{}
 	}
-	v, err := lang.ParseJSON(file, data)
+	v, err := lang.ParseJSON(file, bytes.TrimPrefix(data, []byte("\ufeff")))
+	// Ignoring a malformed Environment, such as one in UTF-16, would drop its cluster pin.
+	if err != nil && bytes.Contains(bytes.ReplaceAll(data, []byte{0}, nil), []byte("tanka.dev")) {
+		c.errs = append(c.errs, diag.From(err)...)
+	}
 	apiVersion, _ := stringField(v, "apiVersion")
 	kind, _ := stringField(v, "kind")
 	if err != nil || !isTanka(apiVersion, kind) {
-		return "" // it is somebody else's
+		return lang.Value{} // it is somebody else's
 	}
-	return tankaNamespace(v)
+	return v
 }

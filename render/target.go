@@ -31,8 +31,8 @@ type Target struct {
 	// what the file has.
 	Entry string
 	Text  []byte
-	// Namespace is the default namespace.
-	Namespace string
+	// Namespace and FallbackNamespace are as in Options.
+	Namespace, FallbackNamespace string
 	// Inputs the program must have; Offers it may have.
 	Inputs, Offers map[string]string
 	// Settings are of the language; directories are relative to the project.
@@ -46,7 +46,7 @@ func (t Target) Options(module fs.FS, dir string, evaluators map[Language]lang.E
 	o := Options{
 		FS: module, Entry: path.Join(dir, t.Entry), Inputs: t.Inputs, Offers: t.Offers,
 		Settings: t.Settings.Below(dir), Namespace: t.Namespace, Evaluators: evaluators,
-		Optional: t.Optional,
+		Optional: t.Optional, FallbackNamespace: t.FallbackNamespace,
 	}
 	if t.Text != nil {
 		o.Overlay = map[string][]byte{o.Entry: t.Text}

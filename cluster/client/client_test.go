@@ -54,7 +54,7 @@ func TestLoadKubeconfig(t *testing.T) {
 		"no cluster":   {"cluster: two", "cluster: three", `cluster "three" is not defined`},
 		"no user":      {"user: v}", "user: w}", `user "w" is not defined`},
 		"no file":      {"ca.pem", "other.pem", "certificate-authority: open"},
-		"bad base64":   {"Yw==", "a", "client-certificate-data"},
+		"bad base64":   {"Yw==", "a", "base64"},
 		"insecure":     {"certificate-authority: ca.pem", "insecure-skip-tls-verify: true", "not supported"},
 		"exec":         {"client-certificate-data: Yw==", "exec: {command: rm}", "not supported"},
 		"no YAML":      {"kind: Config", "kind: [", "yaml"},

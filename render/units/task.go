@@ -14,6 +14,7 @@ const Task = "render"
 // about is what a program is rendered with besides what lang.Program says.
 type about struct {
 	Namespace string `json:"namespace,omitempty"`
+	Fallback  string `json:"fallback,omitempty"`
 	Optional  bool   `json:"optional,omitempty"`
 }
 
@@ -21,7 +22,7 @@ type about struct {
 // the task; see worker.Pool.Do.
 func Elsewhere(do func(ctx context.Context, task string, p lang.Program, about []byte) ([]byte, []lang.Read, error)) Maker {
 	return func(ctx context.Context, o render.Options) ([]byte, []lang.Read, error) {
-		b, err := json.Marshal(about{o.Namespace, o.Optional})
+		b, err := json.Marshal(about{o.Namespace, o.FallbackNamespace, o.Optional})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -38,7 +39,7 @@ func Serve(evaluators map[render.Language]lang.Evaluator) func(ctx context.Conte
 		}
 		return Make(ctx, render.Options{
 			FS: p.FS, Entry: p.Entry, Inputs: p.Inputs, Offers: p.Offers, Overlay: p.Overlay, Settings: p.Settings, Still: p.Still, Shared: p.Shared, Stack: p.Stack, Trace: p.Trace,
-			Namespace: a.Namespace, Optional: a.Optional, Evaluators: evaluators,
+			Namespace: a.Namespace, FallbackNamespace: a.Fallback, Optional: a.Optional, Evaluators: evaluators,
 		})
 	}
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render/check"
 )
 
 type applyOptions struct {
@@ -57,12 +56,10 @@ is rendered again, and must come to the same documents.`,
 			if len(args) > 1 || len(args) == 0 && o.planFile == "" {
 				return usageError{errors.New("want a directory, or a plan's file and perhaps its directory")}
 			}
-			c, err := a.reach(o.on)
-			if err != nil {
-				return err
+			work, err := a.toApply(cmd.Context(), args, &o)
+			if work.client != nil {
+				defer work.client.Close()
 			}
-			defer c.Close()
-			work, err := a.toApply(cmd.Context(), c, args, &o)
 			if err != nil {
 				return err
 			}
@@ -84,25 +81,29 @@ is rendered again, and must come to the same documents.`,
 	return cmd
 }
 
-// toApply reads the plan, or makes it.
-func (a *app) toApply(ctx context.Context, c *target, args []string, o *applyOptions) (work applying, err error) {
-	work.client = c
-	if len(args) == 1 {
-		o.src.target = check.Target(o.on.target)
-		if work.bundle, err = a.bundle(ctx, args[0], &o.src); err != nil {
-			return work, err
-		}
-	}
+// toApply reads the plan, or makes it. The caller closes work.client if it is set.
+func (a *app) toApply(ctx context.Context, args []string, o *applyOptions) (work applying, err error) {
 	if o.planFile != "" {
 		if work.plan, err = readPlan(o.planFile, o.checksum); err != nil {
 			return work, err
 		}
-		return work, c.suits(work.plan)
-	}
-	if o.checksum != "" {
+	} else if o.checksum != "" {
 		return work, usageError{errors.New("--checksum is of a plan's file")}
 	}
-	work.plan, err = apply.Compute(ctx, c, work.bundle, o.src.planOptions(c, o.how))
+	if len(args) == 1 {
+		work.bundle, work.client, err = a.renderForCluster(ctx, args[0], &o.src, o.on, work.plan)
+	} else {
+		namespace := work.plan.Namespace
+		o.on.environments = o.src.environments
+		work.client, err = a.reachRelease(ctx, o.on, &namespace, work.plan.Release)
+	}
+	if err != nil {
+		return work, err
+	}
+	if work.plan != nil {
+		return work, work.client.suits(work.plan)
+	}
+	work.plan, err = apply.Compute(ctx, work.client, work.bundle, o.src.planOptions(work.client, o.how))
 	return work, o.src.locate(err)
 }
 
@@ -111,11 +112,11 @@ func (a *app) apply(ctx context.Context, work applying, o applyOptions) error {
 		work.plan.Print(a.out, a.color)
 	}
 	if work.plan.Asks() && !o.yes {
-		if err := a.confirm("apply this plan?"); err != nil {
+		if err := a.confirm("apply this plan to " + work.client.name + "?"); err != nil {
 			return err
 		}
 	}
-	result, err := apply.Apply(ctx, work.client, work.plan, apply.CommitOptions{Bundle: work.bundle, AllowDeletes: o.deletes, KeepRevisions: o.keep})
+	result, err := apply.Apply(ctx, work.client, work.plan, apply.CommitOptions{Bundle: work.bundle, Server: work.client.server, AllowDeletes: o.deletes, KeepRevisions: o.keep})
 	if err != nil {
 		return o.src.locate(err)
 	}

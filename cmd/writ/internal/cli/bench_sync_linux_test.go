@@ -32,7 +32,7 @@ func BenchmarkSync(b *testing.B) {
 	var fetched atomic.Int64
 	render := func(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, error) {
 		fetched.CompareAndSwap(0, time.Now().UnixNano())
-		return renderSource(ctx, r)
+		return sourceRenderer{}.renderSource(ctx, r)
 	}
 	c := benchSync(b, filepath.Join(dir, "data"), render)
 	sources := make([]api.Operation, benchEnvironments)

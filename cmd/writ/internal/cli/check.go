@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -64,7 +65,7 @@ is an error or, with --strict, a warning or an unchecked document.`,
 	}
 	f.src.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.target, "target", "writ", "where the documents are for: writ or kube")
+	flags.StringVar(&f.target, "target", "", "where the documents are for: writ or kube (default: each environment's, or writ)")
 	flags.StringArrayVar(&f.crds, "crd", nil, "a file or directory with CustomResourceDefinitions (repeatable)")
 	flags.StringArrayVar(&f.policies, "policy", nil, "a policy file, beside those of writ.yaml (repeatable)")
 	flags.BoolVar(&f.strict, "strict", false, "warnings and unchecked documents fail too")
@@ -78,7 +79,7 @@ func (f *checkFlags) check() error {
 	if !slices.Contains(checkFormats, f.output) {
 		return usageError{fmt.Errorf("unknown output format %q: use %s", f.output, strings.Join(checkFormats, ", "))}
 	}
-	if t := check.Target(f.target); t != check.Writ && t != check.Kubernetes {
+	if t := check.Target(f.target); t != "" && t != check.Writ && t != check.Kubernetes {
 		return usageError{fmt.Errorf("unknown target %q: use writ or kube", f.target)}
 	}
 	return nil
@@ -125,6 +126,10 @@ func (a *app) checkAll(ctx context.Context, f *checkFlags) (*check.Report, error
 	}
 	for _, r := range all {
 		subject.Environment = r.Environment
+		if subject.Target, err = destination.Target(f.target, f.src.environmentNamed(r.Environment)); err != nil {
+			broken.Fail(diag.From(relocate(err, f.src.dir)), r.Environment)
+			continue
+		}
 		found, err := check.Run(ctx, r.Bundle, subject)
 		if err != nil {
 			return nil, err

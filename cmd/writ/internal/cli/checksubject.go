@@ -75,7 +75,6 @@ func (m *ruleRoots) of(file string) (*ruleRoot, error) {
 // checkSubject reads the policies and definitions that a check needs. The
 // evaluators of the policies work until stop.
 func (a *app) checkSubject(ctx context.Context, f *checkFlags) (s check.Subject, stop func(), err error) {
-	s.Target = check.Target(f.target)
 	m := f.src.ruleRoots()
 	defer func() {
 		if err != nil {

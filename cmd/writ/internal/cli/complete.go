@@ -128,15 +128,16 @@ func (s *sourceFlags) inputCandidates(p *render.Project, dir fs.FS) []string {
 }
 
 // fromCluster answers a completion from the cluster.
-func (a *app) fromCluster(cmd *cobra.Command, ask func(context.Context, *client.Client) []string) ([]string, cobra.ShellCompDirective) {
-	c, err := a.connect()
+func (a *app) fromCluster(cmd *cobra.Command, ask func(ctx context.Context, c *client.Client, namespace string) []string) ([]string, cobra.ShellCompDirective) {
+	namespace, _ := cmd.Flags().GetString("namespace")
+	c, err := a.connect(&namespace)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(cmd.Context(), completeTime)
 	defer cancel()
-	return ask(ctx, c), cobra.ShellCompDirectiveNoFileComp
+	return ask(ctx, c, namespace), cobra.ShellCompDirectiveNoFileComp
 }
 
 func namesOf(ctx context.Context, c *client.Client, k api.Kind, namespace string) []string {
@@ -156,8 +157,7 @@ func (a *app) completeReleases(cmd *cobra.Command, args []string, _ string) ([]s
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	namespace, _ := cmd.Flags().GetString("namespace")
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string {
+	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
 		return namesOf(ctx, c, api.ReleaseKind, namespace)
 	})
 }
@@ -181,8 +181,7 @@ func (a *app) completeObjects(alone ...string) completer {
 		if err != nil || len(kinds) != 1 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		namespace, _ := cmd.Flags().GetString("namespace")
-		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string {
+		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
 			names := namesOf(ctx, c, kinds[0], namespace)
 			for i := range names {
 				if slash {
@@ -202,8 +201,7 @@ func (a *app) completePods(cmd *cobra.Command, args []string, word string) ([]st
 	if strings.Contains(word, "/") {
 		return a.completeObjects()(cmd, nil, word)
 	}
-	namespace, _ := cmd.Flags().GetString("namespace")
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string {
+	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
 		return namesOf(ctx, c, api.Pod, namespace)
 	})
 }

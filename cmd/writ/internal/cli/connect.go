@@ -1,32 +1,29 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/client"
 )
 
-// connect finds the cluster that a verb talks to: --kubeconfig,
-// $WRIT_KUBECONFIG, $KUBECONFIG, or else the one cluster that `writ up` runs
-// on this machine for this user.
-func (a *app) connect() (*client.Client, error) {
-	path, err := a.findKubeconfig()
+// connect finds the cluster for a command that has no --target. It sets an
+// empty namespace to the context's.
+func (a *app) connect(namespace *string) (*client.Client, error) {
+	c, err := a.reach(targetFlags{})
 	if err != nil {
 		return nil, err
 	}
-	return client.FromKubeconfig(path)
+	*namespace = cmp.Or(*namespace, c.namespace)
+	return c.direct, nil
 }
 
-func (a *app) findKubeconfig() (string, error) {
-	for _, p := range []string{a.kubeconfig, os.Getenv("WRIT_KUBECONFIG"), os.Getenv("KUBECONFIG")} {
-		if p != "" {
-			return p, nil
-		}
-	}
+// findLocalKubeconfig finds the one cluster that `writ up` runs on this machine
+// for this user.
+func findLocalKubeconfig() (string, error) {
 	base, err := stateHome()
 	if err != nil {
 		return "", err

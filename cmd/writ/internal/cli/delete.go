@@ -36,17 +36,17 @@ the releases.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&o.namespace, "namespace", "n", "default", "the release's namespace")
-	a.completeNamespace(cmd)
+	a.namespaceFlag(cmd, &o.namespace)
 	f.BoolVar(&o.orphan, "orphan", false, "let go of the objects, and remove only the record")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is gone")
 	o.on.register(cmd)
+	o.on.registerEnv(cmd)
 	return cmd
 }
 
 func (a *app) deleteRelease(ctx context.Context, name string, o deleteOptions) error {
-	c, err := a.reach(o.on)
+	c, err := a.reachRelease(ctx, o.on, &o.namespace, name)
 	if err != nil {
 		return err
 	}
@@ -55,17 +55,17 @@ func (a *app) deleteRelease(ctx context.Context, name string, o deleteOptions) e
 		return err
 	}
 	nothing := render.FromObjects(nil)
-	plan, err := apply.Compute(ctx, c, nothing, apply.Options{Release: name, Namespace: o.namespace, Target: c.kind, By: userName(), Orphan: o.orphan, Forget: true})
+	plan, err := apply.Compute(ctx, c, nothing, apply.Options{Release: name, Namespace: o.namespace, Target: c.kind, ClusterName: c.name, Server: c.server, By: userName(), Orphan: o.orphan, Forget: true})
 	if err != nil {
 		return err
 	}
 	plan.Print(a.out, a.color)
 	if !o.yes {
-		if err := a.confirm("remove this release?"); err != nil {
+		if err := a.confirm("remove this release from " + c.name + "?"); err != nil {
 			return err
 		}
 	}
-	result, err := apply.Apply(ctx, c, plan, apply.CommitOptions{Bundle: nothing, AllowDeletes: -1})
+	result, err := apply.Apply(ctx, c, plan, apply.CommitOptions{Bundle: nothing, Server: c.server, AllowDeletes: -1})
 	if err != nil {
 		return err
 	}

@@ -106,6 +106,7 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 		if o.head != "" || len(args) < 2 {
 			return nil, usageError{errors.New("want --base REF, --since TIME, or a release and one or two of its revisions")}
 		}
+		o.on.environments = o.src.environments
 		return a.reviewRevisions(ctx, o.on, o.namespace, args)
 	}
 	if len(args) > 1 {
@@ -128,7 +129,7 @@ func (a *app) reviewRevisions(ctx context.Context, on targetFlags, namespace str
 		}
 		numbers = append(numbers, n)
 	}
-	c, err := a.reach(on)
+	c, err := a.reachRelease(ctx, on, &namespace, args[0])
 	if err != nil {
 		return nil, err
 	}

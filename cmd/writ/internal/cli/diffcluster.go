@@ -12,7 +12,7 @@ import (
 
 // reviewCluster compares the cluster at two moments.
 func (a *app) reviewCluster(ctx context.Context, o *diffOptions) (*review.Review, error) {
-	c, err := a.connect()
+	c, err := a.connect(&o.namespace)
 	if err != nil {
 		return nil, err
 	}

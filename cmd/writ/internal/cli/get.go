@@ -33,7 +33,7 @@ func (a *app) getCmd() *cobra.Command {
   writ get refused               access that was tried but not declared, with the fix`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.connect()
+			c, err := a.connect(&o.namespace)
 			if err != nil {
 				return err
 			}
@@ -60,13 +60,15 @@ func (a *app) getCmd() *cobra.Command {
 }
 
 func (a *app) namespaceFlag(cmd *cobra.Command, namespace *string) {
-	cmd.Flags().StringVarP(namespace, "namespace", "n", "default", "namespace")
+	cmd.Flags().StringVarP(namespace, "namespace", "n", "", "namespace (default: the context's)")
 	a.completeNamespace(cmd)
 }
 
 func (a *app) completeNamespace(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("namespace", func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string { return namesOf(ctx, c, api.Namespace, "") })
+		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, _ string) []string {
+			return namesOf(ctx, c, api.Namespace, "")
+		})
 	})
 }
 

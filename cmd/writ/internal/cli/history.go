@@ -30,7 +30,7 @@ them, and 'writ rollback RELEASE REV' brings one back.`,
 		ValidArgsFunction: a.completeReleases,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.reach(on)
+			c, err := a.reachRelease(cmd.Context(), on, &namespace, cmd.Flags().Arg(0))
 			if err != nil {
 				return err
 			}
@@ -49,6 +49,7 @@ them, and 'writ rollback RELEASE REV' brings one back.`,
 	a.outputFlag(cmd, &output)
 	a.namespaceFlag(cmd, &namespace)
 	on.register(cmd)
+	on.registerEnv(cmd)
 	return cmd
 }
 

@@ -40,7 +40,7 @@ func (a *app) logsCmd() *cobra.Command {
 			if since > 0 {
 				o.Since = time.Now().Add(-since)
 			}
-			c, err := a.connect()
+			c, err := a.connect(&namespace)
 			if err != nil {
 				return err
 			}

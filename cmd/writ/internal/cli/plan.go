@@ -10,7 +10,6 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
 )
 
 func (a *app) planCmd() *cobra.Command {
@@ -35,12 +34,7 @@ tells one plan from another: 'writ apply FILE --checksum SUM' applies no other.`
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			src.target = check.Target(on.target)
-			b, err := a.bundle(cmd.Context(), args[0], &src)
-			if err != nil {
-				return err
-			}
-			c, err := a.reach(on)
+			b, c, err := a.renderForCluster(cmd.Context(), args[0], &src, on, nil)
 			if err != nil {
 				return err
 			}

@@ -31,7 +31,7 @@ func (p *planFlags) register(cmd *cobra.Command) {
 }
 
 func (s *sourceFlags) planOptions(on *target, p planFlags) apply.Options {
-	o := apply.Options{Target: on.kind, By: userName(), Source: gitSource(s.dir), Adopt: p.adopt, ForceFields: p.force, Orphan: p.orphan, Defaulted: p.drift}
+	o := apply.Options{Target: on.kind, ClusterName: on.name, Server: on.server, By: userName(), Source: gitSource(s.dir), Adopt: p.adopt, ForceFields: p.force, Orphan: p.orphan, Defaulted: p.drift}
 	o.Release, o.Namespace = s.release(s.environment())
 	return o
 }
@@ -39,7 +39,7 @@ func (s *sourceFlags) planOptions(on *target, p planFlags) apply.Options {
 // release is what the project is applied as: environments of one project are
 // releases of their own, so that none takes another's objects for gone.
 func (s *sourceFlags) release(e render.Environment) (name, namespace string) {
-	name, namespace = s.project.Name, cmp.Or(e.Namespace, s.project.Namespace, "default")
+	name, namespace = s.project.Name, cmp.Or(e.Namespace, s.project.Namespace, s.fallbackNamespace, "default")
 	if e.Name != "" {
 		name += "-" + e.Name
 	}

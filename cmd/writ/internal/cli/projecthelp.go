@@ -23,7 +23,8 @@ environments, each of which is a release of its own. Every field may be left out
     base: {entry: base, namespace: system}
   environments:
     dev:  {inputs: {env: dev}, namespace: shop-dev}
-    prod: {inputs: {env: prod}, units: [apps, base]}
+    prod: {inputs: {env: prod}, units: [apps, base],
+           target: kube, context: prod, server: "https://prod.example:6443"}  # its cluster
   images:
     web: {go: ./web}                       # built from a Go package; its digest is input image_web
   policies: [policies/base.yaml]           # for writ check: CEL rules, or CUE definitions

@@ -21,27 +21,15 @@ import (
 	"github.com/writ-dev/writ/stdlib"
 )
 
-// bundle renders and checks what path names, in one environment. Images that
-// the project builds are built first, unless their inputs are given.
-func (a *app) bundle(ctx context.Context, path string, s *sourceFlags) (*render.Bundle, error) {
-	if err := s.open(path); err != nil {
-		return nil, err
-	}
-	if err := a.buildImages(ctx, s); err != nil {
-		return nil, err
-	}
-	return a.render(ctx, s)
-}
-
 // render renders and checks an open source, also against the policies of the
 // project, in one environment.
 func (a *app) render(ctx context.Context, s *sourceFlags) (*render.Bundle, error) {
+	if _, err := s.singleEnvironment(); err != nil {
+		return nil, err
+	}
 	all, err := a.renderByRules(ctx, s)
 	if err != nil {
 		return nil, err
-	}
-	if len(all) != 1 {
-		return nil, usageError{fmt.Errorf("want one environment, not %d: name it with --env", len(all))}
 	}
 	return all[0].Bundle, nil
 }
@@ -49,13 +37,24 @@ func (a *app) render(ctx context.Context, s *sourceFlags) (*render.Bundle, error
 // renderByRules renders every selected environment, and checks it against the
 // policies of the project.
 func (a *app) renderByRules(ctx context.Context, s *sourceFlags) ([]rendered, error) {
+	all, err := a.renderEnvironments(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return all, a.validateByRules(ctx, s, all)
+}
+
+// validateByRules checks documents for s.target and against the project's policies.
+func (a *app) validateByRules(ctx context.Context, s *sourceFlags, all []rendered) error {
 	rules := s.ruleRoots()
 	defer rules.close()
 	policies, err := rules.project(s)
 	if err != nil {
-		return nil, s.locate(err)
+		return s.locate(err)
 	}
-	return a.renderAll(ctx, s, check.Options{Target: s.target, Policies: policies})
+	remarks, err := s.validateBundles(ctx, all, check.Options{Target: s.target, Policies: policies})
+	a.tell(remarks)
+	return err
 }
 
 // buildImages builds the images of the project that no input gives, into the
@@ -119,16 +118,21 @@ func (a *app) renderSilently(ctx context.Context, s *sourceFlags, o check.Option
 	if err != nil {
 		return nil, nil, err
 	}
+	remarks, err := s.validateBundles(ctx, all, o)
+	return all, remarks, err
+}
+
+func (s *sourceFlags) validateBundles(ctx context.Context, all []rendered, o check.Options) ([]remark, error) {
 	var remarks []remark
 	for _, r := range all {
 		o.Known, o.Definitions = r.judged, s.definitions
 		verdict, err := check.Bundle(ctx, r.Bundle, o)
 		if err != nil {
-			return nil, nil, s.locate(err)
+			return nil, s.locate(err)
 		}
 		remarks = append(remarks, remark{r.Environment, diag.From(s.locate(verdict.Warnings.Err())), len(verdict.Unchecked), len(r.Documents)})
 	}
-	return all, remarks, nil
+	return remarks, nil
 }
 
 // tell shows remarks; what there is to say in several environments, once.

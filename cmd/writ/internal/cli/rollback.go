@@ -36,7 +36,7 @@ and a Secret that is gone cannot be brought back.`,
 					return err
 				}
 			}
-			c, err := a.reach(o.on)
+			c, err := a.reachRelease(cmd.Context(), o.on, &namespace, args[0])
 			if err != nil {
 				return err
 			}
@@ -56,6 +56,7 @@ and a Secret that is gone cannot be brought back.`,
 	a.namespaceFlag(cmd, &namespace)
 	o.how.register(cmd)
 	o.on.register(cmd)
+	o.on.registerEnv(cmd)
 	f := cmd.Flags()
 	f.StringVar(&out, "out", "", "write the plan to this file, and apply nothing")
 	f.IntVar(&o.deletes, "allow-deletes", 0, "how many objects may be deleted (default: not all, and of many not most)")
@@ -93,7 +94,8 @@ func rollbackPlan(ctx context.Context, c *target, name, namespace string, number
 	}
 	work.plan, err = apply.Compute(ctx, c, work.bundle, apply.Options{
 		Release: name, Namespace: namespace, By: userName(), Source: r.Spec.Source, Rollback: r.Spec.Revision,
-		Target: c.kind, Adopt: how.adopt, ForceFields: how.force, Orphan: how.orphan, Defaulted: how.drift,
+		Target: c.kind, ClusterName: c.name, Server: c.server,
+		Adopt: how.adopt, ForceFields: how.force, Orphan: how.orphan, Defaulted: how.drift,
 	})
 	return work, err
 }

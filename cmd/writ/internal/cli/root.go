@@ -36,7 +36,7 @@ type app struct {
 	// color and errColor say whether out and err are terminals that want
 	// colours; live whether err is one on which progress may redraw.
 	color, errColor, live bool
-	kubeconfig            string
+	kubeconfig, context   string
 	// traced is what the programs evaluated so far traced and nobody was shown.
 	traced *traces
 	// ending is what comes to its end while the command goes on. Whoever makes an
@@ -142,7 +142,7 @@ Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w%s; see '%s --help'", err, suggestFlag(cmd, err), cmd.CommandPath())}
 	})
-	root.PersistentFlags().StringVar(&a.kubeconfig, "kubeconfig", "", "the cluster to talk to (default $WRIT_KUBECONFIG, $KUBECONFIG, or the one running here)")
+	root.PersistentFlags().StringVar(&a.kubeconfig, "kubeconfig", "", "the cluster to talk to (default $WRIT_KUBECONFIG, $KUBECONFIG, then the one running here, or ~/.kube/config for target kube)")
 	root.AddGroup(
 		&cobra.Group{ID: "config", Title: "Configuration:"},
 		&cobra.Group{ID: "cluster", Title: "Cluster:"},
@@ -151,6 +151,9 @@ Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit
 	add := func(group string, cmds ...*cobra.Command) {
 		for _, c := range cmds {
 			c.GroupID = group
+			if group == "cluster" {
+				c.PersistentFlags().StringVar(&a.context, "context", "", "the kubeconfig context (default: the environment's, or the current one)")
+			}
 			root.AddCommand(c)
 		}
 	}

@@ -33,6 +33,8 @@ type sourceFlags struct {
 	prove        bool
 	// target is what kind of cluster the documents are for.
 	target check.Target
+	// fallbackNamespace applies where the project names none.
+	fallbackNamespace string
 	limitFlags
 
 	// input is what standard input has, when that is the program.
@@ -87,6 +89,18 @@ func (s *sourceFlags) environment() render.Environment {
 		return render.Environment{}
 	}
 	return s.environmentNamed(s.environments[0])
+}
+
+// singleEnvironment is the selected environment, for commands that need exactly one.
+func (s *sourceFlags) singleEnvironment() (render.Environment, error) {
+	selected, err := s.project.Selected(s.environments)
+	if err != nil {
+		return render.Environment{}, relocate(err, s.dir)
+	}
+	if len(selected) != 1 {
+		return render.Environment{}, usageError{fmt.Errorf("want one environment, not %d: name it with --env", len(selected))}
+	}
+	return selected[0], nil
 }
 
 // several reports whether more than one environment is selected.

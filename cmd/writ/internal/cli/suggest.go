@@ -30,7 +30,7 @@ that were attempted are known. Review the result, since it allows whatever was t
 			default:
 				return usageError{fmt.Errorf("unknown output format %q; use yaml, cue, jsonnet or json", output)}
 			}
-			c, err := a.connect()
+			c, err := a.connect(new(string)) // the default is all namespaces
 			if err != nil {
 				return err
 			}

@@ -57,8 +57,7 @@ func (a *app) completeSources(cmd *cobra.Command, args []string, _ string) ([]st
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	namespace, _ := cmd.Flags().GetString("namespace")
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string {
+	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
 		return namesOf(ctx, c, api.SourceKind, namespace)
 	})
 }
@@ -183,9 +182,14 @@ same namespace, such as
 				return err
 			}
 			if o.print {
+				if c, err := a.connect(&s.Namespace); err == nil { // a dry run needs no cluster
+					c.Close()
+				}
+				s.Namespace = cmp.Or(s.Namespace, "default")
 				return a.printSource(s, cmp.Or(f.output, "yaml"))
 			}
-			return a.onSources(cmd, func(ctx context.Context, c *client.Client) error {
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
+				s.Namespace = f.namespace
 				return a.addSource(ctx, c, s, f)
 			})
 		},
@@ -200,7 +204,9 @@ same namespace, such as
 	}
 	for _, name := range []string{"secret", "webhook"} {
 		_ = cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return a.fromCluster(cmd, func(ctx context.Context, c *client.Client) []string { return namesOf(ctx, c, api.Secret, f.namespace) })
+			return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
+				return namesOf(ctx, c, api.Secret, namespace)
+			})
 		})
 	}
 	f.waits(cmd)
@@ -230,14 +236,19 @@ func (a *app) addSource(ctx context.Context, c *client.Client, s *api.Source, f 
 	return a.outcome(ctx, c, s.Namespace, s.Name, mark, f)
 }
 
-// onSources runs a verb with a client.
-func (a *app) onSources(cmd *cobra.Command, do func(context.Context, *client.Client) error) error {
-	c, err := a.connect()
+// onSources runs a verb with a client, after setting the default of f.namespace.
+func (a *app) onSources(cmd *cobra.Command, f *syncFlags, do func(context.Context, *client.Client) error) error {
+	c, err := a.reach(targetFlags{})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	return do(cmd.Context(), c)
+	if f.namespace == "" {
+		if f.namespace, err = a.findNamespace(cmd.Context(), c, api.SourceKind, cmd.Flags().Arg(0)); err != nil {
+			return err
+		}
+	}
+	return do(cmd.Context(), c.direct)
 }
 
 // syncMark is a new value of the annotation that asks for a sync.
@@ -253,7 +264,7 @@ applies it next; 'writ delete RELEASE' removes that.`,
 		Example: `  writ sync remove shop`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.onSources(cmd, func(ctx context.Context, c *client.Client) error {
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 				s, err := sourceNamed(ctx, c, f.namespace, args[0])
 				if err != nil {
 					return err

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 )
 
@@ -32,17 +35,19 @@ With --follow it goes on, for all namespaces, until it is interrupted.`,
 			if follow && (len(names) > 0 || f.output != "") {
 				return usageError{errors.New("--follow is for all Sources, and goes without NAME and -o")}
 			}
-			return a.onSources(cmd, func(ctx context.Context, c *client.Client) error {
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 				cache, err := cacheHome()
 				if err != nil {
 					return err
 				}
-				system, err := c.Get(ctx, api.Namespace.Key("", "kube-system"))
-				if err != nil {
+				// Each cluster has its own Sources.
+				dir := filepath.Join(cache, "sync", url.QueryEscape(c.URL()))
+				if system, err := c.Get(ctx, api.Namespace.Key("", "kube-system")); err == nil {
+					dir = filepath.Join(cache, "sync", system.Meta().UID)
+				} else if !apierrors.IsForbidden(err) {
 					return err
 				}
-				dir := filepath.Join(cache, "sync", system.Meta().UID) // each cluster's Sources are others
-				loop, err := gitsync.New(gitsync.Options{Dir: dir, AllowFile: true, Render: renderSource})
+				loop, err := gitsync.New(gitsync.Options{Dir: dir, AllowFile: true, Render: sourceRenderer{destination.Syncer{Server: c.URL()}}.renderSource})
 				if err != nil {
 					return err
 				}

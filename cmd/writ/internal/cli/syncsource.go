@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -26,7 +27,7 @@ func (s syncing) beside(o *server.Options) error {
 	if !s.on {
 		return nil
 	}
-	loop, err := gitsync.New(gitsync.Options{Dir: filepath.Join(o.Data, "sync"), AllowFile: s.files, Render: renderSource})
+	loop, err := gitsync.New(gitsync.Options{Dir: filepath.Join(o.Data, "sync"), AllowFile: s.files, Render: sourceRenderer{destination.Syncer{Data: o.Data}}.renderSource})
 	if err != nil {
 		return err
 	}
@@ -35,9 +36,12 @@ func (s syncing) beside(o *server.Options) error {
 	return nil
 }
 
+// sourceRenderer renders Sources for one cluster.
+type sourceRenderer struct{ cluster destination.Syncer }
+
 // renderSource renders the project of a Source. What it says is about the files
 // of the repository, wherever they are.
-func renderSource(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, error) {
+func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, error) {
 	src := sourceFlags{top: r.Tree}
 	for name, value := range r.Inputs {
 		src.inputs = append(src.inputs, name+"="+value)
@@ -52,6 +56,9 @@ func renderSource(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering,
 		i := slices.IndexFunc(all, func(x rendered) bool { return x.Environment == name })
 		if i < 0 {
 			return nil, diag.List{{Code: "SYNC", Message: fmt.Sprintf("%q is no environment", name), Hint: "correct .spec.environment"}}
+		}
+		if err := s.cluster.Verify(src.environmentNamed(name)); err != nil {
+			return nil, inRepository(relocate(err, src.dir), r.Tree)
 		}
 		one := &gitsync.Rendering{Bundle: all[i].Bundle, Locate: locate}
 		one.Release, one.Namespace = src.release(src.environmentNamed(name))

@@ -30,7 +30,7 @@ that was fetched last, and what keeps it from being applied.`,
   writ sync status shop -o json`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.onSources(cmd, func(ctx context.Context, c *client.Client) error {
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 				var all []*api.Source
 				if len(args) == 1 {
 					s, err := sourceNamed(ctx, c, f.namespace, args[0])

@@ -43,7 +43,7 @@ func editSource(ctx context.Context, c *client.Client, namespace, name string, e
 func (a *app) editing(cmd *cobra.Command, edit func(*api.Source, []string) error) *cobra.Command {
 	var f syncFlags
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.onSources(cmd, func(ctx context.Context, c *client.Client) error {
+		return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 			mark := syncMark()
 			_, err := editSource(ctx, c, f.namespace, args[0], func(s *api.Source) error {
 				s.Annotations[api.AnnotationSync] = mark

@@ -82,7 +82,7 @@ func (s *sourceFlags) targets(m *module) ([]render.Target, render.Select, error)
 		return nil, selected, relocate(err, s.dir)
 	}
 	for i := range targets {
-		targets[i].Text = s.input
+		targets[i].Text, targets[i].FallbackNamespace = s.input, s.fallbackNamespace
 		for name, ref := range s.built {
 			targets[i].Offers[name] = ref
 		}

@@ -41,6 +41,9 @@ func (a *app) up(ctx context.Context, dir string, o upOptions) (err error) {
 	if err != nil {
 		return err
 	}
+	for _, pin := range append(o.src.environment().Pins(), bundle.Pins...) {
+		a.step("note", "the environment names %s; 'writ up' runs it in a local cluster instead", pin)
+	}
 	a.step("render", "%d documents from %d files  %s", len(bundle.Documents), len(bundle.Reads), short(bundle.Digest))
 
 	begin := time.Now()
@@ -117,7 +120,7 @@ func (a *app) deploy(ctx context.Context, c *client.Client, b *render.Bundle, o 
 	if claims := plan.DeletedClaims(); len(claims) > 0 && !o.deleteClaims {
 		return fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
 	}
-	result, err := apply.Apply(ctx, c, plan, apply.CommitOptions{Bundle: b, AllowDeletes: -1})
+	result, err := apply.Apply(ctx, c, plan, apply.CommitOptions{Bundle: b, Server: c.URL(), AllowDeletes: -1})
 	if err != nil {
 		return o.src.locate(err)
 	}

@@ -1,0 +1,170 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// ConnectOptions select a kubeconfig and one of its contexts.
+type ConnectOptions struct {
+	// Kubeconfig is a file; see OpenKubeconfig for the default.
+	Kubeconfig string
+	// Context defaults to the current context.
+	Context string
+}
+
+// Connection is a client and the kubeconfig context that it was made from.
+type Connection struct {
+	Client *Client
+	// Context is empty when a pod's service account is used.
+	Context string
+	// Namespace is the context's namespace, or "default".
+	Namespace string
+	// Server is the base URL, without credentials.
+	Server string
+}
+
+// String names the cluster for plans and prompts.
+func (c *Connection) String() string {
+	if c.Context == "" {
+		return c.Server
+	}
+	return fmt.Sprintf("context %s (%s)", c.Context, c.Server)
+}
+
+// Connect makes a client as kubectl does. It sends no request.
+func Connect(o ConnectOptions) (*Connection, error) {
+	k, err := OpenKubeconfig(o.Kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	return k.Connect(o.Context)
+}
+
+// Kubeconfig is the merged content of kubeconfig files.
+type Kubeconfig struct {
+	// Skipped are the files listed in $KUBECONFIG that do not exist.
+	Skipped []string
+
+	files  []string
+	config *clientcmdapi.Config
+}
+
+// KubeconfigFromEnv returns the files in $WRIT_KUBECONFIG, or else in $KUBECONFIG.
+func KubeconfigFromEnv() []string {
+	list := cmp.Or(os.Getenv("WRIT_KUBECONFIG"), os.Getenv("KUBECONFIG"))
+	return slices.DeleteFunc(filepath.SplitList(list), func(file string) bool { return file == "" })
+}
+
+// OpenKubeconfig reads path, or else KubeconfigFromEnv, or else ~/.kube/config.
+// A named file must exist. The exception is $KUBECONFIG, which is shared with
+// kubectl: one file of its list is enough.
+func OpenKubeconfig(path string) (*Kubeconfig, error) {
+	k := &Kubeconfig{files: []string{path}}
+	if path == "" {
+		k.files = KubeconfigFromEnv()
+	}
+	for _, file := range k.files {
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+			k.Skipped = append(k.Skipped, file)
+			if len(k.Skipped) == len(k.files) || os.Getenv("WRIT_KUBECONFIG") != "" {
+				return nil, fmt.Errorf("read kubeconfig: %w", err)
+			}
+		}
+	}
+	if len(k.files) == 0 {
+		k.files = []string{clientcmd.RecommendedHomeFile}
+	}
+	var err error
+	if k.config, err = (&clientcmd.ClientConfigLoadingRules{Precedence: k.files}).Load(); err != nil {
+		return nil, fmt.Errorf("read kubeconfig: %w", err)
+	}
+	return k, nil
+}
+
+// String lists the files.
+func (k *Kubeconfig) String() string { return strings.Join(k.files, string(filepath.ListSeparator)) }
+
+// Context describes a kubeconfig context.
+type Context struct {
+	Name, Server, Namespace string
+	Current                 bool
+}
+
+// Contexts returns all contexts, sorted by name.
+func (k *Kubeconfig) Contexts() []Context {
+	var all []Context
+	for _, name := range slices.Sorted(maps.Keys(k.config.Contexts)) {
+		context := k.config.Contexts[name]
+		c := Context{Name: name, Namespace: context.Namespace, Current: name == currentContext(k.config)}
+		if cluster := k.config.Clusters[context.Cluster]; cluster != nil {
+			c.Server = cluster.Server
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// Connect makes a client for a context, by default the current one. In a pod
+// without ~/.kube/config it uses the service account.
+func (k *Kubeconfig) Connect(context string) (*Connection, error) {
+	context = cmp.Or(context, currentContext(k.config))
+	var loader clientcmd.ClientConfig = clientcmd.NewNonInteractiveClientConfig(*k.config, context, &clientcmd.ConfigOverrides{}, nil)
+	if context == "" && clientcmdapi.IsConfigEmpty(k.config) && k.String() == clientcmd.RecommendedHomeFile {
+		loader = clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{}, &clientcmd.ConfigOverrides{})
+	} else if _, _, err := resolveContext(k.config, context); err != nil {
+		return nil, fmt.Errorf("read kubeconfig %s: %w", k, err)
+	}
+	c, err := newConnection(loader, context)
+	if clientcmd.IsEmptyConfig(err) {
+		err = errors.New("no cluster is configured")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read kubeconfig %s: %w", k, err)
+	}
+	return c, nil
+}
+
+func newConnection(loader clientcmd.ClientConfig, context string) (*Connection, error) {
+	config, err := loader.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	namespace, _, err := loader.Namespace()
+	if err != nil {
+		return nil, err
+	}
+	config.UserAgent = api.ManagerApply
+	transport, err := rest.TransportFor(config)
+	if err != nil {
+		return nil, err
+	}
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, err
+	}
+	c, err := Over(server.String(), &http.Client{
+		Transport: transport,
+		// The transport would add the credentials to a redirected request too.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	})
+	if err != nil {
+		return nil, err
+	}
+	server.User = nil
+	return &Connection{Client: c, Context: context, Namespace: namespace, Server: strings.TrimSuffix(server.String(), "/")}, nil
+}

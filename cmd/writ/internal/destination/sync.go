@@ -1,0 +1,76 @@
+package destination
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+)
+
+// Syncer identifies the cluster that Git sync applies to, by one of its fields.
+type Syncer struct {
+	// Server is the URL that a syncing client uses.
+	Server string
+	// Data is the data directory of a server that syncs by itself.
+	Data string
+}
+
+// Verify refuses an environment that is meant for another cluster. Context
+// names are local to each user's kubeconfig, so they are not compared.
+func (s Syncer) Verify(e render.Environment) error {
+	refuse := func(required string, reason error) error {
+		return diag.List{{
+			Code: code, Pos: e.Pos, Hint: "correct .spec.environment, or the environment in " + render.ProjectFile,
+			Message: fmt.Sprintf("environment %s requires %s: %v", e.Name, required, reason),
+		}}
+	}
+	if check.Target(e.Target) == check.Kubernetes {
+		return refuse("target kube", fmt.Errorf("a Source applies to target %s", check.Writ))
+	}
+	if e.Server != "" {
+		if err := s.verifyServer(e.Server); err != nil {
+			return refuse("server "+e.Server, err)
+		}
+	}
+	return nil
+}
+
+// verifyServer accepts every name in a server's certificate, on any port, since
+// a load balancer may be in front. On loopback only the port tells servers apart.
+func (s Syncer) verifyServer(server string) error {
+	if s.Data == "" {
+		if !sameServer(server, s.Server) {
+			return fmt.Errorf("this cluster is %s", s.Server)
+		}
+		return nil
+	}
+	want := normalizeServer(server)
+	if host := want.Hostname(); host == "localhost" || net.ParseIP(host).IsLoopback() {
+		own, err := client.LoadKubeconfig(filepath.Join(s.Data, "admin.kubeconfig"))
+		if err == nil && normalizeServer(own.Server).Port() != want.Port() {
+			err = fmt.Errorf("this cluster is %s", own.Server)
+		}
+		return err
+	}
+	file := filepath.Join(s.Data, "pki", "server.crt")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return fmt.Errorf("no certificate in %s", file)
+	}
+	certificate, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return err
+	}
+	return certificate.VerifyHostname(want.Hostname())
+}
