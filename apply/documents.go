@@ -7,15 +7,21 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"strings"
+	"slices"
 
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
 
 // maxDocuments bounds the documents of a release when unpacked, in bytes.
 const maxDocuments = 64 << 20
+
+// inputsRedacted in the gzip header of a record's documents says that its inputs
+// passed through Bundle.PublicInputs. Older records hide an input only if it
+// equals a whole Secret value.
+const inputsRedacted = "inputs redacted"
 
 // pack encodes the documents for a Release: the values of Secrets are blank,
 // since only the names of their keys matter later.
@@ -36,6 +42,7 @@ func pack(b *render.Bundle) ([]byte, error) {
 	}
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
+	w.Comment = inputsRedacted
 	if _, err := w.Write(text); err != nil {
 		return nil, err
 	}
@@ -67,20 +74,38 @@ func unpack(packed []byte) ([]object.Object, error) {
 	return docs, nil
 }
 
-// publicInputs are the bundle's inputs, without those that became the value of
-// a Secret.
+// publicInputs are the bundle's inputs, without those that may reach a Secret.
 func publicInputs(b *render.Bundle) map[string]string {
-	values := map[string]bool{}
-	for _, d := range b.Documents {
-		if secret.Is(d.Object.Key()) {
-			secret.Values(d.Object.Tree(), values)
-		}
+	blank := func(d render.Document) bool { return secret.Is(d.Object.Key()) && secret.Blank(d.Object) }
+	if len(b.Reads) == 0 && slices.ContainsFunc(b.Documents, blank) {
+		return redactAll(b.Inputs) // restored from a record, which may be an older one
 	}
-	out := maps.Clone(b.Inputs)
-	for name, value := range out {
-		if values[strings.TrimSpace(value)] {
-			out[name] = "(secret)"
-		}
+	return b.PublicInputs()
+}
+
+// PublicInputs returns the revision's inputs as they may be shown.
+func (r Revision) PublicInputs() map[string]string { return recordedInputs(r.Spec.Application) }
+
+// recordedInputs redacts all inputs of an older record, unless it is known to
+// have no Secret.
+func recordedInputs(a api.Application) map[string]string {
+	if len(a.Inputs) == 0 {
+		return a.Inputs
+	}
+	if r, err := gzip.NewReader(bytes.NewReader(a.Documents)); err == nil && r.Comment == inputsRedacted {
+		return a.Inputs
+	}
+	docs, err := unpack(a.Documents)
+	if err != nil || len(a.Documents) == 0 || slices.ContainsFunc(docs, api.Secret.Is) {
+		return redactAll(a.Inputs)
+	}
+	return a.Inputs
+}
+
+func redactAll(inputs map[string]string) map[string]string {
+	out := maps.Clone(inputs)
+	for name := range out {
+		out[name] = render.Redacted
 	}
 	return out
 }

@@ -44,23 +44,26 @@ type AllOptions struct {
 	// Failed, when not nil, is told what is wrong with a target, which is then no
 	// error of All: the bundle has what is right of it, or is nil.
 	Failed func(Target, diag.List)
+	// ClassifyInputs narrows Bundle.SecretInputs and sets Bundle.Warnings. It
+	// evaluates a program that has Secrets and n inputs up to n+1 more times.
+	ClassifyInputs bool
+	// RedactErrors removes inputs from evaluation errors, unless the module has
+	// no Secrets.
+	RedactErrors bool
 }
 
 // All renders targets and returns their bundles in the same order. What is
 // wrong with any of them is reported for all, once each.
 func All(ctx context.Context, targets []Target, o AllOptions) ([]*Bundle, error) {
 	parallel := cmp.Or(o.Parallel, 3*runtime.GOMAXPROCS(0))
-	one := o.Render
-	if one == nil {
-		one = Render
-	}
+	hasSecrets := sync.OnceValue(func() bool { return mayHaveSecrets(o.FS) })
 	bundles := make([]*Bundle, len(targets))
 	var mu sync.Mutex
 	problems := make([]diag.List, len(targets))
 	done, wrong := 0, 0
 	g, ctx := errgroup.WithContext(ctx)
 	render := func(i int) error {
-		b, err := one(ctx, targets[i].Options(o.FS, o.Dir, o.Evaluators))
+		b, err := o.renderTarget(ctx, targets[i], hasSecrets)
 		mu.Lock()
 		defer mu.Unlock()
 		done++
@@ -247,14 +250,21 @@ func Merge(targets []Target, bundles []*Bundle, definitions ...Document) (*Bundl
 	for i, b := range bundles {
 		c.docs = append(c.docs, b.Documents...)
 		out.Pins = append(out.Pins, b.Pins...)
+		out.Warnings = append(out.Warnings, b.Warnings...)
 		for name, value := range b.Inputs {
+			secret := slices.Contains(b.SecretInputs, name)
 			// Units may be given different values for one name.
 			if have, ok := out.Inputs[name]; ok && have != value {
 				name = targets[i].Unit + ":" + name
 			}
 			out.Inputs[name] = value
+			if secret {
+				out.SecretInputs = append(out.SecretInputs, name)
+			}
 		}
 	}
+	slices.Sort(out.SecretInputs)
+	out.SecretInputs = slices.Compact(out.SecretInputs)
 	c.unplace(definitions)
 	c.unite()
 	out.Documents, out.Digest = c.docs, digest(c.docs)

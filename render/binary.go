@@ -89,6 +89,7 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 	if d.bad {
 		return nil, nil, errBinary
 	}
+	out.presumeSecretInputs()
 	return out, d.b, nil
 }
 

@@ -40,6 +40,11 @@ type Bundle struct {
 	Reads     []lang.Read
 	// Pins are the clusters that Tanka environments name.
 	Pins []ClusterPin
+	// SecretInputs name the Inputs that may reach a Secret: all those of a program
+	// that has one, unless AllOptions.ClassifyInputs has cleared them.
+	SecretInputs []string
+	// Warnings name the fields outside Secrets that SecretInputs reach.
+	Warnings diag.List
 }
 
 // Origin maps the fields of a document to source positions.

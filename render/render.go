@@ -33,6 +33,8 @@ type Options struct {
 	Trace   func(lang.Trace)
 	// Optional says that having no document is no mistake.
 	Optional bool
+	// Probe marks an evaluation with made-up inputs, whose traces are dropped.
+	Probe bool
 	// Namespace is given to documents of namespaced kinds that name none;
 	// empty means that of Tanka's spec.json, then FallbackNamespace, then "default".
 	Namespace, FallbackNamespace string
@@ -65,13 +67,15 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		err = asWritten(o.FS, err)
 	}
-	return &Bundle{
+	b := &Bundle{
 		Documents: docs,
 		Digest:    digest(docs),
 		Inputs:    result.Inputs,
 		Reads:     result.Reads,
 		Pins:      c.pins,
-	}, err
+	}
+	b.presumeSecretInputs()
+	return b, err
 }
 
 // Evaluate is the value of a program, in which no documents are looked for.
@@ -153,6 +157,9 @@ func evaluate(ctx context.Context, o Options, p lang.Program) (*lang.Result, Lan
 	p.FS, p.Entry, p.Library = o.FS, o.Entry, stdlib.FS()
 	p.Inputs, p.Offers, p.Settings = o.Inputs, o.Offers, o.Settings
 	p.Overlay, p.Still, p.Shared, p.Stack, p.Trace = o.Overlay, o.Still, o.Shared, o.Stack, o.Trace
+	if o.Probe {
+		p.Trace = nil
+	}
 	result, err := evaluator(language, o.Evaluators).Eval(ctx, p)
 	if err != nil {
 		return result, language, err

@@ -46,6 +46,8 @@ type Cache struct {
 	dir   string
 	build string
 	max   int64
+	// encrypted is set by OpenEncrypted; build then starts with the secret.
+	encrypted bool
 }
 
 // Open opens the cache in dir, and makes the directory if there is none. Build

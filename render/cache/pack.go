@@ -27,7 +27,7 @@ import (
 const (
 	packPrefix = "pack-"
 	newPrefix  = "new-"
-	magic      = "writ cache 5\n"
+	magic      = "writ cache 6\n"
 	// trailerSize is the number of index records, the index's checksum, magic.
 	trailerSize = 8 + 4 + len(magic)
 	// recordSize is the size of a record: all its fields in their order.

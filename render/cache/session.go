@@ -97,8 +97,11 @@ func (s *Session) Counts() Counts {
 // Recall returns the answer to a question and what it was worked out from, if
 // it still counts. The answer must not be changed.
 func (s *Session) Recall(question string) (answer []byte, reads []lang.Read, ok bool) {
-	k := s.cache.key(question)
-	e, found := s.find(k)
+	c, err := s.cache.newCipher(question)
+	if err != nil {
+		return nil, nil, false
+	}
+	e, found := s.find(s.cache.key(question), c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e == nil {
@@ -111,10 +114,10 @@ func (s *Session) Recall(question string) (answer []byte, reads []lang.Read, ok 
 }
 
 // find returns the entry with a key that holds, if there is one.
-func (s *Session) find(k key) (*entry, id) {
+func (s *Session) find(k key, c entryCipher) (*entry, id) {
 	later := false
 	for p := range find(s.packs, k) {
-		if e := s.read(p, later); e != nil {
+		if e := s.read(p, c, later); e != nil {
 			return e, p.record.id
 		}
 		later = true
@@ -124,8 +127,11 @@ func (s *Session) find(k key) (*entry, id) {
 
 // read returns an entry if it holds. Of a later one for the same question it is known
 // from the first what has changed, most often.
-func (s *Session) read(p place, later bool) *entry {
+func (s *Session) read(p place, c entryCipher, later bool) *entry {
 	head, answer, err := p.pack.readHead(p.record)
+	if err == nil {
+		head, err = c.decrypt(head)
+	}
 	if err != nil {
 		return nil
 	}
@@ -142,9 +148,11 @@ func (s *Session) read(p place, later bool) *entry {
 			return nil
 		}
 	}
-	e.answer = answer
+	if e.answer, err = c.decrypt(answer); err != nil {
+		return nil
+	}
 	if fresh {
-		s.write(p.record.id, e, e.answer)
+		s.write(p.record.id, c, e, e.answer)
 	}
 	return e
 }
@@ -275,10 +283,13 @@ func (s *Session) Remember(question string, reads []lang.Read, answer ...[]byte)
 		}
 		e.marks[i] = s.look(r)
 	}
-	s.write(id{s.cache.key(question), e.state()}, e, answer...)
+	if c, err := s.cache.newCipher(question); err == nil {
+		s.write(id{s.cache.key(question), c.maskState(e.state())}, c, e, answer...)
+	}
 }
 
-func (s *Session) write(i id, e *entry, answer ...[]byte) {
+func (s *Session) write(i id, c entryCipher, e *entry, answer ...[]byte) {
+	head, answer := c.encrypt(e.encode())[0], c.encrypt(answer...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed {
@@ -289,7 +300,7 @@ func (s *Session) write(i id, e *entry, answer ...[]byte) {
 		s.new, err = newWriter(s.cache.dir)
 	}
 	if err == nil {
-		err = s.new.add(i, today(), e.encode(), answer...)
+		err = s.new.add(i, today(), head, answer...)
 	}
 	// Without a place for it there is no cache, and all goes slower.
 	if s.failed = err != nil; s.failed && s.new != nil {

@@ -65,7 +65,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	if o.Target == Kubernetes {
 		return run(ctx, b, o)
 	}
-	c := &gate{verdict: &Verdict{}}
+	c := &gate{verdict: &Verdict{Warnings: slices.Clone(b.Warnings)}}
 	judged := judgeAll(b.Documents, o.Known)
 	if o.Anywhere {
 		if err := judgeCustom(ctx, b.Documents, judged, o.Definitions); err != nil {

@@ -83,7 +83,8 @@ func (r *Report) Explain(ctx context.Context, asker why.Asker, all []why.Renderi
 		if f.Fix != nil {
 			f.Fix.Edit = e.edit(f, questions[q].Document.Origin)
 		}
-		if questions[q].Document.Object.Kind() == api.Secret.Kind {
+		// The steps to a public field may pass through an object with a secret input.
+		if questions[q].Document.Object.Kind() == api.Secret.Kind || len(questions[q].Bundle.SecretInputs) > 0 {
 			f.Provenance = f.Provenance.WithoutValues()
 		}
 	}

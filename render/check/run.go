@@ -66,8 +66,26 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	for _, f := range append(found, c.misspelt(b.Documents)...) {
 		c.add(f)
 	}
+	c.protectInputs(b)
 	c.report.tidy()
 	return c.report, nil
+}
+
+// protectInputs redacts the inputs that may reach a Secret, and reports those
+// that other fields expose.
+func (c *checker) protectInputs(b *render.Bundle) {
+	var r render.Redactor
+	r.Add(b)
+	for i := range c.report.Findings {
+		f := &c.report.Findings[i]
+		before := f.Message + f.Hint
+		if r.Redact(&f.Diagnostic); f.Message+f.Hint != before {
+			f.Fix = nil // it would repeat the value
+		}
+	}
+	for _, w := range b.Warnings {
+		c.add(Finding{Diagnostic: w, Severity: Warning})
+	}
 }
 
 // checker collects what is found in one bundle.

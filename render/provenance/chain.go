@@ -100,7 +100,7 @@ func (c *chains) take(documents []document, rendering why.Rendering, answers []*
 		d := &documents[i]
 		key := rendering.Bundle.Documents[i].Object.Key().String()
 		for len(answers) > 0 && answers[0].Document == key {
-			d.Why = append(d.Why, c.chain(answers[0], d.Kind == "Secret"))
+			d.Why = append(d.Why, c.chain(answers[0], d.Kind == "Secret" || len(rendering.Bundle.SecretInputs) > 0))
 			answers = answers[1:]
 		}
 	}

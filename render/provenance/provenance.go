@@ -31,7 +31,8 @@
 // object or list of the document, in the same order: the steps of its
 // explanation, three numbers each: the step, its depth, and its value counted
 // from 1, or 0. A step of the kind "gap" says what could not be followed. Of
-// Secrets, steps have no values and no lines of source.
+// Secrets, and of programs with an input that may reach one, steps have no values
+// and no lines of source.
 //
 // A document that is not the one that the digest is of has no provenance: it was
 // changed after it was rendered, and saying where its fields come from would be a

@@ -16,13 +16,14 @@ type about struct {
 	Namespace string `json:"namespace,omitempty"`
 	Fallback  string `json:"fallback,omitempty"`
 	Optional  bool   `json:"optional,omitempty"`
+	Probe     bool   `json:"probe,omitempty"`
 }
 
 // Elsewhere is a Maker that has a worker process do the work, which do asks for
 // the task; see worker.Pool.Do.
 func Elsewhere(do func(ctx context.Context, task string, p lang.Program, about []byte) ([]byte, []lang.Read, error)) Maker {
 	return func(ctx context.Context, o render.Options) ([]byte, []lang.Read, error) {
-		b, err := json.Marshal(about{o.Namespace, o.FallbackNamespace, o.Optional})
+		b, err := json.Marshal(about{o.Namespace, o.FallbackNamespace, o.Optional, o.Probe})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -39,7 +40,7 @@ func Serve(evaluators map[render.Language]lang.Evaluator) func(ctx context.Conte
 		}
 		return Make(ctx, render.Options{
 			FS: p.FS, Entry: p.Entry, Inputs: p.Inputs, Offers: p.Offers, Overlay: p.Overlay, Settings: p.Settings, Still: p.Still, Shared: p.Shared, Stack: p.Stack, Trace: p.Trace,
-			Namespace: a.Namespace, FallbackNamespace: a.Fallback, Optional: a.Optional, Evaluators: evaluators,
+			Namespace: a.Namespace, FallbackNamespace: a.Fallback, Optional: a.Optional, Probe: a.Probe, Evaluators: evaluators,
 		})
 	}
 }

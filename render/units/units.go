@@ -83,7 +83,7 @@ func New(s *cache.Session, m Maker) *Renderer {
 
 // Render is render.Render of a program of the session's module.
 func (r *Renderer) Render(ctx context.Context, o render.Options) (*render.Bundle, error) {
-	question, err := json.Marshal([]any{"unit", o.Entry, o.Inputs, o.Offers, o.Namespace, o.FallbackNamespace, o.Settings, o.Optional})
+	question, err := json.Marshal([]any{"unit", o.Entry, o.Inputs, o.Offers, o.Namespace, o.FallbackNamespace, o.Settings, o.Optional, o.Probe})
 	if err != nil {
 		return nil, err
 	}

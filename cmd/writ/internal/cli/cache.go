@@ -94,7 +94,11 @@ func openCache() (*cache.Cache, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cache.Open(dir, build)
+	state, err := stateHome()
+	if err != nil {
+		return nil, err
+	}
+	return cache.OpenEncrypted(dir, build, filepath.Join(state, "cache.key"))
 }
 
 // binaryIdentity names this binary: its version, and, since a version says

@@ -108,6 +108,7 @@ func (a *app) checkAll(ctx context.Context, f *checkFlags) (*check.Report, error
 		return nil, err
 	}
 	defer stop()
+	f.src.classify = true
 	f.src.placeholders()
 	broken := &check.Report{}
 	f.src.failed = func(environment string, l diag.List) { broken.Fail(l, named(environment)...) }

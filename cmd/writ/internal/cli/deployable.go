@@ -25,7 +25,7 @@ func (a *app) renderForCluster(ctx context.Context, path string, s *sourceFlags,
 	if err != nil {
 		return nil, nil, err
 	}
-	s.target = request.Target
+	s.target, s.classify = request.Target, true
 	if err := a.buildImages(ctx, s); err != nil {
 		return nil, nil, err
 	}

@@ -109,7 +109,7 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 		}
 		for _, r := range revisions {
 			s := r.Spec
-			entries = append(entries, entry{name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, s.Source, s.Digest, s.Rollback, s.Inputs, s.Summary})
+			entries = append(entries, entry{name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, s.Source, s.Digest, s.Rollback, r.PublicInputs(), s.Summary})
 		}
 	}
 	if output != "" {

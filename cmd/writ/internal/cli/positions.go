@@ -11,12 +11,13 @@ import (
 )
 
 // locate rewrites the positions of diagnostics from the module root to where
-// the user stands, so that they can be opened as printed.
+// the user stands, so that they can be opened as printed, and redacts
+// secret inputs.
 func (s *sourceFlags) locate(err error) error {
 	if s.root == "" {
 		return err
 	}
-	return relocate(err, s.root)
+	return relocate(eachDiagnostic(err, s.redactor.Redact), s.root)
 }
 
 func inside(top, dir string) bool {

@@ -66,6 +66,7 @@ which takes longer.`,
 			if out == "" {
 				return a.renderText(cmd.Context(), &src, output)
 			}
+			src.classify = origins == provenanceChains
 			all, err := a.renderAll(cmd.Context(), &src, check.Options{Anywhere: true})
 			if err != nil {
 				return err

@@ -37,6 +37,7 @@ func (a *app) render(ctx context.Context, s *sourceFlags) (*render.Bundle, error
 // renderByRules renders every selected environment, and checks it against the
 // policies of the project.
 func (a *app) renderByRules(ctx context.Context, s *sourceFlags) ([]rendered, error) {
+	s.classify = true
 	all, err := a.renderEnvironments(ctx, s)
 	if err != nil {
 		return nil, err
@@ -295,12 +296,15 @@ func (a *app) renderThese(ctx context.Context, s *sourceFlags, m *module, target
 	counted.set(0, len(targets))
 	r := units.New(s.session, units.Elsewhere(pool.Do))
 	r.Traced = a.traced.below(s.root)
-	o := render.AllOptions{FS: m.root.FS(), Dir: m.below, Render: r.Render, Progress: counted.set}
+	o := render.AllOptions{FS: m.root.FS(), Dir: m.below, Render: r.Render, Progress: counted.set, ClassifyInputs: s.classify, RedactErrors: true}
 	if s.failed != nil {
 		o.Failed = func(t render.Target, l diag.List) { _ = s.fail(t.Environment, s.locate(l)) }
 	}
 	bundles, err := render.All(ctx, targets, o)
 	counted.end()
+	for _, b := range bundles {
+		s.redactor.Add(b)
+	}
 	s.traced = a.showTraces()
 	if err != nil {
 		return nil, nil, s.locate(err)

@@ -35,6 +35,9 @@ type sourceFlags struct {
 	target check.Target
 	// fallbackNamespace applies where the project names none.
 	fallbackNamespace string
+	// classify asks which inputs reach a Secret; redactor has those that may.
+	classify bool
+	redactor render.Redactor
 	limitFlags
 
 	// input is what standard input has, when that is the program.

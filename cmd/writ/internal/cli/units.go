@@ -110,6 +110,7 @@ func (a *app) units(ctx context.Context, f *unitsFlags) error {
 	if len(src.environments) == 0 && len(src.project.Environments) > 0 {
 		src.environments = []string{"all"}
 	}
+	src.classify = f.output != ""
 	src.pretendBuilt()
 	targets, bundles, _, err := a.renderTargets(ctx, src)
 	if err != nil {
@@ -129,7 +130,7 @@ func (a *app) units(ctx context.Context, f *unitsFlags) error {
 			continue
 		}
 		u := listedUnit{
-			Unit: p.Unit, Environment: p.Environment, Entry: p.Entry, Namespace: p.Namespace, Inputs: p.Bundle.Inputs,
+			Unit: p.Unit, Environment: p.Environment, Entry: p.Entry, Namespace: p.Namespace, Inputs: p.Bundle.PublicInputs(),
 			Documents: len(p.Bundle.Documents), Digest: p.Bundle.Digest, Uses: src.placed(units.Uses(p)), Because: src.placed(because[i]),
 		}
 		list = append(list, u)
