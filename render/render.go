@@ -60,7 +60,6 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		reader := lang.NewReader(lang.Program{FS: o.FS, Still: o.Still, Shared: o.Shared})
 		spec := c.readTankaSpec(reader, o.Entry)
 		c.namespace = cmp.Or(o.Namespace, tankaNamespace(spec), o.FallbackNamespace)
-		c.addTankaPin(spec, spec.Pos)
 		result.Reads = union(result.Reads, reader.Reads())
 	}
 	docs, err := c.collect(result.Value, language, o)

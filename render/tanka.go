@@ -69,7 +69,8 @@ func (c *collector) addTankaPin(v lang.Value, pos diag.Position) {
 	}
 }
 
-// readTankaSpec returns the Environment beside a Jsonnet program, or null.
+// readTankaSpec returns the Environment beside a Jsonnet program, or null, and
+// records its pin.
 func (c *collector) readTankaSpec(r *lang.Reader, entry string) lang.Value {
 	if path.Base(entry) == JsonnetMain {
 		entry = path.Dir(entry)
@@ -91,6 +92,10 @@ func (c *collector) readTankaSpec(r *lang.Reader, entry string) lang.Value {
 	}
 	apiVersion, _ := stringField(v, "apiVersion")
 	kind, _ := stringField(v, "kind")
+	// A missing or misspelled type must not lift the restriction.
+	if err == nil && (apiVersion == "" || kind == "Environment" || strings.Contains(apiVersion, "tanka.dev")) {
+		c.addTankaPin(v, v.Pos)
+	}
 	if err != nil || !isTanka(apiVersion, kind) {
 		return lang.Value{} // it is somebody else's
 	}
