@@ -9,6 +9,8 @@
 // and (where allowed) file. Time, bytes fetched, bytes and number of files are
 // bounded. Credentials are in private files while git runs, never in arguments
 // or messages.
+//
+// CheckOutRevision is for the user's own repository, which is trusted.
 package git
 
 import (

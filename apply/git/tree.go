@@ -29,7 +29,13 @@ type Checkout struct {
 type entry struct {
 	Mode string `json:"mode"`
 	ID   string `json:"id"`
-	size int64
+	// Conversion holds the file's attributes if they make a checkout change it.
+	Conversion string `json:"conversion,omitempty"`
+	size       int64
+}
+
+func (e entry) equals(other entry) bool {
+	return e.Mode == other.Mode && e.ID == other.ID && e.Conversion == other.Conversion
 }
 
 const (
@@ -41,6 +47,8 @@ const (
 type listing struct {
 	Commit string           `json:"commit"`
 	Files  map[string]entry `json:"files"`
+	// Converted is false for trees of earlier versions, which ignored attributes.
+	Converted bool `json:"converted"`
 }
 
 func (m *Mirror) listingFile() string { return filepath.Join(m.o.Dir, "tree.json") }
@@ -62,7 +70,7 @@ func (m *Mirror) listed() (l listing) {
 // nobody's, and the next Checkout writes it anew.
 func (m *Mirror) Checkout(ctx context.Context, commit string) (*Checkout, error) {
 	before := m.listed()
-	if before.Commit == commit {
+	if before.Commit == commit && before.Converted {
 		return &Checkout{}, nil
 	}
 	w, err := m.workshop("", Credentials{})
@@ -76,6 +84,9 @@ func (m *Mirror) Checkout(ctx context.Context, commit string) (*Checkout, error)
 	}
 	files, result, err := m.files(out)
 	if err != nil {
+		return nil, err
+	}
+	if err := w.markConversions(ctx, commit, files); err != nil {
 		return nil, err
 	}
 	if err := os.Remove(m.listingFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -100,10 +111,13 @@ func (m *Mirror) Checkout(ctx context.Context, commit string) (*Checkout, error)
 	if err := w.writeNew(ctx, root, before.Files, files, result); err != nil {
 		return nil, err
 	}
+	if err := w.convertFiles(ctx, root, before.Files, files); err != nil {
+		return nil, err
+	}
 	if err := checkLinks(root, files); err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(listing{commit, files})
+	b, err := json.Marshal(listing{commit, files, true})
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +181,7 @@ func checkPath(name string) error {
 func removeOld(root *os.Root, old, files map[string]entry, result *Checkout) error {
 	for name, e := range old {
 		now, stays := files[name]
-		if stays && now.Mode == e.Mode && now.ID == e.ID {
+		if stays && now.equals(e) {
 			continue
 		}
 		if err := root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -191,7 +205,7 @@ func (w *workshop) writeNew(ctx context.Context, root *os.Root, old, files map[s
 	var names []string
 	var ask bytes.Buffer
 	for name, e := range files {
-		if was, ok := old[name]; !ok || was.Mode != e.Mode || was.ID != e.ID {
+		if !e.equals(old[name]) {
 			names = append(names, name)
 		}
 	}

@@ -1,0 +1,140 @@
+package git
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// keptRevisions is how many revisions stay in the cache when they are not in use.
+const keptRevisions = 8
+
+// Revision is a checked-out commit of a local repository.
+type Revision struct {
+	// WorkTree is the top of the repository's own working tree.
+	WorkTree string
+	// Root holds the commit's files. Dir is the requested directory below it,
+	// which the commit need not have.
+	Root, Dir string
+}
+
+// CheckOutRevision writes a revision of the repository that contains dir below
+// cache, as git checkout would, and leaves the repository unchanged. It uses the
+// user's Git configuration, including filter programs: use a Mirror for
+// repositories that are not trusted.
+func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revision, error) {
+	if strings.HasPrefix(revision, "-") {
+		return Revision{}, fmt.Errorf("%s is no git revision", revision)
+	}
+	out, err := runLocal(ctx, dir, nil, "rev-parse", "--show-toplevel", "--show-prefix", "--absolute-git-dir")
+	if err != nil {
+		return Revision{}, fmt.Errorf("git rev-parse: %w", err)
+	}
+	paths := strings.Split(filepath.FromSlash(out), "\n")
+	if len(paths) != 3 {
+		return Revision{}, fmt.Errorf("git rev-parse: unexpected output %q", out)
+	}
+	top, prefix, gitDir := paths[0], paths[1], paths[2]
+	commit, err := runLocal(ctx, dir, nil, "rev-parse", "--verify", "--end-of-options", revision+"^{commit}")
+	if err != nil {
+		return Revision{}, errors.New("no commit here has that name; 'git fetch' brings it, with --unshallow where only the newest commits were cloned")
+	}
+	root := filepath.Join(cache, hashSettings(ctx, top)+"-"+commit)
+	if _, err := os.Stat(root); err != nil {
+		if err := writeRevision(ctx, gitDir, commit, root); err != nil {
+			return Revision{}, fmt.Errorf("check out %s: %w", revision, err)
+		}
+	}
+	now := time.Now()
+	_ = os.Chtimes(root, now, now) // only affects eviction
+	for i, r := range ListCachedRevisions(cache) {
+		if i >= keptRevisions && time.Since(r.Used) > time.Hour {
+			_ = os.RemoveAll(r.Path) // retried next time
+		}
+	}
+	return Revision{WorkTree: top, Root: root, Dir: filepath.Join(root, prefix)}, nil
+}
+
+// hashSettings identifies a repository and its settings that affect a checkout.
+// Errors are ignored because all of the settings are optional.
+func hashSettings(ctx context.Context, top string) string {
+	config, _ := runLocal(ctx, top, nil, "config", "--get-regexp", `^(core\.(autocrlf|eol|symlinks|attributesfile)$|filter\.)`)
+	file, _ := runLocal(ctx, top, nil, "rev-parse", "--git-path", "info/attributes")
+	if !filepath.IsAbs(file) {
+		file = filepath.Join(top, file)
+	}
+	attributes, _ := os.ReadFile(file)
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", top, config, attributes)))
+}
+
+// writeRevision creates root atomically, using a temporary index.
+func writeRevision(ctx context.Context, gitDir, commit, root string) error {
+	if err := os.MkdirAll(filepath.Dir(root), 0o700); err != nil {
+		return err
+	}
+	temporary, err := os.MkdirTemp(filepath.Dir(root), ".new-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(temporary)
+	files := filepath.Join(temporary, "files")
+	if err := os.Mkdir(files, 0o700); err != nil {
+		return err
+	}
+	env := []string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + files, "GIT_INDEX_FILE=" + filepath.Join(temporary, "index")}
+	_, err = runLocal(ctx, files, env,
+		"-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=", "-c", "core.hooksPath="+os.DevNull,
+		"read-tree", "--reset", "-u", "--no-recurse-submodules", commit)
+	if err != nil {
+		return err
+	}
+	// Searches for a module root stop here, as they do in the repository.
+	if err := os.WriteFile(filepath.Join(files, ".git"), nil, 0o644); err != nil {
+		return err
+	}
+	if err := os.Rename(files, root); err != nil {
+		if _, missing := os.Stat(root); missing != nil { // otherwise another process was faster
+			return err
+		}
+	}
+	return nil
+}
+
+func runLocal(ctx context.Context, dir string, env []string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
+	cmd.Env = append(os.Environ(), env...)
+	out, err := cmd.Output()
+	if e, ok := errors.AsType[*exec.ExitError](err); ok && len(e.Stderr) > 0 {
+		err = errors.New(strings.TrimSpace(strings.TrimPrefix(string(e.Stderr), "fatal: ")))
+	}
+	return strings.TrimSuffix(string(out), "\n"), err
+}
+
+// CachedRevision is a directory that CheckOutRevision created.
+type CachedRevision struct {
+	Path string
+	Used time.Time
+}
+
+var cachedName = regexp.MustCompile(`^([0-9a-f]{12}-[0-9a-f]{40,64}|\.new-\d+)$`)
+
+// ListCachedRevisions lists the revisions in a cache, most recently used first.
+func ListCachedRevisions(cache string) []CachedRevision {
+	entries, _ := os.ReadDir(cache) // a missing cache is empty
+	var all []CachedRevision
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && e.IsDir() && cachedName.MatchString(e.Name()) {
+			all = append(all, CachedRevision{filepath.Join(cache, e.Name()), info.ModTime()})
+		}
+	}
+	slices.SortFunc(all, func(a, b CachedRevision) int { return b.Used.Compare(a.Used) })
+	return all
+}
