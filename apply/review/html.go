@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/display"
 )
 
 //go:embed page.html
@@ -15,12 +17,11 @@ var pageText string
 // HTML writes the review as one page that needs nothing else.
 func (r *Review) HTML(w io.Writer) error {
 	page, err := template.New("page").Funcs(template.FuncMap{
-		"subject": func(g Group) string { return printable(g.subject()) },
-		"text":    cut,
-		"has":     func(v any) bool { return v != nil },
-		"value":   func(v any) string { return cut(value(v)) },
-		"content": func(g Group) string { return content(g.Content) },
-		"name":    func(o Object) string { return printable(o.name()) },
+		"subject": func(g Group) string { return display.Escape(g.subject()) },
+		"text":    display.Escape,
+		"lines":   Group.lines,
+		"class":   classifyLine,
+		"name":    func(o Object) string { return display.Escape(o.name()) },
 		"open":    func(g Group) bool { return g.Action == Changed && len(g.Changes) <= 20 },
 		"environments": func(g Group) string {
 			var names []string
@@ -34,7 +35,7 @@ func (r *Review) HTML(w io.Writer) error {
 		return err
 	}
 	return page.Execute(w, map[string]any{
-		"Review": r, "Access": slices.Concat(connections("opens", Added, r.Opened), connections("closes", Removed, r.Closed)),
+		"Review": r, "Sections": r.listSections(), "Groups": r.sortGroups(),
 		"Named": slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name != "" }),
 	})
 }
@@ -51,37 +52,7 @@ func (g Group) subject() string {
 	return fmt.Sprintf("the same in %d objects of kind %s", len(g.Objects), g.Kind)
 }
 
-// content is a document in lines of bounded length.
-func content(text string) string {
-	var out strings.Builder
-	for line := range strings.Lines(strings.TrimPrefix(text, "---\n")) {
-		out.WriteString(cut(strings.TrimSuffix(line, "\n")) + "\n")
-	}
-	return out.String()
-}
-
-// connection is one access, and the environments in which it opens or closes.
-type connection struct {
-	Verb           string
-	Class          Action
-	From, To       string
-	Environments   string
-	byEnvironments []string
-}
-
-// connections puts those together that are the same in several environments.
-func connections(verb string, class Action, list []Access) []*connection {
-	var out []*connection
-	for _, a := range list {
-		from, to := printable(a.Namespace+"/"+a.Consumer), printable(a.Target)
-		i := slices.IndexFunc(out, func(c *connection) bool { return c.From == from && c.To == to })
-		if i < 0 {
-			i, out = len(out), append(out, &connection{Verb: verb, Class: class, From: from, To: to})
-		}
-		if a.Environment != "" {
-			out[i].byEnvironments = append(out[i].byEnvironments, printable(a.Environment))
-		}
-		out[i].Environments = strings.Join(out[i].byEnvironments, ", ")
-	}
-	return out
+// classifyLine returns the CSS class for a line of a diff.
+func classifyLine(line string) string {
+	return map[byte]string{'+': "added", '-': "removed", '!': "changed", '@': "dim"}[line[0]]
 }

@@ -2,8 +2,11 @@ package review
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/writ-dev/writ/apply/internal/display"
 )
 
 // MaxComment is how many characters a comment on GitHub may have, with room
@@ -14,26 +17,65 @@ const MaxComment = 60_000
 // without a limit. Where something is left out, the comment says how much, and
 // whole is false.
 func (r *Review) Markdown(limit int) (text string, whole bool) {
+	text = r.formatMarkdown(0)
+	if limit <= 0 || utf8.RuneCountInString(text) <= limit {
+		return text, true
+	}
+	return r.formatMarkdown(limit), false
+}
+
+func (r *Review) formatMarkdown(limit int) string {
 	m := &markdown{limit: limit}
 	m.add(fmt.Sprintf("### writ: %s\n\n%s → %s\n\n", r.Summary(), code(r.Base), code(r.Head)))
-	if len(r.Environments) > 1 || len(r.Environments) == 1 && r.Environments[0].Name != "" {
-		m.add("| environment | documents | added | changed | removed |\n|---|--:|--:|--:|--:|\n")
-		for _, e := range r.Environments {
-			m.add(fmt.Sprintf("| %s%s | %d | %d | %d | %d |\n", code(e.Name), e.where(), e.Documents, e.Added, e.Changed, e.Removed))
+	groups, shown := r.sortGroups(), 0
+	if m.addSections(r.listSections()) {
+		if table := r.formatEnvironments(); len(table) <= m.left()/4 {
+			m.add(table)
+		} else {
+			m.add("The table of environments is in the attachment.\n\n")
 		}
-		m.add("\n")
-	}
-	if lines := r.accessLines(); len(lines) > 0 {
-		m.add("#### Access\n\n")
-		m.fenced(lines, m.left()/2, "connections")
-	}
-	for i, g := range r.Groups {
-		if !m.group(g) {
-			m.force(fmt.Sprintf("\n%d of %d differences are not shown here; they are in the attachment.\n", len(r.Groups)-i, len(r.Groups)))
-			break
+		for shown < len(groups) && m.group(groups[shown], len(groups)-shown) {
+			shown++
 		}
+	} else {
+		m.force("**The lists of deletions, replacements, rights and access are incomplete.**\n")
 	}
-	return m.text.String(), !m.cut
+	if shown < len(groups) {
+		m.force(fmt.Sprintf("\n%d of %d differences are not shown here; they are in the attachment.\n", len(groups)-shown, len(groups)))
+	}
+	return m.text.String()
+}
+
+func (r *Review) formatEnvironments() string {
+	if !slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name != "" }) {
+		return ""
+	}
+	var out strings.Builder
+	out.WriteString("| environment | documents | added | changed | removed |\n|---|--:|--:|--:|--:|\n")
+	for _, e := range r.Environments {
+		fmt.Fprintf(&out, "| %s%s | %d | %d | %d | %d |\n", code(e.Name), e.where(), e.Documents, e.Added, e.Changed, e.Removed)
+	}
+	return out.String() + "\n"
+}
+
+// addSections reports whether all sections fit. Short ones get their space
+// first, so that a long list of deletions cannot push out one new right.
+func (m *markdown) addSections(sections []section) bool {
+	texts := map[string]string{}
+	room, complete := m.left(), true
+	bySize := slices.SortedStableFunc(slices.Values(sections), func(a, b section) int {
+		return len(strings.Join(a.Lines, "")) - len(strings.Join(b.Lines, ""))
+	})
+	for i, s := range bySize {
+		head := "#### " + s.Title + "\n\n"
+		block, all := m.formatBlock(s.Lines, room/(len(bySize)-i)-len(head)-1)
+		texts[s.Title], complete = head+block+"\n", complete && all
+		room -= utf8.RuneCountInString(texts[s.Title])
+	}
+	for _, s := range sections {
+		complete = m.add(texts[s.Title]) && complete
+	}
+	return complete
 }
 
 // reserve are the characters kept for saying what is missing.
@@ -44,7 +86,6 @@ type markdown struct {
 	text  strings.Builder
 	limit int
 	used  int
-	cut   bool
 }
 
 // left is how many characters may still be written.
@@ -59,7 +100,6 @@ func (m *markdown) left() int {
 func (m *markdown) add(s string) bool {
 	n := utf8.RuneCountInString(s)
 	if n > m.left() {
-		m.cut = true
 		return false
 	}
 	m.force(s)
@@ -71,55 +111,59 @@ func (m *markdown) force(s string) {
 	m.text.WriteString(s)
 }
 
-// group writes one difference; false when there is no room for any of it.
-func (m *markdown) group(g Group) bool {
+// group writes the first of the remaining groups; false when there is no room for any of it.
+func (m *markdown) group(g Group, remaining int) bool {
 	open := ""
 	if len(g.Objects) == 1 || len(g.Changes) > 0 && len(g.Changes) <= 10 {
 		open = " open"
 	}
 	head := fmt.Sprintf("<details%s><summary>%s</summary>\n\n", open, html(g.title()))
+	foot := "\n</details>\n\n"
+	if g.Risky {
+		head, foot = "<p><b>"+html(g.title())+"</b></p>\n\n", "\n"
+	}
 	if len(g.Objects) > 1 {
 		head += code(g.names(20)) + "\n\n"
 	} else if pos := g.Objects[0].Pos; pos.IsValid() {
 		head += code(pos.String()) + "\n\n"
 	}
-	const foot = "\n</details>\n\n"
 	room := m.left() - utf8.RuneCountInString(head) - len(foot)
-	if room < 400 {
-		m.cut = true
+	const minRoom = 400
+	if room < minRoom {
 		return false
 	}
-	m.force(head)
-	m.fenced(g.lines(), room, "lines")
-	m.force(foot)
-	return true
+	// One large document must leave space for the groups after it.
+	block, _ := m.formatBlock(g.lines(), max(minRoom, room/min(remaining, 4)))
+	return m.add(head + block + foot)
 }
 
-// fenced writes lines as a diff in a code block, in at most so many characters.
-func (m *markdown) fenced(lines []string, room int, what string) {
+// formatBlock returns lines as a diff code block of at most room characters, and
+// whether it has all of them.
+func (m *markdown) formatBlock(lines []string, room int) (string, bool) {
 	fence := "```"
 	for _, line := range lines {
 		for strings.Contains(line, fence) {
 			fence += "`"
 		}
 	}
-	m.force(fence + "diff\n")
-	room -= 2*len(fence) + 40
+	var out strings.Builder
+	out.WriteString(fence + "diff\n")
+	room -= 2*len(fence) + 50
 	for i, line := range lines {
-		line = cut(line) + "\n"
-		if room -= utf8.RuneCountInString(line); room < 0 {
-			m.force(fmt.Sprintf("… %d more %s\n", len(lines)-i, what))
-			m.cut = true
-			break
+		if line = display.Escape(line); m.limit > 0 {
+			line = display.Truncate(line, display.MaxLine)
 		}
-		m.force(line)
+		if room -= utf8.RuneCountInString(line) + 1; room < 0 {
+			return fmt.Sprintf("%s… %d more lines in the attachment\n%s\n", &out, len(lines)-i, fence), false
+		}
+		out.WriteString(line + "\n")
 	}
-	m.force(fence + "\n")
+	return out.String() + fence + "\n", true
 }
 
 // code is text that Markdown leaves alone.
 func code(s string) string {
-	s = printable(strings.ReplaceAll(s, "|", "¦"))
+	s = display.Escape(strings.ReplaceAll(s, "|", "¦"))
 	ticks := "`"
 	for strings.Contains(s, ticks) {
 		ticks += "`"
@@ -134,5 +178,5 @@ func code(s string) string {
 }
 
 func html(s string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "`", "&#96;").Replace(printable(s))
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "`", "&#96;").Replace(display.Escape(s))
 }

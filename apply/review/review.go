@@ -1,7 +1,7 @@
 // Package review tells what differs between two renderings of a configuration,
 // for people who decide about it: changes that many objects share are told
-// once, access that opens or closes comes first, and values of Secrets are
-// never shown. It is pure.
+// once, deletions, replacements, new rights and access come first, and values
+// of Secrets are never shown. It is pure.
 package review
 
 import (
@@ -13,7 +13,10 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -25,6 +28,10 @@ import (
 type Pair struct {
 	Environment string
 	Old, New    *render.Bundle
+	// BaseError is set if the base failed to render. Old then holds the part that
+	// did render, if any. The review shows only the error's positions, since its
+	// message may quote a secret.
+	BaseError error
 }
 
 // Review is what differs.
@@ -33,6 +40,8 @@ type Review struct {
 	Base         string        `json:"base"`
 	Head         string        `json:"head"`
 	Environments []Environment `json:"environments"`
+	// Risks are deletions, replacements, new RBAC rights and opened access.
+	Risks []Risk `json:"risks,omitempty"`
 	// Opened and Closed are connections that come and go.
 	Opened []Access `json:"opened,omitempty"`
 	Closed []Access `json:"closed,omitempty"`
@@ -49,6 +58,8 @@ type Environment struct {
 	Removed   int    `json:"removed"`
 	// Only is "base" or "head" when the environment is only there.
 	Only string `json:"only,omitempty"`
+	// BaseError says where the base failed to render, if it did.
+	BaseError string `json:"baseError,omitempty"`
 }
 
 // Access is a connection in one environment.
@@ -75,6 +86,11 @@ type Group struct {
 	// Content is the document that is added or removed, as YAML.
 	Content string   `json:"content,omitempty"`
 	Objects []Object `json:"objects"`
+	// Risky groups are shown first and are never folded.
+	Risky bool `json:"risky,omitempty"`
+
+	// base is an object that Changes apply to.
+	base object.Object
 }
 
 // Object is one document of a group. Pos is where it, or the first change in
@@ -104,13 +120,32 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 }
 
 // Empty reports whether nothing differs.
-func (r *Review) Empty() bool { return len(r.Groups) == 0 }
+func (r *Review) Empty() bool { return len(r.Groups) == 0 && !r.hasBaseError() }
+
+func (r *Review) hasBaseError() bool {
+	return slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.BaseError != "" })
+}
+
+func describeBaseError(err error) string {
+	var places []string
+	for _, d := range diag.From(err) {
+		if d.Pos.File != "" && !slices.Contains(places, d.Pos.String()) {
+			places = append(places, d.Pos.String())
+		}
+	}
+	if len(places) == 0 {
+		return "see the warnings of writ diff for the error"
+	}
+	return "error at " + strings.Join(places, ", ")
+}
 
 type comparison struct {
 	review *Review
 	groups map[string]*Group
 	order  []*Group
 	sealer secret.Sealer
+	// immutable is for the current environment.
+	immutable risk.ImmutableFields
 }
 
 func documents(b *render.Bundle) []render.Document {
@@ -120,9 +155,26 @@ func documents(b *render.Bundle) []render.Document {
 	return b.Documents
 }
 
+// dropMalformed removes the documents of a broken base that cannot be compared:
+// Secrets whose values are not where they would be hidden, and Dependencies that
+// do not decode.
+func dropMalformed(b *render.Bundle) *render.Bundle {
+	return &render.Bundle{Documents: slices.DeleteFunc(slices.Clone(documents(b)), func(d render.Document) bool {
+		kind, _ := api.Lookup(d.Object.Group(), d.Object.Kind())
+		if strings.EqualFold(d.Object.Kind(), secret.Kind) && !api.Secret.Is(d.Object) {
+			return true
+		}
+		return (api.Secret.Is(d.Object) || api.DependencyKind.Is(d.Object)) && len(admission.Strict(kind, d.Object)) > 0
+	})}
+}
+
 func (c *comparison) environment(p Pair) error {
 	e := Environment{Name: p.Environment, Documents: len(documents(p.New))}
+	c.immutable = risk.ImmutableFields{CRDs: listCRDs(p)}
 	switch {
+	case p.BaseError != nil:
+		e.BaseError = describeBaseError(p.BaseError)
+		p.Old = dropMalformed(p.Old)
 	case p.Old == nil:
 		e.Only = "head"
 	case p.New == nil:
@@ -176,6 +228,11 @@ func (c *comparison) whole(a Action, environment string, d render.Document) {
 	g := c.group(a, d.Object.Key(), string(text))
 	g.Content = cmp.Or(g.Content, content)
 	g.Objects = append(g.Objects, Object{environment, d.Object.Key(), d.Origin.Pos})
+	if a == Added {
+		c.recordRisks(g, object.Object{}, d.Object)
+	} else {
+		c.recordRisks(g, d.Object, object.Object{})
+	}
 }
 
 // changed adds what differs between two versions; false when they mean the same.
@@ -198,8 +255,9 @@ func (c *comparison) changed(environment string, old, new render.Document) bool 
 	}
 	text, _ := object.Marshal(changes) // came from JSON
 	g := c.group(Changed, k, string(text))
-	g.Changes = changes
+	g.Changes, g.base = changes, old.Object
 	g.Objects = append(g.Objects, Object{environment, k, pos})
+	c.recordRisks(g, old.Object, new.Object)
 	return true
 }
 
@@ -240,10 +298,14 @@ func (r *Review) Summary() string {
 	for _, e := range r.Environments {
 		added, changed, removed = added+e.Added, changed+e.Changed, removed+e.Removed
 	}
+	counts := fmt.Sprintf("%d added, %d changed, %d removed", added, changed, removed)
+	if r.hasBaseError() {
+		return "the base does not render; " + counts
+	}
 	if added+changed+removed == 0 {
 		return "no document changes"
 	}
-	return fmt.Sprintf("%d added, %d changed, %d removed", added, changed, removed)
+	return counts
 }
 
 // title is a group in one line.
@@ -278,32 +340,37 @@ func (g Group) names(most int) string {
 	return strings.Join(names, ", ")
 }
 
-// lines are a group's difference as lines that begin with "-", "+" or " ".
+// lines are a group's difference as lines that begin with "-", "+", " " or "@@".
 func (g Group) lines() []string {
 	var out []string
 	mark := map[Action]string{Added: "+ ", Removed: "- "}[g.Action]
 	for line := range strings.Lines(strings.TrimSuffix(strings.TrimPrefix(g.Content, "---\n"), "\n")) {
 		out = append(out, mark+strings.TrimSuffix(line, "\n"))
 	}
-	for _, c := range g.Changes {
-		if c.Old != nil {
-			out = append(out, "- "+c.Path+": "+value(c.Old))
-		}
-		if c.New != nil {
-			out = append(out, "+ "+c.Path+": "+value(c.New))
-		}
+	for _, c := range display.AlignLists(g.base, g.Changes) {
+		out = append(out, formatChange(c.Change)...)
 	}
 	return out
 }
 
-// value is compact JSON; a plain word goes without quotes.
-func value(v any) string {
-	if s, ok := v.(string); ok && s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '"' || r == ',' || r == '`' }) {
-		return s
+func formatChange(c diff.Change) []string {
+	if !display.FitsInline(c.Old, c.New) {
+		return append([]string{"@@ " + c.Path + " @@"}, display.DiffValues(c.Old, c.New)...)
 	}
-	b, err := object.Marshal(v)
-	if err != nil {
-		return fmt.Sprint(v)
+	var out []string
+	texts := display.Contrast("", c.Old, c.New)
+	if c.Old != nil {
+		out = append(out, "- "+c.Path+": "+texts[0])
 	}
-	return string(b)
+	if c.New != nil {
+		out = append(out, "+ "+c.Path+": "+texts[1])
+	}
+	return out
+}
+
+// ContrastValues formats two versions of a JSON value on one line each. Long
+// values are reduced to where they first differ. A nil value is "(none)".
+func ContrastValues(old, new any) (was, is string) {
+	texts := display.Contrast("(none)", old, new)
+	return texts[0], texts[1]
 }

@@ -4,31 +4,9 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/writ-dev/writ/apply/internal/display"
 )
-
-// printable takes out what would command a terminal, or hide text from a
-// reader: names and values come from others.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\t' || unicode.Is(unicode.Bidi_Control, r) || r == utf8.RuneError {
-			return '\uFFFD'
-		}
-		return r
-	}, s)
-}
-
-// maxLine bounds a line of a difference, in bytes.
-const maxLine = 1000
-
-func cut(s string) string {
-	s = printable(s)
-	if len(s) <= maxLine {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxLine], "") + "…"
-}
 
 // Text writes the review for a terminal; colour adds ANSI colours.
 func (r *Review) Text(w io.Writer, colour bool) error {
@@ -36,9 +14,9 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 	paint := func(line string) string {
 		code := ""
 		switch {
-		case strings.HasPrefix(strings.TrimSpace(line), "+"):
+		case strings.HasPrefix(line, "+"):
 			code = "\x1b[32m"
-		case strings.HasPrefix(strings.TrimSpace(line), "-"):
+		case strings.HasPrefix(line, "-"):
 			code = "\x1b[31m"
 		}
 		if !colour || code == "" {
@@ -46,29 +24,29 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 		}
 		return code + line + "\x1b[0m"
 	}
-	fmt.Fprintf(&out, "%s..%s: %s\n", printable(r.Base), printable(r.Head), r.Summary())
+	fmt.Fprintf(&out, "%s..%s: %s\n", display.Escape(r.Base), display.Escape(r.Head), r.Summary())
 	for _, e := range r.Environments {
 		if e.Name != "" {
-			fmt.Fprintf(&out, "  %s: %d added, %d changed, %d removed%s\n", printable(e.Name), e.Added, e.Changed, e.Removed, e.where())
+			fmt.Fprintf(&out, "  %s: %d added, %d changed, %d removed%s\n", display.Escape(e.Name), e.Added, e.Changed, e.Removed, e.where())
 		}
 	}
-	if len(r.Opened)+len(r.Closed) > 0 {
-		out.WriteString("access:\n")
-		for _, line := range r.accessLines() {
-			out.WriteString("  " + paint(cut(line)) + "\n")
+	for _, s := range r.listSections() {
+		out.WriteString(strings.ToLower(s.Title[:1]) + s.Title[1:] + ":\n")
+		for _, line := range s.Lines {
+			out.WriteString("  " + paint(display.Escape(line)) + "\n")
 		}
 	}
-	for _, g := range r.Groups {
-		out.WriteString("\n" + printable(g.title()))
+	for _, g := range r.sortGroups() {
+		out.WriteString("\n" + display.Escape(g.title()))
 		if len(g.Objects) > 1 {
-			out.WriteString(": " + printable(g.names(5)))
+			out.WriteString(": " + display.Escape(g.names(5)))
 		}
 		if pos := g.Objects[0].Pos; pos.IsValid() {
-			out.WriteString("  (" + printable(pos.String()) + ")")
+			out.WriteString("  (" + display.Escape(pos.String()) + ")")
 		}
 		out.WriteString("\n")
 		for _, line := range g.lines() {
-			out.WriteString("  " + paint(cut(line)) + "\n")
+			out.WriteString("  " + paint(display.Escape(line)) + "\n")
 		}
 	}
 	_, err := io.WriteString(w, out.String())

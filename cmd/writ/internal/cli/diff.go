@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,6 +43,8 @@ func (a *app) diffCmd() *cobra.Command {
 		Long: `With --base, renders DIR (default: this directory) as it is in two Git revisions, in all
 environments, and shows how the documents differ. Without --head, the files as they are
 now are compared. No cluster is asked. Changes that many objects share are shown once.
+Deletions, replacements, new RBAC rights and opened access come first. If the base does
+not render, the review says so and compares what does.
 
 With RELEASE, compares the documents of two of its revisions, or of one with the present.
 
@@ -100,7 +102,11 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 		if o.base != "" || len(args) > 0 {
 			return nil, usageError{errors.New("--since compares the cluster with itself: it goes with neither --base nor a release")}
 		}
-		return a.reviewCluster(ctx, o)
+		r, err := a.reviewCluster(ctx, o)
+		if err == nil {
+			r.MarkObserved()
+		}
+		return r, err
 	}
 	if o.base == "" {
 		if o.head != "" || len(args) < 2 {
@@ -166,7 +172,7 @@ func (a *app) reviewRevisions(ctx context.Context, on targetFlags, namespace str
 
 // reviewSources compares what two Git revisions of a directory render to.
 func (a *app) reviewSources(ctx context.Context, o *diffOptions, dir string) (*review.Review, error) {
-	old, err := a.renderRevision(ctx, o.base, dir, o.src)
+	old, failures, err := a.renderBase(ctx, o.base, dir, o.src)
 	if err != nil {
 		return nil, fmt.Errorf("render %s: %w", o.base, err)
 	}
@@ -178,15 +184,27 @@ func (a *app) reviewSources(ctx context.Context, o *diffOptions, dir string) (*r
 	} else if next, err = a.renderRevision(ctx, head, dir, o.src); err != nil {
 		err = fmt.Errorf("render %s: %w", head, err)
 	}
+	var baseErrors diag.List
+	for _, name := range slices.Sorted(maps.Keys(failures)) {
+		baseErrors = append(baseErrors, failures[name]...)
+	}
 	if err != nil {
+		if list, ok := errors.AsType[diag.List](err); ok && len(baseErrors) > 0 {
+			err = slices.Concat(list, baseErrors.Joined())
+		}
 		return nil, err
 	}
-	if len(old) == 0 && len(next) == 0 {
+	a.warn(baseErrors)
+	names := environmentNames(next, old)
+	if len(names) == 0 && len(baseErrors) > 0 {
+		names = []string{""}
+	}
+	if len(names) == 0 {
 		return nil, fmt.Errorf("%s is in neither of %s and %s", dir, o.base, head)
 	}
 	var pairs []review.Pair
-	for _, name := range environmentNames(next, old) {
-		pairs = append(pairs, review.Pair{Environment: name, Old: old[name], New: next[name]})
+	for _, name := range names {
+		pairs = append(pairs, review.Pair{Environment: name, Old: old[name], New: next[name], BaseError: slices.Concat(failures[""], failures[name]).Err()})
 	}
 	return review.Compare(o.base, head, pairs)
 }
@@ -194,6 +212,25 @@ func (a *app) reviewSources(ctx context.Context, o *diffOptions, dir string) (*r
 // renderRevision renders a directory or program as it is in a Git revision: nothing
 // where it is not there.
 func (a *app) renderRevision(ctx context.Context, revision, dir string, flags sourceFlags) (map[string]*render.Bundle, error) {
+	src, err := openRevision(ctx, revision, dir, flags)
+	if src == nil {
+		return nil, err
+	}
+	out, err := a.silence().rendering(ctx, src.path, src.flags)
+	return out, src.locate(err)
+}
+
+// revisionSource is a project in a checked-out revision.
+type revisionSource struct {
+	path  string
+	flags sourceFlags
+	tree  revisionTree
+	// locate rewrites the file names in an error to REVISION:PATH.
+	locate func(error) error
+}
+
+// openRevision checks out a revision. The source is nil if dir is not in it.
+func openRevision(ctx context.Context, revision, dir string, flags sourceFlags) (*revisionSource, error) {
 	dir, below := cutBelow(dir)
 	dir, program, err := cutProgram(dir)
 	if err != nil {
@@ -208,7 +245,7 @@ func (a *app) renderRevision(ctx context.Context, revision, dir string, flags so
 	}
 	name, _ := lang.SplitEntry(program)
 	if _, err := os.Stat(filepath.Join(tree.project, name)); err != nil {
-		return map[string]*render.Bundle{}, nil
+		return nil, nil
 	}
 	if flags, err = tree.flags(flags); err != nil {
 		return nil, err
@@ -216,11 +253,7 @@ func (a *app) renderRevision(ctx context.Context, revision, dir string, flags so
 	if tree.borrowed, err = borrow(tree, flags.modules); err != nil {
 		return nil, err
 	}
-	// Warnings are about files that nobody can edit.
-	quiet := *a
-	quiet.err, quiet.live = io.Discard, false
-	out, err := quiet.rendering(ctx, tree.project+below, flags)
-	return out, inRevision(err, revision, tree, dir)
+	return &revisionSource{tree.project + below, flags, tree, func(err error) error { return inRevision(err, revision, tree, dir) }}, nil
 }
 
 // inRevision names files of a tree that was checked out as git does: they are

@@ -1,22 +1,19 @@
 package cli
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -146,15 +143,23 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
+// openForComparison opens dir, selects all environments by default and builds no images.
+func (s *sourceFlags) openForComparison(dir string) error {
+	if err := s.open(dir); err != nil {
+		return err
+	}
+	if len(s.environments) == 0 && len(s.project.Environments) > 0 {
+		s.environments = []string{"all"}
+	}
+	s.pretendBuilt()
+	return nil
+}
+
 // rendering renders every selected environment; all when none is selected.
 func (a *app) rendering(ctx context.Context, dir string, flags sourceFlags) (map[string]*render.Bundle, error) {
-	if err := flags.open(dir); err != nil {
+	if err := flags.openForComparison(dir); err != nil {
 		return nil, err
 	}
-	if len(flags.environments) == 0 && len(flags.project.Environments) > 0 {
-		flags.environments = []string{"all"}
-	}
-	flags.pretendBuilt()
 	all, err := a.renderAll(ctx, &flags, check.Options{Anywhere: true})
 	if err != nil {
 		return nil, err
@@ -191,7 +196,11 @@ func (a *app) printDifference(environment string, d render.Difference) {
 		if d.NewPos != d.OldPos {
 			places += ", now " + d.NewPos.String()
 		}
-		fmt.Fprintf(a.out, "%s~ %s\n    %s: %s -> %s  (%s)\n", where, d.Key, d.Path, brief(d.Old), brief(d.New), places)
+		was, is := brief(d.Old), brief(d.New)
+		if strings.HasSuffix(was, "...") || strings.HasSuffix(is, "...") {
+			was, is = review.ContrastValues(d.Old, d.New)
+		}
+		fmt.Fprintf(a.out, "%s~ %s\n    %s: %s -> %s  (%s)\n", where, d.Key, d.Path, was, is, places)
 	case d.New == nil:
 		fmt.Fprintf(a.out, "%s- %s  (%s)\n", where, d.Key, d.OldPos)
 	default:
@@ -212,49 +221,4 @@ func brief(v any) string {
 		return string(b[:57]) + "..."
 	}
 	return string(b)
-}
-
-// checkout writes the files of a commit, of the repository at top, to a directory.
-func checkout(ctx context.Context, commit, top, to string) error {
-	archive, err := exec.CommandContext(ctx, "git", "-C", top, "archive", "--format=tar", commit).Output()
-	if err != nil {
-		return fmt.Errorf("git archive: %w", gitError(err))
-	}
-	root, err := os.OpenRoot(to)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	if err := extract(root, tar.NewReader(bytes.NewReader(archive))); err != nil {
-		return err
-	}
-	// What is looked for upwards is looked for as far as in the repository.
-	return root.WriteFile(".git", nil, 0o644)
-}
-
-func extract(root *os.Root, r *tar.Reader) error {
-	for {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("read git archive: %w", err)
-		}
-		name := filepath.FromSlash(strings.TrimSuffix(h.Name, "/"))
-		switch h.Typeflag {
-		case tar.TypeDir:
-			err = root.MkdirAll(name, 0o755)
-		case tar.TypeSymlink:
-			err = root.Symlink(h.Linkname, name)
-		case tar.TypeReg:
-			var b []byte
-			if b, err = io.ReadAll(r); err == nil {
-				err = root.WriteFile(name, b, 0o644)
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("write %s of git archive: %w", name, err)
-		}
-	}
 }

@@ -1,0 +1,162 @@
+package review
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/risk"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// Category classifies a Risk.
+type Category string
+
+// The categories. Orphaned objects leave the release but stay in the cluster.
+const (
+	Deletion     Category = "deletion"
+	Replacement  Category = "replacement"
+	NewRights    Category = "rights"
+	OpenedAccess Category = "access"
+	Orphaned     Category = "orphan"
+)
+
+// Risk is a consequence of a change that is shown before all differences.
+type Risk struct {
+	Category Category `json:"category"`
+	Object
+	// Text continues a sentence that starts with the object's name.
+	Text string `json:"text"`
+	// Gate says what stops an apply from making the change, if anything does.
+	Gate string `json:"gate,omitempty"`
+}
+
+// MarkObserved adapts a review of two states of a cluster. Its changes have
+// already happened, whatever the objects' annotations say.
+func (r *Review) MarkObserved() {
+	for i := range r.Risks {
+		x := &r.Risks[i]
+		if x.Gate = ""; x.Category == Orphaned {
+			x.Category, x.Text = Deletion, appendDataLoss("is deleted", x.Key)
+		}
+	}
+}
+
+func appendDataLoss(text string, k object.Key) string {
+	if loss := protect.DescribeDataLoss(k); loss != "" {
+		return text + "; " + loss
+	}
+	return text
+}
+
+func listCRDs(p Pair) []object.Object {
+	var crds []object.Object
+	for _, b := range []*render.Bundle{p.Old, p.New} {
+		for _, d := range documents(b) {
+			if api.Definition.Is(d.Object) {
+				crds = append(crds, d.Object)
+			}
+		}
+	}
+	return crds
+}
+
+// recordRisks records the risks of the object that was last added to g.
+func (c *comparison) recordRisks(g *Group, old, new object.Object) {
+	o := g.Objects[len(g.Objects)-1]
+	add := func(category Category, gate string, texts ...string) {
+		for _, text := range texts {
+			c.review.Risks = append(c.review.Risks, Risk{category, o, text, gate})
+			g.Risky = true
+		}
+	}
+	switch keep := protect.FindKeepMarker(old); {
+	case new.IsZero() && keep != "":
+		add(Orphaned, "", "leaves the release but is kept in the cluster ("+keep+")")
+		return
+	case new.IsZero():
+		add(Deletion, "", appendDataLoss("is deleted", o.Key))
+	case !old.IsZero():
+		if paths, err := c.immutable.FindChanged(old, new); err != nil {
+			add(Replacement, "", "could not be checked for immutable fields: "+err.Error())
+		} else if len(paths) > 0 {
+			text := "is replaced (deleted and created again) because " + paths[0] + " is immutable"
+			add(Replacement, describeGate(old, new), appendDataLoss(text, o.Key))
+		}
+	}
+	add(NewRights, "", risk.DescribeNewRights(old, new)...)
+	add(OpenedAccess, "", risk.DescribeOpenedAccess(old, new)...)
+	g.Risky = g.Risky || !new.IsZero() && api.DependencyKind.Is(new)
+}
+
+func describeGate(old, new object.Object) string {
+	var gates []string
+	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
+		gates = append(gates, "apply refuses this while the object has "+keep)
+	}
+	if protect.DescribeDataLoss(new.Key()) != "" && !protect.AllowsReplace(new) {
+		gates = append(gates, fmt.Sprintf("needs --allow-replace %s/%s", new.Kind(), new.Name()))
+	}
+	return strings.Join(gates, "; ")
+}
+
+// section is a list that precedes the differences. Its lines start with a mark.
+type section struct {
+	Title string
+	Lines []string
+}
+
+// listSections returns the non-empty sections, which all formats share.
+func (r *Review) listSections() []section {
+	var failures []string
+	for _, e := range r.Environments {
+		if e.BaseError != "" {
+			failures = append(failures, "! "+strings.TrimPrefix(e.Name+": ", ": ")+e.BaseError)
+		}
+	}
+	if len(failures) > 0 {
+		failures = slices.Insert(failures, 0, "! Objects of the failing parts may appear as added; their deletions and replacements may be missing.")
+	}
+	return slices.DeleteFunc([]section{
+		{"The base does not render", failures},
+		{"Deletions", r.formatRisks("- ", Deletion)},
+		{"Replacements", r.formatRisks("! ", Replacement)},
+		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
+		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},
+		{"Kept", r.formatRisks("! ", Orphaned)},
+	}, func(s section) bool { return len(s.Lines) == 0 })
+}
+
+// formatRisks lists objects that hold data first, so a size limit drops them last.
+func (r *Review) formatRisks(mark string, category Category) []string {
+	var stateful, stateless []string
+	for _, x := range r.Risks {
+		if x.Category != category {
+			continue
+		}
+		line := strings.TrimSuffix(mark+x.name()+" "+x.Text+"; "+x.Gate, "; ")
+		if protect.DescribeDataLoss(x.Key) != "" {
+			stateful = append(stateful, line)
+		} else {
+			stateless = append(stateless, line)
+		}
+	}
+	return append(stateful, stateless...)
+}
+
+// sortGroups returns the groups in display order: risky ones first.
+func (r *Review) sortGroups() []Group {
+	var risky, others []Group
+	for _, g := range r.Groups {
+		if g.Risky {
+			risky = append(risky, g)
+		} else {
+			others = append(others, g)
+		}
+	}
+	return append(risky, others...)
+}
