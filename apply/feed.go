@@ -4,65 +4,159 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// news is what a feed has of one kind: everything (first, or again after a gap
+// maxConcurrentLists bounds the list requests that a feed has in flight.
+const maxConcurrentLists = 16
+
+// watchScope is one kind in one namespace.
+type watchScope struct {
+	kind      api.Kind
+	namespace string
+	// wanted are the objects that are waited for: true to exist, false to be gone.
+	wanted map[object.Key]bool
+	// explains is set if the scope's other objects are needed too, for a View.
+	explains bool
+}
+
+// listWatchScopes returns what must be watched for a goal.
+func listWatchScopes(ctx context.Context, c api.Client, goal Goal) ([]*watchScope, error) {
+	scopes := map[object.Key]*watchScope{}
+	ensure := func(kind api.Kind, namespace string) *watchScope {
+		id := kind.Key(namespace, "")
+		if scopes[id] == nil {
+			scopes[id] = &watchScope{kind: kind, namespace: id.Namespace, wanted: map[object.Key]bool{}}
+		}
+		return scopes[id]
+	}
+	served := newKinds(c, nil)
+	for i, k := range slices.Concat(goal.Done, goal.Gone) {
+		stays := i < len(goal.Done)
+		kind, ok, err := served.live(ctx, k)
+		switch {
+		case err != nil:
+			return nil, err
+		case !ok && stays:
+			return nil, fmt.Errorf("wait: kind of %s is not served", k)
+		case !ok:
+			continue // gone with its kind
+		}
+		ensure(kind, k.Namespace).wanted[k] = stays
+		if k.Namespace != "" && converge.HasStatus(k) {
+			for _, related := range append(converge.ListViewKinds(k), api.EventKind) {
+				ensure(related, k.Namespace).explains = true
+			}
+		}
+	}
+	return slices.Collect(maps.Values(scopes)), nil
+}
+
+// isSettled reports whether a list shows that there is nothing to watch for.
+func (s *watchScope) isSettled(items []object.Object) bool {
+	exists := map[object.Key]bool{}
+	for _, o := range items {
+		if _, wanted := s.wanted[o.Key()]; wanted && (converge.HasStatus(o.Key()) || o.Meta().DeletionTimestamp != "") {
+			return false
+		}
+		exists[o.Key()] = true
+	}
+	for k, stays := range s.wanted {
+		if exists[k] != stays {
+			return false
+		}
+	}
+	return !s.explains
+}
+
+// news is what a feed has of one scope: everything (first, or again after a gap
 // in the watch), or one change.
 type news struct {
-	kind         api.Kind
+	scope        *watchScope
 	first, again bool
 	events       []api.Event
 	err          error
 }
 
-// feed lists and watches several kinds until its context ends.
+// feed lists and watches several scopes until its context ends.
 type feed struct {
-	client    api.Client
-	namespace string
-	news      chan news
-	group     sync.WaitGroup
+	client  api.Client
+	news    chan news
+	listing chan struct{} // a semaphore
+	group   sync.WaitGroup
 }
 
-// newFeed starts one goroutine for each kind; wait waits for them.
-func newFeed(ctx context.Context, c api.Client, kinds []api.Kind, namespace string) *feed {
-	f := &feed{client: c, namespace: namespace, news: make(chan news, 256)}
-	for _, k := range kinds {
-		f.group.Go(func() { f.run(ctx, k) })
+// newFeed starts one goroutine for each scope; wait waits for them.
+func newFeed(ctx context.Context, c api.Client, scopes []*watchScope) *feed {
+	f := &feed{client: c, news: make(chan news, 256), listing: make(chan struct{}, maxConcurrentLists)}
+	for _, s := range scopes {
+		f.group.Go(func() { f.run(ctx, s) })
 	}
 	return f
 }
 
 func (f *feed) wait() { f.group.Wait() }
 
-// run follows one kind. A failure of the first list is reported; later ones
-// are tried again, since a server may restart while one waits.
-func (f *feed) run(ctx context.Context, k api.Kind) {
-	o := api.ListOptions{}
-	if k.Namespaced {
-		o.Namespace = f.namespace
-	}
+// run follows one scope. A failure of the first list is reported; later ones
+// are tried again, since a server may restart while one waits. Without the right
+// to list or watch, it polls.
+func (f *feed) run(ctx context.Context, s *watchScope) {
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		list, err := f.client.List(ctx, k, o)
+		items, revision, err := f.list(ctx, s)
 		switch {
 		case err == nil:
-			n := news{kind: k, first: attempt == 0, again: attempt > 0}
-			for _, item := range list.Items {
+			n := news{scope: s, first: attempt == 0, again: attempt > 0}
+			for _, item := range items {
 				n.events = append(n.events, api.Event{Type: api.Added, Object: item})
 			}
 			f.send(ctx, n)
-			f.watch(ctx, k, list.Revision, o)
-		case attempt == 0:
-			f.send(ctx, news{kind: k, err: fmt.Errorf("read %s: %w", k.Resource, err)})
+			if s.isSettled(items) {
+				return
+			}
+			if revision > 0 {
+				f.watch(ctx, s.kind, revision, api.ListOptions{Namespace: s.namespace})
+			}
+		case attempt == 0 && ctx.Err() == nil:
+			f.send(ctx, news{err: err})
 			return
 		}
 		pause(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
 	}
+}
+
+// list reads a scope. The revision is 0 if it cannot be watched.
+func (f *feed) list(ctx context.Context, s *watchScope) (items []object.Object, revision uint64, err error) {
+	f.listing <- struct{}{}
+	defer func() { <-f.listing }()
+	list, err := f.client.List(ctx, s.kind, api.ListOptions{Namespace: s.namespace})
+	switch {
+	case err == nil:
+		return list.Items, list.Revision, nil
+	case apierrors.IsNotFound(err): // its CRD was deleted
+		return nil, 0, nil
+	case !apierrors.IsForbidden(err):
+		return nil, 0, fmt.Errorf("read %s: %w", s.kind.Resource, err)
+	}
+	for k := range s.wanted {
+		o, err := get(ctx, f.client, k)
+		if err != nil {
+			return nil, 0, err
+		}
+		if !o.IsZero() {
+			items = append(items, o)
+		}
+	}
+	return items, 0, nil
 }
 
 // watch passes changes on until the watch ends.
@@ -76,7 +170,7 @@ func (f *feed) watch(ctx context.Context, k api.Kind, from uint64, o api.ListOpt
 	}
 	for e := range events {
 		if e.Type != api.Bookmark {
-			f.send(ctx, news{kind: k, events: []api.Event{e}})
+			f.send(ctx, news{events: []api.Event{e}})
 		}
 	}
 }

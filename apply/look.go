@@ -3,6 +3,10 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
@@ -13,7 +17,7 @@ import (
 // Wait for who comes back later instead.
 func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, error) {
 	var pending []Progress
-	views := map[string]converge.View{}
+	lists, classes := map[object.Key][]object.Object{}, classCache{}
 	for _, k := range objects {
 		o, err := get(ctx, c, k)
 		if err != nil {
@@ -26,20 +30,40 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 		if converge.Of(o, converge.View{}).State == converge.Done {
 			continue
 		}
-		// What is below it tells why.
-		view, ok := views[k.Namespace]
-		for _, kind := range []api.Kind{api.ReplicaSet, api.Pod} {
-			if ok {
-				break
+		classes.load(ctx, c, o)
+		view := converge.View{Objects: classes.list()}
+		for _, kind := range converge.ListViewKinds(k) {
+			id := kind.Key(k.Namespace, "")
+			if _, ok := lists[id]; !ok {
+				switch list, err := c.List(ctx, kind, api.ListOptions{Namespace: k.Namespace}); {
+				case err == nil:
+					lists[id] = list.Items
+				case apierrors.IsForbidden(err): // the status then has less detail
+					lists[id] = nil
+				default:
+					return nil, fmt.Errorf("read %s: %w", kind.Resource, err)
+				}
 			}
-			list, err := c.List(ctx, kind, api.ListOptions{Namespace: k.Namespace})
-			if err != nil {
-				return nil, fmt.Errorf("read %s: %w", kind.Resource, err)
-			}
-			view.Objects = append(view.Objects, list.Items...)
+			view.Objects = append(view.Objects, lists[id]...)
 		}
-		views[k.Namespace] = view
-		pending = append(pending, Progress{Key: k, Status: converge.Of(o, view)})
+		if s := converge.Of(o, view); s.State != converge.Done {
+			pending = append(pending, Progress{Key: k, Status: s})
+		}
 	}
 	return pending, nil
+}
+
+// classCache holds the StorageClasses of unbound claims.
+type classCache map[object.Key]object.Object
+
+// load reads the class of o once, if o is an unbound claim.
+func (cache classCache) load(ctx context.Context, c api.Client, o object.Object) {
+	k, ok := converge.FindStorageClass(o)
+	if _, loaded := cache[k]; ok && !loaded {
+		cache[k], _ = get(ctx, c, k) // without it, the claim's Events decide
+	}
+}
+
+func (cache classCache) list() []object.Object {
+	return slices.DeleteFunc(slices.Collect(maps.Values(cache)), object.Object.IsZero)
 }

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,9 @@ type Goal struct {
 	// is dropped if it is about a pod, whose status has the current cause, or else
 	// reported after a delay, since it may be the only explanation.
 	Since uint64
+	// NotBefore drops the existing Events that last occurred before it. It is for
+	// Kubernetes, where Events may have revisions of their own.
+	NotBefore time.Time
 }
 
 // earlierEventDelay is how long Events up to Goal.Since are held back.
@@ -83,8 +87,11 @@ const earlierEventDelay = 10 * time.Second
 // Goal returns what the cluster has to come to when p is applied.
 func (p *Plan) Goal() Goal {
 	var g Goal
-	if p.Target != Kube { // where Events may have revisions of their own
+	if p.Target != Kube {
 		g.Since = p.Revision
+	} else {
+		// A saved plan may be days old. Events have whole seconds.
+		g.NotBefore = time.Now().Add(-min(time.Since(p.Created), time.Minute)).Truncate(time.Second)
 	}
 	for _, o := range p.Objects {
 		switch o.Action {
@@ -104,84 +111,50 @@ func (p *Plan) Goal() Goal {
 // error is a WaitError. An object that is stuck does not end the wait, since it
 // may be helped from outside.
 func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress)) error {
-	kinds := []api.Kind{api.ReplicaSet, api.Pod, api.EventKind}
-	objects := slices.Concat(goal.Done, goal.Gone)
-	served := newKinds(c, nil)
-	for _, k := range objects {
-		kind, ok, err := served.live(ctx, k)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			if slices.Contains(goal.Gone, k) {
-				continue // gone with its kind
-			}
-			return fmt.Errorf("wait: kind of %s is not served", k)
-		}
-		if !slices.ContainsFunc(kinds, func(x api.Kind) bool { return x.GVK() == kind.GVK() }) {
-			kinds = append(kinds, kind)
-		}
+	scopes, err := listWatchScopes(ctx, c, goal)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	f := newFeed(ctx, c, kinds, onlyNamespace(objects))
+	f := newFeed(ctx, c, scopes)
 	defer f.wait()
 	defer cancel()
 
-	w := &waiter{objects: objects, gone: goal.Gone, since: goal.Since, progress: progress, last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}}
-	unread, overdue := len(kinds), time.After(earlierEventDelay)
+	w := &waiter{
+		objects: slices.Concat(goal.Done, goal.Gone), gone: goal.Gone, since: goal.Since, notBefore: goal.NotBefore, progress: progress,
+		last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}, unread: len(scopes),
+		classes: classCache{}, ready: map[object.Key]bool{},
+	}
+	overdue := time.After(earlierEventDelay)
 	for {
+		if w.unread == 0 {
+			for _, k := range goal.Done {
+				w.classes.load(ctx, c, w.seen[k])
+			}
+			if w.judge() {
+				return nil
+			}
+			if w.failed() {
+				return w.pending(ErrFailed)
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return w.pending(ctx.Err())
 		case <-overdue:
 			w.overdue = true
 		case n := <-f.news:
-			if n.err != nil {
-				return n.err
-			}
-			if n.first {
-				unread--
-			}
-			w.take(n)
-			// Look at everything that has come before judging.
+			// Take everything that has arrived before evaluating.
+			err := w.take(n)
 			for range len(f.news) {
-				n := <-f.news
-				if n.err != nil {
-					return n.err
-				}
-				if n.first {
-					unread--
-				}
-				w.take(n)
+				err = cmp.Or(err, w.take(<-f.news))
+			}
+			if err != nil {
+				return err
 			}
 		}
-		if unread > 0 {
-			continue
-		}
-		if w.judge() {
-			return nil
-		}
-		if w.failed() {
-			return w.pending(ErrFailed)
-		}
 	}
-}
-
-// onlyNamespace is the namespace of all objects, or "" when they are in
-// several.
-func onlyNamespace(objects []object.Key) string {
-	namespace := ""
-	for _, k := range objects {
-		if k.Namespace == "" {
-			continue // cluster-scoped kinds take no namespace
-		}
-		if namespace != "" && namespace != k.Namespace {
-			return ""
-		}
-		namespace = k.Namespace
-	}
-	return namespace
 }
 
 // waiter keeps what has been seen of the cluster.
@@ -194,8 +167,14 @@ type waiter struct {
 	// events are those not told yet.
 	events []object.Object
 	// since is Goal.Since. overdue is set once earlierEventDelay has passed.
-	since   uint64
-	overdue bool
+	since     uint64
+	overdue   bool
+	notBefore time.Time
+	// unread counts the scopes that have not been listed yet.
+	unread  int
+	classes classCache
+	// ready are the objects that were done and have not changed since.
+	ready map[object.Key]bool
 }
 
 // isStale reports whether e is from an earlier run and k's status does not confirm it.
@@ -204,40 +183,66 @@ func (w *waiter) isStale(e *corev1.Event, k object.Key) bool {
 	return err == nil && revision <= w.since && !strings.Contains(w.last[k].Message, e.Message)
 }
 
-// take updates what has been seen.
-func (w *waiter) take(n news) {
-	if n.first || n.again {
+// take updates what has been seen, and returns the feed's error.
+func (w *waiter) take(n news) error {
+	if n.first {
+		w.unread--
+	}
+	if n.again {
 		for k := range w.seen {
-			if k.Group == n.kind.Group && k.Kind == n.kind.Kind {
+			if k == n.scope.kind.Key(n.scope.namespace, k.Name) {
 				delete(w.seen, k)
+				delete(w.ready, k)
 			}
 		}
 	}
 	for _, e := range n.events {
-		switch {
-		case e.Object.IsZero():
-		case e.Object.Kind() == api.EventKind.Kind && e.Object.Group() == "":
-			if e.Type != api.Deleted && !n.again {
-				w.events = append(w.events, e.Object)
-			}
-		case e.Type == api.Deleted:
-			delete(w.seen, e.Object.Key())
-		default:
-			w.seen[e.Object.Key()] = e.Object
+		if e.Object.IsZero() {
+			continue
+		}
+		k := e.Object.Key()
+		delete(w.ready, k)
+		if e.Type == api.Deleted {
+			delete(w.seen, k)
+			continue
+		}
+		w.seen[k] = e.Object
+		if api.EventKind.Is(e.Object) && !n.again && !(n.first && occurredBefore(e.Object, w.notBefore)) {
+			w.events = append(w.events, e.Object)
 		}
 	}
+	return n.err
+}
+
+// occurredBefore reports whether an Event last occurred before t.
+func occurredBefore(o object.Object, t time.Time) bool {
+	e, err := api.Decode[corev1.Event](o)
+	if err != nil {
+		return false
+	}
+	times := []time.Time{e.LastTimestamp.Time, e.EventTime.Time}
+	if e.Series != nil {
+		times = append(times, e.Series.LastObservedTime.Time)
+	}
+	last := slices.MaxFunc(times, time.Time.Compare)
+	if last.IsZero() {
+		last = e.CreationTimestamp.Time
+	}
+	return last.Before(t)
 }
 
 // judge reports what is new, and whether all is done.
 func (w *waiter) judge() bool {
-	view := converge.View{Objects: make([]object.Object, 0, len(w.seen))}
-	for _, o := range w.seen {
-		view.Objects = append(view.Objects, o)
-	}
-	slices.SortFunc(view.Objects, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+	views := w.buildViews()
 	done := true
 	for _, k := range w.objects {
-		s := w.status(k, view)
+		if w.ready[k] {
+			continue
+		}
+		s := w.status(k, views[k.Namespace])
+		// An unbound claim stops being ready when a pod starts to use it.
+		_, unbound := converge.FindStorageClass(w.seen[k])
+		w.ready[k] = s.State == converge.Done && !unbound
 		if old, told := w.last[k]; !told || old != s {
 			w.last[k] = s
 			w.progress(Progress{Key: k, Status: s})
@@ -246,6 +251,20 @@ func (w *waiter) judge() bool {
 	}
 	w.tell()
 	return done
+}
+
+// buildViews returns a View for each namespace.
+func (w *waiter) buildViews() map[string]converge.View {
+	byNamespace := map[string][]object.Object{}
+	for k, o := range w.seen {
+		byNamespace[k.Namespace] = append(byNamespace[k.Namespace], o)
+	}
+	views := map[string]converge.View{}
+	for namespace, objects := range byNamespace {
+		slices.SortFunc(objects, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+		views[namespace] = converge.View{Objects: append(objects, w.classes.list()...)}
+	}
+	return views
 }
 
 func (w *waiter) failed() bool {

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
@@ -186,6 +188,78 @@ func TestWaitDoesNotReplayEarlierEvents(t *testing.T) {
 		})
 		if got, want := strings.Join(events, ", "), "new-pod 0s, old-deployment 10s"; got != want || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	})
+}
+
+func TestWaitDropsOldEventsOnKubernetes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		p := w.apply(bundle(t, deployment("a", "web:1", "")))
+		for _, name := range []string{"old", "new"} {
+			time.Sleep(10 * time.Minute)
+			w.create(fmt.Sprintf(`{"apiVersion":"v1","kind":"Event","metadata":{"name":%q},"message":"disk full","type":"Warning",
+				"involvedObject":{"apiVersion":"apps/v1","kind":"Deployment","namespace":"default","name":"a"}}`, name))
+		}
+		p.Target = apply.Kube
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		events := ""
+		err := apply.Wait(ctx, w.user, p.Goal(), func(p apply.Progress) {
+			if !p.Event.IsZero() {
+				events += p.Event.Name()
+			}
+		})
+		if events != "new" || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %q, %v", events, err)
+		}
+	})
+}
+
+// tenant may not list pods or anything cluster-wide, nor read StorageClasses.
+type tenant struct{ api.Client }
+
+var errForbidden = apierrors.NewForbidden(api.Pod.GVR().GroupResource(), "", errors.New("no rights"))
+
+func (c tenant) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
+	if o.Namespace == "" || k.Kind == api.Pod.Kind {
+		return nil, errForbidden
+	}
+	return c.Client.List(ctx, k, o)
+}
+
+func (c tenant) Get(ctx context.Context, k object.Key) (object.Object, error) {
+	if k.Kind == api.StorageClass.Kind {
+		return object.Object{}, errForbidden
+	}
+	return c.Client.Get(ctx, k)
+}
+
+func TestReadinessWithNamespacedRights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		namespace := w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"other"}}`)
+		service := w.as(w.user, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"s","namespace":"other"},"spec":{"type":"LoadBalancer","ports":[{"port":80}]}}`)
+		claim := w.create(`{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"c"},
+			"spec":{"storageClassName":"late","accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}}`)
+		keys, c := []object.Key{namespace.Key(), service.Key(), claim.Key()}, tenant{w.user}
+		done := make(chan error, 1)
+		go func() { done <- apply.Wait(t.Context(), c, apply.Goal{Done: keys}, func(apply.Progress) {}) }()
+		expectPending := func(n int) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			if pending, err := apply.Look(t.Context(), c, keys); err != nil || len(pending) != n || (len(done) == 0) != (n > 0) {
+				t.Fatalf("want %d pending, got %v, %v; wait ended: %t", n, pending, err, len(done) > 0)
+			}
+		}
+		expectPending(2)
+		w.status(service.Key(), `{"loadBalancer":{"ingress":[{"ip":"127.0.0.2"}]}}`)
+		expectPending(1)
+		w.create(`{"apiVersion":"v1","kind":"Event","metadata":{"name":"e"},"reason":"WaitForFirstConsumer",
+			"involvedObject":{"kind":"PersistentVolumeClaim","namespace":"default","name":"c","uid":"` + claim.Meta().UID + `"}}`)
+		expectPending(0)
+		if err := <-done; err != nil {
+			t.Fatal(err)
 		}
 	})
 }

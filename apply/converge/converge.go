@@ -2,13 +2,15 @@
 // done, still moving, or stuck, and why. It is pure: it looks at the object
 // and at the objects below it, and answers.
 //
-// Done follows the conventions of Kubernetes, known as kstatus: the status is
-// about the present generation and says that all of it is there. Kinds that
-// nothing works on, such as a ConfigMap, are done at once.
+// Claims, CRDs and custom resources are evaluated by kstatus. Workloads and
+// Services have stricter rules: a Job must complete, and a load balancer must
+// have an address. Kinds without a status, such as ConfigMap, are done at once.
 package converge
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,9 +43,24 @@ type Status struct {
 }
 
 // View is the part of the cluster that may explain an object's state: the
-// ReplicaSets and Pods owned by it, directly or not. Others do no harm.
+// ReplicaSets and Pods owned by it, directly or not, and for a claim its
+// StorageClass, its Events and the Pods that use it. Others do no harm.
 type View struct {
 	Objects []object.Object
+}
+
+// ListViewKinds returns the kinds that a View needs from an object's namespace.
+func ListViewKinds(k object.Key) []api.Kind {
+	is := func(kind api.Kind) bool { return kind.Group == k.Group && kind.Kind == k.Kind }
+	switch {
+	case is(api.PersistentVolumeClaim):
+		return []api.Kind{api.Pod, api.EventKind}
+	case is(api.Deployment):
+		return []api.Kind{api.ReplicaSet, api.Pod}
+	case slices.ContainsFunc(api.Workloads, is):
+		return []api.Kind{api.Pod}
+	}
+	return nil
 }
 
 // Of returns the status of o.
@@ -76,10 +93,10 @@ func Of(o object.Object, v View) Status {
 		s, err = service(o)
 	case object.Key{Group: api.Group, Kind: "Dependency"}:
 		s, err = dependency(o)
-	case object.Key{Group: api.Definition.Group, Kind: api.Definition.Kind}:
-		s, err = definition(o)
+	case object.Key{Kind: "PersistentVolumeClaim"}:
+		s, err = evaluateClaim(o, v)
 	default:
-		s, err = generic(o)
+		s, err = computeKstatus(o)
 	}
 	if err != nil {
 		return Status{Stuck, "Unreadable", err.Error()}
@@ -118,6 +135,13 @@ func service(o object.Object) (Status, error) {
 	}
 	if s.Spec.Type != corev1.ServiceTypeExternalName && s.Spec.ClusterIP == "" {
 		return Status{Moving, "NoAddress", "waits for an address"}, nil
+	}
+	if s.Spec.Type == corev1.ServiceTypeLoadBalancer { // kstatus checks only the cluster IP
+		addresses := s.Status.LoadBalancer.Ingress
+		if len(addresses) == 0 {
+			return Status{Moving, "NoAddress", "waits for a load balancer address"}, nil
+		}
+		return Status{Done, "", "load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname)}, nil
 	}
 	return Status{State: Done}, nil
 }

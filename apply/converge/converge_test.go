@@ -42,6 +42,19 @@ func statefulSetWith(spec, status string) string {
 	return `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"s","uid":"s","generation":2},"spec":{"replicas":3` + spec + `},"status":{` + status + `}}`
 }
 
+func claimWith(phase string) string {
+	return `{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"c","uid":"c"},"spec":{"storageClassName":"s"},"status":{"phase":"` + phase + `"}}`
+}
+
+func customWith(status string) string {
+	return `{"apiVersion":"x.dev/v1","kind":"DB","metadata":{"name":"d","generation":2},"status":{` + status + `}}`
+}
+
+const (
+	delayedClass = `{"apiVersion":"storage.k8s.io/v1","kind":"StorageClass","metadata":{"name":"s"},"volumeBindingMode":"WaitForFirstConsumer"}`
+	consumer     = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"c"}}]}}`
+)
+
 const crash = `"phase":"Running","containerStatuses":[{"name":"c","restartCount":4,"state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":137,"reason":"OOMKilled"}}}]`
 
 func TestOf(t *testing.T) {
@@ -94,6 +107,17 @@ func TestOf(t *testing.T) {
 		{"dependency new", `{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"name":"d"}}`, nil, Moving, "waits"},
 		{"dependency pending", `{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"name":"d"},"status":{"phase":"Pending","conditions":[{"type":"Ready","status":"False","reason":"NoService","message":"Service x does not exist"}]}}`, nil, Moving, "Service x does not exist"},
 		{"dependency ready", `{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"name":"d"},"status":{"phase":"Ready"}}`, nil, Done, ""},
+		{"claim pending", claimWith("Pending"), nil, Moving, "storage class s"},
+		{"claim bound", claimWith("Bound"), nil, Done, "bound"},
+		{"claim lost", claimWith("Lost"), []string{delayedClass}, Stuck, "lost"},
+		{"claim unused", claimWith("Pending"), []string{delayedClass}, Done, "when a pod uses it"},
+		{"claim used", claimWith("Pending"), []string{delayedClass, consumer}, Moving, "storage class s"},
+		{"custom outdated", customWith(`"observedGeneration":1,"conditions":[{"type":"Ready","status":"True"}]`), nil, Moving, "generation is 2"},
+		{"custom ready", customWith(`"observedGeneration":2,"conditions":[{"type":"Ready","status":"True"}]`), nil, Done, "ready"},
+		{"custom with a hash", customWith(`"observedGeneration":"f3","conditions":[{"type":"Ready","status":"False"}]`), nil, Moving, "not ready"},
+		{"custom stalled", customWith(`"conditions":[{"type":"Stalled","status":"True","message":"quota"}]`), nil, Stuck, "quota"},
+		{"custom with other conditions", customWith(`"conditions":"fine"`), nil, Done, "not waited for"},
+		{"CRD new", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"c"}}`, nil, Moving, "in progress"},
 		{"config map", `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c"}}`, nil, Done, ""},
 		{"unreadable", `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"c"},"spec":7}`, nil, Stuck, "decode"},
 	} {

@@ -34,7 +34,7 @@ func (a *app) progress() *progress {
 	return &progress{w: a.err, live: a.live, color: a.errColor, state: map[object.Key]converge.Status{}, told: map[string]bool{}}
 }
 
-// worthShowing leaves out what is ready as soon as it exists.
+// worthShowing reports whether an object is listed even if it needs no waiting.
 func worthShowing(k object.Key) bool {
 	switch k.Kind {
 	case api.DependencyKind.Kind:
@@ -48,10 +48,10 @@ func (p *progress) update(news apply.Progress) {
 		p.event(news.Event)
 		return
 	}
-	if !worthShowing(news.Key) {
+	old, known := p.state[news.Key]
+	if !known && news.Status.State == converge.Done && news.Status.Reason == "" && !worthShowing(news.Key) {
 		return
 	}
-	old, known := p.state[news.Key]
 	if known && old == news.Status {
 		return
 	}

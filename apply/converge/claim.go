@@ -1,0 +1,90 @@
+package converge
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/component-helpers/storage/volume"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+const reasonFirstConsumer = "WaitForFirstConsumer"
+
+// evaluateClaim follows kstatus, except for an unused claim with delayed binding:
+// waiting for that would never end.
+func evaluateClaim(o object.Object, v View) (Status, error) {
+	s, err := computeKstatus(o)
+	if err != nil {
+		return s, err
+	}
+	c, err := api.Decode[corev1.PersistentVolumeClaim](o)
+	if err != nil {
+		return s, err
+	}
+	class, named := FindStorageClass(o)
+	switch {
+	case s.State == Done:
+		s.Message = "bound"
+	case c.Status.Phase == corev1.ClaimLost:
+		s = Status{Stuck, "ClaimLost", "has lost its volume " + c.Spec.VolumeName}
+	case c.Spec.VolumeName != "":
+		s.Message = "waits to be bound to volume " + c.Spec.VolumeName
+	case !named:
+		s.Message = "waits for a volume; it has no storage class"
+	case c.Annotations[volume.AnnSelectedNode] == "" && v.delaysBinding(c, class) && !v.hasConsumer(c):
+		s = Status{Done, reasonFirstConsumer, "will be bound when a pod uses it"}
+	default:
+		s.Message = "waits for a volume of storage class " + class.Name
+	}
+	return s, nil
+}
+
+// FindStorageClass returns the StorageClass that a View needs for o, if o is an
+// unbound claim that names one.
+func FindStorageClass(o object.Object) (object.Key, bool) {
+	if o.IsZero() || !api.PersistentVolumeClaim.Is(o) {
+		return object.Key{}, false
+	}
+	c, err := api.Decode[corev1.PersistentVolumeClaim](o)
+	if err != nil {
+		return object.Key{}, false
+	}
+	name := volume.GetPersistentVolumeClaimClass(c)
+	return api.StorageClass.Key("", name), name != "" && c.Status.Phase != corev1.ClaimBound
+}
+
+// delaysBinding falls back on the claim's Events, because users with rights in
+// one namespace cannot read StorageClasses.
+func (v View) delaysBinding(c *corev1.PersistentVolumeClaim, class object.Key) bool {
+	for _, o := range v.Objects {
+		if o.Key() == class {
+			sc, err := api.Decode[storagev1.StorageClass](o)
+			return err == nil && sc.VolumeBindingMode != nil && *sc.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer
+		}
+	}
+	return containsMatch(v, api.EventKind, c.Namespace, func(e *corev1.Event) bool {
+		return e.Reason == reasonFirstConsumer && e.InvolvedObject.UID == c.UID
+	})
+}
+
+func (v View) hasConsumer(c *corev1.PersistentVolumeClaim) bool {
+	return containsMatch(v, api.Pod, c.Namespace, func(p *corev1.Pod) bool {
+		active := p.DeletionTimestamp == nil && p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
+		return active && slices.ContainsFunc(p.Spec.Volumes, func(x corev1.Volume) bool {
+			return x.PersistentVolumeClaim != nil && x.PersistentVolumeClaim.ClaimName == c.Name
+		})
+	})
+}
+
+func containsMatch[T any](v View, kind api.Kind, namespace string, match func(*T) bool) bool {
+	return slices.ContainsFunc(v.Objects, func(o object.Object) bool {
+		if !kind.Is(o) || o.Namespace() != namespace {
+			return false
+		}
+		typed, err := api.Decode[T](o)
+		return err == nil && match(typed)
+	})
+}
