@@ -68,7 +68,15 @@ func (m *markdown) addSections(sections []section) bool {
 	})
 	for i, s := range bySize {
 		head := "#### " + s.Title + "\n\n"
-		block, all := m.formatBlock(s.Lines, room/(len(bySize)-i)-len(head)-1)
+		var lines []string
+		for _, line := range s.Lines { // code blocks do not wrap, so each clause gets a line
+			clauses := strings.Split(line, "; ")
+			lines = append(lines, clauses[0])
+			for _, clause := range clauses[1:] {
+				lines = append(lines, line[:1]+"     "+clause)
+			}
+		}
+		block, all := m.formatBlock(lines, room/(len(bySize)-i)-len(head)-1)
 		texts[s.Title], complete = head+block+"\n", complete && all
 		room -= utf8.RuneCountInString(texts[s.Title])
 	}
@@ -132,8 +140,12 @@ func (m *markdown) group(g Group, remaining int) bool {
 	if room < minRoom {
 		return false
 	}
-	// One large document must leave space for the groups after it.
-	block, _ := m.formatBlock(g.lines(), max(minRoom, room/min(remaining, 4)))
+	// One large document must leave space for the groups after it, unless it
+	// is risky. The text of a deleted object adds little to its line at the top.
+	if !g.Risky || g.Action == Removed {
+		room = max(minRoom, room/min(remaining, 4))
+	}
+	block, _ := m.formatBlock(g.lines(), room)
 	return m.add(head + block + foot)
 }
 

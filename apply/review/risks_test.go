@@ -36,7 +36,7 @@ func TestRisksComeFirstAndUnfolded(t *testing.T) {
 		top, _, _ := strings.Cut(out, "<details")
 		top, _, _ = strings.Cut(top, "web-000")
 		for _, want := range []string{
-			"gone is deleted; the data on its volume is lost", "safe leaves the release but is kept", "scratch is replaced",
+			"gone is deleted", "the data on its volume is lost", "safe leaves the release but is kept", "scratch is replaced",
 			"needs --allow-replace PersistentVolumeClaim/data", "grants ClusterRole cluster-admin to User", ".spec.storageClassName: fast",
 		} {
 			if !strings.Contains(top, want) {

@@ -8,6 +8,9 @@ import (
 	"github.com/writ-dev/writ/apply/internal/display"
 )
 
+// maxTerminalLine keeps binary data from flooding a terminal.
+const maxTerminalLine = 10_000
+
 // Text writes the review for a terminal; colour adds ANSI colours.
 func (r *Review) Text(w io.Writer, colour bool) error {
 	var out strings.Builder
@@ -46,6 +49,7 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 		}
 		out.WriteString("\n")
 		for _, line := range g.lines() {
+			line = display.Truncate(line, maxTerminalLine)
 			out.WriteString("  " + paint(display.Escape(line)) + "\n")
 		}
 	}
