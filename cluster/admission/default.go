@@ -27,26 +27,8 @@ func Default(k api.Kind, o object.Object) (object.Object, error) {
 
 // DefaultTree is Default for a decoded document of a built-in kind, in place.
 func DefaultTree(k api.Kind, t tree) {
-	dropNulls(map[string]any(t))
+	object.DropNulls(map[string]any(t))
 	if s := findStrategy(k); s.defaults != nil {
 		s.defaults(t)
-	}
-}
-
-// dropNulls removes null members, everywhere.
-func dropNulls(v any) {
-	switch x := v.(type) {
-	case map[string]any:
-		for k, e := range x {
-			if e == nil {
-				delete(x, k)
-			} else {
-				dropNulls(e)
-			}
-		}
-	case []any:
-		for _, e := range x {
-			dropNulls(e)
-		}
 	}
 }

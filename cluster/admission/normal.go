@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Normal puts a decoded document of a built-in kind into the one form in which it
@@ -41,7 +42,7 @@ type member struct {
 func (s *schema) normal(v any) (any, bool) {
 	switch s.shape {
 	case anything:
-		dropNulls(v)
+		object.DropNulls(v)
 		return v, v != nil
 	case record:
 		m, ok := v.(map[string]any)

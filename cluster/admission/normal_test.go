@@ -36,7 +36,7 @@ func checkNormal(t *testing.T, k api.Kind, o object.Object) (quick bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dropNulls(want)
+	object.DropNulls(want)
 	if d := cmp.Diff(want, any(got)); d != "" {
 		t.Errorf("%s (-typed +Normal):\n%s", o.JSON(), d)
 	}

@@ -49,11 +49,13 @@ type List struct {
 // Action is what a transaction's operation does.
 type Action string
 
-// The actions. Update replaces all but the status and what the server owns.
+// The actions. Update replaces all but the status and what the server owns. Apply
+// is a server-side apply; without a precondition it creates an absent object.
 const (
 	ActionCreate       Action = "create"
 	ActionUpdate       Action = "update"
 	ActionUpdateStatus Action = "updateStatus"
+	ActionApply        Action = "apply"
 	ActionDelete       Action = "delete"
 )
 
@@ -67,6 +69,13 @@ type Operation struct {
 	ResourceVersion string        `json:"resourceVersion,omitempty"`
 	// Propagation is for deletions: Background (default), Foreground, Orphan.
 	Propagation string `json:"propagation,omitempty"`
+	// FieldManager is required for an apply. With a creation, it records the
+	// fields as applied by that manager.
+	FieldManager string `json:"fieldManager,omitempty"`
+	// Force lets an apply take conflicting fields from other managers.
+	Force bool `json:"force,omitempty"`
+	// Transfer changes field ownership before an apply.
+	Transfer *FieldTransfer `json:"transfer,omitempty"`
 }
 
 // Transaction commits all of its operations at one revision, or none. The
@@ -82,6 +91,8 @@ type Transaction struct {
 type TransactionResult struct {
 	Revision uint64          `json:"revision"`
 	Objects  []object.Object `json:"objects"`
+	// Warnings are the server's, each prefixed with its object.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // PartialError is why a transaction was not done to its end, by a server that

@@ -118,7 +118,20 @@ type DefinitionStatus struct {
 // Defines returns the kind that a definition makes, in the version that is
 // stored; false where none is.
 func (d *CustomResourceDefinition) Defines() (Kind, bool) {
-	i := slices.IndexFunc(d.Spec.Versions, func(v DefinitionVersion) bool { return v.Storage })
+	return d.findKind(func(v DefinitionVersion) bool { return v.Storage })
+}
+
+// FindServed returns the kind in a served version. The empty version stands for
+// the storage version or, if that is not served, the first one that is.
+func (d *CustomResourceDefinition) FindServed(version string) (Kind, bool) {
+	if k, ok := d.findKind(func(v DefinitionVersion) bool { return v.Served && v.Storage && version == "" }); ok {
+		return k, true
+	}
+	return d.findKind(func(v DefinitionVersion) bool { return v.Served && (version == "" || v.Name == version) })
+}
+
+func (d *CustomResourceDefinition) findKind(match func(DefinitionVersion) bool) (Kind, bool) {
+	i := slices.IndexFunc(d.Spec.Versions, match)
 	if i < 0 {
 		return Kind{}, false
 	}

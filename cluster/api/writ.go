@@ -29,6 +29,9 @@ const (
 	// AnnotationPrune with the value "keep" on an object says that it stays,
 	// as nobody's, when its release lets go of it.
 	AnnotationPrune = "writ.dev/prune"
+	// AnnotationReplace, set to "allow" in a document, lets a plan replace the
+	// object even if that loses data.
+	AnnotationReplace = "writ.dev/replace"
 	// AnnotationIncomplete on a Release is the digest of the bundle that was last
 	// being applied when that ended halfway, where there are no transactions.
 	AnnotationIncomplete = "writ.dev/incomplete"
@@ -251,8 +254,8 @@ type Application struct {
 	// Inputs are those that the programs were given.
 	Inputs map[string]string `json:"inputs,omitempty"`
 	// Documents is the gzipped JSON array of the documents as rendered, without
-	// the values of Secrets: what the next application compares with to know
-	// which fields it owns, and what a rollback applies.
+	// the values of Secrets: what a rollback applies. For a large release it is
+	// instead a JSON object that names the ConfigMaps holding the array.
 	Documents []byte `json:"documents,omitempty"`
 	// Rollback is the revision whose documents these are, when they were
 	// brought back.
@@ -323,6 +326,9 @@ type InventoryItem struct {
 	UID string `json:"uid,omitempty"`
 	// Origin is the source position "app.cue:12:3".
 	Origin string `json:"origin,omitempty"`
+	// RetainedFor is set on a renamed Secret. It is the last revision that uses
+	// the Secret, which stays as long as that revision can be rolled back to.
+	RetainedFor int64 `json:"retainedFor,omitempty"`
 }
 
 // DeepCopyObject copies through JSON: these kinds are small and rare.

@@ -118,16 +118,30 @@ func (s *Server) authorizeOperations(c *call, operations []api.Operation) error 
 		if !ok {
 			continue
 		}
-		verb, sub := string(o.Action), ""
-		if o.Action == api.ActionUpdateStatus {
-			verb, sub = "update", registry.SubStatus
-		}
-		errs[n] = s.authorizeObject(c, verb, k, sub, o.Object.Key())
+		errs[n] = s.authorizeOperation(c, k, o)
 	}
 	if !slices.ContainsFunc(errs, func(err error) bool { return err != nil }) {
 		return nil
 	}
 	return api.TransactionError(operations, errs)
+}
+
+func (s *Server) authorizeOperation(c *call, k api.Kind, o api.Operation) error {
+	key := o.Object.Key()
+	switch o.Action {
+	case api.ActionUpdateStatus:
+		return s.authorizeObject(c, "update", k, registry.SubStatus, key)
+	case api.ActionApply:
+		// Either verb lets the user write any field.
+		if err := s.authorizeObject(c, "patch", k, "", key); err != nil && s.authorizeObject(c, "update", k, "", key) != nil {
+			return err
+		}
+		if o.UID == "" { // the object may be absent
+			return s.authorizeObject(c, "create", k, "", key)
+		}
+		return nil
+	}
+	return s.authorizeObject(c, string(o.Action), k, "", key)
 }
 
 // readTyped reads the body into a typed object.

@@ -41,17 +41,25 @@ type Kind struct {
 type Set struct {
 	kinds  []*Kind // by group and kind
 	byName map[string]*Kind
+	byCRD  map[object.Object]*Kind
 }
 
 // Compile makes the kinds of those definitions that are right and not going.
 // Definitions are checked when they are stored, so there are no others.
-func Compile(definitions iter.Seq[object.Object]) *Set {
-	s := &Set{byName: map[string]*Kind{}}
+func Compile(definitions iter.Seq[object.Object]) *Set { return new(Set).Recompile(definitions) }
+
+// Recompile is Compile that reuses the kinds of s whose CRD has not changed.
+func (s *Set) Recompile(definitions iter.Seq[object.Object]) *Set {
+	compiled := s.byCRD
+	s = &Set{byName: map[string]*Kind{}, byCRD: map[object.Object]*Kind{}}
 	for o := range definitions {
-		k, problems := New(o)
-		if len(problems) > 0 || k == nil {
-			continue
+		k := compiled[o]
+		if k == nil {
+			if k, _ = New(o); k == nil {
+				continue
+			}
 		}
+		s.byCRD[o] = k
 		s.kinds = append(s.kinds, k)
 		s.byName[k.Group+"/"+k.Kind.Kind] = k
 	}
@@ -183,18 +191,5 @@ func schemaTree(definition map[string]any, i int) map[string]any {
 	}
 	versions, _ := at(at(definition, "spec"), "versions").([]any)
 	written, _ := at(at(versions[i], "schema"), "openAPIV3Schema").(map[string]any)
-	out := map[string]any{}
-	for k, v := range written {
-		out[k] = v
-	}
-	props := map[string]any{}
-	if p, ok := written["properties"].(map[string]any); ok {
-		for k, v := range p {
-			props[k] = v
-		}
-	}
-	props["apiVersion"], props["kind"] = map[string]any{"type": "string"}, map[string]any{"type": "string"}
-	props["metadata"] = map[string]any{"$ref": "meta/v1.ObjectMeta"}
-	out["properties"], out["type"] = props, "object"
-	return out
+	return ownership.AddRootFields(written)
 }

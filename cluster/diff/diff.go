@@ -1,4 +1,4 @@
-// Package diff compares and merges API objects the way the API means them:
+// Package diff compares API objects for display, the way the API means them:
 // quantities by value, keyed lists by key, zero, empty and null like absent
 // where the type makes no difference. What a type means is read from the Go
 // types of the kinds served. It is pure, and numbers stay exact throughout.

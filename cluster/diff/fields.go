@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -54,3 +56,19 @@ func selector(id string) string {
 	}
 	return strings.Join(parts, ",")
 }
+
+// FormatPath writes a path of structured-merge-diff like that of a Change.
+func FormatPath(field fieldpath.Path) string {
+	path := ""
+	for _, step := range field {
+		if step.FieldName != nil {
+			path = api.FieldPath(path, *step.FieldName)
+		} else if text, err := fieldpath.SerializePathElement(step); err == nil && step.Key != nil {
+			path += "[" + selector(strings.TrimPrefix(text, "k:")) + "]"
+		}
+	}
+	return path
+}
+
+// Contains reports whether path is parent or a part of it.
+func Contains(parent, path string) bool { return path == parent || below(path, parent) }

@@ -12,6 +12,9 @@ import (
 // Elements of keyed lists are merged one by one; any other list is one value.
 // Null is a value where the schema of a custom resource says so; elsewhere it is
 // absent. None of the arguments is changed, but the result shares parts with them.
+//
+// Deprecated: Merge ignores field ownership. Use a server-side apply
+// (api.ActionApply), or ownership.Fields.Apply.
 func Merge(k api.Kind, prev, next, live map[string]any) map[string]any {
 	s := rootShape(k)
 	if k.Custom {

@@ -3,6 +3,7 @@ package ownership
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -32,15 +33,62 @@ func Of(k api.Kind) (*Fields, error) {
 	return f, nil
 }
 
+// Find returns the fields of any kind of Kubernetes or of a CRD. Without a schema,
+// maps are merged and lists are atomic.
+func Find(k api.Kind) (*Fields, error) {
+	if f, err := Of(k); err == nil {
+		return f, nil
+	}
+	doc, err := readBuiltin()
+	if err != nil {
+		return nil, err
+	}
+	tree := map[string]any{"x-kubernetes-preserve-unknown-fields": true}
+	if k.Schema != nil && k.Schema() != nil {
+		tree = k.Schema()
+	}
+	for _, known := range doc.Kinds {
+		if known.APIVersion == k.APIVersion() && known.Kind == k.Kind {
+			tree = nil
+			if err := json.Unmarshal(doc.Types[known.Schema], &tree); err != nil {
+				return nil, err
+			}
+		}
+	}
+	k.Custom = true // it has no Go type
+	return Custom(k, AddRootFields(tree))
+}
+
+// AddRootFields returns a copy of a schema with apiVersion, kind and metadata.
+func AddRootFields(schema map[string]any) map[string]any {
+	out, properties := map[string]any{}, map[string]any{}
+	maps.Copy(out, schema)
+	written, _ := schema["properties"].(map[string]any)
+	maps.Copy(properties, written)
+	properties["apiVersion"], properties["kind"] = map[string]any{"type": "string"}, map[string]any{"type": "string"}
+	properties["metadata"] = map[string]any{"$ref": "meta/v1.ObjectMeta"}
+	out["properties"], out["type"] = properties, "object"
+	return out
+}
+
+type builtinSchemas struct {
+	Kinds []struct{ APIVersion, Kind, Schema string }
+	Types map[string]json.RawMessage
+}
+
+var readBuiltin = sync.OnceValues(func() (doc builtinSchemas, err error) {
+	if err := json.Unmarshal(builtin.JSON(), &doc); err != nil {
+		return doc, fmt.Errorf("read Kubernetes' kinds: %w", err)
+	}
+	return doc, nil
+})
+
 // served is made when somebody first writes: most programs of this module
 // never do.
 var served = sync.OnceValues(func() (map[schema.GroupVersionKind]*Fields, error) {
-	var doc struct {
-		Kinds []struct{ APIVersion, Kind, Schema string }
-		Types map[string]json.RawMessage
-	}
-	if err := json.Unmarshal(builtin.JSON(), &doc); err != nil {
-		return nil, fmt.Errorf("read Kubernetes' kinds: %w", err)
+	doc, err := readBuiltin()
+	if err != nil {
+		return nil, err
 	}
 	r := newReader(doc.Types)
 	names := map[schema.GroupVersionKind]string{}
@@ -73,9 +121,9 @@ var served = sync.OnceValues(func() (map[schema.GroupVersionKind]*Fields, error)
 // Custom makes the fields of a kind from its schema, in which metadata refers
 // to meta/v1.ObjectMeta.
 func Custom(k api.Kind, schema map[string]any) (*Fields, error) {
-	var doc struct{ Types map[string]json.RawMessage }
-	if err := json.Unmarshal(builtin.JSON(), &doc); err != nil {
-		return nil, fmt.Errorf("read Kubernetes' kinds: %w", err)
+	doc, err := readBuiltin()
+	if err != nil {
+		return nil, err
 	}
 	r := newReader(doc.Types)
 	t, err := r.of(schema)

@@ -1,15 +1,82 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
+	"path"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 )
+
+// applyOperation stages a server-side apply or an applied creation.
+func (t *tx) applyOperation(o api.Operation) (_ outcome, err error) {
+	if o.Object, err = t.convertToStored(o.Object); err != nil {
+		return outcome{}, err
+	}
+	k, err := t.identify(o.Object)
+	if err != nil {
+		return outcome{}, err
+	}
+	if o.FieldManager == "" {
+		return outcome{}, apierrors.NewBadRequest("fieldManager is required for an apply")
+	}
+	if errs := metavalidation.ValidateFieldManager(o.FieldManager, field.NewPath("fieldManager")); len(errs) > 0 {
+		return outcome{}, apierrors.NewBadRequest(errs.ToAggregate().Error())
+	}
+	key := o.Object.Key()
+	if o.Action == api.ActionCreate {
+		err = t.requireAbsent(k, key)
+	} else if o.UID != "" || o.ResourceVersion != "" {
+		_, _, err = t.existing(o.Object, preconditions{uid: o.UID, resourceVersion: o.ResourceVersion})
+	}
+	if err != nil {
+		return outcome{}, err
+	}
+	out, err := t.apply(k, key, Patch{Data: o.Object.JSON(), Force: o.Force, manager: o.FieldManager, transfer: o.Transfer}, WriteOptions{})
+	if apierrors.IsBadRequest(err) {
+		// The merge reports a malformed document without field paths or hints.
+		tree, precise := t.shape(k, o.Object, Strict)
+		if precise == nil {
+			_, precise = t.admit(k, tree, object.Object{})
+		}
+		return out, cmp.Or(precise, err)
+	}
+	return out, err
+}
+
+// convertToStored converts a custom resource from any served version to the stored one.
+func (t *tx) convertToStored(o object.Object) (object.Object, error) {
+	c, ok := t.customs().Lookup(o.Group(), o.Kind())
+	if !ok || c.APIVersion() == o.APIVersion() || !slices.Contains(c.Versions, path.Base(o.APIVersion())) {
+		return o, nil
+	}
+	tree := o.Tree()
+	tree["apiVersion"] = c.APIVersion()
+	return object.FromTree(tree)
+}
+
+// requireAbsent checks that a name is free, also for the second half of a replacement.
+func (t *tx) requireAbsent(k api.Kind, key object.Key) error {
+	o, exists := t.get(key)
+	switch {
+	case !exists:
+		return nil
+	case t.staged[key] == nil || o.Meta().DeletionTimestamp == "":
+		return apierrors.NewAlreadyExists(resourceOf(k), key.Name)
+	case t.isUnusedStorage(o):
+		t.remove(k, o)
+		return nil
+	}
+	return apierrors.NewBadRequest("cannot be replaced in one transaction, because its deletion waits for a finalizer or a grace period; delete it first, then apply again")
+}
 
 // apply merges what the manager wants into the object, or makes it.
 func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome, error) {
@@ -30,14 +97,20 @@ func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome
 		return outcome{}, err
 	}
 	if !k.Custom { // whose schema says where null is a value
-		wanted = dropNulls(wanted).(map[string]any)
+		wanted = object.DropNulls(wanted).(map[string]any)
 	}
 	if k.GVK() == api.Secret.GVK() { // else the merge says what is wrong, with the values
 		if err := t.strict(admission.StrictTree(k, wanted), Strict); err != nil {
 			return outcome{}, err
 		}
 	}
-	merged, err := f.Apply(ownership.Write{Manager: t.u.Manager, Sub: p.Sub, Now: t.now}, treeOrNil(live), wanted, p.Force)
+	manager := cmp.Or(p.manager, t.u.Manager)
+	if exists {
+		if live, err = ownership.Transfer(live, manager, p.transfer); err != nil {
+			return outcome{}, apierrors.NewBadRequest(err.Error())
+		}
+	}
+	merged, err := f.Apply(ownership.Write{Manager: manager, Sub: p.Sub, Now: t.now}, treeOrNil(live), wanted, p.Force)
 	if err != nil {
 		return outcome{}, err
 	}

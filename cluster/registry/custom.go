@@ -82,9 +82,9 @@ func isDefinition(group, kind string) bool {
 func (t *tx) customs() *custom.Set {
 	if t.kinds == nil {
 		t.kinds = t.r.customsOf(t.snap)
-		if slices.ContainsFunc(t.order, func(k object.Key) bool { return isDefinition(k.Group, k.Kind) }) {
-			t.kinds = custom.Compile(t.each(api.Definition.Group, api.Definition.Kind, ""))
-		}
+	}
+	if t.stagedCRD {
+		t.kinds, t.stagedCRD = t.kinds.Recompile(t.each(api.Definition.Group, api.Definition.Kind, "")), false
 	}
 	return t.kinds
 }

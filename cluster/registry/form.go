@@ -145,7 +145,7 @@ func typedTree(k api.Kind, o object.Object) (map[string]any, error) {
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
-	return dropNulls(v).(map[string]any), nil
+	return object.DropNulls(v).(map[string]any), nil
 }
 
 // typedMetadata is the metadata of o as its Go type writes it.
@@ -251,23 +251,4 @@ func (t *tx) dropInherited(problems []admission.Problem, o, old object.Object) [
 		return problems
 	}
 	return admission.DropInherited(problems, owner)
-}
-
-// dropNulls removes null fields: in Kubernetes null means absent.
-func dropNulls(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		for name, e := range v {
-			if e == nil {
-				delete(v, name)
-			} else {
-				v[name] = dropNulls(e)
-			}
-		}
-	case []any:
-		for i := range v {
-			v[i] = dropNulls(v[i])
-		}
-	}
-	return v
 }

@@ -41,6 +41,10 @@ type Patch struct {
 	Of *Alias
 	// Force takes fields from other managers in a server-side apply.
 	Force bool
+
+	// manager and transfer are those of an apply in a transaction.
+	manager  string
+	transfer *api.FieldTransfer
 }
 
 // PatchWith changes an object. When somebody else changed it meanwhile the
@@ -92,7 +96,7 @@ func (p Patch) apply(k api.Kind, live object.Object) (object.Object, error) {
 		return live, apierrors.NewBadRequest("the patched document is no object")
 	}
 	if !k.Custom { // whose schema says where null is a value
-		tree = dropNulls(tree).(map[string]any)
+		tree = object.DropNulls(tree).(map[string]any)
 	}
 	if !k.Namespaced {
 		delete(metadataOrNil(tree), "namespace")

@@ -38,8 +38,9 @@ type tx struct {
 	// relied holds objects that must not have changed although they are not
 	// written: the namespaces of new objects.
 	relied map[object.Key]uint64
-	// kinds are those defined, until a definition is staged.
-	kinds *custom.Set
+	// kinds are the custom kinds; they are out of date if stagedCRD is set.
+	kinds     *custom.Set
+	stagedCRD bool
 	// warnings are for the client of the present operation.
 	warnings []string
 	// outlook is made when it is first asked, with everything staged.
@@ -102,7 +103,7 @@ func (t *tx) stage(k object.Key, next object.Object) {
 	}
 	s.next = next
 	if isDefinition(k.Group, k.Kind) {
-		t.kinds = nil
+		t.stagedCRD = true
 	}
 }
 
@@ -174,6 +175,9 @@ func (c *Client) commit(ctx context.Context, ops []op, dryRun bool) (outs []outc
 			return nil, 0, errs
 		}
 		cmd := t.command()
+		if err := checkSize(cmd); err != nil {
+			return nil, 0, []error{err}
+		}
 		revision = t.snap.Revision()
 		if dryRun || len(cmd.Mutations) == 0 {
 			return t.finish(outs, 0), revision, nil
@@ -190,6 +194,17 @@ func (c *Client) commit(ctx context.Context, ops []op, dryRun bool) (outs []outc
 		pause(ctx, attempt)
 	}
 	return nil, 0, []error{apierrors.NewConflict(anyResource, "", fmt.Errorf("overtaken by other writers %d times; please try again", attempts))}
+}
+
+// checkSize rejects a command that the store would not take, in a dry run too.
+func checkSize(cmd store.Command) error {
+	if size := cmd.Size(); size > store.MaxTransactionSize {
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the transaction writes %d bytes, and the limit is %d MiB", size, store.MaxTransactionSize>>20))
+	}
+	if n := len(cmd.Mutations); n > store.MaxMutations {
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the transaction touches %d objects, and the limit is %d", n, store.MaxMutations))
+	}
+	return nil
 }
 
 // run returns an error slice as long as ops when any op was refused.

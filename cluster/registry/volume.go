@@ -69,6 +69,24 @@ func (t *tx) carryVolume(tree, was map[string]any) {
 	}
 }
 
+// isUnusedStorage reports whether o is a claim or volume that only its protection
+// finalizer holds, although nothing uses it.
+func (t *tx) isUnusedStorage(o object.Object) bool {
+	if api.PersistentVolume.Is(o) && slices.Equal(o.Meta().Finalizers, []string{volume.Finalizer}) {
+		v, err := api.Decode[corev1.PersistentVolume](o)
+		return err == nil && (!volume.IsClaimed(v) || v.Status.Phase == corev1.VolumeReleased && !volume.ShouldDelete(v))
+	}
+	if !api.PersistentVolumeClaim.Is(o) || !slices.Equal(o.Meta().Finalizers, []string{volume.ClaimFinalizer}) {
+		return false
+	}
+	for p := range t.each("", api.Pod.Kind, o.Namespace()) {
+		if pod, err := api.Decode[corev1.Pod](p); err != nil || volume.HoldsClaim(pod, o.Name()) {
+			return false
+		}
+	}
+	return true
+}
+
 // keepReplacedClaims orphans the claims of a StatefulSet that one transaction
 // deletes and creates again, as an apply does for an immutable field. Under
 // whenDeleted: Delete, that edit would otherwise destroy their data.

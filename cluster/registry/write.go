@@ -144,6 +144,9 @@ func (c *Client) TransactWith(ctx context.Context, t api.Transaction) (*api.Tran
 	for i, o := range outs {
 		res.Objects[i] = o.object
 		warnings = append(warnings, o.warnings...)
+		for _, w := range o.warnings {
+			res.Warnings = append(res.Warnings, o.key.String()+": "+w)
+		}
 	}
 	return res, warnings, nil
 }
@@ -155,7 +158,12 @@ func operation(o api.Operation) op {
 			return outcome{}, apierrors.NewBadRequest("the operation's object is missing")
 		}
 		switch o.Action {
+		case api.ActionApply:
+			return t.applyOperation(o)
 		case api.ActionCreate:
+			if o.FieldManager != "" {
+				return t.applyOperation(o)
+			}
 			return t.create(o.Object, Strict)
 		case api.ActionUpdate:
 			return t.update(o.Object, p, Strict)
@@ -164,7 +172,7 @@ func operation(o api.Operation) op {
 		case api.ActionDelete:
 			return t.delete(o.Object.Key(), DeleteOptions{UID: o.UID, ResourceVersion: o.ResourceVersion, Propagation: o.Propagation})
 		}
-		return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("action %q is not create, update, updateStatus or delete", o.Action))
+		return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("action %q is not create, apply, update, updateStatus or delete", o.Action))
 	}
 }
 

@@ -9,7 +9,13 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// MaxCommand is the largest encoded Command in bytes that a Proposer takes.
+// MaxTransactionSize is the largest encoded Command, in bytes, that a Proposer
+// takes. It must stay below the 64 MiB that raft-wal can read back as one entry.
+const MaxTransactionSize = 56 << 20
+
+// MaxCommand is a size that every Proposer takes.
+//
+// Deprecated: the limit is MaxTransactionSize.
 const MaxCommand = 8 << 20
 
 // MaxMutations is the largest number of mutations in one Command.
@@ -86,8 +92,8 @@ func (c Command) Validate() error {
 			return fmt.Errorf("%w: mutation %d: %s is there twice", ErrInvalidCommand, i, m.Key)
 		}
 		seen[m.Key] = struct{}{}
-		if size += m.size(); size > MaxCommand {
-			return fmt.Errorf("%w: it has more than %d bytes", ErrInvalidCommand, MaxCommand)
+		if size += m.size(); size > MaxTransactionSize {
+			return fmt.Errorf("%w: it has more than %d bytes", ErrInvalidCommand, MaxTransactionSize)
 		}
 	}
 	for i, m := range c.Mutations {

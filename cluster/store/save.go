@@ -35,7 +35,7 @@ const (
 
 	trailerSize = 8 + sha256.Size
 	// maxRecord is above what any accepted Command can hold.
-	maxRecord = MaxCommand + 1024
+	maxRecord = MaxTransactionSize + 1024
 )
 
 // Save writes the whole state. It holds up nobody; the state does not change

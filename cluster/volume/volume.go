@@ -88,3 +88,8 @@ func ClaimNames(spec *corev1.PodSpec) []string {
 	}
 	return names
 }
+
+// HoldsClaim reports whether a pod blocks the deletion of a claim in its namespace.
+func HoldsClaim(pod *corev1.Pod, claim string) bool {
+	return pod.Spec.NodeName != "" && slices.Contains(ClaimNames(&pod.Spec), claim)
+}

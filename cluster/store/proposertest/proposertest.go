@@ -134,7 +134,7 @@ func refusals(t *testing.T, p store.Proposer, s *store.Store) {
 		"not JSON":         {{Key: Key("a"), Object: []byte(`{"apiVersion":"v1",`)}},
 		"no metadata":      {{Key: Key("a"), Object: []byte(`{"apiVersion":"v1","kind":"ConfigMap"}`)}},
 		"zero byte in key": {{Key: object.Key{Kind: "ConfigMap", Name: "a\x00b"}, Delete: true}},
-		"too large":        {{Key: Key("a"), Object: make([]byte, store.MaxCommand+1)}},
+		"too large":        {{Key: Key("a"), Object: make([]byte, store.MaxTransactionSize+1)}},
 	} {
 		if _, err := p.Propose(t.Context(), store.Command{Mutations: m}); !errors.Is(err, store.ErrInvalidCommand) {
 			t.Errorf("%s: error %v, want ErrInvalidCommand", name, err)
