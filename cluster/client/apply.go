@@ -24,7 +24,7 @@ type ApplyOptions struct {
 // stay. A UID or resourceVersion in o is a precondition. created says that
 // there was no such object.
 func (c *Client) Apply(ctx context.Context, o object.Object, a ApplyOptions) (applied object.Object, created bool, err error) {
-	path, err := c.resource(ctx, o.Key())
+	path, err := c.findPath(ctx, o)
 	if err != nil {
 		return applied, false, err
 	}
@@ -40,13 +40,21 @@ func (c *Client) Apply(ctx context.Context, o object.Object, a ApplyOptions) (ap
 // Rehearse asks what would become of o if it were created. It needs no name
 // when it has a generateName.
 func (c *Client) Rehearse(ctx context.Context, o object.Object) (object.Object, error) {
-	k, err := c.kindOf(ctx, o.Group(), o.Kind())
+	k, err := c.findVersion(ctx, o)
 	if err != nil {
 		return object.Object{}, err
 	}
 	q := dryRun(true)
 	q.Set("fieldValidation", "Strict")
 	return c.object(ctx, request{method: http.MethodPost, path: collection(k, o.Namespace()), query: q, body: o.JSON()})
+}
+
+// PatchJSON sends a JSON patch for the object that o names, in o's API version.
+func (c *Client) PatchJSON(ctx context.Context, o object.Object, patch []byte, dry bool) (object.Object, error) {
+	q := dryRun(dry)
+	q.Set("fieldManager", api.ManagerApply)
+	q.Set("fieldValidation", "Strict")
+	return c.sendTo(ctx, o, request{method: http.MethodPatch, query: q, body: patch, content: "application/json-patch+json"})
 }
 
 func dryRun(yes bool) url.Values {

@@ -4,8 +4,8 @@
 // Every error of a method is an apimachinery StatusError: what the server
 // answered, or, when it could not be asked, ServiceUnavailable or Timeout. A
 // request has its context's deadline, or RequestTimeout when there is none;
-// watches and followed logs last as long as their context. A Client retries
-// nothing: callers know what is safe to repeat.
+// watches and followed logs last as long as their context. A Client repeats
+// only requests that got 429: callers know what else is safe to repeat.
 package client
 
 import (
@@ -20,8 +20,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -66,7 +64,9 @@ type Client struct {
 	agent string
 	ca    string
 	// served are the kinds beside those of api.Kinds, as last seen.
-	served atomic.Pointer[[]api.Kind]
+	served *atomic.Pointer[[]api.Kind]
+	// warnings, if set, collects the server's Warning headers.
+	warnings *[]string
 }
 
 var _ api.Client = (*Client)(nil)
@@ -107,7 +107,7 @@ func New(c Config) (*Client, error) {
 	if agent == "" {
 		agent = api.ManagerApply
 	}
-	return &Client{base: u, token: c.Token, agent: agent, ca: string(c.CA), http: &http.Client{
+	return &Client{base: u, token: c.Token, agent: agent, ca: string(c.CA), served: new(atomic.Pointer[[]api.Kind]), http: &http.Client{
 		Transport: &http.Transport{
 			Proxy:                 http.ProxyFromEnvironment,
 			DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
@@ -135,6 +135,14 @@ func Over(server string, h *http.Client) (*Client, error) {
 	return c, err
 }
 
+// CollectWarnings returns a client that appends the server's warnings to list.
+// Unlike c, it is not safe for concurrent use.
+func (c *Client) CollectWarnings(list *[]string) *Client {
+	collecting := *c
+	collecting.warnings = list
+	return &collecting
+}
+
 // URL returns the server's base URL.
 func (c *Client) URL() string { return c.base.String() }
 
@@ -157,38 +165,21 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // Get reads one object.
 func (c *Client) Get(ctx context.Context, k object.Key) (object.Object, error) {
-	return c.one(ctx, http.MethodGet, k, "", nil, nil)
+	path, err := c.resource(ctx, k)
+	if err != nil {
+		return object.Object{}, err
+	}
+	return c.object(ctx, request{method: http.MethodGet, path: path})
 }
 
-// List reads the objects of a kind.
-func (c *Client) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
-	var l struct {
-		Metadata metav1.ListMeta   `json:"metadata"`
-		Items    []json.RawMessage `json:"items"`
-	}
-	r := request{method: http.MethodGet, path: collection(k, o.Namespace), query: selectors(o)}
-	if err := c.call(ctx, r, maxList, &l); err != nil {
-		return nil, err
-	}
-	out := &api.List{Items: make([]object.Object, 0, len(l.Items))}
-	out.Revision, _ = strconv.ParseUint(l.Metadata.ResourceVersion, 10, 64)
-	for _, raw := range l.Items {
-		item, err := object.Parse(raw)
-		if err != nil && len(raw) > 2 {
-			// In the lists of Kubernetes, items do not say what they are.
-			item, err = object.Parse(slices.Concat(fmt.Appendf(nil, `{"apiVersion":%q,"kind":%q,`, k.APIVersion(), k.Kind), raw[1:]))
-		}
-		if err != nil {
-			return nil, apierrors.NewInternalError(fmt.Errorf("read item of list: %w", err))
-		}
-		out.Items = append(out.Items, item)
-	}
-	return out, nil
+// GetLive reads the object that a document names, in the document's API version.
+func (c *Client) GetLive(ctx context.Context, doc object.Object) (object.Object, error) {
+	return c.sendTo(ctx, doc, request{method: http.MethodGet})
 }
 
 // Create stores a new object.
 func (c *Client) Create(ctx context.Context, o object.Object) (object.Object, error) {
-	k, err := c.kindOf(ctx, o.Group(), o.Kind())
+	k, err := c.findVersion(ctx, o)
 	if err != nil {
 		return object.Object{}, err
 	}
@@ -198,12 +189,12 @@ func (c *Client) Create(ctx context.Context, o object.Object) (object.Object, er
 
 // Update replaces all but the status of an object.
 func (c *Client) Update(ctx context.Context, o object.Object) (object.Object, error) {
-	return c.one(ctx, http.MethodPut, o.Key(), "", url.Values{"fieldValidation": {"Strict"}}, o.JSON())
+	return c.sendTo(ctx, o, request{method: http.MethodPut, query: url.Values{"fieldValidation": {"Strict"}}, body: o.JSON()})
 }
 
 // UpdateStatus replaces the status of an object.
 func (c *Client) UpdateStatus(ctx context.Context, o object.Object) (object.Object, error) {
-	return c.one(ctx, http.MethodPut, o.Key(), "/status", nil, o.JSON())
+	return c.sendTo(ctx, o, request{method: http.MethodPut, path: "/status", body: o.JSON()})
 }
 
 // DeleteOptions refine a deletion.
@@ -277,12 +268,14 @@ func (c *Client) Changes(ctx context.Context, from, to, namespace string) (*api.
 	return out, c.call(ctx, request{method: http.MethodGet, path: path + "/changes", query: q}, maxList, out)
 }
 
-func (c *Client) one(ctx context.Context, method string, k object.Key, sub string, q url.Values, body []byte) (object.Object, error) {
-	path, err := c.resource(ctx, k)
+// sendTo sends r to the path of o, in o's API version. r.path is a subresource.
+func (c *Client) sendTo(ctx context.Context, o object.Object, r request) (object.Object, error) {
+	path, err := c.findPath(ctx, o)
 	if err != nil {
 		return object.Object{}, err
 	}
-	return c.object(ctx, request{method: method, path: path + sub, query: q, body: body})
+	r.path = path + r.path
+	return c.object(ctx, r)
 }
 
 func (c *Client) object(ctx context.Context, r request) (object.Object, error) {

@@ -3,46 +3,40 @@ package client
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	apidiscovery "k8s.io/api/apidiscovery/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Kinds reads which kinds the server serves, by its discovery: of each, the
 // version that the server prefers. Kinds that are defined have the schemas of
 // their definitions, where one may read those.
 func (c *Client) Kinds(ctx context.Context) ([]api.Kind, error) {
+	d, err := c.Discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.DescribeKinds(ctx, d)
+}
+
+// DescribeKinds is Kinds for a discovery that was already read.
+func (c *Client) DescribeKinds(ctx context.Context, d *Discovery) ([]api.Kind, error) {
 	var out []api.Kind
 	seen := map[schema.GroupKind]bool{}
-	unknown := false
-	for _, path := range []string{"/api", "/apis"} {
-		var groups apidiscovery.APIGroupDiscoveryList
-		r := request{method: http.MethodGet, path: path, accept: "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"}
-		if err := c.call(ctx, r, maxObject, &groups); err != nil {
-			return nil, err
-		}
-		for _, g := range groups.Items {
-			for _, v := range g.Versions {
-				for _, r := range v.Resources {
-					k, ok := discovered(g.Name, v.Version, r)
-					if !ok || seen[k.GVK().GroupKind()] {
-						continue
-					}
-					seen[k.GVK().GroupKind()] = true
-					unknown = unknown || k.New == nil
-					out = append(out, k)
-				}
-			}
+	for _, k := range d.Kinds {
+		if gk := k.GVK().GroupKind(); !seen[gk] {
+			out, seen[gk] = append(out, k), true
 		}
 	}
-	if unknown {
+	if slices.ContainsFunc(out, func(k api.Kind) bool { return k.New == nil }) {
 		if err := c.define(ctx, out); err != nil {
 			return nil, err
 		}
@@ -82,8 +76,10 @@ func (c *Client) define(ctx context.Context, kinds []api.Kind) error {
 	if list != nil {
 		for _, o := range list.Items {
 			if d, err := api.Decode[api.CustomResourceDefinition](o); err == nil {
-				if k, ok := d.Defines(); ok {
-					defined[k.GVK()] = k
+				for _, v := range d.Spec.Versions {
+					if k, ok := d.FindServed(v.Name); ok {
+						defined[k.GVK()] = k
+					}
 				}
 			}
 		}
@@ -96,6 +92,19 @@ func (c *Client) define(ctx context.Context, kinds []api.Kind) error {
 		}
 	}
 	return nil
+}
+
+// findVersion returns the kind of o in o's own API version.
+func (c *Client) findVersion(ctx context.Context, o object.Object) (api.Kind, error) {
+	k, err := c.kindOf(ctx, o.Group(), o.Kind())
+	if err != nil {
+		return k, err
+	}
+	k.Version = schema.FromAPIVersionAndKind(o.APIVersion(), o.Kind()).Version
+	if k.Version == "" || len(content.IsPathSegmentName(k.Version)) > 0 {
+		return k, apierrors.NewBadRequest(fmt.Sprintf("invalid apiVersion %q", o.APIVersion()))
+	}
+	return k, nil
 }
 
 // kindOf finds a served kind. The server is asked for one that is not of this
@@ -111,11 +120,13 @@ func (c *Client) kindOf(ctx context.Context, group, kind string) (api.Kind, erro
 	is := func(k api.Kind) bool { return k.Group == group && k.Kind == kind }
 	for _, read := range []bool{false, true} {
 		if read {
-			kinds, err := c.Kinds(ctx)
+			d, err := c.Discover(ctx)
 			if err != nil {
 				return api.Kind{}, err
 			}
-			c.served.Store(&kinds)
+			if e := (&api.IncompleteDiscoveryError{GroupVersions: d.Unavailable}); e.HasGroup(group) && !slices.ContainsFunc(d.Kinds, is) {
+				return api.Kind{}, apierrors.NewServiceUnavailable(e.Error())
+			}
 		}
 		if served := c.served.Load(); served != nil {
 			if i := slices.IndexFunc(*served, is); i >= 0 {

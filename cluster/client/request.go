@@ -12,11 +12,13 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -30,8 +32,30 @@ type request struct {
 	accept, content string
 }
 
+// maxThrottled is how often a request is repeated after a 429.
+const maxThrottled = 10
+
 // send returns a 2xx response, whose body the caller closes, or a StatusError.
+// A request that got 429 was not processed, so it is safe to repeat.
 func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
+	for attempt := 0; ; attempt++ {
+		resp, err := c.sendOnce(ctx, r)
+		if !apierrors.IsTooManyRequests(err) || attempt == maxThrottled {
+			return resp, err
+		}
+		delay := 100 * time.Millisecond << min(attempt, 4)
+		if seconds, ok := apierrors.SuggestsClientDelay(err); ok && seconds > 0 {
+			delay = time.Duration(seconds) * time.Second
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+func (c *Client) sendOnce(ctx context.Context, r request) (*http.Response, error) {
 	u := *c.base
 	u.Path = strings.TrimSuffix(u.Path, "/") + r.path
 	u.RawQuery = r.query.Encode()
@@ -53,6 +77,12 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, unreachable(ctx, c.base.Host, err)
+	}
+	if c.warnings != nil && r.method != http.MethodGet {
+		headers, _ := utilnet.ParseWarningHeaders(resp.Header.Values("Warning")) // malformed ones are not the API server's
+		for _, h := range headers {
+			*c.warnings = append(*c.warnings, h.Text)
+		}
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		defer resp.Body.Close()
@@ -89,14 +119,17 @@ func (e *transportError) Unwrap() []error { return []error{e.StatusError, e.caus
 // or another program answered.
 func statusError(resp *http.Response, r request) error {
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxError))
+	retry, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 	var s metav1.Status
 	if json.Unmarshal(body, &s) == nil && s.Kind == "Status" && s.Status == metav1.StatusFailure {
 		if s.Code == 0 {
 			s.Code = int32(resp.StatusCode)
 		}
+		if s.Details == nil && retry > 0 {
+			s.Details = &metav1.StatusDetails{RetryAfterSeconds: int32(retry)}
+		}
 		return &apierrors.StatusError{ErrStatus: s}
 	}
-	retry, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 	text := strings.TrimSpace(string(body))
 	if len(text) > 500 {
 		text = text[:500]
@@ -115,13 +148,26 @@ func collection(k api.Kind, namespace string) string {
 	return p + "/" + k.Resource
 }
 
-// resource returns the path of one object. A name that would leave its place
-// in the path is refused here.
+// resource returns the path of one object in the preferred API version.
 func (c *Client) resource(ctx context.Context, key object.Key) (string, error) {
 	k, err := c.kindOf(ctx, key.Group, key.Kind)
 	if err != nil {
 		return "", err
 	}
+	return buildPath(k, key)
+}
+
+// findPath returns the path of one object in its own API version.
+func (c *Client) findPath(ctx context.Context, o object.Object) (string, error) {
+	k, err := c.findVersion(ctx, o)
+	if err != nil {
+		return "", err
+	}
+	return buildPath(k, o.Key())
+}
+
+// buildPath rejects names that would leave their segment of the path.
+func buildPath(k api.Kind, key object.Key) (string, error) {
 	if problems := content.IsPathSegmentName(key.Name); key.Name == "" || len(problems) > 0 {
 		return "", apierrors.NewBadRequest(fmt.Sprintf("%q is not the name of a %s", key.Name, key.Kind))
 	}

@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+const pageSize = "500"
+
+// List reads the objects of a kind, page by page.
+func (c *Client) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
+	list, err := c.readPages(ctx, k, o, pageSize)
+	if apierrors.IsResourceExpired(err) || apierrors.IsGone(err) {
+		// The snapshot was compacted between two pages.
+		return c.readPages(ctx, k, o, "0")
+	}
+	return list, err
+}
+
+func (c *Client) readPages(ctx context.Context, k api.Kind, o api.ListOptions, limit string) (*api.List, error) {
+	r := request{method: http.MethodGet, path: collection(k, o.Namespace), query: selectors(o)}
+	r.query.Set("limit", limit)
+	out := &api.List{Items: []object.Object{}}
+	for {
+		var page struct {
+			Metadata metav1.ListMeta   `json:"metadata"`
+			Items    []json.RawMessage `json:"items"`
+		}
+		if err := c.call(ctx, r, maxList, &page); err != nil {
+			return nil, err
+		}
+		out.Revision, _ = strconv.ParseUint(page.Metadata.ResourceVersion, 10, 64)
+		for _, raw := range page.Items {
+			item, err := object.Parse(raw)
+			if err != nil && len(raw) > 2 {
+				// Kubernetes omits apiVersion and kind in the items of built-in kinds.
+				item, err = object.Parse(slices.Concat(fmt.Appendf(nil, `{"apiVersion":%q,"kind":%q,`, k.APIVersion(), k.Kind), raw[1:]))
+			}
+			if err != nil {
+				return nil, apierrors.NewInternalError(fmt.Errorf("read item of list: %w", err))
+			}
+			out.Items = append(out.Items, item)
+		}
+		if page.Metadata.Continue == "" {
+			return out, nil
+		}
+		r.query.Set("continue", page.Metadata.Continue)
+	}
+}
