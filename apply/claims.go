@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"context"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -23,25 +22,4 @@ func (p *Plan) DeletedClaims() []object.Key {
 		}
 	}
 	return claims
-}
-
-// addOwnedClaims adds the claims that go with deleted StatefulSets, which own
-// them under the retention policy whenDeleted: Delete.
-func (p *planner) addOwnedClaims(ctx context.Context, items []*item, add func(*item, object.Object)) error {
-	deleted := map[string]*item{}
-	for _, it := range items {
-		if it.Action == Delete && api.StatefulSet.Is(it.live) {
-			deleted[it.live.Meta().UID] = it
-		}
-	}
-	if len(deleted) == 0 || p.options.Target != Writ {
-		return nil
-	}
-	claims, err := p.list(ctx, api.PersistentVolumeClaim)
-	for _, claim := range claims {
-		if owner := claim.Controller(); owner != nil && deleted[owner.UID] != nil {
-			add(deleted[owner.UID], claim)
-		}
-	}
-	return err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -27,9 +28,9 @@ type CommitOptions struct {
 	// Server is the cluster's URL. It must be the plan's if the cluster's
 	// identity cannot be read.
 	Server string
-	// AllowDeletes is how many objects may be deleted. Where it is 0, a plan is
-	// refused that deletes everything, or more than half of many; where it is
-	// negative, none is.
+	// Consent says what may be destroyed.
+	Consent *Consent
+	// AllowDeletes, unless it is 0, is the default of Consent.MaxDeletes.
 	AllowDeletes int
 	// KeepRevisions is how many applications are remembered; 10 when 0.
 	KeepRevisions int
@@ -59,7 +60,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 	if err := p.refused(); err != nil {
 		return nil, err
 	}
-	if err := p.Guard(o.AllowDeletes); err != nil {
+	if err := p.CheckConsent(o.mergeConsent()); err != nil {
 		return nil, err
 	}
 	if err := p.checkCluster(ctx, c, o.Server); err != nil {
@@ -76,7 +77,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 		if cm, err = prepare(ctx, c, p, o, transaction); err != nil {
 			return nil, err
 		}
-		if len(cm.ops) == 0 {
+		if len(cm.tx.ops) == 0 {
 			return &Result{Revision: p.Revision}, nil
 		}
 		if err := cm.prove(ctx); err != nil {
@@ -91,7 +92,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 		if p.Target == Kube {
 			commitCtx = ctx
 		}
-		res, err := c.Transact(commitCtx, api.Transaction{Operations: cm.ops})
+		res, err := c.Transact(commitCtx, api.Transaction{Operations: cm.tx.ops})
 		var partial *api.PartialError
 		switch {
 		case err == nil:
@@ -99,16 +100,16 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 		case errors.As(err, &partial):
 			return nil, cm.stopped(partial)
 		case p.Target == Kube && unanswered(err):
-			return nil, refusal(err, cm.items)
+			return nil, refusal(err, cm.tx.items)
 		case unanswered(err):
 			return cm.findOut(ctx, err)
 		case !overtaken(err):
-			return nil, refusal(err, cm.items)
+			return nil, refusal(err, cm.tx.items)
 		}
 		// Somebody was faster: look again at what they did.
 		last = err
 	}
-	return nil, refusal(last, cm.items)
+	return nil, refusal(last, cm.tx.items)
 }
 
 // prepare reads the cluster and makes the operations. What has moved is read
@@ -148,25 +149,6 @@ func (p *Plan) checkCluster(ctx context.Context, c api.Client, server string) er
 	return diag.List{{Code: "FOREIGN", Message: fmt.Sprintf("the plan was made for another cluster: for %s, and this is %s", planned, actual), Hint: "choose the cluster with --kubeconfig or --context, or plan again"}}
 }
 
-// manyDeletes is how many deletions are many.
-const manyDeletes = 10
-
-// Guard refuses to delete most of a release by mistake. allowed is as
-// CommitOptions.AllowDeletes.
-func (p *Plan) Guard(allowed int) error {
-	deletes, all := p.Count(Delete), len(p.Keys()) == 0
-	switch {
-	case allowed < 0 || deletes == 0 || deletes <= allowed:
-		return nil
-	case allowed == 0 && !all && (deletes <= manyDeletes || 2*deletes <= p.Held):
-		return nil
-	}
-	return diag.List{{
-		Code: "DELETES", Message: fmt.Sprintf("the plan deletes %d of the %d objects of release %s/%s; nothing was applied", deletes, p.Held, p.Namespace, p.Release),
-		Hint: fmt.Sprintf("if that is meant, apply with --allow-deletes %d", deletes),
-	}}
-}
-
 // overtaken reports whether a precondition failed at commit.
 func overtaken(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err)
@@ -181,11 +163,11 @@ type commit struct {
 	options     CommitOptions
 	transaction string
 	release     *release
-	ops         []api.Operation
-	// items has, for every operation, what it belongs to.
-	items []*item
-	moved []Moved
-	proof []*item
+	tx          transaction
+	// recorded caches the documents of the plan's record.
+	recorded []object.Object
+	moved    []Moved
+	proof    []*item
 }
 
 // prepare compares the cluster with the plan and makes the operations.
@@ -218,7 +200,8 @@ func (cm *commit) prepare(ctx context.Context) error {
 	if len(cm.moved) > 0 {
 		return &StaleError{Moved: cm.moved}
 	}
-	return nil
+	cm.tx.deleteNamespaceLast(cm.plan.Namespace)
+	return checkStorageUnused(ctx, cm.client, cm.proof)
 }
 
 // inhabited refuses to delete a namespace or a definition with which something would
@@ -226,8 +209,8 @@ func (cm *commit) prepare(ctx context.Context) error {
 // this comes right before the transaction; what is created between the two is lost,
 // with Kubernetes until the last of its stages, which deletes.
 func (cm *commit) inhabited(ctx context.Context) error {
-	p := &planner{client: cm.client, kinds: cm.kinds, options: Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace}}
-	foreign, err := p.strangers(ctx, cm.proof)
+	p := &planner{client: cm.client, kinds: cm.kinds, items: cm.proof, options: Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace}}
+	foreign, err := p.findBystanders(ctx)
 	if err != nil || len(foreign) == 0 {
 		return err
 	}
@@ -274,21 +257,21 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 			return err
 		}
 	}
-	if o.Sealed {
-		if o.Object, err = cm.unseal(kind, o, live, doc); err != nil {
-			return err
-		}
+	// A plan file could misstate the live object.
+	if errs := o.checkProtection(live, cm.options.mergeConsent()); len(errs) > 0 {
+		return errs
 	}
 	it := &item{ObjectPlan: o, kind: kind, live: live, origin: doc.Origin}
-	cm.proof = append(cm.proof, it)
-	for _, op := range o.operations() {
-		cm.ops, cm.items = append(cm.ops, op), append(cm.items, it)
+	if err := cm.restoreDocument(ctx, it, doc.Object); err != nil {
+		return err
 	}
+	cm.proof = append(cm.proof, it)
+	cm.tx.addItem(it)
 	return nil
 }
 
 // drift records what differs between the live object and the one planned
-// against. Marks that controllers put on their objects are carried over.
+// against.
 func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool, error) {
 	if live.Meta().ResourceVersion == o.Base.ResourceVersion {
 		return false, nil
@@ -302,92 +285,41 @@ func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool,
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was marked for deletion"})
 		return true, nil
 	}
-	base, _ := splitMarks(own(kind, o.Base.Object.Tree()))
-	now, marks := splitMarks(own(kind, live.Tree()))
+	base := dropBookkeeping(own(kind, o.Base.Object.Tree()))
+	now := dropBookkeeping(own(kind, live.Tree()))
 	if changes := diff.Compare(kind, base, now); len(changes) > 0 {
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was changed", Deltas: deltas(kind, o, changes, by)})
 		return true, nil
 	}
 	o.Base = &Base{UID: o.Base.UID, ResourceVersion: live.Meta().ResourceVersion, Object: o.Base.Object}
-	if o.Action != Update || cm.plan.Target == Kube {
-		return false, nil
-	}
-	tree, _ := splitMarks(o.Object.Tree())
-	var err error
-	o.Object, err = withAnnotations(tree, marks)
-	return false, err
+	return false, nil
 }
 
-// splitMarks takes the annotations out of a tree by which controllers keep
-// their books on the objects they work for.
-func splitMarks(tree map[string]any) (rest, marks map[string]any) {
+// dropBookkeeping removes the annotations that the Deployment controller keeps
+// on an object.
+func dropBookkeeping(tree map[string]any) map[string]any {
 	meta, _ := tree["metadata"].(map[string]any)
 	annotations, _ := meta["annotations"].(map[string]any)
-	marks = map[string]any{}
-	kept := map[string]any{}
-	for name, v := range annotations {
-		if strings.HasPrefix(name, "deployment.kubernetes.io/") {
-			marks[name] = v
-		} else {
-			kept[name] = v
-		}
-	}
-	if len(marks) == 0 {
-		return tree, marks
-	}
-	return with(tree, "metadata", with(meta, "annotations", kept)), marks
-}
-
-func withAnnotations(tree, values map[string]any) (object.Object, error) {
-	if len(values) > 0 {
-		meta, _ := tree["metadata"].(map[string]any)
-		annotations, _ := meta["annotations"].(map[string]any)
-		for name, v := range values {
-			annotations = with(annotations, name, v)
-		}
-		tree = with(tree, "metadata", with(meta, "annotations", annotations))
-	}
-	return object.FromTree(tree)
-}
-
-// unseal makes a Secret to send from the bundle again.
-func (cm *commit) unseal(kind api.Kind, o ObjectPlan, live object.Object, doc render.Document) (object.Object, error) {
-	if cm.options.Bundle == nil {
-		return object.Object{}, diag.List{{
-			Code: "SEALED", Object: o.Key.String(),
-			Message: "the plan does not hold the values of Secrets, so it cannot be applied by itself",
-			Hint:    "give the directory it was made from as well",
-		}}
-	}
-	if doc.Object.IsZero() {
-		return object.Object{}, errors.New("apply: the bundle lacks " + o.Key.String())
-	}
-	previous := cm.release.previous[o.Key]
-	if h := cm.release.others[o.Key]; h != nil {
-		previous = h.document(o.Key)
-	}
-	if o.Action == Replace {
-		live = object.Object{}
-	}
-	return desired(cm.plan.Target, kind, previous, doc.Object, live)
+	maps.DeleteFunc(annotations, func(name string, _ any) bool { return strings.HasPrefix(name, "deployment.kubernetes.io/") })
+	return tree
 }
 
 // done takes the result of a committed transaction.
 func (cm *commit) done(res *api.TransactionResult) (*Result, error) {
-	if len(res.Objects) != len(cm.items) {
-		return nil, fmt.Errorf("apply: committed at revision %d, but the server answered %d operations with %d objects", res.Revision, len(cm.items), len(res.Objects))
+	if len(res.Objects) != len(cm.tx.items) {
+		return nil, fmt.Errorf("apply: committed at revision %d, but the server answered %d operations with %d objects", res.Revision, len(cm.tx.items), len(res.Objects))
 	}
 	out := &Result{Revision: res.Revision}
 	for i, o := range res.Objects {
-		switch it := cm.items[i]; {
+		switch it := cm.tx.items[i]; {
 		case it.kind.GVK() == api.ReleaseKind.GVK() && o.Name() == cm.plan.Release && o.Namespace() == cm.plan.Namespace:
 			r, err := api.Decode[api.Release](o)
 			if err != nil {
 				return nil, err
 			}
 			out.Release = r.Spec.Revision
-		case isRecord(it.kind):
-		case it.Action != Delete && !isDeletion(cm.items, i):
+		case it.isRecord, it.Action == Unchanged:
+		case it.Action != Delete && !isDeletion(cm.tx.items, i):
 			out.Objects = append(out.Objects, o)
 		}
 	}

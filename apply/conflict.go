@@ -2,13 +2,17 @@ package apply
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
+
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -62,21 +66,63 @@ func foreign(owners diff.Owners, path string) *diff.Owner {
 	return nil
 }
 
-// claim says who set the live values that a plan changes. It collects those
-// that were set by another program, unless the object or the field is to be
-// taken over.
-func (p *planner) claim(it *item) {
+// findConflicts says who set the live values that a plan changes, and lists the
+// conflicts: the fields that the server's forced apply took from another manager.
+func (p *planner) findConflicts(it *item) error {
 	owners := diff.OwnersOf(it.live)
 	for i := range it.Changes {
-		c := &it.Changes[i]
-		if c.By = foreign(owners, c.Path); c.By == nil || c.Old == nil {
+		it.Changes[i].By = foreign(owners, it.Changes[i].Path)
+	}
+	if !p.release.holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, "all") {
+		return nil
+	}
+	live, err := ownership.Transfer(it.live, api.ManagerApply, it.Transfer)
+	if err != nil {
+		return err
+	}
+	before, err := ownership.ReadEntries(live)
+	if err != nil {
+		return err
+	}
+	after, err := ownership.ReadEntries(it.result)
+	if err != nil {
+		return err
+	}
+	taken := ownership.FindApplied(after, api.ManagerApply)
+	for _, e := range after {
+		if e.Manager != api.ManagerApply {
+			taken = taken.Difference(e.Fields)
+		}
+	}
+	for _, e := range before {
+		if e.Manager == api.ManagerApply || e.Manager == "before-first-apply" {
 			continue
 		}
-		adopted := !p.release.holds(it.live)
-		if adopted || it.Action != Update || slices.Contains(p.options.ForceFields, c.Path) || slices.Contains(p.options.ForceFields, "all") {
-			continue
+		by := diff.Owner{Manager: e.Manager}
+		if e.Time != nil {
+			by.Time = e.Time.UTC()
 		}
-		p.conflicts = append(p.conflicts, Conflict{Key: it.Key, Path: c.Path, Live: c.Old, Wanted: c.New, By: *c.By, Pos: c.Pos})
+		e.Fields.Intersection(taken).Leaves().Iterate(func(field fieldpath.Path) { p.addConflicts(it, field, by) })
+	}
+	return nil
+}
+
+// addConflicts reports a conflict at the paths under which the plan shows it.
+func (p *planner) addConflicts(it *item, field fieldpath.Path, by diff.Owner) {
+	was, _ := ownership.FindValue(it.live.Tree(), field)
+	is, _ := ownership.FindValue(it.result.Tree(), field)
+	path := diff.FormatPath(field)
+	if reflect.DeepEqual(was, is) || slices.Contains(p.options.ForceFields, path) {
+		return // equal values differed only in spelling, such as 1000m and 1
+	}
+	shown := slices.DeleteFunc(slices.Clone(it.Changes), func(c FieldChange) bool { return !diff.Contains(path, c.Path) })
+	if len(shown) == 0 {
+		shown = p.changes(it, []diff.Change{{Path: path, Old: was, New: is}})
+	}
+	for _, c := range shown {
+		if !slices.Contains(p.options.ForceFields, c.Path) {
+			p.conflicts = append(p.conflicts, Conflict{Key: it.Key, Path: c.Path, Live: c.Old, Wanted: c.New, By: by, Pos: c.Pos})
+		}
 	}
 }
 
@@ -84,25 +130,19 @@ func (p *planner) claim(it *item) {
 func (p *Plan) refused() error {
 	var list diag.List
 	for _, c := range p.Conflicts {
+		live, wanted := c.formatValues()
 		list = append(list, diag.Diagnostic{
 			Code: "CONFLICT", Pos: c.Pos, Object: c.Key.String(), Path: c.Path,
-			Message: fmt.Sprintf("was set to %s by %s; the documents want %s", valueText(c.Live), ownerText(c.By), wantedText(c.Wanted)),
+			Message: fmt.Sprintf("was set to %s by %s; the documents want %s", live, ownerText(c.By), wanted),
 			Hint:    "plan with --force-field " + c.Path + " to take it over, or leave it out of the documents",
 		})
 	}
 	return list.Err()
 }
 
-func wantedText(v any) string {
-	if v == nil {
-		return "it gone"
-	}
-	return valueText(v)
-}
-
 // findDrift compares a live object with what the release applied before.
 func (p *planner) findDrift(it *item) {
-	if it.previous == nil || it.live.Meta().UID != p.release.uids[it.Key] {
+	if it.previous["apiVersion"] != it.doc.APIVersion() || it.live.Meta().UID != p.release.uids[it.Key] {
 		return
 	}
 	tree := it.live.Tree()

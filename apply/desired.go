@@ -3,72 +3,24 @@ package apply
 import (
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/cluster/builtin"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// desired is the object to send: the document, merged into the live object
-// when there is one. Kubernetes merges by itself.
-func desired(t Target, k api.Kind, prev map[string]any, doc, live object.Object) (object.Object, error) {
-	next := own(k, doc.Tree())
+// prepareDocument returns a document as it is sent in a server-side apply.
+func prepareDocument(k api.Kind, doc object.Object) (object.Object, error) {
+	tree := own(k, doc.Tree())
+	if _, known := builtin.Namespaced(k.Group, k.Kind); known && k.GVK() != api.Definition.GVK() {
+		object.DropNulls(tree) // else Kubernetes would make the release their owner
+	}
+	object.DropNulls(tree["metadata"])
 	if secret.Is(doc.Key()) {
-		next = secret.Fold(next)
+		tree = secret.Fold(tree)
 	}
-	if aggregated(k, next) {
-		delete(next, "rules")
+	if k.GVK() == api.ClusterRole.GVK() && tree["aggregationRule"] != nil {
+		delete(tree, "rules") // a controller writes them
 	}
-	if live.IsZero() || t == Kube {
-		return object.FromTree(next)
-	}
-	if prev != nil {
-		prev = own(k, prev)
-		if aggregated(k, next) {
-			delete(prev, "rules")
-		}
-	}
-	merged := diff.Merge(k, prev, next, own(k, live.Tree()))
-	if k.GVK() == api.Service.GVK() {
-		dropNodePorts(merged, next)
-	}
-	return object.FromTree(merged)
-}
-
-// aggregated says whether the rules of a role are a controller's, whatever is
-// written there.
-func aggregated(k api.Kind, tree map[string]any) bool {
-	return k.GVK() == api.ClusterRole.GVK() && tree["aggregationRule"] != nil
-}
-
-// dropNodePorts removes the node ports that the server gave a Service which
-// is no longer of a type to have any. They would be the only part of the old
-// type left, and be refused. Node ports that the document writes are its own
-// mistake, for the server to refuse.
-func dropNodePorts(service, doc map[string]any) {
-	spec, _ := service["spec"].(map[string]any)
-	if written, _ := doc["spec"].(map[string]any); written != nil {
-		ports, _ := written["ports"].([]any)
-		for _, p := range ports {
-			if m, ok := p.(map[string]any); ok && m["nodePort"] != nil {
-				return
-			}
-		}
-	}
-	if spec == nil || spec["type"] == "NodePort" || spec["type"] == "LoadBalancer" {
-		return
-	}
-	ports, _ := spec["ports"].([]any)
-	bare := make([]any, len(ports))
-	for i, p := range ports {
-		bare[i] = p
-		if m, ok := p.(map[string]any); ok && m["nodePort"] != nil {
-			m = with(m, "nodePort", nil)
-			delete(m, "nodePort")
-			bare[i] = m
-		}
-	}
-	if ports != nil {
-		service["spec"] = with(spec, "ports", bare)
-	}
+	return object.FromTree(tree)
 }
 
 // serverOwned are the metadata fields that the server writes.
@@ -80,6 +32,7 @@ var serverOwned = []string{
 // own returns a copy of a tree without what the server alone writes.
 func own(k api.Kind, tree map[string]any) map[string]any {
 	out := with(tree, "kind", k.Kind)
+	out["apiVersion"] = k.APIVersion()
 	if k.Status {
 		delete(out, "status")
 	}

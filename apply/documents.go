@@ -74,22 +74,13 @@ func unpack(packed []byte) ([]object.Object, error) {
 	return docs, nil
 }
 
-// publicInputs are the bundle's inputs, without those that may reach a Secret.
-func publicInputs(b *render.Bundle) map[string]string {
-	blank := func(d render.Document) bool { return secret.Is(d.Object.Key()) && secret.Blank(d.Object) }
-	if len(b.Reads) == 0 && slices.ContainsFunc(b.Documents, blank) {
-		return redactAll(b.Inputs) // restored from a record, which may be an older one
-	}
-	return b.PublicInputs()
-}
-
 // PublicInputs returns the revision's inputs as they may be shown.
 func (r Revision) PublicInputs() map[string]string { return recordedInputs(r.Spec.Application) }
 
 // recordedInputs redacts all inputs of an older record, unless it is known to
 // have no Secret.
 func recordedInputs(a api.Application) map[string]string {
-	if len(a.Inputs) == 0 {
+	if _, split := parseChunkIndex(a.Documents); split || len(a.Inputs) == 0 {
 		return a.Inputs
 	}
 	if r, err := gzip.NewReader(bytes.NewReader(a.Documents)); err == nil && r.Comment == inputsRedacted {

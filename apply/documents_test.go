@@ -21,7 +21,7 @@ func TestInputsOfOlderRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if history, rollback := r.PublicInputs()["pw"], publicInputs(b)["pw"]; history != want || rollback != want {
+		if history, rollback := r.PublicInputs()["pw"], b.PublicInputs()["pw"]; history != want || rollback != want {
 			t.Errorf("%s: history has %q and a rollback %q, want %q", kind, history, rollback, want)
 		}
 	}

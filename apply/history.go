@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,7 @@ import (
 type Revision struct {
 	*api.ReleaseRevision
 	object object.Object
+	client api.Client
 }
 
 // History lists the applications of a release that are remembered, newest
@@ -32,7 +34,7 @@ func History(ctx context.Context, c api.Client, namespace, release string) ([]Re
 			return nil, err
 		}
 		if r.Spec.Release == release {
-			out = append(out, Revision{r, o})
+			out = append(out, Revision{r, o, c})
 		}
 	}
 	slices.SortFunc(out, func(a, b Revision) int { return cmp.Compare(b.Spec.Revision, a.Spec.Revision) })
@@ -58,13 +60,23 @@ func Find(history []Revision, number int64) (Revision, error) {
 
 // Bundle is the documents of a revision. Those of Secrets have no values, and
 // all have no source positions.
-func (r Revision) Bundle() (*render.Bundle, error) {
-	docs, err := unpack(r.Spec.Documents)
+func (r Revision) Bundle() (*render.Bundle, error) { return r.LoadBundle(context.Background()) }
+
+// LoadBundle is Bundle with a context: the documents of a large release are read
+// from the cluster.
+func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
+	docs, err := loadDocuments(ctx, r.client, r.Namespace, r.Spec.Release, r.Spec.Documents)
+	if errors.Is(err, errNoDocuments) {
+		return nil, diag.List{{
+			Code: "REVISION", Message: fmt.Sprintf("cannot read revision %d of release %s/%s: %v", r.Spec.Revision, r.Namespace, r.Spec.Release, err),
+			Hint: "apply the sources of that revision; 'writ history' names them",
+		}}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r.Name, err)
 	}
 	b := render.FromObjects(docs)
-	b.Digest, b.Inputs = r.Spec.Digest, r.Spec.Inputs
+	b.Digest, b.Inputs = r.Spec.Digest, r.PublicInputs()
 	return b, nil
 }
 
@@ -81,6 +93,9 @@ func Forget(ctx context.Context, c api.Client, namespace, name string) error {
 			return err
 		}
 		var t api.Transaction
+		if t.Operations, err = deleteUnusedChunks(ctx, c, namespace, name, nil); err != nil {
+			return err
+		}
 		for _, r := range revisions {
 			t.Operations = append(t.Operations, api.Operation{Action: api.ActionDelete, Object: identity(r.object), UID: string(r.UID)})
 		}

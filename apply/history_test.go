@@ -70,8 +70,11 @@ func TestHistoryAndRollback(t *testing.T) {
 	}
 	// A Secret that is gone has no values to come back with.
 	w.apply(bundle(t, configMap("a", "k", "3")))
-	if _, err := w.rollback(1); err == nil || !strings.Contains(err.Error(), "does not keep the values of Secrets") {
-		t.Errorf("error is %v", err)
+	if p, err = w.rollback(1); err != nil {
+		t.Fatal(err)
+	}
+	if got := actions(p); got["ConfigMap/a"] != apply.Update || got["Secret/s"] != "" || !strings.Contains(strings.Join(p.Warnings, "\n"), "Secret default/s is skipped: the value of password") {
+		t.Errorf("rollback is %v, with warnings %q", got, p.Warnings)
 	}
 	if _, err := w.rollback(99); err == nil || !strings.Contains(err.Error(), "revision 99 is not remembered") {
 		t.Errorf("error is %v", err)

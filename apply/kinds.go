@@ -2,8 +2,10 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
+	"path"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -18,38 +20,47 @@ import (
 // the documents define and it will serve.
 type kinds struct {
 	client api.Client
-	// defined are those of the documents, served all of the cluster's, once
-	// they were asked for.
-	defined map[schema.GroupKind]api.Kind
-	served  []api.Kind
+	// crds are those among the documents, and versions the documents' API versions.
+	crds     map[schema.GroupKind]*api.CustomResourceDefinition
+	versions map[object.Key]string
+	// defined caches the kinds of crds, each of which parses its schema once.
+	defined map[schema.GroupVersionKind]api.Kind
+	// served are the cluster's kinds, once read; incomplete names what they lack.
+	served     []api.Kind
+	incomplete *api.IncompleteDiscoveryError
 }
 
 func newKinds(c api.Client, documents iter.Seq[object.Object]) *kinds {
-	s := &kinds{client: c, defined: map[schema.GroupKind]api.Kind{}}
+	s := &kinds{
+		client: c, defined: map[schema.GroupVersionKind]api.Kind{},
+		crds: map[schema.GroupKind]*api.CustomResourceDefinition{}, versions: map[object.Key]string{},
+	}
 	if documents == nil {
 		return s
 	}
 	for o := range documents {
-		if o.Group() != api.Definition.Group || o.Kind() != api.Definition.Kind {
+		s.versions[o.Key()] = path.Base(o.APIVersion())
+		if !hasKind(o.Key(), api.Definition) {
 			continue
 		}
-		d, err := api.Decode[api.CustomResourceDefinition](o)
-		if err != nil {
-			continue // the server says what is wrong with it
-		}
-		if k, ok := d.Defines(); ok {
-			s.defined[k.GVK().GroupKind()] = k
+		if d, err := api.Decode[api.CustomResourceDefinition](o); err == nil { // else the server reports it
+			s.crds[schema.GroupKind{Group: d.Spec.Group, Kind: d.Spec.Names.Kind}] = d
 		}
 	}
 	return s
+}
+
+// findCRD returns the document that defines an object's kind, or nil.
+func (s *kinds) findCRD(key object.Key) *api.CustomResourceDefinition {
+	return s.crds[schema.GroupKind{Group: key.Group, Kind: key.Kind}]
 }
 
 // all are the kinds that the cluster serves.
 func (s *kinds) all(ctx context.Context) ([]api.Kind, error) {
 	if s.served == nil {
 		var err error
-		if s.served, err = s.client.Kinds(ctx); err != nil {
-			return nil, fmt.Errorf("read the kinds that are served: %w", err)
+		if s.served, err = s.client.Kinds(ctx); err != nil && !errors.As(err, &s.incomplete) {
+			return nil, fmt.Errorf("read API discovery: %w", err)
 		}
 	}
 	return s.served, nil
@@ -59,15 +70,35 @@ func (s *kinds) all(ctx context.Context) ([]api.Kind, error) {
 // Events.
 func (s *kinds) namespaced(ctx context.Context) ([]api.Kind, error) {
 	all, err := s.all(ctx)
-	return slices.DeleteFunc(slices.Clone(all), func(k api.Kind) bool { return !k.Namespaced || k.Kind == api.EventKind.Kind }), err
+	return slices.DeleteFunc(slices.Clone(all), func(k api.Kind) bool { return !k.Namespaced || k.Kind == api.EventKind.Kind && !k.Custom }), err
 }
 
-// of finds the kind of an object; false when there is none.
+// of finds the kind of an object, in the version of its document if that is
+// served or only a request can tell; false when there is no such kind.
 func (s *kinds) of(ctx context.Context, key object.Key) (api.Kind, bool, error) {
-	if k, ok := s.defined[schema.GroupKind{Group: key.Group, Kind: key.Kind}]; ok {
-		return k, true, nil
+	version := s.versions[key]
+	crd := s.findCRD(key)
+	if crd == nil {
+		k, ok, err := s.live(ctx, key)
+		if ok && version != "" && version != k.Version {
+			k.Version = version
+			if !k.Custom {
+				k.New = nil // the Go type is that of another version
+			}
+		}
+		return k, ok, err
 	}
-	return s.live(ctx, key)
+	gvk := schema.GroupVersionKind{Group: key.Group, Version: version, Kind: key.Kind}
+	k, ok := s.defined[gvk]
+	if !ok {
+		if k, ok = crd.FindServed(version); !ok {
+			k, ok = crd.FindServed("")
+		}
+	}
+	if ok {
+		s.defined[gvk] = k
+	}
+	return k, ok, nil
 }
 
 // live is of without the kinds that the documents are the first to define: of
@@ -82,6 +113,9 @@ func (s *kinds) live(ctx context.Context, key object.Key) (api.Kind, bool, error
 	all, err := s.all(ctx)
 	if i := slices.IndexFunc(all, func(k api.Kind) bool { return k.Group == key.Group && k.Kind == key.Kind }); i >= 0 {
 		return all[i], true, nil
+	}
+	if s.incomplete != nil && s.incomplete.HasGroup(key.Group) {
+		err = fmt.Errorf("read %s: %w", key, s.incomplete) // it may well exist
 	}
 	return api.Kind{}, false, err
 }
@@ -112,7 +146,7 @@ func (p *Plan) documents(yield func(object.Object) bool) {
 
 // place gives documents that name no namespace the release's, and takes it from those
 // whose kind has none, where render could not know that: of the others it does.
-// For Writ it also converts Events to the core group, which their keys have in the store.
+// For Writ it also converts built-in kinds to the version in which they are stored.
 func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string, target Target) (_ *render.Bundle, err error) {
 	out := *b
 	out.Documents = slices.Clone(b.Documents)
@@ -141,11 +175,13 @@ func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string, t
 		}
 	}
 	for i, d := range out.Documents {
-		if target != Kube && admission.EventsV1.Is(d.Object) {
+		if target != Kube {
 			if out.Documents[i].Object, err = admission.ToStorageVersion(d.Object); err != nil {
 				return nil, err
 			}
 		}
+		placed := out.Documents[i].Object
+		s.versions[placed.Key()] = path.Base(placed.APIVersion())
 	}
 	if outside {
 		out.Documents, err = render.Unite(out.Documents)

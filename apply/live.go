@@ -3,7 +3,10 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -13,63 +16,136 @@ import (
 // listFrom is how many objects of one kind in one namespace are worth a list.
 const listFrom = 8
 
-// place is where objects of one kind are listed.
-type place struct{ group, kind, namespace string }
+// collection is where objects of one kind are listed, and in which version.
+type collection struct{ group, version, kind, namespace string }
 
-func placeOf(k object.Key) place { return place{k.Group, k.Kind, k.Namespace} }
-
-// reader reads live objects, by lists where many are wanted. What moves between
-// a list and the commit is found by the preconditions.
+// reader reads live objects once, concurrently, in the API version of their
+// documents. Preconditions detect what changes between a read and the commit.
 type reader struct {
-	client  api.Client
-	kinds   *kinds
-	listed  map[place]bool
+	client api.Client
+	kinds  *kinds
+
+	mu sync.Mutex // guards the maps during expect
+	// objects has a zero object for a key that was read and is absent.
 	objects map[object.Key]object.Object
+	// unserved are the objects whose document has a version that is not served.
+	unserved map[object.Key]bool
 }
 
 func newReader(c api.Client, k *kinds) *reader {
-	return &reader{client: c, kinds: k, listed: map[place]bool{}, objects: map[object.Key]object.Object{}}
+	return &reader{client: c, kinds: k, objects: map[object.Key]object.Object{}, unserved: map[object.Key]bool{}}
 }
 
-// expect tells which objects will be read.
+// expect reads objects ahead of get.
 func (r *reader) expect(ctx context.Context, keys []object.Key) error {
-	count := map[place]int{}
-	for _, k := range keys {
-		at := placeOf(k)
-		if count[at]++; count[at] != listFrom || r.listed[at] {
-			continue
-		}
-		kind, ok, err := r.kinds.live(ctx, k)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			continue
-		}
-		list, err := r.client.List(ctx, kind, api.ListOptions{Namespace: k.Namespace})
-		if apierrors.IsForbidden(err) {
-			continue // each by itself, then
-		}
-		if err != nil {
-			return fmt.Errorf("read %s: %w", kind.Resource, err)
-		}
-		for _, o := range list.Items {
-			r.objects[o.Key()] = o
-		}
-		r.listed[at] = true
+	// The CRDs decide how their custom resources are read.
+	crds := slices.DeleteFunc(slices.Clone(keys), func(k object.Key) bool { return !hasKind(k, api.Definition) })
+	if err := r.readAll(ctx, crds); err != nil {
+		return err
 	}
-	return nil
+	return r.readAll(ctx, keys)
 }
 
 // get reads one object; a zero object means that there is none.
 func (r *reader) get(ctx context.Context, k object.Key) (object.Object, error) {
-	if r.listed[placeOf(k)] {
-		return r.objects[k], nil
+	if o, ok := r.objects[k]; ok {
+		return o, nil
 	}
-	if _, ok, err := r.kinds.live(ctx, k); err != nil || !ok {
-		return object.Object{}, err
+	err := r.readAll(ctx, []object.Key{k})
+	return r.objects[k], err
+}
+
+func (r *reader) readAll(ctx context.Context, keys []object.Key) error {
+	groups := map[collection][]object.Key{}
+	for _, k := range keys {
+		if _, read := r.objects[k]; !read {
+			at := collection{k.Group, r.kinds.versions[k], k.Kind, k.Namespace}
+			r.objects[k], groups[at] = object.Object{}, append(groups[at], k)
+		}
 	}
-	return get(ctx, r.client, k)
+	var reads []func() error
+	for _, keys := range groups {
+		kind, versioned, err := r.chooseVersion(ctx, keys[0])
+		switch {
+		case err != nil:
+			return err
+		case kind.Kind == "":
+		case versioned || len(keys) >= listFrom && !hasKind(keys[0], api.Definition): // other CRDs can be huge
+			reads = append(reads, func() error { return r.readByList(ctx, kind, keys) })
+		default:
+			for _, k := range keys {
+				reads = append(reads, func() error { return r.readOne(ctx, k) })
+			}
+		}
+	}
+	var group errgroup.Group
+	group.SetLimit(16)
+	for _, read := range reads {
+		group.Go(read)
+	}
+	return group.Wait()
+}
+
+// chooseVersion returns the kind to read an object as, or the zero Kind if the
+// cluster does not have it. versioned means that Get might use another version.
+func (r *reader) chooseVersion(ctx context.Context, k object.Key) (kind api.Kind, versioned bool, err error) {
+	wanted := r.kinds.versions[k]
+	defined := r.kinds.findCRD(k)
+	if defined == nil {
+		kind, _, err = r.kinds.live(ctx, k)
+		if versioned = wanted != "" && wanted != kind.Version; versioned {
+			kind.Version = wanted
+		}
+		return kind, versioned, err
+	}
+	live, err := r.get(ctx, api.Definition.Key("", defined.Name))
+	if err != nil || live.IsZero() {
+		return kind, false, err
+	}
+	crd, err := api.Decode[api.CustomResourceDefinition](live)
+	if err != nil {
+		return kind, false, err
+	}
+	kind, ok := crd.FindServed(wanted)
+	if !ok {
+		kind, _ = crd.FindServed("")
+	}
+	return kind, len(crd.Spec.Versions) > 1, nil
+}
+
+func (r *reader) readOne(ctx context.Context, k object.Key) error {
+	o, err := get(ctx, r.client, k)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.objects[k] = o
+	return err
+}
+
+func (r *reader) readByList(ctx context.Context, kind api.Kind, keys []object.Key) error {
+	list, err := r.client.List(ctx, kind, api.ListOptions{Namespace: keys[0].Namespace})
+	if apierrors.IsForbidden(err) {
+		for _, k := range keys {
+			if err := r.readOne(ctx, k); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("read %s: %w", kind.Resource, err)
+	}
+	listed := map[object.Key]object.Object{}
+	if err == nil {
+		for _, o := range list.Items {
+			listed[o.Key()] = o
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, k := range keys {
+		r.objects[k], r.unserved[k] = listed[k], err != nil
+	}
+	return nil
 }
 
 // get reads one object; a zero object means that there is none.
@@ -83,3 +159,18 @@ func get(ctx context.Context, c api.Client, k object.Key) (object.Object, error)
 	}
 	return o, nil
 }
+
+// listVisible lists a kind in one namespace. It returns nothing if the user may
+// not list it or the cluster does not serve it.
+func listVisible(ctx context.Context, c api.Client, k api.Kind, namespace string) ([]object.Object, error) {
+	list, err := c.List(ctx, k, api.ListOptions{Namespace: namespace})
+	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", k.Resource, err)
+	}
+	return list.Items, nil
+}
+
+func hasKind(key object.Key, k api.Kind) bool { return key.Kind == k.Kind && key.Group == k.Group }

@@ -64,12 +64,12 @@ func (cm *commit) again(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	res, err := cm.client.Transact(ctx, api.Transaction{Operations: next.ops})
+	res, err := cm.client.Transact(ctx, api.Transaction{Operations: next.tx.ops})
 	if err != nil {
 		if unanswered(err) || overtaken(err) {
 			return nil, err
 		}
-		return nil, refusal(err, next.items)
+		return nil, refusal(err, next.tx.items)
 	}
 	return next.done(res)
 }

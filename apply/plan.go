@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -56,6 +57,9 @@ type Plan struct {
 	// ClusterName and Server are as in Options.
 	ClusterName string `json:"clusterName,omitempty"`
 	Server      string `json:"server,omitempty"`
+	// ServerSideApply is false in the plan files of Writ versions that merged
+	// documents into live objects themselves.
+	ServerSideApply bool `json:"serverSideApply,omitempty"`
 	// Digest is the bundle's.
 	Digest string `json:"digest"`
 	// Secrets is, in a file, what the bundle's Secrets are held against: see sealed.
@@ -111,13 +115,22 @@ type ObjectPlan struct {
 	From string `json:"from,omitempty"`
 	// Lost is what a replacement loses for good.
 	Lost []string `json:"lost,omitempty"`
+	// DataLoss says which data a deletion or replacement destroys.
+	DataLoss string `json:"dataLoss,omitempty"`
+	// ReplaceAllowed says that Options.AllowReplace names the object.
+	ReplaceAllowed bool `json:"replaceAllowed,omitempty"`
+	// RetainedFor is as in api.InventoryItem.
+	RetainedFor int64 `json:"retainedFor,omitempty"`
+	// Transfer is the change of field ownership that precedes the apply.
+	Transfer *api.FieldTransfer `json:"transfer,omitempty"`
 	// Cascade names what disappears together with the object.
 	Cascade []object.Key  `json:"cascade,omitempty"`
 	Changes []FieldChange `json:"changes,omitempty"`
 	// Base is the live object that the plan was computed against; nil when
 	// there is none.
 	Base *Base `json:"base,omitempty"`
-	// Object is what is sent, for Create, Update and Replace. In JSON the
+	// Object is the document that is applied: for Create, Update and Replace,
+	// and for Unchanged if the ownership of fields changes. In JSON the
 	// values of a Secret are digests, and Sealed is set.
 	Object object.Object `json:"object,omitzero"`
 	Sealed bool          `json:"sealed,omitempty"`

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -31,6 +32,9 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 		back = fmt.Sprintf(", back to revision %d", p.Rollback)
 	}
 	out.line("", "release %s/%s%s: %s", p.Namespace, p.Release, back, p.summary())
+	if p.ClusterName != "" {
+		out.line("", "cluster: %s", p.ClusterName)
+	}
 	for _, o := range p.Objects {
 		if o.isPrintedFirst() {
 			out.object(o, nil)
@@ -223,6 +227,15 @@ func (out *printer) object(o ObjectPlan, more []string) {
 	}
 	if len(o.Cascade) > 0 {
 		out.line(red, "      with it: %s", cascadeText(o.Cascade))
+	}
+	// Derived again, because the plan may come from a file.
+	if o.Base != nil && (o.Action == Delete || o.Action == Replace) {
+		if loss := cmp.Or(o.DataLoss, describeLoss(o.Base.Object, o.Object)); loss != "" {
+			out.line(red, "      DATA LOSS: %s", loss)
+		}
+	}
+	if o.ExplainProtection() != "" {
+		out.line(red, "      protected: the apply is refused without %s", formatReplaceFlag(o.Key))
 	}
 }
 

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -18,28 +20,28 @@ func (cm *commit) prove(ctx context.Context) error {
 	if !cm.plan.fromFile {
 		return nil
 	}
-	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.ops, DryRun: true})
+	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.tx.ops, DryRun: true})
 	if overtaken(err) || unanswered(err) {
 		return nil // the commit finds the same, and says it
 	}
 	if err != nil {
-		return refusal(err, cm.items)
+		return refusal(err, cm.tx.items)
 	}
-	if len(res.Objects) != len(cm.items) {
-		return fmt.Errorf("apply: the server answered %d operations with %d objects", len(cm.items), len(res.Objects))
+	if len(res.Objects) != len(cm.tx.items) {
+		return fmt.Errorf("apply: the server answered %d operations with %d objects", len(cm.tx.items), len(res.Objects))
 	}
 	for _, it := range cm.proof {
 		if it.Action == Unchanged {
 			it.result = it.live
 		}
 	}
-	for i, it := range cm.items {
-		if it.Action != Delete && !isDeletion(cm.items, i) {
+	for i, it := range cm.tx.items {
+		if it.Action != Delete && !isDeletion(cm.tx.items, i) {
 			it.result = res.Objects[i]
 		}
 	}
 	for _, it := range cm.proof {
-		if it.Action == Update || it.Action == Replace {
+		if it.Action == Update || it.Action == Replace || it.Action == Unchanged && !it.Object.IsZero() {
 			if path, ok := honest(it); !ok {
 				return lie(it.Key.String(), path, "the plan does not say all that it would change")
 			}
@@ -60,18 +62,30 @@ func lie(object, path, message string) error {
 	return diag.List{{Code: "PLAN", Object: object, Path: path, Message: message + "; nothing was applied", Hint: "plan again"}}
 }
 
+// allocated matches the fields that get another value in each dry run of a creation.
+var allocated = regexp.MustCompile(`^\.spec\.(clusterIP|healthCheckNodePort|ports\[.*\]\.nodePort)|kube-api-access-|/kubernetes\.io/serviceaccount\]`)
+
 // honest compares the changes that an item's plan tells with those it makes,
 // and returns a path where they differ. Values of Secrets are not in a plan.
 func honest(it *item) (path string, ok bool) {
-	made := it.becomes()
-	for i := range max(len(made), len(it.Changes)) {
+	made, shown := it.becomes(), it.Changes
+	if it.Action == Replace {
+		sent := it.Object.Tree()
+		isAllocated := func(c diff.Change) bool {
+			v, _ := diff.Get(it.kind, sent, c.Path)
+			return !it.kind.Custom && allocated.MatchString(c.Path) && (v == nil || v == "")
+		}
+		made = slices.DeleteFunc(made, isAllocated)
+		shown = slices.DeleteFunc(slices.Clone(shown), func(c FieldChange) bool { return isAllocated(c.Change) })
+	}
+	for i := range max(len(made), len(shown)) {
 		switch {
 		case i >= len(made):
-			return it.Changes[i].Path, false
-		case i >= len(it.Changes) || made[i].Path != it.Changes[i].Path:
+			return shown[i].Path, false
+		case i >= len(shown) || made[i].Path != shown[i].Path:
 			return made[i].Path, false
 		case secret.Is(it.Key) && secret.Holds(made[i].Path):
-		case !sameJSON(made[i].Old, it.Changes[i].Old) || !sameJSON(made[i].New, it.Changes[i].New):
+		case !sameJSON(made[i].Old, shown[i].Old) || !sameJSON(made[i].New, shown[i].New):
 			return made[i].Path, false
 		}
 	}

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
+	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -25,7 +24,7 @@ func (p *planner) prune(ctx context.Context) error {
 		if held[k] || p.release.others[k] != nil {
 			continue
 		}
-		kind, ok, err := p.kinds.live(ctx, k)
+		kind, ok, err := p.kinds.of(ctx, k)
 		if err != nil {
 			return err
 		}
@@ -48,135 +47,48 @@ func (p *planner) prune(ctx context.Context) error {
 		if it.Base, err = p.base(kind, live); err != nil {
 			return err
 		}
-		switch {
-		case live.Meta().Annotations[api.AnnotationPrune] == "keep":
-			it.Action, it.Why = Orphan, "stays, as "+api.AnnotationPrune+" says, and is no longer this release's"
-		case p.options.Orphan:
-			it.Action, it.Why = Orphan, "stays, and is no longer this release's"
-		}
+		p.exemptFromDeletion(it, i)
 		gone = append(gone, it)
-	}
-	if err := p.keepInhabited(ctx, gone); err != nil {
-		return err
 	}
 	slices.Reverse(gone)
 	p.items = append(p.items, gone...)
-	return nil
+	return p.keepInhabited(ctx)
 }
 
-// ownContent are the objects that a cluster puts into every namespace.
-func ownContent(o object.Object) bool {
-	switch o.Kind() {
-	case api.EventKind.Kind, api.Lease.Kind:
-		return true
-	case api.ServiceAccount.Kind:
-		return o.Name() == "default"
-	case api.ConfigMap.Kind:
-		return o.Name() == "kube-root-ca.crt"
+// exemptFromDeletion changes the action of a pruned object that has to stay.
+func (p *planner) exemptFromDeletion(it *item, entry api.InventoryItem) {
+	marker, retainedFor := protect.FindKeepMarker(it.live), p.findRetention(entry, it.live)
+	switch {
+	case p.skipped[it.Key]:
+		it.Action, it.Why = Keep, "stays as it is, because its document is skipped"
+	case marker != "":
+		name, _, _ := strings.Cut(marker, ": ")
+		it.Action, it.Why = Orphan, "stays, as "+name+" says, and is no longer this release's"
+	case p.options.Orphan:
+		it.Action, it.Why = Orphan, "stays, and is no longer this release's"
+	case retainedFor > 0:
+		it.Action, it.RetainedFor = Keep, retainedFor
+		it.Why = fmt.Sprintf("was renamed, and is kept for rollbacks while revision %d is in the history", retainedFor)
+	case it.Key == api.Namespace.Key("", p.options.Namespace) && !p.options.Forget:
+		it.Action, it.Why = Keep, "is kept until the release is deleted: it holds the release's history"
 	}
-	return false
 }
 
-// keepInhabited turns the deletion of what other objects are in into keeping
-// it, where those are not this release's: of namespaces, and of definitions,
-// with which all objects of a kind go. What is controlled by something else
-// goes with that.
-func (p *planner) keepInhabited(ctx context.Context, gone []*item) error {
-	foreign, err := p.strangers(ctx, gone)
-	for it, objects := range foreign {
+// keepInhabited keeps the Namespaces and CRDs whose deletion would take other
+// objects along.
+func (p *planner) keepInhabited(ctx context.Context) error {
+	bystanders, err := p.findBystanders(ctx)
+	for it, objects := range bystanders {
 		until, in := "until it is empty", " in it"
-		if it.kind.GVK() == api.Definition.GVK() {
+		if hasKind(it.Key, api.Definition) {
 			until, in = "while its kind is used", ""
 		}
-		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would go with it and is not this release's"
+		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would go with it"
 		if p.options.Forget { // then nobody looks again
-			it.Why = "stays: " + some(objects) + in + " would go with it and is not this release's; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
+			it.Why = "stays: " + some(objects) + in + " would go with it; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
 		}
 	}
 	return err
-}
-
-// strangers names, for each of items that is deleted, what would go with it and
-// is neither this release's nor controlled by something else.
-func (p *planner) strangers(ctx context.Context, items []*item) (map[*item][]string, error) {
-	going := map[object.Key]bool{}
-	var deleted []*item
-	for _, it := range items {
-		if it.Action == Delete {
-			deleted, going[it.Key] = append(deleted, it), true
-		}
-	}
-	foreign := map[*item][]string{}
-	err := p.inside(ctx, deleted, func(it *item, o object.Object) {
-		if !going[o.Key()] && o.Controller() == nil && !ownContent(o) && !p.ownRecord(o) {
-			foreign[it] = append(foreign[it], o.Key().String())
-		}
-	})
-	return foreign, err
-}
-
-// inside calls do for every object that is in one of the namespaces, or of a
-// kind that one of the definitions makes, among items.
-func (p *planner) inside(ctx context.Context, items []*item, do func(it *item, o object.Object)) error {
-	namespaces := map[string]*item{}
-	for _, it := range items {
-		switch it.kind.GVK() {
-		case api.Namespace.GVK():
-			namespaces[it.Key.Name] = it
-		case api.Definition.GVK():
-			d, err := api.Decode[api.CustomResourceDefinition](it.live)
-			if err != nil {
-				return err
-			}
-			k, ok := d.Defines()
-			if !ok {
-				continue
-			}
-			if err := p.each(ctx, k, func(o object.Object) { do(it, o) }); err != nil {
-				return err
-			}
-		}
-	}
-	if len(namespaces) == 0 {
-		return nil
-	}
-	kinds, err := p.kinds.namespaced(ctx)
-	if err != nil {
-		return err
-	}
-	for _, k := range kinds {
-		err := p.each(ctx, k, func(o object.Object) {
-			if it := namespaces[o.Namespace()]; it != nil {
-				do(it, o)
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// each calls do for every live object of a kind.
-func (p *planner) each(ctx context.Context, k api.Kind, do func(object.Object)) error {
-	list, err := p.client.List(ctx, k, api.ListOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil // the kind has just gone
-	}
-	if err != nil {
-		return fmt.Errorf("read %s: %w", k.Resource, err)
-	}
-	for _, o := range list.Items {
-		do(o)
-	}
-	return nil
-}
-
-// ownRecord says that o is the record of this release.
-func (p *planner) ownRecord(o object.Object) bool {
-	return o.Group() == api.Group && o.Namespace() == p.options.Namespace &&
-		(o.Kind() == api.ReleaseKind.Kind && o.Name() == p.options.Release ||
-			o.Kind() == api.RevisionKind.Kind && strings.HasPrefix(o.Name(), p.options.Release+"."))
 }
 
 // some names the first of many.
@@ -186,42 +98,4 @@ func some(names []string) string {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-}
-
-// cascades finds what goes with the objects that are deleted or replaced: what
-// they control, all that is in a namespace, and all of a kind.
-func (p *planner) cascades(ctx context.Context) error {
-	var items []*item
-	removed := map[string]*item{}
-	own := map[object.Key]bool{}
-	for _, it := range p.items {
-		if it.Action == Delete || it.Action == Replace {
-			items, own[it.Key] = append(items, it), true
-			removed[it.live.Meta().UID] = it
-		}
-	}
-	if len(items) == 0 {
-		return nil
-	}
-	add := func(it *item, o object.Object) {
-		if !own[o.Key()] {
-			own[o.Key()], removed[o.Meta().UID] = true, it
-			it.Cascade = append(it.Cascade, o.Key())
-		}
-	}
-	if err := p.inside(ctx, items, add); err != nil {
-		return err
-	}
-	// In this order, an owner comes before what it owns.
-	for _, k := range []api.Kind{api.EndpointSlice, api.ControllerRevision, api.ReplicaSet, api.Job, api.Pod} {
-		err := p.each(ctx, k, func(o object.Object) {
-			if c := o.Controller(); c != nil && removed[c.UID] != nil {
-				add(removed[c.UID], o)
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return p.addOwnedClaims(ctx, items, add)
 }

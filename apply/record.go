@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -30,12 +32,10 @@ func (cm *commit) records(ctx context.Context) error {
 		cm.moved = append(cm.moved, m)
 		return nil
 	}
-	release, revision, err := rec.stamped(timestamp(), cm.transaction)
+	stored, err := cm.tx.addRecord(rec, cm.plan.Target, cm.transaction)
 	if err != nil {
 		return err
 	}
-	cm.add(api.ReleaseKind, rec.operation(release))
-	cm.add(api.RevisionKind, api.Operation{Action: api.ActionCreate, Object: revision})
 	for _, other := range cm.plan.Others {
 		if other.Object.IsZero() || other.Object.Group() != api.Group || other.Object.Kind() != api.ReleaseKind.Kind || other.UID == "" {
 			return fmt.Errorf("read plan: what objects are taken over from is no release")
@@ -48,9 +48,9 @@ func (cm *commit) records(ctx context.Context) error {
 			cm.moved = append(cm.moved, Moved{Key: other.Object.Key(), What: "was applied again or deleted"})
 			continue
 		}
-		cm.add(api.ReleaseKind, other.operation(other.Object))
+		cm.tx.addHistory(api.ReleaseKind, other.operation(other.Object))
 	}
-	return cm.forget(ctx)
+	return cm.trimHistory(ctx, stored)
 }
 
 func orSomebody(name string) string {
@@ -74,31 +74,62 @@ func (r *Record) operation(o object.Object) api.Operation {
 	return api.Operation{Action: api.ActionUpdate, Object: o, UID: r.UID, ResourceVersion: r.ResourceVersion}
 }
 
-func (cm *commit) add(kind api.Kind, op api.Operation) {
-	it := &item{kind: kind}
-	it.Key, it.Object = op.Object.Key(), op.Object
-	if op.Action == api.ActionDelete {
-		it.Action = Delete
+// addRecord adds the writes of a Release, its ReleaseRevision and their chunks,
+// and returns what the two store for their documents.
+func (t *transaction) addRecord(rec *Record, target Target, id string) (stored []byte, err error) {
+	decoded, err := api.Decode[api.Release](rec.Object)
+	if err != nil {
+		return nil, err
 	}
-	cm.ops, cm.items = append(cm.ops, op), append(cm.items, it)
+	stored, chunks, err := splitDocuments(decoded, target)
+	if err != nil {
+		return nil, err
+	}
+	typed := *decoded
+	typed.Spec.AppliedAt, typed.Spec.Transaction, typed.Spec.Documents = timestamp(), id, stored
+	release, err := api.Encode(api.ReleaseKind, &typed)
+	if err != nil {
+		return nil, err
+	}
+	revision, err := api.Encode(api.RevisionKind, &api.ReleaseRevision{
+		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: revisionName(typed.Name, typed.Spec.Revision)},
+		Spec:       api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application},
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, chunk := range chunks {
+		t.addHistory(api.ConfigMap, api.Operation{Action: api.ActionApply, Object: chunk, FieldManager: api.ManagerApply, Force: true})
+	}
+	t.addHistory(api.ReleaseKind, rec.operation(release))
+	t.addHistory(api.RevisionKind, api.Operation{Action: api.ActionCreate, Object: revision})
+	return stored, nil
 }
 
-// forget removes the ReleaseRevisions beyond those that are kept.
-func (cm *commit) forget(ctx context.Context) error {
-	keep := cm.options.KeepRevisions
-	if keep <= 0 {
-		keep = keepRevisions
+// countKept returns how many revisions are kept for a KeepRevisions option.
+func countKept(option int) int {
+	if option <= 0 {
+		return keepRevisions
 	}
+	return option
+}
+
+// trimHistory removes the oldest revisions, and the chunks that neither the
+// others nor the new one, which stores stored, refer to.
+func (cm *commit) trimHistory(ctx context.Context, stored []byte) error {
 	revisions, err := History(ctx, cm.client, cm.plan.Namespace, cm.plan.Release)
 	if err != nil {
 		return err
 	}
-	for i := range revisions {
-		r := &revisions[i]
-		if i < keep-1 && r.Spec.Revision <= cm.release.spec.Revision {
+	kept := [][]byte{stored}
+	for _, r := range revisions {
+		if len(kept) < countKept(cm.options.KeepRevisions) && r.Spec.Revision <= cm.release.spec.Revision {
+			kept = append(kept, r.Spec.Documents)
 			continue
 		}
-		cm.add(api.RevisionKind, api.Operation{Action: api.ActionDelete, Object: identity(r.object), UID: string(r.UID)})
+		cm.tx.addHistory(api.RevisionKind, api.Operation{Action: api.ActionDelete, Object: identity(r.object), UID: string(r.UID)})
 	}
-	return nil
+	unused, err := deleteUnusedChunks(ctx, cm.client, cm.plan.Namespace, cm.plan.Release, kept)
+	cm.tx.addHistory(api.ConfigMap, unused...)
+	return err
 }

@@ -66,10 +66,19 @@ func (c cause) fields() []cause {
 // places where the refused fields were written. items has, for every
 // operation, what it belongs to. Errors that are about no operation stay.
 func refusal(err error, items []*item) error {
+	if len(causesOf(err)) == 0 && apierrors.IsRequestEntityTooLargeError(err) {
+		return diag.List{{Code: "SIZE", Message: fmt.Sprintf("the release and its history do not fit in one transaction: %v", err), Hint: "split it into several releases"}}
+	}
+	if strings.Contains(err.Error(), `decode transaction: json: unknown field "fieldManager"`) {
+		return diag.List{{Code: "SERVER", Message: "the server is too old for server-side apply in transactions", Hint: "upgrade 'writ server' first"}}
+	}
 	var list diag.List
 	for _, c := range causesOf(err) {
 		if c.operation < 0 || c.operation >= len(items) {
 			return fmt.Errorf("transaction refused: %w", err)
+		}
+		if items[c.operation].isRecord && len(list) > 0 {
+			break // usually the same cause again, such as a missing namespace
 		}
 		list = append(list, c.diagnostic(items[c.operation]))
 	}

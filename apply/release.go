@@ -2,15 +2,15 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render"
 )
 
 // handover is a release from which objects may be taken over.
@@ -18,22 +18,35 @@ type handover struct {
 	// object is the Release, zero when there is none; spec is its content.
 	object object.Object
 	spec   api.ReleaseSpec
+	// previous are the documents as applied before, Secrets' values blank, and
+	// damage says why there are none. loadPrevious sets both.
+	previous map[object.Key]map[string]any
+	damage   error
 }
 
 func (h *handover) name() string { return h.object.Namespace() + "/" + h.object.Name() }
 
-// document is what the release applied as k, or nil.
-func (h *handover) document(k object.Key) map[string]any {
-	docs, err := unpack(h.spec.Documents)
-	if err != nil {
-		return nil // then fields that it no longer writes stay
+// loadPrevious reads the documents of the release's current revision, once.
+func (h *handover) loadPrevious(ctx context.Context, c api.Client) error {
+	if h.previous != nil || h.spec.Revision == 0 {
+		return nil
 	}
+	docs, err := loadDocuments(ctx, c, h.object.Namespace(), h.object.Name(), h.spec.Documents)
+	if errors.Is(err, errNoDocuments) {
+		h.damage = err // the inventory and managedFields are enough to go on
+	} else if err != nil {
+		return fmt.Errorf("read release %s: %w", h.name(), err)
+	}
+	h.previous = map[object.Key]map[string]any{}
 	for _, d := range docs {
-		if d.Key() == k {
-			return d.Tree()
-		}
+		h.previous[d.Key()] = d.Tree()
 	}
 	return nil
+}
+
+// isIncomplete reports whether the last apply stopped halfway.
+func (h *handover) isIncomplete() bool {
+	return !h.object.IsZero() && h.object.Meta().Annotations[api.AnnotationIncomplete] != ""
 }
 
 // without is the Release when the plan has taken its objects over.
@@ -43,6 +56,7 @@ func (h *handover) without(plan *Plan) (*Record, error) {
 		taken[o.Key] = o.From == h.name()
 	}
 	spec := h.spec
+	spec.Inputs = recordedInputs(spec.Application)
 	spec.Inventory = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return taken[itemKey(i)] })
 	o, err := encodeRelease(h.object, h.object.Namespace(), h.object.Name(), spec)
 	if err != nil {
@@ -56,8 +70,6 @@ type release struct {
 	handover
 	// uids are those of the inventory.
 	uids map[object.Key]string
-	// previous are the documents as applied before, Secrets' values blank.
-	previous map[object.Key]map[string]any
 	// others has, by object, the other release that holds it.
 	others map[object.Key]*handover
 	// revision is the cluster's when this was read.
@@ -67,11 +79,15 @@ type release struct {
 // readRelease reads all releases and picks the named one.
 func readRelease(ctx context.Context, c api.Client, o Options) (*release, error) {
 	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{})
+	if apierrors.IsForbidden(err) {
+		// Objects of releases in other namespaces then look like those of another tool.
+		list, err = c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: o.Namespace})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read releases: %w", err)
 	}
 	r := &release{
-		uids: map[object.Key]string{}, previous: map[object.Key]map[string]any{},
+		uids:   map[object.Key]string{},
 		others: map[object.Key]*handover{}, revision: list.Revision,
 	}
 	for _, item := range list.Items {
@@ -83,20 +99,13 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 			r.object, r.spec = item, decoded.Spec
 			continue
 		}
-		h := &handover{item, decoded.Spec}
+		h := &handover{object: item, spec: decoded.Spec}
 		for _, i := range decoded.Spec.Inventory {
 			r.others[itemKey(i)] = h
 		}
 	}
 	for _, i := range r.spec.Inventory {
 		r.uids[itemKey(i)] = i.UID
-	}
-	docs, err := unpack(r.spec.Documents)
-	if err != nil {
-		return nil, fmt.Errorf("read release %s/%s: %w", o.Namespace, o.Release, err)
-	}
-	for _, d := range docs {
-		r.previous[d.Key()] = d.Tree()
 	}
 	return r, nil
 }
@@ -112,23 +121,20 @@ func itemKey(i api.InventoryItem) object.Key {
 	return object.Key{Group: i.Group, Kind: i.Kind, Namespace: i.Namespace, Name: i.Name}
 }
 
-// record makes the Release object that tells of the plan's application, or nil
+// buildRecord makes the Release object that tells of the plan's application, or nil
 // when the present one tells it already. The time is set when it happens.
-func (r *release) record(b *render.Bundle, o Options, plan *Plan) (*Record, error) {
-	docs, err := pack(b)
-	if err != nil {
-		return nil, err
-	}
+func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
+	r, b, o := p.release, p.recorded, p.options
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
-		Inputs: publicInputs(b), Documents: docs, Rollback: o.Rollback, Summary: plan.Counts(),
+		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
 	}}
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {
 		if p.Action == Delete || p.Action == Orphan {
 			continue
 		}
-		item := api.InventoryItem{Group: p.Key.Group, Kind: p.Key.Kind, Namespace: p.Key.Namespace, Name: p.Key.Name}
+		item := api.InventoryItem{Group: p.Key.Group, Kind: p.Key.Kind, Namespace: p.Key.Namespace, Name: p.Key.Name, RetainedFor: p.RetainedFor}
 		if p.Base != nil && p.Action != Replace {
 			item.UID = p.Base.UID
 		}
@@ -145,10 +151,13 @@ func (r *release) record(b *render.Bundle, o Options, plan *Plan) (*Record, erro
 	spec.Inventory = append(spec.Inventory, kept...)
 	rec := &Record{}
 	if !r.object.IsZero() {
-		if plan.Empty() && len(plan.Others) == 0 && r.tells(spec) {
+		if !plan.Asks() && !r.isIncomplete() && r.damage == nil && r.tells(spec) {
 			return nil, nil
 		}
 		rec.UID, rec.ResourceVersion = r.object.Meta().UID, r.object.Meta().ResourceVersion
+	}
+	if spec.Documents, err = p.pack(); err != nil {
+		return nil, err
 	}
 	rec.Object, err = encodeRelease(r.object, o.Namespace, o.Release, spec)
 	if err != nil {
@@ -186,24 +195,6 @@ func encodeRelease(present object.Object, namespace, name string, spec api.Relea
 	}
 	typed.ObjectMeta.Namespace, typed.ObjectMeta.Name = namespace, name
 	return api.Encode(api.ReleaseKind, typed)
-}
-
-// stamped returns the Release to send with the time of its application and the
-// mark of its transaction, and the ReleaseRevision that goes with it.
-func (r *Record) stamped(now metav1.Time, transaction string) (release, revision object.Object, err error) {
-	typed, err := api.Decode[api.Release](r.Object)
-	if err != nil {
-		return release, revision, err
-	}
-	typed = typed.DeepCopy()
-	typed.Spec.AppliedAt, typed.Spec.Transaction = now, transaction
-	if release, err = api.Encode(api.ReleaseKind, typed); err != nil {
-		return release, revision, err
-	}
-	rev := &api.ReleaseRevision{Spec: api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application}}
-	rev.Namespace, rev.Name = typed.Namespace, revisionName(typed.Name, typed.Spec.Revision)
-	revision, err = api.Encode(api.RevisionKind, rev)
-	return release, revision, err
 }
 
 func revisionName(release string, revision int64) string {

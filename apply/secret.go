@@ -5,40 +5,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
-
-// keepValues gives a Secret that was brought back from a release the values
-// that the live one has. A key that the live one lacks cannot be brought back.
-func (p *planner) keepValues(doc, live object.Object) (object.Object, error) {
-	tree := doc.Tree()
-	data, _ := tree["data"].(map[string]any)
-	present, _ := live.Tree()["data"].(map[string]any)
-	kept := map[string]any{}
-	for name, v := range data {
-		if present[name] == nil {
-			return doc, diag.List{{
-				Code: "APPLY005", Object: doc.Key().String(), Path: ".data." + name,
-				Message: "cannot be brought back: a release does not keep the values of Secrets", Hint: "apply the sources that it was rendered from",
-			}}
-		}
-		kept[name] = v
-		if v == "" {
-			kept[name] = present[name]
-		}
-	}
-	if len(kept) == 0 {
-		return doc, nil
-	}
-	p.warnings = append(p.warnings, fmt.Sprintf("%s keeps the values that it has now: a release does not keep those of Secrets", doc.Key()))
-	return object.FromTree(with(tree, "data", kept))
-}
 
 // guesses is how many digests a guess at the Secrets of a plan costs.
 const guesses = 1 << 19

@@ -27,7 +27,7 @@ func (p *planner) leaveOut() {
 
 // stopped tells what a commit in steps came to, and what stopped it.
 func (cm *commit) stopped(e *api.PartialError) error {
-	list := diag.From(refusal(e.Err, cm.items))
+	list := diag.From(refusal(e.Err, cm.tx.items))
 	return append(list, diag.Diagnostic{
 		Code: "PARTIAL", Message: fmt.Sprintf("%d of %d operations are done and stay done; the others are not", e.Done, e.Operations),
 		Hint: "plan and apply again: that goes on from there",

@@ -20,6 +20,11 @@ func (p *pass) hold() *api.SourcePending {
 	}
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q %q", p.made.release, p.plan.Digest, reasons)
+	for _, o := range p.plan.Objects {
+		if o.Action == apply.Replace { // an approval does not extend to the object's successor
+			fmt.Fprint(sum, o.Base.UID)
+		}
+	}
 	approval := hex.EncodeToString(sum.Sum(nil)[:6])
 	if p.source.Annotations[api.AnnotationApprove] == approval {
 		return nil
@@ -27,22 +32,36 @@ func (p *pass) hold() *api.SourcePending {
 	return &api.SourcePending{Revision: p.commit.String(), Approval: approval, Reasons: bounded(reasons)}
 }
 
-// reasons lists what a plan does that the gates let nobody do unasked.
-func reasons(plan *apply.Plan, gates api.SourceGates) []string {
-	var deleted, all []string
+// consentTo allows all that a plan destroys, once hold has let it pass.
+func consentTo(plan *apply.Plan) *apply.Consent {
+	c := &apply.Consent{MaxDeletes: new(-1)}
 	for _, o := range plan.Objects {
-		if o.Action == apply.Delete {
-			deleted = append(deleted, "deletes "+o.Key.String())
+		if o.ExplainProtection() != "" {
+			c.Replace = append(c.Replace, apply.FormatSelector(o.Key))
 		}
 	}
-	many := plan.Guard(0) != nil
-	if gates.MaxDeletes != nil {
-		many = len(deleted) > int(*gates.MaxDeletes)
+	return c
+}
+
+// reasons lists what a plan does that the gates let nobody do unasked.
+func reasons(plan *apply.Plan, gates api.SourceGates) []string {
+	var destroyed, all []string
+	for _, o := range plan.Objects {
+		if o.Action == apply.Delete || o.Action == apply.Replace {
+			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))
+		}
+		if why := o.ExplainProtection(); why != "" {
+			all = append(all, fmt.Sprintf("deletes and recreates %s: %s", o.Key, why))
+		}
 	}
-	if many {
-		slices.Sort(deleted)
-		all = append(all, fmt.Sprintf("deletes %d of %d objects", len(deleted), plan.Held))
-		all = append(all, deleted...)
+	var limit *int
+	if gates.MaxDeletes != nil {
+		limit = new(int(*gates.MaxDeletes))
+	}
+	if plan.ExceedsDeletes(limit) {
+		slices.Sort(destroyed)
+		all = append(all, fmt.Sprintf("deletes %d of %d objects", len(destroyed), plan.Held))
+		all = append(all, destroyed...)
 	}
 	if gates.OpenAccess == "approve" {
 		for _, a := range plan.Opened {

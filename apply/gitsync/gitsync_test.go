@@ -221,3 +221,30 @@ func TestShared(t *testing.T) {
 		t.Errorf("a is %q", w.color("a"))
 	}
 }
+
+func TestReplacementWaitsForApproval(t *testing.T) {
+	for name, c := range map[string]struct {
+		document, reason string
+		limit            *int32
+	}{
+		"over the limit": {`{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, immutable: true, data: {a: %s}}`, "replaces ConfigMap default/a", new(int32(0))},
+		"loses data": {`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: a},
+  spec: {storageClassName: %s, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`, "the data on its volume is lost", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.commit(fmt.Sprintf(c.document, "slow"))
+			first := w.source("shop", func(s *api.SourceSpec) { s.Gates.MaxDeletes = c.limit })
+			w.commit(fmt.Sprintf(c.document, "fast"))
+			held := w.sync("shop", unchanged)
+			wantReady(t, held, false, "ApprovalNeeded", c.reason)
+			if held.Status.Pending == nil || held.Status.Digest != first.Status.Digest {
+				t.Fatalf("status %+v", held.Status)
+			}
+			approved := w.sync("shop", func(s *api.Source) { s.Annotations[api.AnnotationApprove] = held.Status.Pending.Approval })
+			if approved.Status.Digest == first.Status.Digest {
+				t.Errorf("not applied after the approval: %+v", approved.Status)
+			}
+		})
+	}
+}

@@ -121,7 +121,7 @@ func (p *pass) run(ctx context.Context) {
 	if p.pending = p.hold(); p.pending != nil {
 		return
 	}
-	if p.result, err = apply.Apply(ctx, p.env.Client, p.plan, apply.CommitOptions{Bundle: p.rendering.Bundle, AllowDeletes: -1}); err != nil {
+	if p.result, err = apply.Apply(ctx, p.env.Client, p.plan, apply.CommitOptions{Bundle: p.rendering.Bundle, Consent: consentTo(p.plan)}); err != nil {
 		p.refused(err)
 		return
 	}

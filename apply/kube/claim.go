@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
@@ -39,6 +40,10 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation) (*claim, error) {
 		return nil, err
 	}
 	h.extend()
+	if len(h.present.Spec.Documents) > maxRecord/2 {
+		// An unmarked record can be nearly full. Its revision has the documents too.
+		h.present.Spec.Documents = nil
+	}
 	h.marks = map[string]string{markIncomplete: next.Spec.Digest, markApplier: next.Spec.AppliedBy}
 	return h, h.write(ctx, h.present)
 }
@@ -186,29 +191,39 @@ func identify(r *api.Release, w *work) {
 	}
 }
 
-// record does the operations that are about records only: they are few, and
-// anyone of them left out does no harm.
+// record does operations on the release's history.
 func (w *work) record(ctx context.Context, list []int) error {
 	for _, i := range list {
 		op := w.ops[i]
 		w.results[i] = op.Object
-		err := retry(ctx, func(ctx context.Context, again bool) error {
-			if op.Action == api.ActionDelete {
-				err := w.cluster.DeleteWith(ctx, configMapOf(op.Object.Key()), client.DeleteOptions{UID: op.UID})
-				if absent(err) {
-					return nil
-				}
-				return err
-			}
-			_, err := w.cluster.keep(ctx, op.Object, nil, op.ResourceVersion)
-			if again && apierrors.IsAlreadyExists(err) {
-				return nil
-			}
-			return err
-		})
-		if err != nil {
+		if err := retry(ctx, func(ctx context.Context, _ bool) error { return w.writeRecord(ctx, op) }); err != nil {
 			return fmt.Errorf("record %s: %w", op.Object.Key(), err)
 		}
 	}
 	return nil
+}
+
+func (w *work) writeRecord(ctx context.Context, op api.Operation) error {
+	c, k := w.cluster, op.Object.Key()
+	if !record.IsChunk(k) {
+		k = configMapOf(k)
+	}
+	switch {
+	case op.Action == api.ActionDelete:
+		if err := c.DeleteWith(ctx, k, client.DeleteOptions{UID: op.UID}); !absent(err) {
+			return err
+		}
+		return nil
+	case record.IsChunk(k):
+		_, _, err := c.Apply(ctx, op.Object, client.ApplyOptions{Force: true})
+		return err
+	}
+	if api.RevisionKind.Is(op.Object) {
+		// An apply that stopped halfway has left a revision of this number.
+		if left, err := c.Client.Get(ctx, k); err == nil {
+			op.ResourceVersion = left.Meta().ResourceVersion
+		}
+	}
+	_, err := c.keep(ctx, op.Object, nil, op.ResourceVersion)
+	return err
 }

@@ -14,11 +14,7 @@ package kube
 import (
 	"context"
 	"fmt"
-	"time"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -37,32 +33,17 @@ var _ api.Client = (*Cluster)(nil)
 // those of $KUBECONFIG or of the home directory, and name one of its contexts,
 // by default the current one. It does not connect yet.
 func Connect(path, name string) (*Cluster, error) {
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = path
-	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: name}).ClientConfig()
-	if err != nil {
-		return nil, fmt.Errorf("read kubeconfig: %w", err)
-	}
-	config.UserAgent = api.ManagerApply
-	transport, err := rest.HTTPClientFor(config)
-	if err != nil {
-		return nil, fmt.Errorf("kubeconfig: %w", err)
-	}
-	server, _, err := rest.DefaultServerUrlFor(config)
-	if err != nil {
-		return nil, fmt.Errorf("kubeconfig: %w", err)
-	}
-	c, err := client.Over(server.String(), transport)
+	c, err := client.Connect(client.ConnectOptions{Kubeconfig: path, Context: name})
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{c}, nil
+	return &Cluster{c.Client}, nil
 }
 
 // Get reads one object, or the record of a release.
 func (c *Cluster) Get(ctx context.Context, k object.Key) (object.Object, error) {
 	if !isRecord(k.Group, k.Kind) {
-		return read(ctx, func() (object.Object, error) { return c.Client.Get(ctx, k) })
+		return c.Client.Get(ctx, k)
 	}
 	o, err := c.Client.Get(ctx, configMapOf(k))
 	if err != nil {
@@ -75,7 +56,7 @@ func (c *Cluster) Get(ctx context.Context, k object.Key) (object.Object, error) 
 // kinds there are none.
 func (c *Cluster) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
 	if k.Group != api.Group {
-		return read(ctx, func() (*api.List, error) { return c.Client.List(ctx, k, o) })
+		return c.Client.List(ctx, k, o)
 	}
 	if !isRecord(k.Group, k.Kind) {
 		return &api.List{}, nil
@@ -90,18 +71,42 @@ func (c *Cluster) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api
 			return nil, err
 		}
 	}
-	return list, nil
+	if k.Kind == api.RevisionKind.Kind {
+		err = c.dropUnfinished(ctx, list, o.Namespace)
+	}
+	return list, err
 }
 
-// read asks again where the server says that it is busy: with the first request
-// for a new kind it always is.
-func read[T any](ctx context.Context, ask func() (T, error)) (T, error) {
-	for attempt := 0; ; attempt++ {
-		v, err := ask()
-		if attempt == 20 || !apierrors.IsTooManyRequests(err) || !pause(ctx, 250*time.Millisecond) {
-			return v, err
-		}
+// dropUnfinished removes the revisions whose apply has not completed. They are
+// written first, and count once the record of their release has their number.
+func (c *Cluster) dropUnfinished(ctx context.Context, revisions *api.List, namespace string) error {
+	releases, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: namespace})
+	if err != nil {
+		return err
 	}
+	for _, o := range releases.Items {
+		r, err := api.Decode[api.Release](o)
+		if err != nil {
+			return err
+		}
+		next := api.RevisionKind.Key(r.Namespace, fmt.Sprintf("%s.%d", r.Name, r.Spec.Revision+1))
+		revisions.Items = slices.DeleteFunc(revisions.Items, func(o object.Object) bool { return o.Key() == next })
+	}
+	return nil
+}
+
+// Kinds returns the served kinds. If an API group is unavailable, it returns the
+// others together with an *api.IncompleteDiscoveryError.
+func (c *Cluster) Kinds(ctx context.Context) ([]api.Kind, error) {
+	d, err := c.Discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	kinds, err := c.DescribeKinds(ctx, d)
+	if err == nil && len(d.Unavailable) > 0 {
+		err = &api.IncompleteDiscoveryError{GroupVersions: d.Unavailable}
+	}
+	return kinds, err
 }
 
 // Transact does a transaction step by step, or rehearses it. An error that comes
@@ -109,7 +114,7 @@ func read[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 func (c *Cluster) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
 	w := newWork(c, t.Operations)
 	if t.DryRun {
-		return w.rehearse(ctx)
+		return w.dryRun(ctx)
 	}
 	return w.do(ctx)
 }

@@ -10,6 +10,10 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/uuid"
+
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -21,9 +25,13 @@ import (
 const (
 	labelManager   = "app.kubernetes.io/managed-by"
 	labelRecord    = "app.kubernetes.io/component"
-	releasePrefix  = "writ-release-"
-	revisionPrefix = "writ-revision-"
+	releasePrefix  = record.ReleasePrefix
+	revisionPrefix = record.RevisionPrefix
 )
+
+// format is the version of a record, under the key "format" of its data. A record
+// without that key is read the same way, but may lack its documents.
+const format = "writ.dev/release/v2"
 
 // The marks in the data of a release that is being applied, or was not to its
 // end.
@@ -64,20 +72,15 @@ func configMapOf(k object.Key) object.Key {
 }
 
 // configMap is a record as it is kept. version is the resourceVersion that the
-// present one must have. Documents that do not fit are left out: such a revision
-// cannot be brought back.
+// present one must have.
 func configMap(record object.Object, marks map[string]string, version string) (object.Object, error) {
 	spec, _ := record.Tree()["spec"].(map[string]any)
 	packed, err := pack(spec)
-	if err == nil && len(packed) > maxRecord {
-		delete(spec, "documents")
-		packed, err = pack(spec)
-	}
 	if err != nil {
 		return object.Object{}, err
 	}
 	if len(packed) > maxRecord {
-		return object.Object{}, fmt.Errorf("record of %s: takes %d bytes packed, more than a ConfigMap can hold; split the release", record.Key(), len(packed))
+		return object.Object{}, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the inventory takes %d bytes compressed, and the limit is %d; split the release", len(packed), maxRecord))
 	}
 	k := configMapOf(record.Key())
 	meta := map[string]any{"name": k.Name, "namespace": k.Namespace, "labels": map[string]any{labelManager: api.ManagerApply, labelRecord: labelOf(record.Kind())}}
@@ -85,7 +88,7 @@ func configMap(record object.Object, marks map[string]string, version string) (o
 		meta["resourceVersion"] = version
 	}
 	// What people look for is legible; what counts is in spec.
-	data := map[string]any{}
+	data := map[string]any{"format": format}
 	for name, v := range marks {
 		data[name] = v
 	}
@@ -98,6 +101,24 @@ func configMap(record object.Object, marks map[string]string, version string) (o
 		"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta,
 		"data": data, "binaryData": map[string]any{"spec": base64.StdEncoding.EncodeToString(packed)},
 	})
+}
+
+// draftConfigMap is configMap for a dry run, at the size that the record will
+// have once its objects have UIDs.
+func draftConfigMap(record object.Object) (object.Object, error) {
+	tree := record.Tree()
+	spec, _ := tree["spec"].(map[string]any)
+	inventory, _ := spec["inventory"].([]any)
+	for _, entry := range inventory {
+		if item, ok := entry.(map[string]any); ok && item["uid"] == nil {
+			item["uid"] = string(uuid.NewUUID())
+		}
+	}
+	draft, err := object.FromTree(tree)
+	if err != nil {
+		return draft, err
+	}
+	return configMap(draft, nil, "")
 }
 
 func pack(spec map[string]any) ([]byte, error) {
@@ -118,6 +139,10 @@ func pack(spec map[string]any) ([]byte, error) {
 // lists objects without a UID: those that are there by its applier get theirs.
 func (c *Cluster) record(ctx context.Context, o object.Object) (object.Object, error) {
 	tree := o.Tree()
+	marks, _ := tree["data"].(map[string]any)
+	if v, marked := marks["format"]; marked && v != format {
+		return object.Object{}, fmt.Errorf("read %s: it has format %q, and this version of Writ reads %q; upgrade Writ", o.Key(), v, format)
+	}
 	binary, _ := tree["binaryData"].(map[string]any)
 	text, _ := binary["spec"].(string)
 	spec, err := unpack(text)
@@ -133,7 +158,6 @@ func (c *Cluster) record(ctx context.Context, o object.Object) (object.Object, e
 	delete(meta, "managedFields")
 	delete(meta, "labels")
 	delete(meta, "annotations")
-	marks, _ := tree["data"].(map[string]any)
 	if digest := marks[markIncomplete]; digest != nil {
 		meta["annotations"] = map[string]any{api.AnnotationIncomplete: digest}
 		if err := c.identify(ctx, spec); err != nil {
@@ -180,7 +204,7 @@ func (c *Cluster) identify(ctx context.Context, spec map[string]any) error {
 			return nil
 		}
 		live, err := c.Client.Get(ctx, keyOf(item))
-		if absent(err) {
+		if absent(err) || apierrors.IsForbidden(err) {
 			return nil
 		}
 		if err == nil && diff.Applied(live, api.ManagerApply) != "" {

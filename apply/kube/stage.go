@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/structural"
 )
 
 // work is one transaction, rehearsed or done.
@@ -20,33 +21,41 @@ type work struct {
 	cluster *Cluster
 	ops     []api.Operation
 	results []object.Object
-	// deleted are the objects that the operations delete, namespaces those that
-	// they create, and definitions the ones they write, by the kind defined.
-	deleted     map[object.Key]bool
-	namespaces  map[string]bool
-	definitions map[schema.GroupKind]object.Object
+	// deleted and created are the objects that the operations delete and create.
+	deleted, created map[object.Key]bool
+	// definitions are the CRDs that they write, by the kind defined.
+	definitions map[schema.GroupKind]crdChange
+
+	mu    sync.Mutex // guards kinds
+	kinds []api.Kind
 }
 
 func newWork(c *Cluster, ops []api.Operation) *work {
 	w := &work{
 		cluster: c, ops: ops, results: make([]object.Object, len(ops)),
-		deleted: map[object.Key]bool{}, namespaces: map[string]bool{}, definitions: map[schema.GroupKind]object.Object{},
+		deleted: map[object.Key]bool{}, created: map[object.Key]bool{}, definitions: map[schema.GroupKind]crdChange{},
 	}
 	for _, op := range ops {
 		k := op.Object.Key()
-		switch {
-		case op.Action == api.ActionDelete:
+		switch op.Action {
+		case api.ActionDelete:
 			w.deleted[k] = true
-		case k.Group == "" && k.Kind == api.Namespace.Kind && op.Action == api.ActionCreate:
-			w.namespaces[k.Name] = true
-		case api.Definition.Is(op.Object):
-			if d, err := api.Decode[api.CustomResourceDefinition](op.Object); err == nil {
-				w.definitions[schema.GroupKind{Group: d.Spec.Group, Kind: d.Spec.Names.Kind}] = op.Object
-			}
+			continue
+		case api.ActionCreate:
+			w.created[k] = true
+		}
+		if !api.Definition.Is(op.Object) {
+			continue
+		}
+		if d, err := api.Decode[api.CustomResourceDefinition](op.Object); err == nil {
+			parse := sync.OnceValues(func() (*structural.Definition, []api.Problem) { return structural.ParseDefinition(op.Object.Tree()) })
+			w.definitions[schema.GroupKind{Group: d.Spec.Group, Kind: d.Spec.Names.Kind}] = crdChange{k, d, parse}
 		}
 	}
 	return w
 }
+
+func (w *work) createsNamespace(name string) bool { return w.created[api.Namespace.Key("", name)] }
 
 // The stages in which a transaction is done.
 const (
@@ -57,13 +66,15 @@ const (
 	workStage
 	gateStage
 	deleteStage
+	// Namespaces and CRDs go after their contents.
+	containerStage
 	stages
 )
 
 // base are the kinds that workloads need to start.
 var base = []string{
-	"ClusterRole", "ClusterRoleBinding", "ConfigMap", "IngressClass", "LimitRange", "NetworkPolicy", "PersistentVolume", "PersistentVolumeClaim",
-	"PriorityClass", "ResourceQuota", "Role", "RoleBinding", "RuntimeClass", "Secret", "Service", "ServiceAccount",
+	"ClusterRoleBinding", "ConfigMap", "IngressClass", "LimitRange", "NetworkPolicy", "PersistentVolume", "PersistentVolumeClaim",
+	"PriorityClass", "ResourceQuota", "RoleBinding", "RuntimeClass", "Secret", "Service", "ServiceAccount",
 }
 
 // stage is when operation i has its turn. Both halves of a replacement are done
@@ -73,11 +84,16 @@ func (w *work) stage(i int) int {
 	group := o.Group()
 	switch {
 	case w.ops[i].Action == api.ActionDelete && !w.replaces(i):
+		if api.Definition.Is(o) || api.Namespace.Is(o) {
+			return containerStage
+		}
 		return deleteStage
 	case api.Definition.Is(o):
 		return defineStage
 	case group == "" && o.Kind() == api.Namespace.Kind:
 		return namespaceStage
+	case api.Role.Is(o) || api.ClusterRole.Is(o):
+		return classStage // only a cluster administrator may bind a role that does not exist
 	case api.StorageClass.Is(o):
 		return classStage // a claim gets the default class when it is created
 	case group == "admissionregistration.k8s.io" || group == "apiregistration.k8s.io":

@@ -34,6 +34,7 @@ func TestKube(t *testing.T) {
 }
 
 func runApplyScripts(t *testing.T, target, kubeconfig string) {
+	testServerBehaviours(t, kubeconfig)
 	for _, dir := range []string{"testdata/apply", "testdata/kube"} {
 		testscript.Run(t, scripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target}))
 	}
@@ -146,7 +147,7 @@ func kubernetes(t testing.TB, bin string) string {
 			t.Fatal(err)
 		}
 	}
-	serve(t, dir, filepath.Join(bin, "etcd"), "--data-dir", "etcd", "--log-level", "error",
+	serve(t, dir, filepath.Join(bin, "etcd"), "--data-dir", "etcd", "--logger", "zap", "--log-level", "error",
 		"--listen-client-urls", "http://"+store, "--advertise-client-urls", "http://"+store,
 		"--listen-peer-urls", "http://"+peer, "--initial-advertise-peer-urls", "http://"+peer, "--initial-cluster", "default=http://"+peer)
 	ended := serve(t, dir, filepath.Join(bin, "kube-apiserver"), "--etcd-servers", "http://"+store,

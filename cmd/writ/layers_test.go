@@ -93,11 +93,15 @@ render/rendertest: render render/check render/test lang lang/diag lang/jsonnet/b
 apply/converge: cluster/object cluster/api
 apply/git:
 apply/git/gittest:
-apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission
+apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume
 apply/secret: cluster/object
-apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object
-apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag
+apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership
+apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission
 apply/gitsync: apply apply/converge apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object
+apply/internal/display: cluster/api cluster/diff cluster/object
+apply/internal/protect: cluster/api cluster/object
+apply/internal/record: cluster/api cluster/object
+apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
 nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity
@@ -115,9 +119,10 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube cmd/writ/internal/published cmd/writ/internal/undeclared
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube cmd/writ/internal/published cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api
+cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox
 examples/guestbook/api:
 examples/guestbook/intruder:
@@ -143,8 +148,8 @@ var only = map[string]string{
 	"github.com/robfig/cron/v3":               "cluster/schedule",
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
 	"github.com/vishvananda/netlink":          "nodeagent/network",
-	"k8s.io/client-go/rest":                   "apply/kube",
-	"k8s.io/client-go/tools":                  "apply/kube",
+	"k8s.io/client-go/rest":                   "cluster/client",
+	"k8s.io/client-go/tools":                  "cluster/client",
 	"k8s.io/streaming":                        "nodeagent/stream",
 }
 

@@ -10,10 +10,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// AnnotationReplace, set to "allow" in a document, lets a plan replace the object
-// even if that loses data.
-const AnnotationReplace = "writ.dev/replace"
-
 const fluxPrune = "kustomize.toolkit.fluxcd.io/prune"
 
 // keepMarkers are the annotations by which Writ, Helm, Argo CD and Flux are told
@@ -27,6 +23,15 @@ var keepMarkers = []struct{ name, value string }{
 	{"argocd.argoproj.io/sync-options", "Delete=confirm"},
 	{fluxPrune, "disabled"},
 	{"kustomize.toolkit.fluxcd.io/reconcile", "disabled"},
+}
+
+// KeepAnnotations returns the names of the annotations that can forbid a deletion.
+func KeepAnnotations() []string {
+	var names []string
+	for _, m := range keepMarkers {
+		names = append(names, m.name)
+	}
+	return slices.Compact(names)
 }
 
 // FindKeepMarker returns the annotation that forbids deleting o, as
@@ -51,7 +56,7 @@ func FindKeepMarker(o object.Object) string {
 
 // AllowsReplace reports whether a document consents to its own replacement.
 func AllowsReplace(doc object.Object) bool {
-	return !doc.IsZero() && doc.Meta().Annotations[AnnotationReplace] == "allow"
+	return !doc.IsZero() && doc.Meta().Annotations[api.AnnotationReplace] == "allow"
 }
 
 // stateless lists, by API group, the kinds that their document fully describes.
@@ -78,7 +83,7 @@ var stateless = map[string][]string{
 	"rbac.authorization.k8s.io":    {"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"},
 	"scheduling.k8s.io":            {"PriorityClass"},
 	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
-	api.Group:                      {"Dependency", "Policy", "Source"},
+	api.Group:                      {"Dependency", "Source"},
 }
 
 // DescribeDataLoss says which data is lost if an object is deleted or replaced.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,8 +23,7 @@ type applyOptions struct {
 	on       targetFlags
 	planFile string
 	checksum string
-	deletes  int
-	keep     int
+	deletes  optionalInt
 	output   string
 	yes      bool
 	noWait   bool
@@ -73,12 +73,34 @@ is rendered again, and must come to the same documents.`,
 	f := cmd.Flags()
 	f.StringVar(&o.planFile, "plan", "", "commit exactly this plan, made by 'writ plan --out'")
 	f.StringVar(&o.checksum, "checksum", "", "the checksum that the plan must have")
-	f.IntVar(&o.deletes, "allow-deletes", 0, "how many objects may be deleted (default: not all, and of many not most)")
-	f.IntVar(&o.keep, "keep-revisions", 10, "how many applications the release remembers")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
-	f.BoolVar(&o.noWait, "no-wait", false, "do not wait until all is ready")
-	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
+	o.registerCommitFlags(cmd)
 	return cmd
+}
+
+func (o *applyOptions) registerCommitFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.Var(&o.deletes, "allow-deletes", "maximum number of objects to delete or replace; 0 means none (default: not all or most of a release)")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&o.noWait, "no-wait", false, "do not wait for readiness")
+	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait for readiness")
+}
+
+// optionalInt is a flag that tells an explicit 0 from its absence.
+type optionalInt struct{ value *int }
+
+func (*optionalInt) Type() string { return "int" }
+
+func (o *optionalInt) String() string {
+	if o.value == nil {
+		return ""
+	}
+	return strconv.Itoa(*o.value)
+}
+
+func (o *optionalInt) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	o.value = &n
+	return err
 }
 
 // toApply reads the plan, or makes it. The caller closes work.client if it is set.
@@ -111,12 +133,16 @@ func (a *app) apply(ctx context.Context, work applying, o applyOptions) error {
 	if o.output == "" {
 		work.plan.Print(a.out, a.color)
 	}
+	consent := apply.Consent{MaxDeletes: o.deletes.value, Replace: o.how.replace}
+	if err := work.plan.CheckConsent(consent); err != nil { // before the user is asked in vain
+		return o.src.locate(err)
+	}
 	if work.plan.Asks() && !o.yes {
 		if err := a.confirm("apply this plan to " + work.client.name + "?"); err != nil {
 			return err
 		}
 	}
-	result, err := apply.Apply(ctx, work.client, work.plan, apply.CommitOptions{Bundle: work.bundle, Server: work.client.server, AllowDeletes: o.deletes, KeepRevisions: o.keep})
+	result, err := apply.Apply(ctx, work.client, work.plan, apply.CommitOptions{Bundle: work.bundle, Server: work.client.server, Consent: &consent, KeepRevisions: o.how.keep})
 	if err != nil {
 		return o.src.locate(err)
 	}

@@ -158,7 +158,7 @@ func (a *app) reviewRevisions(ctx context.Context, on targetFlags, namespace str
 		if err != nil {
 			return nil, err
 		}
-		b, err := r.Bundle()
+		b, err := r.LoadBundle(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -16,22 +16,36 @@ import (
 
 // planFlags say how a plan deals with what is there already.
 type planFlags struct {
-	adopt  bool
-	force  []string
-	orphan bool
-	drift  bool
+	adopt   bool
+	force   []string
+	orphan  bool
+	drift   bool
+	replace []string
+	keep    int
 }
 
 func (p *planFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&p.adopt, "adopt", false, "take over objects that exist already, also from other releases")
+	f.BoolVar(&p.adopt, "adopt", false, "take over objects that exist already, and their fields, from kubectl, Helm or another release")
 	f.StringArrayVar(&p.force, "force-field", nil, "set this field although another program has set it, such as .spec.replicas; or all (repeatable)")
+	f.StringArrayVar(&p.replace, "allow-replace", nil, allowReplaceUsage)
+	f.IntVar(&p.keep, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&p.orphan, "orphan", false, "let go of what is no longer in the documents, instead of deleting it")
 	f.BoolVar(&p.drift, "drift", false, "also list the defaults of live objects")
 }
 
+const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data (repeatable)"
+
+func (p planFlags) buildOptions(on *target) apply.Options {
+	return apply.Options{
+		Target: on.kind, ClusterName: on.name, Server: on.server, By: userName(), Adopt: p.adopt, ForceFields: p.force,
+		AllowReplace: p.replace, KeepRevisions: p.keep, Orphan: p.orphan, Defaulted: p.drift,
+	}
+}
+
 func (s *sourceFlags) planOptions(on *target, p planFlags) apply.Options {
-	o := apply.Options{Target: on.kind, ClusterName: on.name, Server: on.server, By: userName(), Source: gitSource(s.dir), Adopt: p.adopt, ForceFields: p.force, Orphan: p.orphan, Defaulted: p.drift}
+	o := p.buildOptions(on)
+	o.Source = gitSource(s.dir)
 	o.Release, o.Namespace = s.release(s.environment())
 	return o
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +22,7 @@ func (a *app) rollbackCmd() *cobra.Command {
 		Long: `Plans the documents of REVISION (default: the one before the present), shows the plan,
 asks, and commits it as one transaction, as 'writ apply' does; what was brought back is a
 new revision. A release does not keep the values of Secrets: those stay as they are now,
-and a Secret that is gone cannot be brought back.`,
+and a Secret that is gone is skipped and named in the plan.`,
 		Example: `  writ rollback shop
   writ rollback shop 41 -n shop --out plan.json`,
 		ValidArgsFunction: a.completeReleases,
@@ -59,11 +58,7 @@ and a Secret that is gone cannot be brought back.`,
 	o.on.registerEnv(cmd)
 	f := cmd.Flags()
 	f.StringVar(&out, "out", "", "write the plan to this file, and apply nothing")
-	f.IntVar(&o.deletes, "allow-deletes", 0, "how many objects may be deleted (default: not all, and of many not most)")
-	f.IntVar(&o.keep, "keep-revisions", 10, "how many applications the release remembers")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
-	f.BoolVar(&o.noWait, "no-wait", false, "do not wait until all is ready")
-	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
+	o.registerCommitFlags(cmd)
 	return cmd
 }
 
@@ -89,13 +84,11 @@ func rollbackPlan(ctx context.Context, c *target, name, namespace string, number
 	if err != nil {
 		return work, err
 	}
-	if work.bundle, err = r.Bundle(); err != nil {
+	if work.bundle, err = r.LoadBundle(ctx); err != nil {
 		return work, err
 	}
-	work.plan, err = apply.Compute(ctx, c, work.bundle, apply.Options{
-		Release: name, Namespace: namespace, By: userName(), Source: r.Spec.Source, Rollback: r.Spec.Revision,
-		Target: c.kind, ClusterName: c.name, Server: c.server,
-		Adopt: how.adopt, ForceFields: how.force, Orphan: how.orphan, Defaulted: how.drift,
-	})
+	o := how.buildOptions(c)
+	o.Release, o.Namespace, o.Source, o.Rollback = name, namespace, r.Spec.Source, r.Spec.Revision
+	work.plan, err = apply.Compute(ctx, c, work.bundle, o)
 	return work, err
 }

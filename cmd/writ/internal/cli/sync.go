@@ -90,7 +90,7 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.StringVar(&o.pgp, "openpgp-keys", "", "a file of armored OpenPGP keys, by one of which the commit must be signed")
 	f.BoolVar(&o.keepRemoved, "orphan", false, "let go of what is no longer in the documents, instead of deleting it")
 	f.BoolVar(&o.spec.Adopt, "adopt", false, "take over objects that exist already")
-	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "more deletions than this wait for approval (default: of all, or most of many)")
+	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "more deletions and replacements than this wait for approval (default: of all, or most of many)")
 	f.BoolVar(&o.approve, "approve-access", false, "what opens access waits for approval")
 	f.BoolVar(&o.reportDrift, "report-drift", false, "report what somebody changed, instead of correcting it")
 	f.BoolVar(&o.print, "dry-run", false, "only print the Source")

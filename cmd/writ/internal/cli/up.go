@@ -13,6 +13,7 @@ type upOptions struct {
 	timeout      time.Duration
 	untilReady   bool
 	deleteClaims bool
+	replace      []string
 	observe      bool
 	network      networkFlags
 	verbose      bool
@@ -51,6 +52,7 @@ work with the running cluster.`,
 	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
 	f.BoolVar(&o.untilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")
 	f.BoolVar(&o.deleteClaims, "delete-claims", false, "with --data: delete claims that the project no longer has, and their data")
+	f.StringArrayVar(&o.replace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.observe, "observe", false, observeUsage)
 	o.network.register(f)
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what server and agent do")

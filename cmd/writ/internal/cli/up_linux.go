@@ -110,7 +110,7 @@ func enterNamespace() (done bool, err error) {
 
 // deploy plans, shows, commits and waits.
 func (a *app) deploy(ctx context.Context, c *client.Client, b *render.Bundle, o upOptions, begin time.Time) error {
-	plan, err := apply.Compute(ctx, c, b, o.src.planOptions(onWrit(c), planFlags{adopt: true, force: []string{"all"}}))
+	plan, err := apply.Compute(ctx, c, b, o.src.planOptions(onWrit(c), planFlags{adopt: true, force: []string{"all"}, replace: o.replace}))
 	if err != nil {
 		return o.src.locate(err)
 	}

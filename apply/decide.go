@@ -1,0 +1,135 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/admission"
+	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// planDocuments plans every document of the bundle.
+func (p *planner) planDocuments(ctx context.Context) error {
+	var errs diag.List
+	for _, d := range p.bundle.Documents {
+		it := &item{origin: d.Origin, doc: d.Object}
+		it.Key, it.Pos = d.Object.Key(), d.Origin.Pos
+		var err error
+		if it.kind, _, err = p.kinds.of(ctx, it.Key); err != nil {
+			return err
+		}
+		if it.live, err = p.live.get(ctx, it.Key); err != nil {
+			return err
+		}
+		if code, message, hint := p.checkDocument(ctx, it); code != "" {
+			errs = append(errs, diag.Diagnostic{Code: code, Pos: it.Pos, Object: it.Key.String(), Message: message, Hint: hint})
+			continue
+		}
+		if err := p.findPrevious(ctx, it); err != nil {
+			return err
+		}
+		if err := p.decideAction(ctx, it); err != nil {
+			return err
+		}
+		p.items = append(p.items, it)
+	}
+	return errs.Err()
+}
+
+// checkDocument returns why a document cannot be part of the release, if it cannot.
+func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
+	holder := p.release.others[it.Key]
+	switch {
+	case it.kind.Kind == "" || it.kind.APIVersion() != it.doc.APIVersion() || p.live.unserved[it.Key]:
+		hint = "add its CustomResourceDefinition to the documents"
+		if served, ok, _ := p.kinds.of(ctx, object.Key{Group: it.Key.Group, Kind: it.Key.Kind}); ok {
+			hint = "write apiVersion: " + served.APIVersion()
+		}
+		return "APPLY001", fmt.Sprintf("kind %s of %s is not served by this cluster", it.Key.Kind, it.doc.APIVersion()), hint
+	case isRecord(it.kind) || record.IsChunk(it.Key):
+		return "APPLY006", "is a record that only applying a release writes", "leave it out of the documents; a plan's file is applied as 'writ plan --out' wrote it"
+	case holder != nil && !p.options.Adopt:
+		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other"
+	case it.live.IsZero():
+	case it.live.Meta().DeletionTimestamp != "":
+		return "APPLY003", "is being deleted", "plan again when it is gone"
+	case !p.release.holds(it.live) && !p.options.Adopt:
+		message, hint = p.describeCollision(it.live)
+		return "APPLY004", message, hint
+	}
+	return "", "", ""
+}
+
+// findPrevious finds the document that was last applied to an object, by this
+// release or by the one that it is adopted from.
+func (p *planner) findPrevious(ctx context.Context, it *item) error {
+	if it.live.IsZero() || p.release.holds(it.live) {
+		it.previous = p.release.previous[it.Key]
+		return nil
+	}
+	it.Why = "exists already; the release takes it over"
+	holder := p.release.others[it.Key]
+	if holder == nil {
+		return nil
+	}
+	err := holder.loadPrevious(ctx, p.client)
+	it.Why, it.From, it.previous = "taken over from release "+holder.name(), holder.name(), holder.previous[it.Key]
+	p.others[holder.object.Key()] = holder
+	return err
+}
+
+// decideAction chooses what to send. The dry run may still turn an update into
+// no change or into a replacement.
+func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
+	if p.options.Rollback > 0 && secret.Is(it.Key) && secret.Blank(it.doc) {
+		if it.doc, err = fillSecret(it.doc, it.live); err != nil {
+			return err
+		}
+		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps the values that it has now: a release does not keep those of Secrets", it.Key))
+	}
+	if it.Object, err = prepareDocument(it.kind, it.doc); err != nil {
+		return err
+	}
+	if it.live.IsZero() {
+		it.Action = Create
+		return nil
+	}
+	if it.Base, err = p.base(it.kind, it.live); err != nil {
+		return err
+	}
+	p.findDrift(it)
+	if unchanged, err := p.isUnchanged(it); unchanged || err != nil {
+		it.Action, it.Object, it.result = Unchanged, object.Object{}, it.live
+		return err
+	}
+	it.Action = Update
+	return p.planTransfer(ctx, it)
+}
+
+// describeCollision explains that a document names an object outside the release.
+func (p *planner) describeCollision(live object.Object) (message, hint string) {
+	if p.options.Target != Kube && admission.IsBuiltInStorageClass(live) {
+		return "has the name of Writ's built-in StorageClass",
+			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
+	}
+	return "exists already, and is not of this release" + madeBy(live), "--adopt takes it over; else give it another name, or delete it"
+}
+
+// madeBy says by whom an object was made, as far as it tells.
+func madeBy(o object.Object) string {
+	owners := diff.OwnersOf(o)
+	var first diff.Owner
+	for _, owner := range owners {
+		if first.Manager == "" || owner.Time.Before(first.Time) {
+			first = owner
+		}
+	}
+	if first.Manager == "" {
+		return ""
+	}
+	return "; " + ownerText(first) + " made it"
+}

@@ -1,0 +1,164 @@
+package apply
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// dryRun has the server merge and validate the plan, and takes what really
+// changes from the result.
+func (p *planner) dryRun(ctx context.Context) error {
+	p.revision = p.release.revision
+	for {
+		t, err := p.buildTransaction()
+		if err != nil || len(t.ops) == 0 {
+			return err
+		}
+		res, err := p.client.Transact(ctx, api.Transaction{Operations: t.ops, DryRun: true})
+		switch {
+		case err == nil:
+			p.revision, p.warnings = res.Revision, append(p.warnings, res.Warnings...)
+			if err := p.checkTransitionRules(true); err != nil {
+				return err
+			}
+			return p.readResults(res.Objects, t.items)
+		case p.planReplacements(err, t.items):
+			if err := checkStorageUnused(ctx, p.client, p.items); err != nil {
+				return err
+			}
+		case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
+			return fmt.Errorf("%w: %w", errMoved, err)
+		default:
+			if rejected := p.checkTransitionRules(false); rejected != nil {
+				return rejected
+			}
+			return refusal(err, t.items)
+		}
+	}
+}
+
+// buildTransaction returns the operations of the dry run. New documents come
+// with a draft of their record, so that size limits, quotas and missing rights
+// are found before anything is applied.
+func (p *planner) buildTransaction() (*transaction, error) {
+	t, draft := new(transaction), new(Plan)
+	for _, it := range p.items {
+		t.addItem(it)
+		draft.Objects = append(draft.Objects, it.ObjectPlan)
+	}
+	if len(t.ops) == 0 || p.bundle.Digest == p.release.spec.Digest {
+		return t, nil
+	}
+	rec, err := p.buildRecord(draft)
+	if err != nil {
+		return nil, err
+	}
+	_, err = t.addRecord(rec, p.options.Target, rand.Text())
+	t.deleteNamespaceLast(p.options.Namespace)
+	return t, err
+}
+
+// readResults takes changes and conflicts from the results of a dry run.
+func (p *planner) readResults(results []object.Object, items []*item) error {
+	if len(results) != len(items) {
+		return fmt.Errorf("plan: the server answered %d operations with %d objects", len(items), len(results))
+	}
+	for i, it := range items {
+		if it.isRecord || it.Action == Delete || isDeletion(items, i) {
+			continue
+		}
+		if it.result = results[i]; it.Action == Create {
+			continue
+		}
+		changes := it.becomes()
+		if len(changes) == 0 && it.Action == Update {
+			p.markUnchanged(it)
+			continue
+		}
+		it.Changes = p.changes(it, changes)
+		if err := p.findConflicts(it); err != nil {
+			return err
+		}
+		if it.Why == "" && it.Action == Update {
+			it.Why = restarts(it)
+		}
+	}
+	return nil
+}
+
+// markUnchanged records that an apply changes no value. It is still sent if it
+// changes which fields the release owns, because that decides what a later one
+// removes. A mere migration of ownership waits for the next change.
+func (p *planner) markUnchanged(it *item) {
+	it.Action = Unchanged
+	adopts := it.Transfer != nil && slices.ContainsFunc(it.Transfer.From, func(manager string) bool { return manager != api.ManagerApply })
+	if adopts {
+		it.Why = cmp.Or(it.Why, "its fields become this release's")
+	}
+	sameFields := diff.Applied(it.live, api.ManagerApply) == diff.Applied(it.result, api.ManagerApply)
+	if it.Why == "" && (sameFields || p.bundle.Digest == p.release.spec.Digest && !p.release.isIncomplete()) {
+		it.Object, it.Transfer = object.Object{}, nil
+	}
+}
+
+// becomes lists what differs between the live object and the result. What is made
+// anew has another UID in each dry run; that goes without saying, also where a Job
+// selects its pods by it.
+func (it *item) becomes() []diff.Change {
+	after := it.result.Tree()
+	was, is := it.live.Meta().UID, it.result.Meta().UID
+	if was != is && was != "" && is != "" {
+		if v, err := object.Unmarshal(bytes.ReplaceAll(it.result.JSON(), []byte(is), []byte(was))); err == nil {
+			after = v.(map[string]any)
+		}
+	}
+	return diff.Compare(it.kind, own(it.kind, it.live.Tree()), own(it.kind, after))
+}
+
+// restarts tells when a change replaces a workload's pods.
+func restarts(it *item) string {
+	if !replacesPods(it.kind) {
+		return ""
+	}
+	for _, c := range it.Changes {
+		if strings.HasPrefix(c.Path, ".spec.template") {
+			return "its pods are replaced"
+		}
+	}
+	return ""
+}
+
+// replacesPods says whether a workload of that kind replaces its pods when their
+// template changes.
+func replacesPods(k api.Kind) bool {
+	return slices.Contains([]string{api.Deployment.Kind, api.DaemonSet.Kind, api.StatefulSet.Kind}, k.Kind) && k.Group == api.Deployment.Group
+}
+
+// isDeletion reports whether operation i is the first half of a replacement.
+func isDeletion(items []*item, i int) bool {
+	return items[i].Action == Replace && i+1 < len(items) && items[i+1] == items[i]
+}
+
+// changes adds source positions, and takes the values of Secrets out.
+func (p *planner) changes(it *item, changes []diff.Change) []FieldChange {
+	out := make([]FieldChange, len(changes))
+	for i, c := range changes {
+		if secret.Is(it.Key) {
+			c.Old, c.New = p.sealer.Value(c.Path, c.Old), p.sealer.Value(c.Path, c.New)
+		}
+		out[i] = FieldChange{Change: c, Pos: it.origin.Field(c.Path)}
+	}
+	return out
+}

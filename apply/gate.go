@@ -1,0 +1,184 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Consent says what a commit may destroy. Every path that changes a cluster
+// passes CheckConsent.
+type Consent struct {
+	// MaxDeletes limits deletions plus replacements. 0 means none and a negative
+	// number any. With nil, a plan may not destroy a whole release, nor more than
+	// ten objects that are more than half of it.
+	MaxDeletes *int
+	// Replace names protected objects that may be replaced, as KIND/NAME or
+	// KIND/NAMESPACE/NAME. KIND is spelled as for kubectl.
+	Replace []string
+}
+
+// manyDeletes is how many deletions need no consent in a release that survives.
+const manyDeletes = 10
+
+// CheckConsent returns an error if the plan destroys more than c allows.
+func (p *Plan) CheckConsent(c Consent) error {
+	if err := p.checkSelectors(c.Replace); err != nil {
+		return err
+	}
+	var errs diag.List
+	for _, o := range p.Objects {
+		if o.Base != nil {
+			errs = append(errs, o.checkProtection(o.Base.Object, c)...)
+		}
+	}
+	if p.ExceedsDeletes(c.MaxDeletes) {
+		verb, n := "deletes", p.Count(Delete)+p.Count(Replace)
+		if p.Count(Replace) > 0 {
+			verb = "deletes or replaces"
+		}
+		errs = append(errs, diag.Diagnostic{
+			Code: "DELETES", Message: fmt.Sprintf("the plan %s %d of the %d objects of release %s/%s; nothing was applied", verb, n, max(n, p.Held), p.Namespace, p.Release),
+			Hint: fmt.Sprintf("if that is meant, apply with --allow-deletes %d", n),
+		})
+	}
+	return errs.Err()
+}
+
+// ExceedsDeletes reports whether the plan is over a limit, which is as
+// Consent.MaxDeletes.
+func (p *Plan) ExceedsDeletes(limit *int) bool {
+	n := p.Count(Delete) + p.Count(Replace)
+	if limit != nil {
+		return *limit >= 0 && n > *limit
+	}
+	return n > 0 && len(p.Keys()) == 0 || n > manyDeletes && 2*n > p.Held
+}
+
+// Guard is CheckConsent with a limit as in CommitOptions.AllowDeletes.
+func (p *Plan) Guard(allowed int) error {
+	return p.CheckConsent(CommitOptions{AllowDeletes: allowed}.mergeConsent())
+}
+
+func (o CommitOptions) mergeConsent() Consent {
+	var c Consent
+	if o.Consent != nil {
+		c = *o.Consent
+	}
+	if c.MaxDeletes == nil && o.AllowDeletes != 0 {
+		c.MaxDeletes = &o.AllowDeletes
+	}
+	return c
+}
+
+// ExplainProtection says why a replacement still needs consent by name, or
+// returns "" if it does not.
+func (o ObjectPlan) ExplainProtection() string {
+	if o.Base == nil {
+		return ""
+	}
+	return o.explainProtection(o.Base.Object)
+}
+
+func (o ObjectPlan) explainProtection(live object.Object) string {
+	if o.Action != Replace || o.ReplaceAllowed {
+		return ""
+	}
+	loss := describeLoss(live, o.Object)
+	if marker := cmp.Or(protect.FindKeepMarker(live), protect.FindKeepMarker(o.Object)); marker != "" {
+		return strings.TrimSuffix("it is marked "+marker+", and "+loss, ", and ")
+	}
+	if protect.AllowsReplace(o.Object) {
+		return ""
+	}
+	return loss
+}
+
+func (o ObjectPlan) checkProtection(live object.Object, c Consent) diag.List {
+	if marker := protect.FindKeepMarker(live); marker != "" && o.Action == Delete {
+		return diag.List{{Code: "DELETES", Object: o.Key.String(), Message: "is marked " + marker + ", but the plan deletes it; nothing was applied", Hint: "plan again"}}
+	}
+	why := o.explainProtection(live)
+	if why == "" || matchSelectors(c.Replace, o.Key) {
+		return nil
+	}
+	return diag.List{{
+		Code: "REPLACE", Pos: o.Pos, Object: o.Key.String(),
+		Message: "would be deleted and recreated: " + why + "; nothing was applied",
+		Notes:   []diag.Note{{Text: o.Why}},
+		Hint:    "undo the change, or accept the loss with " + formatReplaceFlag(o.Key),
+	}}
+}
+
+func formatReplaceFlag(k object.Key) string { return "--allow-replace " + k.Kind + "/" + k.Name }
+
+// describeLoss says which data is lost when live is replaced by doc, or deleted
+// if doc is zero. It returns "" if none is.
+func describeLoss(live, doc object.Object) string {
+	switch {
+	case live.IsZero():
+		return ""
+	case doc.IsZero() || !api.Secret.Is(live) && !api.ConfigMap.Is(live):
+		return protect.DescribeDataLoss(live.Key())
+	}
+	was, is := live.Tree(), doc.Tree()
+	var keys []string
+	for _, field := range []string{"data", "binaryData"} {
+		old, _ := was[field].(map[string]any)
+		next, _ := is[field].(map[string]any)
+		for _, key := range slices.Sorted(maps.Keys(old)) {
+			if _, kept := next[key]; !kept {
+				keys = append(keys, key)
+			}
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	return "the data under " + some(keys) + " is lost"
+}
+
+// checkSelectors rejects selectors that are malformed or name several replacements.
+func (p *Plan) checkSelectors(selectors []string) error {
+	for _, s := range selectors {
+		if parts := strings.Split(s, "/"); len(parts) < 2 || len(parts) > 3 || slices.Contains(parts, "") {
+			return diag.List{{Code: "REPLACE", Message: fmt.Sprintf("invalid --allow-replace %q", s), Hint: "write KIND/NAME or KIND/NAMESPACE/NAME"}}
+		}
+		var matches []string
+		for _, o := range p.Objects {
+			if o.Action == Replace && matchSelectors([]string{s}, o.Key) {
+				matches = append(matches, FormatSelector(o.Key))
+			}
+		}
+		if len(matches) > 1 {
+			return diag.List{{Code: "REPLACE", Message: fmt.Sprintf("--allow-replace %s matches %d objects", s, len(matches)), Hint: "name each of them: " + some(matches)}}
+		}
+	}
+	return nil
+}
+
+// FormatSelector returns the entry of Consent.Replace for exactly one object.
+func FormatSelector(k object.Key) string {
+	return path.Join(schema.GroupKind{Group: k.Group, Kind: k.Kind}.String(), k.Namespace, k.Name)
+}
+
+func matchSelectors(selectors []string, k object.Key) bool {
+	plural, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Kind: k.Kind})
+	known, _ := api.Lookup(k.Group, k.Kind)
+	names := append([]string{strings.ToLower(k.Kind), plural.Resource}, known.ShortNames...)
+	return slices.ContainsFunc(selectors, func(s string) bool {
+		kind, name, _ := strings.Cut(s, "/")
+		return (name == k.Name || name == k.Namespace+"/"+k.Name) && slices.Contains(names, strings.TrimSuffix(strings.ToLower(kind), "."+k.Group))
+	})
+}

@@ -1,0 +1,45 @@
+// Package record names the ConfigMaps that hold the history of releases.
+package record
+
+import (
+	"path"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// The name prefixes. Releases and revisions are ConfigMaps only on Kubernetes;
+// the chunks of a large release's documents are on both targets.
+const (
+	ReleasePrefix  = "writ-release-"
+	RevisionPrefix = "writ-revision-"
+	ChunkPrefix    = "writ-documents-"
+)
+
+// IsChunk reports whether a key is that of a chunk.
+func IsChunk(k object.Key) bool {
+	return k == api.ConfigMap.Key(k.Namespace, k.Name) && strings.HasPrefix(k.Name, ChunkPrefix)
+}
+
+// FindRelease returns the name of the release whose history o is part of, or "".
+func FindRelease(o object.Object) string {
+	name := o.Name()
+	switch {
+	case api.ReleaseKind.Is(o):
+		return name
+	case api.RevisionKind.Is(o):
+		return strings.TrimSuffix(name, path.Ext(name))
+	case !api.ConfigMap.Is(o):
+	case strings.HasPrefix(name, ReleasePrefix):
+		return name[len(ReleasePrefix):]
+	case strings.HasPrefix(name, RevisionPrefix):
+		return strings.TrimSuffix(name[len(RevisionPrefix):], path.Ext(name))
+	case IsChunk(o.Key()):
+		release, _, _ := unstructured.NestedString(o.Tree(), "data", "release")
+		return release
+	}
+	return ""
+}

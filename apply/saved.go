@@ -1,0 +1,65 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+)
+
+// restoreDocument completes an object of a saved plan. The file has no Secret
+// values, and a plan without ServerSideApply has merged objects in place of
+// documents. prove then checks that the result is what the plan shows.
+func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Object) (err error) {
+	merged := !cm.plan.ServerSideApply && cm.plan.Target == Writ && it.Action == Update
+	switch {
+	case !it.Sealed && !merged:
+		return nil
+	case !it.Sealed || cm.plan.Rollback > 0:
+		if doc, err = cm.findRecordedDocument(it.Key); err == nil && it.Sealed {
+			doc, err = fillSecret(doc, it.live)
+		}
+	case cm.options.Bundle == nil:
+		return diag.List{{
+			Code: "SEALED", Object: it.Key.String(),
+			Message: "the plan does not hold the values of Secrets, so it cannot be applied by itself",
+			Hint:    "give the directory it was made from as well",
+		}}
+	case doc.IsZero():
+		return errors.New("apply: the bundle lacks " + it.Key.String())
+	}
+	if err != nil {
+		return err
+	}
+	if it.Object, err = prepareDocument(it.kind, doc); err != nil || !merged {
+		return err
+	}
+	holder := cmp.Or(cm.release.others[it.Key], &cm.release.handover)
+	if err := holder.loadPrevious(ctx, cm.client); err != nil {
+		return err
+	}
+	it.previous = holder.previous[it.Key]
+	return newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{}).planTransfer(ctx, it)
+}
+
+// findRecordedDocument returns a document from the plan's release record.
+func (cm *commit) findRecordedDocument(k object.Key) (object.Object, error) {
+	if cm.recorded == nil && cm.plan.Record != nil && !cm.plan.Record.Object.IsZero() {
+		r, err := api.Decode[api.Release](cm.plan.Record.Object)
+		if err != nil {
+			return object.Object{}, err
+		}
+		if cm.recorded, err = unpack(r.Spec.Documents); err != nil {
+			return object.Object{}, err
+		}
+	}
+	if i := slices.IndexFunc(cm.recorded, func(o object.Object) bool { return o.Key() == k }); i >= 0 {
+		return cm.recorded[i], nil
+	}
+	return object.Object{}, lie(k.String(), "", "the plan changes an object that is not among its documents")
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/kube"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// connectRaw returns a server's URL and an HTTP client with its credentials.
+func connectRaw(t *testing.T, kubeconfig string) (*url.URL, *http.Client) {
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := rest.HTTPClientFor(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return server, c
+}
+
+// interceptor may change a request. It returns the status to answer with, or 0
+// to pass the request on.
+type interceptor func(r *http.Request) int
+
+// connectThrough makes a side reach its server through a proxy.
+func (s *side) connectThrough(intercept interceptor) {
+	proxy := httputil.NewSingleHostReverseProxy(s.server)
+	proxy.Transport = s.raw.Transport
+	var mu sync.Mutex
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		status := intercept(r)
+		mu.Unlock()
+		if status != 0 {
+			w.WriteHeader(status)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	s.t.Cleanup(front.Close)
+	c, err := client.New(client.Config{Server: front.URL})
+	s.must(err)
+	s.client = &kube.Cluster{Client: c}
+}
+
+func (s *side) applyYAML(texts ...string) (*apply.Plan, error) {
+	var docs []object.Object
+	for _, text := range texts {
+		docs = append(docs, parseYAML(s.t, strings.ReplaceAll(text, "$NS", s.options.Namespace)))
+	}
+	plan, err := apply.Compute(s.t.Context(), s.client, render.FromObjects(docs), s.options)
+	if err == nil {
+		_, err = apply.Apply(s.t.Context(), s.client, plan, apply.CommitOptions{AllowDeletes: -1})
+	}
+	return plan, err
+}
+
+func answerIf(condition bool, status int) int {
+	if condition {
+		return status
+	}
+	return 0
+}
+
+// testServerBehaviours runs --target kube against servers that are busy, old or
+// partly unavailable.
+func testServerBehaviours(t *testing.T, kubeconfig string) {
+	seen := map[string]int{}
+	for name, c := range map[string]struct {
+		intercept interceptor
+		empty     apply.Action
+	}{
+		"busy": {func(r *http.Request) int {
+			request := r.Method + r.URL.Path
+			seen[request]++
+			return answerIf(seen[request] == 1 && !strings.HasPrefix(r.URL.Path, "/apis/"), http.StatusTooManyRequests)
+		}, apply.Delete},
+		"not-acceptable": {func(r *http.Request) int {
+			return answerIf(strings.Contains(r.Header.Get("Accept"), "apidiscovery"), http.StatusNotAcceptable)
+		}, apply.Delete},
+		"legacy-paged": {func(r *http.Request) int {
+			r.Header.Set("Accept", "application/json")
+			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=500", "limit=1", 1)
+			return 0
+		}, apply.Delete},
+		"incomplete": {func(r *http.Request) int {
+			r.Header.Set("Accept", "application/json")
+			return answerIf(r.URL.Path == "/apis/policy/v1", http.StatusServiceUnavailable)
+		}, apply.Keep},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSide(t, kubeconfig, apply.Kube, name)
+			s.connectThrough(c.intercept)
+			_, err := s.applyYAML(`{apiVersion: v1, kind: Namespace, metadata: {name: $NS-empty}}`, `{apiVersion: v1, kind: Namespace, metadata: {name: $NS-shared}}`,
+				`{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: $NS-shared}}`)
+			s.must(err)
+			_, err = s.client.Create(t.Context(), parseYAML(t, `{apiVersion: v1, kind: ConfigMap, metadata: {name: theirs, namespace: `+name+`-shared}}`))
+			s.must(err)
+			plan, err := s.applyYAML()
+			s.must(err)
+			got := map[string]apply.Action{}
+			for _, o := range plan.Objects {
+				got[o.Key.Name] = o.Action
+			}
+			if want := (map[string]apply.Action{"a": apply.Delete, name + "-shared": apply.Keep, name + "-empty": c.empty}); !maps.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
+	}
+	t.Run("history-first", func(t *testing.T) { testHistoryComesFirst(newSide(t, kubeconfig, apply.Kube, "history-first")) })
+	t.Run("crd-lists", func(t *testing.T) { testCRDsAreNotListed(newSide(t, kubeconfig, apply.Kube, "crd-lists")) })
+}
+
+// testHistoryComesFirst fails first the write of a revision, then that of an object.
+func testHistoryComesFirst(s *side) {
+	const doc = `{apiVersion: v1, kind: Secret, metadata: {name: a, namespace: $NS}}`
+	for _, refused := range []string{"writ-revision-", `"Secret"`, "nothing"} {
+		s.connectThrough(func(r *http.Request) int {
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			return answerIf(!r.URL.Query().Has("dryRun") && bytes.Contains(body, []byte(refused)), http.StatusForbidden)
+		})
+		_, applyErr := s.applyYAML(doc)
+		history, err := apply.History(s.t.Context(), s.client, s.options.Namespace, "app")
+		s.must(err)
+		applied := refused == "nothing"
+		if objects := s.listObjects(); (applyErr == nil) != applied || (len(history) == 1) != applied || (len(objects) == 1) != applied {
+			s.t.Errorf("refusing %s: %d revisions, %d objects, error %v", refused, len(history), len(objects), applyErr)
+		}
+	}
+}
+
+func testCRDsAreNotListed(s *side) {
+	s.connectThrough(func(r *http.Request) int {
+		return answerIf(strings.HasSuffix(r.URL.Path, "/customresourcedefinitions"), http.StatusTeapot)
+	})
+	for range 2 {
+		_, err := s.applyYAML(generateCRDs("lists.example.com", s.options.Namespace, 2, 1)...)
+		s.must(err)
+	}
+}
