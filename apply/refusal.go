@@ -93,7 +93,7 @@ func (c cause) diagnostic(it *item) diag.Diagnostic {
 	if c.path != "" && !it.Object.IsZero() {
 		d.Pos = it.origin.Field(diff.Keyed(it.kind, it.Object.Tree(), c.path))
 	}
-	if message, hint, ok := strings.Cut(c.message, "; "); ok {
+	if message, hint, ok := strings.Cut(c.message, "; "); ok && strings.Count(message, "(") == strings.Count(message, ")") {
 		d.Message, d.Hint = message, hint
 	}
 	if m := noNamespace.FindStringSubmatch(c.message); m != nil {

@@ -104,7 +104,7 @@ func (t *transfer) migrate(it *item) {
 		doc = t.sent
 	}
 	named, err := listNamedFields(it.kind, doc)
-	if err != nil { // for example a duplicate list key, which an update accepts
+	if err != nil { // for example a field that the CRD no longer has
 		named = ownership.SelectPresent(updated, doc)
 	}
 	t.take = ownership.SelectPresent(named, t.live).Difference(foreign)
@@ -117,7 +117,7 @@ func listNamedFields(k api.Kind, doc map[string]any) (*fieldpath.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree, err := fields.Apply(ownership.Write{Manager: api.ManagerApply}, nil, own(k, doc), true)
+	tree, err := fields.ApplyWithDuplicates(ownership.Write{Manager: api.ManagerApply}, nil, own(k, doc), true)
 	if err != nil {
 		return nil, err
 	}

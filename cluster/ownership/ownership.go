@@ -185,7 +185,7 @@ func (f *Fields) Apply(w Write, live, wanted map[string]any, force bool) (map[st
 	if err != nil {
 		return nil, err
 	}
-	tree := restoreEmptied(v, wanted).(map[string]any)
+	tree := f.restoreSent(f.typ.TypeRef, v, wanted).(map[string]any)
 	m, ok := tree["metadata"].(map[string]any)
 	if !ok {
 		return nil, apierrors.NewBadRequest("metadata must be an object")

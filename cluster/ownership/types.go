@@ -237,6 +237,10 @@ func (r *reader) fields(tree map[string]any) ([]smd.StructField, error) {
 		if err != nil {
 			return nil, err
 		}
+		if name == "claimRef" && t.NamedType != nil {
+			// Kubernetes overrides the atomic ObjectReference here: the binder adds the UID.
+			t.ElementRelationship = new(smd.Separable)
+		}
 		out = append(out, smd.StructField{Name: name, Type: t, Default: prop["default"]})
 	}
 	slices.SortFunc(out, func(a, b smd.StructField) int { return strings.Compare(a.Name, b.Name) })

@@ -110,7 +110,11 @@ func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome
 			return outcome{}, apierrors.NewBadRequest(err.Error())
 		}
 	}
-	merged, err := f.Apply(ownership.Write{Manager: manager, Sub: p.Sub, Now: t.now}, treeOrNil(live), wanted, p.Force)
+	merge := f.Apply
+	if p.manager != "" {
+		merge = f.ApplyWithDuplicates // a transaction accepts what an update does
+	}
+	merged, err := merge(ownership.Write{Manager: manager, Sub: p.Sub, Now: t.now}, treeOrNil(live), wanted, p.Force)
 	if err != nil {
 		return outcome{}, err
 	}
