@@ -88,7 +88,7 @@ func serve(t testing.TB, dir, program string, args ...string) (ended <-chan stru
 		defer timer.Stop()
 		<-done
 		log.Close()
-		if text, err := os.ReadFile(name); err == nil && t.Failed() {
+		if text, err := os.ReadFile(name); err == nil && t.Failed() && len(text) > 0 {
 			t.Logf("%s:\n%s", program, text[max(0, len(text)-4000):])
 		}
 	})
