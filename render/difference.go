@@ -1,6 +1,8 @@
 package render
 
 import (
+	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -94,4 +96,23 @@ func firstDifference(path string, a, b any) (at string, x, y any, differs bool) 
 		return "", nil, nil, false
 	}
 	return path, a, b, !reflect.DeepEqual(a, b)
+}
+
+// FormatValues returns Old and New as JSON, truncated to 60 bytes each.
+func (d Difference) FormatValues() (before, after string) {
+	return truncateJSON(d.Old), truncateJSON(d.New)
+}
+
+func truncateJSON(v any) string {
+	if v == nil {
+		return "(none)"
+	}
+	b, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Sprint(v)
+	}
+	if len(b) > 60 {
+		return string(b[:57]) + "..."
+	}
+	return string(b)
 }

@@ -138,3 +138,54 @@ func ListCachedRevisions(cache string) []CachedRevision {
 	slices.SortFunc(all, func(a, b CachedRevision) int { return b.Used.Compare(a.Used) })
 	return all
 }
+
+// DescribeWorkTree returns "git COMMIT" for dir, with "+changes" if dir has
+// uncommitted changes, or "" outside of a repository.
+func DescribeWorkTree(ctx context.Context, dir string) string {
+	commit, err := runLocal(ctx, dir, nil, "rev-parse", "HEAD")
+	if err != nil {
+		return ""
+	}
+	source := fmt.Sprintf("git %.12s", commit)
+	if changes, err := runLocal(ctx, dir, nil, "status", "--porcelain", "--", "."); err != nil || changes != "" {
+		source += "+changes"
+	}
+	return source
+}
+
+// IsIgnored reports whether Git ignores a file of the working tree.
+func (r Revision) IsIgnored(ctx context.Context, file string) (bool, error) {
+	_, err := runLocal(ctx, r.WorkTree, nil, "check-ignore", "-q", "--", file)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// ListChangedFiles returns the absolute paths in a working tree that are untracked
+// or differ from a revision.
+func ListChangedFiles(ctx context.Context, workTree, revision string) (files []string, err error) {
+	for _, args := range [][]string{{"diff", "--name-only", "-z", "--no-renames", "--end-of-options", revision, "--"}, {"ls-files", "--others", "--exclude-standard", "-z"}} {
+		out, err := runLocal(ctx, workTree, nil, args...)
+		if err != nil {
+			return nil, fmt.Errorf("git %s: %w", args[0], err)
+		}
+		for name := range strings.FieldsFuncSeq(out, func(r rune) bool { return r == 0 }) {
+			files = append(files, filepath.Join(workTree, name))
+		}
+	}
+	return files, nil
+}
+
+// MapPath translates a path in the working tree to the checked-out revision.
+func (r Revision) MapPath(file string) (string, error) {
+	full, err := filepath.Abs(file)
+	if err != nil {
+		return "", err
+	}
+	if real, err := filepath.EvalSymlinks(full); err == nil {
+		full = real // WorkTree has its symlinks resolved
+	}
+	rel, err := filepath.Rel(r.WorkTree, full)
+	return filepath.Join(r.Root, rel), err
+}

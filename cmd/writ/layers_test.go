@@ -80,16 +80,19 @@ cluster/internal/binding: cluster/api cluster/controller cluster/volume
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
 render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object cluster/admission
 render/cache: lang
-render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy
+render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api
 render/docs: lang lang/cue lang/jsonnet lang/diag
 render/lint: render render/check lang lang/cue lang/jsonnet lang/yaml lang/diag
-render/test: render render/check lang lang/diag stdlib cluster/api
+render/locate: lang/diag
+render/test: render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project
 render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object
-render/rendertest: render render/check render/test lang lang/diag lang/jsonnet/bundler
+render/project: lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib
+render/rendertest: render render/check render/test lang lang/diag lang/jsonnet/bundler render/locate render/project
+render/internal/junit:
 apply/converge: cluster/object cluster/api
 apply/git:
 apply/git/gittest:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/test"
 )
 
@@ -105,7 +106,7 @@ func (d *Document) fail(path, text, lines string) {
 		text += "\n" + lines
 	}
 	if at := d.Origin.Field(path); at.IsValid() {
-		text += fmt.Sprintf("\n\t%s: written here", place(d.root, at))
+		text += fmt.Sprintf("\n\t%s: written here", locate.From(d.root)(at))
 	}
 	d.t.Errorf("%s: %s %s", d.Object.Key(), path, text)
 }

@@ -21,18 +21,16 @@ package rendertest
 import (
 	"context"
 	"fmt"
-	"io/fs"
-	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/jsonnet/bundler"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/project"
 )
 
 // updateVariable is the environment variable that makes Golden write.
@@ -50,8 +48,7 @@ type Options struct {
 	// Inputs are given to the program. Images that writ.yaml builds have a
 	// made-up reference, NAME/IMAGE:test, unless an input gives another.
 	Inputs map[string]string
-	// Unchecked leaves out the check that the cluster would accept the
-	// documents. Those of kinds that are not known are never checked.
+	// Unchecked skips validation and the project's policies.
 	Unchecked bool
 }
 
@@ -63,14 +60,14 @@ type Bundle struct {
 }
 
 // Render renders and checks the directory dir, relative to the test's working
-// directory. What is wrong with it ends the test.
+// directory. Any error, including a policy violation, ends the test.
 func Render(t testing.TB, dir string, o Options) *Bundle {
 	t.Helper()
-	s, b, err := renderDir(t.Context(), dir, o)
+	root, b, err := loadProject(t.Context(), dir, o)
 	if err != nil {
-		t.Fatalf("render %s:\n%s", dir, s.explain(err))
+		t.Fatalf("render %s:\n%s", dir, formatError(err, root))
 	}
-	return &Bundle{Bundle: b, t: t, root: s.root}
+	return &Bundle{Bundle: b, t: t, root: root}
 }
 
 // Fails checks that rendering or checking the directory dir fails with a
@@ -81,7 +78,7 @@ func Fails(t testing.TB, dir string, o Options, message string) diag.List {
 	if err != nil {
 		t.Fatalf("rendertest.Fails: %s", err)
 	}
-	s, _, err := renderDir(t.Context(), dir, o)
+	root, _, err := loadProject(t.Context(), dir, o)
 	if err == nil {
 		t.Errorf("%s renders, though it must fail with a message that matches %q", dir, message)
 		return nil
@@ -92,113 +89,41 @@ func Fails(t testing.TB, dir string, o Options, message string) diag.List {
 			return problems
 		}
 	}
-	t.Errorf("%s fails, but no message matches %q:\n%s", dir, message, s.explain(err))
+	t.Errorf("%s fails, but no message matches %q:\n%s", dir, message, formatError(err, root))
 	return problems
 }
 
-// source is a directory to render.
-type source struct {
-	dir, root string
-}
-
-func renderDir(ctx context.Context, dir string, o Options) (source, *render.Bundle, error) {
-	var s source
-	var err error
-	if s.dir, err = filepath.Abs(dir); err != nil {
-		return s, nil, err
+func loadProject(ctx context.Context, dir string, o Options) (root string, b *render.Bundle, err error) {
+	c := project.Config{Path: dir, Check: check.Options{Anywhere: true}, RawErrors: true}
+	c.Entry, c.Select = o.Entry, render.Select{Environments: strings.Fields(o.Env), Units: o.Units, Inputs: o.Inputs}
+	if o.Unchecked {
+		c.Mode = project.SkipChecks
 	}
-	s.root, _ = render.ModuleRoot(s.dir)
-	root, err := os.OpenRoot(s.root)
+	p, err := project.Open(c)
 	if err != nil {
-		return s, nil, err
+		root, _ = filepath.Abs(dir)
+		return root, nil, err
 	}
-	defer root.Close()
-	below, err := filepath.Rel(s.root, s.dir)
+	r, err := p.Load(ctx)
 	if err != nil {
-		return s, nil, err
+		return p.Root, nil, err
 	}
-	below = filepath.ToSlash(below)
-	targets, err := s.targets(root.FS(), below, o)
-	if err != nil {
-		return s, nil, err
-	}
-	var programs []string
-	for _, t := range targets {
-		programs = append(programs, path.Join(below, t.Entry, render.JsonnetMain))
-	}
-	for _, home := range bundler.Homes(programs, func(name string) bool { _, err := root.Stat(name); return err == nil }) {
-		if _, err := bundler.VerifyIn(root.FS(), home); err != nil {
-			return s, nil, err
+	b = r.Environments[0].Bundle
+	if len(r.Environments) > 1 { // Env is "all"
+		var targets []render.Target
+		var bundles []*render.Bundle
+		for _, p := range r.Programs {
+			targets, bundles = append(targets, p.Target), append(bundles, p.Bundle)
 		}
+		b, err = render.Merge(targets, bundles)
 	}
-	bundles, err := render.All(ctx, targets, render.AllOptions{FS: root.FS(), Dir: below})
-	if err != nil {
-		return s, nil, err
-	}
-	b, err := render.Merge(targets, bundles)
-	if err == nil && !o.Unchecked {
-		_, err = check.Bundle(ctx, b, check.Options{Anywhere: true})
-	}
-	return s, b, err
+	return p.Root, b, err
 }
 
-// targets are the programs that the options name.
-func (s source) targets(fsys fs.FS, below string, o Options) ([]render.Target, error) {
-	project, err := render.LoadProjectIn(s.root, s.dir)
-	if err != nil {
-		return nil, err
-	}
-	if o.Entry != "" {
-		project.SetEntry(filepath.ToSlash(o.Entry))
-	}
-	dir, err := fs.Sub(fsys, below)
-	if err != nil {
-		return nil, err
-	}
-	selected := render.Select{Units: o.Units, Inputs: o.Inputs}
-	if o.Env != "" {
-		selected.Environments = []string{o.Env}
-	}
-	targets, err := project.Targets(dir, selected)
-	for _, t := range targets {
-		for _, i := range project.Images {
-			if _, given := t.Offers[i.Input()]; !given {
-				t.Offers[i.Input()] = project.Name + "/" + i.Name + ":test"
-			}
-		}
-	}
-	return targets, err
-}
-
-// explain is what is wrong, with files as go test is to show them.
-func (s source) explain(err error) string {
+func formatError(err error, root string) string {
 	var b strings.Builder
-	l := diag.From(err)
-	for i := range l {
-		l[i].Pos = place(s.root, l[i].Pos)
-		for j := range l[i].Notes {
-			l[i].Notes[j].Pos = place(s.root, l[i].Notes[j].Pos)
-		}
-	}
-	diag.Print(&b, l)
+	diag.Print(&b, locate.Error(err, root))
 	return strings.TrimSuffix(b.String(), "\n")
-}
-
-// place makes a position in the module root one relative to the working
-// directory.
-func place(root string, p diag.Position) diag.Position {
-	full := filepath.Join(root, filepath.FromSlash(p.File))
-	if _, err := os.Stat(full); p.File == "" || err != nil {
-		return p
-	}
-	wd, err := os.Getwd()
-	if err != nil {
-		return p
-	}
-	if rel, err := filepath.Rel(wd, full); err == nil {
-		p.File = filepath.ToSlash(rel)
-	}
-	return p
 }
 
 // Get returns the document of a kind with a name. The test ends when there is
@@ -255,7 +180,7 @@ func (b *Bundle) list(documents []*Document) string {
 			lines = append(lines, fmt.Sprintf("\tand %d more", len(documents)-i))
 			break
 		}
-		lines = append(lines, fmt.Sprintf("\t%s: %s", place(b.root, d.Origin.Pos), d.Object.Key()))
+		lines = append(lines, fmt.Sprintf("\t%s: %s", locate.From(b.root)(d.Origin.Pos), d.Object.Key()))
 	}
 	return strings.Join(lines, "\n")
 }

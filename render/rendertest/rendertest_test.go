@@ -214,3 +214,10 @@ func TestUpdate(t *testing.T) {
 	t.Setenv("WRIT_UPDATE", "")
 	b.Golden(file)
 }
+
+func TestPoliciesAreEnforced(t *testing.T) {
+	const dir = "../project/testdata/shop"
+	rendertest.Fails(t, dir, rendertest.Options{Env: "dev"}, "a team is required")
+	rendertest.Render(t, dir, rendertest.Options{Env: "dev", Unchecked: true}).Count("ConfigMap", 1)
+	rendertest.Render(t, dir, rendertest.Options{Env: "prod"}).Count("ConfigMap", 1)
+}

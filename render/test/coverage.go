@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -103,7 +102,8 @@ func (r *runner) cover(ctx context.Context, report *Report, programs []string) e
 	targets := r.environments(c)
 	skipped := make([]diag.List, len(targets))
 	err := r.each(ctx, len(targets), func(i int) error {
-		if _, err := r.renderTarget(ctx, targets[i].project, targets[i].Target); err != nil {
+		p := targets[i].testProject
+		if _, err := p.opened.Render(ctx, targets[i].Options(nil, p.below, nil)); err != nil {
 			skipped[i] = r.relocate(diag.From(err), targets[i].module.dir)
 		}
 		return nil
@@ -140,7 +140,7 @@ func (r *runner) cover(ctx context.Context, report *Report, programs []string) e
 
 // projectTarget is a program of a project.
 type projectTarget struct {
-	*project
+	*testProject
 	render.Target
 }
 
@@ -152,17 +152,11 @@ func (r *runner) environments(c *Coverage) []projectTarget {
 		if !p.file {
 			continue
 		}
-		dir, err := fs.Sub(p.module.fs, p.below)
+		targets, err := p.listTargets(render.Select{Environments: []string{"all"}})
 		if err != nil {
-			c.Skipped = append(c.Skipped, diag.From(err)...)
+			c.Skipped = append(c.Skipped, r.relocate(diag.From(err), p.module.dir)...)
 			continue
 		}
-		targets, err := p.Targets(dir, render.Select{Environments: []string{"all"}})
-		if err != nil {
-			c.Skipped = append(c.Skipped, r.relocate(diag.From(err), p.dir)...)
-			continue
-		}
-		p.offerImages(targets)
 		for _, t := range targets {
 			all = append(all, projectTarget{p, t})
 		}

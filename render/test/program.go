@@ -1,6 +1,7 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -13,12 +14,14 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/project"
 )
 
-// project is the writ.yaml that a test file is below, or what stands for one.
-type project struct {
+// testProject is the writ.yaml that a test file is below, or what stands for one.
+type testProject struct {
 	*render.Project
+	opened *project.Project
 	dir    string
 	file   bool // there is a writ.yaml
 	module *module
@@ -26,17 +29,22 @@ type project struct {
 }
 
 // projectOf is the project of a directory: that of the nearest writ.yaml.
-func (r *runner) projectOf(dir string) (*project, error) {
+func (r *runner) projectOf(dir string) (*testProject, error) {
 	home, file := render.ProjectRoot(dir)
-	return r.projects.do(home, func() (*project, error) {
-		loaded, err := render.LoadProject(home)
+	return r.projects.do(home, func() (*testProject, error) {
+		root, ok := render.ModuleRoot(home)
+		if !ok && locate.Within(r.top, home) {
+			root = r.top
+		}
+		opened, err := project.Open(project.Config{Path: home, Boundary: root, Mode: project.SkipPolicies, Check: r.Check, RawErrors: true})
 		if err != nil {
 			return nil, diagnosed{r.relocate(diag.From(err), home)}
 		}
-		p := &project{Project: loaded, dir: home, file: file}
-		root, ok := render.ModuleRoot(home)
-		if !ok && within(r.top, home) {
-			root = r.top
+		loaded := opened.File
+		p := &testProject{Project: loaded, opened: opened, dir: home, file: file}
+		opened.Render = func(ctx context.Context, o render.Options) (*render.Bundle, error) {
+			o.FS, o.Evaluators = p.module.fs, p.module.evaluators
+			return r.renderings.do(p.programKey(o), func() (*render.Bundle, error) { return render.Render(ctx, o) })
 		}
 		if r.Adjust != nil {
 			if err := r.Adjust(loaded, root, home); err != nil {
@@ -54,15 +62,9 @@ func (r *runner) projectOf(dir string) (*project, error) {
 // diagnosed is problems that name files for people.
 type diagnosed struct{ diag.List }
 
-// within reports whether dir is top or below it.
-func within(top, dir string) bool {
-	rel, err := filepath.Rel(top, dir)
-	return err == nil && filepath.IsLocal(rel)
-}
-
 // offers is what the project offers to programs and tests in an environment,
 // "" being none. Tests build no images: references to them are made up.
-func (p *project) offers(environment string) map[string]string {
+func (p *testProject) offers(environment string) map[string]string {
 	offers := maps.Clone(p.Inputs)
 	if offers == nil {
 		offers = map[string]string{}
@@ -80,7 +82,7 @@ func (p *project) offers(environment string) map[string]string {
 
 // settings are those of a program that is no unit, in an environment, for which
 // a test gives inputs.
-func (p *project) settings(environment string, inputs map[string]string) lang.Settings {
+func (p *testProject) settings(environment string, inputs map[string]string) lang.Settings {
 	var e render.Environment
 	for _, have := range p.Environments {
 		if have.Name == environment {
@@ -129,35 +131,14 @@ func (c *testCase) targets() ([]render.Target, error) {
 	} else if len(p.Environments) > 0 {
 		return nil, c.problem("TEST002", c.pos, fmt.Sprintf("name one: env: %q", p.Environments[0].Name), "the project has environments")
 	}
-	dir, err := fs.Sub(p.module.fs, p.below)
-	if err != nil {
-		return nil, err
-	}
-	targets, err := p.Targets(dir, s)
-	if err != nil {
-		problems := diag.From(err)
-		for i := range problems {
-			if problems[i].Pos.File == "" {
-				problems[i].Pos = c.pos
-			} else {
-				problems[i].Pos.File = path.Join(p.below, problems[i].Pos.File)
-			}
-		}
-		return nil, problems
-	}
-	p.offerImages(targets)
-	return targets, nil
+	targets, err := p.listTargets(s)
+	return targets, locate.MapDiagnostics(err, func(d *diag.Diagnostic) { d.Pos = cmp.Or(d.Pos, c.pos) })
 }
 
-// offerImages offers made-up references to the project's images.
-func (p *project) offerImages(targets []render.Target) {
-	for _, t := range targets {
-		for _, i := range p.Images {
-			if _, given := t.Offers[i.Input()]; !given {
-				t.Offers[i.Input()] = p.Name + "/" + i.Name + ":test"
-			}
-		}
-	}
+func (p *testProject) listTargets(s render.Select) ([]render.Target, error) {
+	opened := *p.opened
+	opened.Select = s
+	return opened.ListTargets()
 }
 
 // wholeProject stands for all units.
@@ -179,11 +160,7 @@ func (c *testCase) ownUnits() ([]string, error) {
 		}
 		return nil, nil
 	}
-	sub, err := fs.Sub(p.module.fs, p.below)
-	if err != nil {
-		return nil, err
-	}
-	all, err := p.Targets(sub, render.Select{Environments: []string{"all"}})
+	all, err := p.listTargets(render.Select{Environments: []string{"all"}})
 	if err != nil {
 		return nil, err
 	}
@@ -234,58 +211,32 @@ func (c *testCase) alone(entry string) ([]render.Target, error) {
 	return []render.Target{t}, nil
 }
 
-// program identifies a target: equal ones render the same.
-func (p *project) program(t render.Target) string {
+// programKey identifies a target: equal ones render the same.
+func (p *testProject) programKey(t render.Options) string {
 	return strings.Join([]string{
-		p.module.key, path.Join(p.below, t.Entry), t.Namespace, lang.DigestReads(nil, t.Inputs), lang.DigestReads(nil, t.Offers), fmt.Sprint(t.Settings),
+		p.module.key, t.Entry, t.Namespace, lang.DigestReads(nil, t.Inputs), lang.DigestReads(nil, t.Offers), fmt.Sprint(t.Settings),
 	}, "\x00")
 }
 
-// renderTarget evaluates a program, once.
-func (r *runner) renderTarget(ctx context.Context, p *project, t render.Target) (*render.Bundle, error) {
-	return r.renderings.do(p.program(t), func() (*render.Bundle, error) {
-		return render.Render(ctx, t.Options(p.module.fs, p.below, p.module.evaluators))
-	})
-}
-
 // render evaluates programs and checks their documents together, once.
-func (r *runner) render(ctx context.Context, p *project, targets []render.Target) (*render.Bundle, error) {
+func (r *runner) render(ctx context.Context, p *testProject, targets []render.Target) (*render.Bundle, error) {
 	var key []string
 	for _, t := range targets {
-		key = append(key, p.program(t))
+		key = append(key, p.programKey(t.Options(nil, p.below, nil)))
 	}
 	return r.bundles.do(strings.Join(key, "\x01"), func() (*render.Bundle, error) {
-		var bundles []*render.Bundle
-		var problems diag.List
-		for _, t := range targets {
-			b, err := r.renderTarget(ctx, p, t)
-			if err != nil {
-				problems = append(problems, diag.From(err)...)
-			}
-			bundles = append(bundles, b)
-		}
-		if err := problems.Err(); err != nil {
+		opened := *p.opened // tests run concurrently
+		opened.Targets = targets
+		result, err := opened.Load(ctx)
+		if result == nil {
 			return nil, err
 		}
-		o := r.Check
-		for _, entry := range p.Schemas {
-			b, err := r.renderTarget(ctx, p, render.Target{Entry: entry})
-			if err != nil {
-				return nil, err
-			}
-			o.Definitions = append(slices.Clip(o.Definitions), b.Documents...)
-		}
-		b, err := render.Merge(targets, bundles, o.Definitions...)
-		if err != nil {
-			return nil, err
-		}
-		checked, err := check.Bundle(ctx, b, o)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		for _, name := range checked.Unchecked {
+		for _, name := range result.Unchecked {
 			r.unchecked[name] = true
 		}
-		return b, err
+		return result.Environments[0].Bundle, err
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/stdlib"
 )
 
@@ -26,7 +27,7 @@ type runner struct {
 	library fs.FS
 
 	modules     once[*module]
-	projects    once[*project]
+	projects    once[*testProject]
 	renderings  once[*render.Bundle] // of one program
 	bundles     once[*render.Bundle] // checked, of the programs of a test
 	evaluations atomic.Int64
@@ -202,17 +203,7 @@ func (r *runner) show(file string) string {
 // relocate names the files of diagnostics, which are relative to root, for
 // people.
 func (r *runner) relocate(l diag.List, root string) diag.List {
-	out := make(diag.List, len(l))
-	for i, d := range l {
-		d.Pos = r.place(d.Pos, root)
-		notes := make([]diag.Note, len(d.Notes))
-		for j, n := range d.Notes {
-			notes[j] = diag.Note{Pos: r.place(n.Pos, root), Text: n.Text}
-		}
-		d.Notes = notes
-		out[i] = d
-	}
-	return out
+	return diag.From(locate.MapPositions(l, func(p diag.Position) diag.Position { return r.place(p, root) }))
 }
 
 func (r *runner) place(p diag.Position, root string) diag.Position {

@@ -19,7 +19,7 @@ type suite struct {
 	file    string // absolute
 	name    string // as shown
 	entry   string // relative to the module root
-	project *project
+	project *testProject
 
 	cases       []*testCase
 	problems    diag.List

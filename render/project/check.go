@@ -1,0 +1,220 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/why"
+)
+
+// Validate checks a result that was loaded with SkipChecks, including its policies.
+func (r *Result) Validate(ctx context.Context) error {
+	return (&loader{Project: r.Project}).validateResult(ctx, r, Full)
+}
+
+func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error {
+	o := l.Check
+	o.Known, o.Definitions = r.validated, l.crds
+	if mode == Full {
+		modules := policyModules{}
+		defer modules.close()
+		var err error
+		if o.Policies, err = l.loadPolicies(modules); err != nil {
+			return l.Locate(err)
+		}
+	}
+	var warnings []diag.List
+	seen := map[string]bool{}
+	for _, e := range r.Environments {
+		verdict, err := check.Bundle(ctx, e.Bundle, o)
+		if verdict != nil {
+			r.Unchecked = append(r.Unchecked, verdict.Unchecked...)
+		}
+		if err := l.handleError(e.Spec.Name, l.Locate(err)); err != nil {
+			return err
+		}
+		warnings = append(warnings, slices.DeleteFunc(diag.From(l.Locate(verdict.Warnings.Err())), func(w diag.Diagnostic) bool {
+			duplicate := seen[w.Error()] && w.Pos.IsValid()
+			seen[w.Error()] = true
+			return duplicate
+		}))
+		if n := len(verdict.Unchecked); n > 0 {
+			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
+			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s are of kinds that are not known and were not checked: name their CustomResourceDefinitions under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
+		}
+	}
+	for _, w := range warnings {
+		l.warn(w)
+	}
+	return nil
+}
+
+// Report runs the checks of writ check. Unlike Load it continues after errors and
+// returns them as findings. targetOf chooses each environment's target; brief is
+// passed to [check.Report.Explain].
+func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), brief bool) (*check.Report, error) {
+	report, failures := &check.Report{}, &check.Report{}
+	defer func(saved Config) { p.Config = saved }(p.Config)
+	p.ClassifyInputs = true
+	p.OnError = func(environment string, errs diag.List) { failures.Fail(errs, strings.Fields(environment)...) }
+	l, err := p.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	modules := policyModules{}
+	defer modules.close()
+	policies, err := p.loadPolicies(modules)
+	if err != nil {
+		return nil, p.Locate(err)
+	}
+	if err := l.loadCRDs(ctx); err != nil {
+		return nil, err
+	}
+	r, err := l.load(ctx, SkipChecks)
+	if errs, ok := errors.AsType[diag.List](err); ok {
+		report.Fail(errs)
+		return report, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, e := range r.Environments {
+		if target, err := targetOf(e.Spec); err != nil {
+			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
+		} else if len(e.Programs) > 0 {
+			found, err := check.Run(ctx, e.Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: p.crds})
+			if err != nil {
+				return nil, err
+			}
+			report.Add(found)
+		}
+	}
+	if len(report.Findings) > 0 {
+		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, brief) }); err != nil {
+			return nil, err
+		}
+	}
+	report.Relocate(locate.From(p.Root))
+	report.Add(failures)
+	return report, nil
+}
+
+func (p *Project) resolvePaths(names []string) (paths []string) {
+	for _, name := range names {
+		paths = append(paths, filepath.Join(p.Dir, filepath.FromSlash(name)))
+	}
+	return paths
+}
+
+// policyModules holds the open modules that contain policies, by root.
+type policyModules map[string]*Module
+
+func (modules policyModules) close() {
+	for _, m := range modules {
+		m.Close()
+	}
+}
+
+// loadPolicies returns policies that are usable until modules is closed.
+func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
+	var sources []policy.Source
+	for _, name := range append(p.resolvePaths(p.File.Policies), p.Policies...) {
+		file, err := filepath.Abs(name)
+		if err != nil {
+			return nil, err
+		}
+		if info, err := os.Stat(file); err != nil {
+			return nil, diag.List{{Code: "POLICY", Message: "no such policy file: " + name}}
+		} else if info.IsDir() {
+			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "name the policy files in it"}}
+		}
+		root, prefix := p.Root, ""
+		if !locate.Within(root, file) {
+			root, _ = render.ModuleRoot(filepath.Dir(file))
+			prefix = relativePath(p.Root, root)
+		}
+		m := modules[root]
+		if m == nil {
+			if m, err = p.OpenModule(root, p.File.Limits); err != nil {
+				return nil, err
+			}
+			modules[root] = m
+		}
+		sources = append(sources, policy.Source{FS: m.FS, Name: relativePath(root, file), Prefix: prefix, CUE: m.Evaluators[render.CUE]})
+	}
+	if len(sources) == 0 {
+		return p.Check.Policies, nil
+	}
+	return policy.Load(sources)
+}
+
+// relativePath returns file with slashes, relative to base if possible.
+func relativePath(base, file string) string {
+	rel, _ := filepath.Rel(base, file)
+	return filepath.ToSlash(cmp.Or(rel, file))
+}
+
+func (l *loader) loadCRDs(ctx context.Context) error {
+	crds := append([]render.Document{}, l.Check.Definitions...)
+	for _, path := range append(l.resolvePaths(l.File.Schemas), l.CRDs...) {
+		documents, err := l.renderSchemaPath(ctx, path)
+		if err != nil {
+			return err
+		}
+		before := len(crds)
+		for _, d := range documents {
+			if d.Object.Kind() == "CustomResourceDefinition" && d.Object.Group() == "apiextensions.k8s.io" {
+				crds = append(crds, d)
+			}
+		}
+		if len(crds) == before {
+			return diag.List{{Message: "no CustomResourceDefinition in " + path}}
+		}
+	}
+	l.crds = crds
+	return nil
+}
+
+// renderSchemaPath renders path as a project of its own, and records what it read.
+func (l *loader) renderSchemaPath(ctx context.Context, path string) ([]render.Document, error) {
+	if l.Render != nil { // it is bound to this module
+		b, err := l.Render(ctx, render.Target{Entry: relativePath(l.Dir, path)}.Options(l.root.FS(), l.subdir, nil))
+		if err != nil {
+			return nil, l.Locate(err)
+		}
+		return b.Documents, nil
+	}
+	p, err := Open(Config{Path: path, Boundary: l.Boundary, Runtime: l.Runtime})
+	if err != nil {
+		return nil, err
+	}
+	p.File.Images, p.File.Schemas = nil, nil
+	inner, err := p.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer inner.close()
+	r, err := inner.load(ctx, SkipChecks)
+	if err != nil {
+		return nil, err
+	}
+	for _, read := range inner.collectReads(r.Programs) {
+		if p.Root != l.Root && !lang.IsLibrary(read.File) {
+			read.File = relativePath(l.Root, p.Root) + "/" + read.File
+		}
+		l.reads = append(l.reads, read)
+	}
+	return r.Environments[0].Documents, nil
+}

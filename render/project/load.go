@@ -1,0 +1,273 @@
+package project
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/worker"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/cache"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/units"
+	"github.com/writ-dev/writ/render/why"
+	"github.com/writ-dev/writ/stdlib"
+)
+
+// Result is a loaded project.
+type Result struct {
+	Project *Project
+	// Programs has one entry for each unit in each environment.
+	Programs     []why.Rendering
+	Environments []Environment
+	// Unchecked names the documents whose kinds are unknown.
+	Unchecked []string
+
+	validated check.Judgements
+}
+
+// Environment holds the merged documents of one environment. Spec is zero if the
+// project has no environments.
+type Environment struct {
+	*render.Bundle
+	Spec     render.Environment
+	Programs []why.Rendering
+}
+
+// Load opens, renders and checks a project. Errors in the project are a diag.List.
+// If only the checks fail, it returns the result as well.
+func Load(ctx context.Context, c Config) (*Result, error) {
+	p, err := Open(c)
+	if err != nil {
+		return nil, err
+	}
+	return p.Load(ctx)
+}
+
+// Load renders and checks the project with its current Config.
+func (p *Project) Load(ctx context.Context) (*Result, error) {
+	l, err := p.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	return l.load(ctx, p.Mode)
+}
+
+// loader holds the resources of one pass over a project.
+type loader struct {
+	*Project
+	root    *os.Root
+	session *cache.Session // nil without a cache
+	pool    *worker.Pool
+	// reads are those made outside of programs: listings, lock files and CRDs.
+	reads    []lang.Read
+	warnings []diag.List
+	traced   atomic.Bool
+}
+
+func (p *Project) newLoader() (*loader, error) {
+	root, err := os.OpenRoot(p.Root)
+	if err != nil {
+		return nil, fmt.Errorf("open the module root: %w", err)
+	}
+	l := &loader{Project: p, root: root}
+	if p.OpenCache != nil && !p.Prove {
+		if c, err := p.OpenCache(); err == nil {
+			l.session = c.Session(p.Root, root.FS(), stdlib.FS())
+		}
+	}
+	return l, nil
+}
+
+func (l *loader) close() {
+	l.closePool()
+	if l.session != nil {
+		_ = l.session.Close() // a lost entry is only a cache miss
+	}
+	l.root.Close()
+}
+
+func (l *loader) warn(warnings diag.List) {
+	l.warnings = append(l.warnings, warnings)
+	if l.Warn != nil && len(warnings) > 0 {
+		l.Warn(warnings)
+	}
+}
+
+// handleError passes diagnostics to OnError if it is set, and returns other errors.
+func (p *Project) handleError(environment string, err error) error {
+	if list, ok := errors.AsType[diag.List](err); ok && p.OnError != nil {
+		p.OnError(environment, list)
+		return nil
+	}
+	return err
+}
+
+func (l *loader) load(ctx context.Context, mode Mode) (*Result, error) {
+	targets, err := l.listTargets()
+	if err != nil {
+		return nil, err
+	}
+	bundles, validated, err := l.evaluateTargets(ctx, targets)
+	if err != nil {
+		return nil, err
+	}
+	if l.Targets == nil && !slices.Contains(bundles, nil) {
+		selected := l.Select
+		if l.Entry != "" { // other programs may use the project's inputs
+			selected.Units = []string{l.Entry}
+		}
+		if err := l.handleError("", l.locateInDir(render.CheckOffers(l.File, selected, targets, bundles))); err != nil {
+			return nil, err
+		}
+	}
+	if l.crds == nil && (l.Render != nil || len(l.Check.Definitions) > 0 || validated.Strange()) {
+		if err := l.loadCRDs(ctx); err != nil {
+			return nil, err
+		}
+	}
+	r := &Result{Project: l.Project, validated: validated}
+	for i, b := range bundles {
+		if b != nil {
+			r.Programs = append(r.Programs, why.Rendering{Target: targets[i], Bundle: b})
+		}
+	}
+	for i, t := range targets {
+		if mode < SkipMerge && (i == 0 || t.Environment != targets[i-1].Environment) {
+			if err := l.handleError(t.Environment, l.Locate(r.mergeEnvironment(t.Environment))); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if mode < SkipChecks {
+		err = l.validateResult(ctx, r, mode)
+	}
+	return r, err
+}
+
+// evaluateTargets returns a bundle for each target, or nil where OnError was called.
+func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) ([]*render.Bundle, check.Judgements, error) {
+	evaluate := units.Make
+	if l.Workers {
+		if err := l.openPool(len(targets)); err != nil {
+			return nil, nil, err
+		}
+		defer l.closePool()
+		evaluate = units.Elsewhere(l.pool.Do)
+	}
+	r := units.New(l.session, evaluate)
+	r.Traced = l.recordTraces
+	o := render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Render: l.Render, Progress: l.Progress, ClassifyInputs: l.ClassifyInputs, RedactErrors: !l.RawErrors}
+	if o.Render == nil {
+		o.Render = r.Render
+		if err := l.verifyPackages(targets); err != nil {
+			return nil, nil, err
+		}
+	}
+	if l.OnError != nil {
+		o.Failed = func(t render.Target, errs diag.List) { l.OnError(t.Environment, diag.From(l.Locate(errs))) }
+	}
+	if l.Progress != nil {
+		l.Progress(0, len(targets))
+		defer l.Progress(0, 0)
+	}
+	bundles, err := render.All(ctx, targets, o)
+	for _, b := range bundles {
+		l.redactor.Add(b)
+	}
+	if err == nil && l.Prove {
+		err = l.proveReproducible(ctx, targets, bundles)
+	}
+	return bundles, r.Judgements(), l.Locate(err)
+}
+
+func (r *Result) mergeEnvironment(name string) (err error) {
+	e := Environment{Bundle: render.FromObjects(nil)}
+	for _, spec := range r.Project.File.Environments {
+		if spec.Name == name {
+			e.Spec = spec
+		}
+	}
+	var targets []render.Target
+	var bundles []*render.Bundle
+	for _, p := range r.Programs {
+		if p.Target.Environment == name {
+			e.Programs, targets, bundles = append(e.Programs, p), append(targets, p.Target), append(bundles, p.Bundle)
+		}
+	}
+	if len(targets) > 0 {
+		e.Bundle, err = render.Merge(targets, bundles, r.Project.crds...)
+	}
+	r.Environments = append(r.Environments, e)
+	return err
+}
+
+// Encode loads the project and returns encode's output. The output is cached under
+// format, which must identify encode: while no source changes, nothing is loaded.
+// Policies are not enforced.
+func (p *Project) Encode(ctx context.Context, format string, encode func(*Result) ([]byte, error)) ([]byte, error) {
+	l, err := p.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	wd, _ := os.Getwd() // positions in warnings depend on it
+	key, err := json.Marshal([]any{"render", format, p.Root, p.Dir, wd, p.File, p.Selection, p.Mode, p.Check.Target, p.Check.Anywhere, p.CRDs, p.ClassifyInputs, p.RawErrors})
+	if err != nil {
+		return nil, err
+	}
+	start := sync.OnceFunc(l.prestartWorkers)
+	cacheable := l.session != nil && p.OnError == nil && p.Render == nil && p.Check.Definitions == nil && p.Check.Policies == nil
+	if cacheable {
+		l.session.Changed = start
+		entry, _, ok := l.session.Recall(string(key))
+		var warnings []diag.List
+		if header, text, _ := bytes.Cut(entry, []byte{'\n'}); ok && json.Unmarshal(header, &warnings) == nil {
+			for _, w := range warnings {
+				l.warn(w)
+			}
+			return text, nil
+		}
+	}
+	start()
+	p.crds = nil // load them again, to record their reads
+	r, err := l.load(ctx, max(p.Mode, SkipPolicies))
+	if err != nil {
+		return nil, err
+	}
+	text, err := encode(r)
+	if header, e := json.Marshal(l.warnings); err == nil && e == nil && cacheable && !l.traced.Load() {
+		l.session.Remember(string(key), l.collectReads(r.Programs), append(header, '\n'), text)
+	}
+	return text, err
+}
+
+// collectReads lists everything a result depends on, except absent paths below a file.
+func (l *loader) collectReads(all []why.Rendering) []lang.Read {
+	exists := make(map[string]bool, len(all))
+	var reads []lang.Read
+	for _, r := range all {
+		for _, read := range r.Bundle.Reads {
+			if _, twice := exists[read.File]; !twice {
+				exists[read.File] = read.SHA256 != ""
+				reads = append(reads, read)
+			}
+		}
+	}
+	for _, r := range l.reads {
+		if r.SHA256 != "" || !exists[path.Dir(r.File)] {
+			reads = append(reads, r)
+		}
+	}
+	return reads
+}

@@ -1,0 +1,278 @@
+// Package project loads, renders and checks a Writ project. It is the pipeline
+// behind the writ command, Git sync, writ test and package rendertest.
+//
+// Most callers need only [Load]. To read writ.yaml before rendering, call [Open],
+// adjust the project's Config, and call [Project.Load]. The package prints
+// nothing, builds no images and contacts no cluster.
+package project
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/locate"
+)
+
+// Mode selects how much of the pipeline runs. Each mode also skips what the
+// previous one skips.
+type Mode int
+
+// The modes.
+const (
+	Full         Mode = iota // render, validate and enforce policies
+	SkipPolicies             // render and validate
+	SkipChecks               // render only
+	SkipMerge                // leave Result.Environments empty
+)
+
+// Config describes what to load. The zero value loads the working directory in
+// this process and checks it for a Writ cluster.
+type Config struct {
+	// Path is a directory, a file, DIR/... for all programs below DIR, DIR:NAME
+	// for a CUE package, or "-" for standard input.
+	Path string
+	// Boundary, if set, is the highest directory that can be the module root, and
+	// the root when no file marks one.
+	Boundary string
+	Selection
+	Settings
+	Runtime
+	Mode Mode
+	// Check configures validation. The project's CRDs and policies are filled in.
+	Check check.Options
+	// Policies and CRDs are paths to use in addition to those in writ.yaml.
+	Policies, CRDs []string
+	// ClassifyInputs finds out which inputs reach a Secret, with extra evaluations.
+	ClassifyInputs bool
+	// Prove renders again in a different process environment and compares the
+	// results. It requires Workers.
+	Prove bool
+	// RawErrors leaves positions relative to the module root and inputs unredacted.
+	RawErrors bool
+	// OnError, if set, receives the errors of an environment ("" for all of them),
+	// and loading continues with the remaining documents.
+	OnError func(environment string, errs diag.List)
+}
+
+// Selection chooses programs and their inputs.
+type Selection struct {
+	render.Select
+	// DefaultToAll selects every environment when none is named.
+	DefaultToAll bool
+	// Entry replaces the entry in writ.yaml.
+	Entry string
+	// Targets, if set, are rendered instead of the programs in writ.yaml.
+	Targets []render.Target
+	// FallbackNamespace applies when the project sets no namespace.
+	FallbackNamespace string
+	// Images maps image inputs to references. A missing one is PROJECT/IMAGE:test.
+	Images map[string]string
+	// ImageSuffix, such as ":dev", makes Open fill Images with placeholders.
+	ImageSuffix string
+}
+
+// ConfigError reports an invalid Config, in terms of the matching writ flags.
+type ConfigError string
+
+func (e ConfigError) Error() string { return string(e) }
+
+// Project is an opened project. It needs no closing and is not safe for concurrent use.
+type Project struct {
+	Config
+	// File is writ.yaml with Settings applied, or the defaults if there is none.
+	File *render.Project
+	// Dir is the project directory and Root its module root. Both are absolute.
+	Dir, Root string
+
+	subdir   string // Dir relative to Root, with slashes
+	stdin    []byte
+	redactor render.Redactor
+	crds     []render.Document // nil until loaded
+}
+
+// Open finds the project and reads its writ.yaml. It evaluates nothing.
+func Open(c Config) (*Project, error) {
+	p := &Project{Config: c}
+	err := p.resolvePath()
+	if err != nil {
+		return nil, err
+	}
+	marked := false
+	if p.Root, marked = render.ModuleRoot(p.Dir); c.Boundary != "" && (!marked || !locate.Within(c.Boundary, p.Root)) {
+		p.Root = c.Boundary
+	}
+	if p.File, err = render.LoadProjectIn(p.Root, p.Dir); err != nil {
+		return nil, p.locateInDir(err)
+	}
+	if p.Entry != "" {
+		p.File.SetEntry(filepath.ToSlash(p.Entry))
+		if len(c.Units) > 0 && len(p.File.Units) == 0 {
+			return nil, ConfigError("--entry cannot be combined with --unit")
+		}
+	}
+	if c.DefaultToAll && len(c.Environments) == 0 && len(p.File.Environments) > 0 {
+		p.Environments = []string{"all"}
+	}
+	if c.ImageSuffix != "" {
+		p.Images = map[string]string{}
+		for _, i := range p.File.Images {
+			p.Images[i.Input()] = p.File.Name + "/" + i.Name + c.ImageSuffix
+		}
+	}
+	p.Root, err = c.Override(p.File, p.Root, p.Dir)
+	p.subdir = relativePath(p.Root, p.Dir)
+	return p, err
+}
+
+func (p *Project) resolvePath() error {
+	dir, entry, err := SplitPath(p.Path)
+	if p.Path == "-" {
+		dir, entry, err = ".", "stdin.yaml", p.readStdin()
+	}
+	if err != nil {
+		return err
+	}
+	if entry != "" && p.Entry != "" && entry != p.Entry {
+		return ConfigError("--entry needs a directory, not " + p.Path)
+	}
+	p.Entry = cmp.Or(entry, p.Entry)
+	p.Dir, err = filepath.Abs(dir)
+	return err
+}
+
+// SplitPath splits a Config.Path into a directory and an entry, which may be empty.
+func SplitPath(path string) (dir, program string, err error) {
+	if dir, ok := strings.CutSuffix(path, "..."); ok {
+		return filepath.Clean(dir), "...", nil
+	}
+	info, err := os.Stat(path)
+	if name, packageName := lang.SplitEntry(path); err != nil && packageName != "" {
+		return name, ":" + packageName, nil
+	}
+	if err != nil || info.IsDir() {
+		return path, "", nil // a missing directory is reported later
+	}
+	if !info.Mode().IsRegular() { // such as the /dev/fd/63 that shells give for <(command)
+		return "", "", diag.List{{Code: "LANG001", Pos: diag.Position{File: path}, Message: "cannot be read: not a regular file", Hint: "for standard input, write -"}}
+	}
+	return filepath.Dir(path), filepath.Base(path), nil
+}
+
+func (p *Project) readStdin() error {
+	if p.Entry != "" {
+		return ConfigError("--entry needs a directory, not standard input")
+	}
+	if p.Prove {
+		return ConfigError("--prove needs files, not standard input")
+	}
+	data, err := io.ReadAll(io.LimitReader(os.Stdin, lang.MaxFileSize+1))
+	if err != nil {
+		return fmt.Errorf("read standard input: %w", err)
+	}
+	if len(data) > lang.MaxFileSize {
+		return diag.List{{Message: fmt.Sprintf("standard input has more than %d MiB", lang.MaxFileSize>>20), Hint: "write the documents to several files of a directory, and name that"}}
+	}
+	p.stdin, p.OpenCache = data, nil
+	return nil
+}
+
+// Environment returns the selected environment. It fails unless there is exactly one.
+func (p *Project) Environment() (render.Environment, error) {
+	selected, err := p.File.Selected(p.Environments)
+	if err != nil {
+		return render.Environment{}, p.locateInDir(err)
+	}
+	if len(selected) != 1 {
+		return render.Environment{}, ConfigError(fmt.Sprintf("want one environment, not %d: name it with --env", len(selected)))
+	}
+	return selected[0], nil
+}
+
+// Release names the release of an environment. Each environment has its own, so that none
+// prunes the objects of another.
+func (p *Project) Release(e render.Environment) (name, namespace string) {
+	name, namespace = p.File.Name, cmp.Or(e.Namespace, p.File.Namespace, p.FallbackNamespace, "default")
+	if e.Name != "" {
+		name += "-" + e.Name
+	}
+	return name, namespace
+}
+
+// Locate makes the positions in an error about rendered documents relative to the
+// working directory, and redacts secret inputs. A nil Project returns err unchanged.
+func (p *Project) Locate(err error) error {
+	if p == nil || p.RawErrors {
+		return err
+	}
+	return locate.Error(locate.MapDiagnostics(err, p.redactor.Redact), p.Root)
+}
+
+// locateInDir is Locate for errors in writ.yaml, whose positions are relative to Dir.
+func (p *Project) locateInDir(err error) error {
+	if !p.RawErrors {
+		return locate.Error(err, p.Dir)
+	}
+	return locate.MapPositions(err, func(pos diag.Position) diag.Position {
+		if pos.IsValid() {
+			pos.File = path.Join(p.subdir, pos.File)
+		}
+		return pos
+	})
+}
+
+// Settings override writ.yaml. Paths are relative to the working directory.
+type Settings struct {
+	Search   []string      // Jsonnet import directories
+	ModCache string        // the CUE module cache
+	Limits   render.Limits // zero fields keep the project's limits
+}
+
+// Override applies the settings to the project file of dir. It returns the module
+// root, which is widened to a search directory that contains it.
+func (s Settings) Override(file *render.Project, root, dir string) (_ string, err error) {
+	for _, d := range s.Search {
+		if abs, err := filepath.Abs(d); err == nil && locate.Within(abs, root) {
+			root = abs
+		}
+	}
+	for _, d := range s.Search {
+		if d, err = resolveSetting("-J", d, root, dir); err != nil {
+			return "", err
+		}
+		file.Search = append(file.Search, d)
+	}
+	if s.ModCache != "" {
+		file.Modules, err = resolveSetting("--modcache", s.ModCache, root, dir)
+	}
+	l := &file.Limits
+	l.Time, l.Memory, l.Stack = cmp.Or(s.Limits.Time, l.Time), cmp.Or(s.Limits.Memory, l.Memory), cmp.Or(s.Limits.Stack, l.Stack)
+	return root, err
+}
+
+// resolveSetting makes dir, which must be in root, relative to base.
+func resolveSetting(flag, dir, root, base string) (string, error) {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	if info, err := os.Stat(abs); err != nil || !info.IsDir() {
+		return "", ConfigError(fmt.Sprintf("%s %s: no such directory", flag, dir))
+	}
+	if !locate.Within(root, abs) {
+		return "", diag.List{{
+			Code: "LANG002", Message: fmt.Sprintf("%s %s is outside of the module root %s", flag, dir, root),
+			Hint: "give -J a directory above both, or put a jsonnetfile.json, cue.mod/module.cue or writ.yaml into it: that is the module root then",
+		}}
+	}
+	below, err := filepath.Rel(base, abs)
+	return filepath.ToSlash(below), err
+}

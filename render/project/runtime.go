@@ -1,0 +1,229 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/lang/worker"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/cache"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/units"
+	"github.com/writ-dev/writ/render/why"
+	"github.com/writ-dev/writ/stdlib"
+)
+
+// Runtime controls where programs are evaluated and who is notified. All fields
+// are optional.
+type Runtime struct {
+	// Workers evaluates in child processes of this executable, which must call
+	// ServeWorker. Limits and Trace need it.
+	Workers bool
+	// Background, if set, lets workers exit asynchronously. The caller waits for it.
+	Background *sync.WaitGroup
+	// OpenCache opens the evaluation cache. If it fails, nothing is cached.
+	OpenCache func() (*cache.Cache, error)
+	// Render replaces the evaluation of one program, and package verification.
+	Render func(context.Context, render.Options) (*render.Bundle, error)
+	// Progress counts evaluated programs. The last call has a total of 0.
+	Progress func(done, total int)
+	// Trace receives std.trace output, possibly concurrently.
+	Trace func([]lang.Trace)
+	Warn  func(diag.List)
+}
+
+// ServeWorker runs a worker process. Call it when the first argument is [worker.Argument].
+func ServeWorker(ctx context.Context) error {
+	front := render.Reusing()
+	s := worker.Service{Evaluators: map[string]lang.Evaluator{}, Library: stdlib.FS(), Tasks: map[string]worker.Task{units.Task: units.Serve(front)}}
+	for l, e := range front {
+		s.Evaluators[string(l)] = e
+	}
+	return worker.Main(ctx, os.Stdin, os.Stdout, s)
+}
+
+func newWorkerOptions(root string, l render.Limits) worker.Options {
+	return worker.Options{Root: root, Timeout: l.Time, Memory: l.Memory, Stack: l.Stack}
+}
+
+func (r Runtime) forwardTraces(root string, traces []lang.Trace) {
+	if r.Trace == nil {
+		return
+	}
+	move, traces := locate.From(root), slices.Clone(traces)
+	for i := range traces {
+		traces[i].Pos = move(traces[i].Pos)
+	}
+	r.Trace(traces)
+}
+
+func (l *loader) recordTraces(traces []lang.Trace) {
+	l.traced.CompareAndSwap(false, len(traces) > 0)
+	l.forwardTraces(l.Root, traces)
+}
+
+func (l *loader) openPool(programs int) (err error) {
+	if l.pool == nil {
+		o := newWorkerOptions(l.Root, l.File.Limits)
+		o.Traced, o.Still, o.Size = l.recordTraces, true, min(runtime.GOMAXPROCS(0), programs)
+		l.pool, err = worker.NewPool(o)
+	}
+	return err
+}
+
+// prestartWorkers overlaps process startup with listing the programs.
+func (l *loader) prestartWorkers() {
+	programs := 1
+	if selected, _ := l.File.Selected(l.Environments); len(l.File.Units) > 0 || len(selected) > 1 {
+		programs = runtime.GOMAXPROCS(0)
+	}
+	if l.Workers && l.openPool(programs) == nil {
+		l.pool.Start()
+	}
+}
+
+func (l *loader) closePool() {
+	if l.pool != nil && l.Background != nil {
+		l.Background.Go(l.pool.Close)
+	} else if l.pool != nil {
+		l.pool.Close()
+	}
+	l.pool = nil
+}
+
+// Module is an open module root with evaluators for its programs.
+type Module struct {
+	FS         fs.FS
+	Evaluators map[render.Language]lang.Evaluator
+	Close      func()
+}
+
+// OpenModule opens a module root and verifies its vendored packages.
+func (r Runtime) OpenModule(root string, limits render.Limits) (*Module, error) {
+	return r.openModule(newWorkerOptions(root, limits), ".")
+}
+
+func (r Runtime) openModule(o worker.Options, packageHomes ...string) (*Module, error) {
+	root, err := os.OpenRoot(o.Root)
+	if err != nil {
+		return nil, fmt.Errorf("open the module root: %w", err)
+	}
+	m := &Module{FS: root.FS(), Evaluators: render.FrontEnds(), Close: func() { root.Close() }}
+	for _, home := range packageHomes {
+		if _, err := bundler.VerifyIn(m.FS, home); err != nil {
+			m.Close()
+			return nil, locate.Error(err, o.Root)
+		}
+	}
+	if !r.Workers {
+		return m, nil
+	}
+	o.Traced = func(traces []lang.Trace) { r.forwardTraces(o.Root, traces) }
+	pool, err := worker.NewPool(o)
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	for name := range m.Evaluators {
+		m.Evaluators[name] = pool.Evaluator(string(name))
+	}
+	m.Close = func() { pool.Close(); root.Close() }
+	return m, nil
+}
+
+// Explain calls ask with an Asker for the project's programs, and locates its error.
+func (p *Project) Explain(ask func(why.Asker) error) error {
+	m, err := Runtime{Workers: p.Workers}.OpenModule(p.Root, p.File.Limits)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	return p.Locate(ask(why.Asker{FS: m.FS, Dir: p.subdir, Project: p.File, Select: render.Select{Inputs: p.Inputs, Code: p.Code}, Evaluators: m.Evaluators}))
+}
+
+// Value evaluates the one selected program and returns the value at a field path.
+func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
+	l, err := p.newLoader()
+	if err != nil {
+		return lang.Value{}, err
+	}
+	defer l.close()
+	targets, err := l.listTargets()
+	if err != nil {
+		return lang.Value{}, err
+	}
+	if len(targets) != 1 {
+		return lang.Value{}, ConfigError(fmt.Sprintf("want one program, not %d: name it with --unit, and --env", len(targets)))
+	}
+	m, err := p.openModule(newWorkerOptions(p.Root, p.File.Limits), l.findPackageHomes(targets)...)
+	if err != nil {
+		return lang.Value{}, err
+	}
+	defer m.Close()
+	o := targets[0].Options(m.FS, p.subdir, m.Evaluators)
+	v, err := render.Evaluate(ctx, o)
+	if err == nil {
+		part, missing := v.Pick(path)
+		language, _ := render.Detect(o.FS, o.Entry) // cannot fail after evaluation
+		if missing == nil || language != render.CUE || !strings.Contains(path, "#") {
+			return part, missing
+		}
+	}
+	v, err = render.Part(ctx, o, path, err)
+	return v, p.Locate(err)
+}
+
+// proveReproducible renders the targets again with another directory, time zone,
+// locale and CPU count, and compares. The second module holds only the files that
+// the first pass recorded, which exposes unrecorded reads.
+func (l *loader) proveReproducible(ctx context.Context, targets []render.Target, bundles []*render.Bundle) error {
+	if !l.Workers {
+		return ConfigError("Prove requires Workers")
+	}
+	dir, err := os.MkdirTemp("", "writ-prove-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	var reads []lang.Read
+	for _, b := range bundles {
+		reads = append(reads, b.Reads...)
+	}
+	o := newWorkerOptions(filepath.Join(dir, "another", "place"), l.File.Limits)
+	o.Fresh, o.Dir = true, dir
+	o.Env = []string{"TZ=Pacific/Kiritimati", "LANG=tr_TR.UTF-8", "LC_ALL=tr_TR.UTF-8", "HOME=/nonexistent", "USER=nobody", "GOMAXPROCS=1", "GOGC=20", "CUE_EXPERIMENT=", "JSONNET_PATH=/nonexistent"}
+	if err := lang.Extract(l.root.FS(), reads, o.Root); err != nil {
+		return fmt.Errorf("copy the module: %w", err)
+	}
+	m, err := Runtime{Workers: true}.openModule(o)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	again, err := render.All(ctx, targets, render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
+	if err != nil {
+		return fmt.Errorf("evaluate again: %w", err)
+	}
+	var problems diag.List
+	for i, t := range targets {
+		differences := render.Compare(bundles[i], again[i])
+		for _, d := range differences {
+			first, second := d.FormatValues()
+			problems = append(problems, diag.Diagnostic{Code: "PROVE", Pos: d.OldPos, Object: d.Key.String(), Path: d.Path, Message: fmt.Sprintf("is not reproducible: got %s, then %s", first, second)})
+		}
+		if len(differences) == 0 && !slices.Equal(bundles[i].Reads, again[i].Reads) {
+			problems = append(problems, diag.Diagnostic{Code: "PROVE", Pos: diag.Position{File: t.Entry}, Message: "is not reproducible: the second evaluation read different files"})
+		}
+	}
+	return problems.Err()
+}

@@ -1,0 +1,158 @@
+package project
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/locate"
+)
+
+// ListTargets lists the selected programs without evaluating them.
+func (p *Project) ListTargets() ([]render.Target, error) {
+	root, err := os.OpenRoot(p.Root)
+	if err != nil {
+		return nil, fmt.Errorf("open the module root: %w", err)
+	}
+	defer root.Close()
+	return (&loader{Project: p, root: root}).listTargets()
+}
+
+func (l *loader) listTargets() ([]render.Target, error) {
+	if l.Targets != nil {
+		return l.Targets, nil
+	}
+	dir, err := fs.Sub(l.root.FS(), l.subdir)
+	if err != nil {
+		return nil, err
+	}
+	targets, err := l.File.Targets(recordingFS{dir, l.subdir, &l.reads}, l.Select)
+	if err != nil {
+		hint := l.suggestParentProject()
+		return nil, l.locateInDir(locate.MapDiagnostics(err, func(d *diag.Diagnostic) { d.Hint = cmp.Or(hint, d.Hint) }))
+	}
+	for i, t := range targets {
+		targets[i].Text, targets[i].FallbackNamespace = l.stdin, l.FallbackNamespace
+		maps.Copy(t.Offers, l.Images)
+		for _, image := range l.File.Images {
+			if _, ok := t.Offers[image.Input()]; !ok && l.Inputs[image.Input()] == "" {
+				t.Offers[image.Input()] = l.File.Name + "/" + image.Name + ":test"
+			}
+		}
+	}
+	return targets, nil
+}
+
+// suggestParentProject returns a hint if only a parent directory has environments.
+func (p *Project) suggestParentProject() string {
+	if len(p.Environments) == 0 || len(p.File.Environments) > 0 || slices.Contains(p.Environments, "all") {
+		return ""
+	}
+	dir, _ := render.ProjectRoot(p.Dir)
+	parent, err := render.LoadProject(dir)
+	if err != nil || dir == p.Dir || len(parent.Environments) == 0 {
+		return ""
+	}
+	file := locate.From(dir)(diag.Position{File: render.ProjectFile}).File
+	below, _ := filepath.Rel(dir, p.Dir) // dir is a parent
+	here := filepath.ToSlash(below)
+	targets, _ := parent.Targets(os.DirFS(dir), render.Select{Environments: []string{"all"}})
+	for _, t := range targets {
+		if t.Unit != "" && (t.Entry == here || path.Dir(t.Entry) == here) {
+			return fmt.Sprintf("%s has environments; give its directory instead, and this unit: %s --unit %s", file, filepath.Dir(file), t.Unit)
+		}
+	}
+	return fmt.Sprintf("%s has environments; add this directory to its units, and give its directory instead", file)
+}
+
+// recordingFS is a subdirectory of a module that records its listings for the cache.
+type recordingFS struct {
+	fs.FS
+	below string
+	reads *[]lang.Read
+}
+
+func (l recordingFS) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := lang.ReadDir(l.FS, name)
+	*l.reads = append(*l.reads, lang.Listing(path.Join(l.below, name), entries, err))
+	return entries, err
+}
+
+// Stat records symlinks, whose targets decide whether they are programs.
+func (l recordingFS) Stat(name string) (fs.FileInfo, error) {
+	info, err := fs.Stat(l.FS, name)
+	if at, linkErr := fs.Lstat(l.FS, name); linkErr == nil && at.Mode()&fs.ModeSymlink != 0 {
+		r := lang.Read{File: name}
+		if err == nil && info.IsDir() {
+			r.File += "/"
+		}
+		r.SHA256 = r.Again(l.FS, nil)
+		r.File = strings.TrimPrefix(l.below+"/"+r.File, "./")
+		*l.reads = append(*l.reads, r)
+	}
+	return info, err
+}
+
+// verifyPackages checks the vendored Jsonnet packages that targets can import
+// against their lock files.
+func (l *loader) verifyPackages(targets []render.Target) error {
+	var warnings diag.List
+	for _, home := range l.findPackageHomes(targets) {
+		v, err := l.verifyHome(home)
+		if err != nil {
+			return l.Locate(err)
+		}
+		l.reads, warnings = append(l.reads, v.Reads...), append(warnings, v.Warnings...)
+	}
+	l.warn(diag.From(l.Locate(warnings.Err())))
+	return nil
+}
+
+func (l *loader) findPackageHomes(targets []render.Target) []string {
+	var programs []string
+	for _, t := range targets {
+		programs = append(programs, path.Join(l.subdir, t.Entry, render.JsonnetMain))
+	}
+	return bundler.Homes(programs, func(name string) bool {
+		if l.session == nil || !l.session.Absent(name) {
+			if _, err := l.root.Stat(name); err == nil {
+				return true
+			}
+		}
+		l.reads = append(l.reads, lang.Read{File: name})
+		return false
+	})
+}
+
+func (l *loader) verifyHome(home string) (v bundler.Verified, err error) {
+	file := path.Join(home, bundler.FileName)
+	if _, err := l.root.Stat(file); errors.Is(err, os.ErrNotExist) {
+		return bundler.Verified{Reads: []lang.Read{{File: file}}}, nil
+	}
+	key := "packages of jsonnet-bundler in " + home
+	if l.session != nil {
+		if b, reads, ok := l.session.Recall(key); ok && json.Unmarshal(b, &v.Warnings) == nil {
+			v.Reads = reads
+			return v, nil
+		}
+	}
+	if v, err = bundler.VerifyIn(l.root.FS(), home); err != nil {
+		return v, err
+	}
+	if b, err := json.Marshal(v.Warnings); err == nil && l.session != nil {
+		l.session.Remember(key, v.Reads, b)
+	}
+	return v, nil
+}
