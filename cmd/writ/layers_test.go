@@ -17,8 +17,10 @@ const layers = `
 lang/diag:
 lang: lang/diag
 lang/cue: lang lang/diag
-lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml
+lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/tracer
 lang/jsonnet/bundler: lang lang/diag
+lang/jsonnet/internal/syntax: lang/diag
+lang/jsonnet/internal/tracer: lang lang/diag lang/jsonnet/internal/syntax
 lang/yaml: lang lang/diag
 lang/worker: lang lang/diag
 lang/langtest: lang lang/diag

@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // blame says which field of the result fails with err, and who wrote it. Jsonnet
@@ -22,7 +23,9 @@ func (e *evaluation) blame(d *diag.Diagnostic, err error) {
 	}
 	way := printed(err)
 	if d.Code == missingCode {
-		e.instead(d, way)
+		if missing, fields := e.describeProgram().FindMissingField(way); len(fields) > 0 && strings.HasSuffix(d.Message, ": "+missing) {
+			d.Hint = "use one of " + lang.Instead(fields, missing)
+		}
 	}
 	fields := e.resolver.way(e.node, way)
 	d.Path = lang.JoinPath(way)
@@ -36,37 +39,13 @@ func (e *evaluation) blame(d *diag.Diagnostic, err error) {
 	d.Pos = diag.Position{File: e.entry}
 	for _, members := range fields {
 		if len(members) > 0 && own(members[0]) {
-			d.Pos = position(&members[0])
+			d.Pos = syntax.Position(&members[0])
 		}
-	}
-}
-
-// maxInsteadSteps bounds the evaluation that finds which fields there are.
-const maxInsteadSteps = 1_000_000
-
-// instead says which fields there are where the program looked for one that is not,
-// while it printed the part at way.
-func (e *evaluation) instead(d *diag.Diagnostic, way []lang.Element) {
-	t := newTracer(e)
-	t.steps = maxTraceSteps - maxInsteadSteps
-	_, err := t.guarded(func() (traced, error) {
-		v, err := t.program(e.node, e.entry)
-		if err == nil {
-			v, err = t.walk(v, way, nil)
-		}
-		if err == nil {
-			_, err = t.data(v.value, 0)
-		}
-		return v, err
-	})
-	var at traceError
-	if errors.As(err, &at) && len(at.fields) > 0 && strings.HasSuffix(d.Message, ": "+at.missing) {
-		d.Hint = "use one of " + lang.Instead(at.fields, at.missing)
 	}
 }
 
 func own(l ast.LocationRange) bool {
-	p := position(&l)
+	p := syntax.Position(&l)
 	return p.IsValid() && !lang.IsLibrary(p.File)
 }
 
@@ -128,7 +107,7 @@ func callers(d *diag.Diagnostic, way []lang.Element, fields [][]ast.LocationRang
 		if len(members) == 0 || slices.ContainsFunc(members, holds) || !own(members[0]) {
 			continue
 		}
-		at = position(&members[0])
+		at = syntax.Position(&members[0])
 		known := slices.ContainsFunc(d.Notes, func(n diag.Note) bool { return n.Pos.File == at.File && n.Pos.Line == at.Line })
 		if !known && len(d.Notes)+len(notes) < maxTrace {
 			notes = append(notes, diag.Note{Pos: at, Text: "for " + lang.JoinPath(way[:i+1])})

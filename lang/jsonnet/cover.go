@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // meterFile is the file that a meter's imports come from. No file of a program
@@ -135,7 +136,7 @@ func (m *meter) walk(slot *ast.Node) {
 		m.walk(&n.Left)
 		m.walk(&n.Right)
 		if kind := operands[n.Op]; kind != "" && n.Loc().IsSet() {
-			m.watch(kind, &n.Right, place(n.Right))
+			m.watch(kind, &n.Right, syntax.Locate(n.Right))
 		}
 	case *ast.Conditional:
 		m.conditional(n)
@@ -173,7 +174,7 @@ func (m *meter) function(n *ast.Function) {
 		}
 	}
 	m.walk(&n.Body)
-	m.watch(lang.PointFunction, &n.Body, place(n.Body))
+	m.watch(lang.PointFunction, &n.Body, syntax.Locate(n.Body))
 }
 
 // conditional watches the branches of an "if". Conditionals without a place
@@ -185,8 +186,8 @@ func (m *meter) conditional(n *ast.Conditional) {
 	if !n.Loc().IsSet() {
 		return
 	}
-	m.watch(lang.PointThen, &n.BranchTrue, place(n.BranchTrue))
-	otherwise := place(n.BranchFalse)
+	m.watch(lang.PointThen, &n.BranchTrue, syntax.Locate(n.BranchTrue))
+	otherwise := syntax.Locate(n.BranchFalse)
 	if !otherwise.IsSet() {
 		// There is no "else"; the "if" stands for it.
 		otherwise = *n.Loc()
@@ -260,28 +261,6 @@ func (m *meter) comprehension(n *ast.Apply, object bool) {
 			return
 		}
 		m.walk(body)
-		m.watch(lang.PointBody, body, place(*body))
+		m.watch(lang.PointBody, body, syntax.Locate(*body))
 	}
-}
-
-// place is where an expression is written. What a construct was rewritten to
-// has no place of its own, but a part of it does.
-func place(n ast.Node) ast.LocationRange {
-	for range 10 {
-		if n == nil || n.Loc().IsSet() {
-			break
-		}
-		switch x := n.(type) {
-		case *ast.Conditional:
-			n = x.BranchTrue
-		case *ast.Local:
-			n = x.Body
-		default:
-			return *n.Loc()
-		}
-	}
-	if n == nil {
-		return ast.LocationRange{}
-	}
-	return *n.Loc()
 }

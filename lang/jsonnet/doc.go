@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // maxDocDepth bounds objects in objects.
@@ -58,7 +59,7 @@ func Document(file string, data []byte) (page lang.Page, err error) {
 		return page, nil
 	}
 	if f, ok := value.(*ast.Function); ok {
-		page.Symbols = []lang.Symbol{{Name: path.Base(file), Kind: lang.SymbolFunction, Pos: position(f.Loc()), Parameters: d.parameters(f, lang.SymbolField)}}
+		page.Symbols = []lang.Symbol{{Name: path.Base(file), Kind: lang.SymbolFunction, Pos: syntax.Position(f.Loc()), Parameters: d.parameters(f, lang.SymbolField)}}
 		return page, nil
 	}
 	page.Symbols = d.fields(value, "", 0)
@@ -108,7 +109,7 @@ func (d documenter) fields(n ast.Node, prefix string, depth int) []lang.Symbol {
 }
 
 func (d documenter) field(name string, f ast.DesugaredObjectField, depth int) []lang.Symbol {
-	s := lang.Symbol{Name: name, Kind: lang.SymbolField, Pos: position(&f.LocRange), Text: d.before(f.LocRange)}
+	s := lang.Symbol{Name: name, Kind: lang.SymbolField, Pos: syntax.Position(&f.LocRange), Text: d.before(f.LocRange)}
 	switch body := result(f.Body).(type) {
 	case *ast.Function:
 		s.Kind, s.Parameters = lang.SymbolFunction, d.parameters(body, lang.SymbolField)
@@ -127,7 +128,7 @@ func (d documenter) field(name string, f ast.DesugaredObjectField, depth int) []
 func (d documenter) parameters(f *ast.Function, kind string) []lang.Symbol {
 	var out []lang.Symbol
 	for _, p := range f.Parameters {
-		s := lang.Symbol{Name: string(p.Name), Kind: kind, Pos: position(&p.LocRange), Text: d.before(p.LocRange), Required: p.DefaultArg == nil}
+		s := lang.Symbol{Name: string(p.Name), Kind: kind, Pos: syntax.Position(&p.LocRange), Text: d.before(p.LocRange), Required: p.DefaultArg == nil}
 		if p.DefaultArg != nil {
 			s.Default = d.source(p.DefaultArg)
 		}

@@ -13,17 +13,11 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // maxTrace bounds the notes of one error.
 const maxTrace = 10
-
-func position(l *ast.LocationRange) diag.Position {
-	if l == nil || l.FileName == "" || strings.HasPrefix(l.FileName, "<") || !l.IsSet() {
-		return diag.Position{}
-	}
-	return diag.Position{File: l.FileName, Line: l.Begin.Line, Column: max(l.Begin.Column, 1)}
-}
 
 // diagnose makes a diagnostic of an error of go-jsonnet. The innermost place
 // in the user's files is its position, and the calls around it are notes.
@@ -41,7 +35,7 @@ func diagnose(entry string, err error) diag.List {
 	case errors.As(err, &static):
 		loc := static.Loc()
 		d.Message = strings.TrimSpace(strings.TrimPrefix(err.Error(), loc.String()))
-		if p := position(&loc); p.IsValid() {
+		if p := syntax.Position(&loc); p.IsValid() {
 			d.Pos = p
 		} else if file := string(diagnosticName(&loc)); file != "" {
 			d.Pos = diag.Position{File: file, Line: loc.Begin.Line, Column: loc.Begin.Column}
@@ -97,7 +91,7 @@ func diagnosticName(l *ast.LocationRange) ast.DiagnosticFileName {
 func trace(d *diag.Diagnostic, frames []jsonnet.TraceFrame) {
 	var places []diag.Note
 	for i := len(frames) - 1; i >= 0; i-- {
-		p := position(&frames[i].Loc)
+		p := syntax.Position(&frames[i].Loc)
 		if !p.IsValid() {
 			continue
 		}

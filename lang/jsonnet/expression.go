@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // An expression is put into the one field of an object, for there it may say $,
@@ -81,7 +82,7 @@ func (e *evaluation) asField(source string) (ast.Node, error) {
 	}
 	if self := ownSelf(object.Fields[0].Body); self != nil {
 		return nil, inSource(diag.List{{
-			Code: "JSONNET001", Pos: position(self.Loc()), Message: "there is no object around the expression", Hint: "the program's value is $",
+			Code: "JSONNET001", Pos: syntax.Position(self.Loc()), Message: "there is no object around the expression", Hint: "the program's value is $",
 		}}, source)
 	}
 	program := e.applied()

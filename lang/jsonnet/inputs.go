@@ -10,6 +10,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // bound is the inputs that a program has, which are its external variables.
@@ -29,7 +30,7 @@ func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound
 	var problems diag.List
 	for _, p := range parameters {
 		name := string(p.Name)
-		known[name], arguments[name] = position(&p.LocRange), true
+		known[name], arguments[name] = syntax.Position(&p.LocRange), true
 		if _, ok := inputs[name]; !ok && p.DefaultArg == nil {
 			problems = append(problems, diag.Diagnostic{
 				Code: "LANG005", Pos: known[name],

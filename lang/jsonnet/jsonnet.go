@@ -62,6 +62,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/tracer"
 )
 
 // mainFile is the program of a directory.
@@ -210,7 +211,7 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 			return nil, err
 		}
 	}
-	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Explained: e.explain(value)}, nil
+	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Explained: e.describeProgram().Explain(value, e.program.Explain)}, nil
 }
 
 // evaluate is the value of the program, without positions. When that is one of
@@ -255,4 +256,8 @@ func entryFile(reader *lang.Reader, entry string) (string, error) {
 		return "", lang.Failure(diag.Position{}, entry, err)
 	}
 	return entry, checkNesting(entry, data)
+}
+
+func (e *evaluation) describeProgram() tracer.Program {
+	return tracer.Program{VM: e.vm, Node: e.node, File: e.entry, Inputs: e.inputs.text, Code: e.inputs.code, Natives: nativeFunctions}
 }

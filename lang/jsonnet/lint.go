@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // CodeNotAnalysed is the code of a file that could not be analysed.
@@ -98,7 +99,7 @@ func lint(p lang.Program, k *kept) (found diag.List, reads []lang.Read, err erro
 	linter.LintSnippet(k.vm, io.Discard, []linter.Snippet{{FileName: file, Code: string(data)}})
 	if text := windowsText(node); text != nil {
 		c.found = append(c.found, diag.Diagnostic{
-			Code: carriageReturn.Code, Pos: position(text.Loc()),
+			Code: carriageReturn.Code, Pos: syntax.Position(text.Loc()),
 			Message: `the lines of the text end in \r\n, as those of the file do: elsewhere the same source may give another text`,
 			Hint:    "save the file with the line ends of Unix, and have git keep them: *.*sonnet text eol=lf in .gitattributes",
 		})
@@ -132,8 +133,8 @@ type collector struct {
 // standard notes where members of std are used that there are.
 func (c *collector) standard(node ast.Node) {
 	if i, ok := node.(*ast.Index); ok {
-		if v, ok := i.Target.(*ast.Var); ok && v.Id == "std" && inStd(literal(i.Index)) {
-			c.std[position(i.Loc())] = true
+		if v, ok := i.Target.(*ast.Var); ok && v.Id == "std" && inStd(syntax.ReadString(i.Index)) {
+			c.std[syntax.Position(i.Loc())] = true
 		}
 	}
 	for _, child := range toolutils.Children(node) {
@@ -149,7 +150,7 @@ func (c *collector) Format(err error) string {
 	if static, ok := err.(interface{ Loc() ast.LocationRange }); ok {
 		loc := static.Loc()
 		d.Message = strings.TrimSpace(strings.TrimPrefix(d.Message, loc.String()))
-		if pos := position(&loc); pos.IsValid() {
+		if pos := syntax.Position(&loc); pos.IsValid() {
 			d.Pos = pos
 		}
 	}

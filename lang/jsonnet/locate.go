@@ -5,6 +5,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // locate gives v, the result of the program node, its positions.
@@ -31,7 +32,7 @@ func (r *resolver) result(node ast.Node) []thunk {
 func (r *resolver) place(v *lang.Value, candidates []thunk, around diag.Position) {
 	v.Pos = around
 	for _, c := range candidates {
-		if p := position(c.node.Loc()); fits(v.Kind, c.node) && p.IsValid() && !lang.IsLibrary(p.File) {
+		if p := syntax.Position(c.node.Loc()); fits(v.Kind, c.node) && p.IsValid() && !lang.IsLibrary(p.File) {
 			v.Pos = p
 			break
 		}
@@ -50,7 +51,7 @@ func (r *resolver) placeField(f *lang.Field, objects []thunk, around diag.Positi
 	f.Pos = around
 	var bodies []thunk
 	for i, member := range r.fields(objects, f.Name) {
-		p := position(&member.loc)
+		p := syntax.Position(&member.loc)
 		if i == 0 && p.IsValid() && !lang.IsLibrary(p.File) {
 			f.Pos = p
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // Outliner tells what programs may read and which inputs they may take, without
@@ -55,7 +56,7 @@ func (x *Outliner) outline(p lang.Program) (o lang.Outline, err error) {
 	}
 	names := maps.Clone(s.external)
 	for _, parameter := range newResolver(k.vm).parameters(node) {
-		names[string(parameter.Name)] = position(&parameter.LocRange)
+		names[string(parameter.Name)] = syntax.Position(&parameter.LocRange)
 	}
 	return lang.Outline{Files: lang.FilesOf(reader.Reads()), Inputs: slices.Sorted(maps.Keys(names)), Any: s.any}, nil
 }

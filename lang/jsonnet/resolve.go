@@ -3,6 +3,8 @@ package jsonnet
 import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
+
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // Bounds on following a program's syntax tree.
@@ -250,7 +252,7 @@ func standard(n *ast.Apply) string {
 	if v, ok := index.Target.(*ast.Var); !ok || v.Id != "std" && v.Id != "$std" {
 		return ""
 	}
-	return literal(index.Index)
+	return syntax.ReadString(index.Index)
 }
 
 // standard follows the functions that pass their arguments' parts on.

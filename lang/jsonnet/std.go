@@ -7,6 +7,9 @@ import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
 	"github.com/google/go-jsonnet/astgen"
+
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/tracer"
 )
 
 // shortcuts are functions of std that go-jsonnet interprets character by character,
@@ -35,7 +38,7 @@ var shorten = sync.OnceFunc(func() {
 	}
 	for _, f := range node.(*ast.DesugaredObject).Fields {
 		short := f.Body.(*ast.Function)
-		if long := interpreted(literal(f.Name)); long != nil && slices.EqualFunc(short.Parameters, long.Parameters, sameName) {
+		if long := interpreted(syntax.ReadString(f.Name)); long != nil && slices.EqualFunc(short.Parameters, long.Parameters, sameName) {
 			body := short.Body.(*ast.Conditional)
 			body.BranchFalse = long.Body
 			long.Body = body
@@ -48,7 +51,7 @@ func sameName(a, b ast.Parameter) bool { return a.Name == b.Name }
 // interpreted is a function of std that is written in Jsonnet.
 func interpreted(name string) *ast.Function {
 	for _, f := range astgen.StdAst.Fields {
-		if body, ok := f.Body.(*ast.Function); ok && literal(f.Name) == name {
+		if body, ok := f.Body.(*ast.Function); ok && syntax.ReadString(f.Name) == name {
 			return body
 		}
 	}
@@ -57,8 +60,5 @@ func interpreted(name string) *ast.Function {
 
 // inStd reports whether std has a member.
 func inStd(name string) bool {
-	_, native := standardNatives()[name]
-	return native || slices.ContainsFunc(astgen.StdAst.Fields, func(f ast.DesugaredObjectField) bool { return literal(f.Name) == name })
+	return tracer.IsBuiltin(name) || slices.ContainsFunc(astgen.StdAst.Fields, func(f ast.DesugaredObjectField) bool { return syntax.ReadString(f.Name) == name })
 }
-
-var standardNatives = sync.OnceValue(natives)

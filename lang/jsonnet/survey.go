@@ -14,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // surveyor finds what a program and all it imports say of themselves.
@@ -137,10 +138,10 @@ func (f *findings) walk(node ast.Node) {
 	case *ast.Apply:
 		f.call(n)
 	case *ast.Import:
-		f.imports = append(f.imports, location{from: n.Loc().FileName, name: n.File.Value, pos: position(n.Loc())})
+		f.imports = append(f.imports, location{from: n.Loc().FileName, name: n.File.Value, pos: syntax.Position(n.Loc())})
 		return
 	case *ast.ImportStr:
-		f.data = append(f.data, location{n.Loc().FileName, n.File.Value, true, position(n.Loc())})
+		f.data = append(f.data, location{n.Loc().FileName, n.File.Value, true, syntax.Position(n.Loc())})
 		return
 	case *ast.ImportBin:
 		f.data = append(f.data, location{from: n.Loc().FileName, name: n.File.Value})
@@ -159,7 +160,7 @@ func (f *findings) number(n *ast.LiteralNumber) {
 	text, message := written(n.OriginalString)
 	if message != "" {
 		f.inexact = append(f.inexact, diag.Diagnostic{
-			Code: "JSONNET002", Pos: position(n.Loc()), Message: message,
+			Code: "JSONNET002", Pos: syntax.Position(n.Loc()), Message: message,
 			Hint: "write it as a string, or use CUE, whose numbers are exact",
 		})
 		n.OriginalString = tooLarge
@@ -174,7 +175,7 @@ func (e *evaluation) literal(err error) error {
 	if !ok || runtime.Msg != "overflow" || len(runtime.StackTrace) == 0 {
 		return err
 	}
-	at := position(&runtime.StackTrace[len(runtime.StackTrace)-1].Loc)
+	at := syntax.Position(&runtime.StackTrace[len(runtime.StackTrace)-1].Loc)
 	if i := slices.IndexFunc(e.inexact, func(d diag.Diagnostic) bool { return d.Pos == at }); i >= 0 {
 		return diag.List{e.inexact[i]}
 	}
@@ -223,11 +224,11 @@ func (f *findings) call(n *ast.Apply) {
 	if v, ok := index.Target.(*ast.Var); !ok || v.Id != "std" && v.Id != "$std" {
 		return
 	}
-	name, pos := "", position(n.Loc())
+	name, pos := "", syntax.Position(n.Loc())
 	if len(n.Arguments.Positional) == 1 {
-		name = literal(n.Arguments.Positional[0].Expr)
+		name = syntax.ReadString(n.Arguments.Positional[0].Expr)
 	}
-	switch literal(index.Index) {
+	switch syntax.ReadString(index.Index) {
 	case "extVar":
 		if name == "" {
 			f.any = true
@@ -239,14 +240,6 @@ func (f *findings) call(n *ast.Apply) {
 			f.natives = append(f.natives, diag.Note{Pos: pos, Text: "std.native has no " + name})
 		}
 	}
-}
-
-// literal is the content of a string literal, or "".
-func literal(n ast.Node) string {
-	if s, ok := n.(*ast.LiteralString); ok {
-		return s.Value
-	}
-	return ""
 }
 
 // exact makes every number of a result canonical and refuses those that may

@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"strconv"
@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // eval evaluates an expression of the desugared syntax tree.
@@ -112,11 +113,11 @@ func (t *tracer) superName(n ast.Node, f *frame) (string, error) {
 }
 
 func (t *tracer) importData(n ast.Node, name string) (string, *origin, error) {
-	data, file, err := t.vm.ImportData(n.Loc().FileName, name)
+	data, file, err := t.VM.ImportData(n.Loc().FileName, name)
 	if err != nil {
 		return "", nil, failAt(n, "import %s", name)
 	}
-	return data, &origin{kind: lang.StepImport, name: file, pos: position(n.Loc()), value: data}, nil
+	return data, &origin{kind: lang.StepImport, name: file, pos: syntax.Position(n.Loc()), value: data}, nil
 }
 
 func (t *tracer) failure(n *ast.Error, f *frame) error {
@@ -134,10 +135,10 @@ func (t *tracer) failure(n *ast.Error, f *frame) error {
 func array(n *ast.Array, f *frame) traced {
 	l := &list{items: make([]*cell, len(n.Elements))}
 	for i, e := range n.Elements {
-		loc := place(e.Expr)
-		l.items[i] = &cell{node: e.Expr, frame: f, step: origin{kind: lang.StepElement, pos: position(&loc), call: f.call}}
+		loc := syntax.Locate(e.Expr)
+		l.items[i] = &cell{node: e.Expr, frame: f, step: origin{kind: lang.StepElement, pos: syntax.Position(&loc), call: f.call}}
 	}
-	return traced{l, &origin{kind: lang.StepLiteral, pos: position(n.Loc()), value: l, call: f.call}}
+	return traced{l, &origin{kind: lang.StepLiteral, pos: syntax.Position(n.Loc()), value: l, call: f.call}}
 }
 
 func (t *tracer) literalObject(n *ast.DesugaredObject, f *frame) (traced, error) {
@@ -157,7 +158,7 @@ func (t *tracer) literalObject(n *ast.DesugaredObject, f *frame) (traced, error)
 		}
 		m := &member{
 			body: field.Body, frame: f, locals: n.Locals, plus: field.PlusSuper, hide: field.Hide,
-			pos: position(&field.LocRange),
+			pos: syntax.Position(&field.LocRange),
 		}
 		if _, written := field.Name.(*ast.LiteralString); !written {
 			m.nameNode = field.Name
@@ -165,7 +166,7 @@ func (t *tracer) literalObject(n *ast.DesugaredObject, f *frame) (traced, error)
 		l.members[text] = m
 	}
 	o := newObject(l)
-	return traced{o, &origin{kind: lang.StepObject, pos: position(n.Loc()), value: o, call: f.call}}, nil
+	return traced{o, &origin{kind: lang.StepObject, pos: syntax.Position(n.Loc()), value: o, call: f.call}}, nil
 }
 
 func (t *tracer) conditional(n *ast.Conditional, f *frame) (traced, error) {
@@ -227,7 +228,7 @@ func picked(n *ast.Index, v traced, key *origin) traced {
 		return v
 	}
 	loc := n.Loc()
-	return step(v, origin{kind: lang.StepReference, name: sourceText(loc), pos: position(loc), key: key})
+	return step(v, origin{kind: lang.StepReference, name: sourceText(loc), pos: syntax.Position(loc), key: key})
 }
 
 // apply evaluates a call.
@@ -259,15 +260,15 @@ func (t *tracer) apply(n *ast.Apply, f *frame) (traced, error) {
 }
 
 func argument(n ast.Node, f *frame) *cell {
-	loc := place(n)
-	return &cell{node: n, frame: f, step: origin{kind: lang.StepArgument, pos: position(&loc), call: f.call}}
+	loc := syntax.Locate(n)
+	return &cell{node: n, frame: f, step: origin{kind: lang.StepArgument, pos: syntax.Position(&loc), call: f.call}}
 }
 
 // call calls a function. The frame f is the caller's, nil for the program.
 func (t *tracer) call(fn *function, positional []*cell, named map[ast.Identifier]*cell, f *frame, at ast.Node) (traced, error) {
 	var site *callSite
 	if f != nil {
-		site = &callSite{kind: lang.StepCall, pos: position(at.Loc()), name: calledName(at), outer: f.call}
+		site = &callSite{kind: lang.StepCall, pos: syntax.Position(at.Loc()), name: calledName(at), outer: f.call}
 	}
 	if fn.node == nil {
 		args, err := fn.arguments(positional, named, at)
@@ -323,7 +324,7 @@ func calledName(n ast.Node) string {
 		case *ast.Self:
 			return "self" + name
 		case *ast.Index:
-			if s := literal(x.Index); s != "" {
+			if s := syntax.ReadString(x.Index); s != "" {
 				name, target = "."+s+name, x.Target
 				continue
 			}

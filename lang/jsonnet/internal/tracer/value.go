@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // A value of a tracer is nil, bool, float64, string, *list, *object or
@@ -206,5 +207,5 @@ func ready(v traced) *cell { return &cell{done: true, result: v} }
 func plain(v any) traced { return traced{value: v} }
 
 func literalOrigin(n ast.Node, v any) *origin {
-	return &origin{kind: lang.StepLiteral, pos: position(n.Loc()), value: v}
+	return &origin{kind: lang.StepLiteral, pos: syntax.Position(n.Loc()), value: v}
 }

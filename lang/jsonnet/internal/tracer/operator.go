@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 func (t *tracer) binary(n *ast.Binary, f *frame) (traced, error) {
@@ -49,7 +50,7 @@ func (t *tracer) binary(n *ast.Binary, f *frame) (traced, error) {
 
 // computed is a value that was computed from others.
 func computed(n ast.Node, v any, from ...*origin) traced {
-	return traced{v, &origin{kind: lang.StepExpression, pos: position(n.Loc()), value: v, uses: true, from: compact(from...)}}
+	return traced{v, &origin{kind: lang.StepExpression, pos: syntax.Position(n.Loc()), value: v, uses: true, from: compact(from...)}}
 }
 
 // plus adds numbers, strings, lists and objects.
@@ -147,7 +148,7 @@ func (t *tracer) unary(n *ast.Unary, f *frame) (traced, error) {
 		switch n.Op {
 		case ast.UopMinus:
 			if v.from != nil && v.from.kind == lang.StepLiteral {
-				return traced{-x, &origin{kind: lang.StepLiteral, pos: position(n.Loc()), value: -x}}, nil
+				return traced{-x, &origin{kind: lang.StepLiteral, pos: syntax.Position(n.Loc()), value: -x}}, nil
 			}
 			return computed(n, -x, v.from), nil
 		case ast.UopPlus:

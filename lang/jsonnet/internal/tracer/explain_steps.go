@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // maxExplainDepth bounds how far back a value is followed.
@@ -133,8 +134,8 @@ func (w *explainer) choice(o *origin, depth int, effect lang.Effect) {
 	w.choices[o.choice.node] = true
 	rest := slices.Clone(w.steps[first+1:])
 	w.steps = w.steps[:first+1]
-	loc := place(o.choice.node.Cond)
-	s := lang.Step{Depth: depth + 1, Kind: lang.StepCondition, Effect: lang.Decides, Pos: firstValid(position(&loc), position(o.choice.node.Loc()))}
+	loc := syntax.Locate(o.choice.node.Cond)
+	s := lang.Step{Depth: depth + 1, Kind: lang.StepCondition, Effect: lang.Decides, Pos: firstValid(syntax.Position(&loc), syntax.Position(o.choice.node.Loc()))}
 	if !s.Pos.IsValid() {
 		w.steps = append(w.steps, rest...)
 		return // it is of std
@@ -171,8 +172,8 @@ func (w *explainer) named(o *origin, depth int) {
 	if o.field == nil || o.field.member.nameNode == nil {
 		return
 	}
-	loc := place(o.field.member.nameNode)
-	if pos := position(&loc); pos.IsValid() {
+	loc := syntax.Locate(o.field.member.nameNode)
+	if pos := syntax.Position(&loc); pos.IsValid() {
 		s := lang.Step{Depth: depth, Kind: lang.StepCondition, Effect: lang.Decides, Pos: pos, Note: "the name of the field"}
 		s.ShowText(sourceText(&loc))
 		w.add(s)

@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"errors"
@@ -10,14 +10,14 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// explain tells how parts of the program's value v came to be.
-func (e *evaluation) explain(v lang.Value) []lang.Explanation {
-	paths := e.program.Explain[:min(len(e.program.Explain), lang.MaxExplain)]
+// Explain traces the given paths of the program's value v.
+func (p Program) Explain(v lang.Value, paths []string) []lang.Explanation {
+	paths = paths[:min(len(paths), lang.MaxExplain)]
 	if len(paths) == 0 {
 		return nil
 	}
-	t := newTracer(e)
-	root, err := t.guarded(func() (traced, error) { return t.program(e.node, e.entry) })
+	t := newTracer(p)
+	root, err := t.guarded(func() (traced, error) { return t.program(p.Node, p.File) })
 	var all []lang.Explanation
 	for _, path := range paths {
 		x, failed := lang.Explanation{}, err
@@ -142,4 +142,26 @@ func hidden(r *fieldRef) []*fieldRef {
 		}
 		all = append(all, &fieldRef{r.object, r.name, at, m})
 	}
+}
+
+// maxHintSteps bounds FindMissingField, which runs on every such error.
+const maxHintSteps = 1_000_000
+
+// FindMissingField evaluates the value at a path. If that fails on a missing
+// field, it returns the field's name and the fields that its object has.
+func (p Program) FindMissingField(path []lang.Element) (missing string, fields []string) {
+	t := newTracer(p)
+	t.steps = maxTraceSteps - maxHintSteps
+	_, err := t.guarded(func() (traced, error) {
+		v, err := t.program(p.Node, p.File)
+		if err == nil {
+			v, err = t.walk(v, path, nil)
+		}
+		if err == nil {
+			_, err = t.data(v.value, 0)
+		}
+		return v, err
+	})
+	at, _ := errors.AsType[traceError](err)
+	return at.missing, at.fields
 }

@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package jsonnet
+package tracer
 
 import (
 	"math"
@@ -69,7 +69,7 @@ func as[T any](t *tracer, c *cell) (T, error) {
 
 func nativeNative(t *tracer, a []*cell, _ *callSite) (traced, error) {
 	name, err := as[string](t, a[0])
-	known := nativeFunctions[name]
+	known := t.Natives[name]
 	if err != nil || known == nil {
 		return plain(nil), err
 	}

@@ -1,4 +1,8 @@
-package jsonnet
+// Package tracer evaluates a Jsonnet program a second time and records where each
+// value comes from, which go-jsonnet's evaluator cannot report. It is lazy and
+// skips assertions. Rendering never depends on it: an explanation is used only if
+// the tracer arrives at the same value.
+package tracer
 
 import (
 	"errors"
@@ -9,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // Bounds of a tracing evaluation.
@@ -17,25 +22,29 @@ const (
 	maxTraceDepth = 20_000
 )
 
-// tracer evaluates a program once more and remembers for every value where it
-// comes from. go-jsonnet's evaluator keeps nothing of the kind and cannot be
-// observed, so this is one of its own, for the syntax tree that go-jsonnet has
-// desugared and analysed. Nothing depends on it being right: what it tells of a
-// value counts only when it arrives at the same value.
-//
-// It is as lazy as Jsonnet, so it evaluates what is asked about and no more.
-// Assertions are not checked again.
+// Program is a parsed program and what go-jsonnet evaluated it with.
+type Program struct {
+	// VM resolves imports.
+	VM   *jsonnet.VM
+	Node ast.Node
+	File string
+	// Inputs has the text of every input, and Code the AST of those that are expressions.
+	Inputs  map[string]string
+	Code    map[string]ast.Node
+	Natives map[string]*jsonnet.NativeFunction
+}
+
+// tracer is one evaluation.
 type tracer struct {
-	vm     *jsonnet.VM
-	inputs bound
-	std    *object
-	files  map[string]*cell
+	Program
+	std   *object
+	files map[string]*cell
 	// steps counts what is evaluated, and depth how deep that nests.
 	steps, depth int
 }
 
 // errTooLong says that an evaluation was given up.
-var errTooLong = errors.New("the program is too long or nests too deep to be evaluated once more")
+var errTooLong = errors.New("the program exceeds the step or depth limit for tracing")
 
 // traceError is a failure of the program, or something that is not traced.
 type traceError struct {
@@ -56,13 +65,13 @@ func (e traceError) Error() string {
 func failAt(n ast.Node, format string, args ...any) error {
 	var pos diag.Position
 	if n != nil {
-		pos = position(n.Loc())
+		pos = syntax.Position(n.Loc())
 	}
 	return traceError{pos: pos, message: fmt.Sprintf(format, args...)}
 }
 
-func newTracer(e *evaluation) *tracer {
-	t := &tracer{vm: e.vm, inputs: e.inputs, files: map[string]*cell{}}
+func newTracer(p Program) *tracer {
+	t := &tracer{Program: p, files: map[string]*cell{}}
 	t.std = t.standardLibrary()
 	return t
 }
@@ -79,7 +88,7 @@ func (t *tracer) program(node ast.Node, file string) (traced, error) {
 	}
 	named := map[ast.Identifier]*cell{}
 	for _, p := range f.node.Parameters {
-		v, ok, err := t.input(string(p.Name), position(&p.LocRange))
+		v, ok, err := t.input(string(p.Name), syntax.Position(&p.LocRange))
 		if err != nil {
 			return v, err
 		}
@@ -93,12 +102,12 @@ func (t *tracer) program(node ast.Node, file string) (traced, error) {
 // input is the value of an input that is asked for at pos, if there is one of
 // that name.
 func (t *tracer) input(name string, pos diag.Position) (traced, bool, error) {
-	text, ok := t.inputs.text[name]
+	text, ok := t.Inputs[name]
 	if !ok {
 		return traced{}, false, nil
 	}
 	o := origin{kind: lang.StepInput, name: name, pos: pos, value: text}
-	node := t.inputs.code[name]
+	node := t.Code[name]
 	if node == nil {
 		return traced{text, &o}, true, nil
 	}
@@ -117,7 +126,7 @@ func (t *tracer) fileFrame(file string) *frame {
 
 // importFile is the value of an imported file.
 func (t *tracer) importFile(n *ast.Import) (traced, error) {
-	node, file, err := t.vm.ImportAST(n.Loc().FileName, n.File.Value)
+	node, file, err := t.VM.ImportAST(n.Loc().FileName, n.File.Value)
 	if err != nil {
 		return traced{}, failAt(n, "import %s", n.File.Value)
 	}
@@ -127,7 +136,7 @@ func (t *tracer) importFile(n *ast.Import) (traced, error) {
 		t.files[file] = c
 	}
 	v, err := t.force(c)
-	return step(v, origin{kind: lang.StepImport, name: file, pos: position(n.Loc())}), err
+	return step(v, origin{kind: lang.StepImport, name: file, pos: syntax.Position(n.Loc())}), err
 }
 
 // step puts a step before where a value comes from.
@@ -173,7 +182,7 @@ func (t *tracer) get(o *object, name string, from int, at ast.Node) (traced, err
 	if m == nil {
 		err := traceError{message: "field does not exist: " + name, missing: name, fields: o.names(true)}
 		if at != nil {
-			err.pos = position(at.Loc())
+			err.pos = syntax.Position(at.Loc())
 		}
 		return traced{}, err
 	}
@@ -208,8 +217,8 @@ func (m *member) place() diag.Position {
 	if m.body == nil {
 		return m.pos
 	}
-	loc := place(m.body)
-	return firstValid(position(&loc), m.pos)
+	loc := syntax.Locate(m.body)
+	return firstValid(syntax.Position(&loc), m.pos)
 }
 
 func firstValid(positions ...diag.Position) diag.Position {
@@ -272,8 +281,8 @@ func bindCells(binds ast.LocalBinds, f *frame) {
 		}
 		c := &cell{node: body, frame: f}
 		if _, function := body.(*ast.Function); !function && b.Variable != "$" {
-			loc := place(body)
-			c.step = origin{kind: lang.StepLocal, name: string(b.Variable), pos: firstValid(position(&loc), position(&b.LocRange)), call: f.call}
+			loc := syntax.Locate(body)
+			c.step = origin{kind: lang.StepLocal, name: string(b.Variable), pos: firstValid(syntax.Position(&loc), syntax.Position(&b.LocRange)), call: f.call}
 		}
 		f.vars[b.Variable] = c
 	}

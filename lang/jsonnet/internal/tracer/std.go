@@ -1,13 +1,15 @@
-package jsonnet
+package tracer
 
 import (
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/google/go-jsonnet/ast"
 	"github.com/google/go-jsonnet/astgen"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // standardLibrary is std: what of it is written in Jsonnet is evaluated like any
@@ -129,7 +131,7 @@ func (t *tracer) delegate(name string, values []any) (any, error) {
 		}
 		args = append(args, string(data.AppendJSON(nil)))
 	}
-	out, err := t.vm.EvaluateAnonymousSnippet("<std>", "std."+name+"("+strings.Join(args, ", ")+")")
+	out, err := t.VM.EvaluateAnonymousSnippet("<std>", "std."+name+"("+strings.Join(args, ", ")+")")
 	if err != nil {
 		return nil, failAt(nil, "std.%s failed", name)
 	}
@@ -147,7 +149,7 @@ func standardStep(v traced, name string, args []*cell, at ast.Node) traced {
 	if name == "extVar" || strings.HasPrefix(name, "$") || at == nil {
 		return v // an input, or a comprehension
 	}
-	o := &origin{kind: lang.StepStandard, name: "std." + name, pos: position(at.Loc()), value: v.value}
+	o := &origin{kind: lang.StepStandard, name: "std." + name, pos: syntax.Position(at.Loc()), value: v.value}
 	if operator(at) {
 		o.kind, o.name = lang.StepExpression, ""
 	}
@@ -320,3 +322,8 @@ func undata(v lang.Value) any {
 	}
 	return nil
 }
+
+var builtins = sync.OnceValue(natives)
+
+// IsBuiltin reports whether go-jsonnet implements a function of std in Go.
+func IsBuiltin(name string) bool { return builtins()[name] != nil }
