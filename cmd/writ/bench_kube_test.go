@@ -42,7 +42,7 @@ func BenchmarkKubeApply(b *testing.B) {
 	}
 	kubectl := []string{os.Getenv("WRIT_KUBECTL"), "apply", "--server-side", "-f"}
 	tools := [2][][]string{
-		{{filepath.Join(binDir, "writ"), "apply", dir, "--target", "kube", "--yes", "--no-wait"}},
+		{{filepath.Join(binDir, "writ"), "apply", dir + "/...", "--target", "kube", "--yes", "--no-wait"}},
 		// kubectl cannot apply a CRD and its resources in one run.
 		{slices.Concat(kubectl, []string{filepath.Join(dir, "setup")}), slices.Concat(kubectl, []string{dir})},
 	}
@@ -52,17 +52,20 @@ func BenchmarkKubeApply(b *testing.B) {
 		b.Run(filepath.Base(tools[tool][0][0]), func(b *testing.B) {
 			env := append(os.Environ(), "KUBECONFIG="+startKubernetes(b), "HOME="+b.TempDir())
 			for pass, name := range []string{"first", "unchanged"} {
-				time.Sleep(5 * time.Second) // lets the control plane become idle
-				begin := time.Now()
+				elapsed := 0.0
 				for _, args := range tools[tool] {
+					// Not timed: the control plane becomes idle and establishes the CRDs.
+					time.Sleep(5 * time.Second)
+					begin := time.Now()
 					cmd := exec.Command(args[0], args[1:]...)
 					cmd.Env = env
 					if out, err := cmd.CombinedOutput(); err != nil {
 						b.Fatalf("%v: %v\n%s", args, err, out)
 					}
+					elapsed += time.Since(begin).Seconds()
 				}
-				seconds[tool][pass] += time.Since(begin).Seconds()
-				b.ReportMetric(time.Since(begin).Seconds(), name+"-s")
+				seconds[tool][pass] += elapsed
+				b.ReportMetric(elapsed, name+"-s")
 				if round == 5 {
 					b.ReportMetric(seconds[0][pass]/seconds[1][pass], name+"-writ/kubectl")
 				}

@@ -156,6 +156,8 @@ func kubernetes(t testing.TB, bin string) string {
 		"--service-account-issuer", "https://test", "--service-account-key-file", "accounts.pem", "--service-account-signing-key-file", "accounts.pem",
 		// The watch cache needs progress notifications, which etcd 3.4 lacks.
 		"--watch-cache=false", "--allow-privileged",
+		// An APIService then has no address to dial, as there are no pods.
+		"--enable-aggregator-routing",
 		// No controller gives accounts to namespaces.
 		"--disable-admission-plugins", "ServiceAccount")
 	ready(t, kubeconfig, ended)
