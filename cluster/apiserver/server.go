@@ -27,7 +27,6 @@ import (
 	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/fair"
-	"github.com/writ-dev/writ/cluster/h2"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -270,8 +269,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			WriteByteTimeout: writeTime,
 		},
 	}
+	h.TLSConfig.DynamicRecordSizingDisabled = true // API clients have no use for partial objects
 	done := make(chan error, 1)
-	go func() { done <- h2.Serve(h, l) }()
+	go func() { done <- h.ServeTLS(l, "", "") }()
 	select {
 	case err := <-done:
 		s.stop()
