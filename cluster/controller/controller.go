@@ -9,6 +9,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -46,7 +47,8 @@ func (e Env) WithDefaults() Env {
 // Result says when a key wants to be looked at again.
 type Result struct {
 	// RequeueAfter, if positive, reconciles the key again after that time, even
-	// when nothing changes until then. A later result for the key replaces it.
+	// when nothing changes until then. Of several pending times for a key the
+	// earliest wins, so every reconcile must return the delay that it still needs.
 	RequeueAfter time.Duration
 }
 
@@ -112,7 +114,7 @@ type Options struct {
 // Controller runs one Reconciler.
 type Controller struct {
 	o Options
-	q *queue
+	q workqueue.TypedInterface[object.Key]
 }
 
 // New checks o and makes a Controller that does nothing until Run.
@@ -139,18 +141,21 @@ func New(o Options) (*Controller, error) {
 		o.MaxBackoff = 30 * time.Second
 	}
 	o.MaxBackoff = max(o.MaxBackoff, o.MinBackoff)
-	return &Controller{o: o, q: newQueue(o.MinBackoff, o.MaxBackoff)}, nil
+	return &Controller{o: o, q: workqueue.NewTyped[object.Key]()}, nil
 }
 
 // Name returns the controller's name.
 func (c *Controller) Name() string { return c.o.Name }
 
 // Enqueue asks for k to be reconciled soon.
-func (c *Controller) Enqueue(k object.Key) { c.q.add(k) }
+func (c *Controller) Enqueue(k object.Key) { c.q.Add(k) }
 
 // Run reconciles until ctx ends, then waits for the workers and returns nil.
 // It may be called once.
 func (c *Controller) Run(ctx context.Context) error {
+	// The delaying queue starts a goroutine, so New must not create it.
+	queue := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[object.Key]{Queue: c.q})
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[object.Key](c.o.MinBackoff, c.o.MaxBackoff)
 	var wg sync.WaitGroup
 	for _, w := range c.o.Watches {
 		wg.Go(func() { newWatcher(c, w).run(ctx) })
@@ -159,30 +164,37 @@ func (c *Controller) Run(ctx context.Context) error {
 		wg.Go(func() { c.watchDefined(ctx) })
 	}
 	for range c.o.Workers {
-		wg.Go(func() { c.work(ctx) })
+		wg.Go(func() { c.runWorker(ctx, queue, backoff) })
 	}
 	<-ctx.Done()
-	c.q.close()
+	queue.ShutDown()
 	wg.Wait()
 	return nil
 }
 
-func (c *Controller) work(ctx context.Context) {
+func (c *Controller) runWorker(ctx context.Context, queue workqueue.TypedDelayingInterface[object.Key], backoff workqueue.TypedRateLimiter[object.Key]) {
 	for {
-		k, ok := c.q.get()
-		if !ok {
+		k, shutdown := queue.Get()
+		if shutdown || ctx.Err() != nil {
 			return
 		}
 		res, err := c.o.Reconciler.Reconcile(ctx, k)
 		switch {
 		case ctx.Err() != nil:
-			c.q.done(k)
 		case err != nil:
 			c.logFailure(ctx, k, err)
-			c.q.fail(k, apierrors.IsConflict(err))
+			delay := backoff.When(k)
+			if apierrors.IsConflict(err) && backoff.NumRequeues(k) == 1 {
+				delay = 0 // newer state is already there to read
+			}
+			queue.AddAfter(k, delay)
 		default:
-			c.q.succeed(k, res.RequeueAfter)
+			backoff.Forget(k)
+			if res.RequeueAfter > 0 {
+				queue.AddAfter(k, res.RequeueAfter)
+			}
 		}
+		queue.Done(k)
 	}
 }
 

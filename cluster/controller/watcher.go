@@ -109,11 +109,11 @@ func (w *watcher) replace(ctx context.Context, items []object.Object) {
 
 func (w *watcher) deliver(ctx context.Context, c Change) {
 	if w.w.Map == nil {
-		w.c.q.add(c.Object().Key())
+		w.c.q.Add(c.Object().Key())
 		return
 	}
 	for _, k := range w.w.Map(ctx, c) {
-		w.c.q.add(k)
+		w.c.q.Add(k)
 	}
 }
 
