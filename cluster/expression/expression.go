@@ -20,6 +20,9 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/ext"
+	"github.com/google/cel-go/interpreter"
+	apiservercel "k8s.io/apiserver/pkg/cel"
+	"k8s.io/apiserver/pkg/cel/library"
 )
 
 // DefaultCost is the cost limit of one evaluation, that of Kubernetes: some
@@ -109,7 +112,8 @@ func Compile(text string, o Options) (*Program, error) {
 		o.Cost = DefaultCost
 	}
 	program, err := env.Program(ast, cel.EvalOptions(cel.OptOptimize, cel.OptTrackCost), cel.CostLimit(o.Cost),
-		cel.CostTracking(costs{}), cel.InterruptCheckFrequency(interruptEvery))
+		cel.CostTracking(&library.CostEstimator{}), cel.CostTrackerOptions(interpreter.PresenceTestHasCost(false)),
+		cel.InterruptCheckFrequency(interruptEvery))
 	if err != nil {
 		return nil, Errors{{Line: 1, Column: 1, Message: err.Error()}}
 	}
@@ -221,7 +225,11 @@ var base = sync.OnceValues(func() (*cel.Env, error) {
 		cel.DefaultUTCTimeZone(true), cel.CrossTypeNumericComparisons(true), cel.EnableIdentifierEscapeSyntax(),
 		cel.CustomTypeAdapter(adapter{types.DefaultTypeAdapter}),
 		cel.OptionalTypes(), ext.Strings(), ext.Sets(), ext.Lists(), ext.Math(), ext.TwoVarComprehensions(), ext.Network(),
-		regexFunctions(), listFunctions(), quantityFunctions(), urlFunctions(), formatFunctions(), semverFunctions(),
+		library.Regex(), library.Lists(library.ListsVersion(1)), library.Quantity(), library.URLs(), library.Format(),
+		library.SemverLib(library.SemverVersion(1)),
+		// Kubernetes documents q.sign() but declares only sign(q). Stored rules may use either.
+		cel.Function("sign", cel.MemberOverload("quantity_member_sign", []*cel.Type{apiservercel.QuantityType}, cel.IntType,
+			cel.UnaryBinding(func(q ref.Val) ref.Val { return types.Int(q.(apiservercel.Quantity).Sign()) }))),
 	)
 })
 

@@ -52,6 +52,7 @@ func TestEvaluate(t *testing.T) {
 		{`string(format.named("nothing").hasValue())`, "false"},
 		{`string(semver("1.10.0").isGreaterThan(semver("1.9.9")) && semver("1.0.0-rc.2").isLessThan(semver("1.0.0-rc.10")) && semver("1.0.0-rc.1").isLessThan(semver("1.0.0")))`, "true"},
 		{`string(semver("v1.02", true).minor()) + string(isSemver("v1.02")) + string(semver("1.0.0+a") == semver("1.0.0+b"))`, "2falsetrue"},
+		{`string(sign(quantity("-1")) + quantity("-2").sign() + math.sign(-3))`, "-3"},
 		{`x.s.upperAscii()`, "WEB"},
 	} {
 		t.Run(c.text, func(t *testing.T) {
@@ -83,7 +84,7 @@ func person() *expression.Type {
 }
 
 func TestTyped(t *testing.T) {
-	self := person().Value(decode(t, `{"age": 7, "namespace": "n", "weight": 3, "born": "2026-01-31T12:00:00Z", "wait": "90s", "key": "aGk=",
+	self := person().Value(decode(t, `{"age": 7, "namespace": "n", "weight": 3, "born": "2026-01-31T12:00:00Z", "wait": "7d", "key": "aGk=",
 		"tags": {"a": "b"}, "friends": ["x"], "unknown": 1}`))
 	for _, text := range []string{
 		`self.age == 7 && self.__namespace__ == "n"`, `self.weight == 3.0`, `self.born.getFullYear() == 2026`,
@@ -148,6 +149,20 @@ func TestBounded(t *testing.T) {
 	cancel()
 	if _, err := p.Bool(ctx, map[string]any{"l": l}, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v after the context's end", err)
+	}
+}
+
+func TestCostGrowsWithInput(t *testing.T) {
+	for _, text := range []string{`[s, s].isSorted()`, `s.find("b+") == ""`, `s.lowerAscii() != ""`, `format.uri().validate(s).hasValue()`} {
+		p, err := expression.Compile(text, expression.Options{Variables: []expression.Variable{{Name: "s", Type: expression.StringType}}, Cost: 1000})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for size, want := range map[int]error{1: nil, 100_000: expression.ErrCost} {
+			if _, err := p.Bool(t.Context(), map[string]any{"s": strings.Repeat("a", size)}, nil); !errors.Is(err, want) {
+				t.Errorf("%s with %d bytes: got %v, want %v", text, size, err, want)
+			}
+		}
 	}
 }
 

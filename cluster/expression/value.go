@@ -11,6 +11,7 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
+	"k8s.io/kube-openapi/pkg/validation/strfmt"
 )
 
 // Value makes of decoded JSON what a variable of type t is given. Members that
@@ -78,13 +79,14 @@ func formatted(k Kind, s string) ref.Val {
 			return types.Bytes(b)
 		}
 	case Timestamp:
-		for _, layout := range []string{time.RFC3339, time.DateOnly} {
-			if at, err := time.Parse(layout, s); err == nil {
-				return types.Timestamp{Time: at}
-			}
+		if at, err := time.Parse(time.DateOnly, s); err == nil {
+			return types.Timestamp{Time: at}
+		}
+		if at, err := strfmt.ParseDateTime(s); err == nil {
+			return types.Timestamp{Time: time.Time(at)}
 		}
 	case Duration:
-		if d, err := time.ParseDuration(s); err == nil {
+		if d, err := strfmt.ParseDuration(s); err == nil {
 			return types.Duration{Duration: d}
 		}
 	}
