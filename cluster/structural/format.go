@@ -3,10 +3,6 @@ package structural
 import (
 	"encoding/base64"
 	"fmt"
-	"net"
-	"net/mail"
-	"net/netip"
-	"net/url"
 	"regexp"
 	"strings"
 	"sync"
@@ -14,20 +10,29 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/kube-openapi/pkg/validation/strfmt"
 )
 
-// formatted says what is wrong with a string of a format, or "". A format that
-// is not known says nothing, as in Kubernetes.
-func formatted(format, s string) string {
-	check, ok := formats[format]
-	if !ok {
+// validateFormat returns why value does not have the schema's format, or "".
+// Unknown formats are ignored, as in Kubernetes.
+func (s *Schema) validateFormat(value string) string {
+	if !s.custom {
+		if check := builtinFormats[s.Format]; check != nil {
+			return check(value)
+		}
+	}
+	// The default registry holds exactly the formats that Kubernetes validates in custom resources.
+	if s.Format == "" || !strfmt.Default.ContainsName(s.Format) || strfmt.Default.Validates(s.Format, value) {
 		return ""
 	}
-	return check(s)
+	if s.Format == "byte" {
+		return "must be base64" // the value may be a secret
+	}
+	return fmt.Sprintf("%s is not a valid %s", literal(value), s.Format)
 }
 
-// formats are those of Kubernetes' built-in types and of custom resources.
-var formats = map[string]func(string) string{
+// builtinFormats apply to built-in kinds only, which Kubernetes validates in Go.
+var builtinFormats = map[string]func(string) string{
 	"byte": func(s string) string {
 		if _, err := base64.StdEncoding.DecodeString(s); err != nil {
 			return "must be base64"
@@ -36,47 +41,6 @@ var formats = map[string]func(string) string{
 	},
 	"date-time":  timeFormat(time.RFC3339, "a time such as 2026-01-31T12:00:00Z"),
 	"micro-time": timeFormat(metav1.RFC3339Micro, "a time such as 2026-01-31T12:00:00.000000Z"),
-	"date":       timeFormat(time.DateOnly, "a date such as 2026-01-31"),
-	"duration": func(s string) string {
-		_, err := time.ParseDuration(s)
-		return unless(err == nil, s, "a duration such as 30s or 5m")
-	},
-	"uri": func(s string) string {
-		u, err := url.Parse(s)
-		return unless(err == nil && u.Scheme != "", s, "a URI")
-	},
-	"email": func(s string) string {
-		_, err := mail.ParseAddress(s)
-		return unless(err == nil, s, "an e-mail address")
-	},
-	"hostname": func(s string) string {
-		return unless(len(validation.IsDNS1123Subdomain(strings.ToLower(s))) == 0, s, "a host name")
-	},
-	"ipv4": func(s string) string {
-		a, err := netip.ParseAddr(s)
-		return unless(err == nil && a.Is4(), s, "an IPv4 address")
-	},
-	"ipv6": func(s string) string {
-		a, err := netip.ParseAddr(s)
-		return unless(err == nil && a.Is6(), s, "an IPv6 address")
-	},
-	"ip": func(s string) string {
-		_, err := netip.ParseAddr(s)
-		return unless(err == nil, s, "an IP address")
-	},
-	"cidr": func(s string) string {
-		_, err := netip.ParsePrefix(s)
-		return unless(err == nil, s, "an address range such as 10.0.0.0/8")
-	},
-	"mac": func(s string) string {
-		_, err := net.ParseMAC(s)
-		return unless(err == nil, s, "a hardware address")
-	},
-	"uuid":     matching(`(?i)^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$`, "a UUID"),
-	"uuid3":    matching(`(?i)^[0-9a-f]{8}-?[0-9a-f]{4}-?3[0-9a-f]{3}-?[0-9a-f]{4}-?[0-9a-f]{12}$`, "a UUID of version 3"),
-	"uuid4":    matching(`(?i)^[0-9a-f]{8}-?[0-9a-f]{4}-?4[0-9a-f]{3}-?[89ab][0-9a-f]{3}-?[0-9a-f]{12}$`, "a UUID of version 4"),
-	"uuid5":    matching(`(?i)^[0-9a-f]{8}-?[0-9a-f]{4}-?5[0-9a-f]{3}-?[89ab][0-9a-f]{3}-?[0-9a-f]{12}$`, "a UUID of version 5"),
-	"hexcolor": matching(`^#?([0-9a-fA-F]{3}|[0-9a-fA-F]{6})$`, "a colour such as #ff8800"),
 
 	"k8s-short-name":                    complaints(validation.IsDNS1123Label),
 	"k8s-long-name":                     complaints(validation.IsDNS1123Subdomain),

@@ -56,7 +56,7 @@ func (p *parser) schema(m map[string]any, at string, depth int) *Schema {
 		PreserveUnknown: truth(m["x-kubernetes-preserve-unknown-fields"]),
 		IntOrString:     truth(m["x-kubernetes-int-or-string"]), Embedded: truth(m["x-kubernetes-embedded-resource"]),
 		ListType: text(m["x-kubernetes-list-type"]), MapKeys: texts(m["x-kubernetes-list-map-keys"]),
-		Repeatable: truth(m["x-writ-repeatable"]),
+		Repeatable: truth(m["x-writ-repeatable"]), custom: p.refs == nil,
 	}
 	p.typeName(s, at)
 	p.limits(&s.Limits, m, at)

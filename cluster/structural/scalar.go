@@ -17,10 +17,8 @@ import (
 // scalar checks a value that is to be a string, number or boolean.
 func (c *checker) scalar(s *Schema, at place, v any) bool {
 	switch {
-	case s.Format == "quantity":
+	case s.Format == "quantity" && !s.custom:
 		return c.quantity(at, v)
-	case s.Format == "port":
-		return c.port(at, v)
 	case s.Type == Boolean:
 		return c.boolean(at, v)
 	case s.Type == Integer || s.Type == Number:
@@ -31,7 +29,7 @@ func (c *checker) scalar(s *Schema, at place, v any) bool {
 		c.notText(at, v)
 		return false
 	}
-	if complaint := formatted(s.Format, str); complaint != "" && !at.loose {
+	if complaint := s.validateFormat(str); complaint != "" && !at.loose {
 		hint := ""
 		if s.Format == "byte" {
 			hint = "encode it, or put the plain text in stringData"
@@ -121,21 +119,6 @@ func (c *checker) intOrString(at place, v any) bool {
 		return c.number(&Schema{Type: Integer, Format: "int32"}, at, n)
 	}
 	c.wrong(at.path, "a number or a string", v, "")
-	return false
-}
-
-func (c *checker) port(at place, v any) bool {
-	switch p := v.(type) {
-	case string:
-		return true
-	case json.Number:
-		if _, err := strconv.ParseUint(p.String(), 10, 16); err != nil {
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("%s is not a port number", literal(p)), "use 1 to 65535, or a port's name")
-			return false
-		}
-		return true
-	}
-	c.wrong(at.path, "a port's name or number", v, "")
 	return false
 }
 

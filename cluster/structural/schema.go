@@ -75,6 +75,8 @@ type Schema struct {
 	Not                 *Schema
 	Rules               []Rule
 
+	// custom marks the schema of a CRD, whose formats differ from those of built-in kinds.
+	custom bool
 	// names are the keys of Properties, sorted.
 	names []string
 	// self is what Rules see.

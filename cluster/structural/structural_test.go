@@ -90,8 +90,8 @@ func TestCustomResource(t *testing.T) {
 		{"null is a value", "{type: object, required: [a, b], properties: {a: {type: string, nullable: true, default: d}, b: {type: string}}}", "{a: null, b: null}", `FieldValueRequired .spec.b: is required`},
 		{"null to a rule", "{type: object, properties: {a: {type: string, nullable: true, default: d}}, x-kubernetes-validations: [{rule: '!has(self.a)'}]}", "{a: null}", ""},
 		{"formats", "{type: object, properties: {a: {type: string, format: ipv4}, b: {type: string, format: date-time}, c: {type: string, format: uuid}, d: {type: string, format: nobody-knows}, e: {type: string, format: cidr}, f: {type: string, format: uri}}}",
-			"{a: '::1', b: yesterday, c: x, d: x, e: 10.0.0.0, f: 'no scheme'}", "FieldValueInvalid .spec.a: \"::1\" is not an IPv4 address\nFieldValueInvalid .spec.b: \"yesterday\" is not a time such as 2026-01-31T12:00:00Z\n" +
-				"FieldValueInvalid .spec.c: \"x\" is not a UUID\nFieldValueInvalid .spec.e: \"10.0.0.0\" is not an address range such as 10.0.0.0/8\nFieldValueInvalid .spec.f: \"no scheme\" is not a URI"},
+			"{a: '::1', b: yesterday, c: x, d: x, e: 10.0.0.0, f: 'no scheme'}", "FieldValueInvalid .spec.a: \"::1\" is not a valid ipv4\nFieldValueInvalid .spec.b: \"yesterday\" is not a valid date-time\n" +
+				"FieldValueInvalid .spec.c: \"x\" is not a valid uuid\nFieldValueInvalid .spec.e: \"10.0.0.0\" is not a valid cidr\nFieldValueInvalid .spec.f: \"no scheme\" is not a valid uri"},
 
 		{"rule", "{type: object, properties: {min: {type: integer}, max: {type: integer}}, x-kubernetes-validations: [{rule: self.min <= self.max}]}", "{min: 2, max: 1}", `Rule .spec: does not satisfy the rule: self.min <= self.max`},
 		{"rule with a message", "{type: object, properties: {num: {type: integer}}, x-kubernetes-validations: [{rule: self.num < 5, message: too large, messageExpression: \"'%d is too large'.format([self.num])\", fieldPath: .num}]}", "{num: 7}", `Rule .spec.num: 7 is too large`},
