@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/component-helpers/auth/rbac/validation"
 )
 
 // all is the wildcard of verbs, groups, resources and paths.
@@ -72,68 +73,13 @@ func Combinations(rules []rbacv1.PolicyRule) int {
 // have at most MaxCombinations.
 func Missing(held, wanted []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 	var out []rbacv1.PolicyRule
-	for one := range singles(wanted) {
-		if !slices.ContainsFunc(held, func(h rbacv1.PolicyRule) bool { return covers(&h, &one) }) {
-			out = merge(out, one)
-		}
+	_, uncovered := validation.Covers(held, wanted)
+	// Covers varies the resource name faster than the verb; merge needs the verbs adjacent.
+	slices.SortStableFunc(uncovered, func(a, b rbacv1.PolicyRule) int { return slices.Compare(a.ResourceNames, b.ResourceNames) })
+	for _, one := range uncovered {
+		out = merge(out, one)
 	}
 	return out
-}
-
-// singles yields rules that each hold one verb of one resource or path.
-func singles(rules []rbacv1.PolicyRule) func(yield func(rbacv1.PolicyRule) bool) {
-	return func(yield func(rbacv1.PolicyRule) bool) {
-		for i := range rules {
-			r := &rules[i]
-			for _, verb := range r.Verbs {
-				for _, url := range r.NonResourceURLs {
-					if !yield(rbacv1.PolicyRule{Verbs: []string{verb}, NonResourceURLs: []string{url}}) {
-						return
-					}
-				}
-			}
-			for _, one := range resources(r) {
-				if !yield(one) {
-					return
-				}
-			}
-		}
-	}
-}
-
-func resources(r *rbacv1.PolicyRule) []rbacv1.PolicyRule {
-	names := [][]string{nil}
-	if len(r.ResourceNames) > 0 {
-		names = nil
-		for _, n := range r.ResourceNames {
-			names = append(names, []string{n})
-		}
-	}
-	var out []rbacv1.PolicyRule
-	for _, group := range r.APIGroups {
-		for _, resource := range r.Resources {
-			for _, name := range names {
-				for _, verb := range r.Verbs {
-					out = append(out, rbacv1.PolicyRule{Verbs: []string{verb}, APIGroups: []string{group}, Resources: []string{resource}, ResourceNames: name})
-				}
-			}
-		}
-	}
-	return out
-}
-
-// covers says whether a held rule covers one single permission.
-func covers(held, one *rbacv1.PolicyRule) bool {
-	if !has(held.Verbs, one.Verbs[0]) {
-		return false
-	}
-	if len(one.NonResourceURLs) > 0 {
-		return slices.ContainsFunc(held.NonResourceURLs, func(p string) bool { return pathCovers(p, one.NonResourceURLs[0]) })
-	}
-	resource, sub, _ := strings.Cut(one.Resources[0], "/")
-	return has(held.APIGroups, one.APIGroups[0]) &&
-		slices.ContainsFunc(held.Resources, func(x string) bool { return resourceIs(x, resource, sub) }) &&
-		(len(held.ResourceNames) == 0 || len(one.ResourceNames) > 0 && slices.Contains(held.ResourceNames, one.ResourceNames[0]))
 }
 
 // merge adds a single permission to the last rule when they differ by the verb
