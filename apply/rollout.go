@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	resourcehelpers "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -115,20 +116,18 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	return out, capacity
 }
 
-// addRequests adds what n pods ask for.
+// addRequests adds the requests of n pods, including init containers, sidecars and overhead.
 func addRequests(sum map[corev1.ResourceName]*resource.Quantity, spec *corev1.PodSpec, n int64) {
 	if spec == nil {
 		return
 	}
-	for _, c := range spec.Containers {
-		for name, q := range c.Resources.Requests {
-			if sum[name] == nil {
-				sum[name] = resource.NewQuantity(0, q.Format)
-			}
-			q = q.DeepCopy()
-			q.Mul(n)
-			sum[name].Add(q)
+	for name, q := range resourcehelpers.PodRequests(&corev1.Pod{Spec: *spec}, resourcehelpers.PodResourcesOptions{}) {
+		if sum[name] == nil {
+			sum[name] = resource.NewQuantity(0, q.Format)
 		}
+		q = q.DeepCopy()
+		q.Mul(n)
+		sum[name].Add(q)
 	}
 }
 

@@ -10,6 +10,15 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
+func TestCapacityIncludesSidecars(t *testing.T) {
+	requests := `,"resources":{"requests":{"cpu":"500m"}}`
+	sidecar := `}],"initContainers":[{"name":"proxy","image":"proxy:1","restartPolicy":"Always"` + requests
+	p := newWorld(t).plan(bundle(t, deployment("web", "web:1", requests+sidecar)))
+	if len(p.Capacity) != 1 || p.Capacity[0].After != "2" {
+		t.Errorf("capacity is %+v, want 2 CPUs", p.Capacity)
+	}
+}
+
 func TestRollouts(t *testing.T) {
 	w := newWorld(t)
 	requests := `,"resources":{"requests":{"cpu":"500m","memory":"64Mi"}}`
