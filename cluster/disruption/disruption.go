@@ -7,7 +7,6 @@ package disruption
 import (
 	"encoding/json"
 	"iter"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // State is where pods and their workloads are. An empty namespace means all.
@@ -38,9 +38,7 @@ func Covers(b *policyv1.PodDisruptionBudget, namespace string, podLabels map[str
 
 // Healthy pods are ready and here to stay.
 func Healthy(p *corev1.Pod) bool {
-	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return p.DeletionTimestamp == nil && podstate.IsReady(p)
 }
 
 // Guards reports whether a budget has a say in the eviction of a pod that is not
@@ -57,7 +55,7 @@ func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.Po
 	owners := map[string]workload{}   // by the UID of a pod's controller
 	for o := range s.List("", api.Pod.Kind, b.Namespace) {
 		p, err := api.Decode[corev1.Pod](o)
-		if err != nil || !Covers(b, o.Namespace(), p.Labels) || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {
+		if err != nil || !Covers(b, o.Namespace(), p.Labels) || podstate.Ended(p) {
 			continue
 		}
 		if pods++; Healthy(p) {

@@ -24,6 +24,12 @@ func ReadySince(p *corev1.Pod) (time.Time, bool) {
 	return time.Time{}, false
 }
 
+// IsReady reports whether a pod's Ready condition is true.
+func IsReady(p *corev1.Pod) bool {
+	_, ready := ReadySince(p)
+	return ready
+}
+
 // Ready reports whether a pod is ready, and whether it has been for long enough
 // to be available. wait is how long that still takes.
 func Ready(p *corev1.Pod, minReadySeconds int32, now time.Time) (ready, available bool, wait time.Duration) {

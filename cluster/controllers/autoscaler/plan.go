@@ -55,7 +55,7 @@ func propose(m autoscalingv2.MetricSpec, pods []sample, current int32) (proposal
 		}
 		u, ok := p.use(name, container)
 		switch {
-		case p.Status.Phase == corev1.PodPending, name == corev1.ResourceCPU && !ready(p.Pod):
+		case p.Status.Phase == corev1.PodPending, name == corev1.ResourceCPU && !podstate.IsReady(p.Pod):
 			idle = append(idle, weight)
 		case !ok:
 			unknown = append(unknown, weight)
@@ -123,12 +123,6 @@ func (p sample) use(name corev1.ResourceName, container string) (float64, bool) 
 		}
 	}
 	return sum, any
-}
-
-func ready(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 // report is the metric as the status shows it.

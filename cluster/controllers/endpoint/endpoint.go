@@ -20,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 const (
@@ -84,7 +85,7 @@ func matters(c controller.Change) bool {
 	if errA != nil || errB != nil {
 		return true
 	}
-	return a.Status.PodIP != b.Status.PodIP || usable(a) != usable(b) || isReady(a) != isReady(b) ||
+	return a.Status.PodIP != b.Status.PodIP || usable(a) != usable(b) || podstate.IsReady(a) != podstate.IsReady(b) ||
 		(a.DeletionTimestamp == nil) != (b.DeletionTimestamp == nil) || !maps.Equal(a.Labels, b.Labels) ||
 		a.UID != b.UID
 }
@@ -218,11 +219,5 @@ func same(a, b *discoveryv1.EndpointSlice) bool {
 
 // usable reports whether a pod can be an endpoint at all.
 func usable(p *corev1.Pod) bool {
-	return p.Status.PodIP != "" && p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
-}
-
-func isReady(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return p.Status.PodIP != "" && !podstate.Ended(p)
 }

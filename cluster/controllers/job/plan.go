@@ -55,7 +55,7 @@ func plan(in input) *decision {
 		default:
 			active = append(active, q)
 			restarts += restartsOf(q.Pod)
-			if isReady(q.Pod) {
+			if podstate.IsReady(q.Pod) {
 				ready++
 			}
 		}
@@ -169,7 +169,7 @@ func progress(p *corev1.Pod) int {
 		return 0
 	case p.Status.Phase != corev1.PodRunning:
 		return 1
-	case !isReady(p):
+	case !podstate.IsReady(p):
 		return 2
 	}
 	return 3
@@ -301,12 +301,6 @@ func stamp(t time.Time) metav1.Time { return metav1.NewTime(t.UTC().Truncate(tim
 func ended(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed ||
 		p.DeletionTimestamp != nil && (p.DeletionGracePeriodSeconds == nil || *p.DeletionGracePeriodSeconds == 0)
-}
-
-func isReady(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 func restartsOf(p *corev1.Pod) int32 {
