@@ -47,8 +47,7 @@ func (e Env) WithDefaults() Env {
 // Result says when a key wants to be looked at again.
 type Result struct {
 	// RequeueAfter, if positive, reconciles the key again after that time, even
-	// when nothing changes until then. Of several pending times for a key the
-	// earliest wins, so every reconcile must return the delay that it still needs.
+	// when nothing changes until then. A later result for the key replaces it.
 	RequeueAfter time.Duration
 }
 
@@ -115,6 +114,11 @@ type Options struct {
 type Controller struct {
 	o Options
 	q workqueue.TypedInterface[object.Key]
+
+	// timers holds the pending requeue of each key. A delaying workqueue would
+	// keep the earliest one, but Result promises the latest.
+	mu     sync.Mutex
+	timers map[object.Key]*time.Timer
 }
 
 // New checks o and makes a Controller that does nothing until Run.
@@ -141,7 +145,7 @@ func New(o Options) (*Controller, error) {
 		o.MaxBackoff = 30 * time.Second
 	}
 	o.MaxBackoff = max(o.MaxBackoff, o.MinBackoff)
-	return &Controller{o: o, q: workqueue.NewTyped[object.Key]()}, nil
+	return &Controller{o: o, q: workqueue.NewTyped[object.Key](), timers: map[object.Key]*time.Timer{}}, nil
 }
 
 // Name returns the controller's name.
@@ -153,8 +157,6 @@ func (c *Controller) Enqueue(k object.Key) { c.q.Add(k) }
 // Run reconciles until ctx ends, then waits for the workers and returns nil.
 // It may be called once.
 func (c *Controller) Run(ctx context.Context) error {
-	// The delaying queue starts a goroutine, so New must not create it.
-	queue := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[object.Key]{Queue: c.q})
 	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[object.Key](c.o.MinBackoff, c.o.MaxBackoff)
 	var wg sync.WaitGroup
 	for _, w := range c.o.Watches {
@@ -164,17 +166,20 @@ func (c *Controller) Run(ctx context.Context) error {
 		wg.Go(func() { c.watchDefined(ctx) })
 	}
 	for range c.o.Workers {
-		wg.Go(func() { c.runWorker(ctx, queue, backoff) })
+		wg.Go(func() { c.runWorker(ctx, backoff) })
 	}
 	<-ctx.Done()
-	queue.ShutDown()
+	c.q.ShutDown()
 	wg.Wait()
+	for _, timer := range c.timers {
+		timer.Stop()
+	}
 	return nil
 }
 
-func (c *Controller) runWorker(ctx context.Context, queue workqueue.TypedDelayingInterface[object.Key], backoff workqueue.TypedRateLimiter[object.Key]) {
+func (c *Controller) runWorker(ctx context.Context, backoff workqueue.TypedRateLimiter[object.Key]) {
 	for {
-		k, shutdown := queue.Get()
+		k, shutdown := c.q.Get()
 		if shutdown || ctx.Err() != nil {
 			return
 		}
@@ -183,18 +188,28 @@ func (c *Controller) runWorker(ctx context.Context, queue workqueue.TypedDelayin
 		case ctx.Err() != nil:
 		case err != nil:
 			c.logFailure(ctx, k, err)
-			delay := backoff.When(k)
+			res.RequeueAfter = backoff.When(k)
 			if apierrors.IsConflict(err) && backoff.NumRequeues(k) == 1 {
-				delay = 0 // newer state is already there to read
+				c.q.Add(k) // newer state is already there to read
 			}
-			queue.AddAfter(k, delay)
 		default:
 			backoff.Forget(k)
-			if res.RequeueAfter > 0 {
-				queue.AddAfter(k, res.RequeueAfter)
-			}
 		}
-		queue.Done(k)
+		c.scheduleRequeue(k, res.RequeueAfter)
+		c.q.Done(k)
+	}
+}
+
+// scheduleRequeue replaces the pending requeue of k; a delay of 0 cancels it.
+func (c *Controller) scheduleRequeue(k object.Key, delay time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if timer := c.timers[k]; timer != nil {
+		timer.Stop()
+		delete(c.timers, k)
+	}
+	if delay > 0 {
+		c.timers[k] = time.AfterFunc(delay, func() { c.q.Add(k) })
 	}
 }
 
