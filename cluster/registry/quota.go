@@ -153,7 +153,8 @@ func (t *tx) takes(q *corev1.ResourceQuota) []take {
 		}
 		s := t.staged[key]
 		x := take{key: key, kind: k, next: s.next, was: quota.Take(q, k, s.live), now: quota.Take(q, k, s.next), created: s.live.IsZero() && !s.next.IsZero()}
-		if len(x.was)+len(x.now) > 0 {
+		// A pod that omits a limited resource takes nothing, but must be rejected.
+		if len(x.was)+len(x.now) > 0 || x.created && quota.Unspecified(q, k, s.next) != "" {
 			out = append(out, x)
 		}
 	}
