@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -270,15 +271,27 @@ type evaluation struct {
 	values  map[string]any
 }
 
-func (e *evaluation) run() {
+// matchConditions reports whether all conditions hold. As in Kubernetes, a false
+// condition outweighs an error in another, and an error counts as a violation.
+func (e *evaluation) matchConditions() bool {
+	failure := ""
 	for _, c := range e.policy.conditions {
 		switch ok, err := c.program.Bool(e.ctx, e.values, &e.meter); {
 		case err != nil:
-			e.unable(e.policy, e.binding, fmt.Sprintf("failed to evaluate match condition %s: %v", c.name, err))
-			return
+			failure = cmp.Or(failure, fmt.Sprintf("failed to evaluate match condition %s: %v", c.name, err))
 		case !ok:
-			return
+			return false
 		}
+	}
+	if failure != "" && !ignores(e.policy.Policy) && !e.request.Offline {
+		e.breach(0, failure, metav1.StatusReasonInvalid)
+	}
+	return failure == ""
+}
+
+func (e *evaluation) run() {
+	if !e.matchConditions() {
+		return
 	}
 	for _, v := range e.policy.variables {
 		e.values[variablePrefix+v.name] = expression.Lazy(func() (any, error) { return v.program.Value(e.ctx, e.values, &e.meter) })
