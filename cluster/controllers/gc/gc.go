@@ -50,7 +50,7 @@ func New(env controller.Env) (*controller.Controller, error) {
 
 // concerned keeps the index and names what a change concerns: the object
 // itself when it has owners or waits for dependents, the dependents of one that
-// is gone, and the owners that it names no more.
+// is gone, and the owners that it no longer names or blocks.
 func (r *reconciler) concerned(ctx context.Context, c controller.Change) []object.Key {
 	// Most new objects belong to nobody. To see that, all their metadata need not be
 	// parsed, and kept in memory.
@@ -65,7 +65,7 @@ func (r *reconciler) concerned(ctx context.Context, c controller.Change) []objec
 		return keys
 	}
 	for _, ref := range c.Old.Meta().OwnerReferences {
-		same := func(r object.OwnerReference) bool { return r.UID == ref.UID }
+		same := func(r object.OwnerReference) bool { return r.UID == ref.UID && blocksOwner(r) == blocksOwner(ref) }
 		if !c.New.IsZero() && slices.ContainsFunc(c.New.Meta().OwnerReferences, same) {
 			continue
 		}
@@ -74,6 +74,10 @@ func (r *reconciler) concerned(ctx context.Context, c controller.Change) []objec
 		}
 	}
 	return keys
+}
+
+func blocksOwner(ref object.OwnerReference) bool {
+	return ref.BlockOwnerDeletion != nil && *ref.BlockOwnerDeletion
 }
 
 // waiting reports whether o is deleted in the foreground.
@@ -199,7 +203,7 @@ func (r *reconciler) foreground(ctx context.Context, o object.Object) error {
 	blocked := false
 	for _, d := range dependents {
 		for _, ref := range d.Meta().OwnerReferences {
-			if ref.UID == o.Meta().UID && ref.BlockOwnerDeletion != nil && *ref.BlockOwnerDeletion {
+			if ref.UID == o.Meta().UID && blocksOwner(ref) {
 				blocked = true
 			}
 		}
@@ -215,9 +219,6 @@ func (r *reconciler) foreground(ctx context.Context, o object.Object) error {
 	if len(ops) > 0 {
 		if _, err := r.Client.Transact(ctx, api.Transaction{Operations: ops}); err != nil {
 			return err
-		}
-		if !blocked {
-			return nil // What was deleted brings us back.
 		}
 	}
 	if blocked {
@@ -284,7 +285,7 @@ func (r *reconciler) shared(ctx context.Context, d object.Object, uid string) (b
 		case apierrors.IsNotFound(err):
 		case err != nil:
 			return false, err
-		case owner.Meta().UID == ref.UID && owner.Meta().DeletionTimestamp == "":
+		case owner.Meta().UID == ref.UID && !waiting(owner):
 			return true, nil
 		}
 	}
