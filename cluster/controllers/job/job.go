@@ -49,7 +49,7 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.Job},
-			{Kind: api.Pod, Map: controller.ToController(api.Job)},
+			{Kind: api.Pod, Map: mapPod},
 		},
 		Reconciler: &reconciler{env},
 		Workers:    4,
@@ -64,13 +64,37 @@ type pod struct {
 
 func (p pod) tracked() bool { return slices.Contains(p.Finalizers, finalizer) }
 
-// Reconcile takes the next step of the Job.
+// mapPod names a pod's Job, and the pod itself if it is an orphan.
+func mapPod(ctx context.Context, c controller.Change) []object.Key {
+	keys := controller.ToController(api.Job)(ctx, c)
+	if !c.New.IsZero() && isOrphan(c.New) {
+		keys = append(keys, c.New.Key())
+	}
+	return keys
+}
+
+// isOrphan reports whether a pod has the finalizer but no controller to remove it.
+func isOrphan(o object.Object) bool {
+	return o.Controller() == nil && slices.Contains(o.Meta().Finalizers, finalizer)
+}
+
+// Reconcile takes the next step of a Job, or releases an orphaned pod.
 func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Result, error) {
 	o, err := r.Client.Get(ctx, k)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return controller.Result{}, err
 	}
 	gone := err != nil
+	if k.Kind == api.Pod.Kind {
+		if gone || !isOrphan(o) {
+			return controller.Result{}, nil
+		}
+		typed, err := api.Decode[corev1.Pod](o)
+		if err != nil {
+			return controller.Result{}, err
+		}
+		return controller.Result{}, r.forget(ctx, []pod{{o, typed}})
+	}
 	var job *batchv1.Job
 	uid := ""
 	if !gone {

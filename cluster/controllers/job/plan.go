@@ -304,6 +304,9 @@ func ended(p *corev1.Pod) bool {
 }
 
 func restartsOf(p *corev1.Pod) int32 {
+	if p.Spec.RestartPolicy != corev1.RestartPolicyOnFailure {
+		return 0 // only sidecars restart, which is not a failed attempt
+	}
 	var n int32
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		n += c.RestartCount
