@@ -113,7 +113,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 		return controller.Result{}, err
 	}
 	var want []*discoveryv1.EndpointSlice
-	if len(svc.Spec.Selector) > 0 {
+	if len(svc.Spec.Selector) > 0 && svc.Spec.Type != corev1.ServiceTypeExternalName {
 		pods, err := r.pods(ctx, svc)
 		if err != nil {
 			return controller.Result{}, err

@@ -84,7 +84,7 @@ func newSlice(o object.Object, svc *corev1.Service, key string, part int) *disco
 
 func newEndpoint(svc *corev1.Service, p *corev1.Pod) discoveryv1.Endpoint {
 	terminating := p.DeletionTimestamp != nil
-	serving := podstate.IsReady(p) || svc.Spec.PublishNotReadyAddresses
+	serving := podstate.IsReady(p)
 	ready := serving && !terminating || svc.Spec.PublishNotReadyAddresses
 	e := discoveryv1.Endpoint{
 		Addresses:  []string{p.Status.PodIP},
