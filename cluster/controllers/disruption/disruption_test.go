@@ -1,0 +1,27 @@
+package disruption_test
+
+import (
+	"testing"
+
+	"github.com/writ-dev/writ/cluster/controllers/disruption"
+	. "github.com/writ-dev/writ/cluster/internal/clustertest"
+)
+
+func TestReconcile(t *testing.T) {
+	create := func(spec string) Step {
+		return Steps(Create("PodDisruptionBudget/web", `spec: {selector: {matchLabels: {app: web}}, `+spec+`}`),
+			Create("Pod/a", Pod), Create("Pod/b", Pod), Create("Pod/c", Pod), SetReady("Pod"))
+	}
+	want := func(status string) Step {
+		return Want("PodDisruptionBudget", "{.status.currentHealthy}/{.status.expectedPods} allows {.status.disruptionsAllowed}", status)
+	}
+	Cases{
+		"minAvailable":         {create(`minAvailable: 1`), want("3/3 allows 2")},
+		"percentage rounds up": {create(`minAvailable: "50%"`), want("3/3 allows 1")},
+		"unready pod":          {create(`maxUnavailable: 1`), want("3/3 allows 1"), Patch("Pod/a", `status: {conditions: null}`), want("2/3 allows 0")},
+		"deleted pod":          {create(`minAvailable: 1`), Delete("Pod/a"), want("2/2 allows 1")},
+		"finished pod":         {create(`minAvailable: 1`), Patch("Pod/a", `status: {phase: Succeeded}`), want("2/2 allows 1")},
+		"relabeled pod":        {create(`minAvailable: 1`), Patch("Pod/a", `metadata: {labels: {app: other}}`), want("2/2 allows 1")},
+		"changed budget":       {create(`minAvailable: 1`), Patch("PodDisruptionBudget", `spec: {minAvailable: 5}`), want("3/3 allows 0")},
+	}.Run(t, disruption.New)
+}

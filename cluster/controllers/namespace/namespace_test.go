@@ -1,0 +1,25 @@
+package namespace_test
+
+import (
+	"testing"
+
+	"github.com/writ-dev/writ/cluster/controllers/namespace"
+	. "github.com/writ-dev/writ/cluster/internal/clustertest"
+)
+
+func TestReconcile(t *testing.T) {
+	const team, account = "Namespace/team", "ServiceAccount/team/default"
+	Cases{
+		"keeps the default ServiceAccount": {Create(team), Delete(account), WantNames(account, "default")},
+		"deletes only its own objects": {
+			Create(team), Create("Pod/team/a", Pod), Create("Pod/a", Pod), Delete(team),
+			WantNames(team), WantNames(account), WantNames("Pod/team/a"), WantNames("Pod", "a"),
+		},
+		"waits for finalizers": {
+			Create(team), Create("Secret/team/a", `metadata: {finalizers: [example.com/hold]}`), Delete(team),
+			Want(team, "{.status.phase}", "Terminating"), WantError(Create("Secret/team/b"), "terminated"),
+			Patch("Secret/team/a", `metadata: {finalizers: null}`), WantNames(team),
+		},
+		"can be recreated": {Create(team), Delete(team), Create(team), WantNames(account, "default")},
+	}.Run(t, namespace.New)
+}
