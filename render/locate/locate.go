@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -75,4 +76,18 @@ func resolveFile(file, root, wd string) string {
 		return rel
 	}
 	return full
+}
+
+// RelativeTo is the inverse of From. Positions outside of root are unchanged.
+func RelativeTo(root string) func(diag.Position) diag.Position {
+	return func(p diag.Position) diag.Position {
+		if root == "" || p.File == "" || lang.IsLibrary(p.File) {
+			return p
+		}
+		if full, err := filepath.Abs(p.File); err == nil && Within(root, full) {
+			rel, _ := filepath.Rel(root, full)
+			p.File = filepath.ToSlash(rel)
+		}
+		return p
+	}
 }

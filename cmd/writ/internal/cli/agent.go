@@ -2,18 +2,17 @@ package cli
 
 import (
 	"errors"
+	"net/netip"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
 )
 
-type agentOptions struct {
-	name, dir, images string
-	network           networkFlags
-	verbose           bool
-}
-
 func (a *app) agentCmd() *cobra.Command {
-	var o agentOptions
+	var o localcluster.AgentOptions
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "agent --kubeconfig FILE",
 		Short: "Run a node agent: the pods that the scheduler gives to this machine",
@@ -24,17 +23,33 @@ with it. It needs Linux, but no root and no daemon.`,
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.kubeconfig == "" {
+			o.Kubeconfig, o.Logger = a.cluster.Kubeconfig, a.logger(verbose)
+			if o.Kubeconfig == "" {
 				return usageError{errors.New("--kubeconfig FILE is required: the node.kubeconfig in the server's data directory")}
 			}
-			return a.agent(cmd.Context(), o)
+			return localcluster.RunAgent(cmd.Context(), a.ui, o)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.name, "name", "", "the node's name (default: the host's)")
-	f.StringVar(&o.dir, "dir", "", "directory for what pods write (default: a temporary one, with persistent volumes in the user's state directory)")
-	f.StringVar(&o.images, "images", "", "the image store (default: the one of 'writ image')")
-	o.network.register(f)
-	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what the agent does")
+	f.StringVar(&o.Name, "name", "", "the node's name (default: the host's)")
+	f.StringVar(&o.Dir, "dir", "", "directory for what pods write (default: a temporary one, with persistent volumes in the user's state directory)")
+	f.StringVar(&o.ImageDir, "images", "", "the image store (default: the one of 'writ image')")
+	registerNetworkFlags(f, &o)
+	f.BoolVarP(&verbose, "verbose", "v", false, "log what the agent does")
 	return cmd
+}
+
+const observeUsage = "allow and record undeclared connections, except in namespaces labeled writ.dev/access-mode=enforce; see 'writ suggest'"
+
+func registerNetworkFlags(f *pflag.FlagSet, n *localcluster.AgentOptions) {
+	f.Uint16Var(&n.HTTPPort, "http-port", 0, "HTTP `port` of Ingresses (default: 80, else 8080, else any)")
+	f.Uint16Var(&n.HTTPSPort, "https-port", 0, "HTTPS `port` of Ingresses (default: 443, else 8443, else any)")
+	f.Func("dns", "DNS server for external host names, as `IP[:PORT]` (default: the host's resolver)", func(text string) error {
+		if ip, err := netip.ParseAddr(text); err == nil {
+			n.DNSServer = netip.AddrPortFrom(ip, 53)
+		} else if n.DNSServer, err = netip.ParseAddrPort(text); err != nil {
+			return errors.New("must be an IP address with an optional port")
+		}
+		return nil
+	})
 }

@@ -4,16 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/cache"
 )
-
-// cacheVariable names the cache's directory, instead of the user's own.
-const cacheVariable = "WRIT_CACHE"
 
 func (a *app) cacheCmd() *cobra.Command {
 	cmd := &cobra.Command{
@@ -32,7 +30,7 @@ The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps
 	stats := &cobra.Command{
 		Use: "stats", Short: "Print where the cache is and how large", Example: "  writ cache stats -o json", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			c, err := openCache()
+			c, err := host.OpenCache()
 			if err != nil {
 				return err
 			}
@@ -40,13 +38,13 @@ The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps
 			if err != nil {
 				return err
 			}
-			trees, err := revisionTrees()
+			trees, err := host.RevisionsDir()
 			if err != nil {
 				return err
 			}
-			revisions := len(listTrees(trees))
+			revisions := len(git.ListCachedRevisions(trees))
 			if output != "" {
-				return a.encode(output, struct {
+				return a.ui.Encode(output, struct {
 					cache.Stats
 					Revisions int `json:"revisions"`
 				}{s, revisions})
@@ -59,58 +57,20 @@ The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps
 	cmd.AddCommand(stats, &cobra.Command{
 		Use: "clean", Short: "Remove everything in the cache", Example: "  writ cache clean", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			c, err := openCache()
+			c, err := host.OpenCache()
 			if err != nil {
 				return err
 			}
-			trees, err := revisionTrees()
+			trees, err := host.RevisionsDir()
 			if err != nil {
 				return err
 			}
 			err = c.Clean()
-			for _, t := range listTrees(trees) {
-				err = errors.Join(err, os.RemoveAll(t.path))
+			for _, t := range git.ListCachedRevisions(trees) {
+				err = errors.Join(err, os.RemoveAll(t.Path))
 			}
 			return err
 		},
 	})
 	return cmd
-}
-
-// openCache opens the cache for this very binary.
-func openCache() (*cache.Cache, error) {
-	dir := os.Getenv(cacheVariable)
-	if dir == "" {
-		base, err := os.UserCacheDir()
-		if err != nil {
-			return nil, fmt.Errorf("%w; set $%s", err, cacheVariable)
-		}
-		dir = filepath.Join(base, "writ", "eval")
-	}
-	if !filepath.IsAbs(dir) {
-		return nil, usageError{errors.New("$" + cacheVariable + " must be an absolute path")}
-	}
-	build, err := binaryIdentity()
-	if err != nil {
-		return nil, err
-	}
-	state, err := stateHome()
-	if err != nil {
-		return nil, err
-	}
-	return cache.OpenEncrypted(dir, build, filepath.Join(state, "cache.key"))
-}
-
-// binaryIdentity names this binary: its version, and, since a version says
-// little of what is built from a working tree, the file.
-func binaryIdentity() (string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return "", fmt.Errorf("find this executable: %w", err)
-	}
-	info, err := os.Stat(self)
-	if err != nil {
-		return "", fmt.Errorf("find this executable: %w", err)
-	}
-	return fmt.Sprintf("%s %s %d %d", buildVersion(), self, info.Size(), info.ModTime().UnixNano()), nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -20,7 +20,7 @@ import (
 const completeTime = 2 * time.Second
 
 // completer completes a word; like all of them, it is silent about what is wrong.
-type completer func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective)
+type completer = func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective)
 
 // completeDirs completes the names of directories, for the only argument.
 func completeDirs(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
@@ -105,7 +105,7 @@ func (s *sourceFlags) inputCandidates(p *render.Project, dir fs.FS) []string {
 	}
 	seen := map[string]bool{}
 	var outliner render.Outliner
-	for _, t := range allTargets(p, dir, s.units...) {
+	for _, t := range allTargets(p, dir, s.Units...) {
 		maps.Copy(names, t.Offers)
 		maps.Copy(names, t.Inputs)
 		if seen[t.Entry] || len(seen) == maxOutlines {
@@ -127,41 +127,6 @@ func (s *sourceFlags) inputCandidates(p *render.Project, dir fs.FS) []string {
 	return out
 }
 
-// fromCluster answers a completion from the cluster.
-func (a *app) fromCluster(cmd *cobra.Command, ask func(ctx context.Context, c *client.Client, namespace string) []string) ([]string, cobra.ShellCompDirective) {
-	namespace, _ := cmd.Flags().GetString("namespace")
-	c, err := a.connect(&namespace)
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(cmd.Context(), completeTime)
-	defer cancel()
-	return ask(ctx, c, namespace), cobra.ShellCompDirectiveNoFileComp
-}
-
-func namesOf(ctx context.Context, c *client.Client, k api.Kind, namespace string) []string {
-	list, err := c.List(ctx, k, api.ListOptions{Namespace: scope(k, namespace)})
-	if err != nil {
-		return nil
-	}
-	var names []string
-	for _, o := range list.Items {
-		names = append(names, o.Name())
-	}
-	return names
-}
-
-// completeReleases completes the names of releases, for the first argument.
-func (a *app) completeReleases(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
-		return namesOf(ctx, c, api.ReleaseKind, namespace)
-	})
-}
-
 // completeObjects completes KIND NAME... and KIND/NAME. Alone are the words that
 // may stand there besides kinds.
 func (a *app) completeObjects(alone ...string) completer {
@@ -177,19 +142,17 @@ func (a *app) completeObjects(alone ...string) completer {
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp
 		}
-		kinds, _, err := parseTargets([]string{kind})
+		kinds, _, err := inspect.ParseResources([]string{kind})
 		if err != nil || len(kinds) != 1 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
-			names := namesOf(ctx, c, kinds[0], namespace)
-			for i := range names {
-				if slash {
-					names[i] = kind + "/" + names[i]
-				}
+		names, directive := a.completeNames(kinds[0])(cmd, args, word)
+		for i := range names {
+			if slash {
+				names[i] = kind + "/" + names[i]
 			}
-			return names
-		})
+		}
+		return names, directive
 	}
 }
 
@@ -201,7 +164,29 @@ func (a *app) completePods(cmd *cobra.Command, args []string, word string) ([]st
 	if strings.Contains(word, "/") {
 		return a.completeObjects()(cmd, nil, word)
 	}
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
-		return namesOf(ctx, c, api.Pod, namespace)
-	})
+	return a.completeNames(api.Pod)(cmd, args, word)
+}
+
+// completeNames completes the names of a kind's objects from the cluster.
+func (a *app) completeNames(kind api.Kind) completer {
+	return func(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
+		namespace, _ := cmd.Flags().GetString("namespace")
+		if c, err := a.connect(&namespace); err == nil {
+			defer c.Close()
+			ctx, cancel := context.WithTimeout(cmd.Context(), completeTime)
+			defer cancel()
+			names, _ = inspect.ListNames(ctx, c, kind, namespace)
+		}
+		return names, cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// completeFirstName is completeNames for the first argument only.
+func (a *app) completeFirstName(kind api.Kind) completer {
+	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return a.completeNames(kind)(cmd, args, word)
+	}
 }

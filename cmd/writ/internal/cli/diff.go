@@ -2,27 +2,22 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/review"
-	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/cmd/writ/internal/compare"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 type diffOptions struct {
 	src        sourceFlags
-	on         targetFlags
 	base, head string
 	// since and until are moments of the cluster.
 	since, until  string
@@ -70,13 +65,13 @@ Values of Secrets are shown as digests.`,
 				return err
 			}
 			if o.exitCode && !r.Empty() {
-				return exitError(exitChanges)
+				return terminal.ExitError(exitChanges)
 			}
 			return nil
 		},
 	}
 	o.src.register(cmd)
-	o.on.register(cmd)
+	a.targetFlag(cmd)
 	a.namespaceFlag(cmd, &o.namespace)
 	f := cmd.Flags()
 	f.StringVar(&o.base, "base", "", "the Git revision to compare with")
@@ -102,176 +97,24 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 		if o.base != "" || len(args) > 0 {
 			return nil, usageError{errors.New("--since compares the cluster with itself: it goes with neither --base nor a release")}
 		}
-		r, err := a.reviewCluster(ctx, o)
-		if err == nil {
-			r.MarkObserved()
-		}
-		return r, err
+		return a.diffCluster(ctx, o)
 	}
 	if o.base == "" {
 		if o.head != "" || len(args) < 2 {
 			return nil, usageError{errors.New("want --base REF, --since TIME, or a release and one or two of its revisions")}
 		}
-		o.on.environments = o.src.environments
-		return a.reviewRevisions(ctx, o.on, o.namespace, args)
+		a.cluster.Environments = o.src.Environments
+		return a.diffRelease(ctx, o.namespace, args)
 	}
 	if len(args) > 1 {
 		return nil, usageError{errors.New("want one directory")}
 	}
-	dir := "."
-	if len(args) == 1 {
-		dir = args[0]
-	}
-	return a.reviewSources(ctx, o, dir)
-}
-
-// reviewRevisions compares two revisions of a release.
-func (a *app) reviewRevisions(ctx context.Context, on targetFlags, namespace string, args []string) (*review.Review, error) {
-	var numbers []int64
-	for _, text := range args[1:] {
-		n, err := parseRevision(text)
-		if err != nil {
-			return nil, err
-		}
-		numbers = append(numbers, n)
-	}
-	c, err := a.reachRelease(ctx, on, &namespace, args[0])
+	config, err := a.buildConfig(&o.src, cmp.Or(args...))
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
-	present, err := release(ctx, c, namespace, args[0])
-	if err != nil {
-		return nil, err
-	}
-	if len(numbers) == 1 {
-		numbers = append(numbers, present.Spec.Revision)
-	}
-	revisions, err := apply.History(ctx, c, namespace, args[0])
-	if err != nil {
-		return nil, err
-	}
-	var bundles []*render.Bundle
-	var names []string
-	for _, n := range numbers {
-		r, err := apply.Find(revisions, n)
-		if err != nil {
-			return nil, err
-		}
-		b, err := r.LoadBundle(ctx)
-		if err != nil {
-			return nil, err
-		}
-		bundles, names = append(bundles, b), append(names, fmt.Sprintf("revision %d", n))
-	}
-	if slices.ContainsFunc(bundles[1].Documents, func(d render.Document) bool { return api.Secret.Is(d.Object) }) {
-		fmt.Fprintln(a.err, paint(a.errColor, yellow, "warning:"), "a release does not keep the values of Secrets: whether they differ is not shown")
-	}
-	return review.Compare(names[0], names[1], []review.Pair{{Old: bundles[0], New: bundles[1]}})
-}
-
-// reviewSources compares what two Git revisions of a directory render to.
-func (a *app) reviewSources(ctx context.Context, o *diffOptions, dir string) (*review.Review, error) {
-	old, failures, err := a.renderBase(ctx, o.base, dir, o.src)
-	if err != nil {
-		return nil, fmt.Errorf("render %s: %w", o.base, err)
-	}
-	head := o.head
-	var next map[string]*render.Bundle
-	if head == "" {
-		head = "the files as they are"
-		next, err = a.rendering(ctx, dir, o.src)
-	} else if next, err = a.renderRevision(ctx, head, dir, o.src); err != nil {
-		err = fmt.Errorf("render %s: %w", head, err)
-	}
-	var baseErrors diag.List
-	for _, name := range slices.Sorted(maps.Keys(failures)) {
-		baseErrors = append(baseErrors, failures[name]...)
-	}
-	if err != nil {
-		if list, ok := errors.AsType[diag.List](err); ok && len(baseErrors) > 0 {
-			err = slices.Concat(list, baseErrors.Joined())
-		}
-		return nil, err
-	}
-	a.warn(baseErrors)
-	names := environmentNames(next, old)
-	if len(names) == 0 && len(baseErrors) > 0 {
-		names = []string{""}
-	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("%s is in neither of %s and %s", dir, o.base, head)
-	}
-	var pairs []review.Pair
-	for _, name := range names {
-		pairs = append(pairs, review.Pair{Environment: name, Old: old[name], New: next[name], BaseError: slices.Concat(failures[""], failures[name]).Err()})
-	}
-	return review.Compare(o.base, head, pairs)
-}
-
-// renderRevision renders a directory or program as it is in a Git revision: nothing
-// where it is not there.
-func (a *app) renderRevision(ctx context.Context, revision, dir string, flags sourceFlags) (map[string]*render.Bundle, error) {
-	src, err := openRevision(ctx, revision, dir, flags)
-	if src == nil {
-		return nil, err
-	}
-	out, err := a.silence().rendering(ctx, src.path, src.flags)
-	return out, src.locate(err)
-}
-
-// revisionSource is a project in a checked-out revision.
-type revisionSource struct {
-	path  string
-	flags sourceFlags
-	tree  revisionTree
-	// locate rewrites the file names in an error to REVISION:PATH.
-	locate func(error) error
-}
-
-// openRevision checks out a revision. The source is nil if dir is not in it.
-func openRevision(ctx context.Context, revision, dir string, flags sourceFlags) (*revisionSource, error) {
-	dir, below := cutBelow(dir)
-	dir, program, err := cutProgram(dir)
-	if err != nil {
-		return nil, err
-	}
-	if program != "" {
-		flags.entry = program
-	}
-	tree, err := checkedOut(ctx, revision, dir)
-	if err != nil {
-		return nil, err
-	}
-	name, _ := lang.SplitEntry(program)
-	if _, err := os.Stat(filepath.Join(tree.project, name)); err != nil {
-		return nil, nil
-	}
-	if flags, err = tree.flags(flags); err != nil {
-		return nil, err
-	}
-	if tree.borrowed, err = borrow(tree, flags.modules); err != nil {
-		return nil, err
-	}
-	return &revisionSource{tree.project + below, flags, tree, func(err error) error { return inRevision(err, revision, tree, dir) }}, nil
-}
-
-// inRevision names files of a tree that was checked out as git does: they are
-// nowhere that a person would look.
-func inRevision(err error, revision string, tree revisionTree, dir string) error {
-	name := func(p *diag.Position) {
-		full, bad := filepath.Abs(p.File)
-		if rel, err := filepath.Rel(tree.project, full); bad == nil && err == nil && inside(tree.root, full) {
-			p.File = revision + ":" + filepath.ToSlash(filepath.Join(dir, rel))
-		}
-	}
-	return eachDiagnostic(err, func(d *diag.Diagnostic) {
-		name(&d.Pos)
-		d.Hint = tree.hint(d.Hint, revision)
-		for i := range d.Notes {
-			name(&d.Notes[i].Pos)
-		}
-	})
+	tuneGCForRendering()
+	return compare.ReviewSources(ctx, a.ui, config, o.base, o.head)
 }
 
 // show writes a review.
@@ -282,20 +125,18 @@ func (a *app) show(r *review.Review, o diffOptions) error {
 		comment, whole := r.Markdown(o.limit)
 		text.WriteString(comment)
 		if !whole && o.attachment == "" {
-			a.step("note", "not all fits; --attachment FILE keeps the rest")
+			a.ui.Step("note", "not all fits; --attachment FILE keeps the rest")
 		}
 	case "html":
 		if err := r.HTML(&text); err != nil {
 			return err
 		}
 	case "json":
-		sub := *a
-		sub.out = &text
-		if err := sub.encode("json", r); err != nil {
+		if err := (&terminal.Printer{Out: &text}).Encode("json", r); err != nil {
 			return err
 		}
 	default:
-		if err := r.Text(&text, a.color && o.out == ""); err != nil {
+		if err := r.Text(&text, a.ui.Color && o.out == ""); err != nil {
 			return err
 		}
 	}
@@ -317,4 +158,39 @@ func writeReview(path string, text []byte) error {
 		return fmt.Errorf("write the review: %w", err)
 	}
 	return nil
+}
+
+func (a *app) diffCluster(ctx context.Context, o *diffOptions) (*review.Review, error) {
+	c, err := a.connect(&o.namespace)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	if o.allNamespaces {
+		o.namespace = ""
+	}
+	list, err := c.Changes(ctx, o.since, o.until, o.namespace)
+	if err != nil {
+		return nil, err
+	}
+	r, err := compare.ReviewChanges(a.ui, list)
+	if err == nil {
+		r.MarkObserved()
+	}
+	return r, err
+}
+
+func (a *app) diffRelease(ctx context.Context, namespace string, args []string) (_ *review.Review, err error) {
+	numbers := make([]int64, len(args)-1)
+	for i := range numbers {
+		if numbers[i], err = parseRevision(args[i+1]); err != nil {
+			return nil, err
+		}
+	}
+	c, err := a.cluster.ConnectToRelease(ctx, &namespace, args[0])
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return compare.ReviewRelease(ctx, a.ui, c, namespace, args[0], numbers)
 }

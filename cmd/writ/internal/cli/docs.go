@@ -3,20 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
 	"github.com/writ-dev/writ/render/docs"
-	"github.com/writ-dev/writ/stdlib"
 )
-
-// libraryArgument stands for Writ's library; a directory of that name is ./std.
-const libraryArgument = "std"
 
 func (a *app) docsCmd() *cobra.Command {
 	var (
@@ -49,22 +41,22 @@ With --check nothing is written; exit code 1 says that something is not up to da
 				return usageError{errors.New("--out writes Markdown; for JSON use standard output")}
 			}
 			name := append(args, ".")[0]
-			pages, err := untilDone(cmd.Context(), func() ([]lang.Page, error) { return documented(name) })
+			pages, err := sourcetree.ExtractDocs(cmd.Context(), name)
 			if err != nil {
 				return err
 			}
 			switch {
 			case check:
-				return checkDocs(pages, name, out)
+				return sourcetree.CheckDocs(pages, name, out)
 			case out != "":
 				total, changed, err := docs.Write(pages, out)
 				if err != nil {
 					return err
 				}
-				a.step("documented", "%s: %d files, %d changed", out, total, changed)
+				a.ui.Step("documented", "%s: %d files, %d changed", out, total, changed)
 				return nil
 			case output == "json":
-				return a.encode("json", pages)
+				return a.ui.Encode("json", pages)
 			}
 			_, err = a.out.Write(docs.Markdown(pages))
 			return err
@@ -75,69 +67,4 @@ With --check nothing is written; exit code 1 says that something is not up to da
 	cmd.Flags().StringVarP(&output, "output", "o", "markdown", "output format: markdown or json")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"markdown", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
-}
-
-func documented(name string) ([]lang.Page, error) {
-	if name == libraryArgument {
-		return docs.Library(stdlib.FS())
-	}
-	s, err := openSources(name)
-	if err != nil {
-		return nil, err
-	}
-	defer s.root.Close()
-	pages, err := docs.Pages(s.root.FS(), s.below)
-	if err != nil {
-		return nil, relocate(err, s.top)
-	}
-	if len(pages) == 0 {
-		return nil, diag.List{{Message: "nothing is documented in " + name, Hint: "write comments before definitions, functions and packages"}}
-	}
-	return pages, nil
-}
-
-func checkDocs(pages []lang.Page, name, out string) error {
-	old, err := docs.Outdated(pages, out)
-	if err != nil {
-		return err
-	}
-	var problems diag.List
-	for _, o := range old {
-		problems = append(problems, diag.Diagnostic{Code: "DOCS", Message: filepath.ToSlash(o), Hint: fmt.Sprintf("run: writ docs %s --out %s", name, out)})
-	}
-	return problems.Err()
-}
-
-// sources are files below a directory, or one file, in the module root that they
-// belong to.
-type sources struct {
-	root *os.Root
-	top  string
-	// below is the name in root, slash-separated.
-	below string
-}
-
-func openSources(name string) (*sources, error) {
-	full, err := filepath.Abs(name)
-	if err != nil {
-		return nil, err
-	}
-	info, err := os.Stat(full)
-	if err != nil {
-		return nil, diag.List{{Message: "no such file or directory: " + name}}
-	}
-	dir := full
-	if !info.IsDir() {
-		dir = filepath.Dir(full)
-	}
-	top, _ := render.ModuleRoot(dir)
-	below, err := filepath.Rel(top, full)
-	if err != nil {
-		return nil, err
-	}
-	root, err := os.OpenRoot(top)
-	if err != nil {
-		return nil, fmt.Errorf("open the module root: %w", err)
-	}
-	return &sources{root: root, top: top, below: filepath.ToSlash(below)}, nil
 }

@@ -1,73 +1,70 @@
 package cli
 
 import (
-	"context"
+	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/jsonnet/bundler"
-	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/units"
-	"github.com/writ-dev/writ/stdlib"
+	"github.com/writ-dev/writ/render/locate"
 )
 
-// evaluators run programs below root in other processes, until stop. The packages
-// that they import are those of the module's lock.
-func evaluators(root string, l render.Limits) (byLanguage map[render.Language]lang.Evaluator, stop func(), err error) {
-	return evaluatorsOf(root, l, []string{"."}, nil)
-}
-
-// evaluators are such, whose programs' traces wait to be shown.
-func (a *app) evaluators(root string, l render.Limits) (byLanguage map[render.Language]lang.Evaluator, stop func(), err error) {
-	return evaluatorsOf(root, l, []string{"."}, a.traced.below(root))
-}
-
-// evaluatorsOf are evaluators of programs whose packages have these homes.
-func evaluatorsOf(root string, l render.Limits, homes []string, traced func([]lang.Trace)) (byLanguage map[render.Language]lang.Evaluator, stop func(), err error) {
-	dir, err := os.OpenRoot(root)
-	if err != nil {
-		return nil, nil, fmt.Errorf("open the module root: %w", err)
+func (a *app) evalCmd() *cobra.Command {
+	var (
+		src       sourceFlags
+		output    string
+		positions bool
+	)
+	cmd := &cobra.Command{
+		Use:   "eval [DIR|FILE] [PATH]",
+		Short: "Evaluate a program and print its value, or the part at a path",
+		Long: `Evaluates one program (default: this directory) as 'writ render' does, but looks for no
+documents and checks nothing: it prints what the program's value is, as JSON. PATH picks a
+part of it, such as .web.ports or '.spec.containers[0]'; the rest of the program need not be
+complete. In CUE it may be a definition, such as '#List'. With --positions it prints where
+each field was written instead. What Jsonnet's std.trace prints is shown on standard error.`,
+		Example: `  writ eval lib/defaults.cue
+  writ eval .web.dependencies --env prod`,
+		Args: cobra.MaximumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				args = []string{"."}
+			} else if _, err := os.Stat(args[0]); err != nil && len(args) == 1 && isField(args[0]) {
+				args = []string{".", args[0]}
+			}
+			p, err := a.openProject(&src, args[0])
+			if err != nil {
+				return err
+			}
+			v, err := p.Value(cmd.Context(), append(args, ".")[1])
+			if err != nil {
+				return err
+			}
+			if positions {
+				return a.printPositions(v, p.Root)
+			}
+			return a.ui.Encode(output, json.RawMessage(v.AppendJSON(nil)))
+		},
 	}
-	defer dir.Close()
-	for _, home := range homes {
-		if _, err := bundler.VerifyIn(dir.FS(), home); err != nil {
-			return nil, nil, relocate(err, root)
+	src.register(cmd)
+	cmd.Flags().BoolVar(&positions, "positions", false, "print where each field was written")
+	a.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (a *app) printPositions(v lang.Value, root string) error {
+	place := locate.From(root)
+	for at, part := range v.All() {
+		if part.Kind == lang.Object || part.Kind == lang.List {
+			continue
+		}
+		pos := place(part.Pos)
+		if _, err := fmt.Fprintf(a.out, "%s\t%s\t%s\n", filepath.ToSlash(pos.String()), at, part.AppendJSON(nil)); err != nil {
+			return err
 		}
 	}
-	o := workers(root, l)
-	o.Traced = traced
-	return pooled(o)
-}
-
-func workers(root string, l render.Limits) worker.Options {
-	return worker.Options{Root: root, Timeout: l.Time, Memory: l.Memory, Stack: l.Stack}
-}
-
-func pooled(o worker.Options) (byLanguage map[render.Language]lang.Evaluator, stop func(), err error) {
-	pool, err := worker.NewPool(o)
-	if err != nil {
-		return nil, nil, err
-	}
-	byLanguage = map[render.Language]lang.Evaluator{}
-	for name := range render.FrontEnds() {
-		byLanguage[name] = pool.Evaluator(string(name))
-	}
-	return byLanguage, pool.Close, nil
-}
-
-// evalMain is one of those processes.
-func evalMain() int {
-	front := render.Reusing()
-	s := worker.Service{Evaluators: map[string]lang.Evaluator{}, Library: stdlib.FS(), Tasks: map[string]worker.Task{units.Task: units.Serve(front)}}
-	for l, e := range front {
-		s.Evaluators[string(l)] = e
-	}
-	if err := worker.Main(context.Background(), os.Stdin, os.Stdout, s); err != nil {
-		diag.Print(os.Stderr, err)
-		return exitFailed
-	}
-	return exitOK
+	return nil
 }

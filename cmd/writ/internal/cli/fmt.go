@@ -1,17 +1,13 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -35,7 +31,7 @@ of those that changed. Vendored and hidden directories are left alone.`,
 				if len(args) > 0 || check || output != "" {
 					return usageError{errors.New("--stdin goes without paths and other flags")}
 				}
-				return a.formatInput(cmd.Context(), stdin, cmd.InOrStdin())
+				return sourcetree.FormatStream(cmd.Context(), a.ui, stdin, cmd.InOrStdin())
 			}
 			if len(args) == 0 {
 				args = []string{"."}
@@ -49,7 +45,7 @@ of those that changed. Vendored and hidden directories are left alone.`,
 				}
 				total += len(files)
 				for _, file := range files {
-					differs, err := formatFile(cmd.Context(), file, !check)
+					differs, err := sourcetree.FormatFile(cmd.Context(), file, !check)
 					if errors.Is(err, context.Canceled) {
 						return err
 					}
@@ -66,7 +62,7 @@ of those that changed. Vendored and hidden directories are left alone.`,
 				return err
 			}
 			if output != "" {
-				if err := a.encode(output, map[string]any{"files": changed}); err != nil {
+				if err := a.ui.Encode(output, map[string]any{"files": changed}); err != nil {
 					return err
 				}
 			}
@@ -80,58 +76,4 @@ of those that changed. Vendored and hidden directories are left alone.`,
 	cmd.Flags().BoolVar(&check, "check", false, "change nothing; fail if a file would change")
 	cmd.Flags().StringVar(&stdin, "stdin", "", "print the standard form of what standard input has, as if it were this `FILE`")
 	return cmd
-}
-
-// formatInput prints text as the file would be.
-func (a *app) formatInput(ctx context.Context, file string, in io.Reader) error {
-	src, err := io.ReadAll(io.LimitReader(in, lang.MaxFileSize+1))
-	if err != nil {
-		return err
-	}
-	if len(src) > lang.MaxFileSize {
-		return diag.Errorf(diag.Position{File: file}, "FORMAT", "is larger than %d MiB", lang.MaxFileSize>>20)
-	}
-	out, err := format(ctx, file, src)
-	if err != nil {
-		return err
-	}
-	_, err = a.out.Write(out)
-	return err
-}
-
-func format(ctx context.Context, file string, src []byte) ([]byte, error) {
-	return untilDone(ctx, func() ([]byte, error) { return render.Format(filepath.ToSlash(file), src) })
-}
-
-// formatFile reports whether a file is in another form, and rewrites it.
-func formatFile(ctx context.Context, file string, rewrite bool) (bool, error) {
-	name, err := filepath.EvalSymlinks(file) // a link stays one
-	if err != nil {
-		return false, lang.Failure(diag.Position{}, file, err)
-	}
-	info, err := os.Stat(name)
-	if err != nil {
-		return false, err
-	}
-	src, err := lang.ReadSource(os.DirFS(filepath.Dir(name)), filepath.Base(name))
-	if err != nil {
-		return false, lang.Failure(diag.Position{}, file, err)
-	}
-	out, err := format(ctx, file, src)
-	if err != nil || bytes.Equal(src, out) {
-		return false, err
-	}
-	if !rewrite {
-		return true, nil
-	}
-	// Complete or as it was, never half.
-	temporary := name + ".fmt"
-	err = os.WriteFile(temporary, out, info.Mode().Perm())
-	if err == nil {
-		err = os.Rename(temporary, name)
-	}
-	if err != nil {
-		_ = os.Remove(temporary) // what is there of it
-	}
-	return err == nil, err
 }

@@ -2,17 +2,20 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
 
 type getOptions struct {
@@ -65,15 +68,11 @@ func (a *app) namespaceFlag(cmd *cobra.Command, namespace *string) {
 }
 
 func (a *app) completeNamespace(cmd *cobra.Command) {
-	_ = cmd.RegisterFlagCompletionFunc("namespace", func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, _ string) []string {
-			return namesOf(ctx, c, api.Namespace, "")
-		})
-	})
+	_ = cmd.RegisterFlagCompletionFunc("namespace", a.completeNames(api.Namespace))
 }
 
 func (a *app) get(cmd *cobra.Command, c *client.Client, args []string, o getOptions) error {
-	kinds, names, err := parseTargets(args)
+	kinds, names, err := inspect.ParseResources(args)
 	if err != nil {
 		return err
 	}
@@ -83,184 +82,128 @@ func (a *app) get(cmd *cobra.Command, c *client.Client, args []string, o getOpti
 	if len(names) > 0 && o.allNamespaces {
 		return usageError{fmt.Errorf("names and --all-namespaces exclude each other")}
 	}
-	if o.output != "" {
-		return a.getObjects(cmd, c, kinds, names, o)
+	q := inspect.Query{Kinds: kinds, Names: names, Namespace: o.namespace, Selector: o.selector}
+	if o.output == "" {
+		return a.printTables(cmd.Context(), c, q, o)
 	}
-	return a.getTables(cmd, c, kinds, names, o)
-}
-
-// parseTargets reads "pods", "pods a b", "pod/a" and "all".
-func parseTargets(args []string) ([]api.Kind, []string, error) {
-	word, name, slash := strings.Cut(args[0], "/")
-	names := args[1:]
-	if slash {
-		if name == "" || len(names) > 0 {
-			return nil, nil, usageError{fmt.Errorf("want KIND NAME... or KIND/NAME, not %q", strings.Join(args, " "))}
-		}
-		names = []string{name}
-	}
-	var kinds []api.Kind
-	for _, k := range api.Kinds {
-		if matches(k, strings.ToLower(word)) {
-			kinds = append(kinds, k)
-		}
-	}
-	if len(kinds) == 0 {
-		known := make([]string, len(api.Kinds))
-		for i, k := range api.Kinds {
-			known[i] = k.Resource
-		}
-		return nil, nil, usageError{fmt.Errorf("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", "))}
-	}
-	if len(kinds) > 1 && len(names) > 0 {
-		return nil, nil, usageError{fmt.Errorf("%q is several kinds: name one to get an object by name", word)}
-	}
-	return kinds, names, nil
-}
-
-func matches(k api.Kind, word string) bool {
-	if word == k.Resource || word == k.Singular || word == strings.ToLower(k.Kind) {
-		return true
-	}
-	for _, s := range k.ShortNames {
-		if word == s {
-			return true
-		}
-	}
-	for _, s := range k.Categories {
-		if word == s {
-			return true
-		}
-	}
-	return false
-}
-
-func (a *app) getObjects(cmd *cobra.Command, c *client.Client, kinds []api.Kind, names []string, o getOptions) error {
-	items := []object.Object{}
-	for _, k := range kinds {
-		for _, name := range names {
-			one, err := c.Get(cmd.Context(), k.Key(o.namespace, name))
-			if err != nil {
-				return err
-			}
-			items = append(items, one)
-		}
-		if len(names) > 0 {
-			continue
-		}
-		list, err := c.List(cmd.Context(), k, api.ListOptions{Namespace: scope(k, o.namespace), LabelSelector: o.selector})
-		if err != nil {
-			return err
-		}
-		items = append(items, list.Items...)
+	items, err := q.GetObjects(cmd.Context(), c)
+	if err != nil {
+		return err
 	}
 	if len(names) == 1 {
-		return a.encode(o.output, items[0])
+		return a.ui.Encode(o.output, items[0])
 	}
-	return a.encode(o.output, map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
+	return a.ui.Encode(o.output, map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
 }
 
-// scope is the namespace to list a kind in.
-func scope(k api.Kind, namespace string) string {
-	if !k.Namespaced {
-		return ""
+// getAccess is `writ get access`: every declared access, with the packets that
+// the nodes counted.
+func (a *app) getAccess(cmd *cobra.Command, c *client.Client, o getOptions) error {
+	list, err := inspect.CountAccess(cmd.Context(), c, o.namespace)
+	if err != nil {
+		return err
 	}
-	return namespace
-}
-
-func (a *app) getTables(cmd *cobra.Command, c *client.Client, kinds []api.Kind, names []string, o getOptions) error {
-	shown := false
-	for _, k := range kinds {
-		lo := api.ListOptions{Namespace: scope(k, o.namespace), LabelSelector: o.selector}
-		var tables []*metav1.Table
-		if len(names) == 0 {
-			t, err := c.Table(cmd.Context(), k, "", lo)
-			if err != nil {
-				return err
-			}
-			tables = append(tables, t)
-		}
-		for _, name := range names {
-			t, err := c.Table(cmd.Context(), k, name, lo)
-			if err != nil {
-				return err
-			}
-			tables = append(tables, t)
-		}
-		n := rows(tables)
-		if n == 0 {
-			continue
-		}
-		if shown {
-			fmt.Fprintln(a.out)
-		}
-		shown = true
-		prefix := ""
-		if len(kinds) > 1 {
-			prefix = k.Singular + "/"
-		}
-		if err := printTables(a.out, tables, tableStyle{prefix: prefix, namespace: k.Namespaced && o.allNamespaces, wide: o.wide}); err != nil {
-			return err
-		}
+	if o.output != "" {
+		return a.ui.Encode(o.output, list)
 	}
-	if !shown {
-		fmt.Fprintln(a.err, "nothing found")
+	if len(list) == 0 {
+		fmt.Fprintln(a.err, "nothing is declared")
+		return nil
 	}
-	return nil
-}
-
-func rows(tables []*metav1.Table) int {
-	n := 0
-	for _, t := range tables {
-		n += len(t.Rows)
-	}
-	return n
-}
-
-type tableStyle struct {
-	prefix          string
-	namespace, wide bool
-}
-
-// printTables prints the tables as one, with the first one's columns.
-func printTables(w io.Writer, tables []*metav1.Table, style tableStyle) error {
-	tw := tabwriter.NewWriter(w, 0, 8, 3, ' ', 0)
-	header := []string{}
-	if style.namespace {
-		header = append(header, "NAMESPACE")
-	}
-	columns := tables[0].ColumnDefinitions
-	for _, col := range columns {
-		if col.Priority == 0 || style.wide {
-			header = append(header, strings.ToUpper(col.Name))
+	tw := tabwriter.NewWriter(a.out, 0, 8, 3, ' ', 0)
+	fmt.Fprintln(tw, "CONSUMER\tTARGET\tPACKETS\tBYTES")
+	for _, e := range list {
+		consumer := e.Consumer
+		if o.allNamespaces {
+			consumer = e.Namespace + "/" + consumer
 		}
-	}
-	fmt.Fprintln(tw, strings.Join(header, "\t"))
-	for _, t := range tables {
-		for _, row := range t.Rows {
-			cells := []string{}
-			if style.namespace {
-				cells = append(cells, rowNamespace(row))
-			}
-			for i, cell := range row.Cells {
-				if i < len(columns) && (columns[i].Priority == 0 || style.wide) {
-					text := fmt.Sprint(cell)
-					if i == 0 {
-						text = style.prefix + text
-					}
-					cells = append(cells, text)
-				}
-			}
-			fmt.Fprintln(tw, strings.Join(cells, "\t"))
+		packets := fmt.Sprint(e.Packets)
+		if e.External {
+			packets = "-"
 		}
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\n", consumer, e.Target, packets, e.Bytes)
 	}
 	return tw.Flush()
 }
 
-func rowNamespace(row metav1.TableRow) string {
-	o, err := object.Parse(row.Object.Raw)
+// getRefused is `writ get refused`.
+func (a *app) getRefused(cmd *cobra.Command, c *client.Client, o getOptions) error {
+	list, err := undeclared.ListRefused(cmd.Context(), c, o.namespace)
 	if err != nil {
-		return ""
+		return err
 	}
-	return o.Namespace()
+	if o.output != "" {
+		return a.ui.Encode(o.output, list)
+	}
+	if len(list) == 0 {
+		fmt.Fprintln(a.err, "nothing was refused")
+		return nil
+	}
+	return printRefusals(a.out, list, o.allNamespaces)
+}
+
+func printRefusals(w io.Writer, list []undeclared.Attempt, namespaces bool) error {
+	tw := tabwriter.NewWriter(w, 0, 8, 3, ' ', 0)
+	header := "CONSUMER\tTARGET\tATTEMPTS\tLAST\tFIX"
+	if namespaces {
+		header = "NAMESPACE\t" + header
+	}
+	fmt.Fprintln(tw, header)
+	for _, r := range list {
+		if namespaces {
+			fmt.Fprintf(tw, "%s\t", r.Namespace)
+		}
+		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\n", r.Consumer, r.Target, r.Attempts, ago(r.Last), r.Fix)
+	}
+	return tw.Flush()
+}
+
+func ago(t time.Time) string {
+	if t.IsZero() {
+		return "unknown"
+	}
+	return time.Since(t).Round(time.Second).String()
+}
+
+func (a *app) printTables(ctx context.Context, c *client.Client, q inspect.Query, o getOptions) error {
+	separator := ""
+	for _, k := range q.Kinds {
+		t, err := q.GetTable(ctx, c, k)
+		if err != nil {
+			return err
+		} else if len(t.Rows) == 0 {
+			continue
+		}
+		fmt.Fprint(a.out, separator)
+		separator = "\n"
+		w := tabwriter.NewWriter(a.out, 0, 8, 3, ' ', 0)
+		printRow := func(namespace string, columns int, cell func(int) string) {
+			var cells []string
+			if k.Namespaced && o.allNamespaces {
+				cells = append(cells, namespace)
+			}
+			for i, column := range t.ColumnDefinitions {
+				if i < columns && (column.Priority == 0 || o.wide) {
+					cells = append(cells, cell(i))
+				}
+			}
+			fmt.Fprintln(w, strings.Join(cells, "\t"))
+		}
+		printRow("NAMESPACE", len(t.ColumnDefinitions), func(i int) string { return strings.ToUpper(t.ColumnDefinitions[i].Name) })
+		for _, row := range t.Rows {
+			var metadata metav1.PartialObjectMetadata
+			_ = json.Unmarshal(row.Object.Raw, &metadata) // rows may come without it
+			if len(q.Kinds) > 1 && len(row.Cells) > 0 {
+				row.Cells[0] = fmt.Sprint(k.Singular, "/", row.Cells[0])
+			}
+			printRow(metadata.Namespace, len(row.Cells), func(i int) string { return fmt.Sprint(row.Cells[i]) })
+		}
+		if err := w.Flush(); err != nil {
+			return err
+		}
+	}
+	if separator == "" {
+		fmt.Fprintln(a.err, "nothing found")
+	}
+	return nil
 }

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -11,14 +11,12 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 )
 
 func (a *app) historyCmd() *cobra.Command {
-	var (
-		namespace, output string
-		on                targetFlags
-	)
+	var namespace, output string
 	cmd := &cobra.Command{
 		Use:   "history [RELEASE]",
 		Short: "Show what was applied, when, by whom and from which sources",
@@ -27,18 +25,18 @@ those of every release in the namespace. 'writ diff RELEASE REV1 REV2' compares 
 them, and 'writ rollback RELEASE REV' brings one back.`,
 		Example: `  writ history
   writ history shop-prod -n shop -o json`,
-		ValidArgsFunction: a.completeReleases,
+		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.reachRelease(cmd.Context(), on, &namespace, cmd.Flags().Arg(0))
+			c, err := a.cluster.ConnectToRelease(cmd.Context(), &namespace, cmd.Flags().Arg(0))
 			if err != nil {
 				return err
 			}
 			defer c.Close()
 			if len(args) == 1 {
-				_, err = release(cmd.Context(), c, namespace, args[0])
+				_, err = deploy.GetRelease(cmd.Context(), c, namespace, args[0])
 			} else {
-				args, err = releaseNames(cmd.Context(), c, namespace)
+				args, err = inspect.ListNames(cmd.Context(), c, api.ReleaseKind, namespace)
 			}
 			if err != nil {
 				return err
@@ -48,43 +46,9 @@ them, and 'writ rollback RELEASE REV' brings one back.`,
 	}
 	a.outputFlag(cmd, &output)
 	a.namespaceFlag(cmd, &namespace)
-	on.register(cmd)
-	on.registerEnv(cmd)
+	a.targetFlag(cmd)
+	a.envFlag(cmd)
 	return cmd
-}
-
-// release finds a Release.
-func release(ctx context.Context, c api.Client, namespace, name string) (*api.Release, error) {
-	names, err := releaseNames(ctx, c, namespace)
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range names {
-		if n == name {
-			o, err := c.Get(ctx, api.ReleaseKind.Key(namespace, name))
-			if err != nil {
-				return nil, err
-			}
-			return api.Decode[api.Release](o)
-		}
-	}
-	hint := "see 'writ get releases -A'"
-	if len(names) > 0 {
-		hint = "there are: " + strings.Join(names, ", ")
-	}
-	return nil, diag.List{{Code: "RELEASE", Message: fmt.Sprintf("no release %s in namespace %s", name, namespace), Hint: hint}}
-}
-
-func releaseNames(ctx context.Context, c api.Client, namespace string) ([]string, error) {
-	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: namespace})
-	if err != nil {
-		return nil, fmt.Errorf("read releases: %w", err)
-	}
-	var names []string
-	for _, o := range list.Items {
-		names = append(names, o.Name())
-	}
-	return names, nil
 }
 
 // entry is one application, for people and programs.
@@ -113,21 +77,14 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 		}
 	}
 	if output != "" {
-		return a.encode(output, entries)
+		return a.ui.Encode(output, entries)
 	}
 	w := tabwriter.NewWriter(a.out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, "RELEASE\tREVISION\tAPPLIED\tBY\tSOURCE\tDIGEST\tDID")
 	for _, e := range entries {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\n", e.Release, e.Revision, e.AppliedAt.Format(time.DateTime), dash(e.AppliedBy), dash(e.Source), short(e.Digest), e.did())
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%.19s\t%s\n", e.Release, e.Revision, e.AppliedAt.Format(time.DateTime), cmp.Or(e.AppliedBy, "-"), cmp.Or(e.Source, "-"), e.Digest, e.did())
 	}
 	return w.Flush()
-}
-
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
 }
 
 // did is what an application came to, in words.

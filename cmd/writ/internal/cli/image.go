@@ -1,15 +1,18 @@
 package cli
 
 import (
-	"context"
+	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
 func (a *app) imageCmd() *cobra.Command {
@@ -23,26 +26,6 @@ func (a *app) imageCmd() *cobra.Command {
 	}
 	cmd.AddCommand(a.imageBuildCmd(), a.imageListCmd(), a.imageLoadCmd(), a.imageRemoveCmd(), a.imagePullCmd(), a.imagePushCmd(), a.imagePruneCmd())
 	return cmd
-}
-
-// openImages opens the user's image store.
-func openImages() (*image.Store, error) {
-	base, err := cacheHome()
-	if err != nil {
-		return nil, err
-	}
-	return image.Open(filepath.Join(base, "images"))
-}
-
-// buildImage builds a Go package into the store and says so.
-func (a *app) buildImage(ctx context.Context, store *image.Store, dir, ref string) (image.Result, error) {
-	start := time.Now()
-	r, err := store.Build(ctx, image.BuildOptions{Dir: dir, Ref: ref})
-	if err != nil {
-		return r, err
-	}
-	a.step("image", "%-24s %s  %s", ref, short(r.Digest), time.Since(start).Round(10*time.Millisecond))
-	return r, nil
 }
 
 func (a *app) imageBuildCmd() *cobra.Command {
@@ -65,11 +48,7 @@ is printed as NAME@DIGEST, which is what a program should be given as input.`,
 			if tag == "" {
 				tag = filepath.Base(dir)
 			}
-			store, err := openImages()
-			if err != nil {
-				return err
-			}
-			r, err := a.buildImage(cmd.Context(), store, dir, tag)
+			r, err := host.BuildImage(cmd.Context(), a.ui, dir, tag)
 			if err != nil {
 				return err
 			}
@@ -90,7 +69,7 @@ func (a *app) imageListCmd() *cobra.Command {
   writ image ls -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			store, err := openImages()
+			store, err := host.OpenImages()
 			if err != nil {
 				return err
 			}
@@ -99,7 +78,7 @@ func (a *app) imageListCmd() *cobra.Command {
 				return err
 			}
 			if output != "" {
-				return a.encode(output, list)
+				return a.ui.Encode(output, list)
 			}
 			tw := tabwriter.NewWriter(a.out, 0, 8, 3, ' ', 0)
 			fmt.Fprintln(tw, "NAME\tDIGEST\tSIZE")
@@ -121,7 +100,7 @@ func (a *app) imageLoadCmd() *cobra.Command {
 		Example: `  docker save redis:8 -o redis.tar && writ image load redis.tar`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			store, err := openImages()
+			store, err := host.OpenImages()
 			if err != nil {
 				return err
 			}
@@ -131,11 +110,11 @@ func (a *app) imageLoadCmd() *cobra.Command {
 			}
 			for _, r := range loaded {
 				if r.Warning != "" {
-					a.step("warning", "%s", r.Warning)
+					a.ui.Step("warning", "%s", r.Warning)
 				}
 			}
 			if output != "" {
-				return a.encode(output, loaded)
+				return a.ui.Encode(output, loaded)
 			}
 			for _, r := range loaded {
 				fmt.Fprintln(a.out, r.Ref)
@@ -158,7 +137,7 @@ func (a *app) imageRemoveCmd() *cobra.Command {
 			if done, err := rerunWithSubordinateIDs(); done {
 				return err
 			}
-			store, err := openImages()
+			store, err := host.OpenImages()
 			if err != nil {
 				return err
 			}
@@ -174,8 +153,110 @@ func (a *app) imageRemoveCmd() *cobra.Command {
 
 func (a *app) printImage(output string, r image.Result) error {
 	if output != "" {
-		return a.encode(output, r)
+		return a.ui.Encode(output, r)
 	}
 	_, err := fmt.Fprintln(a.out, r.Ref)
 	return err
+}
+
+func (a *app) imagePullCmd() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use:   "pull NAME",
+		Short: "Pull an image from a registry, by tag or digest",
+		Long: `Downloads an image into the local store and prints it as NAME@DIGEST. Credentials come
+from Docker's config and credential helpers. WRIT_REGISTRY_MIRRORS replaces registries,
+as in docker.io=127.0.0.1:5000,*=mirror.example.com.`,
+		Example: `  writ image pull redis:8`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			store, err := host.OpenImages()
+			if err != nil {
+				return err
+			}
+			r, err := store.Pull(cmd.Context(), args[0], image.PullOptions{Progress: func(done, total int64) {
+				a.ui.Step("pull", "%s  %.1f of %.1f MB", args[0], float64(done)/1e6, float64(total)/1e6)
+			}})
+			if err != nil {
+				return err
+			}
+			return a.printImage(output, r)
+		},
+	}
+	a.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (a *app) imagePushCmd() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use:   "push NAME [DESTINATION]",
+		Short: "Push a local image to a registry",
+		Long: `Uploads an image as DESTINATION, by default under its own name, and prints where it
+went as NAME@DIGEST. Credentials and mirrors are those of 'writ image pull'.`,
+		Example: `  writ image push shop/web registry.example.com/shop/web:1.0`,
+		Args:    cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			store, err := host.OpenImages()
+			if err != nil {
+				return err
+			}
+			r, err := store.Push(cmd.Context(), args[0], args[len(args)-1])
+			if err != nil {
+				return err
+			}
+			return a.printImage(output, r)
+		},
+	}
+	a.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (a *app) imagePruneCmd() *cobra.Command {
+	var output string
+	var options image.PruneOptions
+	cmd := &cobra.Command{
+		Use:     "prune",
+		Short:   "Remove pulled images that no container uses",
+		Long:    `Removes unused pulled images and prints their names. Built and loaded images stay.`,
+		Example: `  writ image prune --unused-for 72h`,
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if done, err := rerunWithSubordinateIDs(); done {
+				return err
+			}
+			store, err := host.OpenImages()
+			if err != nil {
+				return err
+			}
+			removed, err := store.Prune(options)
+			if err != nil {
+				return err
+			}
+			if output != "" {
+				return a.ui.Encode(output, removed)
+			}
+			for _, r := range removed {
+				fmt.Fprintln(a.out, cmp.Or(r.Ref, r.Digest))
+			}
+			return nil
+		},
+	}
+	a.outputFlag(cmd, &output)
+	cmd.Flags().DurationVar(&options.UnusedFor, "unused-for", 0, "keep images that were pulled or used within this time")
+	return cmd
+}
+
+// rerunWithSubordinateIDs runs the whole command in a user namespace, where it
+// can delete files of subordinate IDs. If there can be no such namespace, done
+// is false: the command goes on here and reports what it cannot delete.
+func rerunWithSubordinateIDs() (done bool, err error) {
+	if sandbox.Privileged() || !sandbox.HasSubordinateIDs() {
+		return false, nil
+	}
+	code, err := sandbox.Reenter(os.Args[1:])
+	if code != 0 {
+		return true, terminal.ExitError(code)
+	}
+	return err == nil, nil
 }

@@ -41,7 +41,7 @@ can go.`,
 				names = append(names, id.String())
 			}
 			if output != "" {
-				return a.encode(output, map[string]any{"sealing": names[0], "keys": names})
+				return a.ui.Encode(output, map[string]any{"sealing": names[0], "keys": names})
 			}
 			for i, n := range names {
 				what := "opens what was sealed before"

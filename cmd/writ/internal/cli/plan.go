@@ -1,22 +1,17 @@
 package cli
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 func (a *app) planCmd() *cobra.Command {
 	var (
 		src      sourceFlags
-		how      planFlags
-		on       targetFlags
+		options  apply.Options
 		output   string
 		out      string
 		exitCode bool
@@ -34,96 +29,49 @@ tells one plan from another: 'writ apply FILE --checksum SUM' applies no other.`
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, c, err := a.renderForCluster(cmd.Context(), args[0], &src, on, nil)
+			source, err := a.openProject(&src, args[0])
 			if err != nil {
 				return err
 			}
-			defer c.Close()
-			p, err := apply.Compute(cmd.Context(), c, b, src.planOptions(c, how))
+			change, err := a.cluster.Prepare(cmd.Context(), source, nil, options)
 			if err != nil {
-				return src.locate(err)
+				return err
 			}
+			defer change.Close()
+			p := change.Plan
 			if out != "" {
-				if err := a.writePlan(out, p); err != nil {
+				if err := deploy.WritePlan(a.ui, out, p); err != nil {
 					return err
 				}
 			}
 			if output != "" {
-				err = a.encode(output, p)
+				err = a.ui.Encode(output, p)
 			} else {
-				p.Print(a.out, a.color)
+				p.Print(a.out, a.ui.Color)
 			}
 			if err == nil && exitCode && p.Asks() {
-				return exitError(exitChanges)
+				return terminal.ExitError(exitChanges)
 			}
 			return err
 		},
 	}
 	src.register(cmd)
-	how.register(cmd)
-	on.register(cmd)
+	registerPlanFlags(cmd, &options)
+	a.targetFlag(cmd)
 	a.outputFlag(cmd, &output)
 	cmd.Flags().StringVar(&out, "out", "", "also write the plan to this file")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 3 when there are changes")
 	return cmd
 }
 
-func (a *app) writePlan(path string, p *apply.Plan) error {
-	text, checksum, err := p.Encode()
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		return fmt.Errorf("write the plan: %w", err)
-	}
-	a.step("plan", "%s  %s", path, checksum)
-	return nil
+func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
+	f := cmd.Flags()
+	f.BoolVar(&o.Adopt, "adopt", false, "take over objects that exist already, and their fields, from kubectl, Helm or another release")
+	f.StringArrayVar(&o.ForceFields, "force-field", nil, "set this field although another program has set it, such as .spec.replicas; or all (repeatable)")
+	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
+	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
+	f.BoolVar(&o.Orphan, "orphan", false, "let go of what is no longer in the documents, instead of deleting it")
+	f.BoolVar(&o.Defaulted, "drift", false, "also list the defaults of live objects")
 }
 
-// maxPlan bounds a plan's file, in bytes.
-const maxPlan = 1 << 30
-
-// readPlan reads a plan's file. Where checksum is given, it must be that plan.
-func readPlan(path, checksum string) (*apply.Plan, error) {
-	info, err := os.Stat(path)
-	if err == nil && info.Size() > maxPlan {
-		err = fmt.Errorf("it has %d bytes, more than %d", info.Size(), maxPlan)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the plan: %w", err)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read the plan: %w", err)
-	}
-	p, is, err := apply.Decode(text)
-	if err != nil {
-		list := diag.From(err)
-		for i := range list {
-			list[i].Pos.File = path
-		}
-		return nil, list
-	}
-	if checksum != "" && checksum != is {
-		return nil, diag.List{{Code: "PLAN", Pos: diag.Position{File: path}, Message: fmt.Sprintf("is plan %s, not %s", is, checksum), Hint: "apply the plan that was reviewed"}}
-	}
-	return p, nil
-}
-
-// isPlanFile reports whether path is a plan's file, rather than sources. So is JSON
-// that says nothing: who applies a single file of it meant a plan.
-func isPlanFile(path string) bool {
-	info, err := os.Stat(path)
-	if err != nil || info.IsDir() || info.Size() > maxPlan {
-		return false
-	}
-	text, err := os.ReadFile(path)
-	return err == nil && (apply.IsPlan(text) || filepath.Ext(path) == ".json" && apply.IsBlank(text))
-}
-
-// applying is a plan about to be committed, with what it came from.
-type applying struct {
-	client *target
-	plan   *apply.Plan
-	bundle *render.Bundle
-}
+const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data (repeatable)"

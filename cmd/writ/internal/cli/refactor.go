@@ -1,24 +1,18 @@
 package cli
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply/review"
-	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cmd/writ/internal/compare"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
 )
 
 func (a *app) refactorCmd() *cobra.Command {
@@ -40,11 +34,16 @@ the first difference of each document is shown and the exit code is 1.`,
 			if base == "" {
 				return usageError{errors.New("--expect-no-change BASE is required: a directory or a git revision")}
 			}
-			dir := "."
-			if len(args) == 1 {
-				dir = args[0]
+			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+			if err != nil {
+				return err
 			}
-			return a.refactor(cmd.Context(), base, dir, src, output)
+			tuneGCForRendering()
+			r, err := compare.CheckRefactoring(cmd.Context(), config, base)
+			if err != nil {
+				return err
+			}
+			return a.printRefactoring(r, base, output)
 		},
 	}
 	src.register(cmd)
@@ -65,126 +64,6 @@ type refactored struct {
 	NewPos diag.Position `json:"newPos,omitzero"`
 }
 
-func (a *app) refactor(ctx context.Context, base, dir string, flags sourceFlags, output string) error {
-	var old map[string]*render.Bundle
-	var err error
-	if in, _ := cutBelow(base); isDir(in) {
-		old, err = a.rendering(ctx, base, flags)
-	} else {
-		old, err = a.renderRevision(ctx, base, dir, flags)
-		if _, ok := errors.AsType[diag.List](err); err != nil && !ok {
-			return fmt.Errorf("%s is no directory, and: %w", base, err)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("render %s: %w", base, err)
-	}
-	next, err := a.rendering(ctx, dir, flags)
-	if err != nil {
-		return err
-	}
-	if len(old) == 0 {
-		return fmt.Errorf("%s is not in %s", dir, base)
-	}
-	documents, differences := 0, []refactored{}
-	var changed, added, removed int
-	sealer := secret.NewSealer()
-	for _, e := range environmentNames(old, next) {
-		if old[e] == nil {
-			return fmt.Errorf("environment %q is in %s, and not in %s", e, dir, base)
-		}
-		if next[e] == nil {
-			return fmt.Errorf("environment %q is in %s, and not in %s", e, base, dir)
-		}
-		documents += len(next[e].Documents)
-		for _, d := range render.Compare(old[e], next[e]) {
-			if secret.Is(d.Key) {
-				d.Old, d.New = sealer.Value(d.Path, d.Old), sealer.Value(d.Path, d.New)
-			}
-			differences = append(differences, refactored{e, d.Key.String(), d.Path, d.Old, d.New, d.OldPos, d.NewPos})
-			switch {
-			case d.Path != "":
-				changed++
-			case d.New == nil:
-				removed++
-			default:
-				added++
-			}
-			if output == "" {
-				a.printDifference(e, d)
-			}
-		}
-	}
-	if output != "" {
-		err := a.encode(output, map[string]any{"documents": documents, "differences": differences})
-		if err == nil && len(differences) > 0 {
-			err = exitError(exitFailed)
-		}
-		return err
-	}
-	if len(differences) > 0 {
-		return fmt.Errorf("documents differ from %s: %d changed, %d added, %d removed", base, changed, added, removed)
-	}
-	fmt.Fprintf(a.out, "no change: %s in %s, as in %s\n", lang.Count(documents, "document"), lang.Count(len(next), "environment"), base)
-	return nil
-}
-
-// cutBelow parts a path such as DIR/... in the directory and what is to be added
-// to another one.
-func cutBelow(path string) (dir, below string) {
-	if dir, ok := strings.CutSuffix(filepath.ToSlash(path), "..."); ok {
-		return filepath.Clean(dir), "/..."
-	}
-	return path, ""
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
-// openForComparison opens dir, selects all environments by default and builds no images.
-func (s *sourceFlags) openForComparison(dir string) error {
-	if err := s.open(dir); err != nil {
-		return err
-	}
-	if len(s.environments) == 0 && len(s.project.Environments) > 0 {
-		s.environments = []string{"all"}
-	}
-	s.pretendBuilt()
-	return nil
-}
-
-// rendering renders every selected environment; all when none is selected.
-func (a *app) rendering(ctx context.Context, dir string, flags sourceFlags) (map[string]*render.Bundle, error) {
-	if err := flags.openForComparison(dir); err != nil {
-		return nil, err
-	}
-	all, err := a.renderAll(ctx, &flags, check.Options{Anywhere: true})
-	if err != nil {
-		return nil, err
-	}
-	out := map[string]*render.Bundle{}
-	for _, r := range all {
-		out[r.Environment] = r.Bundle
-	}
-	return out, nil
-}
-
-func environmentNames(both ...map[string]*render.Bundle) []string {
-	var names []string
-	seen := map[string]bool{}
-	for _, m := range both {
-		for _, n := range slices.Sorted(maps.Keys(m)) {
-			if !seen[n] {
-				seen[n] = true
-				names = append(names, n)
-			}
-		}
-	}
-	return names
-}
-
 func (a *app) printDifference(environment string, d render.Difference) {
 	where := ""
 	if environment != "" {
@@ -196,7 +75,7 @@ func (a *app) printDifference(environment string, d render.Difference) {
 		if d.NewPos != d.OldPos {
 			places += ", now " + d.NewPos.String()
 		}
-		was, is := brief(d.Old), brief(d.New)
+		was, is := d.FormatValues()
 		if strings.HasSuffix(was, "...") || strings.HasSuffix(is, "...") {
 			was, is = review.ContrastValues(d.Old, d.New)
 		}
@@ -208,17 +87,29 @@ func (a *app) printDifference(environment string, d render.Difference) {
 	}
 }
 
-// brief is a value on one line, cut where it is long.
-func brief(v any) string {
-	if v == nil {
-		return "(none)"
+func (a *app) printRefactoring(r compare.Refactoring, base, output string) error {
+	if output != "" {
+		list := []refactored{}
+		for _, d := range r.Differences {
+			list = append(list, refactored{d.Environment, d.Key.String(), d.Path, d.Old, d.New, d.OldPos, d.NewPos})
+		}
+		if err := a.ui.Encode(output, map[string]any{"documents": r.Documents, "differences": list}); err != nil || len(list) == 0 {
+			return err
+		}
+		return terminal.ExitError(exitFailed)
 	}
-	b, err := json.Marshal(v)
-	if err != nil {
-		return fmt.Sprint(v)
+	var changed, removed int
+	for _, d := range r.Differences {
+		if d.Path != "" {
+			changed++
+		} else if d.New == nil {
+			removed++
+		}
+		a.printDifference(d.Environment, d.Difference)
 	}
-	if len(b) > 60 {
-		return string(b[:57]) + "..."
+	if n := len(r.Differences); n > 0 {
+		return fmt.Errorf("documents differ from %s: %d changed, %d added, %d removed", base, changed, n-changed-removed, removed)
 	}
-	return string(b)
+	fmt.Fprintf(a.out, "no change: %s in %s, as in %s\n", lang.Count(r.Documents, "document"), lang.Count(r.Environments, "environment"), base)
+	return nil
 }

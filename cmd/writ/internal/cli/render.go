@@ -1,21 +1,16 @@
 package cli
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/provenance"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
+	"github.com/writ-dev/writ/render/project"
 )
 
 func (a *app) renderCmd() *cobra.Command {
@@ -54,127 +49,43 @@ which takes longer.`,
 			if origins != "" && out == "" {
 				return usageError{errors.New("--provenance is written beside the documents: give --out")}
 			}
-			if origins != "" && origins != provenanceFields && origins != provenanceChains {
-				return usageError{fmt.Errorf("--provenance=%s: want %s or %s", origins, provenanceFields, provenanceChains)}
+			if origins != "" && origins != sourcetree.ProvenanceFields && origins != sourcetree.ProvenanceChains {
+				return usageError{fmt.Errorf("--provenance=%s: want %s or %s", origins, sourcetree.ProvenanceFields, sourcetree.ProvenanceChains)}
 			}
-			if err := src.open(append(args, ".")[0]); err != nil {
-				return err
-			}
-			if err := a.buildImages(cmd.Context(), &src); err != nil {
-				return err
-			}
-			if out == "" {
-				return a.renderText(cmd.Context(), &src, output)
-			}
-			src.classify = origins == provenanceChains
-			all, err := a.renderAll(cmd.Context(), &src, check.Options{Anywhere: true})
+			src.ClassifyInputs = origins == sourcetree.ProvenanceChains
+			p, err := a.openProject(&src, cmd.Flags().Arg(0))
 			if err != nil {
 				return err
 			}
-			return a.writeRendered(cmd.Context(), all, out, origins, &src)
+			if err := host.BuildImages(cmd.Context(), a.ui, p); err != nil {
+				return err
+			}
+			if out == "" {
+				return a.printDocuments(cmd.Context(), p, output)
+			}
+			result, err := p.Load(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return sourcetree.WriteRendered(cmd.Context(), a.ui, result, out, origins)
 		},
 	}
 	src.register(cmd)
 	cmd.Flags().StringVarP(&output, "output", "o", "", "output format: yaml, json or jsonl (default yaml)")
-	cmd.Flags().BoolVar(&src.prove, "prove", false, "evaluate everything a second time in other surroundings, and compare")
+	cmd.Flags().BoolVar(&src.Prove, "prove", false, "evaluate everything a second time in other surroundings, and compare")
 	cmd.Flags().StringVar(&out, "out", "", "write each document to a file below this directory")
 	cmd.Flags().StringVar(&origins, "provenance", "", "write beside the documents where each field was written, or, with =chains, how each got its value")
-	cmd.Flags().Lookup("provenance").NoOptDefVal = provenanceFields
-	_ = cmd.RegisterFlagCompletionFunc("provenance", cobra.FixedCompletions([]string{provenanceFields, provenanceChains}, cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().Lookup("provenance").NoOptDefVal = sourcetree.ProvenanceFields
+	_ = cmd.RegisterFlagCompletionFunc("provenance", cobra.FixedCompletions([]string{sourcetree.ProvenanceFields, sourcetree.ProvenanceChains}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-// renderText prints the documents. When nothing has changed since they were last
-// printed, it is not even looked for programs.
-func (a *app) renderText(ctx context.Context, src *sourceFlags, output string) error {
-	several := src.several()
-	// That lines have their environment does not depend on how many there are.
-	named := output == "jsonl" && (several || slices.Contains(src.environments, "all"))
-	tooMany := usageError{errors.New("several environments do not go into one stream; add --out DIR, or -o jsonl")}
-	if several && !named && len(src.units) == 0 {
-		return tooMany
-	}
-	forRendering()
-	m, err := src.module()
-	if err != nil {
-		return err
-	}
-	defer m.close()
-	start := sync.OnceFunc(func() { a.start(src) })
-	defer func() {
-		if src.pool != nil { // what had changed made no difference
-			a.ending.Go(src.pool.Close)
-		}
-	}()
-	return src.withCache(m, func() error {
-		if src.session != nil {
-			src.session.Changed = start
-		}
-		question, err := renderQuestion(src, output)
-		if err != nil {
-			return err
-		}
-		if a.recall(src, question) {
-			return nil
-		}
-		start()
-		all, remarks, err := a.renderSilently(ctx, src, check.Options{Anywhere: true})
-		if err != nil {
-			return err
-		}
-		a.tell(remarks)
-		if len(all) > 1 && !named {
-			return tooMany
-		}
-		text := encodeRendered(all, output, named)
-		_, err = a.out.Write(text)
-		remarks = slices.Insert(remarks, 0, remark{Warnings: src.found.warnings})
-		if head, e := json.Marshal(remarks); e == nil && src.session != nil && !src.traced {
-			src.session.Remember(question, src.found.with(all), append(head, '\n'), text)
-		}
-		return err
-	})
-}
-
-// recall prints what was printed when nothing has changed since.
-func (a *app) recall(src *sourceFlags, question string) bool {
-	if src.session == nil {
-		return false
-	}
-	b, _, ok := src.session.Recall(question)
-	if !ok {
-		return false
-	}
-	var remarks []remark
-	first, text, _ := bytes.Cut(b, []byte{'\n'})
-	if json.Unmarshal(first, &remarks) != nil {
-		return false
-	}
-	a.tell(remarks)
-	_, err := a.out.Write(text)
-	return err == nil
-}
-
-// renderQuestion is all that decides what is printed, but for the files read.
-func renderQuestion(src *sourceFlags, output string) (string, error) {
-	wd, err := os.Getwd() // positions in warnings are relative to it
-	if err != nil {
-		return "", err
-	}
-	given, err := src.given()
-	if err != nil {
-		return "", err
-	}
-	question, err := json.Marshal([]any{"render", output, src.root, src.dir, wd, src.project, given, src.environments, src.units, src.built, src.entry})
-	return string(question), err
-}
-
 // encodeRendered is the text of one environment, or lines that name theirs.
-func encodeRendered(all []rendered, output string, named bool) []byte {
+func encodeRendered(all []project.Environment, output string, named bool) []byte {
 	if named {
 		var text []byte
 		for _, r := range all {
-			text = r.AppendLinesOf(text, r.Environment)
+			text = r.AppendLinesOf(text, r.Spec.Name)
 		}
 		return text
 	}
@@ -188,42 +99,21 @@ func encodeRendered(all []rendered, output string, named bool) []byte {
 	return encode()
 }
 
-// writeRendered writes a directory, or one for each of several environments.
-func (a *app) writeRendered(ctx context.Context, all []rendered, out, origins string, src *sourceFlags) error {
-	every := slices.Contains(src.environments, "all") && len(src.project.Environments) > 0
-	several := len(src.environments) > 1 || every
-	for _, r := range all {
-		dir := out
-		if several && r.Environment != "" {
-			dir = filepath.Join(out, r.Environment)
-		}
-		w, err := render.WriteDir(dir, render.Output{Project: src.dir, Environment: r.Environment}, r.Documents)
-		if err != nil {
-			return err
-		}
-		if err := writeProvenance(ctx, r, dir, origins, src); err != nil {
-			return err
-		}
-		a.step("rendered", "%s: %d files, %d changed, %d removed  %s", dir, w.Files, w.Changed, w.Removed, short(r.Digest))
+func (a *app) printDocuments(ctx context.Context, p *project.Project, output string) error {
+	selected, _ := p.File.Selected(p.Environments) // Encode reports the error
+	named := output == "jsonl" && (len(selected) > 1 || slices.Contains(p.Environments, "all"))
+	tooMany := usageError{errors.New("several environments do not go into one stream; add --out DIR, or -o jsonl")}
+	if len(selected) > 1 && !named && len(p.Units) == 0 {
+		return tooMany
 	}
-	if every {
-		return a.removeStale(out, src)
-	}
-	return nil
-}
-
-// removeStale removes from a directory with one for each environment what an earlier
-// run wrote for environments that there are no more, or for one alone.
-func (a *app) removeStale(out string, src *sourceFlags) error {
-	for _, dir := range render.StaleDirs(out, src.dir, src.project.EnvironmentNames()) {
-		if err := provenance.Remove(dir); err != nil {
-			return err
+	text, err := p.Encode(ctx, output, func(r *project.Result) ([]byte, error) {
+		if len(r.Environments) > 1 && !named {
+			return nil, tooMany
 		}
-		w, err := render.RemoveDir(dir)
-		if err != nil {
-			return err
-		}
-		a.step("removed", "%s: %d files of an earlier run", dir, w.Removed)
+		return encodeRendered(r.Environments, output, named), nil
+	})
+	if err == nil {
+		_, err = a.out.Write(text)
 	}
-	return nil
+	return err
 }

@@ -1,20 +1,19 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 )
 
 func (a *app) rollbackCmd() *cobra.Command {
 	var (
-		o         applyOptions
-		namespace string
-		out       string
+		o   deploy.Options
+		out string
 	)
 	cmd := &cobra.Command{
 		Use:   "rollback RELEASE [REVISION]",
@@ -25,7 +24,7 @@ new revision. A release does not keep the values of Secrets: those stay as they 
 and a Secret that is gone is skipped and named in the plan.`,
 		Example: `  writ rollback shop
   writ rollback shop 41 -n shop --out plan.json`,
-		ValidArgsFunction: a.completeReleases,
+		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args:              cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var revision int64
@@ -35,30 +34,31 @@ and a Secret that is gone is skipped and named in the plan.`,
 					return err
 				}
 			}
-			c, err := a.reachRelease(cmd.Context(), o.on, &namespace, args[0])
+			c, err := a.cluster.ConnectToRelease(cmd.Context(), &o.Namespace, args[0])
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			work, err := rollbackPlan(cmd.Context(), c, args[0], namespace, revision, o.how)
+			o.Release = args[0]
+			change, err := c.PlanRollback(cmd.Context(), revision, o.Options)
 			if err != nil {
 				return err
 			}
 			if out != "" {
-				work.plan.Print(a.out, a.color)
-				return a.writePlan(out, work.plan)
+				change.Plan.Print(a.out, a.ui.Color)
+				return deploy.WritePlan(a.ui, out, change.Plan)
 			}
-			return a.apply(cmd.Context(), work, o)
+			return change.Apply(cmd.Context(), o)
 		},
 	}
-	a.outputFlag(cmd, &o.output)
-	a.namespaceFlag(cmd, &namespace)
-	o.how.register(cmd)
-	o.on.register(cmd)
-	o.on.registerEnv(cmd)
+	a.outputFlag(cmd, &o.Output)
+	a.namespaceFlag(cmd, &o.Namespace)
+	registerPlanFlags(cmd, &o.Options)
+	a.targetFlag(cmd)
+	a.envFlag(cmd)
 	f := cmd.Flags()
 	f.StringVar(&out, "out", "", "write the plan to this file, and apply nothing")
-	o.registerCommitFlags(cmd)
+	registerCommitFlags(cmd, &o)
 	return cmd
 }
 
@@ -68,27 +68,4 @@ func parseRevision(text string) (int64, error) {
 		return 0, usageError{fmt.Errorf("revision %q: want a number as 'writ history' shows it", text)}
 	}
 	return n, nil
-}
-
-// rollbackPlan plans the documents of an earlier revision.
-func rollbackPlan(ctx context.Context, c *target, name, namespace string, number int64, how planFlags) (applying, error) {
-	work := applying{client: c}
-	if _, err := release(ctx, c, namespace, name); err != nil {
-		return work, err
-	}
-	revisions, err := apply.History(ctx, c, namespace, name)
-	if err != nil {
-		return work, err
-	}
-	r, err := apply.Find(revisions, number)
-	if err != nil {
-		return work, err
-	}
-	if work.bundle, err = r.LoadBundle(ctx); err != nil {
-		return work, err
-	}
-	o := how.buildOptions(c)
-	o.Release, o.Namespace, o.Source, o.Rollback = name, namespace, r.Spec.Source, r.Spec.Revision
-	work.plan, err = apply.Compute(ctx, c, work.bundle, o)
-	return work, err
 }

@@ -15,11 +15,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/worker"
+	"github.com/writ-dev/writ/render/project"
 )
 
 // The exit codes, as documented by `writ help`.
@@ -33,15 +35,10 @@ const (
 // app is what the verbs share.
 type app struct {
 	out, err io.Writer
-	// color and errColor say whether out and err are terminals that want
-	// colours; live whether err is one on which progress may redraw.
-	color, errColor, live bool
-	kubeconfig, context   string
-	// traced is what the programs evaluated so far traced and nobody was shown.
-	traced *traces
-	// ending is what comes to its end while the command goes on. Whoever makes an
-	// app waits for it.
-	ending *sync.WaitGroup
+	ui       *terminal.Printer
+	cluster  deploy.Connector
+	// workers counts the evaluator pools that are still exiting.
+	workers sync.WaitGroup
 }
 
 // usageError is a wrong command line.
@@ -49,26 +46,18 @@ type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
 
-// exitError ends the command with a code and no message of its own.
-type exitError int
-
-func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
-
 // Main runs the command line and returns its exit code.
 func Main(args []string, stdout, stderr *os.File) int {
+	a := &app{out: stdout, err: stderr, ui: terminal.New(stdout, stderr)}
 	if len(args) > 0 && args[0] == worker.Argument {
-		return evalMain()
+		return a.report(project.ServeWorker(context.Background()))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	// A second Ctrl-C ends the process at once: containers die with it.
 	context.AfterFunc(ctx, stop)
-	a := &app{
-		out: stdout, err: stderr,
-		color: wantsColor(stdout), errColor: wantsColor(stderr), live: redraws(stderr),
-		ending: new(sync.WaitGroup), traced: new(traces),
-	}
-	defer a.ending.Wait()
+	a.cluster.UI = a.ui
+	defer a.workers.Wait()
 	root := a.root()
 	root.SetArgs(args)
 	root.SetOut(stdout)
@@ -76,39 +65,14 @@ func Main(args []string, stdout, stderr *os.File) int {
 	return a.report(root.ExecuteContext(ctx))
 }
 
-// untilDone returns what do does, or the error of ctx as soon as that ends: parsers and
-// formatters cannot be interrupted. What do does must not matter then.
-func untilDone[T any](ctx context.Context, do func() (T, error)) (result T, err error) {
-	done := make(chan func(), 1)
-	go func() {
-		r, e := do()
-		done <- func() { result, err = r, e }
-	}()
-	select {
-	case take := <-done:
-		take()
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	return result, err
-}
-
-// redraws reports whether a file is a terminal that can move its cursor.
-func redraws(f *os.File) bool {
-	return term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb"
-}
-
-func wantsColor(f *os.File) bool { return redraws(f) && os.Getenv("NO_COLOR") == "" }
-
 func (a *app) report(err error) int {
-	var usage usageError
-	var code exitError
+	var code terminal.ExitError
 	switch {
 	case err == nil:
 		return exitOK
 	case errors.As(err, &code):
 		return int(code)
-	case errors.As(err, &usage):
+	case errors.As(err, new(usageError)), errors.As(err, new(terminal.UsageError)), errors.As(err, new(project.ConfigError)):
 		fmt.Fprintf(a.err, "error: %v\n", err)
 		return exitUsage
 	case errors.Is(err, context.Canceled):
@@ -142,7 +106,7 @@ Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w%s; see '%s --help'", err, suggestFlag(cmd, err), cmd.CommandPath())}
 	})
-	root.PersistentFlags().StringVar(&a.kubeconfig, "kubeconfig", "", "the cluster to talk to (default $WRIT_KUBECONFIG, $KUBECONFIG, then the one running here, or ~/.kube/config for target kube)")
+	root.PersistentFlags().StringVar(&a.cluster.Kubeconfig, "kubeconfig", "", "the cluster to talk to (default $WRIT_KUBECONFIG, $KUBECONFIG, then the one running here, or ~/.kube/config for target kube)")
 	root.AddGroup(
 		&cobra.Group{ID: "config", Title: "Configuration:"},
 		&cobra.Group{ID: "cluster", Title: "Cluster:"},
@@ -152,7 +116,7 @@ Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit
 		for _, c := range cmds {
 			c.GroupID = group
 			if group == "cluster" {
-				c.PersistentFlags().StringVar(&a.context, "context", "", "the kubeconfig context (default: the environment's, or the current one)")
+				c.PersistentFlags().StringVar(&a.cluster.Context, "context", "", "the kubeconfig context (default: the environment's, or the current one)")
 			}
 			root.AddCommand(c)
 		}

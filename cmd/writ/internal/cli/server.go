@@ -10,15 +10,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 )
 
 func (a *app) serverCmd() *cobra.Command {
 	var (
-		o            server.Options
-		auditMaxSize int64
-		sync         = syncing{on: true}
-		verbose      bool
+		o                      server.Options
+		auditMaxSize           int64
+		syncSources, syncFiles bool
+		verbose                bool
 	)
 	cmd := &cobra.Command{
 		Use:   "server --data DIR",
@@ -61,9 +63,11 @@ Prometheus' text format are at /metrics, for who may read that.`,
 				}
 				*path = abs
 			}
-			o.AuditMaxSize, o.Version, o.Logger = auditMaxSize<<20, buildVersion(), a.logger(verbose)
-			if err := sync.beside(&o); err != nil {
-				return err
+			o.AuditMaxSize, o.Version, o.Logger = auditMaxSize<<20, host.Version(), a.logger(verbose)
+			if syncSources {
+				if err := gitops.AddToServer(&o, syncFiles); err != nil {
+					return err
+				}
 			}
 			quickstart.Stay()
 			s, err := server.New(o)
@@ -95,8 +99,8 @@ Prometheus' text format are at /metrics, for who may read that.`,
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "how many rotated audit logs are kept")
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
-	f.BoolVar(&sync.on, "sync", true, "keep Sources applied")
-	f.BoolVar(&sync.files, "sync-files", false, "let Sources name repositories of this machine, as file:///PATH")
+	f.BoolVar(&syncSources, "sync", true, "keep Sources applied")
+	f.BoolVar(&syncFiles, "sync-files", false, "let Sources name repositories of this machine, as file:///PATH")
 	f.BoolVarP(&verbose, "verbose", "v", false, "log what the control plane does")
 	return cmd
 }

@@ -1,77 +1,37 @@
 package cli
 
 import (
-	"errors"
+	"cmp"
+	"context"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
-	"slices"
+	"runtime/debug"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/cache"
-	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/project"
 )
 
-// sourceFlags say what to render. After open, they also know where it was
-// found, so that positions can be printed as a person would open them.
+// sourceFlags select a project. Most are bound directly to its Config.
 type sourceFlags struct {
-	inputs       []string
-	code         []string
-	search       []string
-	modules      string
-	entry        string
-	environments []string
-	units        []string
-	noCache      bool
-	prove        bool
-	// target is what kind of cluster the documents are for.
-	target check.Target
-	// fallbackNamespace applies where the project names none.
-	fallbackNamespace string
-	// classify asks which inputs reach a Secret; redactor has those that may.
-	classify bool
-	redactor render.Redactor
+	project.Config
 	limitFlags
-
-	// input is what standard input has, when that is the program.
-	input []byte
-	// top is the root of the repository where there is no sign of it, else empty.
-	top     string
-	project *render.Project
-	dir     string
-	root    string
-	// built are the references of the images that were built for this run.
-	built map[string]string
-	// session is the one of the cache that is open, if any.
-	session *cache.Session
-	// found is what was looked at to find the programs.
-	found found
-	// traced says that a program traced something, which is to be shown again.
-	traced bool
-	// definitions are the CustomResourceDefinitions that are not in the documents;
-	// nil says that they were not asked for.
-	definitions []render.Document
-	// pool evaluates what is rendered next, if something is known to need it.
-	pool *worker.Pool
-	// failed, when it is not nil, is told what is wrong with the programs of an
-	// environment, of which the rest is rendered all the same.
-	failed func(environment string, l diag.List)
+	inputs, code []string
+	noCache      bool
 }
 
 func (s *sourceFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&s.inputs, "input", "i", nil, "an input of the program, as name=value (repeatable)")
 	f.StringArrayVar(&s.code, "input-code", nil, "an input that is an expression of Jsonnet, as name=EXPRESSION (repeatable)")
-	f.StringVar(&s.entry, "entry", "", "file or directory to evaluate, relative to DIR (default: what writ.yaml says, or DIR)")
-	f.StringArrayVarP(&s.environments, "env", "e", nil, "the environment of writ.yaml")
-	f.StringArrayVar(&s.units, "unit", nil, "only this unit of writ.yaml, or those that match a pattern (repeatable)")
+	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: what writ.yaml says, or DIR)")
+	f.StringArrayVarP(&s.Environments, "env", "e", nil, "the environment of writ.yaml")
+	f.StringArrayVar(&s.Units, "unit", nil, "only this unit of writ.yaml, or those that match a pattern (repeatable)")
 	s.registerSettings(cmd)
 	s.completeSource(cmd)
 	f.BoolVar(&s.noCache, "no-cache", false, "evaluate everything, and keep nothing")
@@ -81,126 +41,109 @@ func (s *sourceFlags) register(cmd *cobra.Command) {
 // they are.
 func (s *sourceFlags) registerSettings(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVarP(&s.search, "jpath", "J", nil, "a directory to look for Jsonnet's imports in, before lib and vendor; the last one counts most (repeatable)")
-	f.StringVar(&s.modules, "modcache", "", "a cache of CUE modules inside of the module, as cue keeps one in CUE_CACHE_DIR")
+	f.StringArrayVarP(&s.Search, "jpath", "J", nil, "a directory to look for Jsonnet's imports in, before lib and vendor; the last one counts most (repeatable)")
+	f.StringVar(&s.ModCache, "modcache", "", "a cache of CUE modules inside of the module, as cue keeps one in CUE_CACHE_DIR")
 	s.limitFlags.register(cmd)
 }
 
-// environment is the one selected, or one without a name.
-func (s *sourceFlags) environment() render.Environment {
-	if len(s.environments) != 1 {
-		return render.Environment{}
-	}
-	return s.environmentNamed(s.environments[0])
+// limitFlags bound an evaluation instead of what writ.yaml says.
+type limitFlags struct {
+	time, memory, stack string
 }
 
-// singleEnvironment is the selected environment, for commands that need exactly one.
-func (s *sourceFlags) singleEnvironment() (render.Environment, error) {
-	selected, err := s.project.Selected(s.environments)
-	if err != nil {
-		return render.Environment{}, relocate(err, s.dir)
-	}
-	if len(selected) != 1 {
-		return render.Environment{}, usageError{fmt.Errorf("want one environment, not %d: name it with --env", len(selected))}
-	}
-	return selected[0], nil
+func (l *limitFlags) register(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&l.time, "time", "", "how long one evaluation may take (default 1m, or what writ.yaml says)")
+	f.StringVar(&l.memory, "memory", "", "how much memory one evaluation may use (default 2GiB, or what writ.yaml says)")
+	f.StringVar(&l.stack, "stack", "", "how many calls inside calls one evaluation may have (default 500, or what writ.yaml says)")
 }
 
-// several reports whether more than one environment is selected.
-func (s *sourceFlags) several() bool {
-	selected, err := s.project.Selected(s.environments)
-	return err == nil && len(selected) > 1 // an error is told by who lists the programs
-}
-
-func (s *sourceFlags) environmentNamed(name string) render.Environment {
-	i := slices.IndexFunc(s.project.Environments, func(e render.Environment) bool { return e.Name == name })
-	if i < 0 {
-		return render.Environment{}
-	}
-	return s.project.Environments[i]
-}
-
-// open reads the project file of a directory, or of the directory that a
-// named file is in. DIR/... is all programs in and below a directory, and DIR:NAME one
-// of its packages of CUE. "-" is standard input, as a file of this directory.
-func (s *sourceFlags) open(path string) error {
-	if path == "-" {
-		return s.openInput(os.Stdin)
-	}
-	path, below := strings.CutSuffix(filepath.ToSlash(path), "...")
-	if below && path == "" {
-		path = "."
-	}
-	if below && s.entry != "" && s.entry != "..." {
-		return usageError{errors.New("--entry needs a directory, not all that is below it")}
-	}
-	if below {
-		s.entry = "..."
-	}
-	dir, named, err := cutProgram(path)
-	if err != nil {
-		return err
-	}
-	if dir, err = filepath.Abs(dir); err != nil {
-		return err
-	}
-	if named != "" {
-		if s.entry != "" {
-			return usageError{errors.New("--entry needs a directory, not a program")}
-		}
-		s.entry = named
-	}
-	s.dir = dir
-	marked := false
-	if s.root, marked = render.ModuleRoot(dir); s.top != "" && (!marked || !inside(s.top, s.root)) {
-		s.root = s.top
-	}
-	s.project, err = render.LoadProjectIn(s.root, dir)
-	if err != nil {
-		return relocate(err, dir)
-	}
-	if s.entry != "" {
-		s.project.SetEntry(filepath.ToSlash(s.entry))
-		if len(s.units) > 0 && len(s.project.Units) == 0 {
-			return usageError{errors.New("--entry names a program of its own; it goes without --unit")}
+// apply changes the limits that are given.
+func (l *limitFlags) apply(to *render.Limits) (err error) {
+	if l.time != "" {
+		if to.Time, err = render.ParseTime(l.time); err != nil {
+			return usageError{fmt.Errorf("--time: %w", err)}
 		}
 	}
-	return s.settings()
+	if l.memory != "" {
+		if to.Memory, err = render.ParseSize(l.memory); err != nil {
+			return usageError{fmt.Errorf("--memory: %w", err)}
+		}
+	}
+	if l.stack != "" {
+		if to.Stack, err = render.ParseStack(l.stack); err != nil {
+			return usageError{fmt.Errorf("--stack: %w", err)}
+		}
+	}
+	return nil
 }
 
-// cutProgram parts the path of a file, or DIR:NAME, in the directory and the program in
-// it, as --entry names it. A directory has none.
-func cutProgram(path string) (dir, program string, err error) {
-	info, err := os.Stat(path)
-	if name, packageName := lang.SplitEntry(path); err != nil && packageName != "" {
-		return name, ":" + packageName, nil
+// parseSelection parses the input flags. A name alone is true.
+func (s *sourceFlags) parseSelection() (render.Select, error) {
+	g := render.Select{Environments: s.Environments, Units: s.Units, Inputs: map[string]string{}}
+	for i, f := range append(s.inputs[:len(s.inputs):len(s.inputs)], s.code...) {
+		flag, code := "--input", i >= len(s.inputs)
+		if code {
+			flag = "--input-code"
+		}
+		name, value, ok := strings.Cut(f, "=")
+		if name == "" || code && !ok {
+			return g, usageError{fmt.Errorf("%s %q: want name=value", flag, f)}
+		}
+		if !ok {
+			value = "true"
+		}
+		if _, twice := g.Inputs[name]; twice {
+			return g, usageError{fmt.Errorf("%s %s is given twice", flag, name)}
+		}
+		g.Inputs[name] = value
+		if code {
+			g.Code = append(g.Code, name)
+		}
 	}
-	if err != nil || info.IsDir() {
-		return path, "", nil // what is not there is told by who looks for it
-	}
-	if !info.Mode().IsRegular() { // such as the /dev/fd/63 that shells give for <(command)
-		return "", "", diag.List{{Code: "LANG001", Pos: diag.Position{File: path}, Message: "cannot be read: not a regular file", Hint: "for standard input, write -"}}
-	}
-	return filepath.Dir(path), filepath.Base(path), nil
+	return g, nil
 }
 
-// inputFile is the name that standard input has as a file.
-const inputFile = "stdin.yaml"
+// tuneGCForRendering reduces garbage collection in short commands, where rendered
+// documents stay live until the end.
+var tuneGCForRendering = sync.OnceFunc(func() {
+	if !quickstart.Stays() {
+		debug.SetGCPercent(800) // first: it waits for a collection, which the other may begin
+		worker.PrepareHeap()
+	}
+})
 
-func (s *sourceFlags) openInput(r io.Reader) error {
-	if s.entry != "" {
-		return usageError{errors.New("--entry needs a directory, not standard input")}
+// buildConfig turns the flags into a Config. By default it builds no images and
+// validates as writ render does.
+func (a *app) buildConfig(s *sourceFlags, path string) (c project.Config, err error) {
+	c = s.Config
+	c.Path, c.ImageSuffix = cmp.Or(path, "."), cmp.Or(c.ImageSuffix, ":unbuilt")
+	c.Mode, c.Check.Anywhere = max(c.Mode, project.SkipPolicies), true
+	c.Runtime = project.Runtime{Workers: true, Background: &a.workers, Progress: a.ui.ShowCounter, Trace: a.ui.PrintTraces, Warn: a.ui.Warn}
+	if !s.noCache {
+		c.OpenCache = host.OpenCache
 	}
-	if s.prove {
-		return usageError{errors.New("--prove needs files, not standard input")}
+	if c.Select, err = s.parseSelection(); err == nil {
+		err = s.limitFlags.apply(&c.Limits)
 	}
-	data, err := io.ReadAll(io.LimitReader(r, lang.MaxFileSize+1))
+	return c, err
+}
+
+func (a *app) openProject(s *sourceFlags, path string) (*project.Project, error) {
+	c, err := a.buildConfig(s, path)
 	if err != nil {
-		return fmt.Errorf("read standard input: %w", err)
+		return nil, err
 	}
-	if len(data) > lang.MaxFileSize {
-		return diag.List{{Message: fmt.Sprintf("standard input has more than %d MiB", lang.MaxFileSize>>20), Hint: "write the documents to several files of a directory, and name that"}}
+	tuneGCForRendering()
+	return project.Open(c)
+}
+
+// loadPrograms evaluates the selected programs without merging or checking them.
+func (a *app) loadPrograms(ctx context.Context, s *sourceFlags, path string) (*project.Result, error) {
+	s.Mode = project.SkipMerge
+	p, err := a.openProject(s, path)
+	if err != nil {
+		return nil, err
 	}
-	s.input, s.entry, s.noCache = data, inputFile, true
-	return s.open(".")
+	return p.Load(ctx)
 }

@@ -1,12 +1,11 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
 
@@ -35,29 +34,11 @@ that were attempted are known. Review the result, since it allows whatever was t
 				return err
 			}
 			defer c.Close()
-			return a.printSuggestions(cmd.Context(), c, namespace, output)
+			return localcluster.PrintSuggestions(cmd.Context(), a.ui, c, namespace, output)
 		},
 	}
 	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "namespace (default: all)")
 	cmd.Flags().StringVarP(&output, "output", "o", "", "yaml, cue or jsonnet for declarations, json for a report (default: the language of each workload)")
 	a.completeNamespace(cmd)
 	return cmd
-}
-
-func (a *app) printSuggestions(ctx context.Context, c api.Client, namespace, output string) error {
-	list, skipped, err := undeclared.Suggest(ctx, c, namespace)
-	if err != nil {
-		return err
-	}
-	for _, s := range skipped {
-		a.step("skipped", "%s → %s: %s", s.Consumer, s.Target, s.Fix)
-	}
-	if output == "json" {
-		return a.encode(output, append([]undeclared.Suggestion{}, list...))
-	}
-	if len(list)+len(skipped) == 0 {
-		fmt.Fprintln(a.err, "no undeclared connection was recorded")
-	}
-	_, err = fmt.Fprint(a.out, undeclared.Format(list, undeclared.Language(output)))
-	return err
 }

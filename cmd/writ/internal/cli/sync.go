@@ -12,11 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 )
 
 // syncFlags are those of every verb below sync.
@@ -46,20 +45,11 @@ Sources are objects like others: 'writ get sources -A', kubectl and manifests wo
 func (a *app) syncRegister(cmd *cobra.Command, f *syncFlags) {
 	a.outputFlag(cmd, &f.output)
 	a.namespaceFlag(cmd, &f.namespace)
-	cmd.ValidArgsFunction = a.completeSources
+	cmd.ValidArgsFunction = a.completeFirstName(api.SourceKind)
 }
 
 func (f *syncFlags) waits(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait for what comes of it; 0 does not wait")
-}
-
-func (a *app) completeSources(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
-		return namesOf(ctx, c, api.SourceKind, namespace)
-	})
 }
 
 // sourceOptions is a Source as flags say it.
@@ -190,7 +180,10 @@ same namespace, such as
 			}
 			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 				s.Namespace = f.namespace
-				return a.addSource(ctx, c, s, f)
+				if err := gitops.CreateSource(ctx, c, s); err != nil {
+					return err
+				}
+				return a.reportSync(ctx, c, s, f)
 			})
 		},
 	}
@@ -203,11 +196,7 @@ same namespace, such as
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	for _, name := range []string{"secret", "webhook"} {
-		_ = cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return a.fromCluster(cmd, func(ctx context.Context, c *client.Client, namespace string) []string {
-				return namesOf(ctx, c, api.Secret, namespace)
-			})
-		})
+		_ = cmd.RegisterFlagCompletionFunc(name, a.completeNames(api.Secret))
 	}
 	f.waits(cmd)
 	return cmd
@@ -218,41 +207,23 @@ func (a *app) printSource(s *api.Source, output string) error {
 	if err != nil {
 		return err
 	}
-	return a.encode(output, o)
-}
-
-func (a *app) addSource(ctx context.Context, c *client.Client, s *api.Source, f syncFlags) error {
-	mark := syncMark()
-	s.Annotations = map[string]string{api.AnnotationSync: mark}
-	o, err := api.Encode(api.SourceKind, s)
-	if err != nil {
-		return err
-	}
-	if _, err := c.Create(ctx, o); apierrors.IsAlreadyExists(err) {
-		return diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s exists already", s.Namespace, s.Name), Hint: "change it with 'kubectl edit source " + s.Name + inNamespace(s.Namespace) + "', or remove it first"}}
-	} else if err != nil {
-		return err
-	}
-	return a.outcome(ctx, c, s.Namespace, s.Name, mark, f)
+	return a.ui.Encode(output, o)
 }
 
 // onSources runs a verb with a client, after setting the default of f.namespace.
 func (a *app) onSources(cmd *cobra.Command, f *syncFlags, do func(context.Context, *client.Client) error) error {
-	c, err := a.reach(targetFlags{})
+	c, err := a.cluster.Connect()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if f.namespace == "" {
-		if f.namespace, err = a.findNamespace(cmd.Context(), c, api.SourceKind, cmd.Flags().Arg(0)); err != nil {
+		if f.namespace, err = c.FindNamespace(cmd.Context(), api.SourceKind, cmd.Flags().Arg(0)); err != nil {
 			return err
 		}
 	}
-	return do(cmd.Context(), c.direct)
+	return do(cmd.Context(), c.Direct)
 }
-
-// syncMark is a new value of the annotation that asks for a sync.
-func syncMark() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
 func (a *app) syncRemoveCmd() *cobra.Command {
 	var f syncFlags
@@ -265,7 +236,7 @@ applies it next; 'writ delete RELEASE' removes that.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
-				s, err := sourceNamed(ctx, c, f.namespace, args[0])
+				s, err := gitops.GetSource(ctx, c, f.namespace, args[0])
 				if err != nil {
 					return err
 				}

@@ -1,58 +1,33 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
-
-// editSource changes a Source, again if somebody else was faster.
-func editSource(ctx context.Context, c *client.Client, namespace, name string, edit func(*api.Source) error) (*api.Source, error) {
-	for {
-		s, err := sourceNamed(ctx, c, namespace, name)
-		if err != nil {
-			return nil, err
-		}
-		if s.Annotations == nil {
-			s.Annotations = map[string]string{}
-		}
-		if err := edit(s); err != nil {
-			return nil, err
-		}
-		o, err := api.Encode(api.SourceKind, s)
-		if err != nil {
-			return nil, err
-		}
-		if o, err = c.Update(ctx, o); apierrors.IsConflict(err) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		return api.Decode[api.Source](o)
-	}
-}
 
 // editing is a verb that changes a Source, and waits for what comes of it.
 func (a *app) editing(cmd *cobra.Command, edit func(*api.Source, []string) error) *cobra.Command {
 	var f syncFlags
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
-			mark := syncMark()
-			_, err := editSource(ctx, c, f.namespace, args[0], func(s *api.Source) error {
-				s.Annotations[api.AnnotationSync] = mark
-				return edit(s, args[1:])
-			})
+			s, err := gitops.EditSource(ctx, c, f.namespace, args[0], func(s *api.Source) error { return edit(s, args[1:]) })
 			if err != nil {
 				return err
 			}
-			return a.outcome(ctx, c, f.namespace, args[0], mark, f)
+			return a.reportSync(ctx, c, s, f)
 		})
 	}
 	a.syncRegister(cmd, &f)
@@ -80,17 +55,7 @@ and no others. With APPROVAL, the value that the status shows, it must still be 
 		Example: `  writ sync status shop
   writ sync approve shop`,
 		Args: cobra.RangeArgs(1, 2),
-	}, func(s *api.Source, args []string) error {
-		p := s.Status.Pending
-		switch {
-		case p == nil:
-			return diag.List{{Code: "SYNC", Message: fmt.Sprintf("nothing of source %s/%s waits for approval", s.Namespace, s.Name), Hint: "see 'writ sync status " + s.Name + inNamespace(s.Namespace) + "'"}}
-		case len(args) == 1 && args[0] != p.Approval:
-			return diag.List{{Code: "SYNC", Message: fmt.Sprintf("what waits is %s, not %s", p.Approval, args[0]), Hint: "look at it again with 'writ sync status " + s.Name + inNamespace(s.Namespace) + "'"}}
-		}
-		s.Annotations[api.AnnotationApprove] = p.Approval
-		return nil
-	})
+	}, gitops.Approve)
 }
 
 func (a *app) syncSuspendCmd(suspend bool) *cobra.Command {
@@ -108,4 +73,141 @@ func (a *app) syncSuspendCmd(suspend bool) *cobra.Command {
 		s.Spec.Suspend = suspend
 		return nil
 	})
+}
+
+func (a *app) syncStatusCmd() *cobra.Command {
+	var f syncFlags
+	cmd := &cobra.Command{
+		Use:   "status [NAME]",
+		Short: "Show what is applied, what waits, and why",
+		Long: `Shows the Source NAME, or every one of the namespace: the commit that is applied, the one
+that was fetched last, and what keeps it from being applied.`,
+		Example: `  writ sync status
+  writ sync status shop -o json`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
+				var all []*api.Source
+				if len(args) == 1 {
+					s, err := gitops.GetSource(ctx, c, f.namespace, args[0])
+					if err != nil {
+						return err
+					}
+					if f.output != "" {
+						return a.printSource(s, f.output)
+					}
+					all = append(all, s)
+				} else {
+					var err error
+					if all, err = gitops.ListSources(ctx, c, f.namespace); err != nil {
+						return err
+					}
+				}
+				if f.output != "" {
+					return a.ui.Encode(f.output, map[string]any{"apiVersion": "v1", "kind": "List", "items": all})
+				}
+				if len(all) == 0 {
+					return errNoSources
+				}
+				for i, s := range all {
+					if i > 0 {
+						fmt.Fprintln(a.out)
+					}
+					gitops.PrintStatus(a.ui, s)
+				}
+				return nil
+			})
+		},
+	}
+	a.syncRegister(cmd, &f)
+	return cmd
+}
+
+// reportSync waits for a requested sync and prints its result.
+func (a *app) reportSync(ctx context.Context, c *client.Client, s *api.Source, f syncFlags) error {
+	if f.timeout <= 0 {
+		fmt.Fprintf(a.err, "asked for; see 'writ sync status %s%s'\n", s.Name, gitops.FormatNamespaceFlag(s.Namespace))
+		return nil
+	}
+	s, err := gitops.WaitForSync(ctx, a.ui, c, s, f.timeout)
+	if err != nil {
+		return err
+	}
+	if f.output != "" {
+		err = a.printSource(s, f.output)
+	} else {
+		gitops.PrintStatus(a.ui, s)
+	}
+	if err == nil && gitops.IsFailed(s) {
+		return terminal.ExitError(exitFailed)
+	}
+	return err
+}
+
+func (a *app) syncRunCmd() *cobra.Command {
+	var f syncFlags
+	var follow bool
+	cmd := &cobra.Command{
+		Use:   "run [NAME...]",
+		Short: "Sync Sources from here, once or for as long as this runs",
+		Long: `Does what the server does with Sources, in this process: for a server that is started with
+--sync=false, or that cannot reach the repositories. Without NAME it syncs every Source of
+the namespace. The exit code is 1 when one of them is not applied then.
+
+With --follow it goes on, for all namespaces, until it is interrupted.`,
+		Example: `  writ sync run shop
+  writ sync run --follow`,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if follow && (len(names) > 0 || f.output != "") {
+				return usageError{errors.New("--follow is for all Sources, and goes without NAME and -o")}
+			}
+			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
+				loop, err := gitops.NewLoop(ctx, c)
+				if err != nil {
+					return err
+				}
+				if follow {
+					quickstart.Stay()
+					fmt.Fprintln(a.err, "syncing until Ctrl-C")
+					return loop.Run(ctx, c, a.logger(true))
+				}
+				return a.syncOnce(ctx, c, loop, names, f)
+			})
+		},
+	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on until interrupted")
+	a.syncRegister(cmd, &f)
+	return cmd
+}
+
+func (a *app) syncOnce(ctx context.Context, c *client.Client, loop *gitsync.Loop, names []string, f syncFlags) error {
+	if len(names) == 0 {
+		var err error
+		if names, err = inspect.ListNames(ctx, c, api.SourceKind, f.namespace); len(names) == 0 {
+			return cmp.Or(err, errNoSources)
+		}
+	}
+	var all []*api.Source
+	for _, name := range names {
+		s, err := gitops.SyncOnce(ctx, c, loop, f.namespace, name)
+		if err != nil {
+			return err
+		}
+		if f.output == "" {
+			if len(all) > 0 {
+				fmt.Fprintln(a.out)
+			}
+			gitops.PrintStatus(a.ui, s)
+		}
+		all = append(all, s)
+	}
+	if f.output != "" {
+		if err := a.ui.Encode(f.output, map[string]any{"apiVersion": "v1", "kind": "List", "items": all}); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(all, gitops.IsFailed) {
+		return terminal.ExitError(exitFailed)
+	}
+	return nil
 }

@@ -13,9 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/test"
 )
 
@@ -41,13 +42,21 @@ func (a *app) testCmd() *cobra.Command {
   writ test -o junit > tests.xml`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.Path = append(args, ".")[0]
-			f.Evaluators = a.evaluators
-			f.Check = check.Options{Anywhere: true} // as render does
+			c, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+			if err != nil {
+				return err
+			}
+			f.Path, f.Check = c.Path, c.Check
+			f.Evaluators = func(root string, l render.Limits) (map[render.Language]lang.Evaluator, func(), error) {
+				m, err := c.OpenModule(root, l)
+				if err != nil {
+					return nil, nil, err
+				}
+				return m.Evaluators, m.Close, nil
+			}
 			f.Adjust = func(p *render.Project, root, dir string) error {
-				of := src // there may be several
-				of.project, of.root, of.dir = p, root, dir
-				return of.settings()
+				_, err := c.Override(p, root, dir)
+				return err
 			}
 			return a.test(cmd.Context(), &f)
 		},
@@ -107,7 +116,7 @@ func (a *app) test(ctx context.Context, f *testFlags) error {
 		if err == nil {
 			err = a.tested(report, f)
 		}
-		if _, ok := errors.AsType[exitError](err); err != nil && !ok {
+		if _, ok := errors.AsType[terminal.ExitError](err); err != nil && !ok {
 			diag.Print(a.err, err)
 		}
 		fmt.Fprintln(a.err, "waiting for a change; Ctrl-C ends")
@@ -116,7 +125,6 @@ func (a *app) test(ctx context.Context, f *testFlags) error {
 
 // tested shows a report and tells whether all is well.
 func (a *app) tested(report *test.Report, f *testFlags) error {
-	a.showTraces()
 	if err := a.showTests(report, f); err != nil {
 		return err
 	}
@@ -125,7 +133,7 @@ func (a *app) tested(report *test.Report, f *testFlags) error {
 	}
 	switch {
 	case report.Failed > 0:
-		return exitError(exitFailed)
+		return terminal.ExitError(exitFailed)
 	case report.Tests() == 0 && !f.empty:
 		if f.Run != nil && len(report.Files) == 0 {
 			return diag.List{{Message: "no test matches " + f.run, Hint: "--run looks for it in \"FILE: NAME\"; 'writ test -v' lists all, and --allow-empty takes none for an answer"}}
@@ -147,7 +155,7 @@ func (a *app) showTests(report *test.Report, f *testFlags) error {
 	}
 	switch f.output {
 	case "json":
-		return a.encode("json", report)
+		return a.ui.Encode("json", report)
 	case "junit":
 		return report.WriteJUnit(a.out)
 	case "sarif", "github":
@@ -155,9 +163,9 @@ func (a *app) showTests(report *test.Report, f *testFlags) error {
 	}
 	return report.Print(a.out, f.verbose, func(s test.Status, word string) string {
 		if s == test.Failed {
-			return paint(a.color, red, word)
+			return terminal.Paint(a.ui.Color, terminal.Red, word)
 		}
-		return paint(a.color, green, word)
+		return terminal.Paint(a.ui.Color, terminal.Green, word)
 	})
 }
 

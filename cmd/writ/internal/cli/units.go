@@ -5,12 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/compare"
+	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/units"
 )
 
@@ -19,7 +23,6 @@ var unitFormats = []string{"json", "yaml", "name"}
 // unitsFlags say which units are wanted.
 type unitsFlags struct {
 	src             sourceFlags
-	below           string // see cutBelow
 	reads, affected []string
 	since, output   string
 }
@@ -54,12 +57,12 @@ module. Tests, policies and schemas are no part of what a unit renders to.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			dir := append(args, ".")[0]
-			_, f.below = cutBelow(dir)
-			if err := f.src.open(dir); err != nil {
+			f.src.DefaultToAll, f.src.ClassifyInputs = true, f.output != ""
+			r, err := a.loadPrograms(cmd.Context(), &f.src, cmd.Flags().Arg(0))
+			if err != nil {
 				return err
 			}
-			return a.units(cmd.Context(), &f)
+			return a.listUnits(cmd.Context(), r, &f)
 		},
 	}
 	f.src.register(cmd)
@@ -105,37 +108,29 @@ type listedUnit struct {
 	Gone    bool        `json:"gone,omitempty"`
 }
 
-func (a *app) units(ctx context.Context, f *unitsFlags) error {
-	src := &f.src
-	if len(src.environments) == 0 && len(src.project.Environments) > 0 {
-		src.environments = []string{"all"}
+func (a *app) listUnits(ctx context.Context, r *project.Result, f *unitsFlags) (err error) {
+	impact, files := compare.NewImpact(r), append(f.reads, f.affected...)
+	filtered := f.since != "" || files != nil
+	if f.since != "" {
+		err = impact.AddRevision(ctx, f.since)
+	} else if filtered {
+		err = impact.AddFiles(files, f.reads != nil)
 	}
-	src.classify = f.output != ""
-	src.pretendBuilt()
-	targets, bundles, _, err := a.renderTargets(ctx, src)
-	if err != nil {
-		return err
-	}
-	var programs []units.Program
-	for i, t := range targets {
-		programs = append(programs, units.Program{Target: t, Bundle: bundles[i]})
-	}
-	because, gone, err := a.affected(ctx, f, programs)
 	if err != nil {
 		return err
 	}
 	list := []listedUnit{}
-	for i, p := range programs {
-		if because != nil && because[i] == nil {
+	for i, p := range impact.Programs {
+		if filtered && impact.Reasons[i] == nil {
 			continue
 		}
 		u := listedUnit{
 			Unit: p.Unit, Environment: p.Environment, Entry: p.Entry, Namespace: p.Namespace, Inputs: p.Bundle.PublicInputs(),
-			Documents: len(p.Bundle.Documents), Digest: p.Bundle.Digest, Uses: src.placed(units.Uses(p)), Because: src.placed(because[i]),
+			Documents: len(p.Bundle.Documents), Digest: p.Bundle.Digest, Uses: relocateUses(r.Project.Root, units.Uses(p)), Because: relocateUses(r.Project.Root, impact.Reasons[i]),
 		}
 		list = append(list, u)
 	}
-	for _, t := range gone {
+	for _, t := range impact.Removed {
 		list = append(list, listedUnit{Unit: t.Unit, Environment: t.Environment, Entry: t.Entry, Uses: []units.Use{}, Gone: true})
 	}
 	if len(list) == 0 && f.output == "" {
@@ -146,13 +141,13 @@ func (a *app) units(ctx context.Context, f *unitsFlags) error {
 		fmt.Fprintln(a.err, none)
 		return nil
 	}
-	return a.showUnits(list, because != nil, f.output)
+	return a.showUnits(list, filtered, f.output)
 }
 
 func (a *app) showUnits(list []listedUnit, some bool, output string) error {
 	switch output {
 	case "json", "yaml":
-		return a.encode(output, list)
+		return a.ui.Encode(output, list)
 	case "name":
 		seen := map[string]bool{}
 		for _, u := range list {
@@ -195,4 +190,22 @@ func (u listedUnit) reason() string {
 		text += fmt.Sprintf(" (and %d more)", n)
 	}
 	return text
+}
+
+// relocateUses makes file names relative to the working directory.
+func relocateUses(root string, uses []units.Use) []units.Use {
+	out := slices.Clone(uses)
+	wd, err := os.Getwd()
+	if err != nil {
+		return out
+	}
+	for i, u := range out {
+		if u.How != units.Reads && u.How != units.LooksFor && u.How != units.Lists {
+			continue
+		}
+		if rel, err := filepath.Rel(wd, filepath.Join(root, filepath.FromSlash(u.What))); err == nil {
+			out[i].What = filepath.ToSlash(rel)
+		}
+	}
+	return out
 }

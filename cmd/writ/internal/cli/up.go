@@ -4,23 +4,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
 )
 
-type upOptions struct {
-	src          sourceFlags
-	data         string
-	listen       string
-	timeout      time.Duration
-	untilReady   bool
-	deleteClaims bool
-	replace      []string
-	observe      bool
-	network      networkFlags
-	verbose      bool
-}
-
 func (a *app) upCmd() *cobra.Command {
-	var o upOptions
+	var o localcluster.Options
+	var src sourceFlags
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "up [DIR]",
 		Short: "Run a directory on this machine: cluster, images, plan, pods",
@@ -38,23 +29,24 @@ work with the running cluster.`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			dir := "."
-			if len(args) == 1 {
-				dir = args[0]
+			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+			if err != nil {
+				return err
 			}
-			return a.up(cmd.Context(), dir, o)
+			o.Logger = a.logger(verbose)
+			return localcluster.Up(cmd.Context(), a.ui, config, o)
 		},
 	}
-	o.src.register(cmd)
+	src.register(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.data, "data", "", "keep the cluster's state and persistent volumes in this directory (default: none is kept)")
-	f.StringVar(&o.listen, "listen", "127.0.0.1:0", "address to serve the API on (port 0: any free one)")
-	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
-	f.BoolVar(&o.untilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")
-	f.BoolVar(&o.deleteClaims, "delete-claims", false, "with --data: delete claims that the project no longer has, and their data")
-	f.StringArrayVar(&o.replace, "allow-replace", nil, allowReplaceUsage)
-	f.BoolVar(&o.observe, "observe", false, observeUsage)
-	o.network.register(f)
-	f.BoolVarP(&o.verbose, "verbose", "v", false, "log what server and agent do")
+	f.StringVar(&o.Data, "data", "", "keep the cluster's state and persistent volumes in this directory (default: none is kept)")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on (port 0: any free one)")
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
+	f.BoolVar(&o.UntilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")
+	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data: delete claims that the project no longer has, and their data")
+	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
+	f.BoolVar(&o.Observe, "observe", false, observeUsage)
+	registerNetworkFlags(f, &o.AgentOptions)
+	f.BoolVarP(&verbose, "verbose", "v", false, "log what server and agent do")
 	return cmd
 }

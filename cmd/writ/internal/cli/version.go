@@ -3,9 +3,10 @@ package cli
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
 )
 
 func (a *app) versionCmd() *cobra.Command {
@@ -21,8 +22,8 @@ func (a *app) versionCmd() *cobra.Command {
 				_, err := fmt.Fprintln(a.out, versionLine())
 				return err
 			}
-			return a.encode(output, map[string]any{
-				"version": buildVersion(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
+			return a.ui.Encode(output, map[string]any{
+				"version": host.Version(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 			})
 		},
 	}
@@ -31,22 +32,5 @@ func (a *app) versionCmd() *cobra.Command {
 }
 
 func versionLine() string {
-	return fmt.Sprintf("writ %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
-
-// buildVersion is the module version, or the commit that was built.
-func buildVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-			return "devel-" + s.Value[:12]
-		}
-	}
-	return "devel"
+	return fmt.Sprintf("writ %s (%s, %s/%s)", host.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -1,12 +1,23 @@
 package cli
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/project"
+	"github.com/writ-dev/writ/render/provenance"
 	"github.com/writ-dev/writ/render/why"
 )
 
@@ -47,8 +58,8 @@ directory, and needs no source.`,
 				if len(args) > 2 {
 					return usageError{errors.New("--provenance is asked instead of a directory of sources")}
 				}
-				if err := src.alone(); err != nil {
-					return err
+				if len(src.inputs)+len(src.Environments)+len(src.Units) > 0 || src.Entry != "" {
+					return usageError{errors.New("--provenance cannot be combined with --input, --env, --unit or --entry")}
 				}
 				return a.whyRecorded(cmd.Context(), record, name, append(args, "")[1], output)
 			}
@@ -56,30 +67,28 @@ directory, and needs no source.`,
 			if err != nil {
 				return err
 			}
-			if err := src.open(dir); err != nil {
-				return err
-			}
-			w, err := a.askWhy(cmd.Context(), &src)
+			r, err := a.loadPrograms(cmd.Context(), &src, dir)
 			if err != nil {
 				return err
 			}
-			defer w.close()
-			found, err := why.Find(w.renderings, name)
+			found, err := why.Find(r.Programs, name)
 			if err != nil {
-				return src.locate(err)
+				return r.Project.Locate(err)
 			}
 			if field == "" {
-				return a.listFields(found, &src, output)
+				return a.listFields(found, r.Project.Root, output)
 			}
 			var questions []why.Question
 			for _, f := range found {
 				questions = append(questions, why.Question{Found: f, Path: field})
 			}
-			answers, err := w.asker.AskAll(cmd.Context(), questions)
-			if err != nil {
-				return src.locate(err)
-			}
-			return a.showWhy(answers, &src, output)
+			return r.Project.Explain(func(asker why.Asker) error {
+				answers, err := asker.AskAll(cmd.Context(), questions)
+				if err != nil {
+					return err
+				}
+				return a.showWhy(answers, r.Project.Root, output)
+			})
 		},
 		ValidArgsFunction: a.completeWhy,
 	}
@@ -105,7 +114,7 @@ func fieldAndDir(args []string) (field, dir string, err error) {
 	case len(args) == 1 && isField(args[0]):
 		return args[0], dir, nil
 	case len(args) == 1:
-		if in, _ := cutBelow(args[0]); !isDir(in) {
+		if info, err := os.Stat(filepath.Clean(strings.TrimSuffix(args[0], "..."))); err != nil || !info.IsDir() {
 			return "", "", usageError{fmt.Errorf("no such directory: %s; a field begins with '.'", args[0])}
 		}
 		return "", args[0], nil
@@ -113,8 +122,8 @@ func fieldAndDir(args []string) (field, dir string, err error) {
 	return "", dir, nil
 }
 
-func (a *app) showWhy(answers []*why.Answer, src *sourceFlags, output string) error {
-	place := relocator(src.root)
+func (a *app) showWhy(answers []*why.Answer, root, output string) error {
+	place := locate.From(root)
 	if output != "" {
 		for _, answer := range answers {
 			for i := range answer.Steps {
@@ -122,9 +131,9 @@ func (a *app) showWhy(answers []*why.Answer, src *sourceFlags, output string) er
 			}
 		}
 		if len(answers) == 1 {
-			return a.encode(output, answers[0])
+			return a.ui.Encode(output, answers[0])
 		}
-		return a.encode(output, answers)
+		return a.ui.Encode(output, answers)
 	}
 	for i, answer := range answers {
 		if i > 0 {
@@ -132,11 +141,99 @@ func (a *app) showWhy(answers []*why.Answer, src *sourceFlags, output string) er
 		}
 		if err := answer.WriteText(a.out, why.Style{
 			Place:  place,
-			Strong: func(s string) string { return paint(a.color, bold, s) },
-			Weak:   func(s string) string { return paint(a.color, dim, s) },
+			Strong: func(s string) string { return terminal.Paint(a.ui.Color, terminal.Bold, s) },
+			Weak:   func(s string) string { return terminal.Paint(a.ui.Color, terminal.Dim, s) },
 		}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// listFields lists where each field of a document was written.
+func (a *app) listFields(found []why.Found, root, output string) error {
+	type line struct {
+		Environment string          `json:"environment,omitempty"`
+		Path        string          `json:"path"`
+		Pos         diag.Position   `json:"pos"`
+		Value       json.RawMessage `json:"value"`
+	}
+	var all []line
+	place := locate.From(root)
+	for _, f := range found {
+		for _, at := range f.Fields() {
+			v, _ := f.Document.Origin.Value().At(at)
+			all = append(all, line{f.Target.Environment, at, place(f.Document.Origin.Field(at)), v.AppendJSON(nil)})
+		}
+	}
+	if output != "" {
+		return a.ui.Encode(output, all)
+	}
+	w := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
+	for _, l := range all {
+		value := string(l.Value)
+		if len(value) > 60 {
+			value = strings.ToValidUTF8(value[:60], "") + "…"
+		}
+		in := ""
+		if len(found) > 1 {
+			in = l.Environment + "\t"
+		}
+		fmt.Fprintf(w, "%s%s\t%s = %s\n", in, filepath.ToSlash(l.Pos.String()), l.Path, value)
+	}
+	return w.Flush()
+}
+
+// completeWhy completes the names of documents and the paths of fields, of the
+// current directory's program. It is silent about what is wrong with it.
+func (a *app) completeWhy(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 1 {
+		return nil, cobra.ShellCompDirectiveFilterDirs
+	}
+	var src sourceFlags
+	src.Environments, _ = cmd.Flags().GetStringArray("env")
+	src.inputs, _ = cmd.Flags().GetStringArray("input")
+	src.Units, _ = cmd.Flags().GetStringArray("unit")
+	config, invalid := a.buildConfig(&src, ".")
+	config.DefaultToAll, config.Mode = true, project.SkipMerge
+	config.Warn, config.Trace, config.Progress = nil, nil, nil
+	r, err := project.Load(cmd.Context(), config)
+	err = cmp.Or(invalid, err)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	if len(args) == 0 {
+		return why.Names(r.Programs), cobra.ShellCompDirectiveNoFileComp
+	}
+	name, err := why.ParseName(args[0])
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	found, err := why.Find(r.Programs, name)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return found[0].Fields(), cobra.ShellCompDirectiveNoFileComp
+}
+
+// whyRecorded answers from a record beside rendered documents.
+func (a *app) whyRecorded(ctx context.Context, record string, name why.Name, field, output string) error {
+	store, err := provenance.Open(record)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	found, err := store.Find(ctx, name)
+	if err != nil {
+		return err
+	}
+	const noRoot = "" // positions are shown as they are recorded
+	if field == "" {
+		return a.listFields([]why.Found{found}, noRoot, output)
+	}
+	answer, err := store.Answer(why.Question{Found: found, Path: field})
+	if err != nil {
+		return err
+	}
+	return a.showWhy([]*why.Answer{answer}, noRoot, output)
 }

@@ -1,0 +1,185 @@
+// Package deploy runs the steps of plan, apply, rollback and delete: it selects the
+// cluster, loads the project for it, commits a plan and waits for the result.
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/kube"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/destination"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// Connector selects a cluster from the command-line flags.
+type Connector struct {
+	UI                          *terminal.Printer
+	Kubeconfig, Context, Target string
+	// Environments refer to ./writ.yaml, for commands that render nothing.
+	Environments []string
+}
+
+// Cluster is a cluster that releases are applied to. Callers close it.
+type Cluster struct {
+	api.Client
+	// Direct bypasses the emulation of releases on Kubernetes.
+	Direct *client.Client
+	// Namespace is that of the kubeconfig context.
+	Namespace string
+
+	ui           *terminal.Printer
+	kind         apply.Target
+	name, server string
+}
+
+// Close closes idle connections.
+func (c *Cluster) Close() { c.Direct.Close() }
+
+// NewLocalCluster wraps the client of writ up.
+func NewLocalCluster(ui *terminal.Printer, c *client.Client) *Cluster {
+	return &Cluster{Client: c, Direct: c, ui: ui, name: "writ up (" + c.URL() + ")", server: c.URL()}
+}
+
+// buildRequest combines the flags with an environment of the project in dir.
+func (f Connector) buildRequest(e render.Environment, dir string) (r destination.Request, err error) {
+	if f.Target != "" && f.Target != "writ" && f.Target != "kube" {
+		return r, terminal.UsageError(fmt.Sprintf("--target %q: want writ or kube", f.Target))
+	}
+	e.Pos = locate.From(dir)(e.Pos)
+	r = destination.Request{Kubeconfig: f.Kubeconfig, Context: f.Context, Pins: e.Pins(), Local: host.FindLocalKubeconfig}
+	r.Target, err = destination.Target(f.Target, e)
+	return r, err
+}
+
+// Connect opens the Writ cluster that the flags select.
+func (f Connector) Connect() (*Cluster, error) {
+	return f.openCluster(destination.Request{Kubeconfig: f.Kubeconfig, Context: f.Context, Local: host.FindLocalKubeconfig})
+}
+
+func (f Connector) openCluster(r destination.Request) (*Cluster, error) {
+	c, skipped, err := destination.Connect(r)
+	for _, file := range skipped {
+		f.UI.Step("warning", "$KUBECONFIG lists %s, which does not exist", file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	t := &Cluster{ui: f.UI, Client: c.Client, Direct: c.Client, name: c.String(), server: c.Server, Namespace: c.Namespace}
+	if r.Target == check.Kubernetes {
+		t.Client, t.kind = &kube.Cluster{Client: c.Client}, apply.Kube
+	}
+	return t, nil
+}
+
+// ConnectToRelease opens the cluster of a release, and sets namespace if it is empty.
+func (f Connector) ConnectToRelease(ctx context.Context, namespace *string, name string) (*Cluster, error) {
+	var config project.Config
+	config.Environments = f.Environments
+	var e render.Environment
+	if len(f.Environments) > 0 {
+		p, err := project.Open(config)
+		if err == nil {
+			e, err = p.Environment()
+		}
+		if err != nil {
+			return nil, err
+		}
+		*namespace = cmp.Or(*namespace, e.Namespace, p.File.Namespace)
+		config.Path = p.Dir
+	}
+	r, err := f.buildRequest(e, config.Path)
+	if err != nil {
+		return nil, err
+	}
+	c, err := f.openCluster(r)
+	if err != nil || *namespace != "" {
+		return c, err
+	}
+	if *namespace, err = c.FindNamespace(ctx, api.ReleaseKind, name); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// FindNamespace finds the namespace of an object, with a note if it is not the context's.
+func (c *Cluster) FindNamespace(ctx context.Context, kind api.Kind, name string) (string, error) {
+	namespace, err := destination.FindNamespace(ctx, c, kind, c.Namespace, name)
+	if err == nil && namespace != c.Namespace {
+		found := kind.Resource
+		if name != "" {
+			found = strings.ToLower(kind.Kind) + " " + name
+		}
+		c.ui.Step("note", "found %s in namespace %s; using that instead of the context's namespace %s", found, namespace, c.Namespace)
+	}
+	return namespace, err
+}
+
+// loadProject renders and validates one environment, and opens its cluster. If saved
+// is not nil, the documents are rendered for that plan's namespace.
+func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *apply.Plan) (*project.Environment, *Cluster, error) {
+	e, err := p.Environment()
+	if err != nil {
+		return nil, nil, err
+	}
+	request, err := f.buildRequest(e, p.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	p.Mode, p.Check, p.ClassifyInputs = project.SkipChecks, check.Options{Target: request.Target}, true
+	if err := host.BuildImages(ctx, f.UI, p); err != nil {
+		return nil, nil, err
+	}
+	// Tanka's pins are known only after rendering, and rendering needs the
+	// namespace. Start with the likely one, and render again if it was wrong.
+	unnamed := cmp.Or(e.Namespace, p.File.Namespace) == ""
+	if unnamed && saved != nil {
+		setFallbackNamespace(p, saved.Namespace)
+	} else if likely, _, err := destination.Connect(request); unnamed && err == nil {
+		setFallbackNamespace(p, likely.Namespace)
+	}
+	r, err := p.Load(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, pin := range r.Environments[0].Pins {
+		pin.Pos = locate.From(p.Root)(pin.Pos)
+		request.Pins = append(request.Pins, pin)
+	}
+	c, err := f.openCluster(request)
+	if err != nil { // invalid documents are reported even without a cluster
+		return nil, nil, cmp.Or(r.Validate(ctx), err)
+	}
+	if name, assumed := p.Release(e); unnamed && saved == nil {
+		var actual string
+		if actual, err = c.FindNamespace(ctx, api.ReleaseKind, name); err == nil && actual != assumed {
+			setFallbackNamespace(p, actual)
+			r, err = p.Load(ctx)
+		}
+	}
+	if err == nil {
+		err = r.Validate(ctx)
+	}
+	if err != nil {
+		c.Close()
+		return nil, nil, err
+	}
+	return &r.Environments[0], c, nil
+}
+
+func setFallbackNamespace(p *project.Project, namespace string) {
+	if namespace == "default" {
+		namespace = "" // the same documents and digest as without a cluster
+	}
+	p.FallbackNamespace = namespace
+}

@@ -1,0 +1,194 @@
+package deploy
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+// progress shows readiness: redrawn in place on a terminal, otherwise one line per change.
+type progress struct {
+	*terminal.Printer
+	order  []object.Key
+	state  map[object.Key]converge.Status
+	drawn  int
+	warned map[string]bool
+}
+
+func newProgress(ui *terminal.Printer) *progress {
+	return &progress{Printer: ui, state: map[object.Key]converge.Status{}, warned: map[string]bool{}}
+}
+
+// isAlwaysListed reports whether an object is shown even if it is ready at once.
+func isAlwaysListed(k object.Key) bool {
+	return k.Kind == api.DependencyKind.Kind || slices.ContainsFunc(api.Workloads, func(w api.Kind) bool { return w.Kind == k.Kind && w.Group == k.Group })
+}
+
+func (p *progress) update(change apply.Progress) {
+	if !change.Event.IsZero() {
+		p.printWarningOnce(change.Event)
+		return
+	}
+	old, known := p.state[change.Key]
+	if !known && change.Status.State == converge.Done && change.Status.Reason == "" && !isAlwaysListed(change.Key) {
+		return
+	}
+	if known && old == change.Status {
+		return
+	}
+	if !known {
+		p.order = append(p.order, change.Key)
+	}
+	p.state[change.Key] = change.Status
+	if p.Live {
+		p.redraw()
+	} else {
+		fmt.Fprintln(p.Err, p.formatLine(change.Key))
+	}
+}
+
+func (p *progress) printWarningOnce(o object.Object) {
+	e, err := api.Decode[corev1.Event](o)
+	if err != nil || e.Type != corev1.EventTypeWarning || e.Reason == api.ReasonObserved {
+		return
+	}
+	text := fmt.Sprintf("%s/%s: %s: %s", e.InvolvedObject.Kind, e.InvolvedObject.Name, e.Reason, e.Message)
+	if p.warned[text] || len(p.warned) >= terminal.MaxWarnings {
+		return
+	}
+	p.warned[text] = true
+	if p.Live && p.drawn > 0 {
+		fmt.Fprintf(p.Err, "\x1b[%dA\r\x1b[J", p.drawn)
+		p.drawn = 0
+	}
+	fmt.Fprintf(p.Err, "  %s %s\n", terminal.Paint(p.ErrColor, terminal.Yellow, "!"), terminal.Sanitize(text))
+	if p.Live {
+		p.redraw()
+	}
+}
+
+func (p *progress) redraw() {
+	if p.drawn > 0 {
+		fmt.Fprintf(p.Err, "\x1b[%dA", p.drawn)
+	}
+	for _, k := range p.order {
+		fmt.Fprintf(p.Err, "\r\x1b[K%s\n", p.formatLine(k))
+	}
+	p.drawn = len(p.order)
+}
+
+func (p *progress) formatLine(k object.Key) string {
+	s := p.state[k]
+	mark := terminal.Paint(p.ErrColor, terminal.Yellow, "…")
+	switch s.State {
+	case converge.Done:
+		mark = terminal.Paint(p.ErrColor, terminal.Green, "✓")
+	case converge.Stuck, converge.Failed:
+		mark = terminal.Paint(p.ErrColor, terminal.Red, "✗")
+	}
+	text := s.Message
+	if s.State != converge.Done && s.Reason != "" && !strings.Contains(text, s.Reason) {
+		text = strings.TrimSpace(s.Reason + " " + text)
+	}
+	if p.Live && len(text) > 100 { // a wrapped line cannot be redrawn
+		text = text[:97] + "..."
+	}
+	return fmt.Sprintf("  %s %-28s %s", mark, k.Kind+"/"+k.Name, terminal.Paint(p.ErrColor, terminal.Dim, terminal.Sanitize(text)))
+}
+
+// Limits on the logs that are shown after a failed wait.
+const failingPods, failingLines = 3, 10
+
+// printFailingContainers prints recent logs of the pending objects' failing containers, as
+// far as they are readable. It lists per namespace, since the user may lack cluster-wide
+// access.
+func printFailingContainers(ctx context.Context, ui *terminal.Printer, c *client.Client, pending []apply.Progress) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	wanted := map[object.Key]bool{}
+	listed := map[string]bool{"": true}
+	var pods []object.Object
+	for _, p := range pending {
+		wanted[p.Key] = true
+		if !listed[p.Key.Namespace] {
+			listed[p.Key.Namespace] = true
+			if list, err := c.List(ctx, api.Pod, api.ListOptions{Namespace: p.Key.Namespace}); err == nil {
+				pods = append(pods, list.Items...)
+			}
+		}
+	}
+	shown := 0
+	for _, o := range pods {
+		if shown >= failingPods {
+			return
+		}
+		if pod, err := api.Decode[corev1.Pod](o); err == nil && belongsTo(ctx, c, o, wanted) {
+			for _, s := range pod.Status.ContainerStatuses {
+				if isFailing(s) && printLogTail(ctx, ui, c, pod, s) {
+					shown++
+				}
+			}
+		}
+	}
+}
+
+// belongsTo reports whether o is one of the wanted objects, or controlled by one.
+func belongsTo(ctx context.Context, c *client.Client, o object.Object, wanted map[object.Key]bool) bool {
+	for range 3 { // a Pod, its ReplicaSet, its Deployment
+		if wanted[o.Key()] {
+			return true
+		}
+		owner := o.Controller()
+		if owner == nil {
+			return false
+		}
+		i := slices.IndexFunc(api.Kinds, func(k api.Kind) bool { return k.Kind == owner.Kind && k.APIVersion() == owner.APIVersion })
+		if i < 0 {
+			return false
+		}
+		var err error
+		if o, err = c.Get(ctx, api.Kinds[i].Key(o.Namespace(), owner.Name)); err != nil {
+			return false
+		}
+	}
+	return false
+}
+
+func isFailing(s corev1.ContainerStatus) bool {
+	t := s.State.Terminated
+	return s.RestartCount > 0 && !s.Ready || t != nil && t.ExitCode != 0
+}
+
+// printLogTail prints the end of the log of a container, or of its previous instance.
+func printLogTail(ctx context.Context, ui *terminal.Printer, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) bool {
+	tail := int64(failingLines)
+	log, err := c.Logs(ctx, pod.Namespace, pod.Name, client.LogOptions{
+		Container: s.Name, TailLines: &tail, LimitBytes: 16 << 10, Previous: s.State.Waiting != nil && s.RestartCount > 0,
+	})
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	exit := ""
+	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil {
+		exit = fmt.Sprintf(", exit code %d", t.ExitCode)
+	}
+	fmt.Fprintf(ui.Err, "  the last lines of pod/%s, container %s%s, started %d times:\n", pod.Name, s.Name, exit, s.RestartCount+1)
+	for lines := bufio.NewScanner(log); lines.Scan(); {
+		fmt.Fprintf(ui.Err, "    %s\n", terminal.Sanitize(lines.Text()))
+	}
+	return true
+}

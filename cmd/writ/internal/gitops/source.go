@@ -1,0 +1,235 @@
+package gitops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/apply/gitsync"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// ListSources lists the Sources of a namespace.
+func ListSources(ctx context.Context, c *client.Client, namespace string) ([]*api.Source, error) {
+	list, err := c.List(ctx, api.SourceKind, api.ListOptions{Namespace: namespace})
+	if err != nil {
+		return nil, err
+	}
+	all := []*api.Source{}
+	for _, o := range list.Items {
+		s, err := api.Decode[api.Source](o)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// GetSource reads a Source. If it is missing, the error lists the others.
+func GetSource(ctx context.Context, c *client.Client, namespace, name string) (*api.Source, error) {
+	o, err := c.Get(ctx, api.SourceKind.Key(namespace, name))
+	if err == nil {
+		return api.Decode[api.Source](o)
+	}
+	if !apierrors.IsNotFound(err) {
+		return nil, err
+	}
+	hint := "see 'writ get sources -A'"
+	if names, _ := inspect.ListNames(ctx, c, api.SourceKind, namespace); len(names) > 0 {
+		hint = "there are: " + strings.Join(names, ", ")
+	}
+	return nil, diag.List{{Code: "SOURCE", Message: fmt.Sprintf("no source %s in namespace %s", name, namespace), Hint: hint}}
+}
+
+// requestSync sets the annotation that triggers a sync to a new value.
+func requestSync(s *api.Source) {
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, api.AnnotationSync, time.Now().UTC().Format(time.RFC3339Nano))
+}
+
+// CreateSource creates a Source and requests its first sync.
+func CreateSource(ctx context.Context, c *client.Client, s *api.Source) error {
+	requestSync(s)
+	o, err := api.Encode(api.SourceKind, s)
+	if err != nil {
+		return err
+	}
+	if _, err = c.Create(ctx, o); apierrors.IsAlreadyExists(err) {
+		return diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s exists already", s.Namespace, s.Name), Hint: "change it with 'kubectl edit source " + s.Name + FormatNamespaceFlag(s.Namespace) + "', or remove it first"}}
+	}
+	return err
+}
+
+// EditSource updates a Source and requests a sync. It retries on write conflicts.
+func EditSource(ctx context.Context, c *client.Client, namespace, name string, edit func(*api.Source) error) (*api.Source, error) {
+	for {
+		s, err := GetSource(ctx, c, namespace, name)
+		if err != nil {
+			return nil, err
+		}
+		requestSync(s)
+		if err := edit(s); err != nil {
+			return nil, err
+		}
+		o, err := api.Encode(api.SourceKind, s)
+		if err != nil {
+			return nil, err
+		}
+		if o, err = c.Update(ctx, o); apierrors.IsConflict(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		return api.Decode[api.Source](o)
+	}
+}
+
+// Approve approves the pending plan. If expected is given, it must identify that plan.
+func Approve(s *api.Source, expected []string) error {
+	p, hint := s.Status.Pending, "see 'writ sync status "+s.Name+FormatNamespaceFlag(s.Namespace)+"'"
+	switch {
+	case p == nil:
+		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("source %s/%s has no plan awaiting approval", s.Namespace, s.Name), Hint: hint}}
+	case len(expected) > 0 && expected[0] != p.Approval:
+		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("what waits is %s, not %s", p.Approval, expected[0]), Hint: hint}}
+	}
+	s.Annotations[api.AnnotationApprove] = p.Approval
+	return nil
+}
+
+// IsFailed reports whether a Source is neither ready nor suspended.
+func IsFailed(s *api.Source) bool {
+	return !s.Spec.Suspend && !meta.IsStatusConditionTrue(s.Status.Conditions, api.SourceReady)
+}
+
+// SyncOnce syncs one Source and returns it with its new status.
+func SyncOnce(ctx context.Context, c *client.Client, loop *gitsync.Loop, namespace, name string) (*api.Source, error) {
+	if _, err := GetSource(ctx, c, namespace, name); err != nil {
+		return nil, err
+	}
+	if err := loop.Sync(ctx, c, api.SourceKind.Key(namespace, name)); err != nil {
+		return nil, err
+	}
+	return GetSource(ctx, c, namespace, name)
+}
+
+// WaitForSync prints progress until the requested sync has succeeded or failed.
+func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, requested *api.Source, timeout time.Duration) (*api.Source, error) {
+	namespace, name, mark := requested.Namespace, requested.Name, requested.Annotations[api.AnnotationSync]
+	waitCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var last *api.Source
+	printed := ""
+	for waitCtx.Err() == nil {
+		events, err := c.Watch(waitCtx, api.SourceKind, 0, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=" + name})
+		if err != nil {
+			return nil, err
+		}
+		for e := range events {
+			if e.Object.IsZero() {
+				continue
+			}
+			s, err := api.Decode[api.Source](e.Object)
+			switch {
+			case err != nil:
+				return nil, err
+			case e.Type == api.Deleted:
+				return nil, errors.New("the source was removed meanwhile")
+			case s.Status.SyncHandled != mark || s.Status.ObservedGeneration != s.Generation:
+				continue
+			}
+			ready := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady)
+			if last = s; ready == nil || ready.Reason != gitsync.Progressing {
+				return s, nil
+			}
+			if ready.Message != printed {
+				printed = ready.Message
+				fmt.Fprintf(ui.Err, "waiting   %s\n", indentLines(printed))
+			}
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case last != nil:
+		return last, nil
+	}
+	return nil, diag.List{{
+		Code: "SYNC", Message: fmt.Sprintf("nothing has synced source %s/%s within %s", namespace, name, timeout),
+		Hint: "'writ server' does unless it is started with --sync=false; 'writ sync run' does it from here",
+	}}
+}
+
+// PrintStatus prints the status of a Source as text.
+func PrintStatus(ui *terminal.Printer, s *api.Source) {
+	line := func(name, format string, args ...any) {
+		fmt.Fprintf(ui.Out, "%s %s\n", terminal.Paint(ui.Color, terminal.Bold, fmt.Sprintf("%-9s", name)), indentLines(fmt.Sprintf(format, args...)))
+	}
+	from := s.Spec.Repo
+	for _, part := range []string{s.Spec.Ref, s.Spec.Path, s.Spec.Environment} {
+		if part != "" && part != "." {
+			from += "  " + part
+		}
+	}
+	line("source", "%s/%s  %s", s.Namespace, s.Name, from)
+	if s.Status.AppliedRevision != "" {
+		line("applied", "%s  as release %s, %s", abbreviateCommit(s.Status.AppliedRevision), s.Status.Release, s.Status.AppliedAt.UTC().Format(time.DateTime))
+	}
+	if s.Status.FetchedRevision != s.Status.AppliedRevision {
+		line("fetched", "%s", abbreviateCommit(s.Status.FetchedRevision))
+	}
+	if s.Status.Signer != "" {
+		line("signed", "by %s", s.Status.Signer)
+	}
+	if s.Spec.Suspend {
+		line("suspended", "until 'writ sync resume %s%s'", s.Name, FormatNamespaceFlag(s.Namespace))
+	}
+	if p := s.Status.Pending; p != nil {
+		line("waits", "%s", strings.Join(p.Reasons, "\n"))
+		line("approve", "writ sync approve %s%s", s.Name, FormatNamespaceFlag(s.Namespace))
+	}
+	for _, d := range s.Status.Drift {
+		line("drift", "%s", d)
+	}
+	switch c := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady); {
+	case s.Spec.Suspend, c != nil && c.Reason == gitsync.ApprovalNeeded: // printed above
+	case c == nil:
+		line("ready", "%s", "not yet known; is the server started with --sync?")
+	case c.Status == metav1.ConditionTrue:
+		line("ready", "yes")
+	default:
+		line("ready", "no: %s: %s", c.Reason, c.Message)
+	}
+}
+
+func abbreviateCommit(revision string) string {
+	i := strings.LastIndexByte(revision, ':') + 1
+	return revision[:min(len(revision), i+12)]
+}
+
+// FormatNamespaceFlag returns the -n flag for a suggested command, if it needs one.
+func FormatNamespaceFlag(namespace string) string {
+	if namespace == "default" {
+		return ""
+	}
+	return " -n " + namespace
+}
+
+func indentLines(text string) string {
+	lines := strings.Split(text, "\n")
+	for i := range lines {
+		lines[i] = terminal.Sanitize(lines[i])
+	}
+	return strings.Join(lines, "\n          ")
+}

@@ -1,0 +1,142 @@
+// Package inspect reads objects, access counters and logs for writ get and writ logs.
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+// ParseResources parses "pods", "pods a b", "pod/a" and "all" into kinds and names.
+func ParseResources(args []string) ([]api.Kind, []string, error) {
+	word, name, slash := strings.Cut(args[0], "/")
+	names := args[1:]
+	if slash {
+		if name == "" || len(names) > 0 {
+			return nil, nil, terminal.UsageError(fmt.Sprintf("want KIND NAME... or KIND/NAME, not %q", strings.Join(args, " ")))
+		}
+		names = []string{name}
+	}
+	var kinds []api.Kind
+	for _, k := range api.Kinds {
+		if slices.Contains(slices.Concat([]string{k.Resource, k.Singular, strings.ToLower(k.Kind)}, k.ShortNames, k.Categories), strings.ToLower(word)) {
+			kinds = append(kinds, k)
+		}
+	}
+	if len(kinds) == 0 {
+		known := make([]string, len(api.Kinds))
+		for i, k := range api.Kinds {
+			known[i] = k.Resource
+		}
+		return nil, nil, terminal.UsageError(fmt.Sprintf("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", ")))
+	}
+	if len(kinds) > 1 && len(names) > 0 {
+		return nil, nil, terminal.UsageError(fmt.Sprintf("%q is several kinds: name one to get an object by name", word))
+	}
+	return kinds, names, nil
+}
+
+func scopeNamespace(k api.Kind, namespace string) string {
+	if !k.Namespaced {
+		return ""
+	}
+	return namespace
+}
+
+// ListNames lists the names of the objects of a kind.
+func ListNames(ctx context.Context, c api.Client, k api.Kind, namespace string) ([]string, error) {
+	list, err := c.List(ctx, k, api.ListOptions{Namespace: scopeNamespace(k, namespace)})
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", k.Resource, err)
+	}
+	var names []string
+	for _, o := range list.Items {
+		names = append(names, o.Name())
+	}
+	return names, nil
+}
+
+// Query selects objects by name, or else by label. An empty Namespace means all.
+type Query struct {
+	Kinds               []api.Kind
+	Names               []string
+	Namespace, Selector string
+}
+
+// GetObjects returns the selected objects.
+func (q Query) GetObjects(ctx context.Context, c api.Client) ([]object.Object, error) {
+	items := []object.Object{}
+	for _, k := range q.Kinds {
+		for _, name := range q.Names {
+			one, err := c.Get(ctx, k.Key(q.Namespace, name))
+			if err != nil {
+				return nil, err
+			}
+			items = append(items, one)
+		}
+		if len(q.Names) > 0 {
+			continue
+		}
+		list, err := c.List(ctx, k, api.ListOptions{Namespace: scopeNamespace(k, q.Namespace), LabelSelector: q.Selector})
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, list.Items...)
+	}
+	return items, nil
+}
+
+// GetTable returns the selected objects of one kind as a server-side table.
+func (q Query) GetTable(ctx context.Context, c *client.Client, k api.Kind) (*metav1.Table, error) {
+	o := api.ListOptions{Namespace: scopeNamespace(k, q.Namespace), LabelSelector: q.Selector}
+	if len(q.Names) == 0 {
+		return c.Table(ctx, k, "", o)
+	}
+	all := &metav1.Table{}
+	for _, name := range q.Names {
+		t, err := c.Table(ctx, k, name, o)
+		if err != nil {
+			return nil, err
+		}
+		all.ColumnDefinitions, all.Rows = t.ColumnDefinitions, append(all.Rows, t.Rows...)
+	}
+	return all, nil
+}
+
+// CountAccess merges the counters of all nodes. Both ends count traffic between nodes, so
+// it keeps the larger count.
+func CountAccess(ctx context.Context, c *client.Client, namespace string) ([]api.AccessCount, error) {
+	nodes, err := c.List(ctx, api.Node, api.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	merged := map[[3]string]api.AccessCount{}
+	for _, n := range nodes.Items {
+		report, err := c.Access(ctx, n.Name())
+		if err != nil {
+			return nil, fmt.Errorf("node %s: %w", n.Name(), err)
+		}
+		for _, e := range report.Access {
+			if !e.Declared || namespace != "" && e.Namespace != namespace {
+				continue
+			}
+			id := [3]string{e.Namespace, e.Consumer, e.Target}
+			if e.Bytes >= merged[id].Bytes {
+				merged[id] = e
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(merged), func(x, y api.AccessCount) int {
+		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Consumer, y.Consumer), cmp.Compare(x.Target, y.Target))
+	}), nil
+}

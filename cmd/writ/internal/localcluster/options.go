@@ -1,0 +1,51 @@
+// Package localcluster runs a node agent, or the one-node cluster of writ up, in this
+// process. Both need Linux; elsewhere they return an error.
+package localcluster
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+)
+
+// AgentOptions are the flags of writ agent.
+type AgentOptions struct {
+	Kubeconfig, Name, Dir, ImageDir string
+	HTTPPort, HTTPSPort             uint16
+	DNSServer                       netip.AddrPort
+	Logger                          *slog.Logger
+}
+
+// Options are the flags of writ up.
+type Options struct {
+	AgentOptions
+	Data, Listen                      string
+	Timeout                           time.Duration
+	UntilReady, DeleteClaims, Observe bool
+	AllowReplace                      []string
+}
+
+// PrintSuggestions prints declarations for the recorded undeclared connections.
+func PrintSuggestions(ctx context.Context, ui *terminal.Printer, c api.Client, namespace, output string) error {
+	list, skipped, err := undeclared.Suggest(ctx, c, namespace)
+	if err != nil {
+		return err
+	}
+	for _, s := range skipped {
+		ui.Step("skipped", "%s → %s: %s", s.Consumer, s.Target, s.Fix)
+	}
+	if output == "json" {
+		return ui.Encode(output, append([]undeclared.Suggestion{}, list...))
+	}
+	if len(list)+len(skipped) == 0 {
+		fmt.Fprintln(ui.Err, "no undeclared connection was recorded")
+	}
+	_, err = fmt.Fprint(ui.Out, undeclared.Format(list, undeclared.Language(output)))
+	return err
+}

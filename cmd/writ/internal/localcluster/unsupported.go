@@ -1,0 +1,20 @@
+//go:build !linux
+
+package localcluster
+
+import (
+	"context"
+	"errors"
+	"runtime"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/render/project"
+)
+
+var errUnsupported = errors.New("pods need Linux (namespaces and nftables), and this is " + runtime.GOOS + "; render, plan and apply work with a remote cluster")
+
+// Up is not supported on this system.
+func Up(context.Context, *terminal.Printer, project.Config, Options) error { return errUnsupported }
+
+// RunAgent is not supported on this system.
+func RunAgent(context.Context, *terminal.Printer, AgentOptions) error { return errUnsupported }

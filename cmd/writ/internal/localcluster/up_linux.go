@@ -1,0 +1,210 @@
+package localcluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/published"
+	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// Up runs a project in its own cluster until ctx ends.
+func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Options) (err error) {
+	if done, err := enterNamespace(); done {
+		return err
+	}
+	config.Mode, config.Check, config.ClassifyInputs = project.Full, check.Options{}, true
+	p, err := project.Open(config)
+	if err != nil {
+		return err
+	}
+	run, err := openRunDir(p.Dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, run.close()) }()
+
+	e, err := loadEnvironment(ctx, ui, p)
+	if err != nil {
+		return err
+	}
+	begin := time.Now()
+	quickstart.Stay()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	cluster, err := startCluster(ctx, fail, run, o)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.stop()) }()
+	ui.Step("cluster", "%s  ready in %s", cluster.client.URL(), time.Since(begin).Round(time.Millisecond))
+	if o.Data == "" {
+		ui.Step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
+	}
+	if remedy := sandbox.UserRemedy(); remedy != "" {
+		ui.Step("warning", "%s", remedy)
+	}
+	if o.Observe {
+		ui.Step("observe", "undeclared connections are allowed and recorded; 'writ suggest' prints their declarations")
+		defer suggestAtExit(ctx, ui, cluster.client)
+	}
+
+	if err := applyEnvironment(ctx, ui, deploy.NewLocalCluster(ui, cluster.client), p, e, o); err != nil {
+		return cmp.Or(findFailure(ctx), err)
+	}
+	ui.Step("ready", "%s after the cluster was started", time.Since(begin).Round(10*time.Millisecond))
+	if o.UntilReady {
+		return nil
+	}
+	if err := printAddresses(ctx, ui, cluster.client, e.Bundle, run); err != nil {
+		return err
+	}
+	followEvents(ctx, ui, cluster.client)
+	return findFailure(ctx)
+}
+
+func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Project) (e project.Environment, err error) {
+	if _, err := p.Environment(); err != nil {
+		return e, err
+	}
+	if err := host.BuildImages(ctx, ui, p); err != nil {
+		return e, err
+	}
+	r, err := p.Load(ctx)
+	if err != nil {
+		return e, err
+	}
+	e = r.Environments[0]
+	for _, pin := range append(e.Spec.Pins(), e.Pins...) {
+		ui.Step("note", "the environment names %s; 'writ up' runs it in a local cluster instead", pin)
+	}
+	ui.Step("render", "%d documents from %d files  %.19s", len(e.Documents), len(e.Reads), e.Digest)
+	return e, nil
+}
+
+func applyEnvironment(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, p *project.Project, e project.Environment, o Options) error {
+	change, err := c.PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(ui.Out)
+	change.Plan.Print(ui.Out, ui.Color)
+	fmt.Fprintln(ui.Out)
+	if claims := change.Plan.DeletedClaims(); len(claims) > 0 && !o.DeleteClaims {
+		return fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
+	}
+	revision, err := change.Commit(ctx, apply.CommitOptions{AllowDeletes: -1})
+	if err != nil {
+		return err
+	}
+	ui.Step("applied", "revision %d, one transaction", revision)
+	return change.Wait(ctx, o.Timeout)
+}
+
+// suggestAtExit prints missing declarations before their records are lost.
+func suggestAtExit(ctx context.Context, ui *terminal.Printer, c *client.Client) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	time.Sleep(500 * time.Millisecond) // the node reports connections several times a second
+	ui.Step("suggest", "declarations that enforce mode needs:")
+	if err := PrintSuggestions(ctx, ui, c, "", ""); err != nil {
+		ui.Step("warning", "read the recorded connections: %v", err)
+	}
+}
+
+func printAddresses(ctx context.Context, ui *terminal.Printer, c *client.Client, b *render.Bundle, run *runDir) error {
+	urls, err := published.List(ctx, c, b.Documents)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(ui.Err)
+	for _, u := range urls {
+		ui.Step("open", "%s", u)
+	}
+	ui.Step("look", "writ get all · writ get refused · writ logs -f deployment/NAME")
+	ui.Step("kubectl", "export KUBECONFIG=%s", run.kubeconfig())
+	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
+	return nil
+}
+
+// followEvents prints refused connections and warnings until ctx ends. It repeats an event
+// each time its count doubles.
+func followEvents(ctx context.Context, ui *terminal.Printer, c *client.Client) {
+	shown := map[string]int32{}
+	for ctx.Err() == nil {
+		events, err := c.Watch(ctx, api.EventKind, 0, api.ListOptions{})
+		if err == nil {
+			for e := range events {
+				printEvent(ctx, ui, c, e, shown)
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(200 * time.Millisecond): // restart the watch
+		}
+	}
+}
+
+func formatAttempts(n int32) string {
+	if n == 1 {
+		return "tried once"
+	}
+	return fmt.Sprintf("tried %d times", n)
+}
+
+func printEvent(ctx context.Context, ui *terminal.Printer, c *client.Client, e api.Event, shown map[string]int32) {
+	if e.Type != api.Added && e.Type != api.Modified {
+		return
+	}
+	event, err := api.Decode[corev1.Event](e.Object)
+	if err != nil || event.Type != corev1.EventTypeWarning {
+		return
+	}
+	where, err := undeclared.ReadOrigins(ctx, c)
+	if err != nil {
+		return
+	}
+	r, refused := undeclared.FromEvent(event, where)
+	refused = refused && event.Reason != api.ReasonClosed
+	id := event.InvolvedObject.Name + event.Reason + event.Message
+	if refused {
+		id = event.Reason + r.Namespace + r.Consumer + r.Target
+	}
+	before, known := shown[id]
+	if known && event.Count < 2*before {
+		return
+	}
+	shown[id] = max(event.Count, 1)
+	if !refused {
+		ui.Step("warning", "%s/%s: %s: %s", strings.ToLower(event.InvolvedObject.Kind), event.InvolvedObject.Name, event.Reason, event.Message)
+		return
+	}
+	if event.Reason == api.ReasonObserved {
+		if !known && strings.Contains(r.Target, ":") { // a lookup precedes the connection
+			ui.Step("observed", "%s → %s  not declared, allowed", r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"))
+		}
+		return
+	}
+	fmt.Fprintf(ui.Err, "%s %s → %s  not declared, %s\n",
+		terminal.Paint(ui.ErrColor, terminal.Red, fmt.Sprintf("%-9s", "refused")), r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"), formatAttempts(r.Attempts))
+	if !known {
+		fmt.Fprintf(ui.Err, "          fix: %s\n", r.Fix)
+	}
+}

@@ -1,0 +1,179 @@
+// Package terminal writes a command's results to standard output, and its progress,
+// warnings and prompts to standard error.
+package terminal
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"golang.org/x/term"
+	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Printer is the output of one command.
+type Printer struct {
+	Out, Err io.Writer
+	// Color and ErrColor enable colors on Out and Err. Live allows redrawing on Err.
+	Color, ErrColor, Live bool
+
+	mu           sync.Mutex // guards the fields below, and Err while programs are evaluated
+	timer        *time.Timer
+	counter      string
+	counterShown bool
+}
+
+// New detects what the two streams support.
+func New(stdout, stderr *os.File) *Printer {
+	live := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" }
+	color := os.Getenv("NO_COLOR") == ""
+	return &Printer{Out: stdout, Err: stderr, Color: color && live(stdout), ErrColor: color && live(stderr), Live: live(stderr)}
+}
+
+// UsageError reports an invalid command line.
+type UsageError string
+
+func (e UsageError) Error() string { return string(e) }
+
+// ExitError ends the command with an exit code and no further message.
+type ExitError int
+
+func (e ExitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+
+// Styles for Paint.
+const (
+	Bold   = "\x1b[1m"
+	Dim    = "\x1b[2m"
+	Red    = "\x1b[31m"
+	Green  = "\x1b[32m"
+	Yellow = "\x1b[33m"
+)
+
+// Paint applies a style to s if on is true.
+func Paint(on bool, code, s string) string {
+	if !on {
+		return s
+	}
+	return code + s + "\x1b[0m"
+}
+
+// Sanitize replaces control characters in untrusted text.
+func Sanitize(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\t' {
+			return '\uFFFD'
+		}
+		return r
+	}, text)
+}
+
+// Step prints a labeled status line.
+func (ui *Printer) Step(name, format string, args ...any) {
+	fmt.Fprintf(ui.Err, "%s %s\n", Paint(ui.ErrColor, Bold, fmt.Sprintf("%-9s", name)), fmt.Sprintf(format, args...))
+}
+
+// Encode prints v as YAML if format is "yaml", and otherwise as JSON.
+func (ui *Printer) Encode(format string, v any) error {
+	var text bytes.Buffer
+	enc := json.NewEncoder(&text)
+	enc.SetIndent("", "  ")
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	b := text.Bytes()
+	if format == "yaml" {
+		var err error
+		if b, err = yaml.JSONToYAML(b); err != nil {
+			return err
+		}
+	}
+	_, err := ui.Out.Write(b)
+	return err
+}
+
+// Confirm asks a yes/no question and returns an error unless the answer is yes.
+func (ui *Printer) Confirm(question string) error {
+	if !term.IsTerminal(int(os.Stdin.Fd())) {
+		return UsageError("standard input is no terminal to confirm on; use --yes")
+	}
+	fmt.Fprintf(ui.Err, "%s [y/N] ", question)
+	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
+	if err != nil {
+		return fmt.Errorf("read the answer: %w", err)
+	}
+	switch strings.ToLower(strings.TrimSpace(answer)) {
+	case "y", "yes":
+		return nil
+	}
+	return errors.New("not applied")
+}
+
+// Warnf prints one warning.
+func (ui *Printer) Warnf(format string, args ...any) {
+	fmt.Fprintln(ui.Err, Paint(ui.ErrColor, Yellow, "warning:"), fmt.Sprintf(format, args...))
+}
+
+// MaxWarnings limits how many warnings are printed at once.
+const MaxWarnings = 20
+
+// Warn prints warnings, merging those with the same cause.
+func (ui *Printer) Warn(warnings diag.List) {
+	all := warnings.Joined()
+	for i, w := range all {
+		if i == MaxWarnings {
+			ui.Warnf("%d more", len(all)-i)
+			break
+		}
+		ui.Warnf("%s", w.Error())
+	}
+}
+
+// PrintTraces prints std.trace output. It is safe for concurrent use.
+func (ui *Printer) PrintTraces(traces []lang.Trace) {
+	ui.mu.Lock()
+	defer ui.mu.Unlock()
+	for _, t := range traces {
+		ui.drawCounter("")
+		fmt.Fprintf(ui.Err, "TRACE: %s %s\n", t.Pos, t.Text)
+		ui.drawCounter(ui.counter)
+	}
+}
+
+// ShowCounter shows the progress of a slow render on a terminal. A total of 0 clears it.
+func (ui *Printer) ShowCounter(done, total int) {
+	ui.mu.Lock()
+	defer ui.mu.Unlock()
+	if total == 0 {
+		ui.drawCounter("")
+		ui.timer, ui.counterShown = nil, false
+		return
+	}
+	ui.counter = fmt.Sprintf("rendering %d of %d", done, total)
+	ui.drawCounter(ui.counter)
+	if ui.Live && ui.timer == nil {
+		ui.timer = time.AfterFunc(300*time.Millisecond, func() {
+			ui.mu.Lock()
+			defer ui.mu.Unlock()
+			ui.counterShown = ui.timer != nil
+			ui.drawCounter(ui.counter)
+		})
+	}
+}
+
+func (ui *Printer) drawCounter(text string) {
+	if ui.counterShown {
+		fmt.Fprint(ui.Err, "\r\x1b[K", text)
+	}
+}
