@@ -52,7 +52,7 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		}))
 		if n := len(verdict.Unchecked); n > 0 {
 			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
-			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s are of kinds that are not known and were not checked: name their CustomResourceDefinitions under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
+			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: name their CustomResourceDefinitions under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
 		}
 	}
 	for _, w := range warnings {
@@ -62,9 +62,9 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 }
 
 // Report runs the checks of writ check. Unlike Load it continues after errors and
-// returns them as findings. targetOf chooses each environment's target; brief is
+// returns them as findings. targetOf chooses each environment's target; once is
 // passed to [check.Report.Explain].
-func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), brief bool) (*check.Report, error) {
+func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), once bool) (*check.Report, error) {
 	report, failures := &check.Report{}, &check.Report{}
 	defer func(saved Config) { p.Config = saved }(p.Config)
 	p.ClassifyInputs = true
@@ -102,7 +102,7 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 		}
 	}
 	if len(report.Findings) > 0 {
-		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, brief) }); err != nil {
+		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, once) }); err != nil {
 			return nil, err
 		}
 	}

@@ -44,7 +44,7 @@ is rendered again, and must come to the same documents.`,
 			if planFile != "" {
 				saved, err = deploy.ReadPlan(planFile, checksum)
 			} else if checksum != "" {
-				err = usageError{errors.New("--checksum is of a plan's file")}
+				err = usageError{errors.New("--checksum requires a plan file")}
 			}
 			var p *project.Project
 			if err == nil && len(args) == 1 {

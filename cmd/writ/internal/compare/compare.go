@@ -85,7 +85,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	}
 	var next bundles
 	if head == "" {
-		head = "the files as they are"
+		head = "working tree"
 		next, err = loadBundles(ctx, c)
 	} else if next, err = loadRevision(ctx, head, c); err != nil {
 		err = fmt.Errorf("render %s: %w", head, err)
@@ -106,7 +106,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 		names = []string{""}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s is in neither of %s and %s", c.Path, base, head)
+		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, base, head)
 	}
 	var pairs []review.Pair
 	for _, name := range names {
@@ -136,7 +136,7 @@ func CheckRefactoring(ctx context.Context, c project.Config, base string) (r Ref
 	} else {
 		old, err = loadRevision(ctx, base, c)
 		if _, ok := errors.AsType[diag.List](err); err != nil && !ok {
-			return r, fmt.Errorf("%s is no directory, and: %w", base, err)
+			return r, fmt.Errorf("%s is neither a directory nor a Git revision: %w", base, err)
 		}
 	}
 	if err != nil {
@@ -196,7 +196,7 @@ func ReviewRelease(ctx context.Context, ui *terminal.Printer, c api.Client, name
 		bundles, names = append(bundles, b), append(names, fmt.Sprintf("revision %d", n))
 	}
 	if slices.ContainsFunc(bundles[1].Documents, func(d render.Document) bool { return api.Secret.Is(d.Object) }) {
-		ui.Warnf("a release does not keep the values of Secrets: whether they differ is not shown")
+		ui.Warnf("Secret values are not stored in a release, so they are not compared")
 	}
 	return review.Compare(names[0], names[1], []review.Pair{{Old: bundles[0], New: bundles[1]}})
 }
@@ -204,10 +204,10 @@ func ReviewRelease(ctx context.Context, ui *terminal.Printer, c api.Client, name
 // ReviewChanges compares the objects of a cluster before and after a list of changes.
 func ReviewChanges(ui *terminal.Printer, list *api.ChangeList) (*review.Review, error) {
 	if list.From == list.Oldest {
-		ui.Step("note", "nothing older than revision %d is remembered", list.Oldest)
+		ui.Step("note", "the change history starts at revision %d", list.Oldest)
 	}
 	if list.Withheld > 0 {
-		ui.Step("note", "%d changed objects are not yours to see", list.Withheld)
+		ui.Step("note", "%d changed objects are hidden because you may not read them", list.Withheld)
 	}
 	var before, after []object.Object
 	for _, ch := range list.Items {

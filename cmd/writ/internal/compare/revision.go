@@ -206,12 +206,12 @@ func copyTree(from, to string) error {
 // rewriteHint adapts a hint about missing packages, which cannot be installed in a
 // checkout.
 func (t *checkout) rewriteHint(hint string) string {
-	elsewhere := "git does not have them: run 'git worktree add DIR " + t.name + "', and there "
+	elsewhere := "they are not tracked by Git: run 'git worktree add DIR " + t.name + "', and there "
 	switch {
 	case t.staleVendor && strings.HasPrefix(hint, "run jb install"):
-		return "vendor has not the packages of " + t.name + ", and " + elsewhere + "jb install; then compare with DIR: writ refactor --expect-no-change DIR"
+		return "vendor lacks the packages of " + t.name + ", and " + elsewhere + "jb install; then compare with DIR: writ refactor --expect-no-change DIR"
 	case t.modCache != "" && strings.Contains(hint, "CUE_CACHE_DIR="):
-		return "the module cache has not all modules of " + t.name + ", and " + elsewhere + "CUE_CACHE_DIR=" + t.modCache + " cue mod tidy, which adds them"
+		return "the module cache lacks modules of " + t.name + ", and " + elsewhere + "CUE_CACHE_DIR=" + t.modCache + " cue mod tidy, which adds them"
 	}
 	return hint
 }

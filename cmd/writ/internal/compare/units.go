@@ -174,7 +174,7 @@ func (t *checkout) listTargets(warn func(diag.List)) (targets []render.Target) {
 	}
 	for _, d := range diag.From(err) {
 		if t.exists && warn != nil {
-			warn(diag.List{{Message: fmt.Sprintf("at %s there were no such units: %s", t.name, d.Message)}})
+			warn(diag.List{{Message: fmt.Sprintf("at %s the units cannot be listed: %s", t.name, d.Message)}})
 		}
 	}
 	return targets

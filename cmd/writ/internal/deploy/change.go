@@ -49,7 +49,7 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 	case saved.Target == apply.Kube:
 		err = terminal.UsageError("the plan is for a Kubernetes cluster; apply it with --target kube")
 	default:
-		err = terminal.UsageError("the plan is for a cluster of Writ; apply it without --target kube")
+		err = terminal.UsageError("the plan is for a Writ cluster; apply it without --target kube")
 	}
 	if err != nil {
 		c.Close()
@@ -122,8 +122,8 @@ func (c *Change) Apply(ctx context.Context, o Options) error {
 	err = c.Wait(ctx, o.Timeout)
 	if errors.Is(err, context.Canceled) {
 		return diag.List{{
-			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; what was applied at revision %d stays, and the cluster goes on with it", revision),
-			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s' plans the way back", c.Plan.Release, c.Plan.Namespace),
+			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", revision),
+			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s' reverts it", c.Plan.Release, c.Plan.Namespace),
 		}}
 	}
 	if err != nil {
@@ -155,9 +155,9 @@ func (c *Change) Wait(ctx context.Context, timeout time.Duration) error {
 	case errors.As(err, &pending):
 		printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
 		if errors.Is(err, apply.ErrFailed) {
-			return pending.Diagnostic("will not be ready; what was applied stays")
+			return pending.Diagnostic("will not be ready; the changes remain applied")
 		}
-		return pending.Diagnostic(fmt.Sprintf("not ready after %s; what was applied stays", timeout))
+		return pending.Diagnostic(fmt.Sprintf("not ready after %s; the changes remain applied", timeout))
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 	for _, name := range r.Environments {
 		i := slices.IndexFunc(all, func(e project.Environment) bool { return e.Spec.Name == name })
 		if i < 0 {
-			return nil, diag.List{{Code: "SYNC", Message: fmt.Sprintf("%q is no environment", name), Hint: "correct .spec.environment"}}
+			return nil, diag.List{{Code: "SYNC", Message: fmt.Sprintf("unknown environment %q", name), Hint: "correct .spec.environment"}}
 		}
 		if err := s.cluster.Verify(all[i].Spec); err != nil {
 			return nil, relocateToRepository(locate.Error(err, p.Dir), r.Tree)
@@ -98,8 +98,8 @@ func loadProject(ctx context.Context, r gitsync.Request) (*project.Result, error
 	for _, i := range p.File.Images {
 		if _, ok := r.Inputs[i.Input()]; !ok {
 			return nil, locate.Error(diag.List{{
-				Code: "SYNC", Pos: i.Pos, Message: fmt.Sprintf("image %s has no reference: a sync builds nothing", i.Name),
-				Hint: "build it where you test, and give its reference as .spec.inputs." + i.Input(),
+				Code: "SYNC", Pos: i.Pos, Message: fmt.Sprintf("image %s has no reference: Git sync does not build images", i.Name),
+				Hint: "build it in CI and set its reference in .spec.inputs." + i.Input(),
 			}}, p.Dir)
 		}
 	}

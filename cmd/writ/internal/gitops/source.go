@@ -102,7 +102,7 @@ func Approve(s *api.Source, expected []string) error {
 	case p == nil:
 		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("source %s/%s has no plan awaiting approval", s.Namespace, s.Name), Hint: hint}}
 	case len(expected) > 0 && expected[0] != p.Approval:
-		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("what waits is %s, not %s", p.Approval, expected[0]), Hint: hint}}
+		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("the pending approval is %s, not %s", p.Approval, expected[0]), Hint: hint}}
 	}
 	s.Annotations[api.AnnotationApprove] = p.Approval
 	return nil
@@ -145,7 +145,7 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 			case err != nil:
 				return nil, err
 			case e.Type == api.Deleted:
-				return nil, errors.New("the source was removed meanwhile")
+				return nil, errors.New("the source was deleted during the sync")
 			case s.Status.SyncHandled != mark || s.Status.ObservedGeneration != s.Generation:
 				continue
 			}
@@ -167,7 +167,7 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 	}
 	return nil, diag.List{{
 		Code: "SYNC", Message: fmt.Sprintf("nothing has synced source %s/%s within %s", namespace, name, timeout),
-		Hint: "'writ server' does unless it is started with --sync=false; 'writ sync run' does it from here",
+		Hint: "start 'writ server' without --sync=false, or run 'writ sync run'",
 	}}
 }
 

@@ -41,7 +41,7 @@ func ParseResources(args []string) ([]api.Kind, []string, error) {
 		return nil, nil, terminal.UsageError(fmt.Sprintf("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", ")))
 	}
 	if len(kinds) > 1 && len(names) > 0 {
-		return nil, nil, terminal.UsageError(fmt.Sprintf("%q is several kinds: name one to get an object by name", word))
+		return nil, nil, terminal.UsageError(fmt.Sprintf("%q matches several kinds: name one to get an object by name", word))
 	}
 	return kinds, names, nil
 }

@@ -176,7 +176,7 @@ func openRunDir(project string) (*runDir, error) {
 		return nil, fmt.Errorf("lock the project: %w", err)
 	}
 	if err := os.RemoveAll(path); err != nil {
-		return nil, fmt.Errorf("clear what an earlier run left: %w", err)
+		return nil, fmt.Errorf("clear the run directory: %w", err)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
 		return nil, fmt.Errorf("make the run directory: %w", err)

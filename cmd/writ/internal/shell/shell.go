@@ -121,7 +121,7 @@ func (r *Shell) runInteractive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(r.UI.Err, "%s; :help tells more, Ctrl-D ends\n", r.session.Where())
+	fmt.Fprintf(r.UI.Err, "%s; :help for help, Ctrl-D to exit\n", r.session.Where())
 	for {
 		line, err := t.readLine(end)
 		if errors.Is(err, io.EOF) {

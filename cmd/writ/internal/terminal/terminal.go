@@ -106,7 +106,7 @@ func (ui *Printer) Encode(format string, v any) error {
 // Confirm asks a yes/no question and returns an error unless the answer is yes.
 func (ui *Printer) Confirm(question string) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		return UsageError("standard input is no terminal to confirm on; use --yes")
+		return UsageError("cannot ask for confirmation: standard input is not a terminal; use --yes")
 	}
 	fmt.Fprintf(ui.Err, "%s [y/N] ", question)
 	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
