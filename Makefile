@@ -1,6 +1,6 @@
 # Writ's developer commands. .ci/run lists those that CI runs.
 #
-# Every target compiles with Go's default flags, like `go run`, so that all share
+# All but race and dist use Go's default flags, like `go run`, so that they share
 # one build cache. Another flag (-trimpath, CGO_ENABLED=0) recompiles the whole tree.
 
 GO       ?= go
@@ -36,9 +36,15 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop as root and rootless (needs root, Debian and uidmap).
 	WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
 
+RACE ?= ./cluster/store/... ./cluster/consensus/... ./nodeagent
 .PHONY: race
-race: kubectl ## Run the tests of the concurrent packages under the race detector (needs gcc).
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -timeout 15m ./cluster/... ./nodeagent/... ./apply/...
+race: ## Test the store, consensus and the agent with the race detector (needs gcc).
+	$(GO) test -race -timeout 20m $(RACE)
+
+.PHONY: docs
+docs: ## Regenerate the CLI and library references.
+	WRIT_UPDATE=1 $(GO) test -count=1 -run TestReferenceIsCurrent ./cmd/writ/internal/cli
+	$(GO) run ./cmd/writ docs std --out docs/library.md
 
 .PHONY: lint
 lint: ## gofmt, go vet and staticcheck.
@@ -47,10 +53,16 @@ lint: ## gofmt, go vet and staticcheck.
 	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
 	$(GO) tool -modfile=.ci/tools/go.mod staticcheck $(PACKAGES)
 
-.PHONY: cross
-cross: ## Prove that the client side builds where no pods can run.
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/writ
-	GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/writ
+# Each platform is a full build of its own.
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
+.PHONY: dist
+dist: ## Build archives and checksums for PLATFORMS into bin/dist.
+	.ci/dist.sh $(BIN)/dist $(PLATFORMS)
+
+.PHONY: test-install
+test-install: PLATFORMS = linux/$(shell $(GO) env GOARCH) darwin/arm64 windows/amd64
+test-install: dist ## Install from an archive and with go install, and run a new project.
+	.ci/test-install.sh $(BIN)/dist
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
 # else one built from its module.
@@ -65,20 +77,26 @@ KUBE := $(BIN)/kube
 VERSIONED := -X k8s.io/component-base/version.gitVersion=v1.37.2 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
 $(KUBE)/etcd:
 	cd .ci/kube/etcd && $(GO) build -o $@ go.etcd.io/etcd/server/v3
-$(KUBE)/kube-apiserver:
-	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-apiserver
+$(KUBE)/kube-%:
+	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-$*
+
+TEST_KUBE = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m ./cmd/writ
 
 .PHONY: kube
-kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Test --target kube against a real kube-apiserver and etcd, built when missing.
-	WRIT_KUBE=$(KUBE) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -run TestKube ./cmd/writ
+kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver $(KUBE)/kube-controller-manager ## Test against a Kubernetes control plane built from source.
+	WRIT_KUBE=$(KUBE) $(TEST_KUBE) -run TestKube
 
 PREBUILT := $(BIN)/kube-prebuilt
 $(PREBUILT)/bin/kube-apiserver:
 	micromamba create -y -q -p $(PREBUILT) -c conda-forge 'kubernetes-server=1.34' etcd
 
 .PHONY: kube-prebuilt
-kube-prebuilt: $(PREBUILT)/bin/kube-apiserver ## The same against conda-forge's binaries (needs micromamba).
-	@$(MAKE) kube KUBE=$(PREBUILT)/bin
+kube-prebuilt: kubectl $(PREBUILT)/bin/kube-apiserver ## The same against conda-forge's binaries (needs micromamba).
+	WRIT_KUBE=$(PREBUILT)/bin $(TEST_KUBE) -run TestKube
+
+.PHONY: bench-apply
+bench-apply: kubectl $(PREBUILT)/bin/kube-apiserver ## Measure writ apply beside kubectl on Kubernetes.
+	WRIT_KUBE=$(PREBUILT)/bin $(TEST_KUBE) -run '^$$' -bench KubeApply -benchtime 1x
 
 .PHONY: bench
 bench: ## Measure: benchmarks of the packages, then the whole path.

@@ -136,12 +136,12 @@ line "ready after, ms" kube ready-ms
 line "idle memory, MiB" kube idle-MiB
 line "durable creates of 1 KiB by 64 clients, /s" kube create.per-s
 line "  99th percentile, ms" kube create.p99-ms
-line "  processor time of each, us" kube create.cpu-us
+line "  CPU time of each, us" kube create.cpu-us
 line "list of 13000 objects, ms" kube list.p50-ms
 line "a change reaches 100 watchers, median, ms" kube watch.p50-ms
 echo "beside etcd"
 line "writes of 2 KiB by 64 clients, /s" etcd put.per-s
-line "  processor time of each, us" etcd put.cpu-us
+line "  CPU time of each, us" etcd put.cpu-us
 echo "with $objects objects of 2 KiB more"
 line "memory, MiB" none full-MiB
 line "ready again after, ms" none again-ms

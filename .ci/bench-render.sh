@@ -170,7 +170,7 @@ for l in cue jsonnet; do
 done
 sleep 3 # files that are new are not trusted to be unchanged
 
-# measure runs a command and sets wall and processor time, in milliseconds.
+# measure runs a command and sets wall and CPU time, in milliseconds.
 measure() {
 	local times
 	times=$({ TIMEFORMAT='%3R %3U %3S'; time "$@" >/dev/null 2>&1; } 2>&1)
@@ -208,7 +208,7 @@ for l in cue jsonnet; do
 		peer=$wall
 		row "$l, $environments: its own tool"
 		measure render $environments
-		row "$l, $environments: writ, nothing kept"
+		row "$l, $environments: writ, cold cache"
 		measure render $environments
 		row "$l, $environments: writ, nothing changed"
 		sed -i "s/replicas: $replicas/replicas: $((++replicas))/" apps/app-0001*/app.cue apps/app-0001.jsonnet 2>/dev/null || true

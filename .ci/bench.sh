@@ -65,7 +65,7 @@ timed() {
 	begin=$(now)
 	TIMEFORMAT=%U
 	cpu=$({ time "${@:2}" >/dev/null 2>&1; } 2>&1)
-	row "$1" "$(since "$begin") ms, $cpu s of processor"
+	row "$1" "$(since "$begin") ms, $cpu s of CPU time"
 }
 timed "writ apply, 500 documents created" "$dir/writ" apply "$dir/many" --yes --no-wait
 timed "writ apply, 500 documents unchanged" "$dir/writ" apply "$dir/many" --yes --no-wait

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Builds release archives and their checksums.
+#
+#	.ci/dist.sh DIR OS/ARCH...
+set -euo pipefail
+out=$1
+shift
+cd "$(dirname "$0")/.."
+version=$(git describe --tags --always --dirty)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$out"
+rm -f "$out"/writ-* "$out/SHA256SUMS"
+
+for platform in "$@"; do
+	os=${platform%/*} arch=${platform#*/} binary=writ format=tar.gz
+	if [ "$os" = windows ]; then
+		binary=writ.exe format=zip
+	fi
+	CGO_ENABLED=0 GOOS=$os GOARCH=$arch go build -buildvcs=auto -trimpath -ldflags '-s -w' -o "$work/$binary" ./cmd/writ
+	name=writ-$version-$os-$arch
+	git archive --format="$format" --prefix="$name/" --add-file="$work/$binary" -o "$out/$name.$format" HEAD LICENSE README.md docs
+done
+cd "$out"
+if command -v sha256sum >/dev/null; then sha256sum writ-*; else shasum -a 256 writ-*; fi | tee SHA256SUMS
