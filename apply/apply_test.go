@@ -471,7 +471,7 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: other})
-	if list := diag.From(err); len(list) != 1 || list[0].Code != "STALE" || !strings.Contains(list[0].Message, "values of Secrets") {
+	if list := diag.From(err); len(list) != 1 || list[0].Code != "STALE" || !strings.Contains(list[0].Message, "Secret values") {
 		t.Errorf("another value was applied: %v", err)
 	}
 	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: one}); err != nil {
@@ -507,14 +507,14 @@ func TestOwnershipBetweenReleases(t *testing.T) {
 	w.create(configMap("found", "other", "1"))
 	both := bundle(t, configMap("a", "k", "1"), configMap("found", "k", "1"))
 	_, err = apply.Compute(t.Context(), w.user, both, apply.Options{Release: "app"})
-	if err == nil || !strings.Contains(err.Error(), "ConfigMap default/found: exists already, and is not of this release") {
+	if err == nil || !strings.Contains(err.Error(), "ConfigMap default/found: already exists and is not part of this release") {
 		t.Errorf("error is %v", err)
 	}
 	p, err := apply.Compute(t.Context(), w.user, both, apply.Options{Release: "app", Adopt: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o := p.Objects[1]; o.Action != apply.Update || !strings.Contains(o.Why, "takes it over") {
+	if o := p.Objects[1]; o.Action != apply.Update || !strings.Contains(o.Why, "adopts it") {
 		t.Errorf("adoption is planned as %+v", o)
 	}
 }
@@ -530,7 +530,7 @@ func TestAdoptAsIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := p.Print(&out, false); err != nil || !strings.Contains(out.String(), "= ConfigMap default/found: exists already; the release takes it over") {
+	if err := p.Print(&out, false); err != nil || !strings.Contains(out.String(), "= ConfigMap default/found: already exists; the release adopts it") {
 		t.Errorf("printed (%v):\n%s", err, &out)
 	}
 	if !p.Empty() || !p.Asks() {
@@ -561,7 +561,7 @@ func TestHandOver(t *testing.T) {
 		t.Fatalf("planned as %+v", o)
 	}
 	var out bytes.Buffer
-	if err := p.Print(&out, false); err != nil || !strings.Contains(out.String(), "taken over from release default/app") {
+	if err := p.Print(&out, false); err != nil || !strings.Contains(out.String(), "adopted from release default/app") {
 		t.Errorf("printed (%v):\n%s", err, &out)
 	}
 	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {

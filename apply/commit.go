@@ -55,7 +55,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 		return nil, diag.List{{Code: "STALE", Message: fmt.Sprintf("the plan is for bundle %s, but the bundle is %s", p.Digest, b.Digest), Hint: "plan again"}}
 	}
 	if b := o.Bundle; b != nil && p.fromFile && !p.sameSecrets(b) {
-		return nil, diag.List{{Code: "STALE", Message: "the values of Secrets are not those that the plan was made with", Hint: "plan again"}}
+		return nil, diag.List{{Code: "STALE", Message: "the Secret values differ from those that the plan was made with", Hint: "plan again"}}
 	}
 	if err := p.refused(); err != nil {
 		return nil, err
@@ -250,7 +250,7 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was deleted"})
 		return nil
 	case live.Meta().UID != o.Base.UID:
-		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was deleted and created anew", By: cm.author(live, "")})
+		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was deleted and recreated", By: cm.author(live, "")})
 		return nil
 	default:
 		if drifted, err := cm.drift(kind, &o, live); drifted || err != nil {

@@ -79,7 +79,7 @@ func Compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 const attempts = 8
 
 // errMoved means that objects changed between reading them and the rehearsal.
-var errMoved = errors.New("the cluster changes faster than it can be read")
+var errMoved = errors.New("objects keep changing while the plan is computed")
 
 func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Plan, error) {
 	r, err := readRelease(ctx, c, o)
@@ -105,7 +105,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	if r.isIncomplete() {
-		p.warnings = append(p.warnings, "the last application of this release stopped halfway; this one goes on from there")
+		p.warnings = append(p.warnings, "the last apply of this release stopped halfway; this one resumes it")
 	}
 	if r.damage != nil {
 		p.warnings = append(p.warnings, fmt.Sprintf("revision %d cannot be rolled back to: %v", r.spec.Revision, r.damage))

@@ -51,7 +51,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		}
 		return "APPLY001", fmt.Sprintf("kind %s of %s is not served by this cluster", it.Key.Kind, it.doc.APIVersion()), hint
 	case isRecord(it.kind) || record.IsChunk(it.Key):
-		return "APPLY006", "is a record that only applying a release writes", "leave it out of the documents; a plan's file is applied as 'writ plan --out' wrote it"
+		return "APPLY006", "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
 	case holder != nil && !p.options.Adopt:
 		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other"
 	case it.live.IsZero():
@@ -71,13 +71,13 @@ func (p *planner) findPrevious(ctx context.Context, it *item) error {
 		it.previous = p.release.previous[it.Key]
 		return nil
 	}
-	it.Why = "exists already; the release takes it over"
+	it.Why = "already exists; the release adopts it"
 	holder := p.release.others[it.Key]
 	if holder == nil {
 		return nil
 	}
 	err := holder.loadPrevious(ctx, p.client)
-	it.Why, it.From, it.previous = "taken over from release "+holder.name(), holder.name(), holder.previous[it.Key]
+	it.Why, it.From, it.previous = "adopted from release "+holder.name(), holder.name(), holder.previous[it.Key]
 	p.others[holder.object.Key()] = holder
 	return err
 }
@@ -89,7 +89,7 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 		if it.doc, err = fillSecret(it.doc, it.live); err != nil {
 			return err
 		}
-		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps the values that it has now: a release does not keep those of Secrets", it.Key))
+		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps its current values: history does not store Secret values", it.Key))
 	}
 	if it.Object, err = prepareDocument(it.kind, it.doc); err != nil {
 		return err
@@ -116,7 +116,7 @@ func (p *planner) describeCollision(live object.Object) (message, hint string) {
 		return "has the name of Writ's built-in StorageClass",
 			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
 	}
-	return "exists already, and is not of this release" + madeBy(live), "--adopt takes it over; else give it another name, or delete it"
+	return "already exists and is not part of this release" + madeBy(live), "pass --adopt to take it over, or rename or delete it"
 }
 
 // madeBy says by whom an object was made, as far as it tells.
@@ -131,5 +131,5 @@ func madeBy(o object.Object) string {
 	if first.Manager == "" {
 		return ""
 	}
-	return "; " + ownerText(first) + " made it"
+	return "; " + ownerText(first) + " created it"
 }

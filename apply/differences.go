@@ -14,13 +14,13 @@ func (p *Plan) Differences() []string {
 	for _, o := range p.Objects {
 		switch o.Action {
 		case Create:
-			all = append(all, o.Key.String()+" is not there")
+			all = append(all, o.Key.String()+" is missing")
 		case Delete, Orphan:
 			all = append(all, o.Key.String()+" is not in the documents")
 		}
 		for _, c := range o.alignChanges() {
 			if secret.Is(o.Key) {
-				all = append(all, fmt.Sprintf("%s %s is not as in the documents", o.Key, c.Path))
+				all = append(all, fmt.Sprintf("%s %s differs from the documents", o.Key, c.Path))
 				continue
 			}
 			by := ""

@@ -38,7 +38,7 @@ func pack(b *render.Bundle) ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > maxDocuments {
-		return nil, fmt.Errorf("the documents take %d bytes, more than the %d that a release can hold", len(text), maxDocuments)
+		return nil, fmt.Errorf("the documents total %d bytes, and the limit for a release is %d; split the release", len(text), maxDocuments)
 	}
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)

@@ -105,7 +105,7 @@ func (p *planner) markUnchanged(it *item) {
 	it.Action = Unchanged
 	adopts := it.Transfer != nil && slices.ContainsFunc(it.Transfer.From, func(manager string) bool { return manager != api.ManagerApply })
 	if adopts {
-		it.Why = cmp.Or(it.Why, "its fields become this release's")
+		it.Why = cmp.Or(it.Why, "the release adopts its fields")
 	}
 	sameFields := diff.Applied(it.live, api.ManagerApply) == diff.Applied(it.result, api.ManagerApply)
 	if it.Why == "" && (sameFields || p.bundle.Digest == p.release.spec.Digest && !p.release.isIncomplete()) {

@@ -69,7 +69,7 @@ func Decode(text []byte) (p *Plan, checksum string, err error) {
 	case IsBlank(text):
 		return bad("the plan is empty", make)
 	case errors.As(err, &syntax) && syntax.Offset >= int64(len(text)):
-		return bad(fmt.Sprintf("the plan is cut off after %d bytes", len(text)), "copy it again, or "+make)
+		return bad(fmt.Sprintf("the plan is truncated after %d bytes", len(text)), "copy it again, or "+make)
 	case err != nil:
 		return bad(fmt.Sprintf("not a plan: %v", err), make)
 	case f.Format == "":

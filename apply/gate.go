@@ -50,7 +50,7 @@ func (p *Plan) CheckConsent(c Consent) error {
 		}
 		errs = append(errs, diag.Diagnostic{
 			Code: "DELETES", Message: fmt.Sprintf("the plan %s %d of the %d objects of release %s/%s; nothing was applied", verb, n, max(n, p.Held), p.Namespace, p.Release),
-			Hint: fmt.Sprintf("if that is meant, apply with --allow-deletes %d", n),
+			Hint: fmt.Sprintf("if that is intended, apply with --allow-deletes %d", n),
 		})
 	}
 	return errs.Err()

@@ -46,7 +46,7 @@ func History(ctx context.Context, c api.Client, namespace, release string) ([]Re
 func Find(history []Revision, number int64) (Revision, error) {
 	if number == 0 {
 		if len(history) < 2 {
-			return Revision{}, diag.List{{Code: "REVISION", Message: "there is no revision before the present one", Hint: "see 'writ history'"}}
+			return Revision{}, diag.List{{Code: "REVISION", Message: "there is no previous revision", Hint: "see 'writ history'"}}
 		}
 		return history[1], nil
 	}
@@ -55,7 +55,7 @@ func Find(history []Revision, number int64) (Revision, error) {
 			return r, nil
 		}
 	}
-	return Revision{}, diag.List{{Code: "REVISION", Message: fmt.Sprintf("revision %d is not remembered", number), Hint: "see 'writ history'"}}
+	return Revision{}, diag.List{{Code: "REVISION", Message: fmt.Sprintf("revision %d is not in the history", number), Hint: "see 'writ history'"}}
 }
 
 // Bundle is the documents of a revision. Those of Secrets have no values, and

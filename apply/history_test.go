@@ -62,7 +62,7 @@ func TestHistoryAndRollback(t *testing.T) {
 	if live := string(w.get(api.Secret.Key("default", "s")).JSON()); !strings.Contains(live, "c2Vjb25k") {
 		t.Errorf("the secret is %s", live)
 	}
-	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "keeps the values that it has now") {
+	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "keeps its current values") {
 		t.Errorf("warnings are %q", p.Warnings)
 	}
 	if h := w.history(); len(h) != 3 || h[0].Spec.Rollback != 1 || h[0].Spec.Digest != h[2].Spec.Digest {
@@ -76,7 +76,7 @@ func TestHistoryAndRollback(t *testing.T) {
 	if got := actions(p); got["ConfigMap/a"] != apply.Update || got["Secret/s"] != "" || !strings.Contains(strings.Join(p.Warnings, "\n"), "Secret default/s is skipped: the value of password") {
 		t.Errorf("rollback is %v, with warnings %q", got, p.Warnings)
 	}
-	if _, err := w.rollback(99); err == nil || !strings.Contains(err.Error(), "revision 99 is not remembered") {
+	if _, err := w.rollback(99); err == nil || !strings.Contains(err.Error(), "revision 99 is not in the history") {
 		t.Errorf("error is %v", err)
 	}
 }

@@ -43,7 +43,7 @@ func TestBadPlanFiles(t *testing.T) {
 		{"empty", "", "empty"},
 		{"nothing", " {}\n", "empty"},
 		{"null", "null", "empty"},
-		{"cut off", string(good[:len(good)/2]), "is cut off after"},
+		{"cut off", string(good[:len(good)/2]), "is truncated after"},
 		{"edited", strings.Replace(string(good), `\"k\":\"1\"`, `\"k\":\"2\"`, 1), ""},
 		{"edited value", strings.Replace(string(good), `"data":{"k":"1"}`, `"data":{"k":"2"}`, 1), "was changed after it was made"},
 		{"another version", strings.Replace(string(good), "plan/v1", "plan/v9", 1), `has format "writ.dev/plan/v9"`},
@@ -152,7 +152,7 @@ func TestForgedPlans(t *testing.T) {
 			rec := plan["record"].(map[string]any)["object"].(map[string]any)["spec"].(map[string]any)
 			rec["inventory"] = append(rec["inventory"].([]any), map[string]any{"kind": "ConfigMap", "namespace": "default", "name": "victim"})
 		}},
-		{"access", "open and close the access", func(plan map[string]any) { delete(plan, "opened") }},
+		{"access", "access changes differ", func(plan map[string]any) { delete(plan, "opened") }},
 		{"an object more", "leaves objects of the plan out", func(plan map[string]any) {
 			var more map[string]any
 			if err := json.Unmarshal([]byte(`{"key":{"kind":"ConfigMap","namespace":"default","name":"x"},"action":"create","object":`+strings.Replace(configMap("x", "k", "1"), `"name"`, `"namespace":"default","name"`, 1)+`}`), &more); err != nil {
@@ -368,7 +368,7 @@ func TestLostAnswer(t *testing.T) {
 	}
 	w := newWorld(t)
 	_, err := apply.Apply(t.Context(), &losing{w.user, 1000, 0}, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{Patience: 300 * time.Millisecond})
-	if err == nil || !strings.Contains(err.Error(), "it is not known whether the plan was applied") {
+	if err == nil || !strings.Contains(err.Error(), "it is unknown whether the plan was applied") {
 		t.Errorf("error is %v", err)
 	}
 }

@@ -46,7 +46,7 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 	}
 	return nil, diag.List{{
 		Code:    "UNKNOWN",
-		Message: fmt.Sprintf("the server was lost during the commit, and it is not known whether the plan was applied: %v", cause),
+		Message: fmt.Sprintf("the connection was lost during the commit, and it is unknown whether the plan was applied: %v", cause),
 		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s -n %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.Namespace, cm.release.spec.Revision+1, cm.transaction),
 	}}
 }

@@ -62,7 +62,7 @@ func (p *Plan) summary() string {
 		action Action
 		text   string
 	}{
-		{Create, "to create"}, {Update, "to change"}, {Replace, "to replace"}, {Delete, "to delete"}, {Orphan, "to let go"}, {Keep, "kept"}, {Unchanged, "unchanged"},
+		{Create, "to create"}, {Update, "to change"}, {Replace, "to replace"}, {Delete, "to delete"}, {Orphan, "to orphan"}, {Keep, "kept"}, {Unchanged, "unchanged"},
 	} {
 		if n := p.Count(s.action); n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, s.text))
@@ -163,7 +163,7 @@ func (p *Plan) printRollouts(out *printer) {
 	}
 	for i, r := range p.Rollouts {
 		if i == maxRollouts {
-			out.line("", "    and of %d workloads more", len(p.Rollouts)-i)
+			out.line("", "    and %d more workloads", len(p.Rollouts)-i)
 			break
 		}
 		text := ""
@@ -178,7 +178,7 @@ func (p *Plan) printRollouts(out *printer) {
 		out.line("", "    %s: %s", r.Key, text)
 	}
 	for _, c := range p.Capacity {
-		out.line("", "    %s asked for: %s -> %s", c.Resource, c.Before, c.After)
+		out.line("", "    %s requests: %s -> %s", c.Resource, c.Before, c.After)
 	}
 }
 
@@ -205,7 +205,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		why = ": " + o.Why
 	}
 	if o.Action == Replace {
-		why = " deleted and created anew" + why
+		why = " deleted and recreated" + why
 	}
 	out.line(colour, "  %s %s%s%s", mark, o.Key, why, at(o.Pos))
 	if len(more) > 0 {
@@ -226,7 +226,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		out.line(red, "      lost: %s", strings.Join(o.Lost, ", "))
 	}
 	if len(o.Cascade) > 0 {
-		out.line(red, "      with it: %s", cascadeText(o.Cascade))
+		out.line(red, "      also deletes: %s", cascadeText(o.Cascade))
 	}
 	// Derived again, because the plan may come from a file.
 	if o.Base != nil && (o.Action == Delete || o.Action == Replace) {

@@ -99,7 +99,7 @@ func valueText(v any) string { return display.FormatValue(v) }
 func (c Conflict) formatValues() (live, wanted string) {
 	texts := display.Contrast("absent", c.Live, c.Wanted)
 	if c.Wanted == nil {
-		return texts[0], "it gone"
+		return texts[0], "it removed"
 	}
 	return texts[0], texts[1]
 }

@@ -43,7 +43,7 @@ func (cm *commit) prove(ctx context.Context) error {
 	for _, it := range cm.proof {
 		if it.Action == Update || it.Action == Replace || it.Action == Unchanged && !it.Object.IsZero() {
 			if path, ok := honest(it); !ok {
-				return lie(it.Key.String(), path, "the plan does not say all that it would change")
+				return lie(it.Key.String(), path, "the plan would make changes that it does not list")
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func (cm *commit) prove(ctx context.Context) error {
 		return err
 	}
 	if !sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed) {
-		return lie("", "", "the plan does not open and close the access that it says")
+		return lie("", "", "the plan's access changes differ from those that it lists")
 	}
 	return cm.proveRecord()
 }
@@ -132,14 +132,14 @@ func (cm *commit) proveRecord() error {
 		return lie("", "", err.Error())
 	}
 	if r.Spec.Digest != cm.plan.Digest || r.Spec.Revision != cm.release.spec.Revision+1 {
-		return lie("", "", "the plan's record is of other documents or of another revision")
+		return lie("", "", "the plan's record is for other documents or another revision")
 	}
 	for _, d := range docs {
 		want[d.Key()] = true
 	}
 	for _, o := range cm.plan.Objects {
 		if o.Action == Create && !want[o.Key] {
-			return lie(o.Key.String(), "", "the plan creates what is not among its documents")
+			return lie(o.Key.String(), "", "the plan creates an object that is not among its documents")
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func (p *planner) prune(ctx context.Context) error {
 		case live.IsZero() || live.Meta().DeletionTimestamp != "":
 			continue
 		case i.UID != live.Meta().UID:
-			p.warnings = append(p.warnings, fmt.Sprintf("%s is left alone: it is not the one this release made (UID %s, not %s)", k, live.Meta().UID, i.UID))
+			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: it was recreated outside this release (UID %s, not %s)", k, live.Meta().UID, i.UID))
 			continue
 		}
 		it := &item{kind: kind, live: live}
@@ -63,9 +63,9 @@ func (p *planner) exemptFromDeletion(it *item, entry api.InventoryItem) {
 		it.Action, it.Why = Keep, "stays as it is, because its document is skipped"
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
-		it.Action, it.Why = Orphan, "stays, as "+name+" says, and is no longer this release's"
+		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"
 	case p.options.Orphan:
-		it.Action, it.Why = Orphan, "stays, and is no longer this release's"
+		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = Keep, retainedFor
 		it.Why = fmt.Sprintf("was renamed, and is kept for rollbacks while revision %d is in the history", retainedFor)
@@ -83,9 +83,9 @@ func (p *planner) keepInhabited(ctx context.Context) error {
 		if hasKind(it.Key, api.Definition) {
 			until, in = "while its kind is used", ""
 		}
-		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would go with it"
+		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would be deleted too"
 		if p.options.Forget { // then nobody looks again
-			it.Why = "stays: " + some(objects) + in + " would go with it; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
+			it.Why = "stays: " + some(objects) + in + " would be deleted too; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
 		}
 	}
 	return err

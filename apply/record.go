@@ -38,7 +38,7 @@ func (cm *commit) records(ctx context.Context) error {
 	}
 	for _, other := range cm.plan.Others {
 		if other.Object.IsZero() || other.Object.Group() != api.Group || other.Object.Kind() != api.ReleaseKind.Kind || other.UID == "" {
-			return fmt.Errorf("read plan: what objects are taken over from is no release")
+			return fmt.Errorf("read plan: objects are adopted from something that is not a release")
 		}
 		live, err := get(ctx, cm.client, other.Object.Key())
 		if err != nil {
@@ -55,7 +55,7 @@ func (cm *commit) records(ctx context.Context) error {
 
 func orSomebody(name string) string {
 	if name == "" {
-		return "somebody"
+		return "an unknown user"
 	}
 	return name
 }

@@ -152,7 +152,7 @@ func (p *planner) readers() {
 			}
 		}
 		if len(names) > 0 {
-			p.warnings = append(p.warnings, fmt.Sprintf("%s is read as environment by %s: running pods keep the old values until they restart", source.Key, some(names)))
+			p.warnings = append(p.warnings, fmt.Sprintf("%s provides environment variables to %s: running pods keep the old values until they restart", source.Key, some(names)))
 		}
 	}
 }
@@ -183,7 +183,7 @@ func lost(it *item) []string {
 	case api.Deployment.GVK(), api.DaemonSet.GVK(), api.StatefulSet.GVK():
 		out = append(out, "its rollout history")
 	case api.Job.GVK():
-		out = append(out, "what it has completed")
+		out = append(out, "its completions")
 	case api.Service.GVK():
 		if s, err := api.Decode[corev1.Service](it.live); err == nil && s.Spec.ClusterIP != "" && s.Spec.ClusterIP != corev1.ClusterIPNone {
 			out = append(out, "its address "+s.Spec.ClusterIP)

@@ -37,14 +37,14 @@ func TestRollouts(t *testing.T) {
 	if len(p.Capacity) != 2 || p.Capacity[0] != (apply.Capacity{Resource: "cpu", Before: "2", After: "2500m"}) {
 		t.Errorf("capacity is %+v", p.Capacity)
 	}
-	if len(p.Warnings) != 1 || p.Warnings[0] != "ConfigMap default/settings is read as environment by Deployment.apps default/api: running pods keep the old values until they restart" {
+	if len(p.Warnings) != 1 || p.Warnings[0] != "ConfigMap default/settings provides environment variables to Deployment.apps default/api: running pods keep the old values until they restart" {
 		t.Errorf("warnings are %q", p.Warnings)
 	}
 	var out bytes.Buffer
 	if err := p.Print(&out, true); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"Deployment.apps default/web: 2 are replaced by 2, for .spec.template.spec.containers[name=main].image", "Deployment.apps default/old: 2 stop", "cpu asked for: 2 -> 2500m"} {
+	for _, line := range []string{"Deployment.apps default/web: 2 are replaced by 2, for .spec.template.spec.containers[name=main].image", "Deployment.apps default/old: 2 stop", "cpu requests: 2 -> 2500m"} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("printed plan lacks %q:\n%s", line, &out)
 		}

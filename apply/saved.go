@@ -28,7 +28,7 @@ func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Obje
 		return diag.List{{
 			Code: "SEALED", Object: it.Key.String(),
 			Message: "the plan does not hold the values of Secrets, so it cannot be applied by itself",
-			Hint:    "give the directory it was made from as well",
+			Hint:    "also pass the directory that it was made from",
 		}}
 	case doc.IsZero():
 		return errors.New("apply: the bundle lacks " + it.Key.String())

@@ -21,7 +21,7 @@ func enforceable(b *render.Bundle) (*render.Bundle, int) {
 func (p *planner) leaveOut() {
 	var n int
 	if p.bundle, n = enforceable(p.bundle); n > 0 {
-		p.warnings = append(p.warnings, fmt.Sprintf("the documents of %s are left out, %d in all: Kubernetes does not enforce declared dependencies; write NetworkPolicies", api.Group, n))
+		p.warnings = append(p.warnings, fmt.Sprintf("documents of %s are skipped (%d): Kubernetes does not enforce declared dependencies; write NetworkPolicies", api.Group, n))
 	}
 }
 
@@ -29,7 +29,7 @@ func (p *planner) leaveOut() {
 func (cm *commit) stopped(e *api.PartialError) error {
 	list := diag.From(refusal(e.Err, cm.tx.items))
 	return append(list, diag.Diagnostic{
-		Code: "PARTIAL", Message: fmt.Sprintf("%d of %d operations are done and stay done; the others are not", e.Done, e.Operations),
-		Hint: "plan and apply again: that goes on from there",
+		Code: "PARTIAL", Message: fmt.Sprintf("%d of %d operations were applied and are not rolled back", e.Done, e.Operations),
+		Hint: "apply again to resume",
 	})
 }

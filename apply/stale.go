@@ -115,5 +115,5 @@ func (cm *commit) author(live object.Object, path string) string {
 
 // text names a release and who applied it last.
 func (h *handover) text() string {
-	return fmt.Sprintf("release %s, revision %d, applied by %s", h.name(), h.spec.Revision, cmp.Or(h.spec.AppliedBy, "somebody"))
+	return fmt.Sprintf("release %s, revision %d, applied by %s", h.name(), h.spec.Revision, cmp.Or(h.spec.AppliedBy, "an unknown user"))
 }

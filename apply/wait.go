@@ -28,7 +28,7 @@ type Progress struct {
 }
 
 // ErrFailed is the cause of a WaitError when waiting on is of no use.
-var ErrFailed = errors.New("what has failed stays so")
+var ErrFailed = errors.New("an object has failed permanently")
 
 // WaitError names what was not done when the wait ended, and why it ended. When
 // that is ErrFailed, it names only what has failed.
@@ -55,7 +55,7 @@ func (e *WaitError) Unwrap() error { return e.Cause }
 func (e *WaitError) Diagnostic(message string) diag.Diagnostic {
 	d := diag.Diagnostic{Code: "WAIT", Message: message}
 	for _, p := range e.Pending {
-		verb := "is not done"
+		verb := "is not ready"
 		switch p.Status.State {
 		case converge.Stuck:
 			verb = "is stuck"
@@ -333,7 +333,7 @@ func (w *waiter) pending(cause error) error {
 	for _, k := range w.objects {
 		s, ok := w.last[k]
 		if !ok {
-			s = converge.Status{State: converge.Moving, Message: "nothing is known yet"}
+			s = converge.Status{State: converge.Moving, Message: "no status yet"}
 		}
 		if s.State == converge.Failed || s.State != converge.Done && cause != ErrFailed {
 			e.Pending = append(e.Pending, Progress{Key: k, Status: s})

@@ -29,7 +29,7 @@ func UnknownInput(name string, known map[string]diag.Position, hint string) diag
 	}
 	names := slices.Sorted(maps.Keys(known))
 	if len(names) == 0 {
-		d.Message += "; it has none at all"
+		d.Message += "; it takes no inputs"
 		return d
 	}
 	d.Message += "; it has " + strings.Join(names, ", ")

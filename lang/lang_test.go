@@ -87,21 +87,21 @@ func TestParseJSON(t *testing.T) {
 func TestParseJSONErrors(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                        "0 JSON values",
-		"1 2":                     "a.json:1:3: there are 2 JSON values",
+		"1 2":                     "a.json:1:3: found 2 JSON values",
 		"{\"a\":1,\n\"a\":2}":     `a.json:2:1: duplicate key "a"`,
-		"[1,]":                    "a.json:1:4: nothing follows the comma",
-		"{\"a\":1,}":              "a.json:1:8: nothing follows the comma",
+		"[1,]":                    "a.json:1:4: trailing comma",
+		"{\"a\":1,}":              "a.json:1:8: trailing comma",
 		"[1 2]":                   "a.json:1:4: a comma",
-		"{a:1}":                   "a.json:1:2: a member's name",
-		"{\"a\" 1}":               "a.json:1:6: a colon",
-		"nul":                     "no JSON value starts with 'n'",
-		"nullx":                   "unknown word after null",
-		"01":                      "does not start with zeros",
-		"1.":                      "a digit belongs here",
-		"-":                       "a digit belongs here",
-		"1e":                      "a digit belongs here",
+		"{a:1}":                   "a.json:1:2: expected a key",
+		"{\"a\" 1}":               "a.json:1:6: expected a colon",
+		"nul":                     "a JSON value cannot start with 'n'",
+		"nullx":                   "invalid literal after null",
+		"01":                      "leading zeros",
+		"1.":                      "expected a digit",
+		"-":                       "expected a digit",
+		"1e":                      "expected a digit",
 		"1e99999":                 "400 digits",
-		"\"":                      "does not end",
+		"\"":                      "unterminated",
 		"\"\\x\"":                 "unknown escape",
 		"\"\\":                    "unknown escape",
 		"\"\\u12":                 "four hexadecimal digits",
@@ -109,8 +109,8 @@ func TestParseJSONErrors(t *testing.T) {
 		"\"\\udc00\"":             "unpaired surrogate",
 		"\"\\ud800\\u0041\"":      "unpaired surrogate",
 		"\"a\nb\"":                "control characters",
-		"[":                       "ends where a value belongs",
-		"{":                       "a member's name",
+		"[":                       "unexpected end of JSON",
+		"{":                       "expected a key",
 		"\"\xff\"":                "invalid UTF-8",
 		strings.Repeat("[", 1000): "nest deeper",
 	} {
@@ -284,7 +284,7 @@ func TestReaderBounds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err == nil || !strings.Contains(err.Error(), "together") {
+	if err == nil || !strings.Contains(err.Error(), "in total") {
 		t.Errorf("nine files of the largest size: got %v", err)
 	}
 }

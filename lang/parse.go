@@ -28,7 +28,7 @@ func ParseJSON(file string, data []byte) (Value, error) {
 		if len(values) > 1 {
 			pos = values[1].Pos
 		}
-		return Value{}, diag.Errorf(pos, "JSON001", "there are %d JSON values where one belongs", len(values))
+		return Value{}, diag.Errorf(pos, "JSON001", "found %d JSON values, expected one", len(values))
 	}
 	return values[0], nil
 }
@@ -130,9 +130,9 @@ func (p *jsonParser) value(depth int) Value {
 	case p.word("false"):
 		v.Kind, v.Text = Bool, "false"
 	case p.at == len(p.src):
-		p.fail("the JSON ends where a value belongs")
+		p.fail("unexpected end of JSON, expected a value")
 	default:
-		p.fail("no JSON value starts with " + strconv.QuoteRune(p.rune()))
+		p.fail("a JSON value cannot start with " + strconv.QuoteRune(p.rune()))
 	}
 	return v
 }
@@ -148,7 +148,7 @@ func (p *jsonParser) word(w string) bool {
 	}
 	p.at += len(w)
 	if c := p.peek(); c == '_' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z' {
-		p.fail("unknown word after " + w)
+		p.fail("invalid literal after " + w)
 	}
 	return true
 }
@@ -162,7 +162,7 @@ func (p *jsonParser) members(depth int) []Field {
 			p.separator('}')
 		}
 		if p.peek() != '"' {
-			p.fail("a member's name in double quotes belongs here")
+			p.fail("expected a key in double quotes")
 		}
 		f := Field{Pos: p.position()}
 		f.Name = p.str()
@@ -172,7 +172,7 @@ func (p *jsonParser) members(depth int) []Field {
 		seen[f.Name] = f.Pos
 		p.space()
 		if p.peek() != ':' {
-			p.fail("a colon belongs here")
+			p.fail("expected a colon")
 		}
 		p.at++
 		p.space()
@@ -217,12 +217,12 @@ func (p *jsonParser) items(depth int) []Value {
 // separator skips a comma between two elements; end would close them.
 func (p *jsonParser) separator(end byte) {
 	if p.peek() != ',' {
-		p.fail("a comma or " + strconv.QuoteRune(rune(end)) + " belongs here")
+		p.fail("a comma or " + strconv.QuoteRune(rune(end)) + " is expected")
 	}
 	p.at++
 	p.space()
 	if p.peek() == end {
-		p.fail("nothing follows the comma")
+		p.fail("trailing comma")
 	}
 }
 
@@ -234,7 +234,7 @@ func (p *jsonParser) number() string {
 			p.at++
 		}
 		if p.at == from {
-			p.fail("a digit belongs here")
+			p.fail("expected a digit")
 		}
 	}
 	if p.peek() == '-' {
@@ -243,7 +243,7 @@ func (p *jsonParser) number() string {
 	if p.peek() == '0' {
 		p.at++
 		if c := p.peek(); '0' <= c && c <= '9' {
-			p.fail("a number does not start with zeros")
+			p.fail("leading zeros are not allowed in a number")
 		}
 	} else {
 		digits()
@@ -281,14 +281,14 @@ func (p *jsonParser) str() string {
 	for {
 		switch c := p.peek(); {
 		case p.at == len(p.src):
-			p.fail("the string does not end")
+			p.fail("unterminated string")
 		case c == '"':
 			p.at++
 			return string(b)
 		case c == '\\':
 			b = p.escape(b)
 		case c < 0x20:
-			p.fail("a string does not hold control characters; escape them")
+			p.fail("control characters in a string must be escaped")
 		default:
 			b = append(b, c)
 			p.at++
@@ -324,11 +324,11 @@ func (p *jsonParser) escape(b []byte) []byte {
 func (p *jsonParser) unit() rune {
 	p.at++
 	if p.at+4 > len(p.src) {
-		p.fail("four hexadecimal digits belong here")
+		p.fail("expected four hexadecimal digits")
 	}
 	n, err := strconv.ParseUint(string(p.src[p.at:p.at+4]), 16, 16)
 	if err != nil {
-		p.fail("four hexadecimal digits belong here")
+		p.fail("expected four hexadecimal digits")
 	}
 	p.at += 4
 	return rune(n)

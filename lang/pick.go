@@ -14,7 +14,7 @@ import (
 func (v Value) Pick(path string) (Value, error) {
 	elements, ok := SplitPath(WrittenPath(path))
 	if !ok {
-		return v, diag.List{{Code: "LANG008", Message: path + " is no path", Hint: `paths are like .a.b[0]["c/d"]`}}
+		return v, diag.List{{Code: "LANG008", Message: path + " is not a valid path", Hint: `paths are like .a.b[0]["c/d"]`}}
 	}
 	part, ok := v.Inside(elements)
 	for n := len(elements) - 1; !ok && n >= 0; n-- {

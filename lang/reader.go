@@ -99,7 +99,7 @@ func (r *Reader) locate(op, name string) (fs.FS, string, error) {
 var ErrOutside = errors.New("path is outside of the module root")
 
 // OutsideHint is what to do about ErrOutside.
-const OutsideHint = "copy it into the module, or name a directory above both with -J, which is the module root then"
+const OutsideHint = "copy it into the module, or make a common parent directory the module root with -J"
 
 // ReadFile returns the content of a file, which the caller must not change.
 func (r *Reader) ReadFile(name string) ([]byte, error) {
@@ -122,7 +122,7 @@ func (r *Reader) ReadFile(name string) ([]byte, error) {
 		f = r.shared.file(name, func() file { return newFile(ReadSource(fsys, inner)) })
 	}
 	if r.total+len(f.data) > MaxTotalSize {
-		f = file{err: &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("the program's files are larger than %d MiB together", MaxTotalSize>>20)}}
+		f = file{err: &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("the program's files exceed %d MiB in total", MaxTotalSize>>20)}}
 	}
 	r.total += len(f.data)
 	r.files[name] = f
@@ -347,7 +347,7 @@ func Failure(at diag.Position, name string, err error) diag.List {
 		d.Code = "LANG002"
 		d.Message = subject + "is outside of the module root"
 		if fs.ValidPath(name) {
-			d.Message += ": a link leads there"
+			d.Message += ": a symlink points there"
 		}
 		d.Hint = OutsideHint
 	case errors.Is(err, fs.ErrNotExist):

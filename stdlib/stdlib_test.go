@@ -103,11 +103,11 @@ func TestMistakes(t *testing.T) {
 	}{
 		{"unknown field", `replica: 2`, `replica: 2`, "replica: field not allowed", "has no field replica; it has args"},
 		{"bad name of a port", `ports: "HTTP": port: 80`, `ports: { HTTP: { port: 80 } }`, "ports.HTTP: field not allowed", "ports.HTTP: the name of a port is lower-case"},
-		{"port that is no number", `ports: http: port: "80"`, `ports: { http: { port: '80' } }`, `ports.http.port`, `ports.http.port: must be a whole number from 1 to 65535, not "80"`},
-		{"negative replicas", `replicas: -1`, `replicas: -1`, "replicas is a whole number, 0 or more", "replicas: must be a whole number"},
+		{"port that is no number", `ports: http: port: "80"`, `ports: { http: { port: '80' } }`, `ports.http.port`, `ports.http.port: must be an integer from 1 to 65535, not "80"`},
+		{"negative replicas", `replicas: -1`, `replicas: -1`, "replicas must be an integer, 0 or more", "replicas: must be an integer"},
 		{"number in env", `env: A: 1`, `env: { A: 1 }`, "put numbers in quotes", "put numbers in quotes"},
 		{"dependency without port", `dependencies: api: service: "api"`, `dependencies: { api: { service: 'api' } }`, `a service is written "name:port"`, `a service is written "name:port"`},
-		{"relative probe", `probes: http: path: "x"`, `probes: { http: { path: 'x' } }`, "a path begins with /", "a path begins with /"},
+		{"relative probe", `probes: http: path: "x"`, `probes: { http: { path: 'x' } }`, "a path must begin with /", "a path must begin with /"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for file, want := range map[string]string{"app.cue": c.wantCUE, "main.jsonnet": c.want} {

@@ -31,13 +31,13 @@ func evaluateClaim(o object.Object, v View) (Status, error) {
 	case c.Status.Phase == corev1.ClaimLost:
 		s = Status{Stuck, "ClaimLost", "has lost its volume " + c.Spec.VolumeName}
 	case c.Spec.VolumeName != "":
-		s.Message = "waits to be bound to volume " + c.Spec.VolumeName
+		s.Message = "waiting to be bound to volume " + c.Spec.VolumeName
 	case !named:
-		s.Message = "waits for a volume; it has no storage class"
+		s.Message = "waiting for a volume; it has no storage class"
 	case c.Annotations[volume.AnnSelectedNode] == "" && v.delaysBinding(c, class) && !v.hasConsumer(c):
 		s = Status{Done, reasonFirstConsumer, "will be bound when a pod uses it"}
 	default:
-		s.Message = "waits for a volume of storage class " + class.Name
+		s.Message = "waiting for a volume of storage class " + class.Name
 	}
 	return s, nil
 }

@@ -134,12 +134,12 @@ func service(o object.Object) (Status, error) {
 		return Status{}, err
 	}
 	if s.Spec.Type != corev1.ServiceTypeExternalName && s.Spec.ClusterIP == "" {
-		return Status{Moving, "NoAddress", "waits for an address"}, nil
+		return Status{Moving, "NoAddress", "waiting for an address"}, nil
 	}
 	if s.Spec.Type == corev1.ServiceTypeLoadBalancer { // kstatus checks only the cluster IP
 		addresses := s.Status.LoadBalancer.Ingress
 		if len(addresses) == 0 {
-			return Status{Moving, "NoAddress", "waits for a load balancer address"}, nil
+			return Status{Moving, "NoAddress", "waiting for a load balancer address"}, nil
 		}
 		return Status{Done, "", "load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname)}, nil
 	}
@@ -166,7 +166,7 @@ func dependency(o object.Object) (Status, error) {
 	case "Degraded":
 		return Status{Stuck, reason, message}, nil
 	case "":
-		return Status{Moving, "Pending", "waits for the cluster to take it up"}, nil
+		return Status{Moving, "Pending", "waiting for the controller to observe it"}, nil
 	}
 	return Status{Moving, reason, message}, nil
 }

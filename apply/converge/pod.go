@@ -26,7 +26,7 @@ func podStatus(o object.Object) (Status, error) {
 	}
 	switch p.Status.Phase {
 	case corev1.PodSucceeded:
-		return Status{Done, "Succeeded", "has ended"}, nil
+		return Status{Done, "Succeeded", "has terminated"}, nil
 	case corev1.PodFailed:
 		if s, ok := containerTrouble(p); ok && p.Status.Reason == "" {
 			s.State = Failed
@@ -42,7 +42,7 @@ func podStatus(o object.Object) (Status, error) {
 		case c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue:
 			return Status{Done, "Ready", "ready"}, nil
 		case c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable:
-			return Status{Stuck, c.Reason, "no node takes it: " + c.Message}, nil
+			return Status{Stuck, c.Reason, "cannot be scheduled: " + c.Message}, nil
 		}
 	}
 	return Status{Moving, word(string(p.Status.Phase), "Pending"), phase(p)}, nil
@@ -77,11 +77,11 @@ func containerTrouble(p *corev1.Pod) (Status, bool) {
 		case w != nil && slices.Contains(hopeless, w.Reason):
 			message := w.Message
 			if w.Reason == "CrashLoopBackOff" {
-				message = fmt.Sprintf("has ended %d times%s", c.RestartCount+1, ending(c.LastTerminationState.Terminated))
+				message = fmt.Sprintf("has exited %d times%s", c.RestartCount+1, ending(c.LastTerminationState.Terminated))
 			}
 			return Status{Stuck, w.Reason, "container " + c.Name + ": " + word(message, w.Reason)}, true
 		case t != nil && t.ExitCode != 0 && p.Status.Phase == corev1.PodFailed && !isSidecar(p, c.Name):
-			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has ended" + ending(t)}, true
+			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has terminated" + ending(t)}, true
 		}
 	}
 	return Status{}, false
@@ -92,12 +92,12 @@ func ending(t *corev1.ContainerStateTerminated) string {
 	if t == nil {
 		return ""
 	}
-	text := fmt.Sprintf(", the last time with exit code %d", t.ExitCode)
+	text := fmt.Sprintf(", last with exit code %d", t.ExitCode)
 	switch {
 	case t.Reason == "OOMKilled":
-		text = ", the last time for lack of memory"
+		text = ", last out of memory (OOMKilled)"
 	case t.Signal != 0:
-		text = fmt.Sprintf(", the last time by signal %d", t.Signal)
+		text = fmt.Sprintf(", last by signal %d", t.Signal)
 	}
 	if said := strings.TrimSpace(t.Message); said != "" {
 		lines := strings.Split(said, "\n")
@@ -109,7 +109,7 @@ func ending(t *corev1.ContainerStateTerminated) string {
 // phase says in what part of its start a pod is.
 func phase(p *corev1.Pod) string {
 	if p.Spec.NodeName == "" {
-		return "waits for a node"
+		return "waiting to be scheduled"
 	}
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil {
@@ -123,7 +123,7 @@ func phase(p *corev1.Pod) string {
 	}
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		if !c.Ready && c.State.Running != nil {
-			return "container " + c.Name + " runs but is not ready"
+			return "container " + c.Name + " is running but not ready"
 		}
 	}
 	return "is being started on node " + p.Spec.NodeName

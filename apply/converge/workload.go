@@ -25,7 +25,7 @@ func deployment(o object.Object, v View) (Status, error) {
 	case d.Spec.Paused && s.ObservedGeneration >= d.Generation:
 		return Status{Stuck, "Paused", "the deployment is paused"}, nil
 	case s.ObservedGeneration < d.Generation:
-		moving = "waits for the cluster to take up generation " + fmt.Sprint(d.Generation)
+		moving = "waiting for the controller to observe generation " + fmt.Sprint(d.Generation)
 	case s.UpdatedReplicas < want:
 		moving = count(s.UpdatedReplicas, want, "of the new version exist")
 	case s.Replicas > s.UpdatedReplicas:
@@ -113,7 +113,7 @@ func daemonSet(o object.Object, v View) (Status, error) {
 	moving := ""
 	switch {
 	case s.ObservedGeneration < d.Generation:
-		moving = "waits for the cluster to take up generation " + fmt.Sprint(d.Generation)
+		moving = "waiting for the controller to observe generation " + fmt.Sprint(d.Generation)
 	case s.UpdatedNumberScheduled < want && d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType:
 		moving = count(s.UpdatedNumberScheduled, want, "of the new version exist")
 	case s.NumberAvailable < want:
@@ -141,11 +141,11 @@ func statefulSet(o object.Object, v View) (Status, error) {
 	moving := ""
 	switch {
 	case s.ObservedGeneration < d.Generation:
-		moving = "waits for the cluster to take up generation " + fmt.Sprint(d.Generation)
+		moving = "waiting for the controller to observe generation " + fmt.Sprint(d.Generation)
 	case s.UpdatedReplicas < updated:
 		moving = count(s.UpdatedReplicas, updated, "of the new version exist")
 	case s.Replicas > want:
-		moving = fmt.Sprintf("%d pods too many are left", s.Replicas-want)
+		moving = fmt.Sprintf("%d surplus pods remain", s.Replicas-want)
 	case s.AvailableReplicas < want:
 		moving = count(s.AvailableReplicas, want, "ready")
 	default:

@@ -131,7 +131,7 @@ func (h *claim) renew(ctx context.Context, lost context.CancelCauseFunc) {
 		defer close(h.kept)
 		for pause(ctx, silence/3) {
 			if err := h.write(context.WithoutCancel(ctx), h.present); err != nil && !temporary(err) {
-				lost(fmt.Errorf("somebody else has taken the release over: %w", err))
+				lost(fmt.Errorf("another apply has taken over the release: %w", err))
 				return
 			}
 		}

@@ -40,7 +40,7 @@ func (w *work) step(ctx context.Context, i int) (done int, err error) {
 	case api.ActionApply, api.ActionUpdate:
 		w.results[i], err = w.update(ctx, op)
 	default:
-		err = apierrors.NewBadRequest(fmt.Sprintf("action %q is not done here", op.Action))
+		err = apierrors.NewBadRequest(fmt.Sprintf("unsupported action %q", op.Action))
 	}
 	return steps(err), err
 }
@@ -74,14 +74,14 @@ func (w *work) gone(ctx context.Context, k object.Key) error {
 		}
 		pause(ctx, 100*time.Millisecond)
 	}
-	return apierrors.NewTimeoutError(fmt.Sprintf("%s is being deleted, and still there; a finalizer may hold it", k), 0)
+	return apierrors.NewTimeoutError(fmt.Sprintf("%s is still terminating; a finalizer may be blocking it", k), 0)
 }
 
 func (w *work) create(ctx context.Context, o object.Object) (out object.Object, err error) {
 	err = w.retryWrite(ctx, o, func(ctx context.Context, again bool) error {
 		created := false
 		if out, created, err = w.cluster.Apply(ctx, o, client.ApplyOptions{}); err == nil && !created && !again {
-			err = apierrors.NewConflict(schema.GroupResource{Group: o.Group(), Resource: o.Kind()}, o.Name(), fmt.Errorf("somebody else has just created it"))
+			err = apierrors.NewConflict(schema.GroupResource{Group: o.Group(), Resource: o.Kind()}, o.Name(), fmt.Errorf("it was created concurrently"))
 		}
 		return err
 	})

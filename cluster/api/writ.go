@@ -286,7 +286,7 @@ func (s PlanSummary) String() string {
 		what string
 	}{
 		{s.Created, "created"}, {s.Changed, "changed"}, {s.Replaced, "replaced"},
-		{s.Deleted, "deleted"}, {s.Orphaned, "let go"},
+		{s.Deleted, "deleted"}, {s.Orphaned, "orphaned"},
 		{s.Opened, "access opened"}, {s.Closed, "access closed"},
 	} {
 		if p.n > 0 {

@@ -18,7 +18,7 @@ tests: {
 	}
 	"a port must be a number": {
 		value: app.#App & {name: "x", image: "x:1", ports: http: port: "http"}
-		fail:  "the number of a port is from 1 to 65535"
+		fail:  "a port number must be from 1 to 65535"
 	}
 
 	"every document that is deployed": snapshot: "guestbook"

@@ -105,7 +105,7 @@ func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result 
 			result, err = nil, diag.List{{
 				Code: "CUE000", Pos: diag.Position{File: p.Entry},
 				Message: fmt.Sprintf("the CUE evaluator failed: %v", r),
-				Hint:    "report this program; it found a fault of the evaluator",
+				Hint:    "this is a bug in the evaluator; report it with this program",
 			}}
 		}
 	}()

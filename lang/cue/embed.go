@@ -76,7 +76,7 @@ func embedsFiles(f *ast.File) (bool, error) {
 		switch strings.Trim(strings.TrimSpace(body), `"`) {
 		case "embed":
 		default:
-			return false, diag.List{{Code: "CUE007", Pos: position(a.Pos()), Message: "@extern(" + body + ") is not supported", Hint: "@extern(embed) is all there is; programs run no other code"}}
+			return false, diag.List{{Code: "CUE007", Pos: position(a.Pos()), Message: "@extern(" + body + ") is not supported", Hint: "only @extern(embed) is supported"}}
 		}
 		if packageName(f) == "" {
 			return false, diag.List{{Code: "CUE007", Pos: position(a.Pos()), Message: "@extern(embed) without a package clause", Hint: "give the file a package clause"}}
@@ -132,7 +132,7 @@ func (e *embedder) embedded(a *ast.Attribute, enabled bool) (ast.Expr, error) {
 	_, body := a.Split()
 	args, err := attributeArguments(body)
 	if err != nil {
-		return fail("write @embed(file=NAME) or @embed(glob=PATTERN), and perhaps type=TYPE", "%s", err)
+		return fail("write @embed(file=NAME) or @embed(glob=PATTERN), optionally with type=TYPE", "%s", err)
 	}
 	file, glob := args["file"], args["glob"]
 	_, empty := args["allowEmptyGlob"]
@@ -141,9 +141,9 @@ func (e *embedder) embedded(a *ast.Attribute, enabled bool) (ast.Expr, error) {
 	case !enabled:
 		return fail("write @extern(embed) above the package clause", "the file does not have @extern(embed)")
 	case (file == "") == (glob == ""):
-		return fail("write @embed(file=NAME) or @embed(glob=PATTERN)", "has either file= or glob=")
+		return fail("write @embed(file=NAME) or @embed(glob=PATTERN)", "needs exactly one of file= and glob=")
 	case empty && glob == "":
-		return fail("remove it", "allowEmptyGlob is for glob=")
+		return fail("remove it", "allowEmptyGlob requires glob=")
 	case path.IsAbs(name) || !fs.ValidPath(name):
 		return nil, diag.List{{Code: "LANG002", Pos: pos, Message: "@embed: " + strconv.Quote(name) + " is not a path inside of the file's directory", Hint: "name a file in the directory of the CUE file, or below it, without . or .."}}
 	case !e.l.module.real && !lang.IsLibrary(e.dir+"/"):
@@ -156,7 +156,7 @@ func (e *embedder) embedded(a *ast.Attribute, enabled bool) (ast.Expr, error) {
 		return nil, err
 	}
 	if ext := path.Ext(glob); args["type"] == "" && (ext == "" || strings.ContainsAny(ext, `*?[\`)) {
-		return fail("add type=", "the pattern does not end in the extension of a type")
+		return fail("add type=", "the pattern has no known file extension")
 	}
 	if len(names) == 0 && !empty {
 		return fail("correct the pattern, or add allowEmptyGlob", "no file matches %q", glob)
@@ -239,7 +239,7 @@ func (e *embedder) decode(pos diag.Position, name, kind string, data []byte) (as
 			return nil, err
 		}
 		if _, err := d.Extract(); !errors.Is(err, io.EOF) {
-			return nil, diag.List{{Code: "CUE007", Pos: pos, Message: "@embed: " + name + " has more than one document", Hint: "make it a file for each document, and embed them with glob="}}
+			return nil, diag.List{{Code: "CUE007", Pos: pos, Message: "@embed: " + name + " has more than one document", Hint: "use one file per document, and embed them with glob="}}
 		}
 		return expr, uniqueKeys(expr)
 	case "toml":
@@ -249,7 +249,7 @@ func (e *embedder) decode(pos diag.Position, name, kind string, data []byte) (as
 	case "binary":
 		return &ast.BasicLit{Kind: token.STRING, Value: literal.Bytes.Quote(string(data))}, nil
 	case "":
-		return nil, diag.List{{Code: "CUE007", Pos: pos, Message: "@embed: what " + name + " holds cannot be told by its name", Hint: "add type=json, yaml, toml, text or binary"}}
+		return nil, diag.List{{Code: "CUE007", Pos: pos, Message: "@embed: the type of " + name + " cannot be inferred from its name", Hint: "add type=json, yaml, toml, text or binary"}}
 	}
 	return nil, diag.List{{Code: "CUE007", Pos: pos, Message: "@embed: type " + kind + " is not supported", Hint: "use json, yaml, toml, text or binary"}}
 }
@@ -294,7 +294,7 @@ func (e *embedder) sameModule(pos diag.Position, name string) error {
 // in a shell, a name with a dot in front needs a pattern with a dot in front.
 func (e *embedder) match(pos diag.Position, pattern string) ([]string, error) {
 	if _, err := cuepath.Match(pattern, "", cuepath.Unix); err != nil { // unlike path.Match, it refuses **
-		return nil, diag.List{{Code: "CUE007", Pos: pos, Message: fmt.Sprintf("@embed: %q: %s", pattern, err), Hint: "write each level of directories, such as */*.json, with no more than *, ? and [a-z] in it"}}
+		return nil, diag.List{{Code: "CUE007", Pos: pos, Message: fmt.Sprintf("@embed: %q: %s", pattern, err), Hint: "spell out each directory level, as in */*.json; only *, ? and [a-z] are supported"}}
 	}
 	found := []string{"."}
 	parts := strings.Split(pattern, "/")
@@ -346,7 +346,7 @@ func attributeArguments(body string) (map[string]string, error) {
 			value = unquoted
 		}
 		if !slices.Contains([]string{"file", "glob", "type", "allowEmptyGlob"}, key) {
-			return nil, fmt.Errorf("no argument %q is known", key)
+			return nil, fmt.Errorf("unknown argument %q", key)
 		}
 		if _, twice := args[key]; twice {
 			return nil, fmt.Errorf("%s is given twice", key)

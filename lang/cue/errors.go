@@ -47,7 +47,7 @@ func (l *loader) diagnoseIn(err error, v cue.Value) diag.List {
 	l.blameFile(list)
 	l.blameScope(list)
 	if len(list) == 0 {
-		list = diag.List{{Code: "CUE001", Pos: diag.Position{File: l.program.Entry}, Message: "CUE refused the program without a reason: " + err.Error()}}
+		list = diag.List{{Code: "CUE001", Pos: diag.Position{File: l.program.Entry}, Message: "CUE rejected the program without a reason: " + err.Error()}}
 	}
 	_ = list.Err() // sorts
 	return list
@@ -78,7 +78,7 @@ func (l *loader) blameFile(list diag.List) {
 	above := l.packageAbove(entry)
 	for i := range list {
 		if above != "" && notFound(list[i]) {
-			list[i].Notes = append(list[i].Notes, diag.Note{Pos: diag.Position{File: above}, Text: "of the same package, but only in a module"})
+			list[i].Notes = append(list[i].Notes, diag.Note{Pos: diag.Position{File: above}, Text: "is in the same package, but is only loaded within a module"})
 			list[i].Hint = `make a module there: cue.mod/module.cue with module: "NAME.example"; or declare the name here`
 		}
 	}
@@ -131,7 +131,7 @@ func joinAlternatives(list diag.List) diag.List {
 			continue
 		}
 		d.Code, d.Notes = "CUE011", nil
-		d.Message = "no alternative fits"
+		d.Message = "no alternative matches"
 		d.Hint = "use one of the alternatives, or add one"
 		for i+1 < len(list) && list[i+1].Path == d.Path {
 			i++
@@ -341,7 +341,7 @@ func classify(message string) (code, hint string) {
 	case strings.Contains(message, "reference") && strings.Contains(message, "not found"):
 		return "CUE009", "declare the name or import its package"
 	case strings.Contains(message, "structural cycle"):
-		return structuralCycle, "a value holds one like itself: make the inner one optional, as in next?: #Node"
+		return structuralCycle, "the value contains itself: make the inner field optional, as in next?: #Node"
 	case strings.Contains(message, "illegal UTF-8 encoding"):
 		return "CUE001", lang.EncodingHint
 	case strings.Contains(message, "superseded by list."):

@@ -88,7 +88,7 @@ func (l *loader) explainPath(root cue.Value, value lang.Value, path string, src 
 		t.trace(v, 0)
 	}
 	if len(t.steps) == 0 {
-		return lang.Located(value, path, "CUE does not tell what the value was unified from"), t.failed
+		return lang.Located(value, path, "CUE does not report the conjuncts of this value"), t.failed
 	}
 	return lang.Explanation{Path: path, Steps: t.steps, Gap: t.gap}, t.failed
 }
@@ -145,14 +145,14 @@ func stepTo(e lang.Element) cue.Path {
 // add adds a step, with the value v if there is one that is complete.
 func (t *tracer) add(s lang.Step, v cue.Value) {
 	if len(t.steps) >= lang.MaxExplainSteps {
-		t.gap = "there are more steps than are shown"
+		t.gap = "further steps are omitted"
 		return
 	}
 	if v.Exists() && s.Text == "" {
 		if plain, ok := exported(v); ok {
 			s.Show(plain)
 		} else if v.IncompleteKind() == cue.StructKind || v.IncompleteKind() == cue.ListKind {
-			s.Text = "not complete by itself"
+			s.Text = "incomplete on its own"
 		}
 	}
 	t.steps = append(t.steps, s)
@@ -172,7 +172,7 @@ func (t *tracer) trace(v cue.Value, depth int) {
 	key := any(v.Core().V)
 	t.left--
 	if depth > maxTraceDepth || t.left < 0 {
-		t.gap = "the value comes from further away than is followed"
+		t.gap = "the trace depth limit was reached"
 		return
 	}
 	if slices.Contains(t.stack, key) {

@@ -255,7 +255,7 @@ func (t *tracer) comprehension(c *ast.Comprehension, inner ast.Node, depth int) 
 			continue
 		}
 		if fallback {
-			s.Note = "it does not hold, and this is the other branch"
+			s.Note = "the condition is false, so this branch applies"
 		}
 		t.add(s, cue.Value{})
 		// What a condition of the library looks at is the library's affair.

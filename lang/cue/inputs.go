@@ -102,7 +102,7 @@ func (in *inputs) condition(e ast.Expr, pos diag.Position) (bool, error) {
 			return left || right, err
 		}
 	}
-	return false, diag.Errorf(pos, "CUE005", "a condition of @if holds names, !, && and || only")
+	return false, diag.Errorf(pos, "CUE005", "an @if condition may contain only names, !, && and")
 }
 
 // inject gives every @tag field of the files its input, and reports inputs
@@ -213,7 +213,7 @@ func (in *inputs) given(t tag, pos diag.Position) ([]ast.Expr, diag.List) {
 		text, ok := in.values[short]
 		if ok && text != "true" && text != "false" {
 			return nil, diag.List{{
-				Code: "CUE005", Pos: pos, Message: fmt.Sprintf("input %s=%s: %s is a short form of %s=%s, and true or false", short, text, short, t.name, short),
+				Code: "CUE005", Pos: pos, Message: fmt.Sprintf("input %s=%s: %s is shorthand for %s=%s, and must be true or false", short, text, short, t.name, short),
 				Hint: "give " + t.name + ", or " + short + " alone",
 			}}
 		}
@@ -279,7 +279,7 @@ func inputLiteral(text, kind string) (ast.Expr, error) {
 	if info.IsInt() {
 		tok = token.INT
 	} else if kind == "int" {
-		return nil, fmt.Errorf("not a whole number")
+		return nil, fmt.Errorf("not an integer")
 	}
 	if err := checkExponent(tok, digits); err != nil {
 		return nil, err

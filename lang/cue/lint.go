@@ -18,14 +18,14 @@ import (
 
 // The rules of Lint.
 var (
-	unusedImport    = lang.Rule{Code: "UnusedImport", Text: "an import that nothing refers to"}
+	unusedImport    = lang.Rule{Code: "UnusedImport", Text: "an unused import"}
 	duplicateImport = lang.Rule{Code: "DuplicateImport", Text: "a package that one file imports twice"}
-	unusedLet       = lang.Rule{Code: "UnusedLet", Text: "a let clause that nothing refers to"}
-	unusedField     = lang.Rule{Code: "UnusedField", Text: "a hidden field or definition that nothing in its package refers to"}
-	shadowedName    = lang.Rule{Code: "ShadowedName", Text: "a let clause, loop variable or alias that hides one further out, an import or a builtin"}
-	selfReference   = lang.Rule{Code: "SelfReference", Text: "a field whose value is only itself, where one further out was meant"}
-	unusedTag       = lang.Rule{Code: "UnusedTag", Text: "an input, a hidden field with @tag, that nothing in its package refers to"}
-	listArithmetic  = lang.Rule{Code: "ListArithmetic", Text: "+ or * on a list, which CUE no longer has"}
+	unusedLet       = lang.Rule{Code: "UnusedLet", Text: "an unused let clause"}
+	unusedField     = lang.Rule{Code: "UnusedField", Text: "a hidden field or definition that is unused in its package"}
+	shadowedName    = lang.Rule{Code: "ShadowedName", Text: "a let clause, loop variable or alias that shadows an outer name, an import or a builtin"}
+	selfReference   = lang.Rule{Code: "SelfReference", Text: "a field that refers to itself where an outer field was intended"}
+	unusedTag       = lang.Rule{Code: "UnusedTag", Text: "an input (a hidden field with @tag) that is unused in its package"}
+	listArithmetic  = lang.Rule{Code: "ListArithmetic", Text: "+ or * on a list, which CUE no longer supports"}
 )
 
 // Rules lists what Lint looks for.
@@ -147,8 +147,8 @@ func (p *packageLinter) field(f *ast.Field, labels map[*ast.Ident]bool) {
 	}
 	value, ok := f.Value.(*ast.Ident)
 	if ok && value.Name == ident.Name && value.Node == f.Value {
-		p.report(selfReference, value.Pos(), fmt.Sprintf("%s refers to this very field, not to one further out, so it says nothing", value.Name),
-			"give the one further out another name by a let clause: let _"+value.Name+" = "+value.Name)
+		p.report(selfReference, value.Pos(), fmt.Sprintf("%s refers to this field itself, not to an outer one, so it has no effect", value.Name),
+			"alias the outer field with a let clause: let _"+value.Name+" = "+value.Name)
 	}
 }
 
@@ -190,7 +190,7 @@ func (p *packageLinter) arithmetic(x *ast.BinaryExpr) {
 	_, right := x.Y.(*ast.ListLit)
 	switch {
 	case x.Op == token.ADD && (left || right):
-		p.report(listArithmetic, x.OpPos, "+ does not join lists", `use list.Concat of the package "list"`)
+		p.report(listArithmetic, x.OpPos, "+ does not concatenate lists", `use list.Concat of the package "list"`)
 	case x.Op == token.MUL && (left || right):
 		p.report(listArithmetic, x.OpPos, "* does not repeat a list", `use list.Repeat of the package "list"`)
 	}
@@ -204,7 +204,7 @@ func (p *packageLinter) finish() diag.List {
 		switch {
 		case p.used[ident.Name] || seen[ident.Name]:
 		case d.input:
-			p.report(unusedTag, ident.Pos(), "nothing refers to "+ident.Name+", so the input makes no difference", "use it, or remove it and what gives it in writ.yaml")
+			p.report(unusedTag, ident.Pos(), "nothing refers to "+ident.Name+", so the input has no effect", "use it, or remove it here and in writ.yaml")
 		default:
 			p.report(unusedField, ident.Pos(), "nothing refers to "+ident.Name, "remove it, or make it a regular field if it belongs to the result")
 		}

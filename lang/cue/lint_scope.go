@@ -79,13 +79,13 @@ func (s *scopes) declare(ident *ast.Ident, what string) {
 	if ident == nil || ident.Name == "_" {
 		return
 	}
-	hint := "give it a name of its own"
+	hint := "rename it"
 	if builtins[ident.Name] {
-		s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s hides the builtin of that name", what, ident.Name), hint)
+		s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s shadows the builtin of that name", what, ident.Name), hint)
 	}
 	for i := len(s.names) - 1; i >= 0; i-- {
 		if s.names[i].name == ident.Name {
-			s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s hides another one", what, ident.Name), hint, diag.Note{Pos: position(s.names[i].pos), Text: "what it hides"})
+			s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s shadows an outer declaration", what, ident.Name), hint, diag.Note{Pos: position(s.names[i].pos), Text: "shadowed declaration"})
 			break
 		}
 	}
@@ -96,7 +96,7 @@ func (s *scopes) declare(ident *ast.Ident, what string) {
 func (s *scopes) unused(f *ast.File) {
 	for spec := range f.ImportSpecs() {
 		if !s.refers[spec] {
-			s.p.report(unusedImport, spec.Pos(), "nothing refers to the import "+spec.Path.Value, "remove the import")
+			s.p.report(unusedImport, spec.Pos(), "unused import "+spec.Path.Value, "remove the import")
 		}
 	}
 	ast.Walk(f, func(n ast.Node) bool {

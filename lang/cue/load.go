@@ -239,7 +239,7 @@ func onlyPackage(dir string, files []*ast.File) (string, error) {
 	}
 	d := diag.Diagnostic{
 		Code: "CUE003", Pos: diag.Position{File: dir},
-		Message: "the directory holds several packages",
+		Message: "the directory contains several packages",
 		Hint:    "name one of them, as DIR:" + slices.Min(slices.Collect(maps.Keys(first))),
 	}
 	for name, file := range first {
@@ -295,7 +295,7 @@ func (l *loader) loadPackage(pos token.Pos, importPath string) *build.Instance {
 		return inst
 	}
 	if slices.Contains(l.stack, importPath) {
-		return fail("CUE006", "packages import each other: "+strings.Join(append(l.stack, importPath), " -> "), "")
+		return fail("CUE006", "import cycle: "+strings.Join(append(l.stack, importPath), " -> "), "")
 	}
 	l.stack = append(l.stack, importPath)
 	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
@@ -306,7 +306,7 @@ func (l *loader) loadPackage(pos token.Pos, importPath string) *build.Instance {
 	case build.IsLocalImport(importPath):
 		return fail("CUE006", "relative import "+strconv.Quote(importPath)+" is not allowed", "give the module a cue.mod/module.cue and import by its path")
 	case first == "tool":
-		return fail("CUE006", "package "+p.Path+" does input and output, which programs cannot", "pass what you need as an input")
+		return fail("CUE006", "package "+p.Path+" performs I/O, which is not allowed in programs", "pass what you need as an input")
 	case !strings.Contains(first, "."):
 		return nil
 	}

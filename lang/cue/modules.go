@@ -258,7 +258,7 @@ func (l *loader) importHint(p ast.ImportPath) string {
 		if cache := l.program.Settings.Modules; cache != "" {
 			return "put module " + name + " into the module cache: CUE_CACHE_DIR=" + cache + " cue mod tidy"
 		}
-		return "have module " + name + " in a module cache inside of the module, CUE_CACHE_DIR=DIR cue mod tidy, and name it: --modcache DIR, or modcache: in writ.yaml"
+		return "download module " + name + " to a cache inside the module with CUE_CACHE_DIR=DIR cue mod tidy, then pass --modcache DIR or set modcache in writ.yaml"
 	}
 	if dir, ok := l.inModule(p); ok {
 		return "it is a package of this module, which has no CUE files in its directory " + dir

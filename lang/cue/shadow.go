@@ -25,8 +25,8 @@ func (l *loader) blameScope(list diag.List) {
 			src = newSources(l)
 		}
 		if name, meant := src.hidden(f, d.Pos, itself); meant != nil {
-			d.Notes = append(d.Notes, diag.Note{Pos: position(meant.Pos()), Text: "this " + name + " is hidden there, by the field " + name + " around it"})
-			d.Hint = "if it is meant, write let outer = " + name + " beside it, and use outer"
+			d.Notes = append(d.Notes, diag.Note{Pos: position(meant.Pos()), Text: "this " + name + " is shadowed there by the field " + name + " that encloses it"})
+			d.Hint = "to refer to it, write let outer = " + name + " beside it, and use outer"
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (l *loader) blameInputs(list diag.List, v cue.Value) diag.List {
 			continue
 		}
 		missing[u.pos] = true
-		hint := "give it: --input " + u.input + "=VALUE"
+		hint := "set it with --input " + u.input + "=VALUE"
 		if l.program.Tests {
 			hint = "give the test an env, or the input: inputs: " + u.input + ": VALUE"
 		}

@@ -38,7 +38,7 @@ func (e *exporter) value(v cue.Value, around diag.Position, depth int) (lang.Val
 		return lang.Value{}, diag.List{{Code: "CUE010", Pos: out.Pos, Message: message}}
 	}
 	if depth > lang.MaxDepth {
-		return fail("lists and objects nest too deep")
+		return fail("lists and objects are nested too deeply")
 	}
 	var err error
 	switch kind {

@@ -34,7 +34,7 @@ func (e *evaluation) blame(d *diag.Diagnostic, err error) {
 		return
 	}
 	if d.Pos.Line > 0 {
-		d.Notes = append([]diag.Note{{Pos: d.Pos, Text: "found by the library here"}}, d.Notes...)
+		d.Notes = append([]diag.Note{{Pos: d.Pos, Text: "raised by the library here"}}, d.Notes...)
 	}
 	d.Pos = diag.Position{File: e.entry}
 	for _, members := range fields {

@@ -35,10 +35,10 @@ func (e *evaluation) importCycle(d *diag.Diagnostic, err error) {
 		return
 	}
 	d.Code, d.Path, d.Pos, d.Notes = "JSONNET010", "", notes[0].Pos, notes[1:]
-	d.Message = "files need each other's value: " + strings.Join(chain, " -> ")
-	d.Hint = "move what both need to a file of its own"
+	d.Message = "import cycle: " + strings.Join(chain, " -> ")
+	d.Hint = "move the shared part to a separate file"
 	if len(chain) == 2 {
-		d.Message, d.Hint = "the file needs its own value", "refer to its fields with self or $"
+		d.Message, d.Hint = "the file imports itself", "refer to its fields with self or $"
 	}
 }
 
@@ -90,6 +90,6 @@ func nesting(d *diag.Diagnostic) {
 		return
 	}
 	d.Path = lang.JoinPath(elements[:3]) + "..."
-	d.Message = "the value nests without end"
-	d.Hint = "a field holds what it is in: refer to a part of that, or hide the field with ::"
+	d.Message = "the value is infinitely recursive"
+	d.Hint = "a field contains its parent: refer to a part of the parent, or hide the field with ::"
 }

@@ -156,9 +156,9 @@ func classify(message string) (code, hint string) {
 	case strings.Contains(lower, "field does not exist"):
 		return missingCode, "check the spelling of the field"
 	case lower == "not a number" || lower == "overflow":
-		return "JSONNET009", "JSON has neither NaN nor infinity: look at the numbers that this is computed from"
+		return "JSONNET009", "JSON has no NaN or infinity: check the operands"
 	case strings.Contains(message, `lex the character '\ufeff'`):
-		return "JSONNET001", "save the file without a byte-order mark: Jsonnet has none"
+		return "JSONNET001", "save the file without a byte order mark, which Jsonnet does not support"
 	case strings.Contains(message, `lex the character '\ufffd'`):
 		return "JSONNET001", lang.EncodingHint
 	case strings.Contains(lower, "unknown variable"):

@@ -74,15 +74,15 @@ func (e *evaluation) asField(source string) (ast.Node, error) {
 	}
 	index, ok := node.(*ast.Index)
 	if !ok {
-		return nil, fmt.Errorf("the expression is no field of an object but %T", node)
+		return nil, fmt.Errorf("the expression is not an object field but %T", node)
 	}
 	object, ok := index.Target.(*ast.DesugaredObject)
 	if !ok || len(object.Fields) != 1 {
-		return nil, fmt.Errorf("the expression is in no object but %T", index.Target)
+		return nil, fmt.Errorf("the expression is not inside an object but %T", index.Target)
 	}
 	if self := ownSelf(object.Fields[0].Body); self != nil {
 		return nil, inSource(diag.List{{
-			Code: "JSONNET001", Pos: syntax.Position(self.Loc()), Message: "there is no object around the expression", Hint: "the program's value is $",
+			Code: "JSONNET001", Pos: syntax.Position(self.Loc()), Message: "the expression has no enclosing object", Hint: "the program's value is $",
 		}}, source)
 	}
 	program := e.applied()

@@ -97,9 +97,9 @@ func (i *importer) Import(from, name string) (jsonnet.Contents, string, error) {
 
 // Why an import may not be found.
 const (
-	noPackages = " asks for packages, and none is in vendor"
-	goPackages = " asks for packages, and vendor has those of Go"
-	fromRoot   = "; the root of the module has it"
+	noPackages = " declares packages, but vendor has none"
+	goPackages = " declares packages, but vendor contains Go packages"
+	fromRoot   = "; it exists at the module root"
 )
 
 // whyNot says so when a file that was not found is at the root of the module, or when

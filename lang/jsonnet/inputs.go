@@ -35,7 +35,7 @@ func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound
 			problems = append(problems, diag.Diagnostic{
 				Code: "LANG005", Pos: known[name],
 				Message: "the program needs the input " + strconv.Quote(name),
-				Hint:    "give it: --input " + name + "=VALUE",
+				Hint:    "set it with --input " + name + "=VALUE",
 			})
 		}
 	}

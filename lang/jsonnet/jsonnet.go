@@ -89,7 +89,7 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 			result, err = nil, diag.List{{
 				Code: "JSONNET000", Pos: diag.Position{File: p.Entry},
 				Message: fmt.Sprintf("the Jsonnet evaluator failed: %v", r),
-				Hint:    "report this program; it found a fault of the evaluator",
+				Hint:    "this is a bug in the evaluator; report it with this program",
 			}}
 		}
 	}()
@@ -190,7 +190,7 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 	if err != nil {
 		l := diagnose(e.entry, err)
 		if l[0].Code == stackCode {
-			l[0].Message = fmt.Sprintf("calls nest deeper than %d", e.vm.MaxStack)
+			l[0].Message = fmt.Sprintf("stack depth exceeds %d", e.vm.MaxStack)
 		}
 		if ctx.Err() == nil {
 			e.blame(&l[0], err)
@@ -249,7 +249,7 @@ func entryFile(reader *lang.Reader, entry string) (string, error) {
 	if info.IsDir() && errors.Is(err, fs.ErrNotExist) {
 		return "", diag.List{{
 			Code: "LANG001", Message: entry + " does not exist",
-			Hint: "a directory's program is its " + mainFile + "; name the file if it is another",
+			Hint: "the entry point of a directory is " + mainFile + "; pass a file name to use another",
 		}}
 	}
 	if err != nil {

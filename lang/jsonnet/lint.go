@@ -21,14 +21,14 @@ const CodeNotAnalysed = "NotAnalysed"
 
 // The rules of Lint: those of go-jsonnet's linter, and where it is silent.
 var (
-	unusedVariable = lang.Rule{Code: "UnusedVariable", Text: "a local variable or parameter that nothing refers to"}
+	unusedVariable = lang.Rule{Code: "UnusedVariable", Text: "an unused local variable or parameter"}
 	noSuchField    = lang.Rule{Code: "NoSuchField", Text: "a field that the object cannot have"}
-	wrongCall      = lang.Rule{Code: "WrongCall", Text: "a call with arguments that the function does not take, or without some that it needs"}
-	wrongType      = lang.Rule{Code: "WrongType", Text: "an operation on a value of a type that it is not for"}
-	endlessLoop    = lang.Rule{Code: "EndlessLoop", Text: "a local variable that is defined by itself"}
+	wrongCall      = lang.Rule{Code: "WrongCall", Text: "a call with unknown or missing arguments"}
+	wrongType      = lang.Rule{Code: "WrongType", Text: "an operation on a value of the wrong type"}
+	endlessLoop    = lang.Rule{Code: "EndlessLoop", Text: "a local variable that is defined in terms of itself"}
 	noSuchImport   = lang.Rule{Code: "NoSuchImport", Text: "an import of a file that cannot be found or parsed"}
-	carriageReturn = lang.Rule{Code: "CarriageReturn", Text: "a text of several lines that end as on Windows, which is part of the text"}
-	notAnalysed    = lang.Rule{Code: CodeNotAnalysed, Text: "a file whose analysis, with all that it imports, needs more than the limits allow"}
+	carriageReturn = lang.Rule{Code: "CarriageReturn", Text: "a multi-line string with CRLF line endings, which become part of its value"}
+	notAnalysed    = lang.Rule{Code: CodeNotAnalysed, Text: "a file whose analysis, including its imports, exceeds the evaluation limits"}
 )
 
 // Rules lists what Lint looks for.
@@ -101,7 +101,7 @@ func lint(p lang.Program, k *kept) (found diag.List, reads []lang.Read, err erro
 		c.found = append(c.found, diag.Diagnostic{
 			Code: carriageReturn.Code, Pos: syntax.Position(text.Loc()),
 			Message: `the lines of the text end in \r\n, as those of the file do: elsewhere the same source may give another text`,
-			Hint:    "save the file with the line ends of Unix, and have git keep them: *.*sonnet text eol=lf in .gitattributes",
+			Hint:    "save the file with LF line endings, and add *.*sonnet text eol=lf to .gitattributes",
 		})
 	}
 	return diag.From(c.found.Err()), nil, nil

@@ -102,7 +102,7 @@ func (e *evaluation) noNative(d *diag.Diagnostic) {
 	} else {
 		d.Notes = slices.Concat(e.natives[:min(len(e.natives), maxTrace)], d.Notes)
 	}
-	d.Hint = "a program sees only its files and inputs: keep what the function returned in a file that is imported, or make it an input"
+	d.Hint = "programs can read only files and inputs: save the function's result in a file and import it, or pass it as an input"
 }
 
 // inText is what is wrong with a text that is in no file.

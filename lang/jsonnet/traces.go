@@ -27,7 +27,7 @@ func (t *traces) Write(line []byte) (int, error) {
 	}
 	text := string(m[3])
 	if len(text) >= t.left {
-		text = strings.ToValidUTF8(text[:t.left], "") + " … more is traced than is shown"
+		text = strings.ToValidUTF8(text[:t.left], "") + " … further traces are omitted"
 	}
 	t.left -= len(m[3]) + 1
 	n, _ := strconv.Atoi(string(m[2]))

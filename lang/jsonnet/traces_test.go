@@ -30,7 +30,7 @@ func TestTraces(t *testing.T) {
 		{"b.jsonnet", "[$, std.trace('look', 1)]", "lib.libsonnet:1 lib\nis old, (expression):1 look"},
 		{"fails.jsonnet", "", "fails.jsonnet:1 before"},
 		{"x_test.jsonnet", "", "x_test.jsonnet:1 a, x_test.jsonnet:1 c"},
-		{"long.jsonnet", "", "long.jsonnet:1 " + strings.Repeat("x", lang.MaxTraced) + " … more is traced than is shown"},
+		{"long.jsonnet", "", "long.jsonnet:1 " + strings.Repeat("x", lang.MaxTraced) + " … further traces are omitted"},
 	} {
 		var got []string
 		_, _ = e.Eval(t.Context(), lang.Program{

@@ -69,7 +69,7 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 	PrepareHeap()
 	out := bufio.NewWriterSize(stdout, 64<<10)
 	if err := errors.Join(writeFrame(out, nil), out.Flush()); err != nil {
-		return fmt.Errorf("say that the process has started: %w", err)
+		return fmt.Errorf("signal worker start: %w", err)
 	}
 	var limit memoryLimit
 	var at place

@@ -219,7 +219,7 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 }
 
 // errGone says that a process ended with a program before the one asked for.
-var errGone = errors.New("the process is gone")
+var errGone = errors.New("the worker process has exited")
 
 func (p *Pool) askOne(ctx context.Context, w *process, r request) (*response, error) {
 	next, sent := w.send(ctx, p.o.Timeout, r)
@@ -316,9 +316,9 @@ func (p *Pool) explain(ctx, limited context.Context, w *process, entry string, l
 	out := w.kill()
 	took = took.Round(10 * time.Millisecond)
 	what := "evaluation"
-	d := diag.Diagnostic{Pos: diag.Position{File: p.fileOf(entry)}, Hint: "look for recursion or a comprehension that does not end, or raise the limit: "}
+	d := diag.Diagnostic{Pos: diag.Position{File: p.fileOf(entry)}, Hint: "look for infinite recursion or a very large comprehension, or raise the limit: "}
 	if lint {
-		what = "the analysis of the file and of all that it imports"
+		what = "the analysis of the file and its imports"
 		d.Hint = "import less, split the file, or raise the limit: "
 	}
 	switch {
@@ -334,14 +334,14 @@ func (p *Pool) explain(ctx, limited context.Context, w *process, entry string, l
 		d.Hint += "--memory, or limits.memory in writ.yaml"
 	case out.stack():
 		d.Code = lang.CodeStack
-		d.Message = fmt.Sprintf("%s nests deeper than %d KiB of stack can hold, which is the limit for %d calls, and was stopped after %s", what, p.o.Stack*stackPerCall>>10, p.o.Stack, took)
-		d.Hint = "look for recursion or an expression that is nested very deep, or raise the limit: --stack, or limits.stack in writ.yaml"
+		d.Message = fmt.Sprintf("%s overflowed its %d KiB stack, the limit for a stack depth of %d, and was stopped after %s", what, p.o.Stack*stackPerCall>>10, p.o.Stack, took)
+		d.Hint = "look for recursion or a deeply nested expression, or raise the limit: --stack, or limits.stack in writ.yaml"
 	case errors.Is(err, errTooLarge):
-		d.Code, d.Hint = "LANG105", "look for a comprehension that makes more than is needed"
+		d.Code, d.Hint = "LANG105", "look for a comprehension that generates too much"
 		d.Message = fmt.Sprintf("the result is larger than %d MiB", MaxResult>>20)
 	case out.status != "":
 		d.Code, d.Hint = "LANG104", ""
-		d.Message = "the evaluating process ended: " + out.String()
+		d.Message = "the worker process exited: " + out.String()
 	default:
 		return fmt.Errorf("evaluate %s: %w", entry, err)
 	}

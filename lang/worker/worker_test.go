@@ -196,11 +196,11 @@ func TestStack(t *testing.T) {
 		code, text      string
 	}{
 		{"jsonnet", "deep.jsonnet", 0, "", ""},
-		{"jsonnet", "deep.jsonnet", 90, "JSONNET004", "deeper than 90"},
+		{"jsonnet", "deep.jsonnet", 90, "JSONNET004", "depth exceeds 90"},
 		{"jsonnet", "wide.jsonnet", 0, "", ""}, // as jsonnet does
 		// CUE counts no calls: the stack of its process has the size for them.
 		{"cue", "chain.cue", 0, "", ""},
-		{"cue", "chain.cue", 1, "LANG103", "2048 KiB of stack"},
+		{"cue", "chain.cue", 1, "LANG103", "2048 KiB stack"},
 	} {
 		_, err := pool(t, worker.Options{Root: dir, Stack: c.stack}).Evaluator(c.language).Eval(t.Context(), lang.Program{Entry: c.entry})
 		if c.code == "" {

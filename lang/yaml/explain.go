@@ -91,7 +91,7 @@ func (t *tracer) document(data []byte, n int) (*yaml.Node, error) {
 // step adds a step, with the value at the rest of the path in the node n.
 func (t *tracer) step(s lang.Step, n *yaml.Node, rest []lang.Element) {
 	if len(t.steps) >= lang.MaxExplainSteps {
-		t.gap = errors.New("there are more steps than are shown")
+		t.gap = errors.New("further steps are omitted")
 		return
 	}
 	t.aliased = 0
@@ -174,7 +174,7 @@ func (t *tracer) member(n *yaml.Node, rest []lang.Element, depth int) {
 			s := t.mergeStep(c, lang.Overridden, depth)
 			s.Pos = t.position(c.value)
 			if len(rest) > 1 {
-				s.Note = "a merge brings in whole members: the other " + rest[0].Name + " replaces all of this one"
+				s.Note = "YAML merges are shallow: the other " + rest[0].Name + " replaces all of this one"
 			}
 			t.step(s, c.value, rest[1:])
 		}

@@ -17,13 +17,13 @@ import (
 
 // The rules of Lint.
 var (
-	ambiguousBoolean = lang.Rule{Code: "AmbiguousBoolean", Text: "a plain yes, no, on, off, y or n: a boolean to YAML 1.1, text to YAML 1.2"}
-	octalNumber      = lang.Rule{Code: "OctalNumber", Text: "a plain number with a leading 0 or 0o: octal to some readers of YAML, decimal or text to others"}
-	sexagesimal      = lang.Rule{Code: "SexagesimalNumber", Text: "plain digits with colons such as 12:30: a number in base 60 to YAML 1.1, text to YAML 1.2"}
-	underscoreNumber = lang.Rule{Code: "UnderscoreNumber", Text: "a plain number with underscores: a number to YAML 1.1, text to YAML 1.2"}
-	lostDigits       = lang.Rule{Code: "LostDigits", Text: "a plain number that ends in a zero after the point: version 1.10 becomes 1.1"}
-	duplicateAnchor  = lang.Rule{Code: "DuplicateAnchor", Text: "an anchor that is defined twice in one document: what an alias means depends on where it is"}
-	unusedAnchor     = lang.Rule{Code: "UnusedAnchor", Text: "an anchor that no alias names"}
+	ambiguousBoolean = lang.Rule{Code: "AmbiguousBoolean", Text: "an unquoted yes, no, on, off, y or n: a boolean in YAML 1.1, a string in YAML 1.2"}
+	octalNumber      = lang.Rule{Code: "OctalNumber", Text: "an unquoted number with a leading 0 or 0o: octal to some YAML parsers, decimal or a string to others"}
+	sexagesimal      = lang.Rule{Code: "SexagesimalNumber", Text: "unquoted digits with colons, such as 12:30: a base-60 number in YAML 1.1, a string in YAML 1.2"}
+	underscoreNumber = lang.Rule{Code: "UnderscoreNumber", Text: "an unquoted number with underscores: a number in YAML 1.1, a string in YAML 1.2"}
+	lostDigits       = lang.Rule{Code: "LostDigits", Text: "an unquoted decimal with a trailing zero: version 1.10 becomes 1.1"}
+	duplicateAnchor  = lang.Rule{Code: "DuplicateAnchor", Text: "an anchor that is defined twice in one document, so an alias depends on its position"}
+	unusedAnchor     = lang.Rule{Code: "UnusedAnchor", Text: "an unused anchor"}
 	tabIndent        = lang.Rule{Code: "TabIndent", Text: "a tab in the indentation"}
 )
 
@@ -99,7 +99,7 @@ func (l *linter) report(n *yaml.Node, rule lang.Rule, message, hint string, note
 func (l *linter) node(n *yaml.Node) {
 	if n.Anchor != "" {
 		if first, ok := l.anchors[n.Anchor]; ok {
-			l.report(n, duplicateAnchor, "anchor &"+n.Anchor+" is defined twice", "give it a name of its own", diag.Note{Pos: l.position(first.node), Text: "the first"})
+			l.report(n, duplicateAnchor, "anchor &"+n.Anchor+" is defined twice", "rename it", diag.Note{Pos: l.position(first.node), Text: "the first"})
 		}
 		a := &anchor{node: n}
 		l.anchors[n.Anchor] = a
@@ -127,7 +127,7 @@ func (l *linter) node(n *yaml.Node) {
 func (l *linter) endDocument() {
 	for _, a := range l.all {
 		if !a.used {
-			l.report(a.node, unusedAnchor, "no alias names the anchor &"+a.node.Anchor, "remove the anchor")
+			l.report(a.node, unusedAnchor, "unused anchor &"+a.node.Anchor, "remove the anchor")
 		}
 	}
 	l.all = nil
@@ -155,24 +155,24 @@ func (l *linter) scalarNode(n *yaml.Node) {
 	}
 	report := func(rule lang.Rule, message, hint string) {
 		if l.secret {
-			message, hint = rule.Text, "quote it if it is text"
+			message, hint = rule.Text, "quote it if it is a string"
 		}
 		l.report(n, rule, message, hint)
 	}
-	quote := fmt.Sprintf("quote it, %q, if it is text", n.Value)
+	quote := fmt.Sprintf("quote it, %q, if it is a string", n.Value)
 	switch v := n.Value; {
 	case booleanText().MatchString(v):
 		means := "true"
 		if strings.ContainsAny(v[:1], "nN") || strings.EqualFold(v, "off") {
 			means = "false"
 		}
-		report(ambiguousBoolean, fmt.Sprintf("%s is the boolean %s to readers of YAML 1.1, and text to others", v, means), "write "+means+", or quote it: "+fmt.Sprintf("%q", v))
+		report(ambiguousBoolean, fmt.Sprintf("%s is the boolean %s in YAML 1.1, and a string in YAML 1.2", v, means), "write "+means+", or quote it: "+fmt.Sprintf("%q", v))
 	case octalText().MatchString(v) && strings.Trim(v, "+-0") != "":
-		report(octalNumber, v+" is octal to some readers of YAML and not to others", "write the number in decimal, or "+quote)
+		report(octalNumber, v+" is octal to some YAML parsers and not to others", "write the number in decimal, or "+quote)
 	case sexagesimalText().MatchString(v):
-		report(sexagesimal, v+" is a number in base 60 to readers of YAML 1.1, and text to others", quote)
+		report(sexagesimal, v+" is a base-60 number in YAML 1.1, and a string in YAML 1.2", quote)
 	case underscoreText().MatchString(v):
-		report(underscoreNumber, v+" is a number to readers of YAML 1.1, and text to others", "leave out the underscores, or "+quote)
+		report(underscoreNumber, v+" is a number in YAML 1.1, and a string in YAML 1.2", "leave out the underscores, or "+quote)
 	case zeroEndText().MatchString(v):
 		report(lostDigits, v+" is a number, and the same as "+strings.TrimRight(v, "0"), "leave out the zero, or "+quote)
 	}
@@ -199,7 +199,7 @@ func (l *linter) tabs() {
 		}
 		l.found = append(l.found, diag.Diagnostic{
 			Code: tabIndent.Code, Pos: diag.Position{File: l.file, Line: i + 1, Column: at + 1},
-			Message: "a tab is in the indentation", Hint: "indent with spaces; how wide a tab is, readers do not agree",
+			Message: "the indentation contains a tab", Hint: "indent with spaces",
 		})
 	}
 }

@@ -143,7 +143,7 @@ func (c *converter) value(n *yaml.Node, depth int) (lang.Value, error) {
 			return v, err
 		}
 		if c.open[n.Alias] {
-			return v, c.fail(n, "YAML004", "*"+n.Value+" is inside of what it stands for", "write the value out where it is meant")
+			return v, c.fail(n, "YAML004", "*"+n.Value+" refers to a value that contains it", "write the value without an alias")
 		}
 		c.inside++
 		c.open[n.Alias] = true
@@ -242,7 +242,7 @@ func withoutValue(err error) error {
 	l := diag.From(err)
 	for i := range l {
 		if l[i].Code == "YAML006" {
-			l[i].Message, l[i].Hint = "the value is not what its tag says, or nothing that JSON has", "quote it, and leave out its tag"
+			l[i].Message, l[i].Hint = "the value does not match its tag, or has no JSON equivalent", "quote it, and leave out its tag"
 		}
 	}
 	return l
@@ -295,7 +295,7 @@ func (c *converter) merge(n *yaml.Node, depth int) ([]lang.Field, error) {
 		}
 		return fields, nil
 	}
-	return nil, c.fail(n, "YAML005", "\"<<\" merges a mapping or a list of mappings", "")
+	return nil, c.fail(n, "YAML005", "\"<<\" requires a mapping or a list of mappings", "")
 }
 
 // key is a mapping's key as it is written, whatever it would be as a value.
@@ -309,7 +309,7 @@ func (c *converter) key(n *yaml.Node) (string, error) {
 		if c.isTemplate(n.Line) {
 			hint = templateHint
 		}
-		return "", c.fail(n, "YAML005", "a key is text, not a list or a mapping", hint)
+		return "", c.fail(n, "YAML005", "a key must be a string, not a list or a mapping", hint)
 	}
 	return n.Value, nil
 }

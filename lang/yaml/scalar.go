@@ -24,10 +24,10 @@ func (c *converter) scalar(n *yaml.Node) (lang.Kind, string, error) {
 	}
 	kind, text, ok := resolve(n.Value)
 	if !ok {
-		return 0, "", c.fail(n, "YAML006", n.Value+" is not a number that JSON can hold", "quote it if it is text")
+		return 0, "", c.fail(n, "YAML006", n.Value+" is not a number that JSON can hold", "quote it if it is a string")
 	}
 	if c.later && differs.MatchString(n.Value) && kind != lang.String {
-		return 0, "", c.fail(n, "YAML006", n.Value+" is "+text+" to Kubernetes, which reads YAML 1.1, and another value in YAML 1.2, which this file says to be", "write "+text+", or quote it: "+strconv.Quote(n.Value))
+		return 0, "", c.fail(n, "YAML006", n.Value+" is "+text+" to Kubernetes, which reads YAML 1.1, but has another value in YAML 1.2, which this file declares", "write "+text+", or quote it: "+strconv.Quote(n.Value))
 	}
 	return kind, text, nil
 }

@@ -73,7 +73,7 @@ func (c *converter) syntax(err error) error {
 }
 
 // templateHint is what to do about a file that is YAML only when it is filled in.
-const templateHint = "fill in the template first, as helm template does: it is no YAML yet"
+const templateHint = "this is a template; render it first, for example with helm template"
 
 // isTemplate reports whether a line, or the one before it, has what Helm and others
 // replace. The parser may be a line ahead.

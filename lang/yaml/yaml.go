@@ -97,7 +97,7 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (result *lang.Result,
 func refuseInputs(inputs map[string]string) error {
 	var problems diag.List
 	for name := range inputs {
-		problems = append(problems, lang.UnknownInput(name, nil, "YAML takes no inputs; write CUE or Jsonnet to have some"))
+		problems = append(problems, lang.UnknownInput(name, nil, "YAML takes no inputs; use CUE or Jsonnet"))
 	}
 	slices.SortFunc(problems, func(a, b diag.Diagnostic) int { return len(a.Message) - len(b.Message) })
 	return problems.Err()

@@ -1,6 +1,6 @@
 // Writ's standard library for Jsonnet: turns short descriptions of applications
-// into their documents. The same in CUE is writ.dev/app, and gives equal
-// documents.
+// into their documents. The CUE equivalent is writ.dev/app, which renders the
+// same documents.
 //
 //   local writ = import 'writ.libsonnet';
 //   {
@@ -13,8 +13,8 @@
 //   }
 //
 // The result of a function has a field for each document, such as deployment or
-// dependency-NAME: what the spec cannot say is added to them with +:. The fields
-// of each spec are those of the definition of that name in CUE.
+// dependency-NAME: use +: to set fields that the spec does not cover. Each spec
+// has the fields of the CUE definition of the same name.
 
 local c = import 'writ/check.libsonnet';
 local probe = import 'writ/probe.libsonnet';
@@ -71,10 +71,10 @@ local task(s, template) = {
 };
 
 {
-  // app is a service: any number of equal pods, the address they are reached at,
-  // and the services they use. What is not among the dependencies cannot be
-  // reached. The result's hidden field address is how others name each port in
-  // their dependencies: service: web.address.http
+  // app is a stateless service: a Deployment, a Service for its ports, and its
+  // dependencies. All other connections are denied. The result's hidden field
+  // address has each port's address for use in other apps'
+  // dependencies: service: web.address.http
   app(name, spec)::
     local at = 'app ' + std.toString(name);
     local ports = c.map(c.portName, service.port)(at + '.ports', service.get(c.object(at, spec), 'ports', {}));
@@ -85,13 +85,13 @@ local task(s, template) = {
       [if std.length(ports) > 0 then 'service']: service.service(w.meta(name), w.selector, ports, function(p) p),
     }),
 
-  // worker is any number of equal pods that nobody calls: an app without ports.
+  // worker is a Deployment without a Service: an app without ports.
   worker(name, spec)::
     local at = 'worker ' + std.toString(name);
     local s = { replicas: 1 } + c.record(deploymentFields(name, {}), ['image'])(at, spec);
     checked(s, replicated(at, name, s, {}).documents),
 
-  // job runs pods until they have succeeded.
+  // job runs pods to completion.
   job(name, spec)::
     local at = 'job ' + std.toString(name);
     local s = taskDefaults + c.record(taskFields(name), ['image'])(at, spec);
@@ -101,7 +101,7 @@ local task(s, template) = {
       job: { apiVersion: 'batch/v1', kind: 'Job', metadata: w.meta(named), spec: task(s, w.template) },
     }),
 
-  // cronJob runs a job again and again.
+  // cronJob runs a Job on a schedule.
   cronJob(name, spec)::
     local at = 'cronJob ' + std.toString(name);
     local s = taskDefaults { concurrency: 'Forbid', suspend: false } + c.record(taskFields(name) {
@@ -133,9 +133,9 @@ local task(s, template) = {
       },
     }),
 
-  // config is a ConfigMap that several workloads share. One that is a single
-  // workload's is its config. The result's hidden field ref is what env takes,
-  // for each key of data: env: { LEVEL: settings.ref.LEVEL }
+  // config is a ConfigMap that several workloads share. For files of one workload,
+  // set that workload's config. The result's hidden field ref has a reference
+  // to each key of data: env: { LEVEL: settings.ref.LEVEL }
   config(name, spec)::
     local at = 'config ' + std.toString(name);
     local s = c.record({ namespace: c.name, data: c.map(c.fileName, c.string), labels: c.map(function(_, l) l, c.string) })(at, spec);
@@ -156,19 +156,19 @@ local task(s, template) = {
       },
     }),
 
-  // secret says which keys a Secret has. It holds no values and makes no
-  // document: those who deploy create the Secret, and sources only refer to it.
-  // The result's field ref is what env takes, for each key:
+  // secret declares the keys of an existing Secret. It has no values and renders
+  // no document: create the Secret separately.
+  // The result's field ref has a reference to each key:
   // env: { PASSWORD: db.ref.password }
   secret(name, keys)::
     local at = 'secret ' + std.toString(name);
     local named = c.objectName(at + '.name', name);
     local checkedKeys = c.list(c.fileName)(at + '.keys', keys);
-    if std.length(std.set(checkedKeys)) != std.length(checkedKeys) then c.fail(at + '.keys', 'has a key twice')
+    if std.length(std.set(checkedKeys)) != std.length(checkedKeys) then c.fail(at + '.keys', 'has a duplicate key')
     else { ref: { [k]: { secret: { name: named, key: k } } for k in checkedKeys } },
 
-  // service gives a workload that the library does not make an address and
-  // dependencies. The result's hidden field address is as that of an app.
+  // service adds a Service and dependencies to a workload that is defined without
+  // this library. The result has a hidden field address, like an app.
   service(name, spec)::
     local at = 'service ' + std.toString(name);
     local s = c.record({
@@ -202,10 +202,10 @@ local task(s, template) = {
            service.get(s, 'dependencies', {}),
          )),
 
-  // environment picks the settings of one environment. all are the settings with
-  // the values that hold unless an environment has others; of are the
-  // environments and what is different in each. A field takes the place of the
-  // one in all as a whole, and there must be one.
+  // environment selects the settings of one environment. The field all has the
+  // default value of every setting, and the field of has each environment's
+  // overrides. An override replaces the whole setting, which must exist
+  // in all.
   environment(name, all, of)::
     local unknown = [
       'of.%s.%s' % [e, k]
@@ -213,7 +213,7 @@ local task(s, template) = {
       for k in std.objectFields(of[e])
       if !std.objectHas(c.object('all', all), k)
     ];
-    if unknown != [] then c.fail(unknown[0], 'is not among all: ' + std.join(', ', std.objectFields(all)))
+    if unknown != [] then c.fail(unknown[0], 'has no default in all: ' + std.join(', ', std.objectFields(all)))
     else if !std.isString(name) || !std.objectHas(of, name) then
       c.fail('environment', 'there is no environment %s; there are: %s' % [std.toString(name), std.join(', ', std.objectFields(of))])
     else all + of[name],

@@ -21,7 +21,7 @@ func TestReconcile(t *testing.T) {
 	bind := Steps(node, class, claim("immediate"), wantPhase(pvc, "Bound"), wantPhase(pv, "Bound"))
 	Cases{
 		"waits for a consumer":      {node, claim("standard"), wantPhase(pvc, "Pending"), pod, wantPhase(pvc, "Bound")},
-		"waits for a node":          {class, claim("immediate"), wantPhase(pvc, "Pending"), node, wantPhase(pvc, "Bound")},
+		"waiting to be scheduled":   {class, claim("immediate"), wantPhase(pvc, "Pending"), node, wantPhase(pvc, "Bound")},
 		"waits for its class":       {node, claim("immediate"), Want("Event", "{.reason}", "ProvisioningFailed"), class, wantPhase(pvc, "Bound")},
 		"expansion":                 {bind, Patch(pvc, `spec: {resources: {requests: {storage: 2Gi}}}`), Want(pvc, "{.status.capacity.storage}", "2Gi")},
 		"bound volume is protected": {bind, Delete(pv), wantPhase(pv, "Bound"), Patch(pv, `metadata: {finalizers: null}`), wantPhase(pvc, "Lost")},

@@ -49,7 +49,7 @@ func Parse(name string, data []byte) (File, error) {
 		return f, p.problems.Err()
 	}
 	if version, ok := v.Field("version"); ok && version.Text != "0" && version.Text != "1" {
-		p.fail(version.Pos, ".version", "is a format that is not known")
+		p.fail(version.Pos, ".version", "is an unknown format version")
 	}
 	if legacy, ok := v.Field("legacyImports"); ok {
 		f.LegacyImports = p.boolean(legacy, ".legacyImports")

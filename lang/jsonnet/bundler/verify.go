@@ -151,7 +151,7 @@ func (v *verifier) verify() {
 		return
 	}
 	if !ok {
-		v.fail(diag.Position{File: FileName}, "VENDOR003", install+" and keep the file that it writes", "there is no %s, so it is not known what the packages in %s are to be", LockName, VendorDir)
+		v.fail(diag.Position{File: FileName}, "VENDOR003", install+" and commit the lock file", "%s is missing, so the packages in %s cannot be verified", LockName, VendorDir)
 		return
 	}
 	locked, dirs := map[string]bool{}, make([]string, len(lock.Dependencies))
@@ -227,8 +227,8 @@ func (v *verifier) vendored(d Dependency, dir string) bool {
 	v.list(path.Dir(dir))
 	switch {
 	case errors.Is(err, lang.ErrOutside): // as jb links to a local package
-		v.fail(d.Pos, "LANG002", "have a directory above both be the module root: name it with -J, or render it with --entry, or with an entry in its writ.yaml",
-			"package %s in %s is a link that leaves the module", d.Name, VendorDir)
+		v.fail(d.Pos, "LANG002", "make a common parent directory the module root: pass it with -J, or render it with --entry or an entry in its writ.yaml",
+			"package %s in %s is a symlink that points outside the module", d.Name, VendorDir)
 	case errors.Is(err, fs.ErrNotExist):
 		v.fail(d.Pos, "VENDOR001", install, "package %s is not in %s", d.Name, VendorDir)
 	case err != nil:
@@ -240,7 +240,7 @@ func (v *verifier) vendored(d Dependency, dir string) bool {
 	case d.Sum == "":
 		unknown := diag.Diagnostic{
 			Code: "VENDOR004", Pos: d.Pos,
-			Message: fmt.Sprintf("package %s has no sum in %s, so nobody can tell whether it is what it was", d.Name, LockName),
+			Message: fmt.Sprintf("package %s has no checksum in %s, so it cannot be verified", d.Name, LockName),
 			Hint:    install + ", which adds it",
 		}
 		if dir != path.Join(VendorDir, d.Name) { // the first versions of jb wrote none
@@ -270,13 +270,13 @@ func (v *verifier) same(d Dependency, dir string) bool {
 	if first := slices.Index(sums, d.Sum); first >= 0 {
 		v.warnings = append(v.warnings, diag.Diagnostic{
 			Code: "VENDOR008", Pos: d.Pos,
-			Message: fmt.Sprintf("the sum of package %s is of the first %d of its %d files, so it is not known whether the others are what they were", d.Name, first, all),
-			Hint:    "if any were added, run jb install; of a package with links, jb never has another sum",
+			Message: fmt.Sprintf("the checksum of package %s covers only the first %d of its %d files, so the others cannot be verified", d.Name, first, all),
+			Hint:    "if files were added, run jb install; for a package with symlinks, jb's checksum is always partial",
 		})
 		return true
 	}
-	v.fail(d.Pos, "VENDOR002", "restore it with jb install, or lock what is newer with jb update; keep changes of your own in a package of your own",
-		"package %s in %s has changed: its sum is %s, and the lock says %s", d.Name, VendorDir, sums[all], d.Sum)
+	v.fail(d.Pos, "VENDOR002", "restore it with jb install, or update the lock file with jb update; keep local changes in your own package",
+		"package %s in %s has changed: its checksum is %s, and the lock file has %s", d.Name, VendorDir, sums[all], d.Sum)
 	return false
 }
 
@@ -294,9 +294,9 @@ func (v *verifier) versions(wanted File, requests map[string][]Dependency) {
 		}
 		v.warnings = append(v.warnings, diag.Diagnostic{
 			Code: "VENDOR006", Pos: all[0].Pos,
-			Message: fmt.Sprintf("package %s is asked for in the versions %s and %s, of which only one can be in %s", name, all[0].Version, all[other].Version, VendorDir),
+			Message: fmt.Sprintf("package %s is required in versions %s and %s, but only one can be in %s", name, all[0].Version, all[other].Version, VendorDir),
 			Notes:   []diag.Note{{Pos: all[other].Pos, Text: "the other one"}},
-			Hint:    "say which one in " + FileName,
+			Hint:    "pin one version in " + FileName,
 		})
 	}
 }
@@ -318,9 +318,9 @@ func (v *verifier) names(wanted, lock File) {
 		}
 		v.warnings = append(v.warnings, diag.Diagnostic{
 			Code: "VENDOR007", Pos: d.Pos,
-			Message: fmt.Sprintf("packages %s and %s share the short name %s, which only one of them has", other.Name, d.Name, d.Short),
+			Message: fmt.Sprintf("packages %s and %s share the short name %s, which resolves to only one of them", other.Name, d.Name, d.Short),
 			Notes:   []diag.Note{{Pos: other.Pos, Text: "the other one"}},
-			Hint:    "import them by their whole names",
+			Hint:    "import them by their full names",
 		})
 	}
 }

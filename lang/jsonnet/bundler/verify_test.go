@@ -71,14 +71,14 @@ func TestVerify(t *testing.T) {
 		"no vendor": {func(m fstest.MapFS) {
 			maps.DeleteFunc(m, func(n string, _ *fstest.MapFile) bool { return strings.HasPrefix(n, "vendor/") })
 		}, ""},
-		"no sum":  {func(m fstest.MapFS) { m["jsonnetfile.lock.json"] = file(list(dependency("example.com/a/b", ""))) }, "VENDOR004 jsonnetfile.lock.json:2:1 has no sum"},
-		"no lock": {func(m fstest.MapFS) { delete(m, "jsonnetfile.lock.json") }, "VENDOR003 jsonnetfile.json there is no jsonnetfile.lock.json"},
+		"no sum":  {func(m fstest.MapFS) { m["jsonnetfile.lock.json"] = file(list(dependency("example.com/a/b", ""))) }, "VENDOR004 jsonnetfile.lock.json:2:1 has no checksum"},
+		"no lock": {func(m fstest.MapFS) { delete(m, "jsonnetfile.lock.json") }, "VENDOR003 jsonnetfile.json jsonnetfile.lock.json is missing"},
 		"not locked": {func(m fstest.MapFS) {
 			m["jsonnetfile.json"] = file(list(dependency("example.com/a/b", ""), dependency("example.com/c/d", "")))
 		}, "VENDOR003 jsonnetfile.json:3:1 package example.com/c/d is not in jsonnetfile.lock.json"},
 		"not JSON":     {func(m fstest.MapFS) { m["jsonnetfile.lock.json"] = file("{") }, "JSON001 jsonnetfile.lock.json:1:2"},
 		"wrong source": {func(m fstest.MapFS) { m["jsonnetfile.json"] = file(list(`{"source": {"svn": {}}}`)) }, "VENDOR005 jsonnetfile.json:2:1 is neither git nor local"},
-		"new format":   {func(m fstest.MapFS) { m["jsonnetfile.json"] = file(`{"version": 2}`) }, "VENDOR005 jsonnetfile.json:1:13 is a format that is not known"},
+		"new format":   {func(m fstest.MapFS) { m["jsonnetfile.json"] = file(`{"version": 2}`) }, "VENDOR005 jsonnetfile.json:1:13 is an unknown format version"},
 		"transitive": {func(m fstest.MapFS) {
 			// A package of which the sum is right asks for one that is not locked.
 			m["vendor/example.com/a/b/a.libsonnet"] = file("")
@@ -193,7 +193,7 @@ func TestWarnings(t *testing.T) {
 		t.Fatalf("want three changed packages, got %v", err)
 	}
 	for i, p := range problems {
-		_, rest, _ := strings.Cut(p.Message, "its sum is ")
+		_, rest, _ := strings.Cut(p.Message, "its checksum is ")
 		sum, _, _ := strings.Cut(rest, ",")
 		lock[i] = strings.Replace(lock[i], `"x"`, `"`+sum+`"`, 1)
 	}

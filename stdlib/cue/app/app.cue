@@ -10,26 +10,26 @@
 //		probes: http: path: "/healthz"
 //	}
 //
-// The same in Jsonnet is writ.libsonnet, and gives equal documents.
+// The Jsonnet equivalent is writ.libsonnet, which renders the same documents.
 package app
 
 import "list"
 
-// #App is a service: any number of equal pods, the address they are reached
-// at, and the services they use. What is not among the dependencies cannot be
-// reached.
+// #App is a stateless service: a Deployment, a Service for its ports, and its
+// dependencies. Connections to anything that is not a declared dependency are
+// denied.
 #App: {
 	#Worker
 	name: _
 
-	// ports are what the pods listen on. Others reach them at the service's
-	// name; public ones can be reached from the host as well.
+	// ports are the container ports, exposed through the Service. Public ones
+	// are also reachable from the host.
 	ports: [#PortName]: #Port
 	_ports: ports
 
-	// address is how others name each port in their dependencies. In
-	// dependencies: web: service: web.address.http CUE takes the second web for
-	// the first, so the dependency needs a name of its own:
+	// address has each port's address for use in other apps' dependencies. In
+	// dependencies: web: service: web.address.http the first web shadows the
+	// second, so give the dependency another name:
 	// dependencies: front: service: web.address.http
 	address: (_#Address & {"name": name, "ports": ports, namespace: _meta.namespace}).out
 
@@ -60,17 +60,17 @@ import "list"
 	}
 }
 
-// #Worker is any number of equal pods that nobody calls. What is not among the
-// dependencies cannot be reached.
+// #Worker is a Deployment without a Service. Connections to anything that is
+// not a declared dependency are denied.
 #Worker: {
 	#Workload
 	name: _
 
-	// replicas is how many pods there are.
-	replicas: *1 | (int & >=0 & <=2147483647) | error("replicas is a whole number, 0 or more")
+	// replicas is the number of pods.
+	replicas: *1 | (int & >=0 & <=2147483647) | error("replicas must be an integer, 0 or more")
 
-	// probes tell whether the pods are ready to serve and, in live, whether
-	// they must be restarted.
+	// probes is the readiness probe, with optional liveness (live) and startup
+	// (start) probes.
 	probes?: #Probes
 
 	// _ports are what the pods listen on, by name.

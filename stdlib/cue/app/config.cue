@@ -2,25 +2,25 @@ package app
 
 import "list"
 
-// #Config is a ConfigMap that several workloads share. One that is a single
-// workload's is its config.
+// #Config is a ConfigMap that several workloads share. For files that only one
+// workload uses, set that workload's config.
 //
 //	settings: app.#Config & {name: "settings", data: LEVEL: "info"}
 //	web: app.#App & {env: LEVEL: settings.ref.LEVEL}
 #Config: {
 	name!: #Name
-	// namespace is the document's; without one it is the project's or the
-	// environment's.
+	// namespace is the ConfigMap's namespace. It defaults to the environment's
+	// or the project's.
 	namespace?: #Name
-	// data are the values by key, which are text.
+	// data are the string values by key.
 	data: [#FileName]: string
-	// labels are the document's.
+	// labels are added to the ConfigMap.
 	labels: [string]: string
 
-	// ref is what env takes, for each key.
+	// ref has a reference to each key, for use in env.
 	ref: {for k, _ in data {(k): configMap: {"name": name, key: k}}}
 
-	// documents are what is deployed. They are open.
+	// documents are the rendered objects. They are open.
 	documents: {
 		...
 		configMap: {
@@ -37,15 +37,15 @@ import "list"
 	}
 }
 
-// #Secret says which keys a Secret has. It holds no values and makes no
-// document: those who deploy create the Secret, and sources only refer to it.
+// #Secret declares the keys of an existing Secret. It has no values and renders
+// no document: create the Secret separately.
 //
 //	db: app.#Secret & {name: "db", keys: ["username", "password"]}
 //	web: app.#App & {env: PASSWORD: db.ref.password}
 #Secret: {
 	name!: #ObjectName
-	// keys are those that may be referred to.
+	// keys are the keys that can be referenced.
 	keys: [...#FileName] & list.UniqueItems()
-	// ref is what env takes, for each key.
+	// ref has a reference to each key, for use in env.
 	ref: {for k in keys {(k): secret: {"name": name, key: k}}}
 }

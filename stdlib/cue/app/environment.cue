@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// #Environment picks the settings of one environment: those of all, of which
-// some differ by environment.
+// #Environment selects the settings of one environment: shared defaults plus
+// that environment's overrides.
 //
 //	_env: string @tag(env)
 //	_set: (app.#Environment & {
@@ -20,22 +20,22 @@ import (
 //
 //	web: app.#App & {replicas: _set.replicas}
 #Environment: {
-	// name is which environment it is; it must be among of.
+	// name selects the environment. It must be a key of the field of.
 	name!: string
-	// all are the settings with the values that hold unless an environment has
-	// others.
+	// all has the default value of every setting, which an environment may
+	// override.
 	all: {...}
-	// of are the environments and what is different in each. A field takes the
-	// place of the one in all as a whole, and there must be one.
+	// of has each environment's overrides. An override replaces the whole
+	// setting, which must exist in all.
 	of: [#Name]: {...}
 
 	let Known = list.SortStrings([for n, _ in of {n}])
 
-	// value is the outcome.
+	// value has the resulting settings.
 	value: {
 		if of[name] == _|_ {error("there is no environment \(name); there are: \(strings.Join(Known, ", "))")}
 		for e, settings in of for k, _ in settings if all[k] == _|_ {
-			error("of.\(e).\(k) is not among all: \(strings.Join(list.SortStrings([for k, _ in all {k}]), ", "))")
+			error("of.\(e).\(k) has no default in all: \(strings.Join(list.SortStrings([for k, _ in all {k}]), ", "))")
 		}
 		for k, v in all if of[name][k] == _|_ {(k): v}
 		for k, v in of[name] {(k): v}

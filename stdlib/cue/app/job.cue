@@ -1,6 +1,6 @@
 package app
 
-// #Job runs pods until they have succeeded.
+// #Job runs pods to completion.
 #Job: {
 	#Task
 	name:  _
@@ -18,27 +18,27 @@ package app
 	}
 }
 
-// #CronJob runs a job again and again.
+// #CronJob runs a Job on a schedule.
 #CronJob: {
 	#Task
 
-	// name is that of all documents; those of the jobs are 11 characters longer.
+	// name is the name of all documents. Job names are 11 characters longer.
 	name: =~"^.{1,52}$" | error("the name of a CronJob has at most 52 characters: its jobs have longer ones")
 
-	// schedule says when, as cron does: minute, hour, day of the month, month
-	// and day of the week, or one word such as "@daily".
+	// schedule is a cron expression (minute, hour, day of month, month, day of
+	// week) or a macro such as "@daily".
 	schedule!: =~"^[^ ]+( [^ ]+){4}$" | =~"^@[a-z]+$" |
 		error("a schedule has five fields, such as \"0 3 * * *\", or is one word such as \"@daily\"")
-	// timeZone is the schedule's, such as "Europe/Berlin".
+	// timeZone is the schedule's time zone, such as "Europe/Berlin".
 	timeZone?: =~"^[A-Za-z][-+_/A-Za-z0-9]*$" | error("a time zone is a name such as \"Europe/Berlin\"")
-	// concurrency says what happens when the last job still runs: the new one
-	// is left out, runs beside it, or takes its place.
-	concurrency: *"Forbid" | "Allow" | "Replace" | error("concurrency is \"Forbid\", \"Allow\" or \"Replace\"")
+	// concurrency is the concurrency policy: while the previous Job is running,
+	// the new one is skipped, runs concurrently, or replaces it.
+	concurrency: *"Forbid" | "Allow" | "Replace" | error("concurrency must be \"Forbid\", \"Allow\" or \"Replace\"")
 	// startingDeadline is how many seconds late a job may still start.
 	startingDeadline?: #Positive
-	// suspend says that no more jobs start.
-	suspend: *false | bool | error("suspend is true or false")
-	// keep says how many jobs stay when they have ended.
+	// suspend stops new Jobs from starting.
+	suspend: *false | bool | error("suspend must be true or false")
+	// keep sets the history limits for finished Jobs.
 	keep?: {
 		succeeded?: #Count
 		failed?:    #Count
@@ -76,17 +76,17 @@ package app
 #Task: {
 	#Workload
 
-	// retries is how often pods that fail are replaced.
-	retries: *3 | (int & >=0 & <=2147483647) | error("retries is a whole number, 0 or more")
-	// timeout is how many seconds it may run, all retries included.
+	// retries is the backoff limit: how often a failed pod is retried.
+	retries: *3 | (int & >=0 & <=2147483647) | error("retries must be an integer, 0 or more")
+	// timeout is the deadline in seconds, including all retries.
 	timeout?: #Positive
 	// completions is how many pods must succeed, parallelism how many run at
 	// once. Both are 1 by default.
 	completions?: #Positive
 	parallelism?: #Positive
-	// restart says what happens to a container that fails: "Never" replaces
-	// its pod, whose logs stay; "OnFailure" starts it again in its pod.
-	restart: *"Never" | "OnFailure" | error("restart is \"Never\" or \"OnFailure\"")
+	// restart is the restart policy: "Never" replaces a failed pod and keeps
+	// its logs; "OnFailure" restarts the container in the same pod.
+	restart: *"Never" | "OnFailure" | error("restart must be \"Never\" or \"OnFailure\"")
 
 	_template: _
 	_job: {

@@ -14,41 +14,41 @@ package app
 #FileName: =~"^[-._a-zA-Z0-9]{1,253}$" |
 	error("a key is letters, digits, '-', '_' and '.', at most 253")
 
-// #EnvName names a variable of the environment.
+// #EnvName is the name of an environment variable.
 #EnvName: =~"^[A-Za-z_][A-Za-z0-9_]*$" |
 	error("a variable is letters, digits and '_', and does not begin with a digit")
 
 // #Path is an absolute path.
-#Path: =~"^/" | error("a path begins with /")
+#Path: =~"^/" | error("a path must begin with /")
 
 // #PortName names a port: at most 15 characters, at least one a letter.
 #PortName: =~"^[a-z0-9]([-a-z0-9]{0,13}[a-z0-9])?$" & =~"[a-z]" |
 	error("the name of a port is lower-case letters, digits and '-', at most 15, at least one a letter")
 
 // #PortNumber is the number of a port.
-#PortNumber: int & >=1 & <=65535 | error("the number of a port is from 1 to 65535")
+#PortNumber: int & >=1 & <=65535 | error("a port number must be from 1 to 65535")
 
-// #Image refers to an image; the best is one with a digest.
+// #Image is an image reference, preferably with a digest.
 #Image: =~"^[^ ]+$" | error("an image is a reference, without spaces")
 
-// #Count is a number of things, or of seconds.
-#Count: int & >=0 & <=2147483647 | error("must be a whole number, 0 or more")
+// #Count is a non-negative integer.
+#Count: int & >=0 & <=2147483647 | error("must be an integer, 0 or more")
 
 // #Positive is a #Count that is not 0.
-#Positive: int & >=1 & <=2147483647 | error("must be a whole number, 1 or more")
+#Positive: int & >=1 & <=2147483647 | error("must be an integer, 1 or more")
 
 // #Quantity is an amount of a resource: a number, or one with a unit such as
 // "100m", "1.5" or "128Mi".
 #Quantity: =~"^[0-9]+([.][0-9]+)?([numkMGTPE]|[KMGTPE]i)?$" | (number & >=0) |
 	error("a quantity is a number, or one with a unit such as \"100m\" or \"128Mi\"")
 
-// #ResourceName names a resource of a node. One with a / is an extended one.
+// #ResourceName names a compute resource. One with a / is an extended resource.
 #ResourceName: "cpu" | "memory" | "ephemeral-storage" | =~"^hugepages-[0-9]+[KMG]i$" | =~"^[^/ ]+/[^/ ]+$"
 
-// #Resources are what the container is given.
+// #Resources are a container's resource requests and limits.
 #Resources: {
-	// requests are set aside for it.
+	// requests are reserved for the container.
 	requests?: [#ResourceName]: #Quantity
-	// limits are what it cannot have more than.
+	// limits are the most that it may use.
 	limits?: [#ResourceName]: #Quantity
 }

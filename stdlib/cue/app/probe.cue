@@ -5,34 +5,34 @@ import (
 	"strings"
 )
 
-// #Probe asks the pods how they are, in one of three ways.
+// #Probe is a health check with exactly one of http, tcp and exec.
 #Probe: {
-	// http asks by a GET request, which must be answered with 200 to 399.
+	// http sends a GET request and expects a status from 200 to 399.
 	http?: {
-		path: *"/" | =~"^/" | error("a path begins with /")
+		path: *"/" | =~"^/" | error("a path must begin with /")
 		port: #ProbePort
 	}
-	// tcp asks by connecting.
+	// tcp opens a connection.
 	tcp?: port: #ProbePort
-	// exec asks by a command, which must exit with 0.
+	// exec runs a command, which must exit with 0.
 	exec?: command!: [string, ...string]
-	// period, timeout and delay are how often it asks, for how long, and how
-	// long after the start, in seconds.
+	// period, timeout and delay are the interval, the timeout and the initial
+	// delay, in seconds.
 	period?:  #Positive
 	timeout?: #Positive
 	delay?:   #Count
-	// failures is how many in a row count.
+	// failures is the failure threshold.
 	failures?: #Positive
 }
 
-// #Probes are how the pods are asked. The probe itself tells whether they are
-// ready.
+// #Probes are a container's health checks. The top-level probe is the
+// readiness probe.
 #Probes: {
 	#Probe
 
-	// start holds the other two back until it has once been answered.
+	// start is the startup probe. The others wait until it has succeeded.
 	start?: #Probe
-	// live has pods restarted that do not answer.
+	// live is the liveness probe. The container restarts when it fails.
 	live?: #Probe
 }
 
@@ -44,7 +44,7 @@ _#Checks: {
 	out: {
 		let Ready = (_#Check & {probe: probes, "ports": Ports, at: "probes"})
 		if len(Ready.ways) > 0 {readinessProbe: Ready.out}
-		if len(Ready.ways) == 0 && len(Ready.out) > 0 {error("probes asks in one way: http, tcp or exec")}
+		if len(Ready.ways) == 0 && len(Ready.out) > 0 {error("probes needs exactly one of http, tcp and exec")}
 		if probes.start != _|_ {startupProbe: (_#Check & {probe: probes.start, "ports": Ports, at: "probes.start", atLeast: 1}).out}
 		if probes.live != _|_ {livenessProbe: (_#Check & {probe: probes.live, "ports": Ports, at: "probes.live", atLeast: 1}).out}
 	}
@@ -63,7 +63,7 @@ _#Check: {
 		if probe.exec != _|_ {"exec"},
 	]
 	out: {
-		if len(ways) > 1 || len(ways) < atLeast {error("\(at) asks in one way: http, tcp or exec")}
+		if len(ways) > 1 || len(ways) < atLeast {error("\(at) needs exactly one of http, tcp and exec")}
 		if probe.http != _|_ {httpGet: {path: probe.http.path, port: (_#Known & {port: probe.http.port, "ports": Ports, "at": "\(at).http.port"}).out}}
 		if probe.tcp != _|_ {tcpSocket: port: (_#Known & {port: probe.tcp.port, "ports": Ports, "at": "\(at).tcp.port"}).out}
 		if probe.exec != _|_ {exec: command: probe.exec.command}
@@ -74,7 +74,7 @@ _#Check: {
 	}
 }
 
-// #ProbePort is the name or number of the port that is asked.
+// #ProbePort is the name or number of the probed port.
 #ProbePort: *"http" | (=~"^[a-z0-9]([-a-z0-9]{0,13}[a-z0-9])?$" & =~"[a-z]") | (int & >=1 & <=65535) |
 	error("the port of a probe is a name of ports, or a number from 1 to 65535")
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// #Service gives a workload that the library does not make an address and
-// dependencies.
+// #Service adds a Service and dependencies to a workload that is defined
+// without this library.
 //
 //	store: app.#Service & {
 //		name:     "store"
@@ -17,28 +17,28 @@ import (
 //		dependencies: audit: service: "audit:8080"
 //	}
 #Service: {
-	// name is that of the Service, and begins those of the Dependencies.
+	// name is the name of the Service and the prefix of the Dependencies' names.
 	name!: #Name
-	// namespace is that of all documents; without one it is the project's or
-	// the environment's.
+	// namespace is the namespace of all documents. It defaults to the
+	// environment's or the project's.
 	namespace?: #Name
-	// workload is whose pods serve, and use the dependencies.
+	// workload names the workload that uses the dependencies.
 	workload: {
-		kind:   *"Deployment" | "StatefulSet" | "DaemonSet" | "ReplicaSet" | "ReplicationController" | "Job" | "CronJob" | "Pod" | error("kind is Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController, Job, CronJob or Pod")
+		kind:   *"Deployment" | "StatefulSet" | "DaemonSet" | "ReplicaSet" | "ReplicationController" | "Job" | "CronJob" | "Pod" | error("kind must be Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController, Job, CronJob or Pod")
 		"name": *name | =~"^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$" | error("the name of an object is lower-case letters, digits, '-' and '.'")
 	}
-	// selector is the labels of the pods that serve.
+	// selector is the Service's label selector.
 	selector: [string]: string
-	// ports are what the pods listen on. There is a Service when there are any.
+	// ports are the Service's ports. Without any, no Service is rendered.
 	ports: [#PortName]: #Port
-	// headless has no address of its own: its name is those of the pods.
-	headless: *false | bool | error("headless is true or false")
-	// dependencies are the services that the workload may reach, by any name.
+	// headless omits the cluster IP, so that the name resolves to the pods.
+	headless: *false | bool | error("headless must be true or false")
+	// dependencies are the services that the workload may reach. Keys are free.
 	dependencies: [#Name]: #Dependency
-	// labels are those of every document.
+	// labels are added to every document.
 	labels: [string]: string
 
-	// address is how others name each port in their dependencies:
+	// address has each port's address for use in other apps' dependencies:
 	// service: store.address.redis
 	address: (_#Address & {"name": name, "ports": ports, namespace: _meta.namespace}).out
 
@@ -48,8 +48,8 @@ import (
 		if len(labels) > 0 {"labels": labels}
 	}
 
-	// documents are what is deployed. They are open: what the fields above
-	// cannot say can be added here.
+	// documents are the rendered objects. They are open: set here any field
+	// that the options above do not cover.
 	documents: {
 		...
 		if len(ports) > 0 {
@@ -80,13 +80,13 @@ import (
 
 // #Port is a port that the pods listen on.
 #Port: {
-	// port is the service's, target the pods'.
+	// port is the Service port, and target the container port.
 	port!:    #PortNumber
-	target:   *port | (int & >=1 & <=65535) | error("target is a number from 1 to 65535")
-	protocol: *"TCP" | "UDP" | error("protocol is \"TCP\" or \"UDP\"")
+	target:   *port | (int & >=1 & <=65535) | error("target must be a number from 1 to 65535")
+	protocol: *"TCP" | "UDP" | error("protocol must be \"TCP\" or \"UDP\"")
 	// public makes the port reachable from the host, at nodePort when given.
-	public:    *false | bool | error("public is true or false")
-	nodePort?: int & >=30000 & <=32767 | error("nodePort is a number from 30000 to 32767")
+	public:    *false | bool | error("public must be true or false")
+	nodePort?: int & >=30000 & <=32767 | error("nodePort must be a number from 30000 to 32767")
 }
 
 // #ServicePort is a port of a service: "name:port" or "namespace/name:port", the
@@ -97,12 +97,12 @@ import (
 #ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?:[0-9]{1,5}(/UDP)?$" |
 	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\"")
 
-// #Dependency is a service in use.
+// #Dependency declares the use of a service.
 #Dependency: {
 	service!: #ServicePort
-	// start says what the pods wait for: "none" for nothing, the default,
-	// "ready" until the service has something to serve.
-	start?: "none" | "ready" | error("start is \"none\" or \"ready\"")
+	// start is "ready" to delay the pods until the service has a ready
+	// endpoint, or "none" (the default).
+	start?: "none" | "ready" | error("start must be \"none\" or \"ready\"")
 }
 
 // _#Edges makes the Dependency documents of a consumer.

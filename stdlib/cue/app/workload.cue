@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// #Workload is what all workloads have in common: an image, what its container
-// is given, and the services that it uses. Use #App, #Worker, #Job or #CronJob.
+// #Workload has the fields that all workloads share: image, configuration and
+// dependencies. Use #App, #Worker, #Job or #CronJob.
 #Workload: {
-	// name is that of all documents.
+	// name is the name of all documents.
 	name!: #Name
-	// namespace is that of all documents; without one it is the project's or
-	// the environment's.
+	// namespace is the namespace of all documents. It defaults to the
+	// environment's or the project's.
 	namespace?: #Name
-	// image is what the container runs.
+	// image is the container image.
 	image!: #Image
 
 	// command replaces the image's entrypoint.
@@ -23,28 +23,28 @@ import (
 	// args replace the image's arguments.
 	args?: [...string]
 
-	// env is the environment: text, or where a value is to be found.
+	// env has the environment variables: strings or references.
 	env: [#EnvName]: string | #EnvSource | error("a value of env is a string, or one of {secret: {name, key}}, {configMap: {name, key}} and {field: path}; put numbers in quotes")
-	// envFrom are Secrets and ConfigMaps of which every key is a variable.
+	// envFrom imports every key of a Secret or ConfigMap as a variable.
 	envFrom: [...#EnvFrom]
 
 	// config are files by name, mounted read-only in configDir. The pods are
 	// replaced when the content changes.
 	config: [#FileName]: string
-	configDir: *"/etc/\(name)" | =~"^/" | error("a path begins with /")
-	// mounts are directories by name: of Secrets, ConfigMaps, claims, or empty ones.
+	configDir: *"/etc/\(name)" | =~"^/" | error("a path must begin with /")
+	// mounts are volumes by name: Secrets, ConfigMaps, claims or emptyDirs.
 	// The name "config" is taken by the config files.
 	mounts: [#Name & !="config"]: #Mount
 
-	// dependencies are the services that the pods may reach, by any name. What
-	// is not among them cannot be reached.
+	// dependencies are the services that the pods may reach. Keys are free.
+	// All other connections are denied.
 	dependencies: [#Name]: #Dependency
 
-	// resources are what the container is given.
+	// resources are the container's requests and limits.
 	resources?: #Resources
-	// gracePeriod is how many seconds the pods have to end.
+	// gracePeriod is the termination grace period in seconds.
 	gracePeriod?: #Count
-	// labels are added to those of every document.
+	// labels are added to every document.
 	labels: [string]: string
 
 	// _kind is that of the workload's own document.
@@ -108,8 +108,8 @@ import (
 		spec: _pod
 	}
 
-	// documents are what is deployed. They are open: what the fields above
-	// cannot say can be added here.
+	// documents are the rendered objects. They are open: set here any field
+	// that the options above do not cover.
 	documents: {
 		...
 		serviceAccount: {
@@ -133,26 +133,26 @@ import (
 // emptyDir.
 #Mount: {
 	path!: #Path
-	// secret and configMap name what the files are from. They are read-only.
+	// secret and configMap name the source of a read-only volume.
 	secret?:    #ObjectName
 	configMap?: #ObjectName
 	// claim names a PersistentVolumeClaim, whose data outlives the pod.
 	claim?: #ObjectName
-	// emptyDir is empty when the pod starts and goes with it.
+	// emptyDir is scratch space that is deleted with the pod.
 	emptyDir?: {
 		sizeLimit?: #Quantity
-		medium?:    "Memory" | error("medium is \"Memory\"")
+		medium?:    "Memory" | error("medium must be \"Memory\"")
 	}
 }
 
-// #EnvSource says where a value of the environment comes from.
+// #EnvSource is the source of an environment variable's value.
 #EnvSource: {secret!: #KeyRef} | {configMap!: #KeyRef} | {field!: string}
 
 // #KeyRef is a key in a Secret or ConfigMap.
 #KeyRef: {
 	name!: #ObjectName
 	key!:  #FileName
-	// optional says that the pods start without it.
+	// optional lets the pods start if the key is missing.
 	optional?: bool
 }
 
@@ -160,9 +160,9 @@ import (
 #EnvFrom: {
 	secret?:    #ObjectName
 	configMap?: #ObjectName
-	// prefix is put before the keys.
+	// prefix is prepended to each key.
 	prefix?: #EnvName
-	// optional says that the pods start without it.
+	// optional lets the pods start if the source is missing.
 	optional?: bool
 }
 
@@ -188,7 +188,7 @@ _#EnvFromSource: {
 		}
 	}
 	out: {
-		if (source.secret != _|_) == (source.configMap != _|_) {error("\(at) has one of secret and configMap")}
+		if (source.secret != _|_) == (source.configMap != _|_) {error("\(at) needs exactly one of secret and configMap")}
 		if source.secret != _|_ {secretRef: (Ref & {ref: source.secret}).out}
 		if source.configMap != _|_ {configMapRef: (Ref & {ref: source.configMap}).out}
 		if source.prefix != _|_ {prefix: source.prefix}
@@ -201,7 +201,7 @@ _#Volume: {
 	at:    string
 	let Sources = [for s in ["secret", "configMap", "claim", "emptyDir"] if mount[s] != _|_ {s}]
 	out: {
-		if len(Sources) != 1 {error("\(at) has one of secret, configMap, claim and emptyDir")}
+		if len(Sources) != 1 {error("\(at) needs exactly one of secret, configMap, claim and emptyDir")}
 		if mount.secret != _|_ {secret: secretName: mount.secret}
 		if mount.configMap != _|_ {configMap: name: mount.configMap}
 		if mount.claim != _|_ {persistentVolumeClaim: claimName: mount.claim}

@@ -104,7 +104,7 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
   boolean(at, v):: if std.isBoolean(v) then v else fail(at, 'must be true or false, not ' + show(v)),
   whole(from, to=most):: function(at, v)
     if isWhole(v, from, to) then v
-    else fail(at, 'must be a whole number%s, not %s' % [if to == most then ', %d or more' % from else ' from %d to %d' % [from, to], show(v)]),
+    else fail(at, 'must be an integer%s, not %s' % [if to == most then ', %d or more' % from else ' from %d to %d' % [from, to], show(v)]),
   count:: $.whole(0),
   positive:: $.whole(1),
 
@@ -114,7 +114,7 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
   objectName:: text(isName(253, '.'), "the name of an object is lower-case letters, digits, '-' and '.', and begins and ends with a letter or digit"),
   fileName:: text(function(s) s != '' && std.length(s) <= 253 && only(s, lower + upper + digits + '-._'), "a key is letters, digits, '-', '_' and '.', at most 253"),
   envName:: text(isEnvName, "a variable is letters, digits and '_', and does not begin with a digit"),
-  path:: text(isPath, 'a path begins with /'),
+  path:: text(isPath, 'a path must begin with /'),
   portName:: text(isPortName, "the name of a port is lower-case letters, digits and '-', at most 15, at least one a letter"),
   image:: text(function(s) s != '' && !std.member(s, ' '), 'an image is a reference, without spaces'),
   servicePort:: text(function(s) isServicePort(s) || isExternal(s), 'a service is written "name:port", "namespace/name:port", or outside the cluster "host.example.com:443" or "192.0.2.0/24:123/UDP"'),

@@ -24,7 +24,7 @@ local fields(known) = {
   failures: c.positive,
 };
 
-local one(known) = c.oneWay(c.record(fields(known)), ways, message='asks by one of');
+local one(known) = c.oneWay(c.record(fields(known)), ways, message='needs exactly one of');
 
 local names = {
   http: 'httpGet',
@@ -44,8 +44,8 @@ local written(p) = { [names[f]]: p[f] for f in std.objectFields(p) if std.object
   check(known):: function(at, v)
     local own = std.setDiff(std.objectFields(c.object(at, v)), ['live', 'start']);
     local asks = std.setInter(own, std.set(ways));
-    if own != [] && asks == [] && std.setDiff(own, std.objectFields(names)) == [] then c.fail(at, 'asks by one of http, tcp and exec')
-    else c.oneWay(c.record(fields(known) { start: one(known), live: one(known) }), ways, 0, 'asks by one of')(at, v),
+    if own != [] && asks == [] && std.setDiff(own, std.objectFields(names)) == [] then c.fail(at, 'needs exactly one of http, tcp and exec')
+    else c.oneWay(c.record(fields(known) { start: one(known), live: one(known) }), ways, 0, 'needs exactly one of')(at, v),
 
   // container is what a container says of its probes.
   container(probes):: {

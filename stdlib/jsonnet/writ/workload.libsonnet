@@ -74,7 +74,7 @@ local written = {
     labels(at, v):
       local labels = c.map(function(_, l) l, c.string)(at, v);
       if service.get(labels, label, name) == name then labels
-      else c.fail(at + '.' + label, 'is always the name'),
+      else c.fail(at + '.' + label, 'must equal the name'),
   },
 
   // of makes the parts that all workloads are made of. s is a spec that was

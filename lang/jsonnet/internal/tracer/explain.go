@@ -25,7 +25,7 @@ func (p Program) Explain(v lang.Value, paths []string) []lang.Explanation {
 			x, failed = t.explain(root, v, path)
 		}
 		if failed != nil {
-			x = lang.Located(v, path, "the value could not be followed: "+failed.Error())
+			x = lang.Located(v, path, "cannot trace the value: "+failed.Error())
 		}
 		all = append(all, x)
 	}
@@ -67,7 +67,7 @@ func (t *tracer) explain(root traced, value lang.Value, path string) (lang.Expla
 		}
 		got, err := t.data(v.value, 0)
 		if err == nil && string(got.AppendJSON(nil)) != string(want.AppendJSON(nil)) {
-			err = errors.New("it is another value when it is traced")
+			err = errors.New("the tracer computed a different value")
 		}
 		return v, err
 	})
@@ -79,7 +79,7 @@ func (t *tracer) explain(root traced, value lang.Value, path string) (lang.Expla
 		w.origin(v.from, 0, lang.Gives)
 		for _, l := range replaced {
 			before := len(w.steps)
-			w.overridden(l.field, l.rest, 0, "all of "+l.field.name+" is replaced; with +: the two would be joined")
+			w.overridden(l.field, l.rest, 0, "all of "+l.field.name+" is replaced; +: would merge the two")
 			if len(w.steps) > before {
 				w.add(lang.Step{Depth: 1, Kind: lang.StepField, Effect: lang.Decides, Pos: l.by, Name: l.field.name})
 			}
@@ -87,7 +87,7 @@ func (t *tracer) explain(root traced, value lang.Value, path string) (lang.Expla
 		return traced{}, nil
 	})
 	if err == nil && len(w.steps) == 0 {
-		err = errors.New("no part of the program says it")
+		err = errors.New("no source expression was found")
 	}
 	return lang.Explanation{Path: path, Steps: w.steps, Gap: w.gap}, err
 }
@@ -115,7 +115,7 @@ func (t *tracer) walk(v traced, elements []lang.Element, replaced *[]lost) (trac
 			}
 			c = x.items[e.Index]
 		default:
-			return v, errors.New("nothing is inside of a plain value")
+			return v, errors.New("a scalar has no fields or elements")
 		}
 		var err error
 		if v, err = t.force(c); err != nil {

@@ -29,7 +29,7 @@ type explainer struct {
 
 func (w *explainer) add(s lang.Step) {
 	if len(w.steps) >= lang.MaxExplainSteps {
-		w.gap = "there are more steps than are shown"
+		w.gap = "further steps are omitted"
 		return
 	}
 	w.steps = append(w.steps, s)
@@ -41,7 +41,7 @@ func (w *explainer) origin(o *origin, depth int, effect lang.Effect) {
 	case o == nil:
 		return
 	case depth > maxExplainDepth:
-		w.gap = "the value comes from further away than is followed"
+		w.gap = "the trace depth limit was reached"
 		return
 	case o.choice != nil:
 		w.choice(o, depth, effect)
@@ -142,7 +142,7 @@ func (w *explainer) choice(o *origin, depth int, effect lang.Effect) {
 	}
 	s.ShowText("if " + sourceText(&loc))
 	if !o.choice.holds {
-		s.Note = "it does not hold"
+		s.Note = "the condition is false"
 	}
 	w.add(s)
 	// What a condition of the library looks at is the library's affair.

@@ -114,7 +114,7 @@ func nativeJoin(t *tracer, a []*cell, _ *callSite) (traced, error) {
 		}
 		return plain(strings.Join(parts, between)), nil
 	}
-	return traced{}, failAt(nil, "std.join: what is between is neither a string nor a list")
+	return traced{}, failAt(nil, "std.join: the separator is neither a string nor a list")
 }
 
 func nativeReverse(t *tracer, a []*cell, _ *callSite) (traced, error) {

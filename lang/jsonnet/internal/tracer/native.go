@@ -113,7 +113,7 @@ func nativeLength(t *tracer, a []*cell, _ *callSite) (traced, error) {
 	case *function:
 		n = x.required()
 	default:
-		return traced{}, failAt(nil, "std.length of such a value")
+		return traced{}, failAt(nil, "std.length: unsupported type")
 	}
 	return plain(float64(n)), nil
 }
@@ -350,7 +350,7 @@ func nativeFlatMap(t *tracer, a []*cell, at *callSite) (traced, error) {
 		}
 		part, ok := v.value.(*list)
 		if !ok {
-			return traced{}, failAt(nil, "std.flatMap: the function gives no list")
+			return traced{}, failAt(nil, "std.flatMap: the function did not return a list")
 		}
 		out.items = append(out.items, part.items...)
 	}
@@ -376,7 +376,7 @@ func (t *tracer) flatMapText(f *function, text string, at *callSite) (traced, er
 		}
 		s, ok := v.value.(string)
 		if !ok {
-			return traced{}, failAt(nil, "std.flatMap: the function gives no string")
+			return traced{}, failAt(nil, "std.flatMap: the function did not return a string")
 		}
 		b.WriteString(s)
 	}

@@ -157,7 +157,7 @@ func (t *tracer) unary(n *ast.Unary, f *frame) (traced, error) {
 			return computed(n, float64(^int64(x)), v.from), nil
 		}
 	}
-	return traced{}, failAt(n, "an operator on a value of another type")
+	return traced{}, failAt(n, "unsupported operand type")
 }
 
 // equal compares two values and all inside of them.

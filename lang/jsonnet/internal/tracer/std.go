@@ -253,7 +253,7 @@ func numberText(x float64) (string, error) {
 // data is a value as data, as it would be printed.
 func (t *tracer) data(v any, depth int) (lang.Value, error) {
 	if depth > lang.MaxDepth {
-		return lang.Value{}, failAt(nil, "lists and objects nest too deep")
+		return lang.Value{}, failAt(nil, "lists and objects are nested too deeply")
 	}
 	switch x := v.(type) {
 	case nil:
@@ -294,7 +294,7 @@ func (t *tracer) data(v any, depth int) (lang.Value, error) {
 		}
 		return out, nil
 	}
-	return lang.Value{}, failAt(nil, "a function is no data")
+	return lang.Value{}, failAt(nil, "a function cannot be converted to JSON")
 }
 
 // undata is data as a value.
