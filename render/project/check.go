@@ -179,7 +179,7 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 				crds = append(crds, d)
 			}
 		}
-		if len(crds) == before {
+		if len(crds) == before && l.Render == nil {
 			return diag.List{{Message: "no CustomResourceDefinition in " + path}}
 		}
 	}

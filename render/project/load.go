@@ -185,7 +185,7 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 	for _, b := range bundles {
 		l.redactor.Add(b)
 	}
-	if err == nil && l.Prove {
+	if err == nil && l.Prove && !slices.Contains(bundles, nil) {
 		err = l.proveReproducible(ctx, targets, bundles)
 	}
 	return bundles, r.Judgements(), l.Locate(err)

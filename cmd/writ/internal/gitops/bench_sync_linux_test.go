@@ -94,10 +94,11 @@ func benchSync(b *testing.B, data string, render func(context.Context, gitsync.R
 		b.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := runPart(ctx, s.Run)
+	done := make(chan struct{})
+	go func() { _ = s.Run(ctx); close(done) }()
 	b.Cleanup(func() {
 		cancel()
-		<-done.done
+		<-done
 	})
 	<-s.Ready()
 	c, err := client.FromKubeconfig(s.AdminKubeconfig())
