@@ -28,16 +28,16 @@ var objectID = regexp.MustCompile(`^(?:[0-9a-f]{40}|[0-9a-f]{64})$`)
 // take for an option.
 func CheckURL(text string) (scheme string, err error) {
 	if text == "" {
-		return "", fail(InvalidRemote, "no repository is named")
+		return "", fail(InvalidRemote, "the repository URL is required")
 	}
 	if len(text) > maxURL || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || unicode.IsControl(r) || r == unicode.ReplacementChar }) {
-		return "", fail(InvalidRemote, "the repository's URL is too long, or has spaces or control characters in it")
+		return "", fail(InvalidRemote, "the repository URL is too long, or contains spaces or control characters")
 	}
 	if !strings.Contains(text, "://") {
 		if m := scp.FindStringSubmatch(text); m != nil && !strings.HasPrefix(m[3], "-") {
 			return "ssh", nil
 		}
-		return "", fail(InvalidRemote, "%q is not a repository's URL; write https://HOST/PATH or ssh://USER@HOST/PATH", text)
+		return "", fail(InvalidRemote, "%q is not a repository URL; write https://HOST/PATH or ssh://USER@HOST/PATH", text)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Opaque != "" {
@@ -45,7 +45,7 @@ func CheckURL(text string) (scheme string, err error) {
 		return "", fail(InvalidRemote, "the repository's URL cannot be parsed")
 	}
 	if _, has := u.User.Password(); has || u.User != nil && u.Scheme != "ssh" {
-		return "", fail(InvalidRemote, "the repository's URL has credentials in it; put them into a Secret")
+		return "", fail(InvalidRemote, "the repository URL contains credentials; put them in a Secret")
 	}
 	if u.RawQuery != "" || u.Fragment != "" {
 		return "", fail(InvalidRemote, "the repository's URL has a query or a fragment")
@@ -60,10 +60,10 @@ func CheckURL(text string) (scheme string, err error) {
 		}
 	case "file":
 		if u.Host != "" || !path.IsAbs(u.Path) {
-			return "", fail(InvalidRemote, "a file URL is file:///ABSOLUTE/PATH")
+			return "", fail(InvalidRemote, "a file URL must have the form file:///ABSOLUTE/PATH")
 		}
 	default:
-		return "", fail(InvalidRemote, "repositories are read over https, ssh or file, not %s", u.Scheme)
+		return "", fail(InvalidRemote, "the URL scheme must be https, ssh or file, not %s", u.Scheme)
 	}
 	return u.Scheme, nil
 }
@@ -79,7 +79,7 @@ func CheckRef(ref string) error {
 		bad = bad || strings.HasPrefix(part, ".") || strings.HasSuffix(part, ".lock")
 	}
 	if bad {
-		return fail(InvalidRemote, "%q is no name of a branch, a tag or a commit", ref)
+		return fail(InvalidRemote, "%q is not a valid branch, tag or commit name", ref)
 	}
 	return nil
 }

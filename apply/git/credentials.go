@@ -18,7 +18,7 @@ func (w *workshop) https(settings []setting, c Credentials) ([]setting, error) {
 		return settings, nil
 	}
 	if strings.ContainsAny(c.Username+c.Password, "\n\r\x00") {
-		return nil, fail(InvalidRemote, "the username or the password has a line break in it")
+		return nil, fail(InvalidRemote, "the username or password contains a line break")
 	}
 	name := c.Username
 	if name == "" {
@@ -40,7 +40,7 @@ func (w *workshop) https(settings []setting, c Credentials) ([]setting, error) {
 // ssh adds how to be who to an ssh server, and by which key that is known.
 func (w *workshop) ssh(c Credentials) error {
 	if len(c.KnownHosts) == 0 {
-		return fail(InvalidRemote, "a repository over ssh needs known_hosts, to know the server by")
+		return fail(InvalidRemote, "an ssh repository needs known_hosts to verify the server")
 	}
 	if err := w.write("known_hosts", c.KnownHosts); err != nil {
 		return err

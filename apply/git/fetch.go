@@ -61,7 +61,7 @@ func (m *Mirror) Fetch(ctx context.Context, r Remote) (Commit, error) {
 	}
 	id, err := w.commit(ctx)
 	if err != nil {
-		return Commit{}, fail(Refused, "%s of %s is no commit", orHead(r.Ref), r.URL)
+		return Commit{}, fail(Refused, "%s of %s is not a commit", orHead(r.Ref), r.URL)
 	}
 	w.tidy(ctx)
 	return Commit{ID: id, Ref: target.Ref}, nil
@@ -167,7 +167,7 @@ func (w *workshop) fetch(ctx context.Context, url string, t target) error {
 	defer cancel(nil)
 	before, done := size(w.m.objects()), make(chan struct{})
 	watched := make(chan struct{})
-	over := fail(TooLarge, "%s: more than the %d bytes that a fetch may bring", url, w.m.o.MaxFetch)
+	over := fail(TooLarge, "%s: the fetch exceeds the limit of %d bytes", url, w.m.o.MaxFetch)
 	go func() {
 		defer close(watched)
 		for tick := time.NewTicker(50 * time.Millisecond); ; {
@@ -196,7 +196,7 @@ func (w *workshop) fetch(ctx context.Context, url string, t target) error {
 		_ = os.RemoveAll(w.m.objects()) // else it would stay as large
 	}
 	if err != nil && t.Ref == "" && ReasonOf(err) == Failed {
-		return fail(RefNotFound, "%s does not give commit %s; it may be gone from there: %w", url, t.ID, err)
+		return fail(RefNotFound, "%s does not serve commit %s; it may have been removed: %w", url, t.ID, err)
 	}
 	return unreachable(url, err)
 }

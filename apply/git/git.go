@@ -148,7 +148,7 @@ func Open(ctx context.Context, o Options) (*Mirror, error) {
 	o.MaxTree = orDefault(o.MaxTree, DefaultMaxTree)
 	o.MaxFiles = orDefault(o.MaxFiles, DefaultMaxFiles)
 	if o.Name != "" && (!filepath.IsLocal(o.Name) || filepath.Base(o.Name) != o.Name) {
-		return nil, fail(Failed, "open mirror: %q is no name of a directory", o.Name)
+		return nil, fail(Failed, "open mirror: invalid directory name %q", o.Name)
 	}
 	program, err := lookGit()
 	if err != nil {

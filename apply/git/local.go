@@ -32,7 +32,7 @@ type Revision struct {
 // repositories that are not trusted.
 func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revision, error) {
 	if strings.HasPrefix(revision, "-") {
-		return Revision{}, fmt.Errorf("%s is no git revision", revision)
+		return Revision{}, fmt.Errorf("unknown Git revision %s", revision)
 	}
 	out, err := runLocal(ctx, dir, nil, "rev-parse", "--show-toplevel", "--show-prefix", "--absolute-git-dir")
 	if err != nil {
@@ -45,7 +45,7 @@ func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revisio
 	top, prefix, gitDir := paths[0], paths[1], paths[2]
 	commit, err := runLocal(ctx, dir, nil, "rev-parse", "--verify", "--end-of-options", revision+"^{commit}")
 	if err != nil {
-		return Revision{}, errors.New("no commit here has that name; 'git fetch' brings it, with --unshallow where only the newest commits were cloned")
+		return Revision{}, errors.New("run 'git fetch', with --unshallow in a shallow clone")
 	}
 	root := filepath.Join(cache, hashSettings(ctx, top)+"-"+commit)
 	if _, err := os.Stat(root); err != nil {

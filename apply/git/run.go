@@ -116,7 +116,7 @@ func (w *workshop) run(ctx context.Context, args ...string) ([]byte, error) {
 	out := &limited{left: maxAnswer}
 	err := w.stream(ctx, nil, out, args...)
 	if out.left < 0 { // then git failed because nobody listened
-		return nil, fail(TooLarge, "git %s: the answer has more than %d bytes", args[0], maxAnswer)
+		return nil, fail(TooLarge, "git %s: output exceeds %d bytes", args[0], maxAnswer)
 	}
 	return out.Bytes(), err
 }
@@ -135,7 +135,7 @@ func (w *workshop) stream(ctx context.Context, in io.Reader, out io.Writer, args
 	case err == nil:
 		return nil
 	case context.Cause(ctx) == context.DeadlineExceeded:
-		return fail(Unreachable, "git %s: not done within %s", args[0], w.m.o.Timeout)
+		return fail(Unreachable, "git %s: timed out after %s", args[0], w.m.o.Timeout)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	}

@@ -266,7 +266,7 @@ func writeBlob(root *os.Root, name string, e entry, r io.Reader) error {
 			return fail(Failed, "read %s from git: %w", name, err)
 		}
 		if path.IsAbs(string(to)) || filepath.IsAbs(string(to)) || e.size > 4095 || !filepath.IsLocal(path.Join(path.Dir(name), string(to))) {
-			return fail(Refused, "%s is a link that leads out of the repository", name)
+			return fail(Refused, "%s is a symlink that points outside the repository", name)
 		}
 		if err := root.Symlink(string(to), name); err != nil {
 			return fail(Refused, "write the tree: %w", err)
@@ -292,7 +292,7 @@ func checkLinks(root *os.Root, files map[string]entry) error {
 			continue
 		}
 		if _, err := root.Stat(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fail(Refused, "%s is a link that cannot be followed inside of the repository: %w", name, err)
+			return fail(Refused, "%s is a symlink that cannot be resolved inside the repository: %w", name, err)
 		}
 	}
 	return nil

@@ -36,5 +36,5 @@ func (l *Loop) claim(ctx context.Context, c api.Client, s *api.Source, release s
 }
 
 func taken(release string, by object.Key) error {
-	return fmt.Errorf("release %s is kept by Source %s/%s; two would undo each other's work", release, by.Namespace, by.Name)
+	return fmt.Errorf("release %s is already managed by Source %s/%s", release, by.Namespace, by.Name)
 }

@@ -30,7 +30,7 @@ func (l *Loop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		http.Error(w, "the body is too large, or was cut off", http.StatusBadRequest)
+		http.Error(w, "the request body is too large or truncated", http.StatusBadRequest)
 		return
 	}
 	l.mu.Lock()

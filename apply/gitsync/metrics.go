@@ -15,11 +15,11 @@ type counts struct {
 
 func newCounts() *counts {
 	m := &counts{}
-	m.syncs = m.set.Counter("writ_source_syncs_total", "Syncs of a Source, by what came of them: applied, unchanged, drifted, waiting, suspended, or the reason of a failure.", "namespace", "name", "result")
+	m.syncs = m.set.Counter("writ_source_syncs_total", "Syncs of a Source by result: applied, unchanged, drifted, waiting, suspended, or the reason of a failure.", "namespace", "name", "result")
 	m.duration = m.set.Summary("writ_source_sync_duration_seconds", "How long syncs took, from fetch to status.", "namespace", "name")
-	m.ready = m.set.Gauge("writ_source_ready", "1 when what the repository has is applied and ready, else 0.", "namespace", "name")
+	m.ready = m.set.Gauge("writ_source_ready", "1 if the latest commit is applied and ready, else 0.", "namespace", "name")
 	m.waiting = m.set.Gauge("writ_source_waiting_for_approval", "1 when a plan waits for approval, else 0.", "namespace", "name")
-	m.applied = m.set.Gauge("writ_source_applied_timestamp_seconds", "When something was applied last, in seconds since 1970.", "namespace", "name")
+	m.applied = m.set.Gauge("writ_source_applied_timestamp_seconds", "Unix time of the last apply, in seconds.", "namespace", "name")
 	return m
 }
 

@@ -185,7 +185,7 @@ func (r *repository) ready(signers git.Signers, since time.Time) (*checkout, err
 func (r *repository) fetch(ctx context.Context, o Options, remote git.Remote) {
 	r.began, r.err = time.Now(), nil
 	if !o.AllowFile && strings.HasPrefix(remote.URL, "file:") {
-		r.err = &git.Error{Reason: git.InvalidRemote, Err: errors.New("repositories of the server's own machine are not allowed; 'writ server --sync-files' allows them")}
+		r.err = &git.Error{Reason: git.InvalidRemote, Err: errors.New("local repositories are not allowed; enable them with 'writ server --sync-files'")}
 		return
 	}
 	if r.mirror == nil {

@@ -82,9 +82,9 @@ func (p *pass) judge(s *api.SourceStatus) {
 	switch {
 	case p.failure == nil:
 	case p.failure.passing:
-		p.set(s, api.SourceReconciling, metav1.ConditionTrue, "ProgressingWithRetry", fmt.Sprintf("failed %d times; is tried again", s.Failures))
+		p.set(s, api.SourceReconciling, metav1.ConditionTrue, "ProgressingWithRetry", fmt.Sprintf("failed %d times; retrying", s.Failures))
 	default:
-		p.set(s, api.SourceStalled, metav1.ConditionTrue, reason, "waits for another commit, or another spec")
+		p.set(s, api.SourceStalled, metav1.ConditionTrue, reason, "waiting for a new commit or a spec change")
 	}
 }
 
@@ -98,7 +98,7 @@ func (p *pass) praise(s *api.SourceStatus) {
 	message := s.AppliedRevision + " is applied"
 	p.set(s, api.SourceApplied, metav1.ConditionTrue, reasonSucceeded, message)
 	if len(p.drift) > 0 {
-		p.set(s, api.SourceReady, metav1.ConditionTrue, reasonDrifted, message+", and was changed since: "+strings.Join(p.drift, "; "))
+		p.set(s, api.SourceReady, metav1.ConditionTrue, reasonDrifted, message+", and has drifted: "+strings.Join(p.drift, "; "))
 		return
 	}
 	if len(p.unready) == 0 {
@@ -151,7 +151,7 @@ func (p *pass) record(ctx context.Context) {
 		p.env.Logger.Info("applied", logSource, p.object.Key().String(), "commit", s.AppliedRevision, "revision", p.result.Revision, "did", p.plan.Counts().String())
 		why := ""
 		if p.same(p.before) {
-			why = ", since it was changed: " + strings.Join(bounded(p.plan.Differences()), "; ")
+			why = ", to correct drift: " + strings.Join(bounded(p.plan.Differences()), "; ")
 		}
 		event(corev1.EventTypeNormal, "Applied", fmt.Sprintf("%s at revision %d: %s%s", s.AppliedRevision, p.result.Revision, p.plan.Counts(), why))
 	}
@@ -161,7 +161,7 @@ func (p *pass) record(ctx context.Context) {
 		return
 	}
 	if is.Status == metav1.ConditionFalse && is.Reason != Progressing || is.Reason == reasonDrifted {
-		p.env.Logger.Warn("not as the repository", logSource, p.object.Key().String(), "reason", is.Reason, "message", is.Message)
+		p.env.Logger.Warn("drift detected", logSource, p.object.Key().String(), "reason", is.Reason, "message", is.Message)
 		event(corev1.EventTypeWarning, is.Reason, is.Message)
 	}
 }

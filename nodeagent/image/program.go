@@ -19,11 +19,11 @@ const (
 	group  = "root:x:0:\nnobody:x:65534:\n"
 )
 
-// programImage makes an image of one static binary. Everything that is not
+// programImage makes an image of one binary. Everything that is not
 // the binary is constant: times are the epoch, owners root. The layer is not
 // compressed, so its digest does not hang on a compressor's version.
-func programImage(binary []byte, name, os, arch string) (v1.Image, error) {
-	layer, err := programLayer(binary, name)
+func programImage(binary []byte, name, os, arch string, libraries ...layerFile) (v1.Image, error) {
+	layer, err := programLayer(binary, name, libraries)
 	if err != nil {
 		return nil, fmt.Errorf("make layer: %w", err)
 	}
@@ -53,14 +53,17 @@ func programImage(binary []byte, name, os, arch string) (v1.Image, error) {
 	return img, nil
 }
 
-func programLayer(binary []byte, name string) ([]byte, error) {
+// layerFile is a file of a layer, or a directory if its name ends in a slash.
+type layerFile struct {
+	name string
+	mode int64
+	data []byte
+}
+
+func programLayer(binary []byte, name string, libraries []layerFile) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
-	for _, f := range []struct {
-		name string
-		mode int64
-		data []byte
-	}{
+	for _, f := range append([]layerFile{
 		{"bin/", 0o755, nil},
 		{"bin/" + name, 0o755, binary},
 		{"etc/", 0o755, nil},
@@ -68,7 +71,7 @@ func programLayer(binary []byte, name string) ([]byte, error) {
 		{"etc/passwd", 0o644, []byte(passwd)},
 		{"root/", 0o700, nil},
 		{"tmp/", 0o1777, nil},
-	} {
+	}, libraries...) {
 		h := &tar.Header{Name: f.name, Mode: f.mode, Size: int64(len(f.data)),
 			Typeflag: tar.TypeReg, ModTime: time.Unix(0, 0), Format: tar.FormatUSTAR}
 		if f.name[len(f.name)-1] == '/' {

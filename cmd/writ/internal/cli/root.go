@@ -18,6 +18,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/hello"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/worker"
@@ -56,6 +57,9 @@ func Main(args []string, stdout, stderr *os.File) int {
 	defer stop()
 	// A second Ctrl-C ends the process at once: containers die with it.
 	context.AfterFunc(ctx, stop)
+	if hello.IsInvoked() {
+		return a.report(hello.Serve(ctx, stdout))
+	}
 	a.cluster.UI = a.ui
 	defer a.workers.Wait()
 	root := a.root()

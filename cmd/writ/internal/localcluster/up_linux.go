@@ -1,19 +1,24 @@
 package localcluster
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/hello"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
@@ -66,6 +71,10 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 		defer suggestAtExit(ctx, ui, cluster.client)
 	}
 
+	_, namespace := p.Release(e.Spec)
+	if err := createNamespace(ctx, cluster.client, e.Bundle, namespace); err != nil {
+		return err
+	}
 	if err := applyEnvironment(ctx, ui, deploy.NewLocalCluster(ui, cluster.client), p, e, o); err != nil {
 		return cmp.Or(findFailure(ctx), err)
 	}
@@ -80,7 +89,15 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 	return findFailure(ctx)
 }
 
+// defaultEnvironment is run if none is chosen. Commands that change a shared
+// cluster have no default.
+const defaultEnvironment = "dev"
+
 func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Project) (e project.Environment, err error) {
+	if len(p.Environments) == 0 && slices.ContainsFunc(p.File.Environments, func(e render.Environment) bool { return e.Name == defaultEnvironment }) {
+		p.Environments = []string{defaultEnvironment}
+		ui.Step("env", "%s; choose another with --env", defaultEnvironment)
+	}
 	if _, err := p.Environment(); err != nil {
 		return e, err
 	}
@@ -96,7 +113,35 @@ func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Proje
 		ui.Step("note", "the environment names %s; 'writ up' runs it in a local cluster instead", pin)
 	}
 	ui.Step("render", "%d documents from %d files  %.19s", len(e.Documents), len(e.Reads), e.Digest)
-	return e, nil
+	return e, storeHelloImage(e.Bundle)
+}
+
+// storeHelloImage makes the placeholder image if a document uses it.
+func storeHelloImage(b *render.Bundle) error {
+	if !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return bytes.Contains(d.Object.JSON(), []byte(`"`+hello.Image+`"`)) }) {
+		return nil
+	}
+	store, err := host.OpenImages()
+	if err == nil {
+		_, err = store.StoreExecutable(hello.Image)
+	}
+	return err
+}
+
+// createNamespace creates the release's namespace unless a document does. In a
+// shared cluster, an administrator would have.
+func createNamespace(ctx context.Context, c *client.Client, b *render.Bundle, name string) error {
+	if slices.ContainsFunc(b.Documents, func(d render.Document) bool { return d.Object.Key() == api.Namespace.Key("", name) }) {
+		return nil
+	}
+	o, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
+	if err != nil {
+		return err
+	}
+	if _, err := c.Create(ctx, o); !apierrors.IsAlreadyExists(err) {
+		return err
+	}
+	return nil
 }
 
 func applyEnvironment(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, p *project.Project, e project.Environment, o Options) error {

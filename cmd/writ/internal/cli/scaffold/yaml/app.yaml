@@ -13,7 +13,7 @@ spec:
     spec:
       containers:
       - name: web
-        image: example/web:1
+        image: writ.local/hello:1 # a placeholder that only writ up provides
         ports:
         - {name: http, containerPort: 8080}
 ---
@@ -22,10 +22,11 @@ kind: Service
 metadata:
   name: web
 spec:
+  type: NodePort
   selector: {app: web}
   ports:
   - {name: http, port: 8080, targetPort: http}
-# What web connects to is a Dependency; everything else is refused.
+# Declare what web connects to; all other connections are denied.
 # ---
 # apiVersion: writ.dev/v1alpha1
 # kind: Dependency

@@ -4,7 +4,7 @@
       env: 'prod',
       expect: [{ kind: 'Deployment', name: 'web', namespace: 'web' }],
     },
-    'the Service leads to the pods': {
+    'the Service selects the pods': {
       env: 'dev',
       expect: [{ kind: 'Service', name: 'web', fields: { '.spec.selector.app': 'web' } }],
     },

@@ -1,4 +1,4 @@
-# What this project is made of. All that can be here: writ help project
+# Project settings. For all fields, run: writ help project
 environments:
   dev:
     namespace: web-dev

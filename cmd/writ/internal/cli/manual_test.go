@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode"
+
+	"github.com/spf13/cobra"
+)
+
+const repository = "../../../.."
+
+func writeReference(w io.Writer, cmd *cobra.Command) {
+	fmt.Fprintf(w, "\n## %s\n\n%s.\n\n```\n", strings.Replace(cmd.CommandPath(), "writ project", "writ help project", 1), cmd.Short)
+	var parts []string
+	if cmd.Runnable() {
+		parts = append(parts, cmd.UseLine())
+	}
+	for _, part := range [][2]string{{"", cmd.Long}, {"Examples:\n", cmd.Example}, {"Flags:\n", cmd.LocalFlags().FlagUsages()}} {
+		if part[1] != "" {
+			parts = append(parts, part[0]+strings.TrimRight(part[1], "\n"))
+		}
+	}
+	fmt.Fprintf(w, "%s\n```\n", strings.Join(parts, "\n\n"))
+	for _, sub := range cmd.Commands() {
+		if !sub.Hidden {
+			writeReference(w, sub)
+		}
+	}
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	want := bytes.NewBufferString("<!-- Generated from the commands' help by 'make docs'. Do not edit. -->\n# CLI reference\n")
+	writeReference(want, new(app).root())
+	file := filepath.Join(repository, "docs/cli.md")
+	if os.Getenv("WRIT_UPDATE") != "" {
+		if err := os.WriteFile(file, want.Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
+		t.Errorf("docs/cli.md is out of date (%v): run 'make docs'", err)
+	}
+}
+
+func readManual(t *testing.T) map[string]string {
+	files, err := filepath.Glob(filepath.Join(repository, "docs/*.md"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no pages: %v", err)
+	}
+	pages := map[string]string{}
+	for _, file := range append(files, filepath.Join(repository, "README.md"), filepath.Join(repository, "CONTRIBUTING.md")) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages[file] = string(text)
+	}
+	return pages
+}
+
+var (
+	invocation = regexp.MustCompile("(?m)(?:^ *|[`'(]|[$|&·] |\\./cmd/)writ ([a-z][^`'\n|&;#·]*)")
+	codeSpan   = regexp.MustCompile("`([^`\n]+)`")
+	flagName   = regexp.MustCompile(`(?:^| )(--[a-z][-a-z]*|-[a-zA-Z]\b)`)
+	localLink  = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
+)
+
+// checkInvocation reports an unknown command or flag in the words after "writ".
+func checkInvocation(root *cobra.Command, line string) error {
+	line, _, _ = strings.Cut(line, "  ") // an explanation may follow
+	cmd, rest, err := root.Find(strings.Fields(strings.TrimPrefix(line, "help ")))
+	if err != nil || cmd.HasSubCommands() && len(rest) > 0 && unicode.IsLower(rune(rest[0][0])) {
+		return errors.New("unknown command")
+	}
+	cmd.InitDefaultHelpFlag() // also merges the inherited flags
+	for _, m := range flagName.FindAllStringSubmatch(line, -1) {
+		if name, long := strings.CutPrefix(m[1], "--"); long && cmd.Flag(name) == nil || !long && cmd.Flags().ShorthandLookup(name[1:]) == nil {
+			return fmt.Errorf("unknown flag %s", m[1])
+		}
+	}
+	return nil
+}
+
+func TestManualNamesRealCommands(t *testing.T) {
+	root := new(app).root()
+	root.InitDefaultCompletionCmd()
+	for _, wrong := range []string{"deploy .", "sync start", "version --target kube", "plan -Z"} {
+		if checkInvocation(root, wrong) == nil {
+			t.Errorf("writ %s passes the check", wrong)
+		}
+	}
+	all := strings.Join(listCommandLine(root), " \n")
+	for file, text := range readManual(t) {
+		var lines []string
+		for _, m := range invocation.FindAllStringSubmatch(text, -1) {
+			lines = append(lines, m[1])
+		}
+		for _, m := range codeSpan.FindAllStringSubmatch(text, -1) {
+			first, rest, _ := strings.Cut(m[1], " ")
+			if strings.Contains(all, "\nwrit "+first+" \n") && strings.Contains(rest, "--") {
+				lines = append(lines, m[1]) // a command without "writ"
+			} else if flag := flagName.FindString(first); strings.HasPrefix(flag, "--") && !strings.Contains(all, " "+flag+" ") {
+				t.Errorf("%s: no command has the flag %s", file, flag)
+			}
+		}
+		for _, line := range lines {
+			if err := checkInvocation(root, line); err != nil {
+				t.Errorf("%s: writ %s: %v", file, line, err)
+			}
+		}
+	}
+}
+
+func TestManualLinks(t *testing.T) {
+	pages := readManual(t)
+	for file, text := range pages {
+		if name := filepath.Base(file); name != "README.md" && !strings.Contains(pages[filepath.Join(repository, "README.md")], name+")") {
+			t.Errorf("the README does not link to %s", name)
+		}
+		for _, m := range localLink.FindAllStringSubmatch(text, -1) {
+			if m[1] == "" {
+				continue
+			}
+			target := filepath.Join(filepath.Dir(file), m[1])
+			_, err := os.Stat(target)
+			if err != nil || m[2] != "" && !strings.Contains(strings.ToLower(strings.ReplaceAll(pages[target], " ", "-")), "#-"+m[2]+"\n") {
+				t.Errorf("%s: broken link %s", file, m[0])
+			}
+		}
+	}
+}
+
+func TestManualListsErrorCodes(t *testing.T) {
+	page := readManual(t)[filepath.Join(repository, "docs/errors.md")]
+	code := regexp.MustCompile(`"([A-Z]{3,}[01]\d\d)"|Code: +"([A-Z]{4,})",`)
+	for _, dir := range []string{"apply", "cluster/api", "cmd", "lang", "render"} {
+		err := filepath.WalkDir(filepath.Join(repository, dir), func(file string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(file)
+			for _, m := range code.FindAllStringSubmatch(string(source), -1) {
+				if !strings.Contains(page, "`"+m[1]+m[2]+"`") {
+					t.Errorf("docs/errors.md lacks %s%s from %s", m[1], m[2], file)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
