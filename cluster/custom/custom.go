@@ -44,8 +44,8 @@ type Set struct {
 	byCRD  map[object.Object]*Kind
 }
 
-// Compile makes the kinds of those definitions that are right and not going.
-// Definitions are checked when they are stored, so there are no others.
+// Compile returns the kinds of stored CRDs. Their schemas are not validated
+// again, so stricter validation never stops a kind from being served.
 func Compile(definitions iter.Seq[object.Object]) *Set { return new(Set).Recompile(definitions) }
 
 // Recompile is Compile that reuses the kinds of s whose CRD has not changed.
@@ -55,7 +55,7 @@ func (s *Set) Recompile(definitions iter.Seq[object.Object]) *Set {
 	for o := range definitions {
 		k := compiled[o]
 		if k == nil {
-			if k, _ = New(o); k == nil {
+			if k, _ = buildKind(o, structural.ParseStoredDefinition(o.Tree()), nil); k == nil {
 				continue
 			}
 		}
@@ -95,8 +95,23 @@ func (s *Set) ByResource(group, resource string) (*Kind, bool) {
 
 // New makes the kind of one definition, or says what is wrong with it.
 func New(o object.Object) (*Kind, []api.Problem) {
-	tree := o.Tree()
-	def, problems := structural.ParseDefinition(tree)
+	def, problems := structural.ParseDefinition(o.Tree())
+	return buildKind(o, def, problems)
+}
+
+// NewFromUpdate is New for a CRD that replaces old, which is zero on create.
+// Schema problems are accepted if old has exactly the same ones.
+func NewFromUpdate(o, old object.Object) (*Kind, []api.Problem) {
+	def, problems := structural.ParseDefinition(o.Tree())
+	if len(problems) > 0 && !old.IsZero() {
+		if _, existing := structural.ParseDefinition(old.Tree()); slices.Equal(problems, existing) {
+			def, problems = structural.ParseStoredDefinition(o.Tree()), nil
+		}
+	}
+	return buildKind(o, def, problems)
+}
+
+func buildKind(o object.Object, def *structural.Definition, problems []api.Problem) (*Kind, []api.Problem) {
 	typed, err := api.Decode[api.CustomResourceDefinition](o)
 	if err != nil {
 		return nil, append(problems, api.Problem{Code: api.CodeInvalid, Message: err.Error()})
@@ -106,6 +121,9 @@ func New(o object.Object) (*Kind, []api.Problem) {
 		return nil, problems
 	}
 	i := slices.IndexFunc(typed.Spec.Versions, func(v api.DefinitionVersion) bool { return v.Storage })
+	if i < 0 || i >= len(def.Versions) {
+		return nil, []api.Problem{{Code: api.CodeInvalid, Path: ".spec.versions", Message: "must have a storage version"}}
+	}
 	v, at := typed.Spec.Versions[i], api.IndexPath(".spec.versions", i)
 	k := &Kind{Definition: typed.Name, Schema: def.Versions[i].Schema, Warnings: map[string]string{}}
 	k.Kind, _ = typed.Defines()
@@ -136,7 +154,7 @@ func New(o object.Object) (*Kind, []api.Problem) {
 	var more []api.Problem
 	k.Columns, more = columns(at+".additionalPrinterColumns", v.AdditionalPrinterColumns)
 	problems = append(problems, more...)
-	k.Tree = schemaTree(tree, i)
+	k.Tree = schemaTree(o.Tree(), i)
 	if k.Fields, err = ownership.Custom(k.Kind, k.Tree); err != nil {
 		problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: at + ".schema", Message: err.Error()})
 	}

@@ -102,6 +102,8 @@ var roles = []struct {
 	{"system:basic-user", []rbacv1.PolicyRule{
 		rule([]string{"create"}, "authorization.k8s.io", "selfsubjectaccessreviews", "selfsubjectrulesreviews"),
 		rule([]string{"create"}, "authentication.k8s.io", "selfsubjectreviews"),
+		// writ apply reads a claim's volumeBindingMode to decide whether to wait for it.
+		rule([]string{"get", "list"}, "storage.k8s.io", "storageclasses"),
 	}},
 	{"system:discovery", []rbacv1.PolicyRule{
 		urls("/api", "/api/*", "/apis", "/apis/*", "/healthz", "/livez", "/openapi", "/openapi/*", "/readyz", "/version", "/version/"),

@@ -171,13 +171,14 @@ func (t *tx) admitCustom(k api.Kind, tree map[string]any, old object.Object) (ob
 		ps = admission.Reserved(k, o, old)
 	}
 	ps = append(ps, admission.Validate(k, o, old)...)
-	for _, p := range c.Schema.Validate(k.Kind, tree) {
+	was := normalizeStored(c, old, tree)
+	for _, p := range c.Schema.ValidateUpdate(k.Kind, tree, was) {
 		if !strings.HasPrefix(p.Path, ".metadata.") {
 			ps = append(ps, p)
 		}
 	}
 	if len(ps) == 0 {
-		if ps, err = t.rules(c, tree, old); err != nil {
+		if ps, err = t.rules(c, tree, was); err != nil {
 			return o, err
 		}
 	}
@@ -187,15 +188,25 @@ func (t *tx) admitCustom(k api.Kind, tree map[string]any, old object.Object) (ob
 	return o.Versioned(0), nil
 }
 
+// normalizeStored prunes and defaults old for comparison with next. It returns
+// nil on create. Metadata that a schema cannot see does not count as a change,
+// so an invalid object can have its finalizers removed.
+func normalizeStored(c *custom.Kind, old object.Object, next map[string]any) any {
+	if old.IsZero() {
+		return nil
+	}
+	tree := c.Schema.WithDefaults(c.Schema.Pruned(old.Tree())).(map[string]any)
+	if metadata(tree)["generateName"] == metadata(next)["generateName"] {
+		tree["metadata"] = next["metadata"]
+	}
+	return tree
+}
+
 // rules evaluates the CEL rules of the schema. Of the metadata they see the
 // name.
-func (t *tx) rules(c *custom.Kind, tree map[string]any, old object.Object) ([]admission.Problem, error) {
+func (t *tx) rules(c *custom.Kind, tree map[string]any, was any) ([]admission.Problem, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), ruleTime)
 	defer cancel()
-	var was any
-	if !old.IsZero() {
-		was = old.Tree()
-	}
 	ps, err := c.Schema.EvaluateChange(ctx, tree, was, nil)
 	if err != nil {
 		return nil, apierrors.NewTimeoutError("the rules of the definition took too long", 0)
@@ -211,14 +222,15 @@ func (t *tx) checkStatus(k api.Kind, next, live object.Object) (object.Object, e
 	}
 	tree := c.Schema.WithDefaults(next.Tree()).(map[string]any)
 	var ps []admission.Problem
+	was, _ := normalizeStored(c, live, tree).(map[string]any)
 	if s := c.Schema.Property("status"); s != nil {
-		for _, p := range s.Validate(k.Kind, tree["status"]) {
+		for _, p := range s.ValidateUpdate(k.Kind, tree["status"], was["status"]) {
 			p.Path = ".status" + p.Path
 			ps = append(ps, p)
 		}
 	}
 	if len(ps) == 0 {
-		if ps, err = t.rules(c, tree, live); err != nil {
+		if ps, err = t.rules(c, tree, was); err != nil {
 			return next, err
 		}
 	}

@@ -71,7 +71,7 @@ func (t *tx) admitDefinition(tree map[string]any, old object.Object) error {
 	if err != nil {
 		return apierrors.NewBadRequest(err.Error())
 	}
-	c, ps := custom.New(o)
+	c, ps := custom.NewFromUpdate(o, old)
 	if len(ps) > 0 {
 		return invalid(api.Definition, keyName(o), ps)
 	}
@@ -91,7 +91,7 @@ func (t *tx) admitDefinition(tree map[string]any, old object.Object) error {
 		if len(ps) > 0 {
 			return invalid(api.Definition, keyName(o), ps)
 		}
-		if before, wrong := custom.New(old); len(wrong) == 0 && before.Version != c.Version {
+		if before, ok := t.customs().Lookup(c.Group, kind); ok && before.Version != c.Version {
 			if err := t.restore(before.Kind, c.Version); err != nil {
 				return err
 			}

@@ -43,7 +43,17 @@ func (d *Definition) Version(name string) (Version, bool) {
 // (apiextensions.k8s.io/v1) whose fields have the right names and types, and
 // reports what else is wrong with it, with what could be read.
 func ParseDefinition(tree map[string]any) (*Definition, []api.Problem) {
-	p := &parser{}
+	return new(parser).parseDefinition(tree)
+}
+
+// ParseStoredDefinition parses a CRD that was accepted earlier, possibly by less
+// strict validation. A rule that no longer compiles rejects new and changed values.
+func ParseStoredDefinition(tree map[string]any) *Definition {
+	d, _ := (&parser{stored: true}).parseDefinition(tree)
+	return d
+}
+
+func (p *parser) parseDefinition(tree map[string]any) (*Definition, []api.Problem) {
 	spec, _ := tree["spec"].(map[string]any)
 	names, _ := spec["names"].(map[string]any)
 	meta, _ := tree["metadata"].(map[string]any)

@@ -28,6 +28,8 @@ func Parse(tree map[string]any, at string, refs func(name string) *Schema) (*Sch
 type parser struct {
 	refs     func(string) *Schema
 	problems []api.Problem
+	// stored keeps rules that do not compile, so that they fail closed.
+	stored bool
 }
 
 func (p *parser) fail(at, hint, format string, args ...any) {

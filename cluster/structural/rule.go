@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -68,7 +69,7 @@ func (p *parser) rule(m map[string]any, self *expression.Type, at string) (Rule,
 	variables := []expression.Variable{{Name: "self", Type: self}, {Name: "oldSelf", Type: old}}
 	program, ok := p.compile(text(m["rule"]), at+".rule", variables, expression.BoolType)
 	if !ok {
-		return r, false
+		return Rule{Message: fmt.Sprintf("validation rule %q no longer compiles; fix it in the CRD", text(m["rule"]))}, p.stored
 	}
 	r.rule = program
 	if message := text(m["messageExpression"]); message != "" {
@@ -109,7 +110,7 @@ func (s *Schema) Evaluate(ctx context.Context, v any, spent *uint64) ([]api.Prob
 
 // EvaluateChange is Evaluate for v in the place of old, which rules see as
 // oldSelf: a member by its name, and an element of a keyed list by its keys.
-// old is nil for a new object.
+// old is nil for a new object. Only transition rules apply to unchanged values.
 func (s *Schema) EvaluateChange(ctx context.Context, v, old any, spent *uint64) ([]api.Problem, error) {
 	e := evaluator{ctx: ctx, meter: expression.Meter{Limit: maxObjectCost}}
 	e.value(s, "", v, old, 0)
@@ -158,6 +159,9 @@ func (e *evaluator) value(s *Schema, at string, v, old any, depth int) {
 // lists have none.
 func (s *Schema) former(old any) func(item any) any {
 	list, _ := old.([]any)
+	if len(list) == 0 {
+		return func(any) any { return nil }
+	}
 	byKey := map[string]any{}
 	if s.ListType == ListMap {
 		for _, e := range list {
@@ -183,9 +187,13 @@ const maxValueDepth = 1000
 
 func (e *evaluator) rules(s *Schema, at string, v, old any) {
 	values := map[string]any{"self": s.self.Value(v)}
+	unchanged := reflect.DeepEqual(v, old)
 	for _, r := range s.Rules {
 		switch {
-		case r.change && old == nil:
+		case r.change && old == nil, unchanged && !r.change && r.old == nil:
+			continue
+		case r.rule == nil:
+			e.add(at, "%s", r.Message)
 			continue
 		case r.change:
 			values["oldSelf"] = s.self.Value(old)

@@ -3,6 +3,7 @@ package structural
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -19,14 +20,18 @@ const maxProblems = 100
 // The member "status" of an object of a kind is written by controllers; what
 // authors have there is ignored by the API, and so only its fields' names and
 // types are checked.
-func (s *Schema) Validate(kind string, v any) []api.Problem {
+func (s *Schema) Validate(kind string, v any) []api.Problem { return s.ValidateUpdate(kind, v, nil) }
+
+// ValidateUpdate is Validate with ratcheting: a value that is the same in old
+// is accepted. List items are matched only in lists of type map.
+func (s *Schema) ValidateUpdate(kind string, v, old any) []api.Problem {
 	c := checker{kind: kind}
 	// Most values are valid, and finding that out needs no paths.
-	if c.value(s, place{pathless: true}, v); len(c.problems) == 0 {
+	if c.value(s, place{pathless: true, old: old}, v); len(c.problems) == 0 {
 		return nil
 	}
 	c.problems = nil
-	c.value(s, place{}, v)
+	c.value(s, place{old: old}, v)
 	return c.problems
 }
 
@@ -43,9 +48,13 @@ type place struct {
 	part bool
 	// pathless skips building paths and sorting keys.
 	pathless bool
+	// old is the stored value at this place, if any.
+	old any
 }
 
 func (p place) field(name string) place {
+	old, _ := p.old.(map[string]any)
+	p.old = old[name]
 	if p.path == "" && name == "status" && !p.part {
 		p.loose = true
 	}
@@ -81,7 +90,7 @@ func (c *checker) value(s *Schema, at place, v any) {
 	if v == nil || c.full() { // null means absent
 		return
 	}
-	if !c.typed(s, at, v) {
+	if reflect.DeepEqual(v, at.old) || !c.typed(s, at, v) {
 		return
 	}
 	switch x := v.(type) {
@@ -95,6 +104,7 @@ func (c *checker) value(s *Schema, at place, v any) {
 	}
 	c.enum(s, at, v)
 	c.limits(s, at, v)
+	at.old = nil // an unchanged field must not match every branch of oneOf or not
 	c.combined(s, at, v)
 }
 
@@ -195,11 +205,13 @@ func (c *checker) list(s *Schema, at place, items []any) {
 	if elem == nil {
 		elem = &Schema{}
 	}
+	findOld := s.former(at.old)
 	for i, item := range items {
 		if item == nil && !elem.Nullable {
 			c.add(api.CodeType, at.index(i).path, "null is not allowed in a list", "remove it")
 			continue
 		}
+		at.old = findOld(item)
 		c.value(elem, at.index(i), item)
 	}
 	if at.loose {
