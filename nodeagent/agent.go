@@ -143,7 +143,7 @@ func (a *agent) run(ctx context.Context) error {
 	}
 	logListener, err := net.Listen("tcp", a.o.Listen)
 	if err != nil {
-		return fmt.Errorf("listen for log readers: %w", err)
+		return fmt.Errorf("listen for API server requests: %w", err)
 	}
 	defer logListener.Close()
 	udp, tcp, err := a.listenOnGateway(ctx, 53)

@@ -261,7 +261,7 @@ func TestNetworkPolicyCloses(t *testing.T) {
 		t.Error("a live connection outlives the policy that closes it")
 	}
 	e := c.refused(api.ReasonClosed, web, "default/store:80")
-	if want := "NetworkPolicy default/shut closes default/store:80 to Deployment/web: refused"; !strings.HasPrefix(e.Message, want) {
+	if want := "NetworkPolicy default/shut blocks access to default/store:80 from Deployment/web: refused"; !strings.HasPrefix(e.Message, want) {
 		t.Errorf("event %q, want %q", e.Message, want)
 	}
 	set()

@@ -201,7 +201,7 @@ func (r *recorder) adopt(ctx context.Context, e *eventEntry, ev corev1.Event) er
 		return err
 	}
 	if old.InvolvedObject.UID != ev.InvolvedObject.UID {
-		return errors.New("an event of this name is about another object")
+		return errors.New("an Event with this name refers to another object")
 	}
 	r.mu.Lock()
 	e.event.Count += old.Count

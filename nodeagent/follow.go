@@ -42,7 +42,7 @@ func (a *agent) follow(ctx context.Context, k api.Kind, o api.ListOptions, s sin
 			reached = 0
 		}
 		if err != nil {
-			a.log.Warn("watch again", "kind", k.Kind, "error", err.Error(), "pause", pause.String())
+			a.log.Warn("restart watch", "kind", k.Kind, "error", err.Error(), "pause", pause.String())
 		}
 		revision = reached
 		sleep(ctx, pause)

@@ -125,7 +125,7 @@ func (n *node) object() (*corev1.Node, error) {
 			DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(number)}},
 			Conditions: []corev1.NodeCondition{{
 				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "AgentReady",
-				Message: "the node agent runs", LastHeartbeatTime: now, LastTransitionTime: now,
+				Message: "the node agent is ready", LastHeartbeatTime: now, LastTransitionTime: now,
 			}},
 			NodeInfo: corev1.NodeSystemInfo{
 				OperatingSystem: goruntime.GOOS, Architecture: goruntime.GOARCH,
@@ -174,7 +174,7 @@ func (n *node) leave(ctx context.Context) {
 	next := live.DeepCopy()
 	for i := range next.Status.Conditions {
 		if c := &next.Status.Conditions[i]; c.Type == corev1.NodeReady {
-			c.Status, c.Reason, c.Message = corev1.ConditionFalse, "AgentStopped", "the node agent has ended, and its pods with it"
+			c.Status, c.Reason, c.Message = corev1.ConditionFalse, "AgentStopped", "the node agent and its pods have stopped"
 			c.LastHeartbeatTime, c.LastTransitionTime = metav1.Now(), metav1.Now()
 		}
 	}
@@ -183,7 +183,7 @@ func (n *node) leave(ctx context.Context) {
 		_, err = n.o.Client.UpdateStatus(ctx, o)
 	}
 	if err != nil {
-		n.log.Debug("say that the node leaves", "error", err.Error())
+		n.log.Debug("report node shutdown", "error", err.Error())
 	}
 }
 

@@ -75,5 +75,5 @@ func numbers(path, name string) ([]int64, error) {
 			return list, nil
 		}
 	}
-	return nil, fmt.Errorf("read %s: it has no numbers of %q", path, name)
+	return nil, fmt.Errorf("read %s: no values for %q", path, name)
 }

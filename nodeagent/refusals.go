@@ -90,7 +90,7 @@ func (a *agent) reportUndeclared(p *corev1.Pod, target, how string, attempts uin
 // NetworkPolicies close.
 func (a *agent) reportClosed(p *corev1.Pod, target, how, by string, attempts uint64) {
 	from := workload(a.grants.all(), p)
-	a.reportAccess(p, api.ReasonClosed, from, target, fmt.Sprintf("NetworkPolicy %s closes %s to %s: refused (%s)", by, target, from, how), attempts)
+	a.reportAccess(p, api.ReasonClosed, from, target, fmt.Sprintf("NetworkPolicy %s blocks access to %s from %s: refused (%s)", by, target, from, how), attempts)
 }
 
 func (a *agent) reportAccess(p *corev1.Pod, reason, from, target, message string, attempts uint64) {

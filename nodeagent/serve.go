@@ -56,7 +56,7 @@ func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 func onlyServer(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 || r.TLS.PeerCertificates[0].Subject.CommonName != logReader {
-			http.Error(w, "only the API server may ask", http.StatusForbidden)
+			http.Error(w, "only the API server may call this endpoint", http.StatusForbidden)
 			return
 		}
 		h.ServeHTTP(w, r)

@@ -310,7 +310,7 @@ func TestKubectlStreams(t *testing.T) {
 	}
 	in = command(ctx, "attach", "-i", "p")
 	in.Stdin = strings.NewReader("typed")
-	if out, err := in.CombinedOutput(); err == nil || !strings.Contains(string(out), "the container has no input: set stdin in its spec") {
+	if out, err := in.CombinedOutput(); err == nil || !strings.Contains(string(out), "the container has no stdin: set stdin in its spec") {
 		t.Errorf("attach -i to a container without input: %v %q", err, out)
 	}
 	forward := command(ctx, "port-forward", "p", ":8080")

@@ -38,13 +38,13 @@ func (a *agent) withdraw(ctx context.Context, p *corev1.Pod) {
 		case <-advanced:
 		case <-time.After(withdrawPause):
 		case <-ctx.Done():
-			a.log.Warn("stop a pod that others may still be sent to", "pod", p.Namespace+"/"+p.Name)
+			a.log.Warn("stopping a pod that may still receive traffic", "pod", p.Namespace+"/"+p.Name)
 			return
 		}
 	}
 	ip, _ := netip.ParseAddr(p.Status.PodIP)
 	if err := a.fabric.AwaitAnswers(ctx, ip, answerTime); err != nil && ctx.Err() == nil {
-		a.log.Warn("wait for the connections of a pod", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
+		a.log.Warn("drain pod connections", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
 	}
 }
 

@@ -84,7 +84,7 @@ func checkPorts(service *corev1.Service, namespace string, t *api.ServiceTarget)
 		if slices.ContainsFunc(offeredPorts(service, t.Ports), func(p corev1.ServicePort) bool { return isPort(p, w) }) {
 			continue
 		}
-		hint := "it has " + strings.Join(have, ", ")
+		hint := "available ports: " + strings.Join(have, ", ")
 		if len(have) == 0 {
 			hint = "add the port to the Service"
 		}

@@ -23,13 +23,13 @@ func TestCheck(t *testing.T) {
 			`.spec.consumer.name: the consumer Deployment d/wbe does not exist (DEP001); did you mean "web"?`}},
 		{"DEP002", []string{`Dependency web-store: {spec: {target: {service: {ports: [rediss, 80, 6379]}}}}`}, []string{
 			`.spec.target.service.ports[0]: Service d/store has no port rediss (DEP002); did you mean "redis"?`,
-			`.spec.target.service.ports[1]: Service d/store has no port 80 (DEP002); it has 6379 (redis), 9000 (stats)`}},
+			`.spec.target.service.ports[1]: Service d/store has no port 80 (DEP002); available ports: 6379 (redis), 9000 (stats)`}},
 		{"DEP005", []string{`Dependency web-store: {spec: {consumer: {name: store}, start: ready}}`}, []string{
 			".spec.start: Deployment/store would wait for itself: Service d/store selects its own pods (DEP005); use start: none, or remove the Dependency: a workload may always use its own Services"}},
 		{"DEP004", []string{`Dependency web-store: {spec: {start: ready}}`,
 			`Service web: {apiVersion: v1, kind: Service, metadata: {name: web, namespace: d}, spec: {selector: {app: web}}}`,
 			`Dependency store-web: {apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: store-web, namespace: d}, spec: {consumer: {kind: Deployment, name: store}, start: ready, target: {service: {name: web}}}}`},
-			[]string{".spec.start: nothing in this circle could ever start: Deployment/web → Service d/store → Deployment/store → Service d/web → Deployment/web (DEP004); use start: none in one of the Dependencies"}},
+			[]string{".spec.start: startup dependency cycle: Deployment/web → Service d/store → Deployment/store → Service d/web → Deployment/web (DEP004); use start: none in one of the Dependencies"}},
 		{"a circle of use", []string{
 			`Service web: {apiVersion: v1, kind: Service, metadata: {name: web, namespace: d}, spec: {selector: {app: web}}}`,
 			`Dependency store-web: {apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: store-web, namespace: d}, spec: {consumer: {kind: Deployment, name: store}, start: ready, target: {service: {name: web}}}}`},
@@ -77,11 +77,11 @@ func TestAllow(t *testing.T) {
 		{"10.64.0.9:4000", "10.96.0.5:6379", "TCP", Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store"}},
 		{"10.64.0.9:4000", "10.64.0.20:7000", "TCP", Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store"}},
 		{"10.64.0.9:4000", "10.64.0.21:7000", "TCP", Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store"}},
-		{"10.64.0.20:4000", "10.96.0.5:9000", "TCP", Decision{true, "s-D-store-S-store", "Deployment/store is behind Service d/store itself"}},
-		{"10.64.0.9:4000", "10.96.0.5:9000", "TCP", Decision{Reason: "Deployment/web declares nothing at 10.96.0.5:9000/TCP"}},
-		{"10.64.0.9:4000", "10.96.0.5:6379", "UDP", Decision{Reason: "Deployment/web declares nothing at 10.96.0.5:6379/UDP"}},
-		{"10.64.0.20:6379", "10.64.0.9:4000", "TCP", Decision{Reason: "Deployment/store declares nothing at 10.64.0.9:4000/TCP"}},
-		{"10.64.0.66:1", "10.96.0.5:6379", "TCP", Decision{Reason: "10.64.0.66 is no pod that declares anything"}},
+		{"10.64.0.20:4000", "10.96.0.5:9000", "TCP", Decision{true, "s-D-store-S-store", "Deployment/store is itself a backend of Service d/store"}},
+		{"10.64.0.9:4000", "10.96.0.5:9000", "TCP", Decision{Reason: "Deployment/web declares no dependency on 10.96.0.5:9000/TCP"}},
+		{"10.64.0.9:4000", "10.96.0.5:6379", "UDP", Decision{Reason: "Deployment/web declares no dependency on 10.96.0.5:6379/UDP"}},
+		{"10.64.0.20:6379", "10.64.0.9:4000", "TCP", Decision{Reason: "Deployment/store declares no dependency on 10.64.0.9:4000/TCP"}},
+		{"10.64.0.66:1", "10.96.0.5:6379", "TCP", Decision{Reason: "10.64.0.66 is not a pod with declared dependencies"}},
 	}
 	for _, tt := range tests {
 		got := p.Allow(netip.MustParseAddrPort(tt.from), netip.MustParseAddrPort(tt.to), tt.protocol)
@@ -103,7 +103,7 @@ func TestExplain(t *testing.T) {
 		{"declared", nil, web, api.ServiceTarget{Name: "store"}, Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store"}},
 		{"declared port", nil, web, api.ServiceTarget{Name: "store", Ports: []api.PortName{"6379"}}, Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store"}},
 		{"other port", nil, web, api.ServiceTarget{Name: "store", Ports: []api.PortName{"stats"}}, Decision{Reason: "Deployment/web declares Service d/store, but not its port stats"}},
-		{"own", nil, api.WorkloadReference{Kind: "Deployment", Name: "store"}, api.ServiceTarget{Name: "store"}, Decision{true, "s-D-store-S-store", "Deployment/store is behind Service d/store itself"}},
+		{"own", nil, api.WorkloadReference{Kind: "Deployment", Name: "store"}, api.ServiceTarget{Name: "store"}, Decision{true, "s-D-store-S-store", "Deployment/store is itself a backend of Service d/store"}},
 		{"undeclared", nil, web, api.ServiceTarget{Namespace: "x", Name: "db"}, Decision{Reason: "Deployment/web does not declare Service x/db"}},
 		{"not there", []string{`Service store: null`}, web, api.ServiceTarget{Name: "store"}, Decision{true, "d-E-1", "Dependency d/web-store lets Deployment/web use Service d/store, but Service d/store does not exist"}},
 	}

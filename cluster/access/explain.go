@@ -36,12 +36,12 @@ func (p Policy) Allow(from, to netip.AddrPort, protocol string) Decision {
 		closed = cmp.Or(closed, by)
 	}
 	if known == "" {
-		return Decision{Reason: fmt.Sprintf("%s is no pod that declares anything", from.Addr())}
+		return Decision{Reason: fmt.Sprintf("%s is not a pod with declared dependencies", from.Addr())}
 	}
 	if closed != "" {
-		return Decision{Reason: fmt.Sprintf("NetworkPolicy %s closes %s/%s to %s", closed, to, protocol, known)}
+		return Decision{Reason: fmt.Sprintf("NetworkPolicy %s blocks access to %s/%s from %s", closed, to, protocol, known)}
 	}
-	return Decision{Reason: fmt.Sprintf("%s declares nothing at %s/%s", known, to, protocol)}
+	return Decision{Reason: fmt.Sprintf("%s declares no dependency on %s/%s", known, to, protocol)}
 }
 
 // reaches reports whether to is the Service's address or one of the pods behind
@@ -77,7 +77,7 @@ func (e Edge) why() string {
 		return fmt.Sprintf("namespace %s is in observe mode", e.Spec.ConsumerNamespace)
 	}
 	if e.Spec.Dependency == "" {
-		return fmt.Sprintf("%s is behind Service %s itself", e.Spec.Consumer, service)
+		return fmt.Sprintf("%s is itself a backend of Service %s", e.Spec.Consumer, service)
 	}
 	return fmt.Sprintf("Dependency %s lets %s use Service %s", e.Spec.Dependency, e.Spec.Consumer, service)
 }

@@ -130,7 +130,7 @@ func TestClosedDependency(t *testing.T) {
 		if e.Dependency.IsZero() {
 			continue
 		}
-		if e.Phase != Degraded || e.Reason != ReasonClosed || e.Message != "NetworkPolicy d/deny closes port 6379 of Service d/store to Deployment/web" {
+		if e.Phase != Degraded || e.Reason != ReasonClosed || e.Message != "NetworkPolicy d/deny blocks port 6379 of Service d/store for Deployment/web" {
 			t.Errorf("%s %s: %s", e.Phase, e.Reason, e.Message)
 		}
 		if c := e.Spec.Ports[0].Closed; len(c) != 1 || c[0].From != nil || c[0].To != nil || c[0].By != "d/deny" {

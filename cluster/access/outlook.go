@@ -157,8 +157,8 @@ func (o *Outlook) Warnings(x object.Object) []api.Problem {
 		if from, to, found := o.undeclared(restrictionOf(p), x.Namespace()); found {
 			return []api.Problem{{
 				Code: api.CodePolicy, Path: ".spec",
-				Message: fmt.Sprintf("allows %s/%s to use %s/%s, but no Dependency declares it, so it stays refused", from.Kind, from.Name, to.Kind, to.Name),
-				Hint:    "add a Dependency: a NetworkPolicy only narrows what is declared",
+				Message: fmt.Sprintf("allows %s/%s to use %s/%s, but no Dependency declares it, so it is still denied", from.Kind, from.Name, to.Kind, to.Name),
+				Hint:    "add a Dependency: a NetworkPolicy can only restrict declared access",
 			}}
 		}
 	}
@@ -178,8 +178,8 @@ func (o *Outlook) closed(namespace string, d *api.Dependency) []api.Problem {
 		}
 		out = append(out, api.Problem{
 			Code: api.CodePolicy, Path: path,
-			Message: fmt.Sprintf("NetworkPolicy %s closes port %d of Service %s/%s to %s/%s", p.ClosedBy, p.Port.Port, cmp.Or(t.Namespace, namespace), t.Name, d.Spec.Consumer.Kind, d.Spec.Consumer.Name),
-			Hint:    "allow it there, or do not declare it",
+			Message: fmt.Sprintf("NetworkPolicy %s blocks port %d of Service %s/%s for %s/%s", p.ClosedBy, p.Port.Port, cmp.Or(t.Namespace, namespace), t.Name, d.Spec.Consumer.Kind, d.Spec.Consumer.Name),
+			Hint:    "allow it in the NetworkPolicy, or remove the Dependency",
 		})
 	}
 	return out

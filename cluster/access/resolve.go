@@ -221,7 +221,7 @@ func (r *resolver) judge(e *Edge, d *api.Dependency, missing []string) {
 		e.Message = fmt.Sprintf("%d/%d endpoints of Service %s ready", ready, all, service)
 	case shut != nil:
 		e.Phase, e.Reason = Degraded, ReasonClosed
-		e.Message = fmt.Sprintf("NetworkPolicy %s closes port %d of Service %s to %s", shut.Closed[0].By, shut.Port, service, e.Spec.Consumer)
+		e.Message = fmt.Sprintf("NetworkPolicy %s blocks port %d of Service %s for %s", shut.Closed[0].By, shut.Port, service, e.Spec.Consumer)
 	default:
 		e.Phase, e.Reason = Ready, ReasonReady
 		e.Message = fmt.Sprintf("%d/%d endpoints of Service %s ready", ready, all, service)

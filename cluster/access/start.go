@@ -40,7 +40,7 @@ func checkStart(s State, namespace string, dep *api.Dependency) []api.Problem {
 	chain = append([]string{consumer.ref.Kind + "/" + consumer.ref.Name}, chain...)
 	return []api.Problem{{
 		Code: api.CodeCycle, Path: ".spec.start",
-		Message: "nothing in this circle could ever start: " + strings.Join(chain, " → "),
+		Message: "startup dependency cycle: " + strings.Join(chain, " → "),
 		Hint:    "use start: none in one of the Dependencies",
 	}}
 }

@@ -25,7 +25,7 @@ var nodeLabels = map[string]string{
 // warnDeprecatedNodeLabel warns of an old name, which new nodes may not have.
 func (p *problems) warnDeprecatedNodeLabel(at, name string) {
 	if now := nodeLabels[name]; now != "" {
-		p.warn(CodeDeprecated, at, "use "+now, "the label %s of nodes is deprecated", name)
+		p.warn(CodeDeprecated, at, "use "+now, "node label %s is deprecated", name)
 	}
 }
 
@@ -38,7 +38,7 @@ var goneVolumes = map[string]string{
 func (p *problems) warnRemovedVolume(at string, sources map[string]bool) {
 	for _, name := range slices.Sorted(maps.Keys(goneVolumes)) {
 		if sources[name] {
-			p.warn(CodeDeprecated, at+"."+name, "use a volume of a CSI driver", "no node can mount %s since Kubernetes %s", name, goneVolumes[name])
+			p.warn(CodeDeprecated, at+"."+name, "use a CSI volume", "%s volumes were removed in Kubernetes %s", name, goneVolumes[name])
 		}
 	}
 }

@@ -46,7 +46,7 @@ func defaultMatch(m tree) {
 func (p *problems) validateAdmissionPolicy(v *admissionv1.ValidatingAdmissionPolicy) {
 	const at = ".spec.matchConstraints"
 	if v.Spec.MatchConstraints == nil {
-		p.required(at, "name the resources in resourceRules")
+		p.required(at, "list the resources in resourceRules")
 	} else {
 		p.validateMatchResources(at, v.Spec.MatchConstraints)
 		if len(v.Spec.MatchConstraints.ResourceRules) == 0 {

@@ -42,7 +42,7 @@ func (p *problems) validateAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler) 
 	p.requireName(".spec.scaleTargetRef.kind", s.ScaleTargetRef.Kind, pathSegment)
 	p.requireName(".spec.scaleTargetRef.name", s.ScaleTargetRef.Name, pathSegment)
 	if v := s.ScaleTargetRef.APIVersion; !strings.Contains(v, "/") && s.ScaleTargetRef.Kind != api.ReplicationController.Kind {
-		p.add(api.CodeInvalid, ".spec.scaleTargetRef.apiVersion", "write the one that the "+s.ScaleTargetRef.Kind+" has, such as apps/v1", "must have an API group")
+		p.add(api.CodeInvalid, ".spec.scaleTargetRef.apiVersion", "use the apiVersion that the "+s.ScaleTargetRef.Kind+" has, such as apps/v1", "must have an API group")
 	}
 	least := int32(1)
 	if s.MinReplicas != nil {
@@ -54,7 +54,7 @@ func (p *problems) validateAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler) 
 	}
 	p.atLeast(".spec.maxReplicas", int64(s.MaxReplicas), 1)
 	if s.MaxReplicas >= 1 && s.MaxReplicas < least {
-		p.invalid(".spec.maxReplicas", "must be at least minReplicas %d, but is %d", least, s.MaxReplicas)
+		p.invalid(".spec.maxReplicas", "must be at least minReplicas %d, got %d", least, s.MaxReplicas)
 	}
 	fields := map[autoscalingv2.MetricSourceType]string{
 		"Object": "object", "Pods": "pods", "Resource": "resource", "ContainerResource": "containerResource", "External": "external",
@@ -102,7 +102,7 @@ func (p *problems) validateScalingRules(at string, s *autoscalingv2.HPAScalingRu
 		return
 	}
 	if w := s.StabilizationWindowSeconds; w != nil && (*w < 0 || *w > maxStabilization) {
-		p.invalid(at+".stabilizationWindowSeconds", "must be 0 to %d, but is %d", maxStabilization, *w)
+		p.invalid(at+".stabilizationWindowSeconds", "must be between 0 and %d, got %d", maxStabilization, *w)
 	}
 	rejectEmpty(p, at+".selectPolicy", s.SelectPolicy)
 	for i, x := range s.Policies {
@@ -110,7 +110,7 @@ func (p *problems) validateScalingRules(at string, s *autoscalingv2.HPAScalingRu
 		p.requireEnum(path+".type", string(x.Type), "Pods", "Percent")
 		p.atLeast(path+".value", int64(x.Value), 1)
 		if x.PeriodSeconds < 1 || x.PeriodSeconds > maxPeriod {
-			p.invalid(path+".periodSeconds", "must be 1 to %d, but is %d", maxPeriod, x.PeriodSeconds)
+			p.invalid(path+".periodSeconds", "must be between 1 and %d, got %d", maxPeriod, x.PeriodSeconds)
 		}
 	}
 }
@@ -161,6 +161,6 @@ func (p *problems) restrictAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler) 
 
 func (p *problems) restrictMetricResource(at, name string) {
 	if name != "cpu" && name != "memory" {
-		p.add(api.CodeUnsupported, at, "use cpu or memory", "%q is not measured", name)
+		p.add(api.CodeUnsupported, at, "use cpu or memory", "unsupported resource metric %q", name)
 	}
 }

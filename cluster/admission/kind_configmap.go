@@ -39,7 +39,7 @@ func (p *problems) validateConfigMap(_ object.Object, t tree) {
 		at := api.FieldPath(".binaryData", key)
 		p.named(at, key, validation.IsConfigMapKey)
 		if _, ok := data[key]; ok {
-			p.add(api.CodeDuplicate, at, "remove one", "%q is in data as well", key)
+			p.add(api.CodeDuplicate, at, "remove one", "key %q is also in data", key)
 		}
 		text, _ := binary[key].(string)
 		size += len(key) + len(strings.TrimRight(text, "="))*3/4
@@ -49,6 +49,6 @@ func (p *problems) validateConfigMap(_ object.Object, t tree) {
 
 func (p *problems) validateSize(n int) {
 	if n > maxData {
-		p.add(api.CodeInvalid, ".data", "split it", "%d bytes of data; at most %d", n, maxData)
+		p.add(api.CodeInvalid, ".data", "split it", "data is %d bytes; the limit is %d", n, maxData)
 	}
 }

@@ -50,7 +50,7 @@ func (p *problems) validateCronJob(c *batchv1.CronJob) {
 	}
 	if z := s.TimeZone; z != nil {
 		if _, err := schedule.Zone(*z); err != nil || *z == "" {
-			p.add(api.CodeInvalid, ".spec.timeZone", "use a name such as Europe/Berlin or Etc/UTC", "%q is no time zone", *z)
+			p.add(api.CodeInvalid, ".spec.timeZone", "use a name such as Europe/Berlin or Etc/UTC", "unknown time zone %q", *z)
 		}
 	}
 	if d := s.StartingDeadlineSeconds; d != nil {
@@ -61,7 +61,7 @@ func (p *problems) validateCronJob(c *batchv1.CronJob) {
 	p.validateLabels(".spec.jobTemplate.metadata.labels", s.JobTemplate.Labels)
 	p.validateAnnotations(".spec.jobTemplate.metadata.annotations", s.JobTemplate.Annotations)
 	if s.JobTemplate.Spec.Selector != nil {
-		p.add(api.CodeInvalid, ".spec.jobTemplate.spec.selector", "remove it", "each Job selects its own pods")
+		p.add(api.CodeInvalid, ".spec.jobTemplate.spec.selector", "remove it", "the selector is generated for each Job")
 	}
 	p.validateJobSpec(".spec.jobTemplate.spec", &s.JobTemplate.Spec)
 }

@@ -47,7 +47,7 @@ func (p *problems) validateDaemonSet(d *appsv1.DaemonSet) {
 	switch r := s.UpdateStrategy.RollingUpdate; {
 	case r == nil:
 	case s.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType:
-		p.warn(api.CodeInvalid, at, "remove it", "has no meaning with type OnDelete")
+		p.warn(api.CodeInvalid, at, "remove it", "is ignored with type OnDelete")
 	default:
 		unavailable, surge := p.validateFraction(at+".maxUnavailable", r.MaxUnavailable), p.validateFraction(at+".maxSurge", r.MaxSurge)
 		if unavailable == 0 && surge == 0 {

@@ -49,14 +49,14 @@ func (p *problems) validateDeployment(d *appsv1.Deployment) {
 	p.validateCount(".spec.revisionHistoryLimit", s.RevisionHistoryLimit)
 	p.atLeast(".spec.minReadySeconds", int64(s.MinReadySeconds), 0)
 	if x := s.ProgressDeadlineSeconds; x != nil && *x <= s.MinReadySeconds {
-		p.invalid(".spec.progressDeadlineSeconds", "must be more than minReadySeconds %d, but is %d", s.MinReadySeconds, *x)
+		p.invalid(".spec.progressDeadlineSeconds", "must be greater than minReadySeconds %d, got %d", s.MinReadySeconds, *x)
 	}
 	p.warnHostName(d.Name)
 	p.validateWorkloadSelector(".spec", s.Selector, s.Template.Labels)
 	switch u := s.Strategy.RollingUpdate; {
 	case u == nil:
 	case s.Strategy.Type == appsv1.RecreateDeploymentStrategyType:
-		p.add(api.CodeImmutable, ".spec.strategy.rollingUpdate", "remove it", "has no meaning with type Recreate")
+		p.add(api.CodeImmutable, ".spec.strategy.rollingUpdate", "remove it", "must not be set with type Recreate")
 	default:
 		p.validateRollingUpdate(".spec.strategy.rollingUpdate", u.MaxUnavailable, u.MaxSurge)
 	}

@@ -36,17 +36,17 @@ const (
 
 func (p *problems) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
 	if n := len(s.Endpoints); n > maxEndpoints {
-		p.invalid(".endpoints", "has %d endpoints and may have %d", n, maxEndpoints)
+		p.invalid(".endpoints", "has %d endpoints; the limit is %d", n, maxEndpoints)
 	}
 	if n := len(s.Ports); n > maxEndpointPorts {
-		p.invalid(".ports", "has %d ports and may have %d", n, maxEndpointPorts)
+		p.invalid(".ports", "has %d ports; the limit is %d", n, maxEndpointPorts)
 	}
 	p.requireValue(".addressType", string(s.AddressType))
 	names := map[string]bool{}
 	for i, port := range s.Ports {
 		at, name := api.IndexPath(".ports", i), deref(port.Name)
 		if names[name] {
-			p.add(api.CodeDuplicate, at+".name", "", "the name %q occurs twice", name)
+			p.add(api.CodeDuplicate, at+".name", "", "duplicate name %q", name)
 		}
 		names[name] = true
 		p.validateOptional(at+".name", name, validation.IsDNS1123Label)

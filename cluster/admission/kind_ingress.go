@@ -91,7 +91,7 @@ func (p *problems) validateIngressPath(at string, route *networkingv1.HTTPIngres
 	case *route.PathType == networkingv1.PathTypeImplementationSpecific:
 	case strings.Contains(route.Path, "//") || strings.Contains(route.Path, "/./") || strings.Contains(route.Path, "/../") || strings.HasSuffix(route.Path, "/..") ||
 		strings.HasSuffix(route.Path, "/.") || strings.Contains(strings.ToLower(route.Path), "%2f"):
-		p.invalid(at+".path", "%q is not a plain path", route.Path)
+		p.invalid(at+".path", "%q is not a normalized path", route.Path)
 	}
 }
 
@@ -108,7 +108,7 @@ func (p *problems) validateBackend(at string, b *networkingv1.IngressBackend) {
 	p.requireName(at+".service.name", s.Name, validation.IsDNS1123Label)
 	switch {
 	case s.Port.Name != "" && s.Port.Number != 0:
-		p.add(api.CodeInvalid, at+".service.port", "keep one", "has both name and number")
+		p.add(api.CodeInvalid, at+".service.port", "keep one", "must not have both name and number")
 	case s.Port.Name != "":
 		p.validateFormat(at+".service.port.name", s.Port.Name, validation.IsValidPortName)
 	case s.Port.Number == 0:

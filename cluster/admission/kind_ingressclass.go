@@ -31,6 +31,6 @@ func (p *problems) validateIngressClass(c *networkingv1.IngressClass) {
 		}
 	}
 	if len(validation.IsDomainPrefixedPath(nil, s.Controller)) > 0 {
-		p.add(api.CodeInvalid, ".spec.controller", "write a domain and a path, such as example.com/ingress", "%q is not the name of a controller", s.Controller)
+		p.add(api.CodeInvalid, ".spec.controller", "use a domain-prefixed path, such as example.com/ingress", "invalid controller name %q", s.Controller)
 	}
 }

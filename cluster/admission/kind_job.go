@@ -58,7 +58,7 @@ func (p *problems) validateJob(j *batchv1.Job) {
 	if generated || deref(s.ManualSelector) {
 		p.validateWorkloadSelector(".spec", s.Selector, s.Template.Labels)
 	} else if s.Selector != nil {
-		p.add(api.CodeImmutable, ".spec.selector", "remove it; Kubernetes makes one", "may be given only with manualSelector: true")
+		p.add(api.CodeImmutable, ".spec.selector", "remove it; Kubernetes generates the selector", "requires manualSelector: true")
 	}
 	p.validateJobSpec(".spec", s)
 }
@@ -82,7 +82,7 @@ func (p *problems) validateJobSpec(at string, s *batchv1.JobSpec) {
 	case indexed && s.Completions == nil:
 		p.add(api.CodeRequired, at+".completions", "", "is required with completionMode Indexed")
 	case !indexed && s.BackoffLimitPerIndex != nil:
-		p.add(api.CodeInvalid, at+".backoffLimitPerIndex", "use completionMode: Indexed", "has no meaning without indexes")
+		p.add(api.CodeInvalid, at+".backoffLimitPerIndex", "use completionMode: Indexed", "requires completionMode Indexed")
 	}
 	p.validateTemplate(at+".template", &s.Template, nil, corev1.RestartPolicyOnFailure, corev1.RestartPolicyNever)
 	if s.MaxFailedIndexes != nil && s.BackoffLimitPerIndex == nil {
@@ -95,7 +95,7 @@ func (p *problems) validateJobSpec(at string, s *batchv1.JobSpec) {
 
 func (p *problems) validateFailurePolicy(at string, failure *batchv1.PodFailurePolicy, pod *corev1.PodSpec) {
 	if pod.RestartPolicy != corev1.RestartPolicyNever {
-		p.add(api.CodeInvalid, at, "use restartPolicy: Never", "needs pods that are not restarted")
+		p.add(api.CodeInvalid, at, "use restartPolicy: Never", "requires restartPolicy Never")
 	}
 	for i, rule := range failure.Rules {
 		path := api.IndexPath(at+".rules", i)

@@ -42,7 +42,7 @@ func (p *problems) validateLimitRange(r *corev1.LimitRange) {
 			p.requireEnum(at+".type", string(l.Type), "Container", "Pod", "PersistentVolumeClaim")
 		}
 		if seen[l.Type] {
-			p.add(api.CodeDuplicate, at+".type", "merge the two entries", "%s occurs twice", l.Type)
+			p.add(api.CodeDuplicate, at+".type", "merge the two entries", "duplicate value %s", l.Type)
 		}
 		seen[l.Type] = true
 		if l.Type == corev1.LimitTypePod {
@@ -58,7 +58,7 @@ func (p *problems) validateLimitRange(r *corev1.LimitRange) {
 
 func (p *problems) validateNoDefaults(at string, list corev1.ResourceList) {
 	if len(list) > 0 {
-		p.add(api.CodeImmutable, at, "give it to type Container", "may not be specified when `type` is 'Pod'")
+		p.add(api.CodeImmutable, at, "move it to type Container", "may not be specified when `type` is 'Pod'")
 	}
 }
 

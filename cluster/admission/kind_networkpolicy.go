@@ -74,7 +74,7 @@ func (p *problems) validatePolicyPorts(at string, ports []networkingv1.NetworkPo
 			if port.EndPort != nil {
 				p.portNumber(at+".endPort", end)
 				if end < int64(port.Port.IntVal) {
-					p.invalid(at+".endPort", "must be greater than or equal to port %d, but is %d", port.Port.IntVal, end)
+					p.invalid(at+".endPort", "must be greater than or equal to port %d, got %d", port.Port.IntVal, end)
 				}
 			}
 		}
@@ -87,9 +87,9 @@ func (p *problems) validatePolicyPeers(at string, peers []networkingv1.NetworkPo
 		selects := peer.PodSelector != nil || peer.NamespaceSelector != nil
 		switch {
 		case !selects && peer.IPBlock == nil:
-			p.add(api.CodeRequired, at, "add podSelector, namespaceSelector or ipBlock; for everybody leave out the list", "must specify a peer")
+			p.add(api.CodeRequired, at, "add podSelector, namespaceSelector or ipBlock, or omit the list to match all peers", "must specify a peer")
 		case selects && peer.IPBlock != nil:
-			p.add(api.CodeInvalid, at, "make two peers of it", "may not specify both ipBlock and another peer")
+			p.add(api.CodeInvalid, at, "split it into two peers", "may not specify both ipBlock and another peer")
 		}
 		p.validateLabelSelector(at+".podSelector", peer.PodSelector)
 		p.validateLabelSelector(at+".namespaceSelector", peer.NamespaceSelector)
@@ -108,7 +108,7 @@ func (p *problems) validateIPBlock(at string, b *networkingv1.IPBlock) {
 	for i, e := range b.Except {
 		path := api.IndexPath(at+".except", i)
 		if part, valid := p.validateCIDR(path, e); ok && valid && (!all.Contains(part.Addr()) || part.Bits() <= all.Bits()) {
-			p.invalid(path, "must be a strict subset of cidr %s, but is %s", b.CIDR, e)
+			p.invalid(path, "must be a strict subset of cidr %s, got %s", b.CIDR, e)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (p *problems) validateNode(n *corev1.Node) {
 func (p *problems) restrictNode(n *corev1.Node) {
 	if c := n.Spec.PodCIDR; c != "" {
 		if prefix, err := netip.ParsePrefix(c); err != nil || !prefix.Addr().Is4() {
-			p.invalid(".spec.podCIDR", "%q is not an IPv4 network", c)
+			p.invalid(".spec.podCIDR", "%q is not an IPv4 CIDR", c)
 		}
 	}
 }

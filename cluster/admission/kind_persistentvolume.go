@@ -59,9 +59,9 @@ func (p *problems) validatePersistentVolume(v *corev1.PersistentVolume) {
 		p.invalid(".spec.capacity", "must have only storage")
 	}
 	if q, ok := v.Spec.Capacity[corev1.ResourceStorage]; !ok {
-		p.add(api.CodeRequired, ".spec.capacity.storage", "say how large, such as 10Gi", "is required")
+		p.add(api.CodeRequired, ".spec.capacity.storage", "set a size, such as 10Gi", "is required")
 	} else if q.Sign() <= 0 {
-		p.invalid(".spec.capacity.storage", "must be more than 0, but is %s", q.String())
+		p.invalid(".spec.capacity.storage", "must be greater than 0, got %s", q.String())
 	}
 	sources := members(&v.Spec.PersistentVolumeSource)
 	p.requireOne(".spec", sources)
@@ -82,6 +82,6 @@ func (p *problems) validatePersistentVolume(v *corev1.PersistentVolume) {
 		p.validateHostPath(".spec.local.path", l.Path)
 	}
 	if l := v.Spec.Local; l != nil && v.Spec.NodeAffinity == nil {
-		p.add(api.CodeRequired, ".spec.nodeAffinity", "say on which node it is", "a local volume needs it")
+		p.add(api.CodeRequired, ".spec.nodeAffinity", "select the node that holds the volume", "is required for a local volume")
 	}
 }

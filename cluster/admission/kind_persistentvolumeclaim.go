@@ -20,7 +20,7 @@ var claimStrategy = strategy{
 	update: typedUpdate((*problems).validateClaimUpdate),
 	status: typedUpdate(func(p *problems, c, _ *corev1.PersistentVolumeClaim) {
 		if size := c.Status.Capacity.Storage(); size.Sign() < 0 {
-			p.invalid(".status.capacity.storage", "must not be negative, but is %s", size)
+			p.invalid(".status.capacity.storage", "must not be negative, got %s", size)
 		}
 	}),
 	supported: claimFields,
@@ -47,9 +47,9 @@ func (p *problems) validateClaimSpec(at string, c *corev1.PersistentVolumeClaimS
 	rejectEmpty(p, at+".volumeMode", c.VolumeMode)
 	p.validateAccessModes(at+".accessModes", c.AccessModes)
 	if q, ok := c.Resources.Requests[corev1.ResourceStorage]; !ok {
-		p.add(api.CodeRequired, at+".resources.requests.storage", "say how large, such as 10Gi", "is required")
+		p.add(api.CodeRequired, at+".resources.requests.storage", "set a size, such as 10Gi", "is required")
 	} else if q.Sign() <= 0 {
-		p.invalid(at+".resources.requests.storage", "must be more than 0, but is %s", q.String())
+		p.invalid(at+".resources.requests.storage", "must be greater than 0, got %s", q.String())
 	}
 	if c.StorageClassName != nil && *c.StorageClassName != "" {
 		p.validateFormat(at+".storageClassName", *c.StorageClassName, validation.IsDNS1123Subdomain)
@@ -62,7 +62,7 @@ func (p *problems) validateAccessModes(at string, modes []corev1.PersistentVolum
 		p.add(api.CodeRequired, at, "use [ReadWriteOnce]", "must have an access mode")
 	}
 	if slices.Contains(modes, corev1.ReadWriteOncePod) && len(slices.Compact(slices.Clone(modes))) > 1 {
-		p.add(api.CodeImmutable, at, "keep one", "ReadWriteOncePod excludes other access modes")
+		p.add(api.CodeImmutable, at, "keep one", "ReadWriteOncePod cannot be combined with other access modes")
 	}
 }
 

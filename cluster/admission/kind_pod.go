@@ -49,9 +49,9 @@ func (p *problems) validatePodStatus(pod, was *corev1.Pod) {
 		seen[c.Type] = true
 	}
 	if terminal(was.Status.Phase) && pod.Status.Phase != was.Status.Phase {
-		p.add(api.CodeImmutable, ".status.phase", "", "a pod that has %s stays so", was.Status.Phase)
+		p.add(api.CodeImmutable, ".status.phase", "", "a pod cannot leave the terminal phase %s", was.Status.Phase)
 	}
 	if ip := was.Status.PodIP; ip != "" && pod.Status.PodIP != "" && pod.Status.PodIP != ip {
-		p.add(api.CodeImmutable, ".status.podIP", "", "a pod keeps its address %s", ip)
+		p.add(api.CodeImmutable, ".status.podIP", "", "pod IP %s is immutable", ip)
 	}
 }

@@ -44,6 +44,6 @@ func (p *problems) validatePolicyBinding(b *admissionv1.ValidatingAdmissionPolic
 		}
 	}
 	if slices.Contains(actions, admissionv1.Deny) && slices.Contains(actions, admissionv1.Warn) {
-		p.add(api.CodeInvalid, ".spec.validationActions", "remove Warn: a refusal says the same", "must not contain both Deny and Warn")
+		p.add(api.CodeInvalid, ".spec.validationActions", "remove Warn: Deny reports the same message", "must not contain both Deny and Warn")
 	}
 }

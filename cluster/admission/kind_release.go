@@ -40,6 +40,6 @@ func (p *problems) validateReleaseRevision(r *api.ReleaseRevision) {
 	if want := fmt.Sprintf("%s.%d", r.Spec.Release, r.Spec.Revision); r.Spec.Release == "" {
 		p.required(".spec.release", "")
 	} else if r.Name != "" && r.Name != want {
-		p.invalid(".metadata.name", "must be %q, which is what .spec.release and .spec.revision say", want)
+		p.invalid(".metadata.name", "must be %q to match .spec.release and .spec.revision", want)
 	}
 }

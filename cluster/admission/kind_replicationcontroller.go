@@ -41,7 +41,7 @@ func (p *problems) validateReplicationController(r *corev1.ReplicationController
 	p.validateCount(".spec.replicas", r.Spec.Replicas)
 	p.atLeast(".spec.minReadySeconds", int64(r.Spec.MinReadySeconds), 0)
 	if r.Spec.Template == nil {
-		p.required(".spec.template", "say what its pods are")
+		p.required(".spec.template", "add a pod template")
 		return
 	}
 	p.validateWorkloadSelector(".spec", metav1.SetAsLabelSelector(r.Spec.Selector), r.Spec.Template.Labels)

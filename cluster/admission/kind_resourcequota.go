@@ -63,9 +63,9 @@ func (p *problems) validateResourceQuota(q *corev1.ResourceQuota) {
 		many := r.Operator == corev1.ScopeSelectorOpIn || r.Operator == corev1.ScopeSelectorOpNotIn
 		switch {
 		case r.ScopeName != corev1.ResourceQuotaScopePriorityClass && r.ScopeName != corev1.ResourceQuotaScopeVolumeAttributesClass && r.Operator != corev1.ScopeSelectorOpExists:
-			p.add(api.CodeInvalid, at+".operator", "use Exists", "scope %s holds or does not: it has no values", r.ScopeName)
+			p.add(api.CodeInvalid, at+".operator", "use Exists", "scope %s supports only the operator Exists", r.ScopeName)
 		case many && len(r.Values) == 0:
-			p.required(at+".values", "name the classes")
+			p.required(at+".values", "list the class names")
 		case !many && len(r.Values) > 0:
 			p.add(api.CodeInvalid, at+".values", "remove them", "operator %s takes no values", r.Operator)
 		}
@@ -99,9 +99,9 @@ func (p *problems) validateQuotaResource(at, name string) {
 func (p *problems) validateWholeQuantity(at, name string, q resource.Quantity) {
 	switch {
 	case q.Sign() < 0:
-		p.invalid(at, "must be greater than or equal to 0, but is %s", q.String())
+		p.invalid(at, "must be greater than or equal to 0, got %s", q.String())
 	case (slices.Contains(counts, name) || strings.HasPrefix(name, "count/")) && q.MilliValue()%1000 != 0:
-		p.invalid(at, "must be an integer, but is %s", q.String())
+		p.invalid(at, "must be an integer, got %s", q.String())
 	}
 }
 
@@ -112,7 +112,7 @@ func (p *problems) validateQuotaScope(at string, s corev1.ResourceQuotaScope, ha
 			ok = ok || slices.Contains(computed, string(name)) || strings.HasPrefix(string(name), "requests.") && name != corev1.ResourceRequestsStorage
 		}
 		if !ok && !strings.Contains(string(name), "/") && s != corev1.ResourceQuotaScopeVolumeAttributesClass {
-			p.add(api.CodeInvalid, at, "put it into a quota of its own", "unsupported scope applied to resource: %s does not limit %s", s, name)
+			p.add(api.CodeInvalid, at, "move it to a separate ResourceQuota", "unsupported scope applied to resource: %s does not limit %s", s, name)
 			return
 		}
 	}

@@ -43,7 +43,7 @@ func (p *problems) validatePolicyRules(list []rbacv1.PolicyRule, cluster bool) {
 		case len(rule.NonResourceURLs) > 0 && !cluster:
 			p.add(api.CodeInvalid, at+".nonResourceURLs", "use a ClusterRole", "namespaced rules cannot apply to non-resource URLs")
 		case len(rule.NonResourceURLs) > 0 && (len(rule.APIGroups) > 0 || len(rule.Resources) > 0 || len(rule.ResourceNames) > 0):
-			p.add(api.CodeInvalid, at+".nonResourceURLs", "make two rules", "rules cannot apply to both regular resources and non-resource URLs")
+			p.add(api.CodeInvalid, at+".nonResourceURLs", "split it into two rules", "rules cannot apply to both regular resources and non-resource URLs")
 		case len(rule.NonResourceURLs) > 0:
 		case len(rule.APIGroups) == 0:
 			p.add(api.CodeRequired, at+".apiGroups", `write [""] for the core group`, "resource rules must supply at least one api group")
@@ -57,7 +57,7 @@ func (p *problems) validateClusterRole(c *rbacv1.ClusterRole) {
 	p.validatePolicyRules(c.Rules, true)
 	if a := c.AggregationRule; a != nil {
 		if len(a.ClusterRoleSelectors) == 0 {
-			p.required(".aggregationRule.clusterRoleSelectors", "select the roles to add up")
+			p.required(".aggregationRule.clusterRoleSelectors", "select the ClusterRoles to aggregate")
 		}
 		for i := range a.ClusterRoleSelectors {
 			p.validateLabelSelector(api.IndexPath(".aggregationRule.clusterRoleSelectors", i), &a.ClusterRoleSelectors[i])
@@ -69,7 +69,7 @@ func (p *problems) restrictRuleSize(_ object.Object, t tree) {
 	for i, r := range t.list("rules") {
 		for _, name := range sortedKeys(r) {
 			if entries, _ := r[name].([]any); len(entries) > maxRoleList {
-				p.invalid(api.IndexPath(".rules", i)+"."+name, "has %d entries; at most %d", len(entries), maxRoleList)
+				p.invalid(api.IndexPath(".rules", i)+"."+name, "has %d entries; the limit is %d", len(entries), maxRoleList)
 			}
 		}
 	}

@@ -44,14 +44,14 @@ func defaultBinding(t tree) {
 // validateBinding checks whom a role is given to. It has its defaults.
 func (p *problems) validateBinding(ref rbacv1.RoleRef, subjects []rbacv1.Subject, namespaced bool) {
 	if ref.APIGroup != rbacv1.GroupName {
-		p.add(api.CodeUnsupported, ".roleRef.apiGroup", "use "+rbacv1.GroupName, "%q is not the group of roles", ref.APIGroup)
+		p.add(api.CodeUnsupported, ".roleRef.apiGroup", "use "+rbacv1.GroupName, "unsupported roleRef API group %q", ref.APIGroup)
 	}
 	switch {
 	case ref.Kind == api.ClusterRole.Kind, ref.Kind == api.Role.Kind && namespaced:
 	case ref.Kind == api.Role.Kind:
-		p.add(api.CodeUnsupported, ".roleRef.kind", "use ClusterRole", "a ClusterRoleBinding cannot give a Role")
+		p.add(api.CodeUnsupported, ".roleRef.kind", "use ClusterRole", "a ClusterRoleBinding cannot reference a Role")
 	default:
-		p.add(api.CodeUnsupported, ".roleRef.kind", "use Role or ClusterRole", "%q is not a kind of role", ref.Kind)
+		p.add(api.CodeUnsupported, ".roleRef.kind", "use Role or ClusterRole", "unsupported roleRef kind %q", ref.Kind)
 	}
 	p.requireName(".roleRef.name", ref.Name, pathSegment)
 	for i, s := range subjects {
@@ -73,19 +73,19 @@ func (p *problems) validateSubject(at string, s rbacv1.Subject, namespaced bool)
 		}
 		// A RoleBinding without it means its own namespace.
 		if s.Namespace == "" && !namespaced {
-			p.add(api.CodeRequired, at+".namespace", "", "a ServiceAccount needs it")
+			p.add(api.CodeRequired, at+".namespace", "", "is required for a ServiceAccount")
 		}
 	case rbacv1.UserKind, rbacv1.GroupKind:
 		if s.APIGroup != rbacv1.GroupName {
-			p.add(api.CodeUnsupported, at+".apiGroup", "use "+rbacv1.GroupName, "%q is not the group of a %s", s.APIGroup, s.Kind)
+			p.add(api.CodeUnsupported, at+".apiGroup", "use "+rbacv1.GroupName, "%q is not the API group of a %s", s.APIGroup, s.Kind)
 		}
 	default:
-		p.add(api.CodeUnsupported, at+".kind", "use User, Group or ServiceAccount", "%q is not a kind of subject", s.Kind)
+		p.add(api.CodeUnsupported, at+".kind", "use User, Group or ServiceAccount", "unsupported subject kind %q", s.Kind)
 	}
 }
 
 func (p *problems) restrictSubjectCount(_ object.Object, t tree) {
 	if n := len(t.list("subjects")); n > maxSubjects {
-		p.invalid(".subjects", "has %d entries; at most %d", n, maxSubjects)
+		p.invalid(".subjects", "has %d entries; the limit is %d", n, maxSubjects)
 	}
 }

@@ -70,15 +70,15 @@ func (p *problems) validateSecret(s *corev1.Secret) {
 		v, ok := s.Data[key]
 		switch {
 		case !ok:
-			p.add(api.CodeRequired, api.FieldPath(".data", key), "", "a Secret of type %s needs it", s.Type)
+			p.add(api.CodeRequired, api.FieldPath(".data", key), "", "is required for a Secret of type %s", s.Type)
 		case (key == corev1.DockerConfigJsonKey || key == corev1.DockerConfigKey) && !json.Valid(v):
 			p.invalid(api.FieldPath(".data", key), "must be JSON")
 		}
 	}
 	if s.Type == corev1.SecretTypeServiceAccountToken && s.Annotations[corev1.ServiceAccountNameKey] == "" {
-		p.add(api.CodeRequired, api.FieldPath(".metadata.annotations", corev1.ServiceAccountNameKey), "name the ServiceAccount", "a Secret of type %s needs it", s.Type)
+		p.add(api.CodeRequired, api.FieldPath(".metadata.annotations", corev1.ServiceAccountNameKey), "set it to the ServiceAccount name", "is required for a Secret of type %s", s.Type)
 	}
 	if s.Type == corev1.SecretTypeBasicAuth && s.Data[corev1.BasicAuthUsernameKey] == nil && s.Data[corev1.BasicAuthPasswordKey] == nil {
-		p.add(api.CodeRequired, ".data", "add username or password", "a Secret of type %s needs one", s.Type)
+		p.add(api.CodeRequired, ".data", "add username or password", "a Secret of type %s requires username or password", s.Type)
 	}
 }

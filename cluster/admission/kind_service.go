@@ -103,10 +103,10 @@ func (p *problems) validateService(service *corev1.Service) {
 		p.forbidIf(len(s.IPFamilies) > 0, ".spec.ipFamilies", "with type ExternalName")
 		p.forbidIf(s.IPFamilyPolicy != nil, ".spec.ipFamilyPolicy", "with type ExternalName")
 		if s.ClusterIP != "" {
-			p.add(api.CodeImmutable, ".spec.clusterIP", "remove it", "has no meaning with type ExternalName")
+			p.add(api.CodeImmutable, ".spec.clusterIP", "remove it", "must not be set with type ExternalName")
 		}
 	case len(s.Ports) == 0 && !headless:
-		p.add(api.CodeRequired, ".spec.ports", "name the port that clients use", "must have a port")
+		p.add(api.CodeRequired, ".spec.ports", "add the port that clients use", "must have a port")
 	}
 	if headless && (s.Type == corev1.ServiceTypeNodePort || s.Type == corev1.ServiceTypeLoadBalancer) {
 		p.add(api.CodeInvalid, ".spec.clusterIP", "remove it", "a Service of type %s cannot be headless", s.Type)
@@ -118,7 +118,7 @@ func (p *problems) validateService(service *corev1.Service) {
 		p.invalid(".spec.clusterIPs", "must begin with clusterIP %q", s.ClusterIP)
 	}
 	if len(s.ExternalIPs) > 0 {
-		p.warn(CodeDeprecated, ".spec.externalIPs", "use type: LoadBalancer", "is deprecated, and some clusters take no notice of it")
+		p.warn(CodeDeprecated, ".spec.externalIPs", "use type: LoadBalancer", "is deprecated, and some clusters ignore it")
 	}
 	for i, ip := range s.ExternalIPs {
 		p.validateIP(api.IndexPath(".spec.externalIPs", i), ip)
@@ -143,9 +143,9 @@ func (p *problems) validateServicePorts(s *corev1.ServiceSpec) {
 		at := api.IndexPath(".spec.ports", i)
 		switch {
 		case port.Name == "" && len(s.Ports) > 1:
-			p.required(at+".name", "name every port of a Service that has several")
+			p.required(at+".name", "name every port of a multi-port Service")
 		case port.Name != "" && names[port.Name]:
-			p.add(api.CodeDuplicate, at+".name", "give it another name", "%s occurs twice", port.Name)
+			p.add(api.CodeDuplicate, at+".name", "use a unique name", "duplicate value %s", port.Name)
 		case port.Name != "":
 			p.validateFormat(at+".name", port.Name, validation.IsDNS1123Label)
 		}
@@ -165,7 +165,7 @@ func (p *problems) validateServicePorts(s *corev1.ServiceSpec) {
 			p.duplicate(at+".nodePort", port.NodePort)
 		}
 		if s.Type != corev1.ServiceTypeNodePort && s.Type != corev1.ServiceTypeLoadBalancer {
-			p.add(api.CodeImmutable, at+".nodePort", "use type: NodePort, or remove it", "has no meaning with type %s", cmp.Or(string(s.Type), "ClusterIP"))
+			p.add(api.CodeImmutable, at+".nodePort", "use type: NodePort, or remove it", "must not be set with type %s", cmp.Or(string(s.Type), "ClusterIP"))
 		} else {
 			p.portNumber(at+".nodePort", int64(port.NodePort))
 		}
@@ -205,7 +205,7 @@ func (p *problems) restrictService(s *corev1.Service) {
 	}
 	for i, port := range s.Spec.Ports {
 		if n := port.NodePort; n != 0 && (n < firstNodePort || n > lastNodePort) {
-			p.invalid(api.IndexPath(".spec.ports", i)+".nodePort", "must be %d to %d, but is %d", firstNodePort, lastNodePort, n)
+			p.invalid(api.IndexPath(".spec.ports", i)+".nodePort", "must be between %d and %d, got %d", firstNodePort, lastNodePort, n)
 		}
 	}
 }

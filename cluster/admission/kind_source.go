@@ -33,16 +33,16 @@ func (p *problems) validateGitSource(s *api.Source) {
 	spec := &s.Spec
 	switch u, err := url.Parse(spec.Repo); {
 	case spec.Repo == "":
-		p.required(".spec.repo", "name the repository, such as https://HOST/PATH")
+		p.required(".spec.repo", "set the repository URL, such as https://HOST/PATH")
 	case err == nil && (strings.Contains(spec.Repo, "://") && u.Scheme != "ssh" && u.User != nil):
-		p.add(api.CodeInvalid, ".spec.repo", "put them into a Secret, and name that in .spec.secretRef", "the URL has credentials in it")
+		p.add(api.CodeInvalid, ".spec.repo", "move them to a Secret and reference it in .spec.secretRef", "the URL must not contain credentials")
 	case strings.Contains(spec.Repo, "://") && (err != nil || u.Scheme != "https" && u.Scheme != "ssh" && u.Scheme != "file"):
-		p.add(api.CodeInvalid, ".spec.repo", "use https or ssh", "not a repository's URL that is read")
+		p.add(api.CodeInvalid, ".spec.repo", "use https or ssh", "unsupported repository URL")
 	case strings.HasPrefix(spec.Repo, "-") || !strings.Contains(spec.Repo, ":"):
-		p.add(api.CodeInvalid, ".spec.repo", "write https://HOST/PATH or ssh://USER@HOST/PATH", "%q is not a repository's URL", spec.Repo)
+		p.add(api.CodeInvalid, ".spec.repo", "write https://HOST/PATH or ssh://USER@HOST/PATH", "invalid repository URL %q", spec.Repo)
 	}
 	if strings.HasPrefix(spec.Ref, "-") || strings.ContainsAny(spec.Ref, " ~^:?*[\\") || strings.Contains(spec.Ref, "..") {
-		p.invalid(".spec.ref", "%q is no name of a branch, a tag or a commit", spec.Ref)
+		p.invalid(".spec.ref", "%q is not a valid branch, tag or commit", spec.Ref)
 	}
 	if spec.Path != "" && !filepath.IsLocal(filepath.FromSlash(path.Clean(spec.Path))) {
 		p.invalid(".spec.path", "%q is outside of the repository", spec.Path)
@@ -64,6 +64,6 @@ func (p *problems) validateGitSource(s *api.Source) {
 		p.check(".spec.webhook.secretRef.name", w.SecretRef.Name, validation.IsDNS1123Subdomain(w.SecretRef.Name))
 	}
 	if v := spec.Verify; v != nil && *v == (api.SourceVerify{}) {
-		p.required(".spec.verify", "give allowedSigners or openPGPKeys")
+		p.required(".spec.verify", "set allowedSigners or openPGPKeys")
 	}
 }

@@ -88,7 +88,7 @@ func (p *problems) validateStatefulSet(s *appsv1.StatefulSet) {
 	switch u := spec.UpdateStrategy; {
 	case u.RollingUpdate == nil:
 	case u.Type == appsv1.OnDeleteStatefulSetStrategyType:
-		p.add(api.CodeImmutable, ".spec.updateStrategy.rollingUpdate", "remove it", "has no meaning with type OnDelete")
+		p.add(api.CodeImmutable, ".spec.updateStrategy.rollingUpdate", "remove it", "must not be set with type OnDelete")
 	default:
 		p.validateCount(".spec.updateStrategy.rollingUpdate.partition", u.RollingUpdate.Partition)
 	}
@@ -97,7 +97,7 @@ func (p *problems) validateStatefulSet(s *appsv1.StatefulSet) {
 		c, at := &spec.VolumeClaimTemplates[i], api.IndexPath(".spec.volumeClaimTemplates", i)
 		p.requireName(at+".metadata.name", c.Name, validation.IsDNS1123Subdomain)
 		if slices.Contains(claims, c.Name) {
-			p.warn(api.CodeDuplicate, at+".metadata.name", "give it another name", "%q is there twice", c.Name)
+			p.warn(api.CodeDuplicate, at+".metadata.name", "use a unique name", "duplicate value %q", c.Name)
 		}
 		p.validateClaimSpec(at+".spec", &c.Spec)
 		claims = append(claims, c.Name)

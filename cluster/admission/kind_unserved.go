@@ -50,7 +50,7 @@ func (p *problems) validateWebhook(at, name string, c admissionv1.WebhookClientC
 	effects *admissionv1.SideEffectClass, timeout *int32, versions []string,
 ) {
 	if strings.Count(name, ".") < 2 {
-		p.add(api.CodeInvalid, at+".name", "write a name such as check.example.com", "must be a domain name with three parts, but is %q", name)
+		p.add(api.CodeInvalid, at+".name", "write a name such as check.example.com", "must be a domain with at least three segments, got %q", name)
 	}
 	p.requireOne(at+".clientConfig", map[string]bool{"url": c.URL != nil, "service": c.Service != nil})
 	if c.URL != nil {
@@ -73,7 +73,7 @@ func (p *problems) validateWebhook(at, name string, c admissionv1.WebhookClientC
 		p.add(api.CodeUnsupported, at+".sideEffects", "use None or NoneOnDryRun", "%q is not allowed", *effects)
 	}
 	if timeout != nil && (*timeout < 1 || *timeout > 30) {
-		p.invalid(at+".timeoutSeconds", "must be 1 to 30, but is %d", *timeout)
+		p.invalid(at+".timeoutSeconds", "must be between 1 and 30, got %d", *timeout)
 	}
 	if versions != nil && len(versions) == 0 {
 		p.required(at+".admissionReviewVersions", "use [v1]")

@@ -52,7 +52,7 @@ func (p *problems) validateFinalizers(at string, names []string, plain bool) {
 		}
 	}
 	if slices.Contains(names, metav1.FinalizerOrphanDependents) && slices.Contains(names, metav1.FinalizerDeleteDependents) {
-		p.add(api.CodeInvalid, at, "keep one", "orphan and foregroundDeletion exclude each other")
+		p.add(api.CodeInvalid, at, "keep one", "orphan and foregroundDeletion are mutually exclusive")
 	}
 }
 
@@ -84,7 +84,7 @@ func limitLength(limit int, check func(string) []string) func(string) []string {
 // warnHostName warns of a valid name from which pods cannot derive a host name.
 func (p *problems) warnHostName(name string) {
 	if !simpleName(name) && len(validation.IsDNS1123Subdomain(name)) == 0 {
-		p.warn(api.CodeInvalid, ".metadata.name", "use at most 63 letters, digits and hyphens", "pods get their host names from it, which cannot have dots or be this long")
+		p.warn(api.CodeInvalid, ".metadata.name", "use at most 63 letters, digits and hyphens", "is used in pod hostnames, which must be DNS labels")
 	}
 }
 
@@ -103,7 +103,7 @@ func (p *problems) validateAnnotations(path string, annotations map[string]strin
 		size += len(key) + len(annotations[key])
 	}
 	if size > maxAnnotations {
-		p.add(api.CodeInvalid, path, "keep large data in a ConfigMap", "has %d bytes and may have %d", size, maxAnnotations)
+		p.add(api.CodeInvalid, path, "keep large data in a ConfigMap", "has %d bytes; the limit is %d", size, maxAnnotations)
 	}
 }
 
@@ -133,7 +133,7 @@ func (p *problems) validateLabelSelector(at string, s *metav1.LabelSelector) (la
 			}
 		case metav1.LabelSelectorOpExists, metav1.LabelSelectorOpDoesNotExist:
 			if len(e.Values) > 0 {
-				p.add(api.CodeImmutable, path+".values", "remove it", "has no meaning with operator %s", e.Operator)
+				p.add(api.CodeImmutable, path+".values", "remove it", "must not be set with operator %s", e.Operator)
 			}
 		}
 		for j, v := range e.Values {

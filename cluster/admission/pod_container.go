@@ -24,7 +24,7 @@ func (p *podRules) validateInitContainer(at string, c *corev1.Container) {
 	}
 	for _, name := range sortedKeys(fields) {
 		if fields[name] {
-			p.add(api.CodeImmutable, at+"."+name, "remove it, or make it a sidecar with restartPolicy: Always", "an init container runs to its end and has no %s", name)
+			p.add(api.CodeImmutable, at+"."+name, "remove it, or make it a sidecar with restartPolicy: Always", "an init container runs to completion and must not have %s", name)
 		}
 	}
 }
@@ -33,14 +33,14 @@ func (p *podRules) validateContainer(at string, c *corev1.Container) {
 	p.requireName(at+".name", c.Name, validation.IsDNS1123Label)
 	// Two in one list are reported by the schema.
 	if other, twice := p.containers[c.Name]; twice && c.Name != "" && strings.Contains(other, ".initContainers[") != strings.Contains(at, ".initContainers[") {
-		p.add(api.CodeDuplicate, at+".name", "give it another name", "%q is the name of %s too", c.Name, other)
+		p.add(api.CodeDuplicate, at+".name", "use a unique name", "name %q is already used by %s", c.Name, other)
 	}
 	p.containers[c.Name] = at
 	switch image := c.Image; {
 	case image == "":
 		p.required(at+".image", "")
 	case strings.TrimSpace(image) != image:
-		p.add(api.CodeInvalid, at+".image", "remove the white space", "%q is not an image reference", image)
+		p.add(api.CodeInvalid, at+".image", "remove the whitespace", "%q is not an image reference", image)
 	}
 	ports := p.validatePorts(at+".ports", c.Ports)
 	for i := range c.Env {
@@ -86,7 +86,7 @@ func (p *podRules) validatePorts(at string, ports []corev1.ContainerPort) []stri
 			}
 			on := fmt.Sprint(port.HostIP, " ", cmp.Or(string(port.Protocol), "TCP"), " ", port.HostPort)
 			if other := p.hostPorts[on]; other != "" {
-				p.add(api.CodeDuplicate, here+".hostPort", "use another port of the host", "%d is taken by %s", port.HostPort, other)
+				p.add(api.CodeDuplicate, here+".hostPort", "use another hostPort", "%d is already used by %s", port.HostPort, other)
 			}
 			p.hostPorts[on] = here
 		}
@@ -95,7 +95,7 @@ func (p *podRules) validatePorts(at string, ports []corev1.ContainerPort) []stri
 		}
 		p.validateFormat(here+".name", port.Name, validation.IsValidPortName)
 		if slices.Contains(names, port.Name) {
-			p.add(api.CodeDuplicate, here+".name", "give it another name", "%q is the name of another port too", port.Name)
+			p.add(api.CodeDuplicate, here+".name", "use a unique name", "duplicate port name %q", port.Name)
 		}
 		names = append(names, port.Name)
 	}
@@ -109,7 +109,7 @@ func (p *podRules) validateEnv(at string, e *corev1.EnvVar) {
 		return
 	}
 	if e.Value != "" {
-		p.add(api.CodeInvalid, at, "keep one", "has both value and valueFrom")
+		p.add(api.CodeInvalid, at, "keep one", "must not have both value and valueFrom")
 	}
 	p.requireOne(at+".valueFrom", members(s))
 	if f := s.FieldRef; f != nil {
@@ -150,7 +150,7 @@ func (p *podRules) validateFieldRef(at string, ref *corev1.ObjectFieldSelector, 
 	if near := api.Nearest(field, allowed); near != "" {
 		hint = api.DidYouMean(near)
 	}
-	p.add(api.CodeUnsupported, at, hint, "%q is not a field of a pod that %s can take", field, user)
+	p.add(api.CodeUnsupported, at, hint, "pod field %q is not supported in %s", field, user)
 }
 
 func (p *podRules) validateResources(at string, q corev1.ResourceRequirements) {
@@ -162,14 +162,14 @@ func (p *podRules) validateResources(at string, q corev1.ResourceRequirements) {
 			here := api.FieldPath(at+list.name, string(name))
 			v := list.m[name]
 			if v.Sign() < 0 {
-				p.invalid(here, "must not be negative, but is %s", v.String())
+				p.invalid(here, "must not be negative, got %s", v.String())
 			}
 			if (name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage) && v.MilliValue()%1000 != 0 {
-				p.warn(api.CodeInvalid, here, "write M or Mi for millions of bytes; m is a thousandth", "%s is not a whole number of bytes", v.String())
+				p.warn(api.CodeInvalid, here, "use M or Mi for megabytes; m means millibytes", "%s is not a whole number of bytes", v.String())
 			}
 			p.validateResourceName(here, string(name))
 			if isExtendedResource(name) && v.MilliValue()%1000 != 0 {
-				p.invalid(here, "must be an integer, but is %s", v.String())
+				p.invalid(here, "must be an integer, got %s", v.String())
 			}
 		}
 	}
@@ -182,7 +182,7 @@ func (p *podRules) validateResources(at string, q corev1.ResourceRequirements) {
 		case exact && request.Cmp(limit) != 0:
 			p.invalid(api.FieldPath(at+".requests", string(name)), "must equal the limit %s: %s cannot be overcommitted", limit.String(), name)
 		case ok && request.Cmp(limit) > 0:
-			p.invalid(api.FieldPath(at+".requests", string(name)), "%s is more than the limit %s", request.String(), limit.String())
+			p.invalid(api.FieldPath(at+".requests", string(name)), "%s exceeds the limit %s", request.String(), limit.String())
 		}
 	}
 }
@@ -196,11 +196,11 @@ func (p *problems) validateResourceName(at, name string) {
 	case strings.Contains(name, "/"):
 		p.validateFormat(at, name, validation.IsQualifiedName)
 	default:
-		hint := "use " + joinOr(standard) + ", or a name with a prefix"
+		hint := "use " + joinOr(standard) + ", or a domain-prefixed name"
 		if near := api.Nearest(name, standard); near != "" {
 			hint = api.RenameTo(near)
 		}
-		p.add(api.CodeInvalid, at, hint, "%q is not a resource of containers", name)
+		p.add(api.CodeInvalid, at, hint, "unknown container resource %q", name)
 	}
 }
 

@@ -33,12 +33,12 @@ func (p *podRules) validateProbe(at string, probe *corev1.Probe, ports []string,
 		p.atLeast(at+"."+n.name, int64(n.v), 0) // 0 means the default
 	}
 	if once && probe.SuccessThreshold > 1 {
-		p.invalid(at+".successThreshold", "must be 1, but is %d", probe.SuccessThreshold)
+		p.invalid(at+".successThreshold", "must be 1, got %d", probe.SuccessThreshold)
 	}
 	if g := probe.TerminationGracePeriodSeconds; g != nil {
 		p.atLeast(at+".terminationGracePeriodSeconds", *g, 1)
 		if !once {
-			p.add(api.CodeInvalid, at+".terminationGracePeriodSeconds", "remove it", "has no meaning for a readiness probe")
+			p.add(api.CodeInvalid, at+".terminationGracePeriodSeconds", "remove it", "must not be set for a readiness probe")
 		}
 	}
 }
@@ -55,7 +55,7 @@ func (p *podRules) validateHook(at string, h *corev1.LifecycleHandler, ports []s
 			grace = *g
 		}
 		if s.Seconds < 0 || s.Seconds > grace {
-			p.invalid(at+".sleep.seconds", "must be 0 to terminationGracePeriodSeconds %d, but is %d", grace, s.Seconds)
+			p.invalid(at+".sleep.seconds", "must be between 0 and terminationGracePeriodSeconds %d, got %d", grace, s.Seconds)
 		}
 	}
 }
@@ -90,14 +90,14 @@ func (p *podRules) validateNamedPort(at string, port intstr.IntOrString, names [
 		if _, err := strconv.Atoi(port.StrVal); err == nil {
 			hint = "write " + port.StrVal + ", without quotes"
 		}
-		p.add(api.CodeInvalid, at, hint, "%q is not the name of a port: %s", port.StrVal, bad[0])
+		p.add(api.CodeInvalid, at, hint, "invalid port name %q: %s", port.StrVal, bad[0])
 		return
 	}
 	hint := "name the port in the container's ports, or use its number"
 	if near := api.Nearest(port.StrVal, names); near != "" {
 		hint = api.DidYouMean(near)
 	} else if len(names) > 0 {
-		hint = "it has: " + strings.Join(names, ", ")
+		hint = "available: " + strings.Join(names, ", ")
 	}
 	p.warn(api.CodeNotFound, at, hint, "the container has no port named %q", port.StrVal)
 }

@@ -15,10 +15,10 @@ func (p *podRules) validateTolerations(at string) {
 		case t.Key != "":
 			p.validateFormat(path+".key", t.Key, validation.IsQualifiedName)
 		case t.Operator != corev1.TolerationOpExists:
-			p.add(api.CodeInvalid, path+".operator", "use Exists, or name a key", "must be Exists when there is no key")
+			p.add(api.CodeInvalid, path+".operator", "use Exists, or set a key", "must be Exists when there is no key")
 		}
 		if t.Operator == corev1.TolerationOpExists && t.Value != "" {
-			p.add(api.CodeInvalid, path+".value", "remove it", "has no meaning with operator Exists")
+			p.add(api.CodeInvalid, path+".value", "remove it", "must not be set with operator Exists")
 		} else {
 			p.validateFormat(path+".value", t.Value, validation.IsValidLabelValue)
 		}
@@ -72,7 +72,7 @@ func (p *podRules) validateAffinity(at string) {
 
 func (p *problems) validateWeight(at string, n int32) {
 	if n < 1 || n > 100 {
-		p.invalid(at+".weight", "must be 1 to 100, but is %d", n)
+		p.invalid(at+".weight", "must be between 1 and 100, got %d", n)
 	}
 }
 
@@ -118,7 +118,7 @@ func (p *problems) validateNodeTerm(at string, t corev1.NodeSelectorTerm) {
 			}
 		case corev1.NodeSelectorOpExists, corev1.NodeSelectorOpDoesNotExist:
 			if len(e.Values) > 0 {
-				p.add(api.CodeImmutable, path+".values", "remove it", "has no meaning with operator %s", e.Operator)
+				p.add(api.CodeImmutable, path+".values", "remove it", "must not be set with operator %s", e.Operator)
 			}
 		}
 	}

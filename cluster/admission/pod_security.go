@@ -50,7 +50,7 @@ func (p *problems) validateSeccomp(at string, s *corev1.SeccompProfile) {
 
 func (p *problems) validateID(at string, id int64) {
 	if id < 0 || id > math.MaxInt32 {
-		p.invalid(at, "must be 0 to %d, but is %d", math.MaxInt32, id)
+		p.invalid(at, "must be between 0 and %d, got %d", math.MaxInt32, id)
 	}
 }
 
@@ -59,6 +59,6 @@ func (p *problems) validateUser(at string, user, group *int64, nonRoot *bool) {
 	p.validateID(at+".runAsUser", deref(user))
 	p.validateID(at+".runAsGroup", deref(group))
 	if nonRoot != nil && *nonRoot && user != nil && *user == 0 {
-		p.warn(api.CodeInvalid, at+".runAsUser", "use another user", "is 0, root, but runAsNonRoot is true: the container could not start")
+		p.warn(api.CodeInvalid, at+".runAsUser", "use another user", "is 0 (root), but runAsNonRoot is true: the container cannot start")
 	}
 }

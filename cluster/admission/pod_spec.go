@@ -97,7 +97,7 @@ func (p *podRules) validateDNS(at string) {
 		return
 	}
 	if n := len(c.Nameservers); n > maxNameservers {
-		p.invalid(at+".dnsConfig.nameservers", "has %d addresses and may have %d", n, maxNameservers)
+		p.invalid(at+".dnsConfig.nameservers", "has %d addresses; the limit is %d", n, maxNameservers)
 	}
 	if n := len(c.Searches); n > maxSearchDomains {
 		p.invalid(at+".dnsConfig.searches", "must have at most %d domains, got %d", maxSearchDomains, n)

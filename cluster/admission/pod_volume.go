@@ -79,7 +79,7 @@ func (p *podRules) validateItems(at string, items []corev1.KeyToPath) {
 		p.validateMode(path+".mode", item.Mode)
 		p.validateFilePath(path+".path", item.Path)
 		if paths[item.Path] {
-			p.warn(api.CodeDuplicate, path+".path", "", "%q is there twice", item.Path)
+			p.warn(api.CodeDuplicate, path+".path", "", "duplicate value %q", item.Path)
 		}
 		paths[item.Path] = true
 	}
@@ -111,7 +111,7 @@ func (p *podRules) validateMounts(at string, mounts []corev1.VolumeMount) {
 			p.invalid(here+".subPathExpr", "%q must stay inside the volume", m.SubPathExpr)
 		}
 		if m.SubPath != "" && m.SubPathExpr != "" {
-			p.add(api.CodeInvalid, here+".subPathExpr", "keep one", "cannot be given with subPath")
+			p.add(api.CodeInvalid, here+".subPathExpr", "keep one", "cannot be combined with subPath")
 		}
 	}
 }
@@ -205,7 +205,7 @@ func (p *podRules) validateProjected(at string, v *corev1.ProjectedVolumeSource)
 		if t := s.ServiceAccountToken; t != nil {
 			p.validateFilePath(here+".serviceAccountToken.path", t.Path)
 			if n := deref(t.ExpirationSeconds); n < minTokenLifetime || n > maxTokenLifetime {
-				p.invalid(here+".serviceAccountToken.expirationSeconds", "must be %d to %d, but is %d", minTokenLifetime, maxTokenLifetime, n)
+				p.invalid(here+".serviceAccountToken.expirationSeconds", "must be between %d and %d, got %d", minTokenLifetime, maxTokenLifetime, n)
 			}
 		}
 	}

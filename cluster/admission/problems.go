@@ -34,7 +34,7 @@ func (p *problems) invalid(path, format string, args ...any) {
 }
 
 func (p *problems) duplicate(path string, v any) {
-	p.add(api.CodeDuplicate, path, "", "%v occurs twice", v)
+	p.add(api.CodeDuplicate, path, "", "duplicate value %v", v)
 }
 
 // check reports the first complaint of one of Kubernetes' validators.
@@ -69,7 +69,7 @@ func simpleName(s string) bool {
 // atLeast reports a number below low.
 func (p *problems) atLeast(path string, v, low int64) {
 	if v < low {
-		p.invalid(path, "must be at least %d, but is %d", low, v)
+		p.invalid(path, "must be at least %d, got %d", low, v)
 	}
 }
 
@@ -122,7 +122,7 @@ func (p *problems) requireReference(path, value string, check func(string) []str
 	if value == "" {
 		p.required(path, "")
 	} else if bad := check(value); len(bad) > 0 {
-		p.warn(api.CodeInvalid, path, "", "nothing can be called %q: %s", value, bad[0])
+		p.warn(api.CodeInvalid, path, "", "invalid name %q: %s", value, bad[0])
 	}
 }
 
@@ -216,9 +216,9 @@ func (p *problems) validateCIDR(at, s string) (netip.Prefix, bool) {
 	prefix, err := netip.ParsePrefix(s)
 	switch {
 	case err != nil:
-		p.add(api.CodeInvalid, at, "write an address and a length, such as 10.9.8.0/24", "%q is not a valid CIDR value", s)
+		p.add(api.CodeInvalid, at, "use an address and a prefix length, such as 10.9.8.0/24", "%q is not a valid CIDR value", s)
 	case prefix != prefix.Masked():
-		p.warn(api.CodeInvalid, at, "write "+prefix.Masked().String(), "%q has bits beyond its length", s)
+		p.warn(api.CodeInvalid, at, "write "+prefix.Masked().String(), "%q has bits set beyond its prefix length", s)
 	}
 	return prefix, err == nil
 }

@@ -20,7 +20,7 @@ import (
 func Reserved(k api.Kind, new, old object.Object) []Problem {
 	p := &problems{}
 	if k.System {
-		p.reserved("", "", "only the cluster writes a %s", k.Kind)
+		p.reserved("", "", "only the control plane may write a %s", k.Kind)
 		return p.list
 	}
 	m, before := new.Meta(), metaOrEmpty(old)
@@ -76,7 +76,7 @@ func (p *problems) reservedKeys(at string, now, was map[string]string) {
 		v, inNow := now[key]
 		w, inWas := was[key]
 		if v != w || inNow != inWas {
-			p.reserved(api.FieldPath(at, key), "use a prefix of your own", "%s/ is reserved for the cluster", prefix)
+			p.reserved(api.FieldPath(at, key), "use your own prefix", "%s/ is reserved for the cluster", prefix)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (p *problems) controllerReference(now, was *object.Meta) {
 		})
 		if !known {
 			p.reserved(api.IndexPath(".metadata.ownerReferences", i)+".controller", "remove the owner reference",
-				"only the cluster may make %s %q the controller", r.Kind, r.Name)
+				"only the control plane may set %s %q as the controller", r.Kind, r.Name)
 		}
 	}
 }
@@ -127,11 +127,11 @@ func (p *problems) reservedPod(pod *corev1.Pod, old object.Object) {
 		return
 	}
 	if ip := pod.Status.PodIP; ip != "" && ip != was.Status.PodIP {
-		p.reserved(".status.podIP", "", "only the cluster gives a pod its address")
+		p.reserved(".status.podIP", "", "only the control plane may assign a pod IP")
 	}
 	for i, c := range pod.Status.Conditions {
 		if c.Type == api.ConditionGranted && c.Status == corev1.ConditionTrue && !granted(was) {
-			p.reserved(api.IndexPath(".status.conditions", i), "", "only the cluster sets %s", c.Type)
+			p.reserved(api.IndexPath(".status.conditions", i), "", "only the control plane may set %s", c.Type)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestSystemKindsAreReserved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"only the cluster writes a Grant (DEP012)"}
+	want := []string{"only the control plane may write a Grant (DEP012)"}
 	if diff := cmp.Diff(want, lines(Reserved(api.GrantKind, o, object.Object{}))); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}

@@ -157,7 +157,7 @@ func (c *checker) unknown(s *schema, path, key string) {
 	if near := api.Nearest(key, s.names); near != "" {
 		hint = api.DidYouMean(near)
 	} else if len(s.names) <= 8 {
-		hint = "it has: " + strings.Join(s.names, ", ")
+		hint = "available: " + strings.Join(s.names, ", ")
 	}
 	c.add(api.CodeUnknownField, api.FieldPath(path, key), fmt.Sprintf("%s has no field %q", owner, key), hint)
 }
@@ -230,7 +230,7 @@ func (c *checker) walk(d *json.Decoder, path string) error {
 			key := t.(string) // the decoder allows nothing else here
 			p := api.FieldPath(path, key)
 			if seen[key] {
-				c.add(api.CodeDuplicate, p, "the key occurs twice", "remove one")
+				c.add(api.CodeDuplicate, p, "duplicate key", "remove one")
 			}
 			seen[key] = true
 			if err := c.walk(d, p); err != nil {

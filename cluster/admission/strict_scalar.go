@@ -85,15 +85,15 @@ func (c *checker) number(s *schema, path string, v any) {
 	switch {
 	case err == nil:
 	case errors.Is(err, strconv.ErrRange):
-		c.add(api.CodeInvalid, path, fmt.Sprintf("%s does not fit: the number must have at most %d bits", n, s.bits), "")
+		c.add(api.CodeInvalid, path, fmt.Sprintf("%s is out of range for a %d-bit integer", n, s.bits), "")
 	case s.shape == unsigned && strings.HasPrefix(n.String(), "-"):
-		c.add(api.CodeInvalid, path, fmt.Sprintf("must not be negative, but is %s", n), "")
+		c.add(api.CodeInvalid, path, fmt.Sprintf("must not be negative, got %s", n), "")
 	default:
 		hint := ""
 		if f, err := n.Float64(); err == nil && f == float64(int64(f)) && f < 1<<53 && f > -1<<53 {
 			hint = api.WriteInstead(strconv.FormatInt(int64(f), 10))
 		}
-		c.add(api.CodeType, path, fmt.Sprintf("must be a whole number, not %s", n), hint)
+		c.add(api.CodeType, path, fmt.Sprintf("must be an integer, not %s", n), hint)
 	}
 }
 
@@ -102,10 +102,10 @@ func (c *checker) portName(path string, v any) {
 	case string:
 	case json.Number:
 		if _, err := strconv.ParseUint(p.String(), 10, 16); err != nil {
-			c.add(api.CodeInvalid, path, fmt.Sprintf("%s is not a port number", p), "use 1 to 65535, or a port's name")
+			c.add(api.CodeInvalid, path, fmt.Sprintf("%s is not a port number", p), "use 1 to 65535, or a port name")
 		}
 	default:
-		c.wrong(path, "a port's name or number", v, "")
+		c.wrong(path, "a port name or number", v, "")
 	}
 }
 

@@ -115,11 +115,11 @@ const containerFields = `
 `
 
 var containerRefusals = []refusal{
-	{".spec.hostNetwork", "", api.CodeHostAccess, "a pod on the host's network would bypass its declared dependencies", "remove it; publish ports with a Service of type NodePort"},
-	{".spec.hostPID", "", api.CodeHostAccess, "a pod that sees the host's processes could enter their networks", "remove it"},
-	{".spec.hostIPC", "", api.CodeHostAccess, "a pod in the host's IPC namespace could talk past its declared dependencies", "remove it"},
-	{".spec.containers[].ports[].hostPort", "", api.CodeHostAccess, "a host port would be reachable by what did not declare it", "remove it; publish ports with a Service of type NodePort"},
-	{".spec.containers[].securityContext.privileged", "", api.CodeHostAccess, "a privileged container could switch enforcement off", "remove it"},
+	{".spec.hostNetwork", "", api.CodeHostAccess, "a pod on the host network would bypass its declared dependencies", "remove it; publish ports with a Service of type NodePort"},
+	{".spec.hostPID", "", api.CodeHostAccess, "a pod in the host PID namespace could enter other network namespaces", "remove it"},
+	{".spec.hostIPC", "", api.CodeHostAccess, "a pod in the host IPC namespace could bypass its declared dependencies", "remove it"},
+	{".spec.containers[].ports[].hostPort", "", api.CodeHostAccess, "a host port would be reachable without a declared dependency", "remove it; publish ports with a Service of type NodePort"},
+	{".spec.containers[].securityContext.privileged", "", api.CodeHostAccess, "a privileged container could disable dependency enforcement", "remove it"},
 }
 
 // restrictPodRuntime rejects unsafe sysctls, and a restartPolicy on anything but
@@ -191,7 +191,7 @@ func (p *problems) restrictImage(at, image string) {
 // them, so they could reach what the pod may not.
 func (p *problems) restrictProbeHost(at, host string) {
 	if host != "" {
-		p.add(api.CodeProbeHost, at, "remove it; a probe goes to the pod itself", "a probe may not name a host")
+		p.add(api.CodeProbeHost, at, "remove it; probes connect to the pod IP", "a probe must not set host")
 	}
 }
 
@@ -208,7 +208,7 @@ func (p *problems) restrictCapabilities(at string, s *corev1.SecurityContext) {
 		_, supported := podsecurity.LookupCapability(string(c))
 		switch name := strings.TrimPrefix(strings.ToUpper(string(c)), "CAP_"); {
 		case slices.Contains(bypass, name):
-			p.add(api.CodeHostAccess, path, "remove it"+orTargetKube, "with %s a container could get around its declared dependencies", c)
+			p.add(api.CodeHostAccess, path, "remove it"+orTargetKube, "with %s a container could bypass its declared dependencies", c)
 		case !supported:
 			p.add(api.CodeUnsupported, path, "remove it"+orTargetKube, "not supported by Writ yet: capability %s", c)
 		}

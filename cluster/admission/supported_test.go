@@ -21,20 +21,20 @@ func TestUnhonoured(t *testing.T) {
 		name, doc, change string
 		want              []string
 	}{
-		{"hostNetwork", aDeployment, spec(`hostNetwork: true`), []string{".spec.template.spec.hostNetwork: a pod on the host's network would bypass its declared dependencies (DEP010); remove it; publish ports with a Service of type NodePort, or use --target kube"}},
+		{"hostNetwork", aDeployment, spec(`hostNetwork: true`), []string{".spec.template.spec.hostNetwork: a pod on the host network would bypass its declared dependencies (DEP010); remove it; publish ports with a Service of type NodePort, or use --target kube"}},
 		{"hostPID and hostIPC", aDeployment, spec(`hostPID: true, hostIPC: true`), []string{
-			".spec.template.spec.hostIPC: a pod in the host's IPC namespace could talk past its declared dependencies (DEP010); remove it, or use --target kube",
-			".spec.template.spec.hostPID: a pod that sees the host's processes could enter their networks (DEP010); remove it, or use --target kube"}},
-		{"hostPort", aDeployment, in(`ports: [{containerPort: 80, hostPort: 80}]`), []string{c + ".ports[0].hostPort: a host port would be reachable by what did not declare it (DEP010); remove it; publish ports with a Service of type NodePort, or use --target kube"}},
-		{"privileged", aDeployment, in(`securityContext: {privileged: true}`), []string{c + ".securityContext.privileged: a privileged container could switch enforcement off (DEP010); remove it, or use --target kube"}},
+			".spec.template.spec.hostIPC: a pod in the host IPC namespace could bypass its declared dependencies (DEP010); remove it, or use --target kube",
+			".spec.template.spec.hostPID: a pod in the host PID namespace could enter other network namespaces (DEP010); remove it, or use --target kube"}},
+		{"hostPort", aDeployment, in(`ports: [{containerPort: 80, hostPort: 80}]`), []string{c + ".ports[0].hostPort: a host port would be reachable without a declared dependency (DEP010); remove it; publish ports with a Service of type NodePort, or use --target kube"}},
+		{"privileged", aDeployment, in(`securityContext: {privileged: true}`), []string{c + ".securityContext.privileged: a privileged container could disable dependency enforcement (DEP010); remove it, or use --target kube"}},
 		{"capabilities", aDeployment, in(`securityContext: {capabilities: {add: [NET_RAW, CAP_SYS_ADMIN, SYS_TIME]}}`), []string{
-			c + ".securityContext.capabilities.add[0]: with NET_RAW a container could get around its declared dependencies (DEP010); remove it, or use --target kube",
-			c + ".securityContext.capabilities.add[1]: with CAP_SYS_ADMIN a container could get around its declared dependencies (DEP010); remove it, or use --target kube",
+			c + ".securityContext.capabilities.add[0]: with NET_RAW a container could bypass its declared dependencies (DEP010); remove it, or use --target kube",
+			c + ".securityContext.capabilities.add[1]: with CAP_SYS_ADMIN a container could bypass its declared dependencies (DEP010); remove it, or use --target kube",
 			c + ".securityContext.capabilities.add[2]: not supported by Writ yet: capability SYS_TIME; remove it, or use --target kube"}},
 		{"affinity", aDeployment, spec(`affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: x}]}}`), nil},
 		{"scheduler", aDeployment, spec(`schedulerName: mine`), []string{".spec.template.spec.schedulerName: not supported by Writ yet: schedulerName mine; use default-scheduler, or remove it"}},
 		{"dnsPolicy", aDeployment, spec(`dnsPolicy: Default`), nil},
-		{"hostPath", aDeployment, spec(`volumes: [{name: v, hostPath: {path: /}}]`), []string{".spec.template.spec.volumes[0].hostPath: not supported by Writ: a host path could be shared behind the back of declared dependencies; use persistentVolumeClaim, emptyDir, configMap or secret, or use --target kube"}},
+		{"hostPath", aDeployment, spec(`volumes: [{name: v, hostPath: {path: /}}]`), []string{".spec.template.spec.volumes[0].hostPath: not supported by Writ: a shared hostPath could bypass declared dependencies; use persistentVolumeClaim, emptyDir, configMap or secret, or use --target kube"}},
 		{"gRPC probe", aDeployment, in(`startupProbe: {grpc: {port: 1}}`), nil},
 		{"lifecycle", aDeployment, in(`lifecycle: {preStop: {exec: {command: [sleep, "5"]}}}`), nil},
 		{"sidecar", aPod, `spec: {initContainers: [{name: x, image: i, restartPolicy: Always}]}`, nil},

@@ -53,5 +53,5 @@ const volumeFields = `
 `
 
 var volumeRefusals = []refusal{
-	{".spec.volumes[].hostPath", "", api.CodeUnsupported, "not supported by Writ: a host path could be shared behind the back of declared dependencies", "use persistentVolumeClaim, emptyDir, configMap or secret" + orTargetKube},
+	{".spec.volumes[].hostPath", "", api.CodeUnsupported, "not supported by Writ: a shared hostPath could bypass declared dependencies", "use persistentVolumeClaim, emptyDir, configMap or secret" + orTargetKube},
 }

@@ -72,7 +72,7 @@ func (p *problems) validateObject(k api.Kind, o object.Object, t tree) {
 		p.validateSchema(k, t)
 	}
 	if !k.Namespaced && o.Namespace() != "" {
-		p.add(api.CodeInvalid, ".metadata.namespace", "remove it", "a %s has no namespace", k.Kind)
+		p.add(api.CodeInvalid, ".metadata.namespace", "remove it", "a %s is cluster-scoped", k.Kind)
 	}
 	p.validateMetadata(k, s, o.Meta())
 	s.validateWritten(p, t)

@@ -104,7 +104,7 @@ func (p *problems) serviceTarget(t *api.ServiceTarget) {
 	if t.Name == "" {
 		p.required(at+".name", "")
 	} else if strings.Contains(t.Name, ".") {
-		p.add(api.CodeInvalid, at+".name", "set namespace separately, or use .spec.target.external for a host outside the cluster", "%q is not the name of a Service", t.Name)
+		p.add(api.CodeInvalid, at+".name", "set namespace separately, or use .spec.target.external for a host outside the cluster", "invalid Service name %q", t.Name)
 	} else {
 		p.check(at+".name", t.Name, validation.IsDNS1123Label(t.Name))
 	}

@@ -10,12 +10,12 @@ import (
 func TestSourceRefused(t *testing.T) {
 	for spec, want := range map[string]string{
 		`{}`:                                                                  ".spec.repo",
-		`{repo: "http://h/a"}`:                                                "not a repository's URL that is read",
+		`{repo: "http://h/a"}`:                                                "unsupported repository URL",
 		`{repo: "ext::sh -c x"}`:                                              "", // git's own words for it are for what reads it
 		`{repo: "https://tok@h/a"}`:                                           "credentials",
 		`{repo: "https://u:p@h/a"}`:                                           "credentials",
-		`{repo: "-x:y"}`:                                                      "not a repository's URL",
-		`{repo: "/srv/a"}`:                                                    "not a repository's URL",
+		`{repo: "-x:y"}`:                                                      "repository URL",
+		`{repo: "/srv/a"}`:                                                    "repository URL",
 		`{repo: "https://h/a", ref: "-x"}`:                                    ".spec.ref",
 		`{repo: "https://h/a", path: ../x}`:                                   "outside of the repository",
 		`{repo: "https://h/a", path: /etc}`:                                   "outside of the repository",

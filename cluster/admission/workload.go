@@ -35,7 +35,7 @@ func (p *problems) validateTemplate(at string, t *corev1.PodTemplateSpec, claims
 
 func (p *problems) validateWorkloadSelector(at string, s *metav1.LabelSelector, template map[string]string) {
 	if s == nil || len(s.MatchLabels) == 0 && len(s.MatchExpressions) == 0 {
-		p.add(api.CodeRequired, at+".selector", "select the template's labels", "must select something")
+		p.add(api.CodeRequired, at+".selector", "select the template's labels", "must not be an empty selector")
 		return
 	}
 	sel, ok := p.validateLabelSelector(at+".selector", s)
@@ -57,7 +57,7 @@ func (p *problems) validateRollingUpdate(at string, unavailable, surge *intstr.I
 func (p *problems) validateFraction(at string, v *intstr.IntOrString) int {
 	n := p.validateIntOrPercent(at, v)
 	if n > 100 && v.Type == intstr.String {
-		p.invalid(at, "must be at most 100%%, but is %s", v.StrVal)
+		p.invalid(at, "must be at most 100%%, got %s", v.StrVal)
 	}
 	return n
 }

@@ -29,12 +29,12 @@ func Refuse(node *corev1.Node, spec *corev1.PodSpec) string {
 	}
 	for k, v := range spec.NodeSelector {
 		if have, ok := node.Labels[k]; !ok || have != v {
-			return "without the labels of its nodeSelector"
+			return "not matching the nodeSelector"
 		}
 	}
 	if spec.Affinity != nil {
 		if ok, err := nodeaffinity.NewRequiredNodeAffinity(nil, spec.Affinity).Match(node); err != nil || !ok {
-			return "not what its nodeAffinity requires"
+			return "not matching node affinity"
 		}
 	}
 	return ""

@@ -13,9 +13,9 @@ func TestRefuse(t *testing.T) {
 	for _, c := range []struct{ name, node, pod, want string }{
 		{"nothing is said", ``, ``, ""},
 		{"selector", ``, `nodeSelector: {disk: ssd}`, ""},
-		{"other selector", ``, `nodeSelector: {disk: hdd}`, "without the labels of its nodeSelector"},
+		{"other selector", ``, `nodeSelector: {disk: hdd}`, "not matching the nodeSelector"},
 		{"affinity", ``, only, ""},
-		{"other affinity", ``, `affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchFields: [{key: metadata.name, operator: In, values: [m]}]}]}}}`, "not what its nodeAffinity requires"},
+		{"other affinity", ``, `affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchFields: [{key: metadata.name, operator: In, values: [m]}]}]}}}`, "not matching node affinity"},
 		{"cordoned", `unschedulable: true`, ``, "unschedulable"},
 		{"cordoned and tolerated", `unschedulable: true`, `tolerations: [{operator: Exists}]`, ""},
 		{"tainted", `taints: [{key: for, value: db, effect: NoSchedule}]`, ``, "tainted for=db"},

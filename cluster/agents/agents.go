@@ -92,7 +92,7 @@ func (a *Agents) Dial(ctx context.Context, node string) (net.Conn, error) {
 }
 
 func unreachable(node string, err error) error {
-	return apierrors.NewServiceUnavailable(fmt.Sprintf("ask the agent of node %s: %v", node, err))
+	return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the agent on node %s: %v", node, err))
 }
 
 // address finds where the agent of a node listens.
@@ -111,7 +111,7 @@ func (a *Agents) address(ctx context.Context, name string) (string, error) {
 			return net.JoinHostPort(at.Address, strconv.Itoa(int(port))), nil
 		}
 	}
-	return "", apierrors.NewServiceUnavailable(fmt.Sprintf("node %s has not said where its agent listens", name))
+	return "", apierrors.NewServiceUnavailable(fmt.Sprintf("node %s has not reported its agent address", name))
 }
 
 // Refusal passes on what an agent answered instead of what was asked for.
@@ -123,6 +123,6 @@ func Refusal(resp *http.Response) error {
 		return &apierrors.StatusError{ErrStatus: st}
 	}
 	e := apierrors.NewGenericServerResponse(resp.StatusCode, http.MethodGet, schema.GroupResource{}, "", "", 0, false)
-	e.ErrStatus.Message = "the node's agent answered: " + strings.TrimSpace(string(b))
+	e.ErrStatus.Message = "node agent returned: " + strings.TrimSpace(string(b))
 	return e
 }

@@ -22,8 +22,8 @@ var Definition = Kind{
 	New: func() runtime.Object { return new(CustomResourceDefinition) },
 }
 
-// CustomResourceDefinition is that of apiextensions.k8s.io/v1, whose module
-// brings in all of the API server. Schemas are kept as they are written.
+// CustomResourceDefinition defines a custom resource type. Its schemas are stored as
+// written.
 type CustomResourceDefinition struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -31,7 +31,7 @@ type CustomResourceDefinition struct {
 	Status            DefinitionStatus `json:"status,omitempty,omitzero"`
 }
 
-// DefinitionSpec says how a kind is called and what its versions are.
+// DefinitionSpec describes the names and versions of a custom resource.
 type DefinitionSpec struct {
 	Group string          `json:"group"`
 	Names DefinitionNames `json:"names"`
@@ -79,7 +79,8 @@ type DefinitionSubresources struct {
 // DefinitionStatusSubresource has no options.
 type DefinitionStatusSubresource struct{}
 
-// DefinitionScale says where the scale is: JSON paths such as .spec.replicas.
+// DefinitionScale configures the scale subresource with JSON paths such as
+// .spec.replicas.
 type DefinitionScale struct {
 	SpecReplicasPath   string  `json:"specReplicasPath"`
 	StatusReplicasPath string  `json:"statusReplicasPath"`
@@ -101,7 +102,7 @@ type DefinitionSelectable struct {
 	JSONPath string `json:"jsonPath"`
 }
 
-// DefinitionConversion says how versions are converted.
+// DefinitionConversion configures conversion between versions.
 type DefinitionConversion struct {
 	Strategy string          `json:"strategy"`
 	Webhook  json.RawMessage `json:"webhook,omitempty"`

@@ -11,7 +11,7 @@ type IncompleteDiscoveryError struct {
 
 // Error names the unavailable APIs.
 func (e *IncompleteDiscoveryError) Error() string {
-	return "API discovery is incomplete: " + strings.Join(e.GroupVersions, ", ") + " did not answer"
+	return "API discovery is incomplete: " + strings.Join(e.GroupVersions, ", ") + " did not respond"
 }
 
 // HasGroup reports whether a version of an API group is unavailable.

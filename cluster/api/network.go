@@ -80,20 +80,20 @@ func IsClusterName(name string) bool {
 	return strings.HasSuffix(name, ".cluster.local") || strings.HasSuffix(name, ".svc")
 }
 
-// EgressLimit is what NetworkPolicies leave of a Grant's external targets for
-// some of its pods.
+// EgressLimit restricts a Grant's external targets for the pods that NetworkPolicies
+// select.
 type EgressLimit struct {
 	// From are the UIDs of the pods.
 	From []string `json:"from"`
 	// By names the policies: "namespace/name", separated by commas.
 	By string `json:"by"`
-	// Allow lists the permitted destinations; all others are closed.
+	// Allow lists the permitted destinations; all others are blocked.
 	Allow []EgressRange `json:"allow,omitempty"`
 }
 
 // EgressRange is a range of addresses and ports.
 type EgressRange struct {
-	// CIDR holds the addresses, without those in Except.
+	// CIDR is the address range, excluding the ranges in Except.
 	CIDR   string   `json:"cidr"`
 	Except []string `json:"except,omitempty"`
 	// Protocol is empty for all protocols.

@@ -29,7 +29,8 @@ const (
 	SourceSuspended   = "Suspended"
 )
 
-// Source is a directory of a Git repository that is kept applied, as a release.
+// Source configures GitOps sync: a directory in a Git repository is continuously
+// applied as a release.
 type Source struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -37,100 +38,99 @@ type Source struct {
 	Status            SourceStatus `json:"status,omitempty,omitzero"`
 }
 
-// SourceSpec says what is applied, when, and what needs somebody's approval.
+// SourceSpec defines what to sync, how often, and which changes require approval.
 type SourceSpec struct {
-	// Repo is an https, ssh or, where the server allows that, file URL, without
-	// credentials in it.
+	// Repo is an https or ssh URL, or a file URL if the server allows it. It must not
+	// contain credentials.
 	Repo string `json:"repo"`
 	// Ref is a branch, a tag, a full name such as refs/heads/main, or a commit;
 	// empty means the repository's default branch.
 	Ref string `json:"ref,omitempty"`
 	// Path is the project's directory in the repository, "." when empty.
 	Path string `json:"path,omitempty"`
-	// Environment is one of the project's, where it has any.
+	// Environment selects one of the project's environments, if it defines any.
 	Environment string `json:"environment,omitempty"`
-	// Inputs are given to the programs, as writ apply --input does.
+	// Inputs are passed to the configuration, like writ apply --input.
 	Inputs map[string]string `json:"inputs,omitempty"`
-	// Interval is how often the repository and the cluster are looked at, such
-	// as 5m; 1m by default, and not less than 5s.
+	// Interval is how often to poll the repository and check for drift, such as 5m. The
+	// default is 1m and the minimum is 5s.
 	Interval string `json:"interval,omitempty"`
-	// Suspend leaves everything as it is.
+	// Suspend pauses syncing.
 	Suspend bool `json:"suspend,omitempty"`
-	// Prune deletes what is no longer in the documents, which is the default.
-	// Else it is let go of.
+	// Prune deletes objects that were removed from the configuration. It defaults to
+	// true. If false, they are orphaned.
 	Prune *bool `json:"prune,omitempty"`
-	// Adopt takes over objects that exist already.
+	// Adopt takes ownership of existing objects.
 	Adopt bool `json:"adopt,omitempty"`
-	// Drift says what becomes of objects that somebody changed while the
-	// documents stayed the same: "correct" (default), or "report".
+	// Drift sets how to handle changes made directly in the cluster: "correct" (default)
+	// or "report".
 	Drift string      `json:"drift,omitempty"`
 	Gates SourceGates `json:"gates,omitempty,omitzero"`
-	// SecretRef names a Secret in the same namespace with the credentials:
-	// username and password for https, with ca.crt for a server of a private
-	// authority; ssh-privatekey and known_hosts for ssh.
+	// SecretRef names a Secret in the same namespace with the credentials: username and
+	// password for https, plus ca.crt for a private CA; ssh-privatekey and known_hosts
+	// for ssh.
 	SecretRef *corev1.LocalObjectReference `json:"secretRef,omitempty"`
-	// Verify asks for a signature on the commit.
+	// Verify requires a trusted signature on the commit.
 	Verify *SourceVerify `json:"verify,omitempty"`
 	// Webhook lets a POST to /hooks/NAMESPACE/NAME trigger a sync.
 	Webhook *SourceWebhook `json:"webhook,omitempty"`
 }
 
-// SourceGates hold a plan back until it is approved.
+// SourceGates define which plans require approval.
 type SourceGates struct {
-	// MaxDeletes is how many objects a plan may delete; where it is not given,
-	// not all, and of many not most.
+	// MaxDeletes is how many objects a plan may delete without approval. If unset,
+	// deleting all objects, or most of a large release, requires approval.
 	MaxDeletes *int32 `json:"maxDeletes,omitempty"`
 	// OpenAccess is "allow" (default), or "approve": a plan that opens access
 	// needs approval.
 	OpenAccess string `json:"openAccess,omitempty"`
 }
 
-// SourceVerify says whose signature counts. At least one field is set.
+// SourceVerify lists the trusted signers. At least one field must be set.
 type SourceVerify struct {
-	// AllowedSigners are lines as of an allowed signers file; see ssh-keygen(1).
+	// AllowedSigners is the content of an SSH allowed signers file; see ssh-keygen(1).
 	AllowedSigners string `json:"allowedSigners,omitempty"`
 	// OpenPGPKeys are armored public keys.
 	OpenPGPKeys string `json:"openPGPKeys,omitempty"`
 }
 
-// SourceWebhook names the Secret in the same namespace of which the key token
-// is what requests are signed with: HMAC-SHA256 in X-Hub-Signature-256.
+// SourceWebhook references a Secret in the same namespace. Its "token" key verifies
+// the HMAC-SHA256 signature in the X-Hub-Signature-256 header.
 type SourceWebhook struct {
 	// SecretRef names the Secret.
 	SecretRef corev1.LocalObjectReference `json:"secretRef"`
 }
 
-// SourceStatus is written by what applies the Source.
+// SourceStatus is written by the sync controller.
 type SourceStatus struct {
-	// ObservedGeneration is that of the Source which the Conditions are about.
+	// ObservedGeneration is the generation that the Conditions describe.
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
-	// FetchedRevision is the commit that was read last, AppliedRevision the one
-	// that the cluster is as, both as "main@sha1:0123…". Digest is of the
-	// documents applied.
+	// FetchedRevision is the last fetched commit and AppliedRevision the last applied
+	// commit, in the form "main@sha1:0123…". Digest identifies the applied manifests.
 	FetchedRevision string `json:"fetchedRevision,omitempty"`
 	AppliedRevision string `json:"appliedRevision,omitempty"`
 	Digest          string `json:"digest,omitempty"`
-	// Signer is who signed the applied commit, where Verify asks.
+	// Signer is the signer of the applied commit, if spec.verify is set.
 	Signer string `json:"signer,omitempty"`
 	// Release is "namespace/name" of the release that holds the objects.
 	Release string `json:"release,omitempty"`
-	// AppliedAt is when something was applied last.
+	// AppliedAt is the time of the last apply.
 	AppliedAt metav1.Time `json:"appliedAt,omitempty,omitzero"`
-	// Pending is a plan that waits for approval.
+	// Pending is the plan awaiting approval.
 	Pending *SourcePending `json:"pending,omitempty"`
-	// Drift is what differs from the documents and is not corrected.
+	// Drift lists uncorrected differences between the cluster and the configuration.
 	Drift []string `json:"drift,omitempty"`
-	// Failures counts the failed syncs since the last good one.
+	// Failures is the number of consecutive failed syncs.
 	Failures int64 `json:"failures,omitempty"`
-	// SyncHandled is the value of AnnotationSync that was seen last.
+	// SyncHandled is the last handled value of the writ.dev/sync annotation.
 	SyncHandled string `json:"syncHandled,omitempty"`
 }
 
-// SourcePending is what is held back, and the value of AnnotationApprove that
-// lets it go.
+// SourcePending describes a plan awaiting approval.
 type SourcePending struct {
-	// Revision is the commit, Approval the value, and Reasons say why it waits.
+	// Revision is the commit, Approval is the value to set in the writ.dev/approve
+	// annotation, and Reasons explain why approval is required.
 	Revision string   `json:"revision"`
 	Approval string   `json:"approval"`
 	Reasons  []string `json:"reasons"`

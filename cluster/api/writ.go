@@ -50,8 +50,8 @@ const (
 	ReasonClosed     = "ClosedByNetworkPolicy"
 )
 
-// Dependency is a consumer's declaration that it uses one service. What is
-// not declared cannot be resolved or connected to.
+// Dependency declares that a workload uses a Service or an external destination. DNS
+// lookups and connections to undeclared destinations are denied.
 type Dependency struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -59,14 +59,14 @@ type Dependency struct {
 	Status            DependencyStatus `json:"status,omitempty,omitzero"`
 }
 
-// DependencySpec names who uses what.
+// DependencySpec identifies the consumer and its target.
 type DependencySpec struct {
 	// Consumer is a workload in the same namespace.
 	Consumer WorkloadReference `json:"consumer"`
 	Target   DependencyTarget  `json:"target"`
-	// Start says what a pod of the consumer waits for before its containers
-	// start: "none" (default): the rules; "ready": at least one ready endpoint
-	// of the target.
+	// Start sets what the consumer's containers wait for before starting: "none"
+	// (default) waits only for the network rules, and "ready" also waits for a ready
+	// endpoint of the target.
 	Start string `json:"start,omitempty"`
 	// Mode is "enforce", the default. Observe mode is set per namespace.
 	Mode string `json:"mode,omitempty"`
@@ -74,7 +74,7 @@ type DependencySpec struct {
 
 // WorkloadReference names a workload.
 type WorkloadReference struct {
-	// Kind is any of those in Workloads, such as Deployment, and Name the object's.
+	// Kind and Name identify the workload, such as a Deployment.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 }
@@ -89,7 +89,7 @@ type DependencyTarget struct {
 type ServiceTarget struct {
 	// Namespace defaults to the dependency's.
 	Namespace string `json:"namespace,omitempty"`
-	// Name is the Service's.
+	// Name is the name of the Service.
 	Name string `json:"name"`
 	// Ports are names or numbers of the Service's ports; empty means all.
 	Ports []PortName `json:"ports,omitempty"`
@@ -114,17 +114,18 @@ func (p *PortName) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// DependencyStatus is written by the cluster.
+// DependencyStatus is written by the control plane.
 type DependencyStatus struct {
 	// Phase is Pending, Ready or Degraded.
 	Phase string `json:"phase,omitempty"`
-	// Conditions say why.
+	// Conditions explain the phase.
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// Grant is what nodes enforce for one Dependency (or for a workload's implicit
-// use of itself): packets from any of From to any of To, on To's port, but what
-// is closed. It is cluster-scoped and written by the cluster only.
+// Grant holds the network rules that nodes enforce for one Dependency, or for a
+// workload's access to its own Services. It allows traffic from the consumer's pods
+// to the target unless a NetworkPolicy blocks it. It is cluster-scoped and written
+// only by the control plane.
 type Grant struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -147,41 +148,41 @@ type GrantSpec struct {
 	Ports            []GrantPort `json:"ports,omitempty"`
 	// From are the pods of the consumer.
 	From []GrantSource `json:"from,omitempty"`
-	// Alias is the ExternalName Service, "namespace/name", that leads to the target.
+	// Alias is the ExternalName Service, "namespace/name", that resolves to the target.
 	Alias string `json:"alias,omitempty"`
-	// External are the destinations outside the pod network; one without ports
-	// has all.
+	// External lists destinations outside the pod network. An entry without ports allows
+	// all ports.
 	External []ExternalTarget `json:"external,omitempty"`
-	// Limits are what NetworkPolicies leave of External.
+	// Limits are the NetworkPolicy restrictions on External.
 	Limits []EgressLimit `json:"limits,omitempty"`
-	// Observed marks access that nobody declared: observe mode allows it to all
-	// pods of a namespace, and nodes record its use.
+	// Observed marks undeclared access that observe mode allows for all pods in a
+	// namespace. Nodes record its use.
 	Observed bool `json:"observed,omitempty"`
 }
 
 // GrantPort is one Service port with the endpoints behind it.
 type GrantPort struct {
-	// Name and Protocol are those of the Service's port.
+	// Name and Protocol are copied from the Service port.
 	Name     string `json:"name,omitempty"`
 	Protocol string `json:"protocol"`
-	// Port is the Service's port; 0 on a headless grant's endpoints is never used.
+	// Port is the Service port number.
 	Port int32 `json:"port"`
 	// Endpoints are the ready pods' addresses and target ports.
 	Endpoints []GrantEndpoint `json:"endpoints,omitempty"`
-	// NotReady are the other live pods of the Service: starting, failing their
-	// probe, or terminating. Access is granted, so that what is in flight can
-	// finish, but nothing new is sent there: not balanced to, not in DNS.
+	// NotReady lists the Service's pods that are starting, unready or terminating. They
+	// stay reachable so that requests in flight can finish, but are excluded from load
+	// balancing and DNS.
 	NotReady []GrantEndpoint `json:"notReady,omitempty"`
-	// Closed is what NetworkPolicies take away of it.
+	// Closed lists the connections that NetworkPolicies block.
 	Closed []GrantClosure `json:"closed,omitempty"`
 }
 
-// GrantClosure keeps pods of the consumer from endpoints: each of From from each
-// of To. They are UIDs, sorted; none means all.
+// GrantClosure blocks traffic from the pods in From to the pods in To. Both are
+// sorted lists of UIDs; an empty list matches all pods.
 type GrantClosure struct {
 	From []string `json:"from,omitempty"`
 	To   []string `json:"to,omitempty"`
-	// By names the policies: "namespace/name", with commas between several.
+	// By is a comma-separated list of NetworkPolicies, each as "namespace/name".
 	By string `json:"by"`
 }
 
@@ -205,11 +206,11 @@ func (p *GrantPort) ClosedBy(from, to string) string {
 
 // GrantEndpoint is one backend.
 type GrantEndpoint struct {
-	// IP and Port are where it listens, PodUID is the pod's UID.
+	// IP and Port are the endpoint's address, and PodUID is the UID of its pod.
 	IP     string `json:"ip"`
 	Port   int32  `json:"port"`
 	PodUID string `json:"podUID,omitempty"`
-	// Hostname is the pod's name behind a headless Service, if it has one there.
+	// Hostname is the pod's DNS hostname in a headless Service, if any.
 	Hostname string `json:"hostname,omitempty"`
 }
 
@@ -218,62 +219,60 @@ type GrantSource struct {
 	// IP is the pod's address, PodUID its UID.
 	IP     string `json:"ip"`
 	PodUID string `json:"podUID"`
-	// Workload is the pod's, such as "Deployment/web", in an observed grant.
+	// Workload is the pod's owner, such as "Deployment/web". It is set in observe mode.
 	Workload string `json:"workload,omitempty"`
 }
 
-// Release records the present application of a bundle: what, by whom, when, and
-// the inventory that the next plan prunes by. Each application, this one too,
-// has a ReleaseRevision besides.
+// Release records the latest apply of a configuration and the inventory that the
+// next plan uses for pruning. Every apply also creates a ReleaseRevision.
 type Release struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 	Spec              ReleaseSpec `json:"spec"`
 }
 
-// ReleaseSpec is written by the applier in the transaction it describes.
+// ReleaseSpec is written in the same transaction as the objects it describes.
 type ReleaseSpec struct {
 	Application `json:",inline"`
 	// Inventory names every object that the release owns.
 	Inventory []InventoryItem `json:"inventory,omitempty"`
-	// Transaction is made up by the applier for each attempt to apply, so that
-	// one that lost its connection can find out whether it was heard.
+	// Transaction is a unique ID for each apply attempt. A client that loses its
+	// connection uses it to find out whether the apply was committed.
 	Transaction string `json:"transaction,omitempty"`
 }
 
-// Application is what is remembered of an application of a bundle.
+// Application records one apply of a release.
 type Application struct {
-	// Revision counts applications, from 1.
+	// Revision is the sequence number of the apply, starting at 1.
 	Revision int64 `json:"revision"`
-	// Digest is of the bundle, AppliedAt when and AppliedBy by whom it was applied.
+	// Digest identifies the rendered manifests. AppliedAt and AppliedBy record the time
+	// and the user.
 	Digest    string      `json:"digest"`
 	AppliedAt metav1.Time `json:"appliedAt"`
 	AppliedBy string      `json:"appliedBy,omitempty"`
-	// Source says of which sources the documents are, such as a Git commit.
+	// Source is the origin of the manifests, such as a Git commit.
 	Source string `json:"source,omitempty"`
-	// Inputs are those that the programs were given.
+	// Inputs are the values that were passed to the configuration.
 	Inputs map[string]string `json:"inputs,omitempty"`
 	// Documents is the gzipped JSON array of the documents as rendered, without
 	// the values of Secrets: what a rollback applies. For a large release it is
 	// instead a JSON object that names the ConfigMaps holding the array.
 	Documents []byte `json:"documents,omitempty"`
-	// Rollback is the revision whose documents these are, when they were
-	// brought back.
+	// Rollback is the revision that was restored, if this apply was a rollback.
 	Rollback int64 `json:"rollback,omitempty"`
-	// Summary is what the plan came to.
+	// Summary counts the changes in the plan.
 	Summary PlanSummary `json:"summary,omitzero"`
 }
 
-// PlanSummary counts what an application did.
+// PlanSummary counts the changes made by an apply.
 type PlanSummary struct {
-	// Created, Changed, Replaced, Deleted and Orphaned are objects; the last are
-	// those that were let go of.
+	// Created, Changed, Replaced, Deleted and Orphaned are object counts.
 	Created  int `json:"created,omitempty"`
 	Changed  int `json:"changed,omitempty"`
 	Replaced int `json:"replaced,omitempty"`
 	Deleted  int `json:"deleted,omitempty"`
 	Orphaned int `json:"orphaned,omitempty"`
-	// Opened and Closed are connections that were allowed and cut.
+	// Opened and Closed count the network access that was granted and revoked.
 	Opened int `json:"opened,omitempty"`
 	Closed int `json:"closed,omitempty"`
 }
@@ -299,16 +298,16 @@ func (s PlanSummary) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// ReleaseRevision is one application of a release, named "release.revision".
-// The applier writes it in the transaction it describes, and removes those
-// that are older than it keeps.
+// ReleaseRevision records one apply of a release and is named "release.revision". It
+// is written in the same transaction as the apply. Revisions beyond the history
+// limit are deleted.
 type ReleaseRevision struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 	Spec              ReleaseRevisionSpec `json:"spec"`
 }
 
-// ReleaseRevisionSpec never changes.
+// ReleaseRevisionSpec is immutable.
 type ReleaseRevisionSpec struct {
 	// Release is the name of the release.
 	Release     string `json:"release"`
@@ -317,12 +316,12 @@ type ReleaseRevisionSpec struct {
 
 // InventoryItem is one object of a release.
 type InventoryItem struct {
-	// Group, Kind, Namespace and Name say which.
+	// Group, Kind, Namespace and Name identify the object.
 	Group     string `json:"group,omitempty"`
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name"`
-	// UID is filled in by the server for what it creates in the same transaction.
+	// UID is set by the server for objects created in the same transaction.
 	UID string `json:"uid,omitempty"`
 	// Origin is the source position "app.cue:12:3".
 	Origin string `json:"origin,omitempty"`

@@ -60,11 +60,11 @@ func (s *Server) readApply(p *registry.Patch, c *call, k api.Kind, o registry.Wr
 	}
 	tree, ok := v.(map[string]any)
 	if !ok {
-		return nil, apierrors.NewBadRequest("error decoding YAML: the patch is no object")
+		return nil, apierrors.NewBadRequest("error decoding YAML: the patch is not an object")
 	}
 	for _, field := range []string{"apiVersion", "kind"} {
 		if tree[field] == nil {
-			return nil, apierrors.NewBadRequest(fmt.Sprintf("the object to apply must say its apiVersion and kind (%s in %s)", k.Kind, c.as(k).APIVersion()))
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("the applied object must set apiVersion and kind (%s in %s)", k.Kind, c.as(k).APIVersion()))
 		}
 	}
 	if _, err := c.complete(tree, k); err != nil {

@@ -108,7 +108,7 @@ func protobufToJSON(b []byte, into func() runtime.Object) (out []byte, err error
 	}()
 	raw, ok := bytes.CutPrefix(b, protobufMagic)
 	if !ok {
-		return nil, apierrors.NewBadRequest("decode protobuf: the body does not begin with the magic number of Kubernetes")
+		return nil, apierrors.NewBadRequest("decode protobuf: the body lacks the Kubernetes magic number")
 	}
 	var u runtime.Unknown
 	if err := u.Unmarshal(raw); err != nil {
@@ -157,7 +157,7 @@ func readObject(r *http.Request, c *call, k api.Kind, validation string) (object
 	}
 	tree, ok := v.(map[string]any)
 	if !ok {
-		return object.Object{}, nil, apierrors.NewBadRequest("the object provided is unrecognized: it is no JSON object")
+		return object.Object{}, nil, apierrors.NewBadRequest("the object provided is unrecognized: not a JSON object")
 	}
 	changed, err := c.complete(tree, k)
 	if err != nil {

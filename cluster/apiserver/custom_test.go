@@ -180,7 +180,7 @@ func TestDefinitions(t *testing.T) {
 		"scale":         {"specReplicasPath: .spec.replicas", "specReplicasPath: .status.x", "specReplicasPath"},
 		"default":       {"default: 3", "default: many", "default"},
 		"not served":    {"served: true", "served: false", "at least one version must be served"},
-		"group":         {"group: shop.example", "group: writ.dev", "belongs to the cluster"},
+		"group":         {"group: shop.example", "group: writ.dev", "is a reserved API group"},
 		"unknown field": {"scope: Namespaced", "scope: Namespaced\n  color: red", `unknown field "spec.color"`},
 		"scope":         {"scope: Namespaced", "scope: Everywhere", "spec.scope"},
 		"conversion":    {"scope: Namespaced", "scope: Namespaced\n  conversion: {strategy: Webhook}", "spec.conversion.strategy"},

@@ -18,7 +18,7 @@ func (s *Server) live(w http.ResponseWriter, _ *http.Request) { plain(w, http.St
 
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	if s.stopping.Err() != nil {
-		plain(w, http.StatusServiceUnavailable, "the server is stopping")
+		plain(w, http.StatusServiceUnavailable, "the server is shutting down")
 		return
 	}
 	if s.o.Ready != nil {

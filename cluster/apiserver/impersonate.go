@@ -35,7 +35,7 @@ func (s *Server) impersonate(u auth.User, r *http.Request, rec *record) (auth.Us
 		return u, apierrors.NewBadRequest("requested to impersonate groups, a UID or extra information, but no user: set the header " + impersonateUser)
 	}
 	if want.Name == registry.System.Name {
-		return u, apierrors.NewForbidden(schema.GroupResource{Resource: "users"}, want.Name, errText("nobody acts as the control plane itself"))
+		return u, apierrors.NewForbidden(schema.GroupResource{Resource: "users"}, want.Name, errText("the control plane cannot be impersonated"))
 	}
 	for _, a := range impersonations(want) {
 		if err := s.allowed(u, a, rec); err != nil {

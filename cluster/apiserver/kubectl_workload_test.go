@@ -17,6 +17,6 @@ func TestKubectlCronJob(t *testing.T) {
 
 	// What acts for the CronJob may only be what that says.
 	forged := k.run(t, "", "create", "job", "other", "--from=cronjob/tidy", "--dry-run=client", "-o", "yaml")
-	contains(t, "forged", k.fails(t, strings.Replace(forged, "/tidy\n", "/other\n", 1), "create", "-f", "-"), `only the cluster may make CronJob "tidy" the controller`)
+	contains(t, "forged", k.fails(t, strings.Replace(forged, "/tidy\n", "/other\n", 1), "create", "-f", "-"), `only the control plane may set CronJob "tidy" as the controller`)
 	contains(t, "labelled", k.fails(t, strings.Replace(forged, "name: other", "name: other\n  labels: {writ.dev/x: mine}", 1), "create", "-f", "-"), "writ.dev/ is reserved for the cluster")
 }

@@ -70,7 +70,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, c *call, k api.Kin
 	if v := c.info.query.Get("limit"); v != "" {
 		n, err := strconv.ParseInt(v, 10, 64)
 		if err != nil || n < 0 {
-			return apierrors.NewBadRequest(fmt.Sprintf("limit %q is not a number of objects", v))
+			return apierrors.NewBadRequest(fmt.Sprintf("limit %q must be a non-negative integer", v))
 		}
 		p.Limit = n
 	}

@@ -103,7 +103,7 @@ spec:
 	if err != nil {
 		t.Fatal(err, warnings)
 	}
-	contains(t, "apply", warnings, "Warning: .spec: allows Deployment/web to use Deployment/store, but no Dependency declares it, so it stays refused (DEP017); add a Dependency")
+	contains(t, "apply", warnings, "Warning: .spec: allows Deployment/web to use Deployment/store, but no Dependency declares it, so it is still denied (DEP017); add a Dependency")
 	contains(t, "get", k.run(t, "", "get", "netpol", "-n", "shop"), "POD-SELECTOR", "app=store")
 	contains(t, "describe", k.run(t, "", "describe", "netpol", "store", "-n", "shop"), "Allowing ingress traffic:", "To Port: 6379/TCP", "PodSelector: app=web", "Not affecting egress traffic")
 	contains(t, "wrong", k.fails(t, strings.Replace(policy, "port: 6379", "port: 6379, endPort: 80", 1), "apply", "-f", "-"),

@@ -89,7 +89,7 @@ func TestKubectlRBAC(t *testing.T) {
 	contains(t, "jane as max", jane.fails(t, "", "get", "pods", "--as=max"), `users "max" is forbidden: User "jane" cannot impersonate resource "users" in API group "" at the cluster scope`)
 	contains(t, "jane as her account", jane.run(t, "", "auth", "whoami", "--as=system:serviceaccount:shop:web"), "system:serviceaccounts:shop")
 	contains(t, "jane as a group", jane.fails(t, "", "get", "pods", "--as=system:serviceaccount:shop:web", "--as-group=system:masters"), `groups "system:masters" is forbidden`)
-	contains(t, "as the control plane", admin.fails(t, "", "get", "pods", "--as=system:writ"), "nobody acts as the control plane")
+	contains(t, "as the control plane", admin.fails(t, "", "get", "pods", "--as=system:writ"), "the control plane cannot be impersonated")
 	contains(t, "reconcile", admin.run(t, "apiVersion: rbac.authorization.k8s.io/v1\nkind: Role\nmetadata: {name: one, namespace: shop}\nrules: [{apiGroups: [\"\"], resources: [pods], verbs: [get]}]\n", "auth", "reconcile", "-f", "-"), "reconciled")
 	contains(t, "describe", admin.run(t, "", "describe", "clusterrole", "view"), "deployments.apps", "pods/log")
 	contains(t, "wide", admin.run(t, "", "get", "rolebinding", "-n", "shop", "-o", "wide"), "ClusterRole/edit", "jane")

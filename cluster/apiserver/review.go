@@ -26,7 +26,7 @@ const (
 func reviewed(r *authorizationv1.ResourceAttributes, n *authorizationv1.NonResourceAttributes) (auth.Attributes, error) {
 	switch {
 	case r != nil && n != nil, r == nil && n == nil:
-		return auth.Attributes{}, apierrors.NewBadRequest("exactly one of resourceAttributes and nonResourceAttributes must be given")
+		return auth.Attributes{}, apierrors.NewBadRequest("exactly one of resourceAttributes and nonResourceAttributes must be specified")
 	case n != nil:
 		return auth.Attributes{Verb: n.Verb, Path: n.Path}, nil
 	}
@@ -62,7 +62,7 @@ func (s *Server) selfSubjectAccessReview(w http.ResponseWriter, r *http.Request,
 // subjectOf makes the user that a review is about.
 func subjectOf(s authorizationv1.SubjectAccessReviewSpec) (auth.User, error) {
 	if s.User == "" && len(s.Groups) == 0 {
-		return auth.User{}, apierrors.NewBadRequest("at least one of user and groups must be given")
+		return auth.User{}, apierrors.NewBadRequest("at least one of user and groups must be specified")
 	}
 	u := auth.User{Name: s.User, Groups: s.Groups, UID: s.UID, Extra: map[string][]string{}}
 	for name, values := range s.Extra {
@@ -127,7 +127,7 @@ func (s *Server) selfSubjectRulesReview(w http.ResponseWriter, r *http.Request, 
 	v.Status = rulesStatus(rules)
 	if c.user.Node() != "" {
 		v.Status.Incomplete = true
-		v.Status.EvaluationError = "what a node may do besides depends on its pods"
+		v.Status.EvaluationError = "additional node permissions depend on the pods bound to the node"
 	}
 	v.TypeMeta = metav1.TypeMeta{APIVersion: authorizationGroup, Kind: "SelfSubjectRulesReview"}
 	s.sendValue(w, r, http.StatusCreated, v)

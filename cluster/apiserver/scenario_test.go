@@ -88,7 +88,7 @@ spec:
 func TestEqualKeys(t *testing.T) {
 	k := start(t).kubectl(t)
 	if _, refused, err := k.try(t, twoPorts, "create", "-f", "-"); err != nil {
-		contains(t, "refused", refused, "spec.template.spec.containers[0].ports[1]", "occurs twice")
+		contains(t, "refused", refused, "spec.template.spec.containers[0].ports[1]", "duplicate")
 		return
 	}
 	label := "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default, labels: {a: b}}\n"
@@ -110,7 +110,7 @@ func TestPortNumberChanges(t *testing.T) {
 		t.Errorf("ports %s", got)
 	}
 	// To another manager it is a second port of the same name.
-	contains(t, "of another manager", k.fails(t, service, "apply", "--server-side", "--field-manager=other", "-f", "-"), "spec.ports[1].name: http occurs twice")
+	contains(t, "of another manager", k.fails(t, service, "apply", "--server-side", "--field-manager=other", "-f", "-"), "spec.ports[1].name: duplicate value http")
 }
 
 // TestDeafWatcher: a client that never reads its watch holds up neither writers

@@ -221,7 +221,7 @@ func (s *schemas) custom(k api.Kind) string {
 	props := tree["properties"].(node)
 	props["metadata"] = node{"allOf": []any{s.of(reflect.TypeFor[metav1.ObjectMeta]())}, "description": "Standard object's metadata."}
 	props["apiVersion"] = node{"type": "string", "description": "APIVersion is the versioned schema of this object."}
-	props["kind"] = node{"type": "string", "description": "Kind is the REST resource that this object is of."}
+	props["kind"] = node{"type": "string", "description": "Kind is the REST resource that this object represents."}
 	s.named[name] = tree
 	return name
 }

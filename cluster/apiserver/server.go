@@ -107,7 +107,7 @@ func New(o Options) (*Server, error) {
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.descriptions.registry = o.Registry
 	if _, err := s.descriptions.now(); err != nil {
-		return nil, fmt.Errorf("describe what is served: %w", err)
+		return nil, fmt.Errorf("build API discovery: %w", err)
 	}
 	s.agents = agents.New(o.Registry.As(registry.System), o.Credentials.NodeTLS())
 	s.routes()
@@ -234,7 +234,7 @@ func (s *Server) place(ctx context.Context, u auth.User, info *requestInfo) (rel
 	case errors.Is(err, fair.ErrBusy):
 		return nil, apierrors.NewTooManyRequests("too many requests, please try again later", retryAfterBusy)
 	case err != nil:
-		return nil, apierrors.NewTimeoutError("the client went away while the request waited for its turn", 0)
+		return nil, apierrors.NewTimeoutError("the client disconnected while the request was queued", 0)
 	}
 	return release, nil
 }
@@ -250,7 +250,7 @@ func (s *Server) recover(w http.ResponseWriter, r *http.Request, a *record) {
 		panic(v) // net/http's own way to cut a connection
 	}
 	s.o.Logger.Error("request panicked", "method", r.Method, "path", r.URL.Path, "panic", fmt.Sprint(v), "stack", string(debug.Stack()))
-	s.fail(w, r, apierrors.NewInternalError(errors.New("the server failed on this request; its log says why")))
+	s.fail(w, r, apierrors.NewInternalError(errors.New("internal server error; see the server log")))
 }
 
 // Serve answers on l, over TLS, until ctx ends; then it ends the watches, lets

@@ -86,12 +86,12 @@ func (s *Server) splice(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	}
 	_ = agent.SetDeadline(time.Now().Add(30 * time.Second))
 	if err := out.Write(agent); err != nil {
-		return apierrors.NewServiceUnavailable(fmt.Sprintf("ask the agent of the node: %v", err))
+		return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the node agent: %v", err))
 	}
 	reader := bufio.NewReader(agent)
 	resp, err := http.ReadResponse(reader, out)
 	if err != nil {
-		return apierrors.NewServiceUnavailable(fmt.Sprintf("ask the agent of the node: %v", err))
+		return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the node agent: %v", err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusSwitchingProtocols {
@@ -100,7 +100,7 @@ func (s *Server) splice(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	_ = agent.SetDeadline(time.Time{})
 	client, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("take the connection over: %w", err))
+		return apierrors.NewInternalError(fmt.Errorf("hijack connection: %w", err))
 	}
 	defer client.Close()
 	defer context.AfterFunc(ctx, func() { _ = client.Close() })()
@@ -132,7 +132,7 @@ const lingerTime = time.Second
 func (s *Server) copyBoth(client net.Conn, fromClient io.Reader, agent net.Conn, fromAgent io.Reader) {
 	copyTo := func(to net.Conn, from io.Reader) {
 		if _, err := io.Copy(to, from); err != nil && !errors.Is(err, net.ErrClosed) {
-			s.o.Logger.Debug("connection to a pod ended", "error", err.Error())
+			s.o.Logger.Debug("pod connection closed", "error", err.Error())
 		}
 		if half, ok := to.(interface{ CloseWrite() error }); ok {
 			_ = half.CloseWrite()

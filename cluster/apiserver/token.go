@@ -89,15 +89,15 @@ func (s *Server) there(ctx context.Context, k object.Key, uid string) error {
 	o, err := s.o.Registry.As(registry.System).Get(ctx, k)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("%w: %s is gone", auth.ErrToken, k)
+		return fmt.Errorf("%w: %s no longer exists", auth.ErrToken, k)
 	case err != nil:
 		return err
 	case o.Meta().UID != uid:
-		return fmt.Errorf("%w: %s is another than it was", auth.ErrToken, k)
+		return fmt.Errorf("%w: %s has a different UID", auth.ErrToken, k)
 	}
 	if at := o.Meta().DeletionTimestamp; at != "" {
 		if t, err := time.Parse(time.RFC3339, at); err != nil || time.Since(t) > deletedLeeway {
-			return fmt.Errorf("%w: %s is deleted", auth.ErrToken, k)
+			return fmt.Errorf("%w: %s has been deleted", auth.ErrToken, k)
 		}
 	}
 	return nil
@@ -167,7 +167,7 @@ func (s *Server) bindToken(ctx context.Context, c *call, ref *authenticationv1.B
 	node := c.user.Node()
 	if ref == nil {
 		if node != "" {
-			return apierrors.NewForbidden(api.ServiceAccount.GVR().GroupResource(), c.info.name, fmt.Errorf("node %q may only ask for tokens that are bound to its pods", node))
+			return apierrors.NewForbidden(api.ServiceAccount.GVR().GroupResource(), c.info.name, fmt.Errorf("node %q may only request tokens bound to its pods", node))
 		}
 		return nil
 	}
@@ -184,7 +184,7 @@ func (s *Server) bindToken(ctx context.Context, c *call, ref *authenticationv1.B
 		return apierrors.NewConflict(k.GVR().GroupResource(), ref.Name, fmt.Errorf("the UID in the bound object reference (%s) does not match the UID in record. The object might have been deleted and then recreated", ref.UID))
 	}
 	if node != "" && (k.Kind != api.Pod.Kind || ref.UID == "") {
-		return apierrors.NewForbidden(api.ServiceAccount.GVR().GroupResource(), c.info.name, fmt.Errorf("node %q may only ask for tokens that are bound to its pods, by name and UID", node))
+		return apierrors.NewForbidden(api.ServiceAccount.GVR().GroupResource(), c.info.name, fmt.Errorf("node %q may only request tokens bound to its pods by name and UID", node))
 	}
 	bound := refOf(o)
 	switch k.Kind {
@@ -227,7 +227,7 @@ func (s *Server) tokenReview(w http.ResponseWriter, r *http.Request, _ *call) er
 		return err
 	}
 	if v.Spec.Token == "" {
-		return apierrors.NewBadRequest("spec.token: Required value: a token must be given")
+		return apierrors.NewBadRequest("spec.token: Required value: a token must be specified")
 	}
 	audiences := v.Spec.Audiences
 	if len(audiences) == 0 {

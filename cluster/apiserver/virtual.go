@@ -171,7 +171,7 @@ func (s *Server) bind(w http.ResponseWriter, r *http.Request, c *call) error {
 		return apierrors.NewBadRequest("a binding's target must be a Node with a name")
 	}
 	if b.Name != "" && b.Name != c.info.name {
-		return apierrors.NewBadRequest(fmt.Sprintf("the binding's name %q is not %q", b.Name, c.info.name))
+		return apierrors.NewBadRequest(fmt.Sprintf("binding name %q does not match %q", b.Name, c.info.name))
 	}
 	out, err := s.client(c).Bind(r.Context(), c.info.namespace, c.info.name, string(b.UID), b.Target.Name, o)
 	if err != nil {
@@ -220,7 +220,7 @@ func (s *Server) scale(w http.ResponseWriter, r *http.Request, c *call, k api.Ki
 // join signs the certificate of a node.
 func (s *Server) join(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
-		s.fail(w, r, apierrors.NewGenericServerResponse(http.StatusMethodNotAllowed, r.Method, anyResource, "", "joining is a POST", 0, false))
+		s.fail(w, r, apierrors.NewGenericServerResponse(http.StatusMethodNotAllowed, r.Method, anyResource, "", "join requires POST", 0, false))
 		return
 	}
 	out, err := s.signNode(r)

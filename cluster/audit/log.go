@@ -223,7 +223,7 @@ func (l *Log) rotate() {
 // complain logs how many events were lost since it was logged last.
 func (l *Log) complain() {
 	if lost := l.lost.Load(); lost > l.told && time.Since(l.complained) > complainEvery {
-		l.o.Logger.Error("audit events were lost: the disk is full, or slower than the requests", "lost", lost-l.told, "path", l.o.Path)
+		l.o.Logger.Error("dropped audit events: the disk is full or too slow", "lost", lost-l.told, "path", l.o.Path)
 		l.told, l.complained = lost, time.Now()
 	}
 }

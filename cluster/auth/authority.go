@@ -64,7 +64,7 @@ func OpenAuthority(dir string, now func() time.Time) (*Authority, error) {
 		return nil, fmt.Errorf("certificate authority %s: %w", certPath, err)
 	}
 	if !cert.IsCA {
-		return nil, fmt.Errorf("certificate authority %s: the certificate is no authority", certPath)
+		return nil, fmt.Errorf("certificate authority %s: not a CA certificate", certPath)
 	}
 	if now().After(cert.NotAfter) {
 		return nil, fmt.Errorf("certificate authority %s: expired on %s", certPath, cert.NotAfter.Format(time.DateOnly))
@@ -216,7 +216,7 @@ func makeAuthority(now time.Time) (Pair, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("make certificate authority: %w", err)
+		return Pair{}, fmt.Errorf("create certificate authority: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {

@@ -39,13 +39,13 @@ const joinPath = "/writ/v1/join"
 // nodes what they need for their pods, and everybody what a role gives them.
 func Authorize(u User, a Attributes, f Facts) Decision {
 	if u.In(GroupMasters) {
-		return allow("system:masters may do everything")
+		return allow("system:masters has full access")
 	}
 	if a.Path == joinPath {
 		if u.In(GroupBootstrap) || u.In(GroupNodes) {
 			return allow("nodes may join")
 		}
-		return deny("joining needs the nodes' token")
+		return deny("joining requires the node join token")
 	}
 	var refused Decision
 	if node := u.Node(); node != "" && a.Path == "" {

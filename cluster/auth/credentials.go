@@ -66,7 +66,7 @@ func Open(o Options) (*Credentials, error) {
 		o.Now = time.Now
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make credentials directory: %w", err)
+		return nil, fmt.Errorf("create credentials directory: %w", err)
 	}
 	a, err := OpenAuthority(o.Dir, o.Now)
 	if err != nil {
@@ -207,7 +207,7 @@ func openToken(path string) (string, error) {
 	if err == nil {
 		token := strings.TrimSpace(string(b))
 		if len(token) < 32 {
-			return "", fmt.Errorf("token %s: too short to be one", path)
+			return "", fmt.Errorf("token %s: too short", path)
 		}
 		return token, nil
 	}

@@ -43,9 +43,9 @@ func readPair(certPath, keyPath string) (Pair, error) {
 	case errors.Is(certErr, os.ErrNotExist) && errors.Is(keyErr, os.ErrNotExist):
 		return Pair{}, certErr
 	case errors.Is(certErr, os.ErrNotExist):
-		return Pair{}, fmt.Errorf("%s is there but not %s", keyPath, certPath)
+		return Pair{}, fmt.Errorf("%s exists but %s is missing", keyPath, certPath)
 	case errors.Is(keyErr, os.ErrNotExist):
-		return Pair{}, fmt.Errorf("%s is there but not %s", certPath, keyPath)
+		return Pair{}, fmt.Errorf("%s exists but %s is missing", certPath, keyPath)
 	}
 	return Pair{}, errors.Join(certErr, keyErr)
 }

@@ -143,7 +143,7 @@ func readSigningKeys(path string) ([]signingKey, error) {
 		keys = append(keys, k)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("service account keys %s: no PEM in it; remove the file, and with it all tokens, to have a new key made", path)
+		return nil, fmt.Errorf("service account keys %s: no PEM data; remove the file to generate a new key, which invalidates all tokens", path)
 	}
 	return keys, nil
 }

@@ -106,16 +106,16 @@ func (c *Credentials) VerifyToken(token string, audiences ...string) (Claims, []
 	case claims.Issuer != Issuer:
 		return claims, nil, ErrToken
 	case now >= claims.Expiry:
-		return claims, nil, fmt.Errorf("%w: it has expired", ErrToken)
+		return claims, nil, fmt.Errorf("%w: token has expired", ErrToken)
 	case now < claims.NotBefore-int64(backdate/time.Second):
-		return claims, nil, fmt.Errorf("%w: it is not good yet", ErrToken)
+		return claims, nil, fmt.Errorf("%w: token is not valid yet", ErrToken)
 	}
 	for _, a := range audiences {
 		if slices.Contains(claims.Audience, a) {
 			return claims, intersection(audiences, claims.Audience), nil
 		}
 	}
-	return claims, nil, fmt.Errorf("%w: its audiences %q do not include any of %q", ErrToken, claims.Audience, audiences)
+	return claims, nil, fmt.Errorf("%w: token audiences %q do not include any of %q", ErrToken, claims.Audience, audiences)
 }
 
 // signed returns what a token says if one of the keys has signed it.

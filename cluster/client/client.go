@@ -93,7 +93,7 @@ func New(c Config) (*Client, error) {
 	if len(c.CA) > 0 {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(c.CA) {
-			return nil, errors.New("certificate authority: no PEM certificate in it")
+			return nil, errors.New("certificate authority: no PEM certificate found")
 		}
 	}
 	if len(c.Cert) > 0 || len(c.Key) > 0 {
@@ -306,13 +306,13 @@ func (c *Client) answer(ctx context.Context, r request, limit int64, out any) (i
 		return 0, unreachable(ctx, c.base.Host, err)
 	}
 	if int64(len(body)) > limit {
-		return 0, apierrors.NewInternalError(fmt.Errorf("%s %s: the answer is larger than %d bytes", r.method, r.path, limit))
+		return 0, apierrors.NewInternalError(fmt.Errorf("%s %s: the response is larger than %d bytes", r.method, r.path, limit))
 	}
 	if out == nil {
 		return resp.StatusCode, nil
 	}
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(out); err != nil {
-		return 0, apierrors.NewInternalError(fmt.Errorf("%s %s: read answer: %w", r.method, r.path, err))
+		return 0, apierrors.NewInternalError(fmt.Errorf("%s %s: read response: %w", r.method, r.path, err))
 	}
 	return resp.StatusCode, nil
 }

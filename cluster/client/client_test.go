@@ -50,7 +50,7 @@ func TestLoadKubeconfig(t *testing.T) {
 		t.Error(diff)
 	}
 	for name, test := range map[string]struct{ from, to, says string }{
-		"no context":   {"current-context: b", "current-context: c", `"c" is not among the contexts`},
+		"no context":   {"current-context: b", "current-context: c", `"c" is not defined`},
 		"no cluster":   {"cluster: two", "cluster: three", `cluster "three" is not defined`},
 		"no user":      {"user: v}", "user: w}", `user "w" is not defined`},
 		"no file":      {"ca.pem", "other.pem", "certificate-authority: open"},

@@ -79,7 +79,7 @@ func (c *Client) readGroups(ctx context.Context, root string) ([]apidiscovery.AP
 		}
 	}
 	if len(versions) == 0 {
-		return nil, apierrors.NewInternalError(errors.New("GET " + root + ": the answer lists no API"))
+		return nil, apierrors.NewInternalError(errors.New("GET " + root + ": the response lists no API"))
 	}
 	groups := make([]apidiscovery.APIGroupDiscovery, len(versions))
 	var readers errgroup.Group

@@ -79,7 +79,7 @@ func resolveContext(config *clientcmdapi.Config, name string) (*clientcmdapi.Clu
 	if context == nil && name == "" {
 		return nil, nil, errors.New("current-context is not set")
 	} else if context == nil {
-		return nil, nil, fmt.Errorf("context %q is not among the contexts", name)
+		return nil, nil, fmt.Errorf("context %q is not defined", name)
 	}
 	cluster, user := config.Clusters[context.Cluster], config.AuthInfos[context.AuthInfo]
 	switch {

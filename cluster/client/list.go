@@ -47,7 +47,7 @@ func (c *Client) readPages(ctx context.Context, k api.Kind, o api.ListOptions, l
 				item, err = object.Parse(slices.Concat(fmt.Appendf(nil, `{"apiVersion":%q,"kind":%q,`, k.APIVersion(), k.Kind), raw[1:]))
 			}
 			if err != nil {
-				return nil, apierrors.NewInternalError(fmt.Errorf("read item of list: %w", err))
+				return nil, apierrors.NewInternalError(fmt.Errorf("read list item: %w", err))
 			}
 			out.Items = append(out.Items, item)
 		}

@@ -169,10 +169,10 @@ func (c *Client) findPath(ctx context.Context, o object.Object) (string, error) 
 // buildPath rejects names that would leave their segment of the path.
 func buildPath(k api.Kind, key object.Key) (string, error) {
 	if problems := content.IsPathSegmentName(key.Name); key.Name == "" || len(problems) > 0 {
-		return "", apierrors.NewBadRequest(fmt.Sprintf("%q is not the name of a %s", key.Name, key.Kind))
+		return "", apierrors.NewBadRequest(fmt.Sprintf("%q is not a valid %s name", key.Name, key.Kind))
 	}
 	if problems := content.IsPathSegmentName(key.Namespace); len(problems) > 0 || (k.Namespaced && key.Namespace == "") {
-		return "", apierrors.NewBadRequest(fmt.Sprintf("%q is not the namespace of a %s", key.Namespace, key.Kind))
+		return "", apierrors.NewBadRequest(fmt.Sprintf("%q is not a valid namespace for a %s", key.Namespace, key.Kind))
 	}
 	return collection(k, key.Namespace) + "/" + key.Name, nil
 }

@@ -97,7 +97,7 @@ func (d *directory) checkVersion(text string) error {
 	number, ok := strings.CutPrefix(strings.TrimSpace(text), "writ data ")
 	got, err := strconv.Atoi(number)
 	if !ok || err != nil {
-		return fmt.Errorf("open data directory %s: the version file says %q: this is no data directory of writ", d.path, strings.TrimSpace(text))
+		return fmt.Errorf("open data directory %s: the version file contains %q: not a Writ data directory", d.path, strings.TrimSpace(text))
 	}
 	if got != dirFormat {
 		return fmt.Errorf("open data directory %s: %w: it has data version %d, this writ reads version %d; run the writ that wrote it, or choose another directory", d.path, store.ErrUnknownFormat, got, dirFormat)
@@ -141,7 +141,7 @@ func (d *directory) checkFree(reserve uint64) error {
 		return fmt.Errorf("measure free space of %s: %w", d.path, err)
 	}
 	if free < reserve {
-		return fmt.Errorf("%w: the disk of %s has %d MiB free and must keep %d MiB; make room", store.ErrNoSpace, d.path, free>>20, reserve>>20)
+		return fmt.Errorf("%w: the disk of %s has %d MiB free, below the minimum of %d MiB; free some space", store.ErrNoSpace, d.path, free>>20, reserve>>20)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func makeDir(path string) error {
 		}
 	}
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("make directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	return syncDir(parent)
 }

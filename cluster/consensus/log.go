@@ -76,12 +76,12 @@ func (l *logStore) DeleteRange(first, last uint64) error {
 
 // Set implements raft.StableStore.
 func (l *logStore) Set(key, value []byte) error {
-	return l.check("write variable of", l.WAL.Set(key, value))
+	return l.check("write metadata of", l.WAL.Set(key, value))
 }
 
 // SetUint64 implements raft.StableStore.
 func (l *logStore) SetUint64(key []byte, value uint64) error {
-	return l.check("write variable of", l.WAL.SetUint64(key, value))
+	return l.check("write metadata of", l.WAL.SetUint64(key, value))
 }
 
 func (l *logStore) check(what string, err error) error {
@@ -91,7 +91,7 @@ func (l *logStore) check(what string, err error) error {
 	if errors.Is(err, types.ErrSealed) {
 		// raft-wal makes the next segment in the background and tells nobody
 		// when it cannot.
-		err = fmt.Errorf("the next segment could not be made: %w", err)
+		err = fmt.Errorf("create the next segment: %w", err)
 	}
 	err = fmt.Errorf("%s log in %s (%s): %w", what, l.dir.path, l.dir.describeFree(), err)
 	l.fail(err)

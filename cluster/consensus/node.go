@@ -164,7 +164,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	case <-n.ended:
 		err = n.Err()
 	case <-ctx.Done():
-		err = fmt.Errorf("wait to lead: %w", ctx.Err())
+		err = fmt.Errorf("wait for leadership: %w", ctx.Err())
 	}
 	return nil, errors.Join(fmt.Errorf("open %s: %w", o.Dir, err), n.Close())
 }
@@ -224,7 +224,7 @@ func (n *Node) stopRaft() {
 	select {
 	case <-answered:
 	case <-time.After(maxDrain):
-		n.options.Logger.Error("raft does not answer; stopping it", "waited", maxDrain)
+		n.options.Logger.Error("raft is unresponsive; stopping it", "waited", maxDrain)
 	}
 	n.raft.Shutdown().Error()
 	close(n.stopped)
@@ -269,7 +269,7 @@ func (n *Node) bootstrap(c *raft.Config, snapshots raft.SnapshotStore, t raft.Tr
 		return n.checkExisting(snapshots, alone)
 	}
 	if err := raft.BootstrapCluster(c, n.log, n.log, snapshots, t, alone); err != nil {
-		return fmt.Errorf("make a cluster in %s: %w", n.dir.path, err)
+		return fmt.Errorf("bootstrap cluster in %s: %w", n.dir.path, err)
 	}
 	return nil
 }
@@ -295,7 +295,7 @@ func (n *Node) checkExisting(snapshots raft.SnapshotStore, alone raft.Configurat
 		return fmt.Errorf("read term in %s: %w", n.dir.path, err)
 	}
 	if term > 1 {
-		return fmt.Errorf("open %s: the log is gone: it was begun, but holds no entry and no snapshot; restore the directory from a backup, or remove it to begin an empty cluster", n.dir.path)
+		return fmt.Errorf("open %s: the Raft log is missing: the directory is initialized but has no entries or snapshots; restore it from a backup, or remove it to start an empty cluster", n.dir.path)
 	}
 	return n.log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(alone)})
 }

@@ -122,7 +122,7 @@ func TestOtherDirectories(t *testing.T) {
 		}, []string{"version 9", "version 1", "run the writ that wrote it"}},
 		"something else": {func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "version"), []byte("etcd 3"), 0o600)
-		}, []string{`"etcd 3"`, "no data directory of writ"}},
+		}, []string{`"etcd 3"`, "not a Writ data directory"}},
 		"no version": {func(dir string) error { return os.Remove(filepath.Join(dir, "version")) },
 			[]string{"no version file"}},
 		"no member": {func(dir string) error { return os.Remove(filepath.Join(dir, "member")) },
@@ -137,7 +137,7 @@ func TestOtherDirectories(t *testing.T) {
 				}
 			}
 			return nil
-		}, []string{"log is gone"}},
+		}, []string{"log is missing"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -34,7 +34,7 @@ func (n *Node) leaveBackup(ctx context.Context) error {
 		return outcome{n.raft.Restore(&raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Size: int64(size)}, r, 0)}
 	}, func() {})
 	if err != nil {
-		return fmt.Errorf("move revisions beyond those of before the backup: %w", err)
+		return fmt.Errorf("bump revision after restore: %w", err)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (d *directory) checkSealed(keys *seal.Ring, empty bool) (done bool, err err
 	case err != nil:
 		return false, fmt.Errorf("open data directory: %w", err)
 	case keys == nil:
-		return false, fmt.Errorf("open data directory %s: it is sealed with the key %s; give its key file", d.path, strings.TrimSpace(string(b)))
+		return false, fmt.Errorf("open data directory %s: it is encrypted with key %s; provide its key file", d.path, strings.TrimSpace(string(b)))
 	}
 	return strings.TrimSpace(string(b)) == keys.Primary().String(), nil
 }
@@ -76,7 +76,7 @@ func openEntry(keys *seal.Ring, l *raft.Log) error {
 		return nil
 	}
 	if keys == nil {
-		return fmt.Errorf("log entry %d is sealed, and there is no key file", l.Index)
+		return fmt.Errorf("log entry %d is encrypted, but there is no key file", l.Index)
 	}
 	b, err := keys.Open(l.Data, place(l))
 	if err != nil {
@@ -148,14 +148,14 @@ func (n *Node) Sealed() bool { return n.sealed.Load() }
 func (n *Node) Reseal(ctx context.Context) error {
 	keys := n.options.Keys
 	if keys == nil {
-		return errors.New("reseal: there are no keys")
+		return errors.New("re-encrypt: no keys")
 	}
 	n.resealing.Lock()
 	defer n.resealing.Unlock()
 	primary := keys.Primary()
 	resume, err := n.pause(ctx)
 	if err != nil {
-		return fmt.Errorf("reseal: wait for proposals: %w", err)
+		return fmt.Errorf("re-encrypt: wait for proposals: %w", err)
 	}
 	err = n.replaceLog(ctx)
 	resume()
@@ -165,13 +165,13 @@ func (n *Node) Reseal(ctx context.Context) error {
 	// What is left are the snapshots before that one.
 	files, err := raft.NewFileSnapshotStoreWithLogger(n.dir.path, 1, raftLogger(n.options.Logger))
 	if err != nil {
-		return fmt.Errorf("reseal: open snapshots: %w", err)
+		return fmt.Errorf("re-encrypt: open snapshots: %w", err)
 	}
 	if err := files.ReapSnapshots(); err != nil {
-		return fmt.Errorf("reseal: remove older snapshots: %w", err)
+		return fmt.Errorf("re-encrypt: remove older snapshots: %w", err)
 	}
 	if keys.Primary() != primary {
-		return errors.New("reseal: the key changed meanwhile")
+		return errors.New("re-encrypt: the key changed concurrently")
 	}
 	if err := n.dir.write(sealedFile, primary.String()+"\n"); err != nil {
 		return err

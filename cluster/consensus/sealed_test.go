@@ -103,7 +103,7 @@ func TestSealed(t *testing.T) {
 	if n, err := open(t, consensus.Options{Dir: dir}); err == nil {
 		mustClose(t, n)
 		t.Error("opened without keys")
-	} else if !strings.Contains(err.Error(), "give its key file") {
+	} else if !strings.Contains(err.Error(), "provide its key file") {
 		t.Error(err)
 	}
 	other, err := seal.OpenOrCreateFile(filepath.Join(t.TempDir(), "keys"))

@@ -11,7 +11,7 @@ import (
 // transferTime is how long a transfer of leadership may refuse proposals.
 const transferTime = 10 * time.Second
 
-var errTransferStuck = errors.New("a transfer of leadership has not ended")
+var errTransferStuck = errors.New("leadership transfer is still in progress")
 
 // transferWatch notices a transfer of leadership that never ends. When one is
 // interrupted, raft v1.8.0 can keep the mark that one is under way, and then the

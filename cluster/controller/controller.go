@@ -125,13 +125,13 @@ type Controller struct {
 func New(o Options) (*Controller, error) {
 	switch {
 	case o.Name == "":
-		return nil, errors.New("make controller: it has no name")
+		return nil, errors.New("create controller: it has no name")
 	case o.Client == nil:
-		return nil, fmt.Errorf("make controller %s: it has no client", o.Name)
+		return nil, fmt.Errorf("create controller %s: it has no client", o.Name)
 	case o.Reconciler == nil:
-		return nil, fmt.Errorf("make controller %s: it has no reconciler", o.Name)
+		return nil, fmt.Errorf("create controller %s: it has no reconciler", o.Name)
 	case len(o.Watches) == 0:
-		return nil, fmt.Errorf("make controller %s: it watches nothing", o.Name)
+		return nil, fmt.Errorf("create controller %s: it watches nothing", o.Name)
 	}
 	o.Env = o.Env.WithDefaults()
 	o.Logger = o.Logger.With(logController, o.Name)
@@ -218,5 +218,5 @@ func (c *Controller) logFailure(ctx context.Context, k object.Key, err error) {
 	if apierrors.IsConflict(err) {
 		level = slog.LevelDebug
 	}
-	c.o.Logger.Log(ctx, level, "reconcile again", logKey, k.String(), logError, err)
+	c.o.Logger.Log(ctx, level, "requeue", logKey, k.String(), logError, err)
 }

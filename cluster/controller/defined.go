@@ -19,7 +19,7 @@ func (c *Controller) watchDefined(ctx context.Context) {
 	follow := func(ctx context.Context, _ Change) []object.Key {
 		kinds, err := c.o.Client.Kinds(ctx)
 		if err != nil {
-			c.o.Logger.Warn("watch defined kinds", logError, err)
+			c.o.Logger.Warn("watch custom resources", logError, err)
 			return nil
 		}
 		served := map[schema.GroupKind]bool{}

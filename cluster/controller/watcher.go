@@ -41,7 +41,7 @@ func (w *watcher) run(ctx context.Context) {
 			failures++
 		default:
 			failures++
-			w.c.o.Logger.Warn("watch again", logKind, w.w.Kind.Kind, logError, err)
+			w.c.o.Logger.Warn("restart watch", logKind, w.w.Kind.Kind, logError, err)
 		}
 		rev = reached
 		if failures > 0 {

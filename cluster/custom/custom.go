@@ -146,7 +146,7 @@ func buildKind(o object.Object, def *structural.Definition, problems []api.Probl
 	for n, f := range v.SelectableFields {
 		path, ok := plainPath(f.JSONPath)
 		if !ok {
-			problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: api.IndexPath(at+".selectableFields", n) + ".jsonPath", Message: fmt.Sprintf("%q is no path of a field", f.JSONPath)})
+			problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: api.IndexPath(at+".selectableFields", n) + ".jsonPath", Message: fmt.Sprintf("invalid field path %q", f.JSONPath)})
 			continue
 		}
 		k.Selectable = append(k.Selectable, strings.Join(path, "."))
@@ -190,13 +190,13 @@ func limits(d *api.CustomResourceDefinition) []api.Problem {
 		add(".spec.preserveUnknownFields", "must be false", "write x-kubernetes-preserve-unknown-fields: true in the schema")
 	}
 	if c := d.Spec.Conversion; c != nil && c.Strategy != "" && c.Strategy != "None" {
-		add(".spec.conversion.strategy", fmt.Sprintf("%s is not served: objects are not converted", c.Strategy), "use None")
+		add(".spec.conversion.strategy", fmt.Sprintf("conversion strategy %s is not supported", c.Strategy), "use None")
 	}
 	if !slices.ContainsFunc(d.Spec.Versions, func(v api.DefinitionVersion) bool { return v.Served }) {
 		add(".spec.versions", "at least one version must be served", "write served: true")
 	}
 	if _, ok := api.Lookup(d.Spec.Group, d.Spec.Names.Kind); ok || d.Spec.Group == api.Definition.Group || strings.HasSuffix(d.Spec.Group, "."+api.Group) || d.Spec.Group == api.Group {
-		add(".spec.group", "belongs to the cluster", "use a domain of yours")
+		add(".spec.group", "is a reserved API group", "use your own domain")
 	}
 	return out
 }

@@ -72,7 +72,7 @@ func (e Errors) Error() string {
 }
 
 // ErrCost says that an evaluation was stopped because it cost too much.
-var ErrCost = errors.New("the expression costs too much")
+var ErrCost = errors.New("the expression exceeded the CEL cost limit")
 
 // Program is a compiled expression. It is safe for concurrent use.
 type Program struct {
@@ -105,7 +105,7 @@ func Compile(text string, o Options) (*Program, error) {
 	if o.Result != nil {
 		want := o.Result.cel()
 		if got := ast.OutputType(); !got.IsExactType(types.DynType) && !want.IsAssignableType(got) {
-			return nil, Errors{{Line: 1, Column: 1, Message: fmt.Sprintf("gives a %s and must give a %s", name(got), name(want))}}
+			return nil, Errors{{Line: 1, Column: 1, Message: fmt.Sprintf("evaluates to %s, expected %s", name(got), name(want))}}
 		}
 	}
 	if o.Cost == 0 {
@@ -150,7 +150,7 @@ func (p *Program) Bool(ctx context.Context, values map[string]any, meter *Meter)
 	}
 	b, ok := v.(types.Bool)
 	if !ok {
-		return false, fmt.Errorf("the expression gives a %s and must give a bool", v.Type().TypeName())
+		return false, fmt.Errorf("the expression evaluates to %s, expected bool", v.Type().TypeName())
 	}
 	return bool(b), nil
 }
@@ -163,7 +163,7 @@ func (p *Program) Text(ctx context.Context, values map[string]any, meter *Meter)
 	}
 	s, ok := v.(types.String)
 	if !ok {
-		return "", fmt.Errorf("the expression gives a %s and must give a string", v.Type().TypeName())
+		return "", fmt.Errorf("the expression evaluates to %s, expected string", v.Type().TypeName())
 	}
 	return string(s), nil
 }
@@ -266,7 +266,7 @@ func problems(issues *cel.Issues) error {
 func plain(message string) string {
 	message, _, _ = strings.Cut(message, " expecting {")
 	if rest, ok := strings.CutPrefix(message, "Syntax error: "); ok {
-		message = "syntax error: " + strings.Replace(rest, "'<EOF>'", "the end", 1)
+		message = "syntax error: " + strings.Replace(rest, "'<EOF>'", "<EOF>", 1)
 	}
 	return strings.TrimSpace(message)
 }

@@ -107,11 +107,11 @@ func TestWrongText(t *testing.T) {
 		text, want   string
 		line, column int
 	}{
-		{"self.age ==", "syntax error: mismatched input the end", 1, 12},
+		{"self.age ==", "syntax error: mismatched input <EOF>", 1, 12},
 		{"self.age\n  == 'x'", "no matching overload", 2, 3},
 		{"self.nothing == 1", "undefined field 'nothing'", 1, 5},
 		{"other.age == 1", "undeclared reference to 'other'", 1, 1},
-		{"self.age", "gives a int and must give a bool", 1, 1},
+		{"self.age", "evaluates to int, expected bool", 1, 1},
 		{strings.Repeat("(", 5000), "", 1, 0},
 		{strings.Repeat("1+", 60_000) + "1 == 1", "size exceeds limit", 0, 0},
 	} {

@@ -28,7 +28,7 @@ func Of(k api.Kind) (*Fields, error) {
 	}
 	f := all[k.GVK()]
 	if f == nil {
-		return nil, fmt.Errorf("the fields of %s are not known", k.GVK())
+		return nil, fmt.Errorf("no schema for %s", k.GVK())
 	}
 	return f, nil
 }
@@ -78,7 +78,7 @@ type builtinSchemas struct {
 
 var readBuiltin = sync.OnceValues(func() (doc builtinSchemas, err error) {
 	if err := json.Unmarshal(builtin.JSON(), &doc); err != nil {
-		return doc, fmt.Errorf("read Kubernetes' kinds: %w", err)
+		return doc, fmt.Errorf("read built-in kinds: %w", err)
 	}
 	return doc, nil
 })
@@ -159,7 +159,7 @@ func (r *reader) named(name string) error {
 	r.done[name] = true
 	raw, ok := r.raw[name]
 	if !ok {
-		return fmt.Errorf("type %s is not known", name)
+		return fmt.Errorf("unknown type %s", name)
 	}
 	var tree map[string]any
 	if err := json.Unmarshal(raw, &tree); err != nil {
@@ -231,7 +231,7 @@ func (r *reader) fields(tree map[string]any) ([]smd.StructField, error) {
 	for name, p := range props {
 		prop, ok := p.(map[string]any)
 		if !ok {
-			return nil, fmt.Errorf("property %s is no schema", name)
+			return nil, fmt.Errorf("property %s is not a schema", name)
 		}
 		t, err := r.of(prop)
 		if err != nil {
@@ -309,7 +309,7 @@ func (t typeOf) ObjectToTyped(o runtime.Object, options ...typed.ValidationOptio
 func (typeOf) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 	m, ok := v.AsValue().Unstructured().(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("an object has become something else")
+		return nil, fmt.Errorf("the merge result is not an object")
 	}
 	return &unstructured.Unstructured{Object: m}, nil
 }
@@ -319,7 +319,7 @@ func (typeOf) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 type same struct{}
 
 // Convert is of runtime.ObjectConvertor and is not used.
-func (same) Convert(_, _, _ any) error { return fmt.Errorf("there is only one version") }
+func (same) Convert(_, _, _ any) error { return fmt.Errorf("version conversion is not supported") }
 
 // ConvertToVersion is of runtime.ObjectConvertor.
 func (same) ConvertToVersion(o runtime.Object, _ runtime.GroupVersioner) (runtime.Object, error) {

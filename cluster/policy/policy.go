@@ -67,7 +67,7 @@ func compile(v *admissionv1.ValidatingAdmissionPolicy, object *expression.Type) 
 	for i, x := range v.Spec.Variables {
 		at := api.IndexPath(".spec.variables", i)
 		if c.unique(at+".name", x.Name); !identifier.MatchString(x.Name) {
-			c.wrong(at+".name", "%q is not a name in CEL", x.Name)
+			c.wrong(at+".name", "%q is not a valid CEL identifier", x.Name)
 		}
 		program := c.compile(at+".expression", x.Expression)
 		if program != nil {
@@ -109,7 +109,7 @@ func (c *compiler) unique(at, name string) {
 	case name == "":
 		c.problems = append(c.problems, api.Problem{Code: api.CodeRequired, Path: at, Message: "is required"})
 	case c.seen[name]:
-		c.problems = append(c.problems, api.Problem{Code: api.CodeDuplicate, Path: at, Message: name + " occurs twice"})
+		c.problems = append(c.problems, api.Problem{Code: api.CodeDuplicate, Path: at, Message: name + " is a duplicate"})
 	}
 	c.seen[name] = true
 }
@@ -129,7 +129,7 @@ func (c *compiler) validation(at string, x admissionv1.Validation) validation {
 		v.reason = *x.Reason
 	}
 	if codes[v.reason] == 0 {
-		c.problems = append(c.problems, api.Problem{Code: api.CodeUnsupported, Path: at + ".reason", Message: fmt.Sprintf("%q is not a reason", v.reason),
+		c.problems = append(c.problems, api.Problem{Code: api.CodeUnsupported, Path: at + ".reason", Message: fmt.Sprintf("unsupported reason %q", v.reason),
 			Hint: "use Invalid, Forbidden, Unauthorized or RequestEntityTooLarge"})
 	}
 	return v
@@ -148,7 +148,7 @@ func (c *compiler) compile(at, text string, results ...string) *expression.Progr
 		for _, e := range list {
 			p := api.Problem{Code: api.CodeInvalid, Path: at, Message: fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.Message)}
 			if strings.Contains(e.Message, "'authorizer'") {
-				p.Hint = "Writ has no authorizer in CEL: ask request.userInfo.groups, or use roles"
+				p.Hint = "the CEL authorizer is not supported by Writ: check request.userInfo.groups, or use RBAC"
 			}
 			c.problems = append(c.problems, p)
 		}
@@ -158,7 +158,7 @@ func (c *compiler) compile(at, text string, results ...string) *expression.Progr
 		return nil
 	}
 	if got := program.Result().String(); got != "dyn" && len(results) > 0 && !contains(results, got) {
-		c.wrong(at, "must evaluate to %s, and gives a %s", strings.Join(results, " or "), got)
+		c.wrong(at, "must evaluate to %s, got %s", strings.Join(results, " or "), got)
 	}
 	return program
 }

@@ -162,7 +162,7 @@ func (t *tx) allocateNode(k api.Kind, next, live object.Object, tree map[string]
 	cidr, _ := spec["podCIDR"].(string)
 	if !live.IsZero() {
 		if was, _ := child(live.Tree(), "spec")["podCIDR"].(string); was != "" && was != cidr {
-			return invalid(k, next.Name(), problem(api.CodeImmutable, ".spec.podCIDR", "a node keeps its pod CIDR, %s", was))
+			return invalid(k, next.Name(), problem(api.CodeImmutable, ".spec.podCIDR", "pod CIDR %s is immutable", was))
 		}
 	}
 	if cidr == "" {

@@ -83,7 +83,7 @@ func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome
 	v, err := object.Unmarshal(p.Data)
 	wanted, ok := v.(map[string]any)
 	if err != nil || !ok {
-		return outcome{}, apierrors.NewBadRequest("an apply patch is an object")
+		return outcome{}, apierrors.NewBadRequest("an apply patch must be an object")
 	}
 	live, exists := t.get(key)
 	if !exists && p.Sub != "" {
@@ -129,7 +129,7 @@ func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome
 		return outcome{}, apierrors.NewBadRequest(err.Error())
 	}
 	if next.Key() != key {
-		return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("the object to apply is %s, and the request is for %s", next.Key(), key))
+		return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("the applied object is %s, but the request is for %s", next.Key(), key))
 	}
 	switch {
 	case !exists:

@@ -209,7 +209,7 @@ func (t *tx) rules(c *custom.Kind, tree map[string]any, was any) ([]admission.Pr
 	defer cancel()
 	ps, err := c.Schema.EvaluateChange(ctx, tree, was, nil)
 	if err != nil {
-		return nil, apierrors.NewTimeoutError("the rules of the definition took too long", 0)
+		return nil, apierrors.NewTimeoutError("the CRD validation rules timed out", 0)
 	}
 	return ps, nil
 }
@@ -255,7 +255,7 @@ func (t *tx) clear(kinds []*custom.Kind, namespace string) (left bool, err error
 		}
 	}
 	if len(list) > maxOperations {
-		return false, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("%d objects would go with it, and a transaction holds at most %d: delete them first", len(list), maxOperations))
+		return false, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("this would delete %d objects, but the transaction limit is %d: delete them first", len(list), maxOperations))
 	}
 	for _, o := range list {
 		out, err := t.delete(o.Key(), DeleteOptions{})
@@ -274,7 +274,7 @@ func (t *tx) leave(k api.Kind, o object.Object) {
 		if len(d.Meta().OwnerReferences) > 1 {
 			t.disown(d, o.Meta().UID)
 		} else if _, err := t.delete(d.Key(), DeleteOptions{}); err != nil {
-			t.r.o.Logger.Warn("delete what depends on a custom object", "key", d.Key().String(), "error", err.Error())
+			t.r.o.Logger.Warn("delete dependent of custom resource", "key", d.Key().String(), "error", err.Error())
 		}
 	}
 	c, err := t.custom(k)

@@ -37,7 +37,7 @@ func (t *tx) defined(k api.Kind, name string) error {
 func (t *tx) restore(k api.Kind, version string) error {
 	list := t.objectsOf(k, "")
 	if len(list) >= maxOperations {
-		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("%d objects would have to be stored as %s, and a transaction holds at most %d", len(list), version, maxOperations))
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("%d objects need migration to storage version %s, but the transaction limit is %d", len(list), version, maxOperations))
 	}
 	k.Version = version
 	for _, o := range list {

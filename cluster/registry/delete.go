@@ -101,7 +101,7 @@ func (t *tx) evacuate(k api.Kind, live object.Object) (left bool, err error) {
 
 func (t *tx) mayDelete(k api.Kind, live object.Object) error {
 	if k.System && !t.u.system() {
-		return apierrors.NewForbidden(resourceOf(k), live.Name(), fmt.Errorf("only the cluster itself writes %s", k.Resource))
+		return apierrors.NewForbidden(resourceOf(k), live.Name(), fmt.Errorf("only the control plane may write %s", k.Resource))
 	}
 	if k.Kind == api.Namespace.Kind && k.Group == "" && slices.Contains(protected, live.Name()) {
 		return apierrors.NewForbidden(resourceOf(k), live.Name(), fmt.Errorf("this namespace may not be deleted"))

@@ -39,7 +39,7 @@ func problem(code, path, format string, args ...any) []admission.Problem {
 
 func contextError(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return apierrors.NewTimeoutError("the request took too long", 0)
+		return apierrors.NewTimeoutError("the request timed out", 0)
 	}
 	return apierrors.NewTimeoutError("the request was cancelled: "+err.Error(), 0)
 }

@@ -47,10 +47,10 @@ func (t *tx) identify(o object.Object) (api.Kind, error) {
 		return k, apierrors.NewBadRequest(fmt.Sprintf("no kind %q is served in %q", o.Kind(), o.APIVersion()))
 	}
 	if k.Namespaced && o.Namespace() == "" {
-		return k, invalid(k, keyName(o), problem(api.CodeRequired, ".metadata.namespace", "a %s lives in a namespace", k.Kind))
+		return k, invalid(k, keyName(o), problem(api.CodeRequired, ".metadata.namespace", "a %s requires a namespace", k.Kind))
 	}
 	if !k.Namespaced && o.Namespace() != "" {
-		return k, invalid(k, keyName(o), problem(api.CodeImmutable, ".metadata.namespace", "a %s lives in no namespace", k.Kind))
+		return k, invalid(k, keyName(o), problem(api.CodeImmutable, ".metadata.namespace", "a %s is cluster-scoped", k.Kind))
 	}
 	return k, nil
 }

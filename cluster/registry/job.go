@@ -59,7 +59,7 @@ func selectPods(tree map[string]any) error {
 	name, _ := m["name"].(string)
 	uid, _ := m["uid"].(string)
 	if spec["selector"] != nil {
-		return invalid(api.Job, name, problem(api.CodeInvalid, ".spec.selector", "remove it: a Job selects its own pods"))
+		return invalid(api.Job, name, problem(api.CodeInvalid, ".spec.selector", "remove it: the Job selector is generated"))
 	}
 	spec["selector"] = map[string]any{"matchLabels": map[string]any{batchv1.ControllerUidLabel: uid}}
 	labels := child(metadata(child(spec, "template")), "labels")

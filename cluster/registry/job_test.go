@@ -34,7 +34,7 @@ func TestJobSelectsItsOwnPods(t *testing.T) {
 		t.Errorf("labels (-want +got):\n%s", diff)
 	}
 	for _, c := range []struct{ spec, labels, want string }{
-		{`"selector":{"matchLabels":{"app":"x"}},`, "", "spec.selector: remove it: a Job selects its own pods"},
+		{`"selector":{"matchLabels":{"app":"x"}},`, "", "spec.selector: remove it: the Job selector is generated"},
 		{"", `,"job-name":"other"`, "the label is once on this Job's pods"},
 	} {
 		_, err := w.As(user).Create(t.Context(), doc(t, job, c.spec, c.labels, image))

@@ -78,7 +78,7 @@ func (r *Registry) at(revision uint64) (store.Snapshot, error) {
 func (r *Registry) pastError(revision uint64, err error) error {
 	switch {
 	case errors.Is(err, store.ErrCompacted):
-		return apierrors.NewResourceExpired(fmt.Sprintf("The resourceVersion for the provided list is too old: %d; the oldest that is kept is %d.", revision, r.o.Store.Oldest()))
+		return apierrors.NewResourceExpired(fmt.Sprintf("The resourceVersion for the provided list is too old: %d; the oldest available is %d.", revision, r.o.Store.Oldest()))
 	case errors.Is(err, store.ErrFuture):
 		return tooLarge(revision, r.Revision())
 	}
@@ -105,7 +105,7 @@ func (c *Client) Changes(from, to, namespace string) (*api.ChangeList, error) {
 		}
 		ago, err := time.ParseDuration(m.text)
 		if err != nil || ago < 0 {
-			return nil, apierrors.NewBadRequest(fmt.Sprintf("%s: %q is neither a resourceVersion nor how long ago, such as 10m", m.name, m.text))
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("%s: %q is neither a resourceVersion nor a duration such as 10m", m.name, m.text))
 		}
 		*m.into = max(out.Oldest, c.r.moments.before(c.r.o.Now().Add(-ago)))
 	}

@@ -67,7 +67,7 @@ func (c *Client) PatchWith(ctx context.Context, key object.Key, p Patch, w Write
 			return outcome{}, err
 		}
 		if next.Key() != key || next.APIVersion() != live.APIVersion() {
-			return outcome{}, invalid(k, key.Name, problem(api.CodeImmutable, ".metadata.name", "a patch cannot change what an object is: it would be %s in %s", next.Key(), next.APIVersion()))
+			return outcome{}, invalid(k, key.Name, problem(api.CodeImmutable, ".metadata.name", "a patch cannot change the kind or apiVersion: got %s in %s", next.Key(), next.APIVersion()))
 		}
 		if p.Sub == SubStatus {
 			return t.updateStatus(next, preconditions{}, w.validation())
@@ -93,7 +93,7 @@ func (p Patch) apply(k api.Kind, live object.Object) (object.Object, error) {
 	}
 	tree, ok := v.(map[string]any)
 	if !ok {
-		return live, apierrors.NewBadRequest("the patched document is no object")
+		return live, apierrors.NewBadRequest("the patched document is not an object")
 	}
 	if !k.Custom { // whose schema says where null is a value
 		tree = object.DropNulls(tree).(map[string]any)
@@ -117,7 +117,7 @@ func (p Patch) applyTo(doc []byte, k api.Kind) ([]byte, error) {
 		return applyJSONPatch(doc, p.Data)
 	case types.MergePatchType:
 		if !json.Valid(p.Data) || !strings.HasPrefix(strings.TrimSpace(string(p.Data)), "{") {
-			return nil, apierrors.NewBadRequest("a merge patch is a JSON object")
+			return nil, apierrors.NewBadRequest("a merge patch must be a JSON object")
 		}
 		b, err := jsonpatch.MergePatch(doc, p.Data)
 		if err != nil {
@@ -126,11 +126,11 @@ func (p Patch) applyTo(doc []byte, k api.Kind) ([]byte, error) {
 		return b, nil
 	case types.StrategicMergePatchType:
 		if k.Group == api.Group || k.Custom {
-			return nil, unsupported(p.Type, "a strategic merge patch is for Kubernetes' own kinds; use application/merge-patch+json")
+			return nil, unsupported(p.Type, "strategic merge patch requires a built-in Kubernetes kind; use application/merge-patch+json")
 		}
 		return applyStrategicPatch(doc, p.Data, k)
 	case types.ApplyYAMLPatchType:
-		return nil, unsupported(p.Type, "a scale is not applied; use a merge patch")
+		return nil, unsupported(p.Type, "the scale subresource does not support server-side apply; use a merge patch")
 	}
 	return nil, unsupported(p.Type, "use application/json-patch+json, application/merge-patch+json, application/strategic-merge-patch+json or application/apply-patch+yaml")
 }
@@ -163,7 +163,7 @@ func applyJSONPatch(doc, data []byte) ([]byte, error) {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("decode JSON patch: %v", err))
 	}
 	if len(patch) > maxPatchOperations {
-		return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("a JSON patch holds at most %d operations, not %d", maxPatchOperations, len(patch)))
+		return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("a JSON patch may have at most %d operations, got %d", maxPatchOperations, len(patch)))
 	}
 	copies, start := 0, 0
 	for i, o := range patch {
@@ -177,7 +177,7 @@ func applyJSONPatch(doc, data []byte) ([]byte, error) {
 		}
 		start = i + 1
 		if copies++; copies > maxPatchCopies || len(doc) > 2*maxObject {
-			return nil, apierrors.NewRequestEntityTooLargeError("the JSON patch copies too much")
+			return nil, apierrors.NewRequestEntityTooLargeError("the JSON patch exceeds the copy size limit")
 		}
 	}
 	return doc, nil

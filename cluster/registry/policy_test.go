@@ -178,7 +178,7 @@ validations:
 		"object.spec.replicas + 1 == request":  "no matching overload",
 		"request.user == 'a'":                  "undefined field 'user'",
 		"variables.x == 1":                     "undeclared reference to 'variables'",
-		"authorizer.requestResource.allowed()": "Writ has no authorizer in CEL",
+		"authorizer.requestResource.allowed()": "the CEL authorizer is not supported",
 		"'a'":                                  "must evaluate to bool",
 	} {
 		_, err := c.Create(t.Context(), doc(t, `{"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingAdmissionPolicy","metadata":{"name":"wrong"},"spec":{

@@ -142,7 +142,7 @@ func (t *tx) held(namespace string) []rbacv1.PolicyRule {
 
 func (t *tx) mustHold(k api.Kind, name, namespace string, rules []rbacv1.PolicyRule) error {
 	if rbac.Combinations(rules) > rbac.MaxCombinations {
-		return apierrors.NewForbidden(resourceOf(k), name, fmt.Errorf("the rules name more than %d single permissions; use wildcards or several roles", rbac.MaxCombinations))
+		return apierrors.NewForbidden(resourceOf(k), name, fmt.Errorf("the rules expand to more than %d permissions; use wildcards or several roles", rbac.MaxCombinations))
 	}
 	missing := rbac.Missing(t.held(namespace), rules)
 	if len(missing) == 0 {

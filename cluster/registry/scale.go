@@ -66,7 +66,7 @@ func (c *Client) UpdateScale(ctx context.Context, key object.Key, w WriteOptions
 			return outcome{}, err
 		}
 		if want.Name != "" && want.Name != key.Name {
-			return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("the scale's name %q is not %q", want.Name, key.Name))
+			return outcome{}, apierrors.NewBadRequest(fmt.Sprintf("scale name %q does not match %q", want.Name, key.Name))
 		}
 		if want.Spec.Replicas < 0 {
 			return outcome{}, invalid(k, key.Name, problem(api.CodeInvalid, ".spec.replicas", "must be greater than or equal to 0"))

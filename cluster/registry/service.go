@@ -148,7 +148,7 @@ func (t *tx) serviceIP(k api.Kind, key object.Key, uid string, spec map[string]a
 		}
 		ip = free
 	case !inClusterRange(ip):
-		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is not in the range of Service addresses, 10.96.0.16 to 10.96.255.254", ip))
+		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is not in the Service IP range, 10.96.0.16 to 10.96.255.254", ip))
 	case !t.take(clusterIPPool, ip, uid):
 		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is already allocated", ip))
 	}
@@ -187,7 +187,7 @@ func (t *tx) servicePorts(k api.Kind, name, uid string, spec map[string]any) err
 			t.record(nodePortPool, free, uid)
 			port["nodePort"] = json.Number(free)
 		case n < firstNodePort || n > lastNodePort:
-			return invalid(k, name, problem(api.CodeInvalid, path, "%d is not in the range of node ports, %d to %d", n, firstNodePort, lastNodePort))
+			return invalid(k, name, problem(api.CodeInvalid, path, "%d is not in the NodePort range, %d to %d", n, firstNodePort, lastNodePort))
 		case !t.take(nodePortPool, strconv.Itoa(n), uid):
 			return invalid(k, name, problem(api.CodeInvalid, path, "%d is already allocated", n))
 		}

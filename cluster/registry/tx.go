@@ -190,10 +190,10 @@ func (c *Client) commit(ctx context.Context, ops []op, dryRun bool) (outs []outc
 			c.r.moments.note(t.now, res.Revision)
 			return t.finish(outs, res.Revision), res.Revision, nil
 		}
-		c.r.o.Logger.Debug("write overtaken", "attempt", attempt, "key", cmd.Mutations[res.Failed[0]].Key.String())
+		c.r.o.Logger.Debug("write conflict", "attempt", attempt, "key", cmd.Mutations[res.Failed[0]].Key.String())
 		pause(ctx, attempt)
 	}
-	return nil, 0, []error{apierrors.NewConflict(anyResource, "", fmt.Errorf("overtaken by other writers %d times; please try again", attempts))}
+	return nil, 0, []error{apierrors.NewConflict(anyResource, "", fmt.Errorf("write conflict after %d attempts; please try again", attempts))}
 }
 
 // checkSize rejects a command that the store would not take, in a dry run too.

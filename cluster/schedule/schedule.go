@@ -20,7 +20,7 @@ import (
 )
 
 // Form tells people how a time table is written.
-const Form = `write five fields, minute hour day month weekday, such as "30 4 * * 1-5"`
+const Form = `use five cron fields (minute hour day month weekday), such as "30 4 * * 1-5"`
 
 // Schedule is a time table.
 type Schedule struct {
@@ -55,7 +55,7 @@ func Parse(table, zone string) (*Schedule, error) {
 // Check says what is wrong with a time table, and in which field.
 func Check(table string) error {
 	if strings.Contains(table, "TZ") {
-		return errors.New("must not name a time zone: that is for timeZone")
+		return errors.New("must not contain TZ or CRON_TZ: use the timeZone field")
 	}
 	if strings.HasPrefix(table, "@") {
 		_, err := cron.ParseStandard(table)
@@ -63,11 +63,11 @@ func Check(table string) error {
 	}
 	have := strings.Fields(table)
 	if len(have) != len(fields) {
-		return fmt.Errorf("%q has %d fields and must have %d", table, len(have), len(fields))
+		return fmt.Errorf("%q has %d fields, expected %d", table, len(have), len(fields))
 	}
 	for i, f := range fields {
 		if strings.Trim(have[i], ",") == "" {
-			return fmt.Errorf("%s: %q lists nothing", f.name, have[i])
+			return fmt.Errorf("%s: %q is an empty list", f.name, have[i])
 		}
 		if _, err := cron.NewParser(f.part).Parse(have[i]); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
@@ -79,11 +79,11 @@ func Check(table string) error {
 // Zone finds a time zone by its name in the IANA database; "" is UTC.
 func Zone(name string) (*time.Location, error) {
 	if strings.EqualFold(name, "local") {
-		return nil, fmt.Errorf("%q would be another one on each machine", name)
+		return nil, fmt.Errorf("time zone %q depends on the machine", name)
 	}
 	z, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no time zone", name)
+		return nil, fmt.Errorf("unknown time zone %q", name)
 	}
 	return z, nil
 }

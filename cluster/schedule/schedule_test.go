@@ -48,17 +48,17 @@ func TestLast(t *testing.T) {
 
 func TestParseRefuses(t *testing.T) {
 	for table, want := range map[string]string{
-		"":                      "has 0 fields and must have 5",
-		"61 * * *":              "has 4 fields and must have 5",
+		"":                      "has 0 fields, expected 5",
+		"61 * * *":              "has 4 fields, expected 5",
 		"61 * * * *":            "minute: ",
 		"* * * 13 *":            "month: ",
 		"* * * * 7":             "day of the week: ",
 		"5-1 * * * *":           "minute: ",
-		", * * * *":             "lists nothing",
+		", * * * *":             "is an empty list",
 		"@fortnightly":          "@fortnightly",
 		"@every soon":           "soon",
-		"TZ=0 * * * *":          "time zone",
-		"CRON_TZ=UTC 0 * * * *": "time zone",
+		"TZ=0 * * * *":          "timeZone",
+		"CRON_TZ=UTC 0 * * * *": "timeZone",
 	} {
 		if _, err := Parse(table, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", table, err, want)

@@ -65,7 +65,7 @@ func TestPlaceSaysWhyNot(t *testing.T) {
 		{[]*corev1.Node{node("a", "1", "4Gi", 10)}, nil, "0/1 nodes: insufficient cpu"},
 		{[]*corev1.Node{node("a", "1", "1Gi", 10), node("b", "1", "4Gi", 10)}, nil, "0/2 nodes: 2 insufficient cpu, 1 insufficient memory"},
 		{[]*corev1.Node{full, gone, closed}, nil, "0/3 nodes: 1 not ready, 1 too many pods, 1 unschedulable"},
-		{[]*corev1.Node{node("a", "4", "4Gi", 10)}, func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"name": "b"} }, "0/1 nodes: without the labels of its nodeSelector"},
+		{[]*corev1.Node{node("a", "4", "4Gi", 10)}, func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"name": "b"} }, "0/1 nodes: not matching the nodeSelector"},
 		{[]*corev1.Node{node("a", "4", "4Gi", 10)}, nil, ""},
 		{[]*corev1.Node{node("a", "4", "4Gi", 10), node("b", "4", "4Gi", 10)}, func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"name": "b"} }, ""},
 	} {

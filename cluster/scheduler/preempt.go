@@ -108,9 +108,9 @@ func preempt(nodes []*room, b *budgets, c *candidate, d *Decision) {
 	}
 	d.Nominated = best.room.node.Name
 	if len(d.Victims) > 0 {
-		d.Message += fmt.Sprintf("; preempting %d of lower priority on %s", len(d.Victims), d.Nominated)
+		d.Message += fmt.Sprintf("; preempting %d lower-priority pod(s) on %s", len(d.Victims), d.Nominated)
 	} else {
-		d.Message += "; room is being made on " + d.Nominated
+		d.Message += "; waiting for preemption on " + d.Nominated
 	}
 	best.room.addHolder(holder{Pod: p, terms: c.terms, nominated: true})
 }

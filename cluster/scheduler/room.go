@@ -128,7 +128,7 @@ func (r *room) full(need amounts) []refusal {
 	if r.pods >= r.maxPods {
 		why = append(why, "too many pods")
 	} else if r.addresses >= maxAddresses {
-		why = append(why, "no free address")
+		why = append(why, "no free pod IP")
 	}
 	for _, name := range slices.Sorted(maps.Keys(need)) {
 		if n := need[name]; n > 0 && n > r.allocatable[name]-r.used[name] {

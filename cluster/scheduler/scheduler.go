@@ -139,7 +139,7 @@ func (r *reconciler) commitAll(ctx context.Context, decisions []Decision, failed
 			}
 			stale, failed[d.Pod.Object.Key()] = true, err
 			if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
-				r.Record(ctx, component, d.Pod.Object, corev1.EventTypeWarning, "FailedScheduling", "Binding was refused: "+err.Error())
+				r.Record(ctx, component, d.Pod.Object, corev1.EventTypeWarning, "FailedScheduling", "Binding rejected: "+err.Error())
 			}
 		}
 	}

@@ -15,14 +15,14 @@ func CreateFile(path string) (ID, error) {
 	k := randomKey()
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return ID{}, fmt.Errorf("make key file: %w", err)
+		return ID{}, fmt.Errorf("create key file: %w", err)
 	}
 	_, err = f.Write(encodeKeys([]key{k}))
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return ID{}, fmt.Errorf("make key file %s: %w", path, errors.Join(err, os.Remove(path)))
+		return ID{}, fmt.Errorf("create key file %s: %w", path, errors.Join(err, os.Remove(path)))
 	}
 	return k.id, syncDir(filepath.Dir(path))
 }
@@ -55,7 +55,7 @@ func Prune(path, in string) (int, error) {
 		return 0, err
 	}
 	if first := s.keys[0].id.String(); first != in {
-		return 0, fmt.Errorf("prune key file %s: older keys are still needed, not everything is sealed with the first, %s", path, first)
+		return 0, fmt.Errorf("prune key file %s: older keys are still needed until all data is encrypted with the first key, %s", path, first)
 	}
 	return len(s.keys) - 1, replace(path, s.keys[:1])
 }
@@ -108,7 +108,7 @@ func checkMode(path string) error {
 		return fmt.Errorf("read key file: %w", err)
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 {
-		return fmt.Errorf("key file %s: others can read it (mode %04o); run: chmod 600 %s", path, mode, path)
+		return fmt.Errorf("key file %s: readable by other users (mode %04o); run: chmod 600 %s", path, mode, path)
 	}
 	return nil
 }

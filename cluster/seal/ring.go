@@ -41,10 +41,10 @@ const (
 // The errors of opening. Test with errors.Is.
 var (
 	// ErrNoKey means that the key that sealed something is not in the Ring.
-	ErrNoKey = errors.New("sealed with a key that is not in the key file")
+	ErrNoKey = errors.New("encrypted with a key that is not in the key file")
 	// ErrDamaged means that something was changed or cut short after it was
 	// sealed.
-	ErrDamaged = errors.New("damaged: it is not what was sealed")
+	ErrDamaged = errors.New("encrypted data is corrupt: authentication failed")
 )
 
 // ID names a key without telling it.
@@ -188,13 +188,13 @@ func parse(b []byte) ([]key, error) {
 		k := newKey(secret)
 		for _, other := range keys {
 			if other.id == k.id {
-				return nil, fmt.Errorf("line %d: the key %s is there twice", n+1, k.id)
+				return nil, fmt.Errorf("line %d: duplicate key %s", n+1, k.id)
 			}
 		}
 		keys = append(keys, k)
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("it holds no key")
+		return nil, errors.New("no key found")
 	}
 	return keys, nil
 }

@@ -105,7 +105,7 @@ func (r *Ring) NewReader(from io.Reader) (plain io.Reader, sealed bool, err erro
 	}
 	head = head[len(streamMagic):]
 	if head[0] != format {
-		return nil, true, fmt.Errorf("sealed in format %d, and this version reads %d", head[0], format)
+		return nil, true, fmt.Errorf("encrypted in format %d, but this version reads %d", head[0], format)
 	}
 	aead, err := r.now.Load().aead(ID(head[1:1+idSize]), [saltSize]byte(head[1+idSize:]))
 	if err != nil {

@@ -53,7 +53,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 	} {
 		c, err := make(env)
 		if err != nil {
-			return nil, fmt.Errorf("make controllers: %w", err)
+			return nil, fmt.Errorf("create controllers: %w", err)
 		}
 		loops = append(loops, c)
 	}

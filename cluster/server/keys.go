@@ -32,13 +32,13 @@ func (s *Server) openKeys() (*seal.Ring, error) {
 		return seal.OpenFile(path)
 	}
 	if id, ok := consensus.SealedWith(s.raftDir()); ok {
-		return nil, fmt.Errorf("the key file %s is gone, and the data in %s is sealed with its key %s; restore the file", path, s.o.Data, id)
+		return nil, fmt.Errorf("the key file %s is missing, and the data in %s is encrypted with its key %s; restore the file", path, s.o.Data, id)
 	}
 	if s.o.EncryptionKeyFile != "" {
-		return nil, fmt.Errorf("there is no key file %s; make one with: writ key new %s", path, path)
+		return nil, fmt.Errorf("key file %s does not exist; create it with: writ key new %s", path, path)
 	}
 	if err := os.MkdirAll(s.o.Data, 0o700); err != nil {
-		return nil, fmt.Errorf("make data directory: %w", err)
+		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	return seal.OpenOrCreateFile(path)
 }
@@ -53,11 +53,11 @@ func (s *Server) keepSealed(ctx context.Context, node *consensus.Node, keys *sea
 		if stale {
 			if err := node.Reseal(ctx); err != nil {
 				if ctx.Err() == nil {
-					s.o.Logger.Error("seal data with the first key", "error", err)
+					s.o.Logger.Error("re-encrypt data with the first key", "error", err)
 				}
 			} else {
 				stale = false
-				s.o.Logger.Warn("all data is sealed with the first key of the key file; older ones may be removed with: writ key prune "+s.keyFile()+" --data "+s.o.Data, "key", keys.Primary().String())
+				s.o.Logger.Warn("all data is encrypted with the first key of the key file; remove older keys with: writ key prune "+s.keyFile()+" --data "+s.o.Data, "key", keys.Primary().String())
 			}
 		}
 		select {
@@ -67,7 +67,7 @@ func (s *Server) keepSealed(ctx context.Context, node *consensus.Node, keys *sea
 		}
 		changed, err := keys.Reload(s.keyFile())
 		if err != nil {
-			s.o.Logger.Error("read the key file again; the keys stay as they were", "error", err)
+			s.o.Logger.Error("cannot reload the key file; keeping the current keys", "error", err)
 		}
 		stale = stale || changed
 	}
@@ -78,12 +78,12 @@ func (s *Server) keepSealed(ctx context.Context, node *consensus.Node, keys *sea
 func PruneKeys(file, data string) (int, error) {
 	dir := raftDir(data)
 	if _, err := os.Stat(dir); err != nil {
-		return 0, fmt.Errorf("there is no server's data in %s that tells which keys it needs; name its directory with --data", data)
+		return 0, fmt.Errorf("no server data in %s, so the keys in use are unknown; set the data directory with --data", data)
 	}
 	in, _ := consensus.SealedWith(dir)
 	n, err := seal.Prune(file, in)
 	if err != nil {
-		return 0, fmt.Errorf("%w; let the server of %s run until it says that all data is sealed with it", err, data)
+		return 0, fmt.Errorf("%w; run the server for %s until it logs that all data is encrypted with that key", err, data)
 	}
 	return n, nil
 }

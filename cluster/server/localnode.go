@@ -25,7 +25,7 @@ func (s *Server) prepareLocalNode(ctx context.Context, c api.Client) (err error)
 		return nil
 	}
 	if s.localNode, err = loadNodeName(filepath.Join(s.o.Data, "node-name"), s.o.LocalNode); err != nil {
-		return fmt.Errorf("keep the node name: %w", err)
+		return fmt.Errorf("save the node name: %w", err)
 	}
 	return resetStatuses(ctx, c, s.localNode)
 }

@@ -133,7 +133,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	// The port first: a server that cannot serve leaves its data alone.
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", s.o.Listen)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("listen on %s: the address is in use; stop what serves there or choose another with --listen", s.o.Listen)
+		return fmt.Errorf("listen on %s: the address is in use; stop the process using it or choose another with --listen", s.o.Listen)
 	}
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", s.o.Listen, unwrapOp(err))

@@ -32,7 +32,7 @@ var (
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrBusy means the queue stayed full until the context ended; nothing was
 	// written.
-	ErrBusy = errors.New("too many proposals are waiting")
+	ErrBusy = errors.New("too many pending proposals")
 	// ErrNoSpace means the disk has too little space left to write safely;
 	// nothing was written.
 	ErrNoSpace = errors.New("no space left for the log")
@@ -89,7 +89,7 @@ func (c Command) Validate() error {
 	seen := make(map[object.Key]struct{}, len(c.Mutations))
 	for i, m := range c.Mutations {
 		if _, dup := seen[m.Key]; dup {
-			return fmt.Errorf("%w: mutation %d: %s is there twice", ErrInvalidCommand, i, m.Key)
+			return fmt.Errorf("%w: mutation %d: duplicate key %s", ErrInvalidCommand, i, m.Key)
 		}
 		seen[m.Key] = struct{}{}
 		if size += m.size(); size > MaxTransactionSize {
@@ -135,7 +135,7 @@ func (m Mutation) check() error {
 	case m.Key.Kind == "" || m.Key.Name == "":
 		return errors.New("the key needs a kind and a name")
 	case strings.ContainsRune(m.Key.Group+m.Key.Kind+m.Key.Namespace+m.Key.Name, 0):
-		return errors.New("the key holds a zero byte")
+		return errors.New("the key contains a NUL byte")
 	case m.Delete && m.Object != nil:
 		return errors.New("it both writes and deletes")
 	}

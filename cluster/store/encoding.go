@@ -123,12 +123,12 @@ func Decode(b []byte) ([]Command, error) {
 		}
 	}
 	if len(r.rest) != 0 {
-		return nil, fmt.Errorf("decode commands: %d bytes too many", len(r.rest))
+		return nil, fmt.Errorf("decode commands: %d trailing bytes", len(r.rest))
 	}
 	return commands, nil
 }
 
-var errCutShort = errors.New("decode commands: the entry is cut short")
+var errCutShort = errors.New("decode commands: the entry is truncated")
 
 func (c *Command) read(r *reader) error {
 	count := r.uvarint()

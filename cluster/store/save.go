@@ -102,7 +102,7 @@ func load(r io.Reader) (*state, error) {
 		return nil, fmt.Errorf("read header: %w", err)
 	}
 	if !bytes.HasPrefix(head, []byte(saveMagic)) {
-		return nil, errors.New("this is not a saved state")
+		return nil, errors.New("not a store snapshot")
 	}
 	if v := binary.BigEndian.Uint32(head[len(saveMagic):]); v != saveVersion {
 		return nil, fmt.Errorf("%w %d (this version reads %d)", ErrUnknownFormat, v, saveVersion)
@@ -269,7 +269,7 @@ func (l *loader) object(newest uint64) (r saved, err error) {
 	}
 	revision, n := binary.Uvarint(b)
 	if n <= 0 || revision == 0 || revision > newest {
-		return r, errors.New("its revision makes no sense")
+		return r, errors.New("invalid revision")
 	}
 	return saved{revision, b[n:]}, nil
 }
@@ -281,10 +281,10 @@ func (l *loader) trailer(count uint64) error {
 		return fmt.Errorf("read trailer: %w", err)
 	}
 	if got[0] != trailerSize || !bytes.Equal(got[1:], want) {
-		return errors.New("count or digest is wrong: the saved state is damaged")
+		return errors.New("count or digest mismatch: the snapshot is corrupt")
 	}
 	if _, err := l.in.ReadByte(); err != io.EOF {
-		return errors.New("there is more after the trailer")
+		return errors.New("unexpected data after the trailer")
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func stamp(k object.Key, doc []byte, revision uint64) (object.Object, error) {
 	// The splice and encoding/json could only disagree about a document with
 	// duplicate or oddly-cased members, which nobody may store.
 	if o.Meta().ResourceVersion != version {
-		return object.Object{}, errors.New("the document has its metadata more than once")
+		return object.Object{}, errors.New("the document has duplicate metadata keys")
 	}
 	return o, nil
 }

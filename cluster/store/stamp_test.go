@@ -15,10 +15,10 @@ func TestStampRefuses(t *testing.T) {
 		"empty":             {``, "JSON object"},
 		"cut short":         {`{` + head + `,"metadata":{"name":"a"`, "JSON"},
 		"metadata a string": {`{` + head + `,"metadata":"a"}`, ".metadata: must be an object"},
-		"metadata twice":    {`{` + head + `,"metadata":{"name":"a","namespace":"default"},"metadata":{"resourceVersion":"3"}}`, "more than once"},
+		"metadata twice":    {`{` + head + `,"metadata":{"name":"a","namespace":"default"},"metadata":{"resourceVersion":"3"}}`, "duplicate metadata"},
 		"metadata in capitals": {`{` + head + `,"metadata":{"name":"a","namespace":"default"},"METADATA":{"resourceVersion":"3"}}`,
-			"more than once"},
-		"version twice": {`{` + head + `,"metadata":{"name":"a","namespace":"default","resourceVersion":"3","resourceVersion":"4"}}`, "more than once"},
+			"duplicate metadata"},
+		"version twice": {`{` + head + `,"metadata":{"name":"a","namespace":"default","resourceVersion":"3","resourceVersion":"4"}}`, "duplicate metadata"},
 		"other object":  {`{` + head + `,"metadata":{"name":"b","namespace":"default"}}`, "the document is ConfigMap default/b"},
 		"trailing data": {`{` + head + `,"metadata":{"name":"a","namespace":"default"}} x`, "invalid character"},
 	} {

@@ -15,19 +15,19 @@ func (c *checker) combined(s *Schema, at place, v any) {
 	}
 	if len(s.AnyOf) > 0 {
 		if fits, why := c.fitting(s.AnyOf, at, v); fits == 0 {
-			c.add(api.CodeInvalid, at.path, "fits none of the alternatives: "+why, "")
+			c.add(api.CodeInvalid, at.path, "matches none of the allowed schemas: "+why, "")
 		}
 	}
 	if len(s.OneOf) > 0 {
 		switch fits, why := c.fitting(s.OneOf, at, v); {
 		case fits == 0:
-			c.add(api.CodeInvalid, at.path, "fits none of the alternatives: "+why, "")
+			c.add(api.CodeInvalid, at.path, "matches none of the allowed schemas: "+why, "")
 		case fits > 1:
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("fits %d alternatives and must fit exactly one", fits), "")
+			c.add(api.CodeInvalid, at.path, fmt.Sprintf("matches %d schemas in oneOf, expected exactly one", fits), "")
 		}
 	}
 	if s.Not != nil && len(c.try(s.Not, at, v)) == 0 {
-		c.add(api.CodeInvalid, at.path, "is what the schema forbids here (not)", "")
+		c.add(api.CodeInvalid, at.path, "must not match the schema (not)", "")
 	}
 }
 

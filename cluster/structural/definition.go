@@ -61,10 +61,10 @@ func (p *parser) parseDefinition(tree map[string]any) (*Definition, []api.Proble
 		Group: text(spec["group"]), Kind: text(names["kind"]), Plural: text(names["plural"]), Namespaced: spec["scope"] == "Namespaced",
 	}
 	if want := d.Plural + "." + d.Group; text(meta["name"]) != want {
-		p.fail(".metadata.name", fmt.Sprintf("write %s", want), "must be the plural and the group")
+		p.fail(".metadata.name", fmt.Sprintf("write %s", want), "must be <spec.names.plural>.<spec.group>")
 	}
 	if !strings.Contains(d.Group, ".") {
-		p.fail(".spec.group", "write a domain of yours, such as example.com", "%q is no domain", d.Group)
+		p.fail(".spec.group", "use your own domain, such as example.com", "%q is not a domain", d.Group)
 	}
 	for _, f := range []string{"plural", "singular"} {
 		if s := text(names[f]); s != "" && len(validation.IsDNS1035Label(s)) > 0 {
@@ -94,7 +94,7 @@ func (p *parser) versions(d *Definition, versions []any) {
 			Deprecated: truth(m["deprecated"]), Warning: text(m["deprecationWarning"]),
 		}
 		if seen[v.Name] {
-			p.fail(at+".name", "", "%q occurs twice", v.Name)
+			p.fail(at+".name", "", "duplicate value %q", v.Name)
 		}
 		seen[v.Name] = true
 		if bad := validation.IsDNS1035Label(v.Name); len(bad) > 0 {
@@ -107,7 +107,7 @@ func (p *parser) versions(d *Definition, versions []any) {
 		d.Versions = append(d.Versions, v)
 	}
 	if storage != 1 {
-		p.fail(".spec.versions", "mark one version with storage: true", "exactly one version must be the stored one, but %d are", storage)
+		p.fail(".spec.versions", "mark one version with storage: true", "must have exactly one storage version, got %d", storage)
 	}
 }
 
@@ -117,11 +117,11 @@ func (p *parser) root(version map[string]any, at string) *Schema {
 	tree, ok := outer["openAPIV3Schema"].(map[string]any)
 	at += ".schema.openAPIV3Schema"
 	if !ok {
-		p.fail(at, "describe the kind; type: object is the least", "is required")
+		p.fail(at, "add a schema with at least type: object", "is required")
 		return &Schema{Type: Object, PreserveUnknown: true}
 	}
 	if text(tree["type"]) != Object {
-		p.fail(at+".type", "write type: object", "the schema of a kind must have type object")
+		p.fail(at+".type", "write type: object", "the root schema must have type object")
 	}
 	withRoot := make(map[string]any, len(tree)+1)
 	for k, v := range tree {
@@ -170,7 +170,7 @@ func (p *parser) structure(m map[string]any, at string, depth int) {
 		p.fail(at, "add a type, or x-kubernetes-preserve-unknown-fields: true", "a field must have a type")
 	}
 	if text(m["type"]) == Array && m["items"] == nil {
-		p.fail(at, "describe the elements under items", "a list must say what its elements are")
+		p.fail(at, "add an items schema", "an array must specify items")
 	}
 	fields := props(m)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {

@@ -40,7 +40,7 @@ func (p *parser) fail(at, hint, format string, args ...any) {
 
 func (p *parser) schema(m map[string]any, at string, depth int) *Schema {
 	if depth > maxSchemaDepth {
-		p.fail(at, "", "the schema nests deeper than %d", maxSchemaDepth)
+		p.fail(at, "", "the schema is nested more than %d levels deep", maxSchemaDepth)
 		return &Schema{}
 	}
 	if ref, ok := m["$ref"].(string); ok {
@@ -49,7 +49,7 @@ func (p *parser) schema(m map[string]any, at string, depth int) *Schema {
 				return s
 			}
 		}
-		p.fail(api.FieldPath(at, "$ref"), "write the schema here", "a schema cannot refer to another")
+		p.fail(api.FieldPath(at, "$ref"), "inline the schema", "schema references are not supported")
 		return &Schema{}
 	}
 	s := &Schema{
@@ -65,7 +65,7 @@ func (p *parser) schema(m map[string]any, at string, depth int) *Schema {
 	if pattern := text(m["pattern"]); pattern != "" {
 		re, err := regexp.Compile(pattern)
 		if err != nil {
-			p.fail(api.FieldPath(at, "pattern"), "write a regular expression of RE2", "%v", err)
+			p.fail(api.FieldPath(at, "pattern"), "use RE2 regular expression syntax", "%v", err)
 		}
 		s.Pattern = re
 	}
@@ -97,7 +97,7 @@ func (p *parser) typeName(s *Schema, at string) {
 	if near := api.Nearest(s.Type, known); near != "" {
 		hint = api.DidYouMean(near)
 	}
-	p.fail(api.FieldPath(at, "type"), hint, "%q is not a type", s.Type)
+	p.fail(api.FieldPath(at, "type"), hint, "unknown type %q", s.Type)
 	s.Type = ""
 }
 
@@ -108,7 +108,7 @@ func (p *parser) limits(l *Limits, m map[string]any, at string) {
 	l.MinItems, l.MaxItems = p.count(m, "minItems", at), p.count(m, "maxItems", at)
 	l.MinProperties, l.MaxProperties = p.count(m, "minProperties", at), p.count(m, "maxProperties", at)
 	if l.MultipleOf != nil && l.MultipleOf.Sign() <= 0 {
-		p.fail(api.FieldPath(at, "multipleOf"), "", "must be more than 0")
+		p.fail(api.FieldPath(at, "multipleOf"), "", "must be greater than 0")
 		l.MultipleOf = nil
 	}
 }
@@ -161,19 +161,19 @@ func (p *parser) lists(s *Schema, at string) {
 	switch s.ListType {
 	case ListMap:
 		if len(s.MapKeys) == 0 {
-			p.fail(api.FieldPath(at, "x-kubernetes-list-map-keys"), "name the members that tell the elements apart", "is required with list type map")
+			p.fail(api.FieldPath(at, "x-kubernetes-list-map-keys"), "list the fields that identify an item", "is required with list type map")
 		}
 		if s.Items == nil || p.refs != nil { // what is referred to may not be read yet
 			return
 		}
 		for i, key := range s.MapKeys {
 			if s.Items.Properties[key] == nil && !s.Items.PreserveUnknown {
-				p.fail(api.IndexPath(api.FieldPath(at, "x-kubernetes-list-map-keys"), i), "", "the elements have no member %q", key)
+				p.fail(api.IndexPath(api.FieldPath(at, "x-kubernetes-list-map-keys"), i), "", "the items have no property %q", key)
 			}
 		}
 	case "", "atomic", ListSet:
 	default:
-		p.fail(api.FieldPath(at, "x-kubernetes-list-type"), "use atomic, set or map", "%q is not a type of list", s.ListType)
+		p.fail(api.FieldPath(at, "x-kubernetes-list-type"), "use atomic, set or map", "unknown list type %q", s.ListType)
 	}
 }
 
@@ -196,7 +196,7 @@ func (p *parser) count(m map[string]any, key, at string) *int64 {
 	}
 	i, err := strconv.ParseInt(string(n), 10, 64)
 	if err != nil || i < 0 {
-		p.fail(api.FieldPath(at, key), "", "must be a whole number of at least 0")
+		p.fail(api.FieldPath(at, key), "", "must be a non-negative integer")
 		return nil
 	}
 	return &i

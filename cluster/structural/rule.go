@@ -43,7 +43,7 @@ func (p *parser) rules(s *Schema, m map[string]any, at string) {
 	}
 	s.self = typeOf(s, "object")
 	if s.self == nil {
-		p.fail(api.FieldPath(at, "x-kubernetes-validations"), "", "a value of no known type can have no rules")
+		p.fail(api.FieldPath(at, "x-kubernetes-validations"), "", "validation rules require a known type")
 		return
 	}
 	for i, e := range entries {
@@ -76,7 +76,7 @@ func (p *parser) rule(m map[string]any, self *expression.Type, at string) (Rule,
 		r.messageExpression, _ = p.compile(message, at+".messageExpression", variables, expression.StringType)
 	}
 	if r.Message == "" {
-		r.Message = "does not satisfy the rule: " + strings.Join(strings.Fields(text(m["rule"])), " ")
+		r.Message = "failed rule: " + strings.Join(strings.Fields(text(m["rule"])), " ")
 	}
 	r.change = r.old == nil && program.Uses("oldSelf")
 	return r, true
@@ -207,7 +207,7 @@ func (e *evaluator) rules(s *Schema, at string, v, old any) {
 			return
 		case e.meter.Used > e.meter.Limit:
 			e.spent = true
-			e.add(at, "the rules cannot be evaluated: they cost too much for one object")
+			e.add(at, "the validation rules exceeded the CEL cost budget for one object")
 			return
 		case err != nil:
 			e.add(at+r.FieldPath, "the rule cannot be evaluated: %v", err)

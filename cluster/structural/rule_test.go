@@ -23,7 +23,7 @@ func TestRulesCost(t *testing.T) {
 	for _, c := range []struct {
 		limit uint64
 		want  string
-	}{{100_000, ""}, {200, "the rules cannot be evaluated: they cost too much for one object"}} {
+	}{{100_000, ""}, {200, "the validation rules exceeded the CEL cost budget for one object"}} {
 		e := evaluator{ctx: t.Context(), meter: expression.Meter{Limit: c.limit}}
 		e.value(s, "", l, nil, 0)
 		var got []string

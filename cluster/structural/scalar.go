@@ -76,15 +76,15 @@ func (c *checker) number(s *Schema, at place, v any) bool {
 	}
 	r, ok := rational(n)
 	if !ok || !r.IsInt() {
-		c.add(api.CodeType, at.path, fmt.Sprintf("must be a whole number, not %s", literal(n)), "")
+		c.add(api.CodeType, at.path, fmt.Sprintf("must be an integer, not %s", literal(n)), "")
 		return false
 	}
 	low, high, bits := integerRange(s.Format)
 	switch {
 	case low.Sign() == 0 && r.Sign() < 0:
-		c.add(api.CodeInvalid, at.path, fmt.Sprintf("must not be negative, but is %s", literal(n)), "")
+		c.add(api.CodeInvalid, at.path, fmt.Sprintf("must not be negative, got %s", literal(n)), "")
 	case r.Num().Cmp(low) < 0 || r.Num().Cmp(high) > 0:
-		c.add(api.CodeInvalid, at.path, fmt.Sprintf("%s does not fit: the number must have at most %d bits", literal(n), bits), "")
+		c.add(api.CodeInvalid, at.path, fmt.Sprintf("%s is out of range for a %d-bit integer", literal(n), bits), "")
 	default:
 		return true
 	}
@@ -251,21 +251,21 @@ func (c *checker) numberLimits(s *Schema, at place, n json.Number) {
 	if m := s.Minimum; m != nil {
 		switch cmp := r.Cmp(m); {
 		case s.ExclusiveMinimum && cmp <= 0:
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be more than %s, but is %s", decimal(m), literal(n)), "")
+			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be greater than %s, got %s", decimal(m), literal(n)), "")
 		case cmp < 0:
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be at least %s, but is %s", decimal(m), literal(n)), "")
+			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be at least %s, got %s", decimal(m), literal(n)), "")
 		}
 	}
 	if m := s.Maximum; m != nil {
 		switch cmp := r.Cmp(m); {
 		case s.ExclusiveMaximum && cmp >= 0:
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be less than %s, but is %s", decimal(m), literal(n)), "")
+			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be less than %s, got %s", decimal(m), literal(n)), "")
 		case cmp > 0:
-			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be at most %s, but is %s", decimal(m), literal(n)), "")
+			c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be at most %s, got %s", decimal(m), literal(n)), "")
 		}
 	}
 	if m := s.MultipleOf; m != nil && !new(big.Rat).Quo(r, m).IsInt() {
-		c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be a multiple of %s, but is %s", decimal(m), literal(n)), "")
+		c.add(api.CodeInvalid, at.path, fmt.Sprintf("must be a multiple of %s, got %s", decimal(m), literal(n)), "")
 	}
 }
 

@@ -171,7 +171,7 @@ func (c *checker) object(s *Schema, at place, m map[string]any) {
 	if s.Embedded {
 		for _, key := range []string{"apiVersion", "kind"} {
 			if str, _ := m[key].(string); str == "" && !slices.Contains(s.Required, key) {
-				c.add(api.CodeRequired, api.FieldPath(at.path, key), "is required: this is a whole API object", "")
+				c.add(api.CodeRequired, api.FieldPath(at.path, key), "is required in an embedded resource", "")
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (c *checker) unknown(s *Schema, path, key string) {
 	if near := api.Nearest(key, s.names); near != "" {
 		hint = api.DidYouMean(near)
 	} else if len(s.names) > 0 && len(s.names) <= 8 {
-		hint = "it has: " + strings.Join(s.names, ", ")
+		hint = "available: " + strings.Join(s.names, ", ")
 	}
 	c.add(api.CodeUnknownField, api.FieldPath(path, key), fmt.Sprintf("%s has no field %q", owner, key), hint)
 }
@@ -238,7 +238,7 @@ func (c *checker) keyed(s *Schema, at place, items []any) {
 			continue
 		}
 		if j, twice := first[key]; twice {
-			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", words, api.IndexPath(at.name, j)), "remove one, or give it another "+s.MapKeys[0])
+			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is a duplicate of %s", words, api.IndexPath(at.name, j)), "remove one, or change its "+s.MapKeys[0])
 			continue
 		}
 		first[key] = i
@@ -284,7 +284,7 @@ func (c *checker) set(s *Schema, at place, items []any) {
 	for i, item := range items {
 		key := canonical(item)
 		if j, twice := first[key]; twice {
-			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is in the list twice, first as %s", describe(item), api.IndexPath(at.name, j)), "remove one")
+			c.add(s.duplicateCode(), at.index(i).path, fmt.Sprintf("%s is a duplicate of %s", describe(item), api.IndexPath(at.name, j)), "remove one")
 			continue
 		}
 		first[key] = i

@@ -1,5 +1,5 @@
-// A guestbook of three services, each of which names what it uses, and an
-// intruder that names nothing.
+// A guestbook of three services, each declaring its dependencies, and an
+// intruder that declares none.
 package guestbook
 
 import "writ.dev/app"
@@ -35,7 +35,7 @@ store: app.#App & {
 	probes: tcp: port: "store"
 }
 
-// The intruder declares nothing, so it reaches nothing.
+// The intruder declares no dependencies, so its connections are denied.
 intruder: app.#App & {
 	name:  "intruder"
 	image: _image.intruder

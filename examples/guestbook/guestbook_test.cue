@@ -1,4 +1,4 @@
-// What must hold of the guestbook: writ test examples/guestbook
+// Tests for the guestbook: writ test examples/guestbook
 package guestbook
 
 import "writ.dev/app"

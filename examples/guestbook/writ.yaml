@@ -1,9 +1,9 @@
-# What `writ up examples/guestbook` builds and evaluates.
+# Run it with: writ up examples/guestbook
 name: guestbook
 entry: guestbook.cue
 
-# Each image is built from a Go package, without a registry. Its digest is given
-# to the program as an input: web as image_web.
+# Each image is built from a Go package, without a registry. Its digest is passed
+# to the configuration as an input, such as image_web for web.
 images:
   web: {go: web}
   api: {go: api}

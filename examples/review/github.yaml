@@ -1,4 +1,4 @@
-# A GitHub Action that says in a pull request what it does to the documents.
+# A GitHub Actions workflow that posts the manifest diff as a pull request comment.
 # Copy it to .github/workflows/writ.yaml, and set CONFIG to your project.
 name: writ
 on: pull_request
@@ -17,7 +17,7 @@ jobs:
       with: {go-version: "1.26"}
     - run: go install github.com/writ-dev/writ/cmd/writ@latest
     - run: writ check "$CONFIG" -o github
-    # What is rendered from the sources does not depend on the runner: keep it.
+    # The render cache is portable, so share it between runners.
     - uses: actions/cache@v4
       with:
         path: ~/.cache/writ
@@ -35,7 +35,7 @@ jobs:
         path: |
           review.md
           review.html
-    # One comment, which later pushes replace.
+    # Post one comment and update it on later pushes.
     - env:
         GH_TOKEN: ${{ github.token }}
         PR: ${{ github.event.pull_request.number }}

@@ -1,7 +1,7 @@
-# A GitLab template that says in a merge request what it does to the documents:
+# A GitLab template that posts the manifest diff as a merge request comment:
 #   include: {local: .gitlab/writ.yaml}
-# Set CONFIG to your project, and WRIT_TOKEN, masked, to a project access token
-# that may use the API.
+# Set CONFIG to your project, and the masked variable WRIT_TOKEN to a project access token
+# with the api scope.
 writ-review:
   image: golang:1.26
   variables:
@@ -18,7 +18,7 @@ writ-review:
   - writ check "$CONFIG" -o junit > writ.xml
   - writ diff --base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" --head HEAD "$CONFIG" -o markdown --out comment.md --attachment review.md
   - writ diff --base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" --head HEAD "$CONFIG" -o html --out review.html
-  # One comment, which later pushes replace.
+  # Post one comment and update it on later pushes.
   - |
     notes=$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes
     gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $WRIT_TOKEN" "$@"; }

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNoInput says that a container was started without input.
-var ErrNoInput = errors.New("the container has no input: set stdin in its spec")
+var ErrNoInput = errors.New("the container has no stdin: set stdin in its spec")
 
 // Options are what a container wants, and where its output always goes.
 type Options struct {

@@ -15,7 +15,7 @@ import (
 )
 
 // errDamaged tells that stored bytes are not those that were stored.
-var errDamaged = errors.New("does not match its digest: the image store is damaged; pull, build or load the image again")
+var errDamaged = errors.New("does not match its digest: the image store is corrupt; pull, build or load the image again")
 
 // document reads a small blob whole and checks its digest.
 func (s *Store) document(h v1.Hash) ([]byte, error) {

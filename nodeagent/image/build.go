@@ -52,7 +52,7 @@ func (s *Store) Build(ctx context.Context, o BuildOptions) (Result, error) {
 		return Result{}, err
 	}
 	if ref.Name == "" || ref.Digest != "" {
-		return Result{}, fmt.Errorf("build image %s: a digest is the result of a build; give a name", o.Ref)
+		return Result{}, fmt.Errorf("build image %s: the target must be a name, not a digest", o.Ref)
 	}
 	if o.OS == "" {
 		o.OS = "linux"

@@ -124,7 +124,7 @@ func TestBuildErrors(t *testing.T) {
 		{"no module", empty, "x", "", []string{"build image x", "go"}},
 		{"no directory", filepath.Join(empty, "none"), "x", "", []string{"is not a directory"}},
 		{"file", filepath.Join(broken, "main.go"), "x", "", []string{"is not a directory"}},
-		{"digest", broken, "x@sha256:" + strings.Repeat("0", 64), "", []string{"give a name"}},
+		{"digest", broken, "x@sha256:" + strings.Repeat("0", 64), "", []string{"must be a name"}},
 		{"bad name", broken, "X", "", []string{`image reference "X"`}},
 		{"bad platform", broken, "x", "z80", []string{"z80"}},
 	} {

@@ -57,9 +57,9 @@ func (a *layerApplier) filterEntry(h *tar.Header) (bool, error) {
 	case h.Typeflag == tar.TypeChar, h.Typeflag == tar.TypeBlock, h.Typeflag == tar.TypeXGlobalHeader:
 		return false, nil
 	case !filepath.IsLocal("./" + h.Name):
-		return false, errors.New("leads out of the image")
+		return false, errors.New("escapes the image root")
 	case h.Typeflag == tar.TypeLink && !filepath.IsLocal("./"+h.Linkname):
-		return false, errors.New("its target leads out of the image")
+		return false, errors.New("its target escapes the image root")
 	case filepath.Join("/", h.Name) == "/" && h.Typeflag != tar.TypeDir:
 		return false, errors.New("replaces the image's root")
 	case isSparse(h):

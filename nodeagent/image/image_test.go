@@ -178,13 +178,13 @@ func TestDamage(t *testing.T) {
 		}, []string{"unpack image x", "no such file"}},
 		{"config changed", func(_ *testing.T, s *Store, m *v1.Manifest, _ string) error {
 			return os.WriteFile(blob(s, m.Config.Digest), []byte("{}"), 0o644)
-		}, []string{"config sha256:", "damaged"}},
+		}, []string{"config sha256:", "corrupt"}},
 		{"manifest changed", func(_ *testing.T, s *Store, _ *v1.Manifest, digest string) error {
 			return os.WriteFile(filepath.Join(s.dir, "blobs", strings.Replace(digest, ":", "/", 1)), []byte("{"), 0o644)
-		}, []string{"manifest", "damaged"}},
+		}, []string{"manifest", "corrupt"}},
 		{"index damaged", func(_ *testing.T, s *Store, _ *v1.Manifest, _ string) error {
 			return os.WriteFile(filepath.Join(s.dir, "index.json"), []byte("{"), 0o644)
-		}, []string{"index.json is damaged"}},
+		}, []string{"index.json is corrupt"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := open(t)
@@ -213,7 +213,7 @@ func TestDamage(t *testing.T) {
 				t.Errorf("half an image was left: %q, %v", left, err)
 			}
 			if test.name == "index damaged" {
-				if _, err := Open(s.dir); err == nil || !strings.Contains(err.Error(), "index.json is damaged") {
+				if _, err := Open(s.dir); err == nil || !strings.Contains(err.Error(), "index.json is corrupt") {
 					t.Errorf("Open: %v", err)
 				}
 				return

@@ -56,7 +56,7 @@ func (s *Store) load(ctx context.Context, file, defaultName string) ([]Result, e
 		return nil, err
 	}
 	if len(images) == 0 {
-		return nil, errors.New("it holds no image")
+		return nil, errors.New("no image found")
 	}
 	var results []Result
 	for _, a := range images {
@@ -119,7 +119,7 @@ func walkArchive(ctx context.Context, file string, visit func(name string, conte
 		case err != nil:
 			return fmt.Errorf("is not a readable tar archive (compressed archives must be unpacked first): %w", err)
 		case isSparse(h), !filepath.IsLocal("./" + h.Name):
-			return fmt.Errorf("entry %q is a sparse file or leads out of the archive", h.Name)
+			return fmt.Errorf("entry %q is a sparse file or escapes the archive", h.Name)
 		case h.Typeflag == tar.TypeReg:
 			if err := visit(path.Clean(h.Name), archive); err != nil {
 				return fmt.Errorf("entry %q: %w", h.Name, err)

@@ -16,7 +16,7 @@ const (
 	exclusive
 )
 
-var errLocked = errors.New("locked by another user of the store")
+var errLocked = errors.New("locked by another process")
 
 // tryLock locks a file, creating it if needed. The holder of an exclusive lock
 // may delete the file. The kernel releases the lock when the process dies.

@@ -25,17 +25,17 @@ const (
 func programImage(binary []byte, name, os, arch string, libraries ...layerFile) (v1.Image, error) {
 	layer, err := programLayer(binary, name, libraries)
 	if err != nil {
-		return nil, fmt.Errorf("make layer: %w", err)
+		return nil, fmt.Errorf("create layer: %w", err)
 	}
 	img := mutate.MediaType(empty.Image, types.OCIManifestSchema1)
 	img = mutate.ConfigMediaType(img, types.OCIConfigJSON)
 	img, err = mutate.AppendLayers(img, static.NewLayer(layer, types.OCIUncompressedLayer))
 	if err != nil {
-		return nil, fmt.Errorf("make image: %w", err)
+		return nil, fmt.Errorf("create image: %w", err)
 	}
 	file, err := img.ConfigFile()
 	if err != nil {
-		return nil, fmt.Errorf("make image: %w", err)
+		return nil, fmt.Errorf("create image: %w", err)
 	}
 	file = file.DeepCopy()
 	file.OS, file.Architecture = os, arch
@@ -48,7 +48,7 @@ func programImage(binary []byte, name, os, arch string, libraries ...layerFile) 
 	}
 	img, err = mutate.ConfigFile(img, file)
 	if err != nil {
-		return nil, fmt.Errorf("make image: %w", err)
+		return nil, fmt.Errorf("create image: %w", err)
 	}
 	return img, nil
 }

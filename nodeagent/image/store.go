@@ -134,7 +134,7 @@ func (s *Store) readIndex() (*v1.IndexManifest, error) {
 	defer file.Close()
 	index, err := v1.ParseIndexManifest(file)
 	if err != nil {
-		return nil, fmt.Errorf("index.json is damaged: %w", err)
+		return nil, fmt.Errorf("index.json is corrupt: %w", err)
 	}
 	return index, nil
 }

@@ -152,9 +152,9 @@ func TestUnpackRefuses(t *testing.T) {
 		entries []tar.Header
 		want    string
 	}{
-		{"dots", []tar.Header{file("../escape", "x")}, "leads out of the image"},
-		{"dots inside", []tar.Header{file("a/../../escape", "x")}, "leads out of the image"},
-		{"hard link out", []tar.Header{link(tar.TypeLink, "passwd", "../../../../../../../etc/passwd")}, "its target leads out"},
+		{"dots", []tar.Header{file("../escape", "x")}, "escapes the image root"},
+		{"dots inside", []tar.Header{file("a/../../escape", "x")}, "escapes the image root"},
+		{"hard link out", []tar.Header{link(tar.TypeLink, "passwd", "../../../../../../../etc/passwd")}, "its target escapes"},
 		{"hard link through a link", []tar.Header{link(tar.TypeSymlink, "e", "/etc"), link(tar.TypeLink, "p", "e/passwd")}, `"p"`},
 		{"whiteout of parent", []tar.Header{file("a/.wh...", "")}, "invalid whiteout"},
 		{"root replaced", []tar.Header{link(tar.TypeSymlink, "./", "/etc")}, "root"},

@@ -157,7 +157,7 @@ func (f *Fabric) reserve(p PodNet) (*attachment, error) {
 		return nil, errClosed
 	}
 	if f.pods[p.UID] != nil {
-		return nil, errors.New("it is attached already")
+		return nil, errors.New("already attached")
 	}
 	if other, ok := f.owner[p.IP]; ok {
 		return nil, fmt.Errorf("address %s belongs to pod %s", p.IP, other)
@@ -198,7 +198,7 @@ func (f *Fabric) connect(ctx context.Context, p PodNet, a *attachment) error {
 		PeerNamespace:    netlink.NsFd(p.NetNS),
 	}
 	if err := f.route.LinkAdd(veth); err != nil {
-		return fmt.Errorf("make veth: %w", err)
+		return fmt.Errorf("create veth: %w", err)
 	}
 	link, err := f.route.LinkByName(a.name)
 	if err != nil {

@@ -61,7 +61,7 @@ func startThread() (*thread, error) {
 		defer close(t.done)
 		onThread(func() {
 			if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-				started <- fmt.Errorf("make network namespace: %w", err)
+				started <- fmt.Errorf("create network namespace: %w", err)
 				return
 			}
 			started <- nil

@@ -215,7 +215,7 @@ func (m *machine) resume(now time.Time) {
 		case s.State.Running != nil:
 			c.run++
 			c.startedAt = s.State.Running.StartedAt.Time
-			m.exit(c, runtime.Exit{Code: 137, At: now, Message: "the node agent that ran it has ended"}, reasonUnknown, now)
+			m.exit(c, runtime.Exit{Code: 137, At: now, Message: "its node agent stopped"}, reasonUnknown, now)
 		case c.last != nil || c.run > 0:
 			c.run++
 			c.state, c.last = c.last, nil

@@ -40,7 +40,7 @@ func TestGRPCTimeout(t *testing.T) {
 	defer l.Close()
 	p := &corev1.Probe{}
 	p.GRPC = &corev1.GRPCAction{Port: int32(l.Addr().(*net.TCPAddr).Port)}
-	if err := Check(t.Context(), p, Target{IP: "127.0.0.1", Dial: new(net.Dialer).DialContext}); fmt.Sprint(err) != "no answer within 1s" {
+	if err := Check(t.Context(), p, Target{IP: "127.0.0.1", Dial: new(net.Dialer).DialContext}); fmt.Sprint(err) != "timed out after 1s" {
 		t.Errorf("got %v, want a timeout", err)
 	}
 }

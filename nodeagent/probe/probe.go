@@ -47,7 +47,7 @@ func Check(ctx context.Context, p *corev1.Probe, t Target) error {
 	if timeout <= 0 {
 		timeout = time.Second
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	var err error
 	if p.GRPC != nil {
@@ -82,7 +82,7 @@ func Handle(ctx context.Context, h corev1.LifecycleHandler, t Target) error {
 			return ctx.Err()
 		}
 	}
-	return errors.New("this kind of probe is not supported")
+	return errors.New("unsupported probe type")
 }
 
 func execCommand(ctx context.Context, a *corev1.ExecAction, t Target) error {

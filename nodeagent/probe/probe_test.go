@@ -69,7 +69,7 @@ func TestHTTP(t *testing.T) {
 		{"unknown port", `no port "db"`, corev1.HTTPGetAction{Path: "/ok", Port: intstr.FromString("db")}},
 		{"status", "HTTP status 503: disk full", corev1.HTTPGetAction{Path: "/sick"}},
 		{"headers", "", corev1.HTTPGetAction{Path: "/host", HTTPHeaders: []corev1.HTTPHeader{{Name: "Host", Value: "example.test"}, {Name: "X-Probe", Value: "1"}}}},
-		{"timeout", "no answer within 1s", corev1.HTTPGetAction{Path: "/slow"}},
+		{"timeout", "timed out after 1s", corev1.HTTPGetAction{Path: "/slow"}},
 		{"redirect elsewhere", "", corev1.HTTPGetAction{Path: "/away"}},
 		{"redirect", "", corev1.HTTPGetAction{Path: "/home"}},
 		{"redirect to failure", "HTTP status 503", corev1.HTTPGetAction{Path: "/lost"}},
@@ -122,7 +122,7 @@ func TestExec(t *testing.T) {
 	if len(err.Error()) > 2*maxOutput {
 		t.Errorf("message of %d bytes", len(err.Error()))
 	}
-	expect(t, Check(t.Context(), &corev1.Probe{}, to), "not supported")
+	expect(t, Check(t.Context(), &corev1.Probe{}, to), "unsupported probe type")
 }
 
 func TestTally(t *testing.T) {

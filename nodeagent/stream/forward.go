@@ -136,7 +136,7 @@ func (f *forwarder) stream(s httpstream.Stream, replied <-chan struct{}) error {
 	first, ok := f.waiting[id]
 	if !ok {
 		if f.open >= maxForwards {
-			return fmt.Errorf("more than %d connections at once", maxForwards)
+			return fmt.Errorf("more than %d concurrent connections", maxForwards)
 		}
 		f.open++
 		f.waiting[id] = half{stream: s, kind: kind, since: now, replied: replied}

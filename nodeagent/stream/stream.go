@@ -283,7 +283,7 @@ func openSPDY(w http.ResponseWriter, r *http.Request, want wanted) (*connection,
 		case opened <- stream{s, replied}:
 			return nil
 		default:
-			return errors.New("more streams than were asked for")
+			return errors.New("more streams than requested")
 		}
 	})
 	if conn == nil {
@@ -316,7 +316,7 @@ func openSPDY(w http.ResponseWriter, r *http.Request, want wanted) (*connection,
 	}
 	if c.status == nil {
 		c.close()
-		return nil, errors.New("the client opened no stream of errors")
+		return nil, errors.New("the client did not open an error stream")
 	}
 	return c, nil
 }

@@ -83,7 +83,7 @@ func TestBundle(t *testing.T) {
 		{name: "unknown kind", docs: []string{strings.Replace(service("s"), "Service", "Servce", 1)}, code: "UnknownKind", want: []string{"a.json:1:20: Servce s: .kind: kind Servce of v1 is not served"}, hint: `did you mean "Service"?`},
 		{name: "wrong group", docs: []string{strings.Replace(deployment("web", ""), "apps/v1", "extensions/v1beta1", 1)}, code: "UnknownKind", want: []string{".apiVersion: kind Deployment of extensions/v1beta1"}, hint: "use apiVersion: apps/v1"},
 		{name: "cluster-scoped in a namespace", docs: []string{`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a","namespace":"b"}}`}},
-		{name: "cluster's own kind", docs: []string{`{"apiVersion":"writ.dev/v1alpha1","kind":"Grant","metadata":{"name":"g"},"spec":{}}`}, code: "DEP012", want: []string{"only the cluster"}},
+		{name: "cluster's own kind", docs: []string{`{"apiVersion":"writ.dev/v1alpha1","kind":"Grant","metadata":{"name":"g"},"spec":{}}`}, code: "DEP012", want: []string{"only the control plane"}},
 		{name: "no such port", docs: []string{deployment("web", ""), service("api"), dependency("web", "api", "htp", "none")}, code: "DEP002", want: []string{"a.json:3:"}, hint: `did you mean "http"?`},
 		{name: "waits for itself", docs: []string{deployment("web", ""), service("web"), dependency("web", "web", "80", "ready")}, code: "DEP005", want: []string{"wait for itself"}},
 		{name: "all that is wrong", docs: []string{deployment("a", `,"x":1`), deployment("b", `,"y":1`)}, want: []string{"a.json:1:", "a.json:2:"}},
@@ -187,9 +187,9 @@ func TestNetworkPolicies(t *testing.T) {
 		{"nothing declared", []string{networkPolicy("p", "api", "web"), networkPolicy("q", "db", "api")},
 			[]string{"a NetworkPolicy only narrows what Dependencies declare, and these documents have none: what they run connects to nothing"}},
 		{"closed", []string{declared, networkPolicy("p", "api", "none")},
-			[]string{"NetworkPolicy default/p closes port 80 of Service default/api to Deployment/web"}},
+			[]string{"NetworkPolicy default/p blocks port 80 of Service default/api for Deployment/web"}},
 		{"not declared", []string{declared, networkPolicy("p", "api", "web"), networkPolicy("q", "db", "api"), networkPolicy("r", "db", "web")},
-			[]string{"allows Deployment/api to use Deployment/db, but no Dependency declares it, so it stays refused; 1 more like it"}},
+			[]string{"allows Deployment/api to use Deployment/db, but no Dependency declares it, so it is still denied; 1 more like it"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := bundle(t, append(slices.Clone(apps), c.docs...)...)

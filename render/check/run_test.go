@@ -71,13 +71,13 @@ func TestRun(t *testing.T) {
 			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply refuse it, and 1 others; use --target kube to deploy it to a Kubernetes cluster"},
 		{name: "the same for Kubernetes", target: check.Kubernetes, docs: []string{driver}},
 		{name: "field that Writ does not honour", docs: []string{strings.Replace(deployment("web", ""), `"containers"`, `"hostNetwork":true,"containers"`, 1)},
-			want: "error DEP010 1 Deployment.apps default/web .spec.template.spec.hostNetwork: a pod on the host's network would bypass its declared dependencies; remove it; publish ports with a Service of type NodePort, or use --target kube"},
+			want: "error DEP010 1 Deployment.apps default/web .spec.template.spec.hostNetwork: a pod on the host network would bypass its declared dependencies; remove it; publish ports with a Service of type NodePort, or use --target kube"},
 		{name: "the same for Kubernetes too", target: check.Kubernetes, docs: []string{strings.Replace(deployment("web", ""), `"containers"`, `"hostNetwork":true,"containers"`, 1)}},
 		{name: "what both know is said once", docs: []string{deployment("web", `,"imagePullPolcy":"x","ports":[{"containerPort":0}],"env":[{"name":"A"},{"name":"A"}]}, {"name":"c","image":"i:1"`)},
-			want: `warning Repeated 1 Deployment.apps default/web .spec.template.spec.containers[0].env[1]: name "A" is in the list twice, first as env[0]; remove one, or give it another name` + "\n" +
+			want: `warning Repeated 1 Deployment.apps default/web .spec.template.spec.containers[0].env[1]: name "A" is a duplicate of env[0]; remove one, or change its name` + "\n" +
 				`error UnknownField 1 Deployment.apps default/web .spec.template.spec.containers[0].imagePullPolcy: containers has no field "imagePullPolcy"; did you mean "imagePullPolicy"?` + "\n" +
 				`error FieldValueInvalid 1 Deployment.apps default/web .spec.template.spec.containers[0].ports[0].containerPort: 0 is not a port number; use 1 to 65535` + "\n" +
-				`error FieldValueDuplicate 1 Deployment.apps default/web .spec.template.spec.containers[1]: name "c" is in the list twice, first as containers[0]; remove one, or give it another name`},
+				`error FieldValueDuplicate 1 Deployment.apps default/web .spec.template.spec.containers[1]: name "c" is a duplicate of containers[0]; remove one, or change its name`},
 		{name: "misspelt kind", docs: []string{strings.Replace(deployment("web", ""), "Deployment", "Deploymnet", 1)},
 			want: `error UnknownKind 1 Deploymnet.apps web .kind: Kubernetes has no Deploymnet of apps/v1; did you mean "Deployment"?`},
 		{name: "misspelt group", docs: []string{strings.Replace(deployment("web", ""), "apps/v1", "app/v1", 1)},
@@ -100,18 +100,18 @@ func TestRun(t *testing.T) {
 		{name: "custom resource", target: check.Kubernetes, docs: []string{crd, thing("v1", "{size: 3, colour: red}")}},
 		{name: "custom resource before its definition", target: check.Kubernetes, docs: []string{thing("v1", "{size: 0, color: red}"), crd},
 			want: `error UnknownField 1 Thing.example.com a/t .spec.color: spec has no field "color"; did you mean "colour"?` + "\n" +
-				`error FieldValueInvalid 1 Thing.example.com a/t .spec.size: must be at least 1, but is 0`},
+				`error FieldValueInvalid 1 Thing.example.com a/t .spec.size: must be at least 1, got 0`},
 		{name: "custom resource without a field", target: check.Kubernetes, docs: []string{crd, thing("v1", "{}")}, want: `error FieldValueRequired 2 Thing.example.com a/t .spec.size: is required`},
 		{name: "rule, with a default", target: check.Kubernetes, docs: []string{crd, thing("v1", "{size: 11}")}, want: `error Rule 2 Thing.example.com a/t .spec: too large`},
 		{name: "deprecated version", target: check.Kubernetes, docs: []string{crd, thing("v1beta1", "{}")},
-			want: `warning DeprecatedAPI 2 Thing.example.com a/t .apiVersion: use v1` + "\n" + `error UnknownField 2 Thing.example.com a/t .spec: a Thing has no field "spec"; it has: apiVersion, kind, metadata`},
+			want: `warning DeprecatedAPI 2 Thing.example.com a/t .apiVersion: use v1` + "\n" + `error UnknownField 2 Thing.example.com a/t .spec: a Thing has no field "spec"; available: apiVersion, kind, metadata`},
 		{name: "version not served", target: check.Kubernetes, docs: []string{crd, thing("v0", "{}")}, want: `error UnknownKind 2 Thing.example.com a/t .apiVersion: the definition of Thing does not serve version v0; it serves: v1, v1beta1`},
 		{name: "metadata of a custom resource", target: check.Kubernetes, docs: []string{crd, strings.Replace(thing("v1", "{size: 1}"), "name: t", "name: T, lables: {a: b}", 1)},
 			want: `error UnknownField 2 Thing.example.com a/T .metadata.lables: metadata has no field "lables"; did you mean "labels"?` + "\n" +
 				`error FieldValueInvalid 2 Thing.example.com a/T .metadata.name: "T": a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')`},
 		{name: "broken definition", target: check.Kubernetes, docs: []string{strings.Replace(crd, "self.size < 10", "self.sise < 10", 1), thing("v1", "{size: 0}")},
 			want: `error FieldValueInvalid 1 CustomResourceDefinition.apiextensions.k8s.io things.example.com .spec.versions[0].schema.openAPIV3Schema.properties.spec["x-kubernetes-validations"][0].rule: column 5 of the expression: undefined field 'sise'` + "\n" +
-				`error FieldValueInvalid 2 Thing.example.com a/t .spec.size: must be at least 1, but is 0`},
+				`error FieldValueInvalid 2 Thing.example.com a/t .spec.size: must be at least 1, got 0`},
 
 		// Names that lead to a document but to nothing in it.
 		{name: "port of an ingress", target: check.Kubernetes, docs: []string{ingressDoc(81), service("s")},

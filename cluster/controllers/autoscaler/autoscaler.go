@@ -144,7 +144,7 @@ func targetOf(o object.Object) (*target, error) {
 		_ = json.Unmarshal(t.Spec.Selector, &s)
 	}
 	if len(s.MatchLabels)+len(s.MatchExpressions) == 0 {
-		return nil, fmt.Errorf("%s selects no pods by labels", o.Key())
+		return nil, fmt.Errorf("%s has no label selector", o.Key())
 	}
 	t.selector = metav1.FormatLabelSelector(&s)
 	return t, nil

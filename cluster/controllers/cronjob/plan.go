@@ -60,7 +60,7 @@ func plan(in input) *decision {
 	}
 	table, err := schedule.Parse(in.cron.Spec.Schedule, zone(in.cron))
 	if err != nil {
-		p.tell(corev1.EventTypeWarning, "UnparseableSchedule", "the schedule cannot be read: %v", err)
+		p.tell(corev1.EventTypeWarning, "UnparseableSchedule", "unparseable schedule: %v", err)
 		return p
 	}
 	if next := table.Next(in.now); !next.IsZero() {

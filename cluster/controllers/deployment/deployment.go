@@ -173,7 +173,7 @@ func (r *reconciler) collide(ctx context.Context, o object.Object, d *appsv1.Dep
 		return err
 	}
 	if err != nil || controller.ControlledBy(live, o.Meta().UID) {
-		return fmt.Errorf("create ReplicaSet %s: it has just come or is going", name)
+		return fmt.Errorf("create ReplicaSet %s: it was just created or is being deleted", name)
 	}
 	s := d.Status.DeepCopy()
 	n := int32(1)

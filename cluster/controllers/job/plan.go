@@ -120,7 +120,7 @@ func (p *decision) verdict(in input, active, terminating int, restarts int32) (r
 			return reasonDone, "Reached expected number of succeeded pods"
 		}
 	} else if p.status.Succeeded > 0 && active+terminating == 0 {
-		return reasonDone, "A pod has succeeded and all others have ended"
+		return reasonDone, "A pod has succeeded and all others have terminated"
 	}
 	if p.status.Failed+restarts > limit {
 		return batchv1.JobReasonBackoffLimitExceeded, "Job has reached the specified backoff limit"

@@ -135,7 +135,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if left := duration + r.EvictAfter - silent; left > 0 {
 		return controller.Result{RequeueAfter: min(left, next)}, nil
 	}
-	return controller.Result{RequeueAfter: next}, r.evict(ctx, k.Name, "its node has not been heard of for too long", r.staysOnLostNode)
+	return controller.Result{RequeueAfter: next}, r.evict(ctx, k.Name, "its node has been unreachable for too long", r.staysOnLostNode)
 }
 
 // listen returns when the node was last heard of, by our clock, and how long

@@ -58,7 +58,7 @@ func (r *reconciler) silence(ctx context.Context, o object.Object, n *corev1.Nod
 		return nil
 	}
 	if _, err := r.Client.Transact(ctx, api.Transaction{Operations: ops}); err != nil {
-		return fmt.Errorf("mark node %s as silent: %w", n.Name, err)
+		return fmt.Errorf("mark node %s as unreachable: %w", n.Name, err)
 	}
 	if news {
 		r.Record(ctx, component, o, corev1.EventTypeWarning, "NodeNotReady", "Node "+n.Name+" stopped reporting")
@@ -103,7 +103,7 @@ func (r *reconciler) evict(ctx context.Context, node, why string, keep func(obje
 			}
 			if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 				s := p.Status.DeepCopy()
-				s.Phase, s.Reason, s.Message = corev1.PodFailed, "NodeLost", "The pod was given up: "+why+"."
+				s.Phase, s.Reason, s.Message = corev1.PodFailed, "NodeLost", "The pod was evicted: "+why+"."
 				op, _, err := controller.StatusOperation(o, s)
 				if err != nil {
 					return err

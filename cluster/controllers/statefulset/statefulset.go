@@ -96,7 +96,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 		return controller.Result{}, fmt.Errorf("step %s: %w", k, err)
 	}
 	if p.blocked != "" {
-		r.Record(ctx, component, o, corev1.EventTypeWarning, "FailedCreate", "Waiting for another pod of the name "+p.blocked+" to be deleted")
+		r.Record(ctx, component, o, corev1.EventTypeWarning, "FailedCreate", "Waiting for the existing pod "+p.blocked+" to be deleted")
 	}
 	return controller.Result{RequeueAfter: p.again}, nil
 }

@@ -37,7 +37,7 @@ func (p *pass) bindClaim(ctx context.Context, c *corev1.PersistentVolumeClaim, n
 	b, err := p.index.Find(c, node, nil)
 	needsNode := errors.Is(err, binding.ErrNeedsNode)
 	if (err == nil || needsNode) && node == "" && p.index.WaitsForConsumer(c) {
-		return p.report(ctx, c, corev1.EventTypeNormal, "WaitForFirstConsumer", "the claim is bound when a pod uses it")
+		return p.report(ctx, c, corev1.EventTypeNormal, "WaitForFirstConsumer", "waiting for first consumer to be created before binding")
 	}
 	if needsNode {
 		b, err = p.index.Find(c, p.chooseNode(), nil)

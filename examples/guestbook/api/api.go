@@ -72,7 +72,7 @@ func (a *api) list(w http.ResponseWriter, r *http.Request) {
 func (a *api) add(w http.ResponseWriter, r *http.Request) {
 	var m message
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody)).Decode(&m); err != nil {
-		fail(w, http.StatusBadRequest, fmt.Errorf("not a message: %w", err))
+		fail(w, http.StatusBadRequest, fmt.Errorf("invalid message: %w", err))
 		return
 	}
 	m.From, m.Text, m.At = strings.TrimSpace(m.From), strings.TrimSpace(m.Text), a.now().UTC()
@@ -80,7 +80,7 @@ func (a *api) add(w http.ResponseWriter, r *http.Request) {
 		m.From = "somebody"
 	}
 	if m.Text == "" || utf8.RuneCountInString(m.Text) > maxText || utf8.RuneCountInString(m.From) > maxFrom {
-		fail(w, http.StatusBadRequest, fmt.Errorf("a message has 1 to %d characters, a name at most %d", maxText, maxFrom))
+		fail(w, http.StatusBadRequest, fmt.Errorf("a message must have 1 to %d characters, and a name at most %d", maxText, maxFrom))
 		return
 	}
 	value, err := json.Marshal(m)
@@ -102,25 +102,25 @@ func (a *api) ask(ctx context.Context, question map[string]string) ([]string, er
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "tcp", a.store)
 	if err != nil {
-		return nil, fmt.Errorf("reach the store: %w", err)
+		return nil, fmt.Errorf("connect to the store: %w", err)
 	}
 	defer conn.Close()
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetDeadline(deadline); err != nil {
-		return nil, fmt.Errorf("ask the store: %w", err)
+		return nil, fmt.Errorf("query the store: %w", err)
 	}
 	if err := json.NewEncoder(conn).Encode(question); err != nil {
-		return nil, fmt.Errorf("ask the store: %w", err)
+		return nil, fmt.Errorf("query the store: %w", err)
 	}
 	var reply struct {
 		Items []string
 		Error string
 	}
 	if err := json.NewDecoder(bufio.NewReader(io.LimitReader(conn, maxReply))).Decode(&reply); err != nil {
-		return nil, fmt.Errorf("ask the store: %w", err)
+		return nil, fmt.Errorf("query the store: %w", err)
 	}
 	if reply.Error != "" {
-		return nil, errors.New("the store says: " + reply.Error)
+		return nil, errors.New("store error: " + reply.Error)
 	}
 	return reply.Items, nil
 }

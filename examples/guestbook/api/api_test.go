@@ -68,7 +68,7 @@ func TestAPI(t *testing.T) {
 		{"GET", "/messages", "", 200, `{"messages":[{"from":"somebody","text":"two","at":"1970-01-01T00:00:00Z"},{"from":"Ada"`},
 		{"POST", "/messages", `{"text":"  "}`, 400, "1 to 500 characters"},
 		{"POST", "/messages", `{"text":"` + strings.Repeat("x", 501) + `"}`, 400, "1 to 500 characters"},
-		{"POST", "/messages", `nonsense`, 400, "not a message"},
+		{"POST", "/messages", `nonsense`, 400, "invalid message"},
 		{"DELETE", "/messages", "", 405, ""},
 	} {
 		code, body := call(t, h, test.method, test.path, test.body)

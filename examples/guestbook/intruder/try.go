@@ -62,7 +62,7 @@ func try(ctx context.Context, target string) string {
 	answer := make([]byte, 256)
 	n, err := conn.Read(answer)
 	if err != nil {
-		return fmt.Sprintf("refused: %s took the connection but gave no answer: %v", target, err)
+		return fmt.Sprintf("refused: %s accepted the connection but did not respond: %v", target, err)
 	}
 	line, _, _ := strings.Cut(string(answer[:n]), "\n")
 	return fmt.Sprintf("REACHED %s, which answered %q", target, strings.TrimSpace(line))

@@ -23,6 +23,6 @@ function(image_web, image_api, image_store, image_intruder) {
     probes: { tcp: { port: 'store' } },
   }),
 
-  // The intruder declares nothing, so it reaches nothing.
+  // The intruder declares no dependencies, so its connections are denied.
   intruder: writ.app('intruder', { image: image_intruder }),
 }

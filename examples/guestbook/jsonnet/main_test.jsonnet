@@ -1,4 +1,4 @@
-// What must hold of the guestbook in Jsonnet: writ test examples/guestbook
+// Tests for the guestbook in Jsonnet: writ test examples/guestbook
 local guestbook = (import 'main.jsonnet')('web:1', 'api:1', 'store:1', 'intruder:1');
 local writ = import 'writ.libsonnet';
 

@@ -76,7 +76,7 @@ func serve(ctx context.Context, l net.Listener, data *lists) {
 		select {
 		case slots <- struct{}{}:
 		default:
-			log.Printf("%s: turned away, too many clients", conn.RemoteAddr())
+			log.Printf("%s: rejected, too many clients", conn.RemoteAddr())
 			conn.Close()
 			continue
 		}
@@ -99,7 +99,7 @@ func talk(ctx context.Context, conn net.Conn, data *lists) {
 			return
 		}
 		var req request
-		answer := reply{Error: "not a request"}
+		answer := reply{Error: "invalid request"}
 		if err := json.Unmarshal(in.Bytes(), &req); err == nil {
 			answer = data.do(req)
 		}

@@ -37,7 +37,7 @@ func TestServe(t *testing.T) {
 		{`{"op":"list","key":"a"}`, `{"items":["one","two"]}`},
 		{`{"op":"list","key":"b"}`, `{}`},
 		{`{"op":"drop"}`, `{"error":"unknown op \"drop\""}`},
-		{`nonsense`, `{"error":"not a request"}`},
+		{`nonsense`, `{"error":"invalid request"}`},
 	} {
 		if _, err := fmt.Fprintln(conn, test.send); err != nil {
 			t.Fatal(err)

@@ -103,7 +103,7 @@ func (s *site) show(w http.ResponseWriter, r *http.Request, code int, p page) {
 func (s *site) post(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
-		s.show(w, r, http.StatusBadRequest, page{Notice: "This is more than the guestbook can take."})
+		s.show(w, r, http.StatusBadRequest, page{Notice: "The message is too large."})
 		return
 	}
 	m := map[string]string{"from": r.PostForm.Get("from"), "text": r.PostForm.Get("text")}
@@ -136,7 +136,7 @@ func (s *site) call(ctx context.Context, method string, in, out any) error {
 	defer res.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(res.Body, maxReply))
 	if err != nil {
-		return fmt.Errorf("the API's answer broke off: %w", err)
+		return fmt.Errorf("read API response: %w", err)
 	}
 	if res.StatusCode >= http.StatusBadRequest {
 		var said struct{ Error string }
@@ -149,7 +149,7 @@ func (s *site) call(ctx context.Context, method string, in, out any) error {
 		return nil
 	}
 	if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("the API's answer is not understood: %w", err)
+		return fmt.Errorf("decode API response: %w", err)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (s shop) ensureSchema(_ http.ResponseWriter, r *http.Request) error {
 func (s shop) addOrder(w http.ResponseWriter, r *http.Request) error {
 	item := r.PostFormValue("item")
 	if item == "" || len(item) > 200 {
-		http.Error(w, "item must be 1 to 200 bytes long", http.StatusBadRequest)
+		http.Error(w, "item must be between 1 and 200 bytes long", http.StatusBadRequest)
 		return nil
 	}
 	if _, err := s.db.ExecContext(r.Context(), `INSERT INTO orders (item) VALUES ($1)`, item); err != nil {

@@ -66,11 +66,11 @@ func execError(name string, err error) error {
 			why = "no such file in the image"
 		}
 	case errors.Is(err, unix.EACCES):
-		why = "it is not executable, or not for this user"
+		why = "permission denied: not executable by this user"
 	case errors.Is(err, unix.ENOEXEC):
-		why = "it is not a program for this machine"
+		why = "exec format error: not built for this platform"
 	case errors.Is(err, unix.ENOTDIR):
-		why = "its path leads through a file"
+		why = "a path component is not a directory"
 	default:
 		return fmt.Errorf("run %s: %w", name, err)
 	}

@@ -50,7 +50,7 @@ func (r *Runtime) StartContainer(ctx context.Context, cc runtime.ContainerConfig
 	if !idPattern().MatchString(cc.ID) {
 		return fmt.Errorf("start container: %q is not a valid ID", cc.ID)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("it took longer than %v", startTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("timed out after %v", startTimeout))
 	defer cancel()
 	c, err := r.reserve(cc)
 	if err != nil {
@@ -79,7 +79,7 @@ func (r *Runtime) reserve(cc runtime.ContainerConfig) (*container, error) {
 		return nil, fmt.Errorf("sandbox %s: %w", cc.SandboxID, runtime.ErrNotFound)
 	}
 	if r.containers[cc.ID] != nil {
-		return nil, errors.New("it exists")
+		return nil, errors.New("already exists")
 	}
 	c := &container{id: cc.ID, pod: p, dir: filepath.Join(p.dir, "containers", cc.ID), pidfd: -1,
 		ready: make(chan struct{}), done: make(chan struct{})}
@@ -120,7 +120,7 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 	go func() {
 		defer close(c.done)
 		c.exit = child.wait()
-		r.log.Debug("container ended", "container", c.id, "code", c.exit.Code)
+		r.log.Debug("container exited", "container", c.id, "code", c.exit.Code)
 	}()
 	return nil
 }
@@ -315,7 +315,7 @@ func (r *Runtime) Exec(ctx context.Context, id string, e runtime.ExecConfig) (in
 	}
 	select {
 	case <-c.done:
-		return 0, fmt.Errorf("exec in container %s: it has ended: %w", id, runtime.ErrNotFound)
+		return 0, fmt.Errorf("exec in container %s: it has exited: %w", id, runtime.ErrNotFound)
 	default:
 	}
 	code, err := execIn(ctx, c, e)

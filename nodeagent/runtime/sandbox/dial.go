@@ -41,7 +41,7 @@ func (r *Runtime) Dial(ctx context.Context, id string, port uint16) (net.Conn, e
 		return nil, fmt.Errorf("sandbox %s: %w", id, runtime.ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make socket: %w", err)
+		return nil, fmt.Errorf("create socket: %w", err)
 	}
 	file := os.NewFile(uintptr(fd), "socket")
 	defer file.Close() // FileConn takes a copy.
@@ -76,5 +76,5 @@ func connect(ctx context.Context, fd int, port uint16) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errors.New("it did not answer")
+	return errors.New("no response")
 }

@@ -53,10 +53,10 @@ func startGuard() (*guard, error) {
 func (g *guard) watch(pidfd int) error {
 	raw, err := g.conn.SyscallConn()
 	if err != nil {
-		return fmt.Errorf("tell guard: %w", err)
+		return fmt.Errorf("notify guard: %w", err)
 	}
 	if err := g.conn.SetWriteDeadline(time.Now().Add(startTimeout)); err != nil {
-		return fmt.Errorf("tell guard: %w", err)
+		return fmt.Errorf("notify guard: %w", err)
 	}
 	var sendErr error
 	err = raw.Write(func(fd uintptr) bool {
@@ -64,7 +64,7 @@ func (g *guard) watch(pidfd int) error {
 		return !errors.Is(sendErr, unix.EAGAIN)
 	})
 	if err := errors.Join(err, sendErr); err != nil {
-		return fmt.Errorf("tell guard: %w", err)
+		return fmt.Errorf("notify guard: %w", err)
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func setLimits() error {
 	const files = 1 << 20
 	var now unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &now); err != nil {
-		return fmt.Errorf("read limit of open files: %w", err)
+		return fmt.Errorf("read open file limit: %w", err)
 	}
 	n := min(now.Max, files)
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: n, Max: n}); err != nil {
@@ -154,10 +154,10 @@ func runCommand(s *spec, who identity, control *os.File) error {
 	// Only now, because changing credentials undoes it. The report fails if the
 	// parent was gone before.
 	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
-		return fmt.Errorf("die with parent: %w", err)
+		return fmt.Errorf("set parent death signal: %w", err)
 	}
 	if err := json.NewEncoder(control).Encode(report{Ready: true}); err != nil {
-		return fmt.Errorf("parent is gone: %w", err)
+		return fmt.Errorf("parent has exited: %w", err)
 	}
 	return execError(s.Argv[0], unix.Exec(file, s.Argv, env))
 }

@@ -107,13 +107,13 @@ func (p *pod) start(c runtime.SandboxConfig) error {
 // enter runs on the pod's thread.
 func (p *pod) enter(sysctls map[string]string) error {
 	if err := unix.Unshare(namespaces | unix.CLONE_NEWNS); err != nil {
-		return fmt.Errorf("make namespaces: %w", err)
+		return fmt.Errorf("create namespaces: %w", err)
 	}
 	if err := unix.Sethostname([]byte(p.hostname)); err != nil {
 		return fmt.Errorf("set hostname: %w", err)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
-		return fmt.Errorf("separate mounts: %w", err)
+		return fmt.Errorf("make mounts private: %w", err)
 	}
 	if _, err := p.mountMemory("shm", shmSize, 0o1777); err != nil {
 		return err

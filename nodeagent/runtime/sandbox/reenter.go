@@ -40,7 +40,7 @@ func Privileged() bool {
 // The error says which setting of the system forbids user namespaces.
 func Reenter(args []string) (code int, err error) {
 	if os.Getenv(reentered) != "" {
-		return 0, fmt.Errorf("enter a user namespace: it gives no capabilities here: %s", explainUserNS("/proc/sys"))
+		return 0, fmt.Errorf("enter a user namespace: no capabilities were granted: %s", explainUserNS("/proc/sys"))
 	}
 	// Pdeathsig is about the thread that forks: it must stay until the end.
 	goruntime.LockOSThread()
@@ -117,7 +117,7 @@ func explainUserNS(dir string) string {
 				return fmt.Sprintf("AppArmor restricts user namespaces; install Writ's profile with `%s`, or lift the restriction for all programs with `sudo sysctl -w %s=%s`",
 					AppArmorInstallCommand, setting.name, setting.good)
 			}
-			return fmt.Sprintf("%[1]s is %[2]s, which forbids user namespaces to ordinary users; allow them with `sudo sysctl -w %[1]s=%[3]s`, or run as root",
+			return fmt.Sprintf("%[1]s is %[2]s, which disables unprivileged user namespaces; allow them with `sudo sysctl -w %[1]s=%[3]s`, or run as root",
 				setting.name, setting.bad, setting.good)
 		}
 	}

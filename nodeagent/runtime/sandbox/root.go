@@ -22,7 +22,7 @@ import (
 func buildRoot(s *spec) error {
 	// Nothing done here shows outside, nor the other way round.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("separate mounts: %w", err)
+		return fmt.Errorf("make mounts private: %w", err)
 	}
 	if err := mountOverlay(s); err != nil {
 		return err
@@ -66,7 +66,7 @@ func mountOverlay(s *spec) error {
 	case errors.Is(err, unix.ENODEV):
 		return errors.New("mount image: this kernel has no overlay file system (try `sudo modprobe overlay`)")
 	case errors.Is(err, unix.EPERM):
-		return errors.New("mount image: this kernel does not let ordinary users mount overlay file systems (Linux 5.11 and later do); run as root")
+		return errors.New("mount image: unprivileged overlay mounts require Linux 5.11 or later; run as root")
 	case err != nil:
 		return fmt.Errorf("mount image: overlay below %s: %w (the directory must be on a file system that overlayfs can write to, not on another overlay or NFS)", filepath.Dir(s.Upper), err)
 	}
@@ -100,7 +100,7 @@ func mountProc() error {
 	}
 	err := unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 	if errors.Is(err, unix.EPERM) {
-		return errors.New("mount /proc: not permitted; if writ itself runs in a container, that container hides parts of /proc, which the kernel then does not let others see (docker: --security-opt systempaths=unconfined)")
+		return errors.New("mount /proc: not permitted; if writ runs in a container, unmask its /proc paths (docker: --security-opt systempaths=unconfined)")
 	}
 	if err != nil {
 		return fmt.Errorf("mount /proc: %w", err)
@@ -204,11 +204,11 @@ func makeDir(dir string, mode uint32) error {
 		return nil
 	}
 	if err := os.MkdirAll(path.Dir(dir), 0o755); err != nil {
-		return fmt.Errorf("make directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	// os.Mkdir has its own idea of the sticky bit.
 	if err := unix.Mkdir(dir, mode); err != nil {
-		return fmt.Errorf("make directory %s: %w", dir, err)
+		return fmt.Errorf("create directory %s: %w", dir, err)
 	}
 	return nil
 }
@@ -222,17 +222,17 @@ func makeFile(file string) error {
 		return nil
 	case err == nil && info.Mode()&fs.ModeSymlink != 0 && slices.Contains([]string{"/etc"}, path.Dir(file)):
 		if err := os.Remove(file); err != nil {
-			return fmt.Errorf("make file: %w", err)
+			return fmt.Errorf("create file: %w", err)
 		}
 	case err == nil:
 		return nil
 	}
 	if err := os.MkdirAll(path.Dir(file), 0o755); err != nil {
-		return fmt.Errorf("make directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("make file: %w", err)
+		return fmt.Errorf("create file: %w", err)
 	}
 	return f.Close()
 }

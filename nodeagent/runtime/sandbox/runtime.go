@@ -53,42 +53,42 @@ type Runtime struct {
 // says which setting of the system is in the way.
 func New(o Options) (*Runtime, error) {
 	if o.Dir == "" || o.Images == nil {
-		return nil, errors.New("make sandbox runtime: Dir and Images must be set")
+		return nil, errors.New("create sandbox runtime: Dir and Images must be set")
 	}
 	if !Privileged() {
-		return nil, errors.New("make sandbox runtime: needs root, or a user namespace of its own")
+		return nil, errors.New("create sandbox runtime: requires root or a user namespace")
 	}
 	if err := probe(); err != nil {
-		return nil, fmt.Errorf("make sandbox runtime: %w: %s", err, explainUserNS("/proc/sys"))
+		return nil, fmt.Errorf("create sandbox runtime: %w: %s", err, explainUserNS("/proc/sys"))
 	}
 	dir, err := filepath.Abs(filepath.Join(o.Dir, "sandbox"))
 	if err != nil {
-		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+		return nil, fmt.Errorf("create sandbox runtime: %w", err)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+		return nil, fmt.Errorf("create sandbox runtime: %w", err)
 	}
 	// Paths below dir are also resolved under other roots, where an absolute
 	// link would lead elsewhere.
 	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+		return nil, fmt.Errorf("create sandbox runtime: %w", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+		return nil, fmt.Errorf("create sandbox runtime: %w", err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("make sandbox runtime: another one is using %s", o.Dir)
+		return nil, fmt.Errorf("create sandbox runtime: another runtime is using %s", o.Dir)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, "pods")); err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("remove what an earlier run left: %w", err)
+		return nil, fmt.Errorf("clean up after the previous run: %w", err)
 	}
 	guard, err := startGuard()
 	if err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("make sandbox runtime: %w", err)
+		return nil, fmt.Errorf("create sandbox runtime: %w", err)
 	}
 	log := o.Logger
 	if log == nil {
@@ -104,7 +104,7 @@ func probe() error {
 	onThread(func() {
 		err := unix.Unshare(namespaces)
 		if err != nil {
-			err = fmt.Errorf("make namespaces: %w", err)
+			err = fmt.Errorf("create namespaces: %w", err)
 		}
 		result <- err
 	})
@@ -133,7 +133,7 @@ func (r *Runtime) CreateSandbox(ctx context.Context, c runtime.SandboxConfig) (i
 		return -1, fmt.Errorf("create sandbox %s: the runtime is closed", c.ID)
 	}
 	if exists {
-		return -1, fmt.Errorf("create sandbox %s: it exists", c.ID)
+		return -1, fmt.Errorf("create sandbox %s: already exists", c.ID)
 	}
 	err := p.start(c)
 	if err == nil {

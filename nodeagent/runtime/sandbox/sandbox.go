@@ -39,4 +39,4 @@ type Options struct {
 }
 
 // ErrNeedsLinux is returned by everything here on other systems.
-var ErrNeedsLinux = errors.New("running containers needs Linux; elsewhere writ renders, plans and applies to a cluster that runs on Linux")
+var ErrNeedsLinux = errors.New("running containers requires Linux; on other systems writ can render, plan and apply to a remote cluster")

@@ -47,7 +47,7 @@ const (
 func seccompProgram() ([]unix.SockFilter, error) {
 	arch, ok := map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 	if !ok {
-		return nil, fmt.Errorf("filter system calls: not known how on %s", runtime.GOARCH)
+		return nil, fmt.Errorf("install seccomp filter: unsupported architecture %s", runtime.GOARCH)
 	}
 	const (
 		load   = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
@@ -87,7 +87,7 @@ func installFilter(p []unix.SockFilter) error {
 	program := unix.SockFprog{Len: uint16(len(p)), Filter: &p[0]}
 	_, _, errno := unix.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
-		return fmt.Errorf("filter system calls: %w", errno)
+		return fmt.Errorf("install seccomp filter: %w", errno)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func startChild(o spawnOptions) (_ *child, err error) {
 		c.hangUp()
 	}
 	if !alive {
-		return nil, fmt.Errorf("its sandbox is gone: %w", runtime.ErrNotFound)
+		return nil, fmt.Errorf("its sandbox no longer exists: %w", runtime.ErrNotFound)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start process: %w", err)
@@ -173,7 +173,7 @@ func converse(ctx context.Context, control *os.File, s spec) error {
 		return fmt.Errorf("write spec: %w", err)
 	}
 	if _, err := control.Write(text); err != nil {
-		return fail(fmt.Errorf("the process died before it was set up: %w", err))
+		return fail(fmt.Errorf("the process exited before setup: %w", err))
 	}
 	reports := json.NewDecoder(io.LimitReader(control, 64<<10))
 	var ready bool
@@ -184,7 +184,7 @@ func converse(ctx context.Context, control *os.File, s spec) error {
 		case errors.Is(err, io.EOF) && ready:
 			return nil
 		case errors.Is(err, io.EOF):
-			return fail(errors.New("the process died while it was set up"))
+			return fail(errors.New("the process exited during setup"))
 		case err != nil:
 			return fail(fmt.Errorf("set up process: %w", err))
 		case last.Unsupported:
@@ -200,12 +200,12 @@ func converse(ctx context.Context, control *os.File, s spec) error {
 func socketPair() (ours, theirs *os.File, err error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make socket pair: %w", err)
+		return nil, nil, fmt.Errorf("create socket pair: %w", err)
 	}
 	// Only a non-blocking file can have a deadline.
 	if err := unix.SetNonblock(fds[0], true); err != nil {
 		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
-		return nil, nil, fmt.Errorf("make socket pair: %w", err)
+		return nil, nil, fmt.Errorf("create socket pair: %w", err)
 	}
 	return os.NewFile(uintptr(fds[0]), "control"), os.NewFile(uintptr(fds[1]), "control of child"), nil
 }
@@ -220,7 +220,7 @@ func execIn(ctx context.Context, c *container, e runtime.ExecConfig) (int, error
 	defer process.Close()
 	thread := newExecThread(int(process.Fd()))
 	defer close(thread.quit)
-	setup, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("it took longer than %v", startTimeout))
+	setup, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("timed out after %v", startTimeout))
 	defer cancel()
 	child, err := startChild(spawnOptions{streams: e.Streams, extra: process, fork: thread.do})
 	if err == nil {

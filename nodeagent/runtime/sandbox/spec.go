@@ -85,11 +85,11 @@ func merge(c runtime.ContainerConfig, img image.Config, hostname string) (spec, 
 		s.Argv = slices.Concat(img.Entrypoint, img.Cmd)
 	}
 	if len(s.Argv) == 0 {
-		return s, errors.New("neither the container nor its image names a command")
+		return s, errors.New("no command specified in the container or its image")
 	}
 	for _, arg := range slices.Concat(s.Argv, img.Env, c.Env, []string{c.WorkingDir, img.WorkingDir, img.User}) {
 		if strings.IndexByte(arg, 0) >= 0 {
-			return s, fmt.Errorf("%q has a zero byte in it", arg)
+			return s, fmt.Errorf("%q contains a NUL byte", arg)
 		}
 	}
 	s.Env = mergeEnv([]string{"PATH=" + defaultPath}, img.Env, []string{"HOSTNAME=" + hostname}, c.Env)
@@ -111,7 +111,7 @@ func merge(c runtime.ContainerConfig, img image.Config, hostname string) (spec, 
 	for i, m := range s.Mounts {
 		target := path.Join("/", m.Target)
 		if target == "/" || target == "/proc" || strings.HasPrefix(target, "/proc/") {
-			return s, fmt.Errorf("mount at %s: a volume cannot be there", m.Target)
+			return s, fmt.Errorf("mount at %s: invalid mount path", m.Target)
 		}
 		if !path.IsAbs(m.Source) {
 			return s, fmt.Errorf("mount at %s: its source %q is not absolute", m.Target, m.Source)
@@ -162,9 +162,9 @@ func mergeUser(c runtime.ContainerConfig, image string) (string, error) {
 	}
 	if c.RunAsNonRoot {
 		if id, err := strconv.ParseUint(user, 10, 31); user != "" && err != nil {
-			return "", fmt.Errorf("the image's user %q is not a number, so it cannot be known not to be root; set runAsUser", user)
+			return "", fmt.Errorf("container has runAsNonRoot and image has non-numeric user %q; set runAsUser", user)
 		} else if id == 0 {
-			return "", errors.New("the container must not run as root, but it would; set runAsUser")
+			return "", errors.New("container has runAsNonRoot and must not run as root; set runAsUser")
 		}
 	}
 	if user == "" && group == "" {

@@ -69,7 +69,7 @@ func TestMergeRest(t *testing.T) {
 		"mount at root":        {Mounts: []runtime.Mount{{Source: "/s", Target: "/x/.."}}},
 		"mount in proc":        {Mounts: []runtime.Mount{{Source: "/s", Target: "/proc/sys"}}},
 		"relative source":      {Mounts: []runtime.Mount{{Source: "s", Target: "/s"}}},
-		"zero byte":            {Args: []string{"a\x00b"}},
+		"NUL byte":             {Args: []string{"a\x00b"}},
 		"zero byte in setting": {Env: []string{"A=\x00"}},
 	} {
 		if _, err := merge(c, img, "h"); err == nil {
@@ -97,7 +97,7 @@ func TestMergeUser(t *testing.T) {
 		{name: "root by default", nonRoot: true, err: "must not run as root"},
 		{name: "root by image", image: "0:5", nonRoot: true, err: "must not run as root"},
 		{name: "root by own choice", image: "app", user: id(0), nonRoot: true, err: "must not run as root"},
-		{name: "unknown name", image: "app", nonRoot: true, err: "not a number"},
+		{name: "unknown name", image: "app", nonRoot: true, err: "non-numeric"},
 		{name: "negative", user: id(-1), err: "-1 is not a user"},
 		{name: "too large", group: id(1 << 31), err: "is not a user or group"},
 	} {

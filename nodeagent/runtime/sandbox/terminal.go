@@ -47,7 +47,7 @@ func openTerminal(process *os.File) (*terminal, error) {
 	peer, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.TIOCGPTPEER, unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC)
 	if errno != 0 {
 		t.outside.Close()
-		return nil, fmt.Errorf("open a terminal: its other end: %w", errno)
+		return nil, fmt.Errorf("open a terminal: open peer: %w", errno)
 	}
 	t.inside = os.NewFile(peer, "terminal of command")
 	return t, nil

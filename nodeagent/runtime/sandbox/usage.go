@@ -31,7 +31,7 @@ func (r *Runtime) Usage() (map[string]runtime.Usage, error) {
 	}
 	processes, err := os.ReadDir("/proc")
 	if err != nil {
-		return nil, fmt.Errorf("look for processes: %w", err)
+		return nil, fmt.Errorf("list processes: %w", err)
 	}
 	for _, p := range processes {
 		pid, err := strconv.Atoi(p.Name())
@@ -90,7 +90,7 @@ func processUsage(pid int) (cpu time.Duration, memory int64, err error) {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	const userTime, childrenSystemTime = 11, 14
 	if len(fields) <= childrenSystemTime {
-		return 0, 0, errors.New("unknown form of /proc/PID/stat")
+		return 0, 0, errors.New("unexpected format of /proc/PID/stat")
 	}
 	for _, f := range fields[userTime : childrenSystemTime+1] {
 		n, err := strconv.ParseInt(string(f), 10, 64)

@@ -160,12 +160,12 @@ func TestWrongFiles(t *testing.T) {
 		{"severity", "policies: [{name: a, rule: 'true', severity: fatal}]", `p/a.yaml:1:46: .policies[0].severity: "fatal" is no severity (use error or warning)`},
 		{"path", "policies: [{name: a, rule: 'true', path: spec}]", `p/a.yaml:1:42: .policies[0].path: "spec" is no path of a field (write a field such as .spec.replicas)`},
 		{"pattern", "policies: [{name: a, rule: 'true', match: {names: ['[']}}]", `p/a.yaml:1:52: .policies[0].match.names[0]: "[" is no pattern`},
-		{"syntax of a rule", "policies:\n- name: a\n  rule: object.a ==\n", "p/a.yaml:3:20: .policies[0].rule: syntax error: mismatched input the end"},
+		{"syntax of a rule", "policies:\n- name: a\n  rule: object.a ==\n", "p/a.yaml:3:20: .policies[0].rule: syntax error: mismatched input <EOF>"},
 		{"quoted rule", "policies:\n- name: a\n  rule: 'object.a + nothing.b'\n", "p/a.yaml:3:21: .policies[0].rule: undeclared reference to 'nothing' (in container '')"},
 		{"rule of several lines", "policies:\n- name: a\n  rule: |\n    object.a == 1 &&\n    nothing.b\n", "p/a.yaml:5:5: .policies[0].rule: undeclared reference to 'nothing' (in container '')"},
-		{"no truth value", "policies: [{name: a, rule: '1 + 1'}]", "p/a.yaml:1:29: .policies[0].rule: gives a int and must give a bool"},
+		{"no truth value", "policies: [{name: a, rule: '1 + 1'}]", "p/a.yaml:1:29: .policies[0].rule: evaluates to int, expected bool"},
 		{"two subjects", "policies: [{name: a, rule: 'edge.start == object.kind'}]", "p/a.yaml:1:43: .policies[0].rule: undeclared reference to 'object' (in container '') (a rule about edge knows nothing else)"},
-		{"message that is no text", "policies: [{name: a, rule: 'object.x', messageExpression: '1'}]", "p/a.yaml:1:60: .policies[0].messageExpression: gives a int and must give a string"},
+		{"message that is no text", "policies: [{name: a, rule: 'object.x', messageExpression: '1'}]", "p/a.yaml:1:60: .policies[0].messageExpression: evaluates to int, expected string"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := load(t, map[string]string{"p/a.yaml": c.file})
