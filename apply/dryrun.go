@@ -124,7 +124,12 @@ func (it *item) becomes() []diff.Change {
 			after = v.(map[string]any)
 		}
 	}
-	return diff.Compare(it.kind, own(it.kind, it.live.Tree()), own(it.kind, after))
+	before := it.live.Tree()
+	if was == is && it.live.Meta().ResourceVersion != it.result.Meta().ResourceVersion {
+		// On Kubernetes, a controller may write between the read and the dry run.
+		before, after = dropBookkeeping(before), dropBookkeeping(after)
+	}
+	return diff.Compare(it.kind, own(it.kind, before), own(it.kind, after))
 }
 
 // restarts tells when a change replaces a workload's pods.

@@ -84,6 +84,7 @@ type transaction struct {
 
 func (t *transaction) addItem(it *item) {
 	for _, op := range it.operations() {
+		op.Planned = it.live
 		t.ops, t.items = append(t.ops, op), append(t.items, it)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	clientretry "k8s.io/client-go/util/retry"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
@@ -73,7 +74,10 @@ func (t *trial) tryOnServer(ctx context.Context) (out object.Object, err error) 
 	case t.op.Action == api.ActionCreate && (w.deleted[o.Key()] || w.createsNamespace(o.Namespace())):
 		out, err = t.tryStandIn(ctx)
 	case t.op.Transfer != nil:
-		out, err = t.tryTransfer(ctx)
+		err = clientretry.RetryOnConflict(conflictBackoff, func() (err error) {
+			out, err = t.tryTransfer(ctx)
+			return err
+		})
 	default:
 		out, _, err = t.client.Apply(ctx, o, client.ApplyOptions{Force: true, DryRun: true})
 	}

@@ -106,7 +106,6 @@ func (w *work) buildTransferPatch(ctx context.Context, live object.Object, op ap
 		if err != nil {
 			return nil, err
 		}
-		op.Force = live.Meta().ResourceVersion == op.ResourceVersion
 		if merged, err := mergeLocally(kind, live, op); err == nil { // else the server's merge decides
 			return buildPatch(live, merged), nil
 		}

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/wait"
 	clientretry "k8s.io/client-go/util/retry"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -88,53 +90,61 @@ func (w *work) create(ctx context.Context, o object.Object) (out object.Object, 
 	return out, err
 }
 
-// update applies a document. It takes the fields of other managers only from the
-// version that the plan saw; from a later one, a conflict stops the apply.
+// update applies a document. It takes fields from other managers only while the
+// object is as the plan saw it, apart from its status. After an edit, a conflict
+// stops the apply.
 func (w *work) update(ctx context.Context, op api.Operation) (out object.Object, err error) {
-	version := op.ResourceVersion
-	if op.Transfer != nil {
-		if version, err = w.transferFields(ctx, op); err != nil {
-			return out, err
-		}
-	}
-	exact, err := setMetadata(op.Object, map[string]string{"uid": op.UID, "resourceVersion": version})
-	if err != nil {
-		return out, err
-	}
-	same, err := setMetadata(op.Object, map[string]string{"uid": op.UID})
-	if err != nil {
-		return out, err
-	}
+	op.Force = true
+	stale := op.Transfer != nil // then the live object is needed
 	err = w.retryWrite(ctx, op.Object, func(ctx context.Context, _ bool) error {
-		out, _, err = w.cluster.Apply(ctx, exact, client.ApplyOptions{Force: true})
-		if apierrors.IsConflict(err) {
-			out, _, err = w.cluster.Apply(ctx, same, client.ApplyOptions{})
-		}
-		return err
+		return clientretry.RetryOnConflict(conflictBackoff, func() error {
+			if stale {
+				if err := w.refreshOperation(ctx, &op); err != nil {
+					return err
+				}
+			}
+			stale = true
+			doc, err := setMetadata(op.Object, map[string]string{"uid": op.UID, "resourceVersion": op.ResourceVersion})
+			if err == nil {
+				out, _, err = w.cluster.Apply(ctx, doc, client.ApplyOptions{Force: op.Force})
+			}
+			return err
+		})
 	})
 	return out, err
 }
 
-// transferFields rewrites the live object's managedFields. It returns the
-// resourceVersion that the apply may force its fields on.
-func (w *work) transferFields(ctx context.Context, op api.Operation) (version string, err error) {
-	version = op.ResourceVersion
-	err = clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
-		live, err := w.cluster.GetLive(ctx, op.Object)
-		if err != nil {
-			return err
-		}
-		patch, err := w.buildTransferPatch(ctx, live, op)
-		if err != nil {
-			return err
-		}
-		patched, err := sendPatch(ctx, w.cluster.Client, op.Object, slices.Insert(patch, 0, patchStep{"test", "/metadata/uid", op.UID}), false)
-		if err == nil && live.Meta().ResourceVersion == version {
-			version = patched.Meta().ResourceVersion
-		}
+var conflictBackoff = wait.Backoff{Steps: 8, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.5}
+
+// refreshOperation moves op to the live object's version and does its transfer.
+func (w *work) refreshOperation(ctx context.Context, op *api.Operation) error {
+	live, err := w.cluster.GetLive(ctx, op.Object)
+	if err != nil {
 		return err
-	})
-	return version, err
+	}
+	if live.Meta().ResourceVersion != op.ResourceVersion && (op.Planned.IsZero() || !reflect.DeepEqual(dropStatus(live), dropStatus(op.Planned))) {
+		op.Force = false
+	}
+	if op.Transfer != nil {
+		patch, err := w.buildTransferPatch(ctx, live, *op)
+		if err != nil {
+			return err
+		}
+		if live, err = sendPatch(ctx, w.cluster.Client, op.Object, slices.Insert(patch, 0, patchStep{"test", "/metadata/uid", op.UID}), false); err != nil {
+			return err
+		}
+	}
+	op.Planned, op.ResourceVersion, op.Transfer = live, live.Meta().ResourceVersion, nil
+	return nil
+}
+
+// dropStatus returns an object without the fields that a status update changes.
+func dropStatus(o object.Object) map[string]any {
+	tree := o.Tree()
+	delete(tree, "status")
+	unstructured.RemoveNestedField(tree, "metadata", "resourceVersion")
+	unstructured.RemoveNestedField(tree, "metadata", "managedFields")
+	return tree
 }
 
 // retryWrite is retry that also waits out the moment in which the server still

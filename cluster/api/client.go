@@ -76,6 +76,9 @@ type Operation struct {
 	Force bool `json:"force,omitempty"`
 	// Transfer changes field ownership before an apply.
 	Transfer *FieldTransfer `json:"transfer,omitempty"`
+	// Planned is the live object at ResourceVersion. It is not sent: a client that
+	// applies in stages uses it to tell a status update from an edit.
+	Planned object.Object `json:"-"`
 }
 
 // Transaction commits all of its operations at one revision, or none. The

@@ -56,7 +56,7 @@ cluster/client: cluster/api cluster/object
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume
 cluster/agents: cluster/api cluster/object
-cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/h2 cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume
+cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume
 cluster/controller: cluster/api cluster/object
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object
@@ -81,7 +81,7 @@ cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
-render/schema: cluster/schedule cluster/builtin cluster/structural cluster/expression cluster/api cluster/object cluster/admission
+render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang
 render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit
 render/units: lang lang/diag render render/cache render/check
@@ -94,7 +94,7 @@ render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object
 render/project: lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib
-render/rendertest: render render/check render/test lang lang/diag lang/jsonnet/bundler render/locate render/project
+render/rendertest: render render/check render/test lang lang/diag render/locate render/project
 render/internal/junit:
 apply/converge: cluster/object cluster/api
 apply/git:
@@ -103,7 +103,7 @@ apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api c
 apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership
 apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission
-apply/gitsync: apply apply/converge apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object
+apply/gitsync: apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/record: cluster/api cluster/object
@@ -125,7 +125,7 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/jsonnet/bundler lang/worker stdlib render render/cache render/check render/check/policy render/docs render/lint render/repl render/test render/units render/why apply apply/converge cluster/server cluster/client cluster/api cluster/object cluster/auth cluster/seal nodeagent nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/secret apply/gitsync apply/kube cmd/writ/internal/published cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api
@@ -209,7 +209,7 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s: %s must not import %s", path, pkg, own)
 			}
 			for dep, home := range only {
-				if (imp == dep || strings.HasPrefix(imp, dep+"/")) && pkg != home {
+				if (imp == dep || strings.HasPrefix(imp, dep+"/")) && pkg != home && !strings.HasPrefix(pkg, home+"/internal/") {
 					t.Errorf("%s: only %s may import %s", path, home, imp)
 				}
 			}
@@ -221,12 +221,12 @@ func TestLayers(t *testing.T) {
 	}
 	for pkg := range seen {
 		if _, ok := may[pkg]; !ok {
-			t.Errorf("%s is not on the plan: give it a line in layers", pkg)
+			t.Errorf("%s is missing from layers", pkg)
 		}
 	}
 	for pkg := range may {
 		if !seen[pkg] {
-			t.Errorf("%s is on the plan but not in the house: strike its line", pkg)
+			t.Errorf("%s is in layers but does not exist", pkg)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/kube"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -129,6 +130,7 @@ func testServerBehaviours(t *testing.T, kubeconfig string) {
 		})
 	}
 	t.Run("history-first", func(t *testing.T) { testHistoryComesFirst(newSide(t, kubeconfig, apply.Kube, "history-first")) })
+	t.Run("concurrent", func(t *testing.T) { testConcurrentWrites(newSide(t, kubeconfig, apply.Kube, "concurrent")) })
 	t.Run("crd-lists", func(t *testing.T) { testCRDsAreNotListed(newSide(t, kubeconfig, apply.Kube, "crd-lists")) })
 }
 
@@ -147,6 +149,34 @@ func testHistoryComesFirst(s *side) {
 		applied := refused == "nothing"
 		if objects := s.listObjects(); (applyErr == nil) != applied || (len(history) == 1) != applied || (len(objects) == 1) != applied {
 			s.t.Errorf("refusing %s: %d revisions, %d objects, error %v", refused, len(history), len(objects), applyErr)
+		}
+	}
+}
+
+// testConcurrentWrites forces a field just after another client wrote the object.
+// A status update must not stop that, and an edit that no plan showed must.
+func testConcurrentWrites(s *side) {
+	const doc = `{apiVersion: v1, kind: Service, metadata: {name: a, namespace: $NS, labels: {by: writ}}, spec: {ports: [{port: 80}]}}`
+	const path = "/api/v1/namespaces/%s/services/a"
+	_, err := s.applyYAML(doc)
+	s.must(err)
+	direct := *s
+	s.options.ForceFields = []string{"all"}
+	for _, c := range []struct{ path, body, want string }{
+		{path + "/status", `{"status":{"conditions":[{"type":"Seen","status":"True","reason":"Seen","message":"","lastTransitionTime":"2020-01-01T00:00:00Z"}]}}`, "writ"},
+		{path, `{"metadata":{"labels":{"by":"latecomer"}}}`, "latecomer"},
+	} {
+		direct.editAsOther(path, "merge-patch+json", `{"metadata":{"labels":{"by":"other"}}}`)
+		interfere := sync.OnceFunc(func() { direct.editAsOther(c.path, "merge-patch+json", c.body) })
+		s.connectThrough(func(r *http.Request) int {
+			if r.Method == http.MethodPatch && !r.URL.Query().Has("dryRun") {
+				interfere()
+			}
+			return 0
+		})
+		_, err := s.applyYAML(doc)
+		if got := direct.listObjects()[api.Service.Key(s.options.Namespace, "a")].Meta().Labels["by"]; got != c.want || (err == nil) != (c.want == "writ") {
+			s.t.Errorf("after %s: label %q, want %q; error %v", c.body, got, c.want, err)
 		}
 	}
 }
