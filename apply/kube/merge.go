@@ -201,7 +201,7 @@ func (t *trial) validateCustom(ctx context.Context, k api.Kind, s *structural.Sc
 		}
 	}
 	tree, _ = s.WithDefaults(s.Pruned(tree)).(map[string]any)
-	problems = slices.DeleteFunc(append(problems, s.Validate(k.Kind, tree)...), func(p api.Problem) bool {
+	problems = slices.DeleteFunc(append(problems, s.ValidateUpdate(k.Kind, tree, old)...), func(p api.Problem) bool {
 		return strings.HasPrefix(p.Path, ".metadata.") || k.Status && strings.HasPrefix(p.Path, ".status.")
 	})
 	if len(problems) == 0 {

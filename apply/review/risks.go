@@ -94,14 +94,14 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 }
 
 func describeGate(old, new object.Object) string {
-	var gates []string
+	needs := fmt.Sprintf("needs --allow-replace %s/%s", new.Kind(), new.Name())
 	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
-		gates = append(gates, "apply refuses this while the object has "+keep)
+		return needs + ", because it is marked " + keep
 	}
 	if protect.DescribeDataLoss(new.Key()) != "" && !protect.AllowsReplace(new) {
-		gates = append(gates, fmt.Sprintf("needs --allow-replace %s/%s", new.Kind(), new.Name()))
+		return needs
 	}
-	return strings.Join(gates, "; ")
+	return ""
 }
 
 // section is a list that precedes the differences. Its lines start with a mark.
