@@ -134,7 +134,7 @@ func spare(targets []Target, bundles []*Bundle, problems []diag.List) (spared in
 			problems[i] = nil
 			spared++
 		case t.Unit != "" && t.Environment != "":
-			problems[i][0].Hint = fmt.Sprintf("if %s is to have none of it, list the other units in environments.%s.units of %s, or find it by an entry such as DIR/...", t.Environment, t.Environment, ProjectFile)
+			problems[i][0].Hint = fmt.Sprintf("to exclude it from %s, list the other units in environments.%s.units of %s, or use an entry such as DIR/...", t.Environment, t.Environment, ProjectFile)
 		}
 	}
 	return spared
@@ -151,7 +151,7 @@ func someDocument(targets []Target, bundles []*Bundle) error {
 		return nil
 	}
 	return diag.List{{
-		Code: codeNothing, Message: fmt.Sprintf("none of the %d programs has a document", len(targets)),
+		Code: codeNothing, Message: fmt.Sprintf("none of the %d programs produces a document", len(targets)),
 		Hint: "a document is an object with apiVersion and kind; it may be nested in other objects and lists",
 	}}
 }
@@ -194,7 +194,7 @@ func once(l diag.List) error {
 		return seen[key]
 	})
 	if more := len(l) - maxReported; more > 0 {
-		l = append(l[:maxReported:maxReported], diag.Diagnostic{Code: "RENDER006", Message: fmt.Sprintf("there is more wrong: %d further problems are not shown", more)})
+		l = append(l[:maxReported:maxReported], diag.Diagnostic{Code: "RENDER006", Message: fmt.Sprintf("too many errors: %d more not shown", more)})
 	}
 	return l
 }
@@ -224,7 +224,7 @@ func CheckOffers(p *Project, s Select, targets []Target, bundles []*Bundle) erro
 		if !used[name] {
 			problems = append(problems, diag.Diagnostic{
 				Code: "LANG004", Pos: offered[name],
-				Message: fmt.Sprintf("no program has the input %q", name),
+				Message: fmt.Sprintf("no program declares the input %q", name),
 				Hint:    "remove it, or declare it in a program",
 			})
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-var errBinary = errors.New("damaged binary bundle")
+var errBinary = errors.New("corrupt binary bundle")
 
 // AppendBinary appends b in binary form, for a cache: what Render returned, but
 // for Reads. It is for processes of one build.

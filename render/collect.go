@@ -42,20 +42,20 @@ func (c *collector) collect(v lang.Value, language Language, o Options) ([]Docum
 		if v.Kind == lang.List && len(v.Items) == 1 { // the one thing in a file
 			v = v.Items[0]
 		}
-		hint := "a document is an object with apiVersion and kind; it may be nested in other objects and lists; 'writ eval' prints what is none"
+		hint := "a document is an object with apiVersion and kind; it may be nested in other objects and lists; use 'writ eval' to print other values"
 		switch {
 		case language == YAML && isDir(o.FS, o.Entry):
-			hint = "a document is an object with apiVersion and kind; for those of the directories below, write /... after the directory's name"
+			hint = "a document is an object with apiVersion and kind; to include subdirectories, append /... to the directory"
 		case holdsText(v):
-			hint = "documents are objects, and there are some that are text: leave out std.manifestYamlDoc, yaml.Marshal or the like"
+			hint = "documents must be objects, not strings: remove std.manifestYamlDoc, yaml.Marshal or similar calls"
 		case language == CUE && v.Kind == lang.Object && len(v.Fields) == 0 && path.Ext(o.Entry) == ".cue":
-			hint = "definitions and hidden fields are no part of a result; if packages in the directories beside the file share it, find those with an entry such as DIR/..., not DIR/*"
+			hint = "definitions and hidden fields are not exported; if packages in subdirectories share this file, use an entry such as DIR/..., not DIR/*"
 		case language == CUE && v.Kind == lang.Object && len(v.Fields) == 0:
-			hint = "definitions and hidden fields are no part of a result: make a field of the one that is meant, as in documents: #List"
+			hint = "definitions and hidden fields are not exported: assign one to a regular field, as in documents: #List"
 		}
 		c.errs = diag.List{{
 			Code: codeNothing, Pos: cmp.Or(v.Pos, diag.Position{File: o.Entry}),
-			Message: "the program has no document: its result is " + describe(v), Hint: hint,
+			Message: "the program produces no documents: its result is " + describe(v), Hint: hint,
 		}}
 	}
 	c.unplace(nil)
@@ -93,8 +93,8 @@ func (c *collector) stream(v lang.Value) {
 		_, policies := item.Field("policies")
 		if !c.walk(item, api.IndexPath("", i), near) && item.Kind != lang.Null && !policies {
 			strange = append(strange, diag.Diagnostic{
-				Code: "RENDER004", Pos: own(near, item.Pos), Message: "there is no document in it: it is " + describe(item),
-				Hint: "give it apiVersion and kind, or move it out of the directory",
+				Code: "RENDER004", Pos: own(near, item.Pos), Message: "the file contains no documents: it is " + describe(item),
+				Hint: "add apiVersion and kind, or move it out of the directory",
 			})
 		}
 	}
@@ -106,7 +106,7 @@ func (c *collector) stream(v lang.Value) {
 // unmade refuses what a command makes documents of.
 func (c *collector) unmade(command, path string, pos diag.Position) {
 	tool, _, _ := strings.Cut(command, " ")
-	c.fail(pos, path, "", "it is no document, but says what "+tool+" makes of others", "render what '"+command+"' prints, with 'writ render -', or move it out of the directory")
+	c.fail(pos, path, "", "this is a "+tool+" configuration file, not a manifest", "pipe the output of '"+command+"' to 'writ render -', or move the file out of the directory")
 }
 
 // madeBy is the command that makes documents of the files in a directory, when v is
@@ -164,7 +164,7 @@ func (c *collector) document(v lang.Value, path string, near diag.Position) bool
 		if hasKind {
 			missing = "apiVersion"
 		}
-		c.fail(near, path, "", "document has no "+missing, "add "+missing+" beside metadata")
+		c.fail(near, path, "", "document has no "+missing, "add "+missing+" next to metadata")
 		return true
 	default:
 		return false
@@ -206,7 +206,7 @@ func (c *collector) list(items lang.Value, path, apiVersion, kind string, near d
 			}
 		}
 		if item.Kind != lang.Object || !c.document(item, p, near) {
-			c.fail(own(near, item.Pos), p, "", "an item of a "+kind+" must be a document", "give it apiVersion and kind")
+			c.fail(own(near, item.Pos), p, "", "an item of a "+kind+" must be a document", "add apiVersion and kind")
 		}
 	}
 }
@@ -225,12 +225,12 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 	}
 	sops, _ := v.Field("sops")
 	if _, encrypted := sops.Field("mac"); encrypted {
-		c.fail(near, path, "", "the "+kind+" is encrypted by SOPS", "render what 'sops decrypt' prints")
+		c.fail(near, path, "", "the "+kind+" is encrypted by SOPS", "render the output of 'sops decrypt'")
 		return
 	}
 	meta, _ := v.Field("metadata")
 	if meta.Kind != lang.Object {
-		c.fail(near, path, "", kind+" has no metadata", "add metadata with a name; what configures a program, and is no object of an API, belongs elsewhere")
+		c.fail(near, path, "", kind+" has no metadata", "add metadata.name, or move the file elsewhere if it is not an API object")
 		return
 	}
 	name, ok := stringField(meta, "name")
@@ -242,7 +242,7 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 		} else {
 			message, hint := kind+" has no name", "add metadata.name"
 			if _, ok := meta.Field("generateName"); ok {
-				hint = "replace metadata.generateName by a name: a document must be the same thing on every application"
+				hint = "replace metadata.generateName with metadata.name: an object needs the same name on every apply"
 			}
 			c.fail(origin.Field(".metadata"), path, ".metadata", message, hint)
 			return
@@ -442,12 +442,12 @@ func (c *collector) unite() {
 		if first := c.docs[len(c.docs)-1]; !bytes.Equal(d.Object.JSON(), first.Object.JSON()) {
 			hint := "give one of them another name or namespace, or remove it"
 			if path.Dir(d.Origin.Pos.File) != path.Dir(first.Origin.Pos.File) {
-				hint += "; when they are for different clusters, render their directories apart"
+				hint += "; if they are for different clusters, render their directories separately"
 			}
 			c.errs = append(c.errs, diag.Diagnostic{
 				Code: "RENDER005", Pos: d.Origin.Pos, Object: d.Object.Key().String(),
-				Message: "is written twice, and not alike",
-				Notes:   []diag.Note{{Pos: first.Origin.Pos, Text: "the other one"}},
+				Message: "is defined twice with different content",
+				Notes:   []diag.Note{{Pos: first.Origin.Pos, Text: "the other definition"}},
 				Hint:    hint,
 			})
 		}

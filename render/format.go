@@ -29,7 +29,7 @@ func Format(file string, src []byte) (out []byte, err error) {
 	}()
 	format, ok := formats[path.Ext(file)]
 	if !ok {
-		return nil, diag.List{{Code: "FORMAT", Pos: diag.Position{File: file}, Message: "has no standard form", Hint: "name a .cue, .jsonnet or .libsonnet file, or a directory"}}
+		return nil, diag.List{{Code: "FORMAT", Pos: diag.Position{File: file}, Message: "cannot be formatted", Hint: "specify a .cue, .jsonnet or .libsonnet file, or a directory"}}
 	}
 	return format(file, src)
 }

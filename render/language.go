@@ -70,9 +70,9 @@ func detect(r *lang.Reader, entry string) (Language, error) {
 	case cueFile != "" && jsonnetFile != "":
 		return "", diag.List{{
 			Code: "RENDER002", Pos: diag.Position{File: cueFile},
-			Message: "the directory holds both CUE and a " + JsonnetMain + ", so it is not clear which is the program",
+			Message: "the directory contains both CUE and a " + JsonnetMain + ", so the entry point is ambiguous",
 			Notes:   []diag.Note{{Pos: diag.Position{File: jsonnetFile}, Text: "the Jsonnet program"}},
-			Hint:    "name the file, or keep the two in directories of their own",
+			Hint:    "specify the file, or move them to separate directories",
 		}}
 	case cueFile != "":
 		return CUE, nil
@@ -83,9 +83,9 @@ func detect(r *lang.Reader, entry string) (Language, error) {
 	}
 	hint := "write a .cue file, a " + JsonnetMain + ", or YAML"
 	if lone != "" {
-		hint = "name a file in it, such as " + lone + ", or call that " + JsonnetMain
+		hint = "specify a file, such as " + lone + ", or rename it to " + JsonnetMain
 	} else if below {
-		hint = "name a directory in it, or write /... after its name to have all that is below it"
+		hint = "specify a subdirectory, or append /... to include all subdirectories"
 	}
 	return "", diag.List{{Code: "RENDER001", Pos: diag.Position{File: entry}, Message: "the directory has nothing to render", Hint: hint}}
 }
@@ -101,7 +101,7 @@ func detectFile(file string) (Language, error) {
 	}
 	return "", diag.List{{
 		Code: "RENDER001", Pos: diag.Position{File: file},
-		Message: "no language has this file extension",
-		Hint:    "name a .cue, .jsonnet, .yaml or .json file",
+		Message: "unsupported file extension",
+		Hint:    "specify a .cue, .jsonnet, .yaml or .json file",
 	}}
 }

@@ -79,7 +79,7 @@ func (o Output) in(dir string) Output {
 func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 	of = of.in(dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return Written{}, fmt.Errorf("make directory: %w", err)
+		return Written{}, fmt.Errorf("create directory: %w", err)
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -289,7 +289,7 @@ func refuseStrangers(root *os.Root, dir string, names, before []string) error {
 		if _, err := root.Lstat(filepath.FromSlash(name)); err == nil {
 			problems = append(problems, diag.Diagnostic{
 				Code: "RENDER007", Pos: diag.Position{File: path.Join(filepath.ToSlash(dir), name)},
-				Message: "is in the way: it was not written by an earlier run",
+				Message: "would be overwritten, but was not written by an earlier run",
 				Hint:    "remove it, or write to another directory",
 			})
 		}

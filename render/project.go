@@ -139,7 +139,7 @@ func LoadProject(dir string) (*Project, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		info, err := os.Stat(dir)
 		if _, link := os.Readlink(dir); err != nil && link == nil {
-			return nil, diag.List{{Code: "RENDER001", Message: "is a link to nothing: " + dir}}
+			return nil, diag.List{{Code: "RENDER001", Message: "is a broken symlink: " + dir}}
 		} else if err != nil {
 			return nil, diag.List{{Code: "RENDER001", Message: "no such file or directory: " + dir}}
 		}
@@ -174,7 +174,7 @@ func LoadProjectIn(module, dir string) (*Project, error) {
 	}
 	up, err := filepath.Rel(dir, home)
 	if err != nil {
-		return nil, fmt.Errorf("find the project above: %w", err)
+		return nil, fmt.Errorf("find the parent project: %w", err)
 	}
 	up = filepath.ToSlash(up)
 	above, err := LoadProject(home)
@@ -209,7 +209,7 @@ func ParseProject(data []byte) (*Project, error) {
 	}
 	var second yaml.Node
 	if err := dec.Decode(&second); err == nil {
-		return nil, diag.Errorf(nodePos(&second), "PROJECT", "a project file has only one document")
+		return nil, diag.Errorf(nodePos(&second), "PROJECT", "a project file must contain exactly one document")
 	} else if !errors.Is(err, io.EOF) {
 		return nil, syntaxError(data, err)
 	}
@@ -279,13 +279,13 @@ func (r *projectReader) read(n *yaml.Node) {
 func (r *projectReader) image(name string, n *yaml.Node) {
 	at := ".images." + name
 	if !projectName.MatchString(name) {
-		r.fail(nodePos(n), at, "an image's name is lower-case letters, digits and '-'", "")
+		r.fail(nodePos(n), at, "an image name must consist of lower-case letters, digits and '-'", "")
 		return
 	}
 	image := Image{Name: name, Pos: nodePos(n)}
 	r.fields(n, at, []string{"go"}, func(_ string, v *yaml.Node) { image.Go = r.path(v, at+".go") })
 	if image.Go == "" && len(r.errs) == 0 {
-		r.fail(nodePos(n), at, "says not what to build", "add go: with the directory of a Go main package")
+		r.fail(nodePos(n), at, "has no build source", "add go: with the directory of a Go main package")
 	}
 	r.p.Images = append(r.p.Images, image)
 }
@@ -310,10 +310,10 @@ func (r *projectReader) fields(n *yaml.Node, at string, known []string, each fun
 		case dup:
 			r.errs = append(r.errs, diag.Diagnostic{
 				Code: "PROJECT", Pos: nodePos(key), Path: at + "." + name, Message: "is given twice",
-				Notes: []diag.Note{{Pos: nodePos(first), Text: "the first"}},
+				Notes: []diag.Note{{Pos: nodePos(first), Text: "first defined here"}},
 			})
 		case known != nil && !slices.Contains(known, name):
-			r.fail(nodePos(key), at+"."+name, "unknown field", "known here: "+strings.Join(known, ", "))
+			r.fail(nodePos(key), at+"."+name, "unknown field", "valid fields: "+strings.Join(known, ", "))
 		default:
 			seen[name] = key
 			each(name, value)
@@ -336,7 +336,7 @@ func (r *projectReader) text(n *yaml.Node, at string) string {
 func (r *projectReader) name(n *yaml.Node, at string) string {
 	s := r.text(n, at)
 	if s != "" && !projectName.MatchString(s) {
-		r.fail(nodePos(n), at, fmt.Sprintf("%q is no name: lower-case letters, digits and '-', at most 63", s), "")
+		r.fail(nodePos(n), at, fmt.Sprintf("invalid name %q: must be at most 63 lower-case letters, digits or '-'", s), "")
 	}
 	return s
 }

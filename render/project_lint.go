@@ -56,16 +56,16 @@ func (r *projectReader) ignore(n *yaml.Node, at string) {
 	}
 	for _, f := range out.Files {
 		if _, err := path.Match(f, ""); err != nil {
-			r.fail(nodePos(n), at+".files", fmt.Sprintf("%q is no pattern", f), "a pattern has *, ? and [a-z]")
+			r.fail(nodePos(n), at+".files", fmt.Sprintf("invalid pattern %q", f), "patterns support *, ? and [a-z]")
 		}
 	}
 	switch {
 	case out.Rule == "":
-		r.fail(nodePos(n), at, "does not say which rule to ignore", "add rule: with one that 'writ lint --list' shows")
+		r.fail(nodePos(n), at, "rule is required", "add rule: with a name from 'writ lint --list'")
 	case len(out.Files) == 0:
-		r.fail(nodePos(n), at, "does not say in which files to ignore it", "add files: with files, directories or patterns")
+		r.fail(nodePos(n), at, "files is required", "add files: with files, directories or patterns")
 	case out.Reason == "":
-		r.fail(nodePos(n), at, "gives no reason", "add reason: with why it is right as it is")
+		r.fail(nodePos(n), at, "reason is required", "add reason: to explain why the finding is ignored")
 	}
 	r.p.Ignores = append(r.p.Ignores, out)
 }

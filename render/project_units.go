@@ -27,7 +27,7 @@ func (r *projectReader) whole() {
 		}
 	}
 	if len(r.p.Units) > 0 && r.p.Entry != "." {
-		r.fail(r.p.Units[0].Pos, ".units", "the project has an entry as well", "move the entry to a unit of its own")
+		r.fail(r.p.Units[0].Pos, ".units", "cannot be combined with a top-level entry", "move the entry to a unit of its own")
 	}
 }
 
@@ -35,7 +35,7 @@ func (r *projectReader) unit(name string, n *yaml.Node) {
 	at := ".units." + name
 	u := Unit{Name: name, Pos: nodePos(n)}
 	if !projectName.MatchString(name) {
-		r.fail(nodePos(n), at, "a unit's name is lower-case letters, digits and '-'", "")
+		r.fail(nodePos(n), at, "a unit name must consist of lower-case letters, digits and '-'", "")
 		return
 	}
 	if resolved(n).Kind == yaml.ScalarNode {
@@ -54,10 +54,10 @@ func (r *projectReader) unit(name string, n *yaml.Node) {
 		}
 	})
 	if u.Entry == "" && len(r.errs) == 0 {
-		r.fail(nodePos(n), at, "says not what to evaluate", "add entry: with a file or directory")
+		r.fail(nodePos(n), at, "entry is required", "add entry: with a file or directory")
 	}
 	if _, err := path.Match(u.Entry, ""); err != nil {
-		r.fail(nodePos(n), at+".entry", fmt.Sprintf("%q is no pattern", u.Entry), "a pattern has *, ? and [a-z]")
+		r.fail(nodePos(n), at+".entry", fmt.Sprintf("invalid pattern %q", u.Entry), "patterns support *, ? and [a-z]")
 	}
 	r.p.Units = append(r.p.Units, u)
 }
@@ -66,7 +66,7 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 	at := ".environments." + name
 	e := Environment{Name: name, Pos: nodePos(n)}
 	if !projectName.MatchString(name) || name == allEnvironments {
-		r.fail(nodePos(n), at, "an environment's name is lower-case letters, digits and '-', and not \"all\"", "")
+		r.fail(nodePos(n), at, "an environment name must consist of lower-case letters, digits and '-', and must not be \"all\"", "")
 		return
 	}
 	if resolved(n).Tag != "!!null" {
@@ -126,7 +126,7 @@ const maxStack = 100_000
 func ParseStack(text string) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > maxStack {
-		return 0, fmt.Errorf("%q is no number of calls from 1 to %d", text, maxStack)
+		return 0, fmt.Errorf("invalid stack depth %q: must be between 1 and %d", text, maxStack)
 	}
 	return n, nil
 }
@@ -141,7 +141,7 @@ func ParseSize(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
 	if err != nil || n <= 0 || n > 1<<40>>shift {
-		return 0, fmt.Errorf("%q is no size: a whole number of bytes, KiB, MiB or GiB", text)
+		return 0, fmt.Errorf("invalid size %q: must be a whole number of bytes, KiB, MiB or GiB", text)
 	}
 	return n << shift, nil
 }
@@ -160,7 +160,7 @@ func (r *projectReader) inputs(n *yaml.Node, at string) (inputs map[string]strin
 			inputs[key], code = r.text(v, at+".code"), append(code, key)
 		})
 		if _, ok := inputs[key]; !ok {
-			r.fail(nodePos(v), at, "has no value", "write text, or code: with an expression of Jsonnet")
+			r.fail(nodePos(v), at, "has no value", "use a string, or code: with a Jsonnet expression")
 		}
 	})
 	return inputs, pos, code

@@ -114,7 +114,7 @@ func incomplete(at string, shape lang.Shape, problems diag.List) error {
 	if len(inside) > 0 {
 		return inside
 	}
-	return diag.List{{Code: "LANG008", Message: at + " is no data but " + shape.Source, Hint: "name a part of it that is complete"}}
+	return diag.List{{Code: "LANG008", Message: at + " is not a concrete value: " + shape.Source, Hint: "select a concrete part of it"}}
 }
 
 // Look is the value of an expression in the language of a program, and that of

@@ -78,9 +78,9 @@ null`)
 func TestRenderStrangeYAML(t *testing.T) {
 	const pod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}` + "\n"
 	for text, want := range map[string]string{
-		pod + `{"metadata":{"name":"b"},"data":{}}`: "a.json:2:1: there is no document in it: it is an object with the fields data, metadata",
-		`"text"` + pod:       "a.json:1:1: there is no document in it: it is a string",
-		pod + `{"all":[{}]}`: "a.json:2:1: there is no document in it: it is an object with the fields all",
+		pod + `{"metadata":{"name":"b"},"data":{}}`: "a.json:2:1: the file contains no documents: it is an object with the fields data, metadata",
+		`"text"` + pod:       "a.json:1:1: the file contains no documents: it is a string",
+		pod + `{"all":[{}]}`: "a.json:2:1: the file contains no documents: it is an object with the fields all",
 		pod + `{"all":[` + pod + `]} null {"apiVersion":"v1","kind":"List","items":[]} {"policies":[{"name":"x"}]}`: "",
 	} {
 		_, err := renderText(t, text)
@@ -125,8 +125,8 @@ func TestRenderRefuses(t *testing.T) {
 		name, text, want, hint string
 		notes                  int
 	}{
-		{"nothing", `{"a":1,"b":[true]}`, "a.json:1:1: the program has no document: its result is an object with the fields a, b", "apiVersion and kind", 0},
-		{"text", `{"a.yaml":"apiVersion: v1\nkind: Pod\n"}`, "a.json:1:1: the program has no document", "leave out std.manifestYamlDoc", 0},
+		{"nothing", `{"a":1,"b":[true]}`, "a.json:1:1: the program produces no documents: its result is an object with the fields a, b", "apiVersion and kind", 0},
+		{"text", `{"a.yaml":"apiVersion: v1\nkind: Pod\n"}`, "a.json:1:1: the program produces no documents", "leave out std.manifestYamlDoc", 0},
 		{"no apiVersion", `{"x":{"kind":"Pod","metadata":{"name":"a"}}}`, "a.json:1:6: [0].x: document has no apiVersion", "add apiVersion", 0},
 		{"no kind", `{"apiVersion":"v1","metadata":{"name":"a"}}`, "a.json:1:1: [0]: document has no kind", "add kind", 0},
 		{"no metadata", `{"apiVersion":"v1","kind":"Pod"}`, "a.json:1:1: [0]: Pod has no metadata", "", 0},
@@ -136,7 +136,7 @@ func TestRenderRefuses(t *testing.T) {
 		{"list of something", `{"apiVersion":"v1","kind":"List","items":[1]}`, "a.json:1:43: [0].items[0]: an item of a List must be a document", "", 0},
 		{"items that are no list", `{"apiVersion":"v1","kind":"List","items":{}}`, "must be a list", "", 0},
 		{"the same twice", `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}` + "\n" + `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a","namespace":"default"},"spec":{}}`,
-			"a.json:2:1: Pod default/a: is written twice, and not alike", "another name", 1},
+			"a.json:2:1: Pod default/a: is defined twice with different content", "another name", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := renderText(t, c.text)
@@ -166,13 +166,13 @@ func TestDetect(t *testing.T) {
 		{"cue", files("a.cue", "b.yaml"), ".", CUE, ""},
 		{"jsonnet", files("main.jsonnet", "lib.libsonnet"), ".", Jsonnet, ""},
 		{"yaml", files("a.yml", "README.md"), ".", YAML, ""},
-		{"yaml below", files("k8s/a.yml", "README.md"), ".", "", "or write /... after its name"},
+		{"yaml below", files("k8s/a.yml", "README.md"), ".", "", "or append /... to include"},
 		{"files", files("x/y.jsonnet"), "x/y.jsonnet", Jsonnet, ""},
-		{"both", files("a.cue", "main.jsonnet"), ".", "", "not clear which is the program"},
+		{"both", files("a.cue", "main.jsonnet"), ".", "", "the entry point is ambiguous"},
 		{"another jsonnet", files("deploy/app.jsonnet", "deploy/jsonnetfile.json", "deploy/jsonnetfile.lock.json"), "deploy", "", "such as app.jsonnet"},
 		{"only the project file", files("writ.yaml", ".git/x.json"), ".", "", "nothing to render"},
 		{"absent", files("a.cue"), "b", "", "no such file or directory: b"},
-		{"what is this", files("a.toml"), "a.toml", "", "no language has this file extension"},
+		{"what is this", files("a.toml"), "a.toml", "", "unsupported file extension"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := Detect(c.fs, c.entry)

@@ -168,7 +168,7 @@ func (b *Bundle) warnOfExposure(name string, secrets []string, base, probe *Bund
 			if probed && text != before[d.Origin.Path+path] || slices.ContainsFunc(shared, func(f string) bool { return occursIn([]string{part.Text}, f) }) {
 				b.Warnings = append(b.Warnings, diag.Diagnostic{
 					Code: "SecretInputExposed", Pos: d.Origin.Field(path), Object: d.Object.Key().String(), Path: path,
-					Message: fmt.Sprintf("input %q flows into a Secret and into this field, which plans and release records show in clear", name),
+					Message: fmt.Sprintf("input %q flows into a Secret and into this field, which plans and release records show in clear text", name),
 					Hint:    "refer to the Secret, such as with secretKeyRef, or use a separate input for what is public",
 				})
 				break

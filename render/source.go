@@ -76,13 +76,13 @@ func (s *Source) AsWritten(p diag.Position, message, hint string) (string, strin
 func (s *Source) elsewhere(p diag.Position, value, hint string) string {
 	rest := s.From(p)
 	typed := map[string]string{
-		".jsonnet": "--input-code gives it", ".libsonnet": "--input-code gives it",
+		".jsonnet": "it is passed with --input-code", ".libsonnet": "it is passed with --input-code",
 		".cue": "its @tag has a type, such as type=int",
 	}[path.Ext(p.File)]
 	if typed == "" || !identifier.Match(rest[len(fieldName.Find(rest)):]) {
 		return hint
 	}
-	return "make it " + value + " where it comes from; an input is text unless " + typed
+	return "make it " + value + " at its source; an input is a string unless " + typed
 }
 
 var (

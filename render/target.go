@@ -121,7 +121,7 @@ func (p *Project) Targets(dir fs.FS, s Select) ([]Target, error) {
 	if len(targets) == 0 {
 		return nil, diag.List{{
 			Code: "PROJECT", Pos: diag.Position{File: ProjectFile},
-			Message: "no unit is left to render", Hint: "look at units: of the environment and at what was selected",
+			Message: "no units to render", Hint: "check the environment's units: and the selected units",
 		}}
 	}
 	return targets, nil
@@ -199,7 +199,7 @@ func (p *Project) Selected(names []string) ([]Environment, error) {
 		return nil, diag.List{{
 			Code: "PROJECT", Pos: p.Environments[0].Pos,
 			Message: "the project has environments: " + strings.Join(known, ", "),
-			Hint:    "name one: --env " + known[0],
+			Hint:    "select one: --env " + known[0],
 		}}
 	case slices.Contains(names, allEnvironments):
 		return p.Environments, nil
@@ -239,8 +239,8 @@ func (p *Project) units(dir fs.FS) ([]Unit, error) {
 	for i := 1; i < len(units); i++ {
 		if a, b := units[i-1], units[i]; a.Name == b.Name {
 			return nil, diag.List{{
-				Code: "PROJECT", Pos: b.Pos, Message: fmt.Sprintf("unit %q is there twice", b.Name),
-				Notes: []diag.Note{{Pos: a.Pos, Text: "the other one"}},
+				Code: "PROJECT", Pos: b.Pos, Message: fmt.Sprintf("duplicate unit %q", b.Name),
+				Notes: []diag.Note{{Pos: a.Pos, Text: "the other definition"}},
 			}}
 		}
 	}
@@ -279,9 +279,9 @@ func expand(dir fs.FS, u Unit) ([]Unit, error) {
 	if len(units) == 0 {
 		d := diag.Diagnostic{Code: "PROJECT", Pos: u.Pos, Message: fmt.Sprintf("no directory and no program matches %q", u.Entry)}
 		if u.optional {
-			d.Message = "there is nothing to render in the directory or below"
+			d.Message = "nothing to render in the directory or its subdirectories"
 			if m := innerModule(dir, path.Dir(u.Entry)); m != "" {
-				d.Hint = "name " + m + " in it, which is a module of its own"
+				d.Hint = "name " + m + " in it, which is a separate module"
 			}
 		}
 		if u.Pos.IsValid() {
@@ -531,7 +531,7 @@ func unknown(what, name string, known []string) error {
 		d.Hint = fmt.Sprintf("did you mean %q?", near)
 	} else if len(known) > 0 {
 		shown := known[:min(len(known), 10)]
-		d.Hint = "there is " + strings.Join(shown, ", ")
+		d.Hint = "available: " + strings.Join(shown, ", ")
 		if len(known) > len(shown) {
 			d.Hint += fmt.Sprintf(" and %d more", len(known)-len(shown))
 		}

@@ -45,7 +45,7 @@ func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revisio
 	top, prefix, gitDir := paths[0], paths[1], paths[2]
 	commit, err := runLocal(ctx, dir, nil, "rev-parse", "--verify", "--end-of-options", revision+"^{commit}")
 	if err != nil {
-		return Revision{}, errors.New("run 'git fetch', with --unshallow in a shallow clone")
+		return Revision{}, errors.New("unknown revision; run 'git fetch', with --unshallow in a shallow clone")
 	}
 	root := filepath.Join(cache, hashSettings(ctx, top)+"-"+commit)
 	if _, err := os.Stat(root); err != nil {

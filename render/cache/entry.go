@@ -53,7 +53,7 @@ func appendMark(b []byte, m lang.Mark) []byte {
 	return b
 }
 
-var errDamaged = errors.New("damaged cache entry")
+var errDamaged = errors.New("corrupt cache entry")
 
 // decode reads what encode wrote.
 func decode(b []byte) (*entry, error) {

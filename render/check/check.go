@@ -239,7 +239,7 @@ func unconnected(documents []render.Document) []Finding {
 	d := documents[first]
 	return []Finding{finding(Warning, d.Object.Key(), d.Origin, api.Problem{
 		Code:    api.CodePolicy,
-		Message: "a NetworkPolicy only narrows what Dependencies declare, and these documents have none: what they run connects to nothing",
+		Message: "a NetworkPolicy only restricts what Dependencies allow, and none are declared: these workloads cannot connect to anything",
 		Hint:    "add a Dependency for each Service that a workload uses",
 	})}
 }

@@ -185,7 +185,7 @@ func TestNetworkPolicies(t *testing.T) {
 	}{
 		{"agree", []string{declared, networkPolicy("p", "api", "web")}, nil},
 		{"nothing declared", []string{networkPolicy("p", "api", "web"), networkPolicy("q", "db", "api")},
-			[]string{"a NetworkPolicy only narrows what Dependencies declare, and these documents have none: what they run connects to nothing"}},
+			[]string{"a NetworkPolicy only restricts what Dependencies allow, and none are declared: these workloads cannot connect to anything"}},
 		{"closed", []string{declared, networkPolicy("p", "api", "none")},
 			[]string{"NetworkPolicy default/p blocks port 80 of Service default/api for Deployment/web"}},
 		{"not declared", []string{declared, networkPolicy("p", "api", "web"), networkPolicy("q", "db", "api"), networkPolicy("r", "db", "web")},

@@ -66,7 +66,7 @@ func (c *customs) near(o object.Object) []api.Problem {
 	if near == "" {
 		return nil
 	}
-	return []api.Problem{{Code: schema.CodeUnknownKind, Path: ".kind", Message: "no definition makes the kind " + o.Kind(), Hint: api.DidYouMean(near)}}
+	return []api.Problem{{Code: schema.CodeUnknownKind, Path: ".kind", Message: "no CRD defines the kind " + o.Kind(), Hint: api.DidYouMean(near)}}
 }
 
 // maxRuleCost is what the rules of definitions may cost for one bundle. One
@@ -111,7 +111,7 @@ func (c *customs) check(ctx context.Context, k customKind, o object.Object) (sch
 		}
 		found.Problems = append(found.Problems, api.Problem{
 			Code: schema.CodeUnknownKind, Path: ".apiVersion",
-			Message: fmt.Sprintf("the definition of %s does not serve version %s", k.Kind, name), Hint: "it serves: " + strings.Join(names, ", "),
+			Message: fmt.Sprintf("the CRD for %s does not serve version %s", k.Kind, name), Hint: "served versions: " + strings.Join(names, ", "),
 		})
 		return found, nil
 	}
@@ -130,7 +130,7 @@ func (c *customs) check(ctx context.Context, k customKind, o object.Object) (sch
 	}
 	if c.spent > maxRuleCost {
 		found.Problems = append(found.Problems, api.Problem{
-			Code: structural.CodeRule, Message: "the rules of its definition were not evaluated: those of the documents before cost too much",
+			Code: structural.CodeRule, Message: "CRD validation rules were not evaluated: earlier documents exhausted the CEL cost budget",
 		})
 		return found, nil
 	}

@@ -60,7 +60,7 @@ type Report struct {
 }
 
 // uncheckedText says why a document is unchecked.
-const uncheckedText = "nothing is known about this kind"
+const uncheckedText = "no schema for this kind"
 
 func (r *Report) noun() string { return cmp.Or(r.Of, "document") }
 

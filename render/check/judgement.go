@@ -150,7 +150,7 @@ func admit(k api.Kind, o object.Object) Judgement {
 	tree := o.Tree()
 	j := Judgement{Served: true, Problems: admission.StrictTree(k, tree), full: o}
 	if k.Namespaced && o.Namespace() == "" {
-		j.Problems = append(j.Problems, api.Problem{Code: api.CodeRequired, Path: ".metadata.namespace", Message: fmt.Sprintf("a %s lives in a namespace", k.Kind)})
+		j.Problems = append(j.Problems, api.Problem{Code: api.CodeRequired, Path: ".metadata.namespace", Message: fmt.Sprintf("a %s is namespaced", k.Kind)})
 	}
 	if len(j.Problems) > 0 {
 		return j

@@ -68,7 +68,7 @@ func (c *checker) misspelt(documents []render.Document) []Finding {
 	for _, k := range c.subject.Policies.Kinds() {
 		if near := api.Nearest(k.Kind, known); near != "" && !slices.Contains(known, k.Kind) {
 			found = append(found, Finding{Severity: Warning, Diagnostic: diag.Diagnostic{
-				Code: PolicyPrefix + k.Policy, Pos: k.Pos, Message: fmt.Sprintf("the policy is about the kind %s, which is not known", k.Kind),
+				Code: PolicyPrefix + k.Policy, Pos: k.Pos, Message: fmt.Sprintf("the policy matches unknown kind %s", k.Kind),
 				Hint: api.DidYouMean(near),
 			}})
 		}

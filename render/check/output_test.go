@@ -54,7 +54,7 @@ really [UnknownField]
   fix: remove it
 warning: b.yaml: Thing t: hm [policy:a,b]
 error: about nothing & <nobody>` + "\x01" + `
-unchecked: b.yaml:1: nothing is known about Thing (1 document): give its CustomResourceDefinition with --crd
+unchecked: b.yaml:1: no schema for Thing (1 document): pass its CRD with --crd
 2 documents checked, 1 unchecked: 2 errors, 1 warning
 `
 	if got != want {
@@ -69,7 +69,7 @@ unchecked: b.yaml:1: nothing is known about Thing (1 document): give its CustomR
 	got = write(t, func(b *bytes.Buffer) error {
 		return (&check.Report{Documents: report().Documents[:1]}).WriteText(b, nil)
 	})
-	if got != "1 document checked, 0 unchecked: nothing is wrong\n" {
+	if got != "1 document checked, 0 unchecked: no problems found\n" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -79,7 +79,7 @@ func TestGitHub(t *testing.T) {
 	want := `::error file=a dir/a.yaml,line=2,col=9,title=UnknownField::Service default/s: .spec.x: 100%25 wrong:%0Areally%0Ap.cue:1: the policy%0Ano place%0Afix: remove it%0Ain dev, prod
 ::warning file=b.yaml,title=policy%3Aa%2Cb::Thing t: hm
 ::error ::about nothing & <nobody>` + "\x01" + `
-::notice file=b.yaml,line=1,title=unchecked::Thing t: nothing is known about this kind
+::notice file=b.yaml,line=1,title=unchecked::Thing t: no schema for this kind
 2 documents checked, 1 unchecked: 2 errors, 1 warning
 `
 	if got != want {

@@ -125,7 +125,7 @@ func (r *referrer) dependency(namespace, name string) {
 		}
 	}
 	if near != "" {
-		r.warn(".spec.target.service.name", "did you mean "+near+"?", "no document is Service %s", name)
+		r.warn(".spec.target.service.name", "did you mean "+near+"?", "no document defines Service %s", name)
 	}
 }
 
@@ -229,7 +229,7 @@ func (r *referrer) service(namespace string, s *corev1.ServiceSpec) {
 		if len(workloads) == 0 || slices.Contains(names, p.TargetPort.StrVal) {
 			continue
 		}
-		hint := "name a port of the containers, or write its number"
+		hint := "use a container port's name or number"
 		if near := api.Nearest(p.TargetPort.StrVal, slices.DeleteFunc(names, func(n string) bool { return n == "" })); near != "" {
 			hint = api.DidYouMean(near)
 		}

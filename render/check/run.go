@@ -196,7 +196,7 @@ func (c *checker) notServed() {
 			others = fmt.Sprintf(", and %d others", len(list)-1)
 		}
 		c.problems(list[0], Error, []api.Problem{{
-			Code: CodeNotServed, Path: ".kind", Message: fmt.Sprintf("Writ does not serve %s of %s: plan and apply refuse it%s", kind, apiVersion, others),
+			Code: CodeNotServed, Path: ".kind", Message: fmt.Sprintf("Writ does not serve %s of %s: plan and apply reject it%s", kind, apiVersion, others),
 			Hint: admission.HintTargetKube,
 		}})
 	}

@@ -66,9 +66,9 @@ func TestRun(t *testing.T) {
 	}{
 		{name: "good", docs: []string{deployment("web", ""), service("web"), dependency("web", "web", "http", "none"), good}},
 		{name: "kind that Writ does not serve", docs: []string{driver},
-			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply refuse it; use --target kube to deploy it to a Kubernetes cluster"},
+			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply reject it; use --target kube to deploy it to a Kubernetes cluster"},
 		{name: "several of a kind that Writ does not serve", docs: []string{driver, strings.Replace(driver, "name: d", "name: e", 1)},
-			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply refuse it, and 1 others; use --target kube to deploy it to a Kubernetes cluster"},
+			want: "error NotServed 1 CSIDriver.storage.k8s.io d .kind: Writ does not serve CSIDriver of storage.k8s.io/v1: plan and apply reject it, and 1 others; use --target kube to deploy it to a Kubernetes cluster"},
 		{name: "the same for Kubernetes", target: check.Kubernetes, docs: []string{driver}},
 		{name: "field that Writ does not honour", docs: []string{strings.Replace(deployment("web", ""), `"containers"`, `"hostNetwork":true,"containers"`, 1)},
 			want: "error DEP010 1 Deployment.apps default/web .spec.template.spec.hostNetwork: a pod on the host network would bypass its declared dependencies; remove it; publish ports with a Service of type NodePort, or use --target kube"},
@@ -181,7 +181,7 @@ func TestPolicies(t *testing.T) {
 	docs := flow(t, deployment("web", ""), deployment("api", ""), service("api"), dependency("web", "api", "http", "ready"))
 	for _, c := range []struct{ name, file, want string }{
 		{"document", `policies: [{name: few, match: {kinds: [Deployment], names: [web]}, rule: object.spec.replicas > 1, message: m, path: .spec}]`,
-			`error policy:few 1 Deployment.apps default/web .spec: the policy cannot be evaluated: no such key: replicas; make the rule right for documents without the field: has(x.y), or x.?y.orValue(z)`},
+			`error policy:few 1 Deployment.apps default/web .spec: the policy cannot be evaluated: no such key: replicas; handle documents without the field: has(x.y), or x.?y.orValue(z)`},
 		{"access", `policies: [{name: who, rule: 'edge.from.kind + "/" + edge.from.name != "Deployment/web"', severity: warning, messageExpression: 'edge.from.namespace + "/" + edge.from.name + " reaches " + edge.to.workloads.join() + ":" + string(edge.to.ports[0].port) + " " + edge.start + " by " + edge.dependency'}]`,
 			`warning policy:who 4 Dependency.writ.dev default/d : default/web reaches Deployment/api:80 ready by d`},
 		{"all access", `policies: [{name: none, rule: edges.size() == 0, message: no access at all}]`, `error policy:none 1  : no access at all`},

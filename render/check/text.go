@@ -50,7 +50,7 @@ func (r *Report) WriteText(w io.Writer, paint func(s Severity, word string) stri
 		diag.Write(&b, paint(f.Severity, string(f.Severity)+":"), d)
 	}
 	for _, u := range r.uncheckedKinds() {
-		fmt.Fprintf(&b, "%s %s: nothing is known about %s (%s): give its CustomResourceDefinition with --crd\n",
+		fmt.Fprintf(&b, "%s %s: no schema for %s (%s): pass its CRD with --crd\n",
 			paint(Warning, "unchecked:"), u.first.Pos, u.kind, lang.Count(u.n, "document"))
 	}
 	fmt.Fprintln(&b, r.Summary())
@@ -152,9 +152,9 @@ func (r *Report) Summary() string {
 	s := fmt.Sprintf("%s checked, %d unchecked: ", lang.Count(r.Checked(), r.noun()), r.Unchecked())
 	switch {
 	case len(r.Findings) == 0 && r.Strict && r.Unchecked() > 0:
-		return s + "--strict wants all checked"
+		return s + "--strict does not allow unchecked documents"
 	case len(r.Findings) == 0:
-		return s + "nothing is wrong"
+		return s + "no problems found"
 	}
 	return s + lang.Count(r.Count(Error), "error") + ", " + lang.Count(r.Count(Warning), "warning")
 }

@@ -92,9 +92,9 @@ func (w writer) symbol(s lang.Symbol) {
 		for _, e := range s.Embeds {
 			all = append(all, w.reference(e))
 		}
-		fmt.Fprintf(w.b, "\nHas the fields of %s", strings.Join(all, " and "))
+		fmt.Fprintf(w.b, "\nEmbeds %s", strings.Join(all, " and "))
 		if len(s.Fields) > 0 {
-			w.b.WriteString(", and these:\n")
+			w.b.WriteString(", and adds:\n")
 		} else {
 			w.b.WriteString(".\n")
 		}
@@ -115,7 +115,7 @@ func (w writer) symbol(s lang.Symbol) {
 		w.item(f, "")
 	}
 	if s.Open {
-		w.b.WriteString("\nMay have other fields as well.\n")
+		w.b.WriteString("\nAllows additional fields.\n")
 	}
 }
 
@@ -164,7 +164,7 @@ func (w writer) describe(s lang.Symbol) string {
 	case s.Type != "" && s.Type != s.Default:
 		parts = append(parts, w.reference(s.Type))
 	case s.Computed:
-		parts = append(parts, "made of other fields")
+		parts = append(parts, "computed from other fields")
 	}
 	if s.Default != "" {
 		parts = append(parts, "default "+code(s.Default))

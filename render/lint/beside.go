@@ -53,7 +53,7 @@ func (l *linter) besidePrograms(ctx context.Context) error {
 	for name, of := range beside {
 		if v.unloaded == nil && !v.read[name] {
 			v.report(unreadFile, diag.Position{File: name}, fmt.Sprintf("is not rendered: the directory is a program in %s, which does not read it", languageNames[of]),
-				"have the program read it, or move it to a directory of its own")
+				"import it in the program, or move it to a separate directory")
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func (l *linter) ignore() diag.List {
 		for _, c := range list {
 			if !c.used && !unparsed[name] && !l.skipped(c.code, name) {
 				out = append(out, diag.Diagnostic{
-					Code: unusedIgnore.Code, Pos: c.pos, Message: "there is no " + c.code + " on the line that this is for", Hint: "remove the comment",
+					Code: unusedIgnore.Code, Pos: c.pos, Message: "unused suppression: no " + c.code + " finding on this line", Hint: "remove the comment",
 				})
 			}
 		}
@@ -96,11 +96,11 @@ func (l *linter) wrongIgnores(p *project, used map[diag.Position]bool) (wrong di
 		d := diag.Diagnostic{Code: badIgnore.Code, Pos: i.Pos, Hint: "'writ lint --list' shows the rules"}
 		switch {
 		case Describe(i.Rule) == "":
-			d.Message = "there is no rule " + i.Rule
+			d.Message = "unknown rule " + i.Rule
 		case i.Rule == badIgnore.Code || i.Rule == unusedIgnore.Code:
 			d.Message = i.Rule + " cannot be ignored"
 		case !used[i.Pos] && !l.skipped(i.Rule, p.file()):
-			d.Code, d.Message, d.Hint = unusedIgnore.Code, "there is no "+i.Rule+" in "+strings.Join(i.Files, ", "), "remove it"
+			d.Code, d.Message, d.Hint = unusedIgnore.Code, "unused suppression: no "+i.Rule+" in "+strings.Join(i.Files, ", "), "remove it"
 		default:
 			continue
 		}
@@ -133,7 +133,7 @@ func ignores(name, text string) (all []*ignored, wrong diag.List) {
 		case code == CodeSyntax || code == badIgnore.Code || code == unusedIgnore.Code:
 			message = code + " cannot be ignored here"
 		case Describe(code) == "":
-			message = "there is no rule " + code
+			message = "unknown rule " + code
 		case strings.TrimSpace(reason) == "":
 			message = "the comment gives no reason"
 		}

@@ -35,9 +35,9 @@ const CodeSyntax = "Syntax"
 
 // The rules that are no language's.
 var (
-	syntax       = lang.Rule{Code: CodeSyntax, Text: "a file that cannot be read as what its name says; only writ.yaml can have it ignored"}
-	badIgnore    = lang.Rule{Code: "BadIgnore", Text: "a writ:ignore comment, or lint.ignore of writ.yaml, without a known rule and a reason"}
-	unusedIgnore = lang.Rule{Code: "UnusedIgnore", Text: "a writ:ignore comment, or lint.ignore of writ.yaml, that has nothing to ignore"}
+	syntax       = lang.Rule{Code: CodeSyntax, Text: "a file with a syntax error; can be ignored only in writ.yaml"}
+	badIgnore    = lang.Rule{Code: "BadIgnore", Text: "a writ:ignore comment or lint.ignore entry without a known rule and a reason"}
+	unusedIgnore = lang.Rule{Code: "UnusedIgnore", Text: "a writ:ignore comment or lint.ignore entry that suppresses nothing"}
 )
 
 // Rules lists all rules by code.

@@ -16,10 +16,10 @@ import (
 
 // The rules about a project as a whole.
 var (
-	unreadFile      = lang.Rule{Code: "UnreadFile", Text: "a file of a project whose writ.yaml names its programs which no unit, test or policy of it reads; else one beside a program that does not read it"}
-	unusedInput     = lang.Rule{Code: "UnusedInput", Text: "an input, or an image, of writ.yaml that no program takes"}
-	sameEnvironment = lang.Rule{Code: "SameEnvironment", Text: "an environment of writ.yaml that gives what another one gives"}
-	brokenProgram   = lang.Rule{Code: "BrokenProgram", Text: "a program of a project that has a writ.yaml which cannot be loaded, so that nothing else is known of the project as a whole"}
+	unreadFile      = lang.Rule{Code: "UnreadFile", Text: "a file that no unit, test or policy reads; if writ.yaml lists no programs, a file next to a program that does not read it"}
+	unusedInput     = lang.Rule{Code: "UnusedInput", Text: "an input or image in writ.yaml that no program uses"}
+	sameEnvironment = lang.Rule{Code: "SameEnvironment", Text: "an environment in writ.yaml that is identical to another"}
+	brokenProgram   = lang.Rule{Code: "BrokenProgram", Text: "a program that fails to load, which disables the project-wide rules"}
 )
 
 func projectRules() []lang.Rule {
@@ -191,7 +191,7 @@ func (v *survey) reads(o render.Options) lang.Outline {
 	if why := diag.From(err); v.unloaded == nil && len(why) > 0 {
 		v.unloaded = &diag.Diagnostic{
 			Code: brokenProgram.Code, Pos: diag.Position{File: o.Entry},
-			Message: fmt.Sprintf("cannot be loaded, so %s, %s and %s are not looked for in the project", unreadFile.Code, unusedInput.Code, sameEnvironment.Code),
+			Message: fmt.Sprintf("cannot be loaded, so the rules %s, %s and %s are skipped", unreadFile.Code, unusedInput.Code, sameEnvironment.Code),
 			Notes:   []diag.Note{{Pos: why[0].Pos, Text: why[0].Message}}, Hint: why[0].Hint,
 		}
 	}
@@ -226,7 +226,7 @@ func (v *survey) unreadFiles() {
 		case strings.HasSuffix(base, "_tool.cue"): // for cue cmd
 		case v.under(name, v.Policies) || v.under(name, v.Schemas) || render.IsWritten(v.o.FS, name):
 		default:
-			v.report(unreadFile, diag.Position{File: name}, "no unit, test or policy of the project reads it", "remove it, or say in "+render.ProjectFile+" what it is for: units, policies, schemas or lint.ignore")
+			v.report(unreadFile, diag.Position{File: name}, "no unit, test or policy of the project reads it", "remove it, or list it in "+render.ProjectFile+" under units, policies, schemas or lint.ignore")
 		}
 	}
 }
@@ -251,7 +251,7 @@ func (v *survey) unusedInputs() {
 	unused := func(where string, positions map[string]diag.Position, of func(render.Target) bool) {
 		for _, name := range slices.Sorted(maps.Keys(positions)) {
 			if !v.takes(name, of) {
-				v.report(unusedInput, v.at(positions[name]), fmt.Sprintf("no program%s takes the input %s", where, name), "remove it, or declare it in a program")
+				v.report(unusedInput, v.at(positions[name]), fmt.Sprintf("no program%s uses the input %s", where, name), "remove it, or declare it in a program")
 			}
 		}
 	}
@@ -262,7 +262,7 @@ func (v *survey) unusedInputs() {
 	}
 	for _, i := range v.Images {
 		if !v.takes(i.Input(), every) {
-			v.report(unusedInput, v.at(i.Pos), fmt.Sprintf("image %s is built, and no program takes the input %s", i.Name, i.Input()), "remove it, or declare the input in a program")
+			v.report(unusedInput, v.at(i.Pos), fmt.Sprintf("image %s is built, but no program uses the input %s", i.Name, i.Input()), "remove it, or declare the input in a program")
 		}
 	}
 }
@@ -288,8 +288,8 @@ func (v *survey) sameEnvironments() {
 	for j, e := range v.Environments {
 		for _, other := range v.Environments[:j] {
 			if slices.Equal(given(e.Name), given(other.Name)) {
-				v.report(sameEnvironment, v.at(e.Pos), fmt.Sprintf("environment %s gives its programs what %s gives them", e.Name, other.Name),
-					"remove one, or give them the inputs or the namespace in which they are to differ", diag.Note{Pos: v.at(other.Pos), Text: "the other one"})
+				v.report(sameEnvironment, v.at(e.Pos), fmt.Sprintf("environment %s has the same settings as %s", e.Name, other.Name),
+					"remove one, or give them different inputs or namespaces", diag.Note{Pos: v.at(other.Pos), Text: "the other definition"})
 				break
 			}
 		}

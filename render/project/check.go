@@ -52,7 +52,7 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		}))
 		if n := len(verdict.Unchecked); n > 0 {
 			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
-			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: name their CustomResourceDefinitions under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
+			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: list their CRDs under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
 		}
 	}
 	for _, w := range warnings {
@@ -138,7 +138,7 @@ func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
 		if info, err := os.Stat(file); err != nil {
 			return nil, diag.List{{Code: "POLICY", Message: "no such policy file: " + name}}
 		} else if info.IsDir() {
-			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "name the policy files in it"}}
+			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "specify the policy files in it"}}
 		}
 		root, prefix := p.Root, ""
 		if !locate.Within(root, file) {

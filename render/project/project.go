@@ -179,7 +179,7 @@ func (p *Project) readStdin() error {
 		return fmt.Errorf("read standard input: %w", err)
 	}
 	if len(data) > lang.MaxFileSize {
-		return diag.List{{Message: fmt.Sprintf("standard input has more than %d MiB", lang.MaxFileSize>>20), Hint: "write the documents to several files of a directory, and name that"}}
+		return diag.List{{Message: fmt.Sprintf("standard input has more than %d MiB", lang.MaxFileSize>>20), Hint: "split the documents into several files and pass their directory"}}
 	}
 	p.stdin, p.OpenCache = data, nil
 	return nil
@@ -192,7 +192,7 @@ func (p *Project) Environment() (render.Environment, error) {
 		return render.Environment{}, p.locateInDir(err)
 	}
 	if len(selected) != 1 {
-		return render.Environment{}, ConfigError(fmt.Sprintf("want one environment, not %d: name it with --env", len(selected)))
+		return render.Environment{}, ConfigError(fmt.Sprintf("expected one environment, got %d: select one with --env", len(selected)))
 	}
 	return selected[0], nil
 }

@@ -163,7 +163,7 @@ func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
 		return lang.Value{}, err
 	}
 	if len(targets) != 1 {
-		return lang.Value{}, ConfigError(fmt.Sprintf("want one program, not %d: name it with --unit, and --env", len(targets)))
+		return lang.Value{}, ConfigError(fmt.Sprintf("expected one program, got %d: select one with --unit and --env", len(targets)))
 	}
 	m, err := p.openModule(newWorkerOptions(p.Root, p.File.Limits), l.findPackageHomes(targets)...)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 )
 
-var errDamaged = errors.New("is damaged")
+var errDamaged = errors.New("is corrupt")
 
 // maxFile bounds a record, in bytes.
 const maxFile = 1 << 30
@@ -84,7 +84,7 @@ func (r *Record) Write(dir string) error {
 // written anew without.
 func Remove(dir string) error {
 	if err := os.Remove(filepath.Join(dir, File)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the provenance of what was there before: %w", err)
+		return fmt.Errorf("remove stale provenance: %w", err)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func Parse(b []byte) (*Record, error) {
 		return nil, fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	if head.Version != version {
-		return nil, fmt.Errorf("has format %d, and this Writ reads %d", head.Version, version)
+		return nil, fmt.Errorf("has format %d, but this version of Writ supports %d", head.Version, version)
 	}
 	r := new(Record)
 	if err := json.Unmarshal(b, r); err != nil {

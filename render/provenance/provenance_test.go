@@ -240,15 +240,15 @@ func TestStaleAndDamaged(t *testing.T) {
 				err = os.WriteFile(path, bytes.Replace(b, []byte("a: 1"), []byte("a: 2"), 1), 0o644)
 			}
 			return err
-		}, code: provenance.CodeStale, want: "ns/thing.example.com-thing.yaml: Thing.example.com ns/thing: the document is not the one that the provenance is of"},
-		"gone": {change: func(dir string) error { return os.RemoveAll(filepath.Join(dir, "ns")) }, code: provenance.CodeStale, want: "is not there"},
+		}, code: provenance.CodeStale, want: "ns/thing.example.com-thing.yaml: Thing.example.com ns/thing: the document has changed since its provenance was recorded"},
+		"gone": {change: func(dir string) error { return os.RemoveAll(filepath.Join(dir, "ns")) }, code: provenance.CodeStale, want: "is missing or invalid"},
 		"no record": {change: func(dir string) error { return os.Remove(filepath.Join(dir, provenance.File)) },
-			code: provenance.CodeUnreadable, want: "there is no provenance"},
+			code: provenance.CodeUnreadable, want: "no provenance found"},
 		"cut": {change: func(dir string) error { return os.Truncate(filepath.Join(dir, provenance.File), 100) },
-			code: provenance.CodeUnreadable, want: "is damaged"},
+			code: provenance.CodeUnreadable, want: "is corrupt"},
 		"of the future": {change: func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, provenance.File), []byte(`{"version": 9, "documents": 1}`), 0o644)
-		}, code: provenance.CodeUnreadable, want: "has format 9, and this Writ reads 1"},
+		}, code: provenance.CodeUnreadable, want: "has format 9, but this version of Writ supports 1"},
 		"one place less": {change: func(dir string) error {
 			path := filepath.Join(dir, provenance.File)
 			b, err := os.ReadFile(path)
@@ -257,7 +257,7 @@ func TestStaleAndDamaged(t *testing.T) {
 				err = os.WriteFile(path, b, 0o644)
 			}
 			return err
-		}, code: provenance.CodeUnreadable, want: "is damaged"},
+		}, code: provenance.CodeUnreadable, want: "is corrupt"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -41,7 +41,7 @@ func Open(path string) (*Store, error) {
 	if err != nil {
 		message := err.Error()
 		if errors.Is(err, fs.ErrNotExist) {
-			message = "there is no provenance"
+			message = "no provenance found"
 		}
 		return nil, unreadable(path, message)
 	}
@@ -56,7 +56,7 @@ func Open(path string) (*Store, error) {
 func unreadable(path, message string) error {
 	return diag.List{{
 		Code: CodeUnreadable, Pos: diag.Position{File: filepath.ToSlash(path)}, Message: message,
-		Hint: "write it again: writ render --out DIR --provenance",
+		Hint: "regenerate it: writ render --out DIR --provenance",
 	}}
 }
 
@@ -118,12 +118,12 @@ func (s *Store) document(ctx context.Context, d *document) (render.Document, err
 	name := render.FileName(key)
 	v, err := render.Evaluate(ctx, render.Options{FS: s.root.FS(), Entry: name})
 	if err != nil || v.Kind != lang.List || len(v.Items) != 1 {
-		return stub, s.stale(key, name, "the document is not there, or is none any more")
+		return stub, s.stale(key, name, "the document is missing or invalid")
 	}
 	v = placed(v.Items[0], d.Namespace)
 	sorted(v)
 	if digestOf(v) != d.SHA256 {
-		return stub, s.stale(key, name, "the document is not the one that the provenance is of")
+		return stub, s.stale(key, name, "the document has changed since its provenance was recorded")
 	}
 	r := reader{record: s.record, at: d.At}
 	own, at := r.next()
@@ -177,9 +177,9 @@ func (s *Store) Answer(q why.Question) (*why.Answer, error) {
 	}
 	d := s.known[q.Document.Object.Key()]
 	if len(d.Why) == 0 || !plain(v) {
-		gap := "the record has places and no chains (writ render --provenance=chains)"
+		gap := "only positions were recorded (use writ render --provenance=chains)"
 		if len(d.Why) > 0 {
-			gap = "the record has the chains of plain values"
+			gap = "chains are recorded only for scalar values"
 		}
 		e := lang.Located(q.Document.Origin.Value(), path, gap)
 		e.Steps[0].Pos = q.Document.Origin.Field(path)

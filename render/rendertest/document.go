@@ -84,7 +84,7 @@ func (d *Document) encode(want any) lang.Value {
 			return v
 		}
 	}
-	d.t.Fatalf("encode what %s must be: %s", d.Object.Key(), err)
+	d.t.Fatalf("encode the expected value of %s: %s", d.Object.Key(), err)
 	return lang.Value{}
 }
 
@@ -95,7 +95,7 @@ func (d *Document) compare(path string, got lang.Value, want any, partial bool) 
 		d.fail(path+x.Path, x.Text, x.Lines)
 	}
 	if c.More > 0 {
-		d.t.Errorf("%s: and %d differences more", d.Object.Key(), c.More)
+		d.t.Errorf("%s: and %d more differences", d.Object.Key(), c.More)
 	}
 }
 

@@ -26,11 +26,11 @@ func (b *Bundle) Golden(file string) {
 	}
 	want, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		b.t.Fatalf("there is no %s; write it with %s=1, and read it before you commit it", file, updateVariable)
+		b.t.Fatalf("golden file %s does not exist; create it with %s=1 and review it before committing", file, updateVariable)
 	} else if err != nil {
 		b.t.Fatalf("read the golden file: %s", err)
 	}
 	if text := diff.Diff(file, want, "now", got); len(text) > 0 {
-		b.t.Errorf("the documents are not those of %s; where that is meant, write it again with %s=1\n%s", file, updateVariable, text)
+		b.t.Errorf("the documents do not match %s; if the change is intended, update it with %s=1\n%s", file, updateVariable, text)
 	}
 }

@@ -80,7 +80,7 @@ func Fails(t testing.TB, dir string, o Options, message string) diag.List {
 	}
 	root, _, err := loadProject(t.Context(), dir, o)
 	if err == nil {
-		t.Errorf("%s renders, though it must fail with a message that matches %q", dir, message)
+		t.Errorf("%s rendered successfully, want an error matching %q", dir, message)
 		return nil
 	}
 	problems := diag.From(err)
@@ -150,9 +150,9 @@ func (b *Bundle) one(what string, is func(render.Document) bool) *Document {
 	case 1:
 		return found[0]
 	case 0:
-		b.t.Fatalf("there is no %s; there is\n%s", what, b.list(b.all(func(render.Document) bool { return true })))
+		b.t.Fatalf("%s not found; rendered documents:\n%s", what, b.list(b.all(func(render.Document) bool { return true })))
 	}
-	b.t.Fatalf("there are %d of %s:\n%s", len(found), what, b.list(found))
+	b.t.Fatalf("found %d documents matching %s:\n%s", len(found), what, b.list(found))
 	return nil
 }
 
@@ -189,7 +189,7 @@ func (b *Bundle) list(documents []*Document) string {
 func (b *Bundle) Count(kind string, want int) {
 	b.t.Helper()
 	if found := b.Kind(kind); len(found) != want {
-		b.t.Errorf("there are %d documents of kind %s, want %d:\n%s", len(found), kind, want, b.list(found))
+		b.t.Errorf("found %d documents of kind %s, want %d:\n%s", len(found), kind, want, b.list(found))
 	}
 }
 
@@ -198,6 +198,6 @@ func (b *Bundle) Absent(kind, name string) {
 	b.t.Helper()
 	found := b.all(func(d render.Document) bool { return d.Object.Kind() == kind && d.Object.Name() == name })
 	if len(found) > 0 {
-		b.t.Errorf("there is a %s %s:\n%s", kind, name, b.list(found))
+		b.t.Errorf("found unexpected %s %s:\n%s", kind, name, b.list(found))
 	}
 }

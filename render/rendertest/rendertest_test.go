@@ -126,13 +126,13 @@ func TestFailures(t *testing.T) {
 		},
 		"no document": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Get("ConfigMap", "c"); t.Errorf("not reached") },
-			`(?s)^there is no ConfigMap c; there is\n\t\S*a\.jsonnet:\d+:\d+: ConfigMap default/a\n\t\S*b\.jsonnet\S*: ConfigMap default/b$`,
+			`(?s)^ConfigMap c not found; rendered documents:\n\t\S*a\.jsonnet:\d+:\d+: ConfigMap default/a\n\t\S*b\.jsonnet\S*: ConfigMap default/b$`,
 		},
 		"several": {
 			func(t testing.TB) {
 				rendertest.Render(t, dir, rendertest.Options{Env: "prod", Entry: "also.jsonnet"}).Get("ConfigMap", "a")
 			},
-			`there are 2 of ConfigMap a:\n.*ConfigMap one/a\n.*ConfigMap two/a`,
+			`found 2 documents matching ConfigMap a:\n.*ConfigMap one/a\n.*ConfigMap two/a`,
 		},
 		"match": {
 			func(t testing.TB) {
@@ -157,11 +157,11 @@ func TestFailures(t *testing.T) {
 		},
 		"count": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Count("ConfigMap", 1) },
-			`there are 2 documents of kind ConfigMap, want 1:\n\t`,
+			`found 2 documents of kind ConfigMap, want 1:\n\t`,
 		},
 		"absent": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Absent("ConfigMap", "a") },
-			`there is a ConfigMap a:\n\t\S*a\.jsonnet`,
+			`found unexpected ConfigMap a:\n\t\S*a\.jsonnet`,
 		},
 		"decode": {
 			func(t testing.TB) {
@@ -171,11 +171,11 @@ func TestFailures(t *testing.T) {
 		},
 		"encode": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Get("ConfigMap", "a").Equal(func() {}) },
-			`encode what ConfigMap default/a must be: json: unsupported type`,
+			`encode the expected value of ConfigMap default/a: json: unsupported type`,
 		},
 		"fails not": {
 			func(t testing.TB) { rendertest.Fails(t, dir, prod, "x") },
-			`renders, though it must fail with a message that matches "x"`,
+			`rendered successfully, want an error matching "x"`,
 		},
 		"fails otherwise": {
 			func(t testing.TB) { rendertest.Fails(t, dir, rendertest.Options{Env: "no"}, "other words") },
@@ -187,11 +187,11 @@ func TestFailures(t *testing.T) {
 		},
 		"no golden file": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Golden(filepath.Join(dir, "none.yaml")) },
-			`there is no \S*none\.yaml; write it with WRIT_UPDATE=1`,
+			`golden file \S*none\.yaml does not exist; create it with WRIT_UPDATE=1`,
 		},
 		"another golden file": {
 			func(t testing.TB) { rendertest.Render(t, dir, prod).Golden(filepath.Join(dir, "bad.yaml")) },
-			`(?s)the documents are not those of .*\n-kind: Deployment\n`,
+			`(?s)the documents do not match .*\n-kind: Deployment\n`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,35 +26,35 @@ func commands() []command {
 		return Answer{Text: fmt.Sprintf(format, args...)}, err
 	}
 	return []command{
-		{"help", "", "what can be entered", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
+		{"help", "", "show this help", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
 			return Answer{Text: s.help()}, nil
 		}},
-		{"type", "EXPRESSION", "what kind of value it has", true, func(s *Session, ctx context.Context, arg string) (Answer, error) {
+		{"type", "EXPRESSION", "show the type of a value", true, func(s *Session, ctx context.Context, arg string) (Answer, error) {
 			_, shape, err := s.look(ctx, arg)
 			return said(err, "%s", shape.Type)
 		}},
-		{"why", "FIELD", "how the value of a field came to be, by its path", true, (*Session).why},
-		{"units", "", "the units that there are", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
+		{"why", "FIELD", "trace how the field at a path got its value", true, (*Session).why},
+		{"units", "", "list the units", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
 			return Answer{Text: s.units()}, nil
 		}},
-		{"load", "UNIT", "look at another unit", true, func(s *Session, _ context.Context, arg string) (Answer, error) {
+		{"load", "UNIT", "switch to another unit", true, func(s *Session, _ context.Context, arg string) (Answer, error) {
 			err := s.choose(arg, s.target.Environment)
 			return said(err, "%s", s.Where())
 		}},
-		{"env", "NAME", "look at it in another environment", false, func(s *Session, _ context.Context, arg string) (Answer, error) {
+		{"env", "NAME", "switch to another environment", false, func(s *Session, _ context.Context, arg string) (Answer, error) {
 			if arg == "" {
 				return Answer{Text: s.environments()}, nil
 			}
 			err := s.choose(s.target.Unit, arg)
 			return said(err, "%s", s.Where())
 		}},
-		{"set", "NAME=VALUE", "give the program an input; without one, list them", false, (*Session).set},
-		{"unset", "NAME", "take such an input back", true, (*Session).unset},
-		{"reload", "", "read writ.yaml again; programs are read again anyway", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
+		{"set", "NAME=VALUE", "set an input, or list the inputs", false, (*Session).set},
+		{"unset", "NAME", "remove an input set with :set", true, (*Session).unset},
+		{"reload", "", "reload writ.yaml; programs reload automatically", false, func(s *Session, _ context.Context, _ string) (Answer, error) {
 			err := s.reload()
 			return said(err, "%s", s.Where())
 		}},
-		{"quit", "", "end; so does Ctrl-D", false, func(*Session, context.Context, string) (Answer, error) {
+		{"quit", "", "exit (or press Ctrl-D)", false, func(*Session, context.Context, string) (Answer, error) {
 			return Answer{Quit: true}, nil
 		}},
 	}
@@ -81,7 +81,7 @@ func (s *Session) command(ctx context.Context, line string) (Answer, error) {
 	if near := api.Nearest(name, names); near != "" {
 		hint = "did you mean :" + near + "?"
 	}
-	return Answer{}, wrong("there is no command :"+name, hint)
+	return Answer{}, wrong("unknown command :"+name, hint)
 }
 
 func wrong(message, hint string) error {
@@ -92,11 +92,11 @@ func (s *Session) help() string {
 	var b strings.Builder
 	switch s.language() {
 	case render.CUE:
-		fmt.Fprintln(&b, "An expression of CUE sees the fields and definitions of the package: web.replicas * 2, #App")
+		fmt.Fprintln(&b, "CUE expressions can use the package's fields and definitions: web.replicas * 2, #App")
 	case render.Jsonnet:
-		fmt.Fprintln(&b, "An expression of Jsonnet sees the program as $: std.length($.web.ports)")
+		fmt.Fprintln(&b, "Jsonnet expressions refer to the program as $: std.length($.web.ports)")
 	case render.YAML:
-		fmt.Fprintln(&b, "Documents are looked at by their paths: [0].metadata.name")
+		fmt.Fprintln(&b, "Select documents by path: [0].metadata.name")
 	}
 	fmt.Fprintln(&b, `A path begins with a dot: .web.ports[0]; a dot alone is the whole value.`)
 	fmt.Fprintln(&b)
@@ -143,7 +143,7 @@ func (s *Session) set(_ context.Context, arg string) (Answer, error) {
 	name, value, ok := strings.Cut(arg, "=")
 	name = strings.TrimSpace(name)
 	if !ok || name == "" {
-		return Answer{}, wrong(fmt.Sprintf("%q gives no input", arg), "write :set NAME=VALUE")
+		return Answer{}, wrong(fmt.Sprintf("invalid input %q", arg), "write :set NAME=VALUE")
 	}
 	s.given.Inputs[name] = value
 	s.given.Code = slices.DeleteFunc(s.given.Code, func(code string) bool { return code == name })
@@ -152,7 +152,7 @@ func (s *Session) set(_ context.Context, arg string) (Answer, error) {
 
 func (s *Session) unset(_ context.Context, name string) (Answer, error) {
 	if _, ok := s.given.Inputs[name]; !ok {
-		return Answer{}, wrong(name+" was not given here", ":set lists the inputs")
+		return Answer{}, wrong(name+" was not set in this session", ":set lists the inputs")
 	}
 	delete(s.given.Inputs, name)
 	return Answer{}, s.choose(s.target.Unit, s.target.Environment)
@@ -176,7 +176,7 @@ func (s *Session) listInputs() string {
 	}
 	_ = w.Flush() // to a string
 	if b.Len() == 0 {
-		return "no input is given"
+		return "no inputs are set"
 	}
 	return strings.TrimRight(b.String(), "\n")
 }

@@ -132,7 +132,7 @@ func (s *Session) noSuchUnit(name string, all []render.Target) error {
 	for _, t := range all {
 		names = append(names, t.Unit)
 	}
-	d := diag.Diagnostic{Code: "REPL", Message: fmt.Sprintf("there is no unit %q", name), Hint: ":units lists them"}
+	d := diag.Diagnostic{Code: "REPL", Message: fmt.Sprintf("unknown unit %q", name), Hint: ":units lists them"}
 	if all[0].Environment != "" {
 		d.Message += " in environment " + all[0].Environment
 	}
@@ -153,7 +153,7 @@ func (s *Session) Do(ctx context.Context, line string) (Answer, error) {
 	}
 	v, shape, err := s.look(ctx, line)
 	if err != nil && slices.Contains([]string{"exit", "quit", "help"}, line) {
-		return Answer{}, wrong("there is no value "+line, "commands begin with a colon: :quit, :help")
+		return Answer{}, wrong("undefined value "+line, "commands begin with a colon: :quit, :help")
 	}
 	if err != nil {
 		return Answer{}, err

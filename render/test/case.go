@@ -87,7 +87,7 @@ func readSpec(name string, v lang.Value) (spec, diag.List) {
 		return s, nil
 	case lang.Object:
 	default:
-		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "a test is an object or a bool, not %s", describe(v))
+		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "a test must be an object or a bool, not %s", describe(v))
 		return s, r.errs
 	}
 	for _, f := range v.Fields {
@@ -133,15 +133,15 @@ func (r *reader) combination(s *spec, v lang.Value) {
 	}
 	switch {
 	case len(v.Fields) == 0:
-		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "the test says nothing")
+		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "the test is empty")
 	case len(fact) > 0 && len(rendering) > 0:
-		r.fail(s.fields[rendering[0]].Pos, "make two tests of it", "a test has either %s or %s", fact[0], rendering[0])
+		r.fail(s.fields[rendering[0]].Pos, "split it into two tests", "a test cannot have both %s and %s", fact[0], rendering[0])
 	case !slices.Contains([]string{"", "holds", "got+want", "value+fail"}, shape):
-		r.fail(s.fields[fact[0]].Pos, "write {holds: BOOL}, {got: X, want: Y} or {value: X, fail: REGEXP}", "%s do not make a test", strings.ReplaceAll(shape, "+", ", "))
+		r.fail(s.fields[fact[0]].Pos, "write {holds: BOOL}, {got: X, want: Y} or {value: X, fail: REGEXP}", "invalid combination of test fields: %s", strings.ReplaceAll(shape, "+", ", "))
 	case s.has("fail") && (s.has("expect") || s.has("snapshot")):
-		r.fail(s.fields["fail"].Pos, "make two tests of it", "what must fail has no documents to look at")
+		r.fail(s.fields["fail"].Pos, "split it into two tests", "a test that expects failure cannot check documents")
 	case s.has("unit") && s.has("entry"):
-		r.fail(s.fields["entry"].Pos, "leave out one", "a test renders either a unit or an entry")
+		r.fail(s.fields["entry"].Pos, "remove one", "unit and entry are mutually exclusive")
 	case shape == "" && len(rendering) == 0 && !s.has("inputs") && !s.has("env") && !s.has("fail"):
 		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "the test has only a message")
 	}
@@ -164,7 +164,7 @@ func (r *reader) field(s *spec, f lang.Field, name string) {
 	case "fail":
 		re, err := regexp.Compile(r.text(f))
 		if err != nil {
-			r.fail(v.Pos, "write a regular expression of Go; quote dots and brackets with \\", "fail: %s", err)
+			r.fail(v.Pos, "use Go regular expression syntax; escape dots and brackets with \\", "fail: %s", err)
 		}
 		s.fail = re
 	case "inputs":
@@ -176,7 +176,7 @@ func (r *reader) field(s *spec, f lang.Field, name string) {
 		if v.Kind == lang.Object {
 			items = []lang.Value{v}
 		} else if v.Kind != lang.List {
-			r.fail(v.Pos, "write [{kind: ..., name: ..., match: {...}}]", "expect is a list, not %s", describe(v))
+			r.fail(v.Pos, "write [{kind: ..., name: ..., match: {...}}]", "expect must be a list, not %s", describe(v))
 		}
 		for _, item := range items {
 			s.expect = append(s.expect, r.expectation(item))
@@ -186,7 +186,7 @@ func (r *reader) field(s *spec, f lang.Field, name string) {
 
 func (r *reader) text(f lang.Field) string {
 	if f.Value.Kind != lang.String {
-		r.fail(f.Value.Pos, "", "%s is a string, not %s", f.Name, describe(f.Value))
+		r.fail(f.Value.Pos, "", "%s must be a string, not %s", f.Name, describe(f.Value))
 		return ""
 	}
 	return f.Value.Text
@@ -194,7 +194,7 @@ func (r *reader) text(f lang.Field) string {
 
 func (r *reader) inputs(f lang.Field) map[string]string {
 	if f.Value.Kind != lang.Object {
-		r.fail(f.Value.Pos, "write inputs: {NAME: VALUE}", "inputs is an object, not %s", describe(f.Value))
+		r.fail(f.Value.Pos, "write inputs: {NAME: VALUE}", "inputs must be an object, not %s", describe(f.Value))
 		return nil
 	}
 	inputs := map[string]string{}
@@ -203,7 +203,7 @@ func (r *reader) inputs(f lang.Field) map[string]string {
 		case lang.String, lang.Number, lang.Bool:
 			inputs[in.Name] = in.Value.Text
 		default:
-			r.fail(in.Value.Pos, "", "input %s is a string, number or bool, not %s", in.Name, describe(in.Value))
+			r.fail(in.Value.Pos, "", "input %s must be a string, number or bool, not %s", in.Name, describe(in.Value))
 		}
 	}
 	return inputs
@@ -223,7 +223,7 @@ func (r *reader) snapshot(f lang.Field, name string) string {
 	case v.Kind == lang.String && snapshotName().MatchString(v.Text):
 		return v.Text
 	default:
-		r.fail(v.Pos, `write true, or a name of letters, digits, ".", "_" and "-"`, "snapshot is true or a file's name, not %s", describe(v))
+		r.fail(v.Pos, `write true, or a name of letters, digits, ".", "_" and "-"`, "snapshot must be true or a file name, not %s", describe(v))
 		return ""
 	}
 }
@@ -249,7 +249,7 @@ func slug(name string) string {
 func (r *reader) expectation(v lang.Value) expectation {
 	e := expectation{pos: v.Pos, count: -1}
 	if v.Kind != lang.Object {
-		r.fail(v.Pos, "write {kind: ..., name: ..., match: {...}}", "an expectation is an object, not %s", describe(v))
+		r.fail(v.Pos, "write {kind: ..., name: ..., match: {...}}", "an expectation must be an object, not %s", describe(v))
 		return e
 	}
 	r.known(v, expectFields, "an expectation")
@@ -266,28 +266,28 @@ func (r *reader) expectation(v lang.Value) expectation {
 		case "count":
 			n, err := strconv.Atoi(f.Value.Text)
 			if f.Value.Kind != lang.Number || err != nil || n < 0 {
-				r.fail(f.Value.Pos, "", "count is a whole number from 0, not %s", describe(f.Value))
+				r.fail(f.Value.Pos, "", "count must be a non-negative integer, not %s", describe(f.Value))
 			}
 			e.count = n
 		case "absent":
 			if f.Value.Kind != lang.Bool || f.Value.Text != "true" {
-				r.fail(f.Value.Pos, "leave it out where a document must be there", "absent is true, not %s", describe(f.Value))
+				r.fail(f.Value.Pos, "omit it if the document must exist", "absent must be true, not %s", describe(f.Value))
 			}
 			e.count = 0
 		case "match":
 			e.match = &f.Value
 			if f.Value.Kind != lang.Object {
-				r.fail(f.Value.Pos, "", "match is an object, not %s", describe(f.Value))
+				r.fail(f.Value.Pos, "", "match must be an object, not %s", describe(f.Value))
 			}
 		case "fields":
 			e.fields = f.Value.Fields
 			if f.Value.Kind != lang.Object {
-				r.fail(f.Value.Pos, `write fields: {".spec.replicas": 2}`, "fields is an object, not %s", describe(f.Value))
+				r.fail(f.Value.Pos, `write fields: {".spec.replicas": 2}`, "fields must be an object, not %s", describe(f.Value))
 			}
 		}
 	}
 	if e.count == 0 && (e.match != nil || e.fields != nil) {
-		r.fail(v.Pos, "remove match and fields", "a document that is absent has no fields to look at")
+		r.fail(v.Pos, "remove match and fields", "cannot check the fields of an absent document")
 	}
 	return e
 }

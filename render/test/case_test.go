@@ -37,7 +37,7 @@ func TestCompare(t *testing.T) {
 		{"null is a value", `{}`, `{"a":null}`, false, []string{".a is missing, want null"}},
 		{"lists are whole", `{"a":[{"x":1,"y":2},3]}`, `{"a":[{"x":1}]}`, true, []string{".a[1] is 3, want none"}},
 		{"large numbers", `9007199254740993`, `9007199254740992`, false, []string{" is 9007199254740993, want 9007199254740992"}},
-		{"texts", `"a\nb"`, `"a\nc"`, false, []string{" is another text"}},
+		{"texts", `"a\nb"`, `"a\nc"`, false, []string{" has different text"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var differ []string

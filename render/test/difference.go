@@ -61,7 +61,7 @@ func (c *Comparison) value(path string, got, want lang.Value) {
 		c.lists(path, got, want)
 	case got.Text == want.Text:
 	case got.Kind == lang.String && strings.Contains(got.Text+want.Text, "\n"):
-		c.add(path, &got, &want, "is another text")
+		c.add(path, &got, &want, "has different text")
 		if c.More == 0 {
 			c.Differences[len(c.Differences)-1].Lines = lines("want", want.Text, "got", got.Text)
 		}
@@ -129,7 +129,7 @@ func lines(oldName, old, newName, new string) string {
 	_, text, _ = strings.Cut(text, "\n") // "diff want got"
 	parts := strings.SplitAfter(strings.TrimSuffix(text, "\n"), "\n")
 	if len(parts) > maxLines {
-		text = strings.Join(parts[:maxLines], "") + fmt.Sprintf("... and %d lines more", len(parts)-maxLines)
+		text = strings.Join(parts[:maxLines], "") + fmt.Sprintf("... and %d more lines", len(parts)-maxLines)
 	}
 	return strings.TrimSuffix(text, "\n")
 }

@@ -22,7 +22,7 @@ func (c *testCase) expect(b *render.Bundle, e expectation) diag.List {
 	case e.count >= 0 && len(chosen) != e.count:
 		return c.miscounted(e, chosen)
 	case e.count < 0 && len(chosen) == 0:
-		return c.problem("TEST004", e.pos, nearest(b, e), "no document is %s", e)
+		return c.problem("TEST004", e.pos, nearest(b, e), "no document matches %s", e)
 	}
 	var problems diag.List
 	for _, d := range chosen {
@@ -49,15 +49,15 @@ func (e expectation) String() string {
 		text += " in namespace " + e.namespace
 	}
 	if text == "" {
-		return "there at all"
+		return "the empty selector"
 	}
 	return text
 }
 
 func (c *testCase) miscounted(e expectation, chosen []render.Document) diag.List {
-	format := "%d documents are %s, want %d"
+	format := "%d documents match %s, want %d"
 	if len(chosen) == 1 {
-		format = "%d document is %s, want %d"
+		format = "%d document matches %s, want %d"
 	}
 	problems := c.problem("TEST004", e.pos, "", format, len(chosen), e, e.count)
 	for i, d := range chosen {
@@ -91,7 +91,7 @@ func nearest(b *render.Bundle, e expectation) string {
 	if len(names) > maxDifferences {
 		names = append(names[:maxDifferences], "...")
 	}
-	return "use one of those there are: " + strings.Join(names, ", ")
+	return "use one of: " + strings.Join(names, ", ")
 }
 
 // document compares the fields of a document with what is expected of them.
@@ -104,7 +104,7 @@ func (c *testCase) document(d render.Document, e expectation) diag.List {
 	add := func(path string, want diag.Position, text, lines string) {
 		if api.HoldsSecret(d.Object.Kind(), path) {
 			if lines = ""; !strings.HasPrefix(text, "is missing") {
-				text = "is another value"
+				text = "has a different value"
 			} else {
 				text = "is missing"
 			}

@@ -33,7 +33,7 @@ func (r *runner) fact(ctx context.Context, c *testCase) diag.List {
 	switch {
 	case len(problems) > 0:
 	case !ok:
-		problems = c.problem("TEST003", c.pos, "", "with its inputs there is no such test")
+		problems = c.problem("TEST003", c.pos, "", "the test does not exist when evaluated with its inputs")
 	case c.spec.fail != nil:
 		problems = c.failure(failed["value"], test)
 	default:
@@ -51,9 +51,9 @@ func (c *testCase) check(test lang.Value) diag.List {
 	if ok {
 		switch {
 		case holds.Kind != lang.Bool:
-			return c.problem("TEST002", holds.Pos, "", "a fact is true or false, not %s", describe(holds))
+			return c.problem("TEST002", holds.Pos, "", "an assertion must be true or false, not %s", describe(holds))
 		case holds.Text != "true":
-			return c.problem("TEST003", holds.Pos, "", "does not hold")
+			return c.problem("TEST003", holds.Pos, "", "assertion failed")
 		}
 		return nil
 	}
@@ -67,7 +67,7 @@ func (c *testCase) check(test lang.Value) diag.List {
 			p[0].Pos = d.Want.Pos
 		}
 		if d.Got != nil && d.Got.Pos.Line > 0 && d.Got.Pos != p[0].Pos {
-			p[0].Notes = append(p[0].Notes, diag.Note{Pos: d.Got.Pos, Text: "what was got is from here"})
+			p[0].Notes = append(p[0].Notes, diag.Note{Pos: d.Got.Pos, Text: "the actual value comes from here"})
 		}
 		note(&p[0], d.Lines)
 		problems = append(problems, p...)
@@ -79,7 +79,7 @@ func (c *testCase) more(compared *Comparison, pos diag.Position) diag.List {
 	if compared.More == 0 {
 		return nil
 	}
-	return c.problem("TEST003", pos, "", "and %d differences more", compared.More)
+	return c.problem("TEST003", pos, "", "and %d more differences", compared.More)
 }
 
 // problem is something wrong at pos, with the test's own message.
@@ -100,7 +100,7 @@ func (c *testCase) failure(found diag.List, value lang.Value) diag.List {
 	pos := c.spec.fields["fail"].Value.Pos
 	if len(found) == 0 {
 		v, _ := value.Field("value")
-		return c.problem("TEST006", pos, "", "evaluates to %s, though it must fail with a message that matches %q", short(v), c.spec.fail)
+		return c.problem("TEST006", pos, "", "evaluates to %s, want an error matching %q", short(v), c.spec.fail)
 	}
 	return c.matches(found)
 }
@@ -127,7 +127,7 @@ func (c *testCase) matches(found diag.List) diag.List {
 		}
 	}
 	if len(found) > maxDifferences {
-		p[0].Notes = append(p[0].Notes, diag.Note{Text: fmt.Sprintf("and %d problems more", len(found)-maxDifferences)})
+		p[0].Notes = append(p[0].Notes, diag.Note{Text: fmt.Sprintf("and %d more problems", len(found)-maxDifferences)})
 	}
 	return p
 }

@@ -41,8 +41,8 @@ func find(path string) (found, error) {
 	if !info.IsDir() {
 		if !lang.IsTest(path) {
 			return found{}, diag.List{{
-				Code: "TEST001", Pos: diag.Position{File: path}, Message: "not a file of tests",
-				Hint: "name a *_test.cue or *_test.jsonnet, or a directory",
+				Code: "TEST001", Pos: diag.Position{File: path}, Message: "not a test file",
+				Hint: "specify a *_test.cue or *_test.jsonnet file, or a directory",
 			}}
 		}
 		return found{tests: []string{path}}, nil
@@ -59,8 +59,8 @@ func walk(top string) (found, error) {
 		}
 		if seen++; seen > maxWalk {
 			return diag.List{{
-				Code: "TEST001", Message: fmt.Sprintf("%s holds more than %d files and directories", top, maxWalk),
-				Hint: "name the directory that holds the tests",
+				Code: "TEST001", Message: fmt.Sprintf("%s contains more than %d files and directories", top, maxWalk),
+				Hint: "specify the directory that contains the tests",
 			}}
 		}
 		switch name := d.Name(); {

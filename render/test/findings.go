@@ -10,12 +10,12 @@ import (
 
 // texts are what the codes of problems mean, but for those of evaluation.
 var texts = map[string]string{
-	"TEST002":    "a test that cannot be run as it is written",
-	"TEST003":    "a fact that does not hold",
-	"TEST004":    "a document that is not as expected",
-	"TEST005":    "documents that are not those of the snapshot",
-	"TEST006":    "what must fail does not, or for another reason",
-	codeObsolete: "a snapshot that no test has",
+	"TEST002":    "an invalid test",
+	"TEST003":    "a failed assertion",
+	"TEST004":    "a document that does not match an expectation",
+	"TEST005":    "documents that do not match the snapshot",
+	"TEST006":    "an expected error that is missing or different",
+	codeObsolete: "an obsolete snapshot",
 }
 
 const codeObsolete = "TEST008"
@@ -39,7 +39,7 @@ func (r *Report) Findings() *check.Report {
 	}
 	for _, file := range r.Obsolete {
 		out.Findings = append(out.Findings, check.Finding{Severity: check.Warning, Diagnostic: diag.Diagnostic{
-			Code: codeObsolete, Pos: diag.Position{File: file}, Message: "no test has this snapshot", Hint: "remove it with 'writ test --update'",
+			Code: codeObsolete, Pos: diag.Position{File: file}, Message: "no test uses this snapshot", Hint: "remove it with 'writ test --update'",
 		}})
 	}
 	out.Fail(failed)

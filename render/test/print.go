@@ -21,16 +21,16 @@ func (r *Report) Print(w io.Writer, verbose bool, paint func(s Status, word stri
 		r.printFile(&b, f, verbose, paint)
 	}
 	for _, f := range r.Obsolete {
-		fmt.Fprintf(&b, "obsolete snapshot %s: no test has it\n", f)
+		fmt.Fprintf(&b, "obsolete snapshot %s: no test uses it\n", f)
 	}
 	for _, f := range r.Removed {
-		fmt.Fprintf(&b, "removed %s: no test has it\n", f)
+		fmt.Fprintf(&b, "removed %s: no test uses it\n", f)
 	}
 	for _, f := range r.Updated {
 		fmt.Fprintf(&b, "wrote %s\n", f)
 	}
 	if n := len(r.Unchecked); n > 0 {
-		fmt.Fprintf(&b, "not checked, of kinds that are not known: %s", r.Unchecked[0])
+		fmt.Fprintf(&b, "not checked (unknown kinds): %s", r.Unchecked[0])
 		if n > 1 {
 			fmt.Fprintf(&b, " and %d more", n-1)
 		}
@@ -86,7 +86,7 @@ func (c *Coverage) print(b *bytes.Buffer) {
 	if c.Total > 0 || len(c.Skipped) > 0 {
 		c.printCounts(b)
 	} else {
-		b.WriteString("coverage: there is nothing to count, no CUE or Jsonnet\n")
+		b.WriteString("coverage: no CUE or Jsonnet to measure\n")
 	}
 	for i := range c.Files {
 		f := &c.Files[i]

@@ -129,7 +129,7 @@ func (c *testCase) targets() ([]render.Target, error) {
 	if c.spec.env != "" {
 		s.Environments = []string{c.spec.env}
 	} else if len(p.Environments) > 0 {
-		return nil, c.problem("TEST002", c.pos, fmt.Sprintf("name one: env: %q", p.Environments[0].Name), "the project has environments")
+		return nil, c.problem("TEST002", c.pos, fmt.Sprintf("select one: env: %q", p.Environments[0].Name), "the project has environments")
 	}
 	targets, err := p.listTargets(s)
 	return targets, locate.MapDiagnostics(err, func(d *diag.Diagnostic) { d.Pos = cmp.Or(d.Pos, c.pos) })
@@ -178,7 +178,7 @@ func (c *testCase) ownUnits() ([]string, error) {
 	case dir == ".":
 		return []string{wholeProject}, nil
 	case len(here) > 1:
-		return nil, c.problem("TEST002", c.pos, fmt.Sprintf("name one: unit: %q", here[0]), "the directory holds several units: %s", strings.Join(here, ", "))
+		return nil, c.problem("TEST002", c.pos, fmt.Sprintf("select one: unit: %q", here[0]), "the directory contains several units: %s", strings.Join(here, ", "))
 	}
 	return here, nil
 }
@@ -192,7 +192,7 @@ func testOf(name string) string {
 func (c *testCase) alone(entry string) ([]render.Target, error) {
 	p := c.suite.project
 	if !fs.ValidPath(entry) {
-		return nil, c.problem("TEST002", c.spec.fields["entry"].Value.Pos, "name a file or directory relative to the test file", "entry %q is outside of the module root", c.spec.entry)
+		return nil, c.problem("TEST002", c.spec.fields["entry"].Value.Pos, "specify a file or directory relative to the test file", "entry %q is outside of the module root", c.spec.entry)
 	}
 	below, err := filepath.Rel(filepath.FromSlash(p.below), filepath.FromSlash(entry))
 	if err != nil {
@@ -250,7 +250,7 @@ func (c *testCase) unusedInputs(b *render.Bundle) diag.List {
 			used = used || strings.HasSuffix(have, ":"+name)
 		}
 		if !used {
-			problems = append(problems, c.problem("TEST002", c.spec.fields["inputs"].Pos, "remove it, or declare it in a program", "no program has the input %q", name)...)
+			problems = append(problems, c.problem("TEST002", c.spec.fields["inputs"].Pos, "remove it, or declare it in a program", "no program declares the input %q", name)...)
 		}
 	}
 	return problems
@@ -274,7 +274,7 @@ func (r *runner) rendering(ctx context.Context, c *testCase) diag.List {
 	case c.spec.fail != nil:
 		pos := c.spec.fields["fail"].Value.Pos
 		what := r.show(filepath.Join(p.dir, filepath.FromSlash(targets[0].Entry)))
-		problems = c.problem("TEST006", pos, "", "%s renders, though it must fail with a message that matches %q", what, c.spec.fail)
+		problems = c.problem("TEST006", pos, "", "%s rendered successfully, want an error matching %q", what, c.spec.fail)
 	case err != nil:
 		problems = c.placed(err)
 	default:

@@ -187,7 +187,7 @@ func bounded(problems diag.List) diag.List {
 	if len(problems) <= maxDifferences {
 		return problems
 	}
-	more := fmt.Sprintf("and %d problems more", len(problems)-maxDifferences)
+	more := fmt.Sprintf("and %d more problems", len(problems)-maxDifferences)
 	return append(problems[:maxDifferences:maxDifferences], diag.Diagnostic{Code: "TEST007", Message: more})
 }
 

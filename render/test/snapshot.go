@@ -41,9 +41,9 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 		r.updated = append(r.updated, r.show(file))
 		return nil
 	case missing:
-		return c.problem("TEST005", pos, "write it with 'writ test --update', and read it before you commit it", "there is no snapshot %s", r.show(file))
+		return c.problem("TEST005", pos, "create it with 'writ test --update' and review it before committing", "missing snapshot %s", r.show(file))
 	}
-	p := c.problem("TEST005", pos, "where the change is meant, accept it with 'writ test --update'", "the documents are not those of %s", r.show(file))
+	p := c.problem("TEST005", pos, "if the change is intended, accept it with 'writ test --update'", "the documents do not match %s", r.show(file))
 	note(&p[0], lines("snapshot", string(want), "now", string(got)))
 	return p
 }

@@ -75,7 +75,7 @@ func (r *runner) evaluate(ctx context.Context, s *suite, environment string, inp
 // read makes cases of the evaluated tests.
 func (s *suite) read(r *runner, result *lang.Result) {
 	if result.Value.Kind != lang.Object {
-		s.problems = r.relocate(diag.Errorf(result.Value.Pos, "TEST002", "%s is an object of tests by name, not %s", lang.TestsField, describe(result.Value)), s.project.module.dir)
+		s.problems = r.relocate(diag.Errorf(result.Value.Pos, "TEST002", "%s must be an object that maps names to tests, not %s", lang.TestsField, describe(result.Value)), s.project.module.dir)
 		return
 	}
 	snapshots := map[string]string{}

@@ -19,7 +19,7 @@ import (
 	"github.com/writ-dev/writ/render/check"
 )
 
-var errDamaged = errors.New("damaged entry of a unit")
+var errDamaged = errors.New("corrupt unit entry")
 
 // Maker renders a program and judges its documents. What it makes is for a
 // Renderer of the same build, which reads it.

@@ -37,7 +37,7 @@ func (q Question) field() (field, error) {
 	}
 	d := diag.Diagnostic{
 		Code: "WHY002", Object: q.Document.Object.Key().String(), Path: path,
-		Pos: origin.Field(path), Message: fmt.Sprintf("there is no field %s", at),
+		Pos: origin.Field(path), Message: fmt.Sprintf("no such field %s", at),
 	}
 	d.Hint = d.Object + " has " + inside(v, path)
 	if near := nearField(v, path, at); near != "" {
@@ -72,7 +72,7 @@ func inside(v lang.Value, path string) string {
 	case lang.List:
 		return fmt.Sprintf("a list of %d in %s; write [0], or a selector such as [name=web]", len(v.Items), at)
 	}
-	return fmt.Sprintf("a plain value at %s: %s", at, v.AppendJSON(nil))
+	return fmt.Sprintf("a scalar at %s: %s", at, v.AppendJSON(nil))
 }
 
 func listed(names []string) string {

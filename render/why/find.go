@@ -28,7 +28,7 @@ type Name struct {
 func ParseName(text string) (Name, error) {
 	parts := strings.Split(text, "/")
 	if slices.Contains(parts, "") || len(parts) < 2 || len(parts) > 3 {
-		return Name{}, fmt.Errorf("%q names no document: want KIND/NAME, such as deployment/web", text)
+		return Name{}, fmt.Errorf("invalid document name %q: want KIND/NAME, such as deployment/web", text)
 	}
 	n := Name{Kind: parts[0], Name: parts[len(parts)-1]}
 	if len(parts) == 3 {
@@ -70,8 +70,8 @@ func Find(all []Rendering, n Name) ([]Found, error) {
 		}
 		if ok {
 			return nil, diag.List{{
-				Code: "WHY001", Message: fmt.Sprintf("several units write %s", k),
-				Hint: "name one: --unit " + f.Target.Unit,
+				Code: "WHY001", Message: fmt.Sprintf("several units render %s", k),
+				Hint: "select one: --unit " + f.Target.Unit,
 			}}
 		}
 		seen[f.Target.Environment] = k
@@ -81,7 +81,7 @@ func Find(all []Rendering, n Name) ([]Found, error) {
 
 // several says that a name is not enough.
 func several(found []Found, n Name) error {
-	d := diag.Diagnostic{Code: "WHY001", Message: fmt.Sprintf("%s is several documents", n), Hint: "name one of them"}
+	d := diag.Diagnostic{Code: "WHY001", Message: fmt.Sprintf("%s matches several documents", n), Hint: "specify one of them"}
 	seen := map[object.Key]bool{}
 	for _, f := range found {
 		if k := f.Document.Object.Key(); !seen[k] {
@@ -125,11 +125,11 @@ func notFound(all []Rendering, n Name, words kinds) error {
 	case near != "" && near != n.Kind+"/"+n.Name:
 		d.Hint = "did you mean " + near + "?"
 	case len(ofName) > 0 && !kindKnown:
-		d.Hint = "there is " + listed(ofName)
+		d.Hint = "available: " + listed(ofName)
 	case kindKnown:
-		d.Hint = "of that kind there is " + listed(ofKind)
+		d.Hint = "documents of that kind: " + listed(ofKind)
 	default:
-		d.Hint = "there is " + listed(names)
+		d.Hint = "available: " + listed(names)
 	}
 	return diag.List{d}
 }

@@ -67,7 +67,7 @@ func (a *Answer) WriteText(w io.Writer, style Style) error {
 		last = s
 	}
 	if a.Gap != "" {
-		fmt.Fprintf(&b, "not all could be followed: %s\n", a.Gap)
+		fmt.Fprintf(&b, "the trace is incomplete: %s\n", a.Gap)
 	}
 	_, err := w.Write(b.Bytes())
 	return err
@@ -134,7 +134,7 @@ var nouns = map[lang.StepKind]string{
 	lang.StepReference:  "reference to",
 	lang.StepStandard:   "std function",
 	lang.StepLabel:      "the name of",
-	lang.StepPattern:    "pattern of fields",
+	lang.StepPattern:    "pattern constraint",
 	lang.StepGiven:      "given by",
 	lang.StepCall:       "call of",
 	lang.StepImport:     "import of",
@@ -147,7 +147,7 @@ func (s Step) Sentence() string {
 	if s.Effect == lang.Decides {
 		switch s.Kind {
 		case lang.StepReference:
-			return "brought in by the reference to " + s.Name
+			return "included by the reference to " + s.Name
 		case lang.StepField:
 			return "replaced by the field " + s.Name
 		case lang.StepCall:

@@ -210,7 +210,7 @@ func (a Asker) projectPos(p diag.Position) diag.Position {
 
 // namespace explains a namespace that no program wrote.
 func (a Asker) namespace(t render.Target, v lang.Value) []Step {
-	s := lang.Step{Kind: lang.StepGiven, Effect: lang.Gives, Name: "project", Note: "the document names no namespace, so it has the default one"}
+	s := lang.Step{Kind: lang.StepGiven, Effect: lang.Gives, Name: "project", Note: "the document sets no namespace, so the default applies"}
 	for _, e := range a.Project.Environments {
 		if e.Name == t.Environment && e.Namespace != "" {
 			s.Name, s.Pos = "environment "+e.Name, a.projectPos(e.Pos)
@@ -222,7 +222,7 @@ func (a Asker) namespace(t render.Target, v lang.Value) []Step {
 		}
 	}
 	if v.Text != cmp.Or(t.Namespace, corev1.NamespaceDefault) {
-		s.Name, s.Pos = "its Environment of Tanka", diag.Position{}
+		s.Name, s.Pos = "its Tanka environment", diag.Position{}
 	}
 	s.Show(v)
 	return []Step{{s, newLines(a.FS).at(s.Pos)}}

@@ -88,12 +88,12 @@ func attributes(d cue.Definition) (definition, diag.List) {
 			}
 		case "severity":
 			if out.severity = Severity(value); out.severity != Error && out.severity != Warning {
-				fail("%q is no severity", "use error or warning", value)
+				fail("unknown severity %q", "use error or warning", value)
 			}
 		case "hint":
 			out.hint = value
 		default:
-			fail("@policy has no argument %q", "known here: kind, severity, hint", key)
+			fail("@policy has no argument %q", "valid arguments: kind, severity, hint", key)
 		}
 	}
 	return out, errs
@@ -223,9 +223,12 @@ func (p pair) violation(d diag.Diagnostic, field, computed string) Violation {
 	return v
 }
 
+// codeNoAlternative is the code of a CUE disjunction in which no alternative matches.
+const codeNoAlternative = "CUE011"
+
 // reasons says why none of several alternatives fits.
 func reasons(d diag.Diagnostic) string {
-	if !strings.Contains(d.Message, "no alternative fits") {
+	if d.Code != codeNoAlternative {
 		return ""
 	}
 	var out []string

@@ -43,7 +43,7 @@ func (s *Set) loadRules(src Source) error {
 		return diag.List{d}
 	}
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
-		return diag.Errorf(diag.Position{File: src.Name, Line: max(second.Line, 1)}, "POLICY", "a policy file has only one document")
+		return diag.Errorf(diag.Position{File: src.Name, Line: max(second.Line, 1)}, "POLICY", "a policy file must contain exactly one document")
 	}
 	r.fields(doc.Content[0], "", []string{"policies"}, func(_ string, v *yaml.Node) {
 		for i, n := range r.items(v, ".policies") {
@@ -102,7 +102,7 @@ func (r *reader) policy(n *yaml.Node, at string) {
 		switch key {
 		case "name":
 			if p.name = r.text(v, here); p.name != "" && !policyName().MatchString(p.name) {
-				r.fail(v, here, "use lower-case letters, digits and '-'", "%q is no name", p.name)
+				r.fail(v, here, "use lower-case letters, digits and '-'", "invalid name %q", p.name)
 			}
 		case "match":
 			p.match = r.match(v, here)
@@ -114,11 +114,11 @@ func (r *reader) policy(n *yaml.Node, at string) {
 			computed = r.scalar(v, here)
 		case "severity":
 			if p.severity = Severity(r.text(v, here)); p.severity != Error && p.severity != Warning {
-				r.fail(v, here, "use error or warning", "%q is no severity", p.severity)
+				r.fail(v, here, "use error or warning", "unknown severity %q", p.severity)
 			}
 		case "path":
 			if p.path = r.text(v, here); p.path != "" && !fieldPath().MatchString(p.path) {
-				r.fail(v, here, "write a field such as .spec.replicas", "%q is no path of a field", p.path)
+				r.fail(v, here, "write a field such as .spec.replicas", "invalid field path %q", p.path)
 			}
 		case "hint":
 			p.hint = r.text(v, here)
@@ -158,7 +158,7 @@ func (r *reader) compile(p *rule, text, computed *yaml.Node, at string) {
 	}
 	only := slices.DeleteFunc(every, func(v expression.Variable) bool { return v.Name != string(p.about) })
 	if p.program, ok = r.program(text, at+".rule", only, expression.BoolType); !ok {
-		r.errs[len(r.errs)-1].Hint = fmt.Sprintf("a rule about %s knows nothing else", p.about)
+		r.errs[len(r.errs)-1].Hint = fmt.Sprintf("a rule about %s cannot use other variables", p.about)
 		return
 	}
 	if computed != nil {
@@ -217,7 +217,7 @@ func (r *reader) match(n *yaml.Node, at string) *match {
 			r.fields(v, here, nil, func(key string, v *yaml.Node) { m.labels[key] = r.pattern(v, api.FieldPath(here, key)) })
 		case "exclude":
 			if strings.HasSuffix(at, ".exclude") {
-				r.fail(v, here, "", "cannot be inside of exclude")
+				r.fail(v, here, "", "cannot be nested in exclude")
 				return
 			}
 			m.exclude = r.match(v, here)
@@ -237,7 +237,7 @@ func (r *reader) patterns(n *yaml.Node, at string) []string {
 func (r *reader) pattern(n *yaml.Node, at string) string {
 	s := r.text(n, at)
 	if _, err := path.Match(s, ""); err != nil {
-		r.fail(n, at, "", "%q is no pattern", s)
+		r.fail(n, at, "", "invalid pattern %q", s)
 	}
 	return s
 }
@@ -260,7 +260,7 @@ func (r *reader) fields(n *yaml.Node, at string, known []string, each func(key s
 		case seen[name]:
 			r.fail(key, at+"."+name, "", "is given twice")
 		case known != nil && !slices.Contains(known, name):
-			hint := "known here: " + strings.Join(known, ", ")
+			hint := "valid fields: " + strings.Join(known, ", ")
 			if near := api.Nearest(name, known); near != "" {
 				hint = api.DidYouMean(near)
 			}

@@ -95,7 +95,7 @@ func Load(sources []Source) (*Set, error) {
 		case ".cue":
 			err = s.loadConstraints(src)
 		default:
-			err = diag.List{{Code: "POLICY", Pos: diag.Position{File: src.Name}, Message: "is no policy file", Hint: "name a .yaml or a .cue file"}}
+			err = diag.List{{Code: "POLICY", Pos: diag.Position{File: src.Name}, Message: "is not a policy file", Hint: "specify a .yaml or .cue file"}}
 		}
 		errs = append(errs, src.relocate(diag.From(err))...)
 	}
@@ -103,7 +103,7 @@ func Load(sources []Source) (*Set, error) {
 	for _, r := range s.rules {
 		if first, twice := names[r.name]; twice {
 			errs = append(errs, diag.Diagnostic{
-				Code: "POLICY", Pos: r.pos, Message: fmt.Sprintf("the name %q is given twice", r.name),
+				Code: "POLICY", Pos: r.pos, Message: fmt.Sprintf("duplicate policy name %q", r.name),
 				Notes: []diag.Note{{Pos: first, Text: "the other policy"}},
 			})
 			continue

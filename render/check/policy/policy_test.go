@@ -82,15 +82,15 @@ func TestRules(t *testing.T) {
 		{"namespaces, names, labels", `policies: [{name: a, match: {namespaces: [prod-*], names: ["a?i"], labels: {tier: "*"}}, rule: "false", message: m}]`, "error a 1 : m"},
 		{"exclude", `policies: [{name: a, match: {exclude: {kinds: [Deployment]}}, rule: "false", message: m}]`, "error a 2 : m"},
 		{"group that does not fit", `policies: [{name: a, match: {kinds: [batch/Deployment]}, rule: "false"}]`, ""},
-		{"field that is not there", `policies: [{name: a, rule: object.spec.replicas > 0}]`, "error a 2 : the policy cannot be evaluated: no such key: replicas; make the rule right for documents without the field: has(x.y), or x.?y.orValue(z)"},
+		{"field that is not there", `policies: [{name: a, rule: object.spec.replicas > 0}]`, "error a 2 : the policy cannot be evaluated: no such key: replicas; handle documents without the field: has(x.y), or x.?y.orValue(z)"},
 		{"access", `policies: [{name: ledger, rule: edge.to.service != "ledger" || edge.from.namespace == "payments", messageExpression: edge.from.namespace + " may not use the ledger"}]`, "error ledger 0 : shop may not use the ledger"},
 		{"access without a field", `policies: [{name: a, match: {namespaces: [prod]}, rule: edge.frm.name != "x"}]`,
-			"error a 0 : the policy cannot be evaluated: no such key: frm; an access has from (namespace, kind, name), to (namespace, service, ports), dependency and start, and of what is among the documents also from.labels, to.labels and to.workloads"},
+			"error a 0 : the policy cannot be evaluated: no such key: frm; an edge has from (namespace, kind, name), to (namespace, service, ports), dependency and start; for rendered objects, also from.labels, to.labels and to.workloads"},
 		{"access of some", `policies: [{name: a, match: {namespaces: [prod], labels: {tier: front}}, rule: edge.to.namespace == "x", message: m}]`, "error a 0 : m"},
 		{"all access", `policies: [{name: a, rule: edges.size() <= 1, messageExpression: string(edges.size()) + " accesses"}]`, "error a -1 : 2 accesses"},
 		{"all access, with a variable named edge", `policies: [{name: a, rule: 'edges.all(edge, edge.to.service != "ledger")', message: m}]`, "error a -1 : m"},
 		{"costs too much", `policies: [{name: a, match: {names: [api]}, rule: '[1,2,3,4,5,6,7,8,9,10].all(a, [1,2,3,4,5,6,7,8,9,10].all(b, [1,2,3,4,5,6,7,8,9,10].all(c, [1,2,3,4,5,6,7,8,9,10].all(d, [1,2,3,4,5,6,7,8,9,10].all(e, [1,2,3,4,5,6,7,8,9,10].all(f, a+b+c+d+e+f > 0))))))'}]`,
-			"error a 1 : the policy cannot be evaluated: the rule costs too much; look for loops in loops, or match fewer documents"},
+			"error a 1 : the policy cannot be evaluated: the rule exceeds the CEL cost limit; avoid nested loops, or match fewer documents"},
 		{"anchors", "policies:\n- &a {name: a, match: &m {names: [api]}, rule: 'false', message: m}\n- {name: b, match: *m, rule: 'false', message: n2}", "error a 1 : m\nerror b 1 : n2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestWrongFiles(t *testing.T) {
 	for _, c := range []struct{ name, file, want string }{
 		{"empty", "", "p/a.yaml: has no policies"},
 		{"no YAML", "policies: [", "p/a.yaml:1: did not find expected node content"},
-		{"two documents", "policies: []\n---\na: 1\n", "p/a.yaml:2: a policy file has only one document"},
+		{"two documents", "policies: []\n---\na: 1\n", "p/a.yaml:2: a policy file must contain exactly one document"},
 		{"no list", "policies: {}", "p/a.yaml:1:11: .policies: must be a list"},
 		{"unknown field", "policies:\n- {name: a, rul: x, rule: 'true'}", `p/a.yaml:2:13: .policies[0].rul: unknown field (did you mean "rule"?)`},
 		{"twice", "policies:\n- name: a\n  rule: 'true'\n  name: b\n", "p/a.yaml:4:3: .policies[0].name: is given twice"},

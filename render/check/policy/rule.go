@@ -118,17 +118,17 @@ func (c *run) evaluate(r *rule, document int, v any, meter *expression.Meter) (s
 	case c.ctx.Err() != nil:
 		return true, c.ctx.Err()
 	case errors.Is(err, expression.ErrCost):
-		x.Severity, x.Hint = Error, "look for loops in loops, or match fewer documents"
-		x.Message = "the policy cannot be evaluated: the rule costs too much"
+		x.Severity, x.Hint = Error, "avoid nested loops, or match fewer documents"
+		x.Message = "the policy cannot be evaluated: the rule exceeds the CEL cost limit"
 		if meter.Used > meter.Limit {
-			x.Message, x.Document = "the policy cannot be evaluated: the rule costs too much for all documents together", -1
+			x.Message, x.Document = "the policy cannot be evaluated: the rule exceeds the CEL cost budget for all documents", -1
 			stop = true
 		}
 	case err != nil:
 		x.Severity, x.Message = Error, "the policy cannot be evaluated: "+err.Error()
-		x.Hint = "make the rule right for documents without the field: has(x.y), or x.?y.orValue(z)"
+		x.Hint = "handle documents without the field: has(x.y), or x.?y.orValue(z)"
 		if r.about != aboutObject {
-			x.Hint = "an access has from (namespace, kind, name), to (namespace, service, ports), dependency and start, and of what is among the documents also from.labels, to.labels and to.workloads"
+			x.Hint = "an edge has from (namespace, kind, name), to (namespace, service, ports), dependency and start; for rendered objects, also from.labels, to.labels and to.workloads"
 		}
 	case ok:
 		return false, nil

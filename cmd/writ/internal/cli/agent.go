@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 func (a *app) agentCmd() *cobra.Command {
@@ -15,27 +16,27 @@ func (a *app) agentCmd() *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "agent --kubeconfig FILE",
-		Short: "Run a node agent: the pods that the scheduler gives to this machine",
-		Long: `Joins the cluster that FILE names (a server writes node.kubeconfig into its data
-directory) and runs pods in the sandbox runtime until it is interrupted; its pods end
-with it. It needs Linux, but no root and no daemon.`,
+		Short: "Run a node agent, which runs the pods scheduled to this machine",
+		Long: `Join the cluster in the kubeconfig FILE and run sandboxed pods until interrupted. The
+server writes node.kubeconfig to its data directory. Pods stop when the agent stops.
+Requires Linux, but neither root nor a daemon.`,
 		Example: `  writ agent --kubeconfig data/node.kubeconfig
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Kubeconfig, o.Logger = a.cluster.Kubeconfig, a.logger(verbose)
 			if o.Kubeconfig == "" {
-				return usageError{errors.New("--kubeconfig FILE is required: the node.kubeconfig in the server's data directory")}
+				return terminal.UsageError("--kubeconfig FILE is required: use node.kubeconfig from the server's data directory")
 			}
 			return localcluster.RunAgent(cmd.Context(), a.ui, o)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Name, "name", "", "the node's name (default: the host's)")
-	f.StringVar(&o.Dir, "dir", "", "directory for what pods write (default: a temporary one, with persistent volumes in the user's state directory)")
-	f.StringVar(&o.ImageDir, "images", "", "the image store (default: the one of 'writ image')")
+	f.StringVar(&o.Name, "name", "", "node name (default: the host name)")
+	f.StringVar(&o.Dir, "dir", "", "directory for pod data (default: a temporary directory; persistent volumes go in the user's state directory)")
+	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	registerNetworkFlags(f, &o)
-	f.BoolVarP(&verbose, "verbose", "v", false, "log what the agent does")
+	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
 }
 

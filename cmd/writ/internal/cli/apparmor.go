@@ -13,7 +13,7 @@ func (a *app) appArmorCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "apparmor",
 		Short: "Print the AppArmor profile for rootless use on Ubuntu",
-		Long: `Prints a profile that lets this executable create user namespaces, which Ubuntu 24.04
+		Long: `Print a profile that lets this executable create user namespaces, which Ubuntu 24.04
 and later restrict. Install it again if you move the executable.`,
 		Example: "  " + sandbox.AppArmorInstallCommand,
 		Args:    cobra.NoArgs,

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"strconv"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -18,18 +18,17 @@ func (a *app) applyCmd() *cobra.Command {
 	var planFile, checksum string
 	cmd := &cobra.Command{
 		Use:   "apply DIR | apply PLAN [DIR]",
-		Short: "Plan, confirm, commit as one transaction, and wait until all is ready",
-		Long: `Plans DIR against the cluster, shows the plan, asks, and commits it as one transaction:
-all of it or nothing. Then waits until everything is ready. Ctrl-C while waiting ends
-the wait; what was committed stays.
+		Short: "Apply a directory or a saved plan, and wait for readiness",
+		Long: `Plan DIR against the cluster, show the plan, ask for confirmation, and apply it as one
+atomic transaction. Then wait for readiness. Ctrl-C stops waiting but does not roll back.
 
-With --target kube the cluster is any Kubernetes. It has no transactions: objects are
-applied in stages, and the first that is refused ends that; 'writ apply DIR' goes on
-from there. The record of the release is kept there in ConfigMaps.
+With --target kube, apply to any Kubernetes cluster. Kubernetes has no transactions, so
+objects are applied in stages and the first error stops the apply; run 'writ apply DIR'
+again to resume. The release record is stored in ConfigMaps.
 
-PLAN is a file that 'writ plan --out' made. Exactly that is committed, or nothing, when
-the cluster has moved since. It does not hold the values of Secrets: if they change, DIR
-is rendered again, and must come to the same documents.`,
+PLAN is a file saved by 'writ plan --out'. It is applied exactly as saved, or rejected if
+it is stale. A plan contains no Secret values: if it changes any, DIR is rendered again
+and must produce the same documents.`,
 		Example: `  writ apply . --env prod
   writ plan . --env prod --out plan.json && writ apply plan.json --yes`,
 		Args: cobra.MaximumNArgs(2),
@@ -38,13 +37,13 @@ is rendered again, and must come to the same documents.`,
 				planFile, args = args[0], args[1:]
 			}
 			if len(args) > 1 || len(args) == 0 && planFile == "" {
-				return usageError{errors.New("want a directory, or a plan's file and perhaps its directory")}
+				return terminal.UsageError("expected a directory, or a plan file and an optional directory")
 			}
 			var saved *apply.Plan
 			if planFile != "" {
 				saved, err = deploy.ReadPlan(planFile, checksum)
 			} else if checksum != "" {
-				err = usageError{errors.New("--checksum requires a plan file")}
+				err = terminal.UsageError("--checksum requires a plan file")
 			}
 			var p *project.Project
 			if err == nil && len(args) == 1 {
@@ -67,15 +66,15 @@ is rendered again, and must come to the same documents.`,
 	a.targetFlag(cmd)
 	a.outputFlag(cmd, &o.Output)
 	f := cmd.Flags()
-	f.StringVar(&planFile, "plan", "", "commit exactly this plan, made by 'writ plan --out'")
-	f.StringVar(&checksum, "checksum", "", "the checksum that the plan must have")
+	f.StringVar(&planFile, "plan", "", "apply this plan file, saved by 'writ plan --out'")
+	f.StringVar(&checksum, "checksum", "", "expected checksum of the plan")
 	registerCommitFlags(cmd, &o)
 	return cmd
 }
 
 func registerCommitFlags(cmd *cobra.Command, o *deploy.Options) {
 	f := cmd.Flags()
-	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects to delete or replace; 0 means none (default: not all or most of a release)")
+	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects to prune or replace; 0 means none (default: refuse to delete all or most of a release)")
 	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.NoWait, "no-wait", false, "do not wait for readiness")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness")

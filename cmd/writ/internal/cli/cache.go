@@ -16,11 +16,11 @@ import (
 func (a *app) cacheCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cache",
-		Short: "Look at the cache of evaluations, or empty it",
-		Long: `Evaluations are kept, and made again only when something that they read has changed:
-a file, what a directory lists, a file that was not there, an input, or Writ itself.
-The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps to
-512 MiB by itself. Beside it are the files of the last Git revisions that were rendered.`,
+		Short: "Manage the evaluation cache",
+		Long: `Evaluation results are cached until a dependency changes: a file, a directory listing, a
+previously missing file, an input, or Writ itself. The cache is in $WRIT_CACHE or the
+user's cache directory, and is trimmed to 512 MiB automatically. Recently rendered Git
+revisions are stored next to it.`,
 		Example: `  writ cache stats
   writ cache clean`,
 		Args: cobra.NoArgs,
@@ -28,7 +28,7 @@ The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps
 	}
 	var output string
 	stats := &cobra.Command{
-		Use: "stats", Short: "Print where the cache is and how large", Example: "  writ cache stats -o json", Args: cobra.NoArgs,
+		Use: "stats", Short: "Print the location and size of the cache", Example: "  writ cache stats -o json", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			c, err := host.OpenCache()
 			if err != nil {
@@ -55,7 +55,7 @@ The cache is in the user's cache directory, or where $WRIT_CACHE says, and keeps
 	}
 	a.outputFlag(stats, &output)
 	cmd.AddCommand(stats, &cobra.Command{
-		Use: "clean", Short: "Remove everything in the cache", Example: "  writ cache clean", Args: cobra.NoArgs,
+		Use: "clean", Short: "Clear the cache", Example: "  writ cache clean", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			c, err := host.OpenCache()
 			if err != nil {

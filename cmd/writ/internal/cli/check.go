@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,14 +32,15 @@ func (a *app) checkCmd() *cobra.Command {
 	var f checkFlags
 	cmd := &cobra.Command{
 		Use:   "check [DIR]",
-		Short: "Find what is wrong with a directory's documents, without a cluster",
-		Long: `Evaluates DIR (default: this directory) and checks every document: its fields against the schemas of Kubernetes or
-the CustomResourceDefinition of its kind, the rules of its kind, what Writ's cluster would
-refuse (unless --target kube), declared dependencies, names that lead nowhere, and policies.
+		Short: "Validate a project without a cluster",
+		Long: `Render DIR (default: the current directory) and validate every document against its
+Kubernetes or CRD schema, the validation rules of its kind, and policies. Also report
+invalid dependencies, dangling references and, unless the target is kube, anything that
+a Writ cluster would reject.
 
-All environments are checked, unless --env names some. Images are not built. Documents of
-a kind that nothing is known about are counted as unchecked. Exit code 1 says that there
-is an error or, with --strict, a warning or an unchecked document.`,
+All environments are checked unless --env is set. Images are not built. Documents of
+unknown kinds are counted as unchecked. The exit code is 1 if there is an error or, with
+--strict, a warning or an unchecked document.`,
 		Example: `  writ check .
   writ check . --env prod
   writ check . --strict --crd crds -o sarif > check.sarif
@@ -71,10 +71,10 @@ is an error or, with --strict, a warning or an unchecked document.`,
 	}
 	f.src.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.target, "target", "", "where the documents are for: writ or kube (default: each environment's, or writ)")
-	flags.StringArrayVar(&f.src.CRDs, "crd", nil, "a file or directory with CustomResourceDefinitions (repeatable)")
-	flags.StringArrayVar(&f.src.Policies, "policy", nil, "a policy file, beside those of writ.yaml (repeatable)")
-	flags.BoolVar(&f.strict, "strict", false, "warnings and unchecked documents fail too")
+	flags.StringVar(&f.target, "target", "", "cluster type to validate for: writ or kube (default: the environment's target, or writ)")
+	flags.StringArrayVar(&f.src.CRDs, "crd", nil, "file or directory containing CRDs (repeatable)")
+	flags.StringArrayVar(&f.src.Policies, "policy", nil, "policy file, in addition to those in writ.yaml (repeatable)")
+	flags.BoolVar(&f.strict, "strict", false, "also fail on warnings and unchecked documents")
 	flags.StringVarP(&f.output, "output", "o", "text", "output format: "+strings.Join(checkFormats, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(checkFormats, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
@@ -83,10 +83,10 @@ is an error or, with --strict, a warning or an unchecked document.`,
 
 func (f *checkFlags) check() error {
 	if !slices.Contains(checkFormats, f.output) {
-		return usageError{fmt.Errorf("unknown output format %q: use %s", f.output, strings.Join(checkFormats, ", "))}
+		return terminal.Usagef("unknown output format %q: use %s", f.output, strings.Join(checkFormats, ", "))
 	}
 	if t := check.Target(f.target); t != "" && t != check.Writ && t != check.Kubernetes {
-		return usageError{fmt.Errorf("unknown target %q: use writ or kube", f.target)}
+		return terminal.Usagef("unknown target %q: use writ or kube", f.target)
 	}
 	return nil
 }

@@ -13,13 +13,13 @@ func (a *app) deleteCmd() *cobra.Command {
 	var o deploy.Options
 	cmd := &cobra.Command{
 		Use:   "delete RELEASE",
-		Short: "Remove a release and everything that it applied",
-		Long: `Plans the removal of every object that RELEASE applied and still has, shows the plan,
-asks, commits it as one transaction, and waits until all of it is gone. What others
-made is left alone, and so is a namespace that it is in. 'writ get releases -A' lists
-the releases.`,
+		Short: "Delete a release and its objects",
+		Long: `Plan the deletion of every object that RELEASE owns, ask for confirmation, apply the plan,
+and wait until the objects are deleted. A Writ cluster applies it as one transaction.
+Objects with a keep annotation are orphaned. Objects created by others are kept, as are
+the namespaces that contain them. List releases with 'writ get releases -A'.`,
 		Example: `  writ delete shop-dev -n shop-dev
-  writ delete shop --orphan --yes    forget the release, keep its objects`,
+  writ delete shop --orphan --yes    # delete the release but keep its objects`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -34,9 +34,9 @@ the releases.`,
 	}
 	f := cmd.Flags()
 	a.namespaceFlag(cmd, &o.Namespace)
-	f.BoolVar(&o.Orphan, "orphan", false, "let go of the objects, and remove only the record")
-	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
-	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait until all is gone")
+	f.BoolVar(&o.Orphan, "orphan", false, "orphan the objects and delete only the release record")
+	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for deletion")
 	a.targetFlag(cmd)
 	a.envFlag(cmd)
 	return cmd

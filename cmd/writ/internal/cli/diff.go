@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,26 +33,26 @@ func (a *app) diffCmd() *cobra.Command {
 	var o diffOptions
 	cmd := &cobra.Command{
 		Use:   "diff --base REF [--head REF] [DIR] | diff RELEASE REV1 [REV2] | diff --since 10m",
-		Short: "Compare two Git revisions, two revisions of a release, or the cluster with itself earlier",
-		Long: `With --base, renders DIR (default: this directory) as it is in two Git revisions, in all
-environments, and shows how the documents differ. Without --head, the files as they are
-now are compared. No cluster is asked. Changes that many objects share are shown once.
-Deletions, replacements, new RBAC rights and opened access come first. If the base does
-not render, the review says so and compares what does.
+		Short: "Compare Git revisions, release revisions, or cluster state over time",
+		Long: `With --base, render all environments of DIR (default: the current directory) at two Git
+revisions and compare the documents. --head defaults to the working tree. No cluster is
+needed. Changes common to many objects are grouped. Deletions, replacements, new RBAC
+permissions and new network access are listed first. If part of the base fails to render,
+the review reports that and compares the rest.
 
-With RELEASE, compares the documents of two of its revisions, or of one with the present.
+With RELEASE, compare two of its revisions, or one revision with the current one.
 
-With --since, shows what has changed in the cluster, whoever did it: of what people and
-programs write, not of what follows from it. A moment is how long ago it was, or a
-resourceVersion; the cluster remembers its last 65,536 changes.
+With --since, show changes made to the cluster by any client, excluding derived state.
+--since and --until take a duration before now or a resourceVersion. The cluster retains
+its last 65,536 changes.
 
-As Markdown, the result fits into a comment (--limit); --attachment keeps all of it.
-Values of Secrets are shown as digests.`,
+Markdown output is truncated to fit a pull request comment (--limit); --attachment saves
+the full text. Secret values are shown as digests.`,
 		Example: `  writ diff --base origin/main
   writ diff --base origin/main --head HEAD -o markdown --out comment.md --attachment all.md
   writ diff --base v1.4.0 --head v1.5.0 -o html --out review.html
   writ diff shop 3 5
-  writ diff --since 10m -A             what has happened?
+  writ diff --since 10m -A    # recent changes in all namespaces
   writ diff --since 2h --until 1h -n shop`,
 		Args: cobra.MaximumNArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -74,16 +73,16 @@ Values of Secrets are shown as digests.`,
 	a.targetFlag(cmd)
 	a.namespaceFlag(cmd, &o.namespace)
 	f := cmd.Flags()
-	f.StringVar(&o.base, "base", "", "the Git revision to compare with")
-	f.StringVar(&o.head, "head", "", "the Git revision to compare (default: the files as they are)")
-	f.StringVar(&o.since, "since", "", "compare the cluster as it was then: how long ago, or a resourceVersion")
-	f.StringVar(&o.until, "until", "", "with --since: compare with the cluster as it was then (default: now)")
-	f.BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "with --since: all of the cluster")
+	f.StringVar(&o.base, "base", "", "base Git revision")
+	f.StringVar(&o.head, "head", "", "head Git revision (default: the working tree)")
+	f.StringVar(&o.since, "since", "", "show cluster changes since this duration ago or resourceVersion")
+	f.StringVar(&o.until, "until", "", "with --since, the end of the range (default: now)")
+	f.BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "with --since, include all namespaces")
 	f.StringVarP(&o.output, "output", "o", "text", "output format: text, markdown, html or json")
 	f.StringVar(&o.out, "out", "", "write to this file")
-	f.StringVar(&o.attachment, "attachment", "", "also write all of the Markdown to this file")
-	f.IntVar(&o.limit, "limit", review.MaxComment, "how many characters the Markdown may have; 0 for any")
-	f.BoolVar(&o.exitCode, "exit-code", false, "exit with 3 when something differs")
+	f.StringVar(&o.attachment, "attachment", "", "also write the untruncated Markdown to this file")
+	f.IntVar(&o.limit, "limit", review.MaxComment, "maximum Markdown length in characters; 0 means no limit")
+	f.BoolVar(&o.exitCode, "exit-code", false, "exit with 3 if there are differences")
 	return cmd
 }
 
@@ -91,23 +90,23 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 	switch o.output {
 	case "text", "markdown", "html", "json":
 	default:
-		return nil, usageError{fmt.Errorf("unknown output format %q: use text, markdown, html or json", o.output)}
+		return nil, terminal.Usagef("unknown output format %q: use text, markdown, html or json", o.output)
 	}
 	if o.since != "" {
 		if o.base != "" || len(args) > 0 {
-			return nil, usageError{errors.New("--since compares the cluster with itself: it goes with neither --base nor a release")}
+			return nil, terminal.UsageError("--since cannot be combined with --base or a release")
 		}
 		return a.diffCluster(ctx, o)
 	}
 	if o.base == "" {
 		if o.head != "" || len(args) < 2 {
-			return nil, usageError{errors.New("want --base REF, --since TIME, or a release and one or two of its revisions")}
+			return nil, terminal.UsageError("expected --base REF, --since TIME, or a release and one or two revisions")
 		}
 		a.cluster.Environments = o.src.Environments
 		return a.diffRelease(ctx, o.namespace, args)
 	}
 	if len(args) > 1 {
-		return nil, usageError{errors.New("want one directory")}
+		return nil, terminal.UsageError("expected one directory")
 	}
 	config, err := a.buildConfig(&o.src, cmp.Or(args...))
 	if err != nil {
@@ -125,7 +124,7 @@ func (a *app) show(r *review.Review, o diffOptions) error {
 		comment, whole := r.Markdown(o.limit)
 		text.WriteString(comment)
 		if !whole && o.attachment == "" {
-			a.ui.Step("note", "not all fits; --attachment FILE keeps the rest")
+			a.ui.Step("note", "output truncated; use --attachment FILE to save the full text")
 		}
 	case "html":
 		if err := r.HTML(&text); err != nil {

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render/docs"
 )
 
@@ -17,16 +15,15 @@ func (a *app) docsCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "docs [DIR|FILE|std]",
-		Short: "Make documentation of sources: definitions, functions, inputs and their comments",
-		Long: `Tells what the CUE packages and Jsonnet files below DIR (default: this directory) say
-of themselves, as Markdown: the definitions of packages with their fields, types,
-defaults and values, the functions of libraries with their parameters, the inputs of
-programs, and the comments before all of these. Nothing is evaluated. 'std' is the
-library that comes with writ.
+		Short: "Generate documentation from CUE and Jsonnet sources",
+		Long: `Generate Markdown documentation for the CUE packages and Jsonnet files under DIR (default:
+the current directory), without evaluating them. It covers definitions (fields, types,
+defaults and values), functions and their parameters, program inputs, and doc comments.
+'std' selects the standard library.
 
---out writes one file, when it ends in .md, and otherwise a directory with a file for
-each package and a list of them. Only files that writ docs made are replaced or removed.
-With --check nothing is written; exit code 1 says that something is not up to date.`,
+If --out ends in .md, one file is written; otherwise, a directory with an index and one
+file per package. Only generated files are overwritten or removed. With --check, nothing
+is written, and the exit code is 1 if the documentation is out of date.`,
 		Example: `  writ docs std
   writ docs lib --out docs
   writ docs lib --out docs --check`,
@@ -34,11 +31,11 @@ With --check nothing is written; exit code 1 says that something is not up to da
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case output != "markdown" && output != "json":
-				return usageError{fmt.Errorf("unknown output format %q: use markdown or json", output)}
+				return terminal.Usagef("unknown output format %q: use markdown or json", output)
 			case check && out == "":
-				return usageError{errors.New("--check needs --out: what to look at")}
+				return terminal.UsageError("--check requires --out")
 			case out != "" && output == "json":
-				return usageError{errors.New("--out writes Markdown; for JSON use standard output")}
+				return terminal.UsageError("--out writes Markdown; for JSON use standard output")
 			}
 			name := append(args, ".")[0]
 			pages, err := sourcetree.ExtractDocs(cmd.Context(), name)
@@ -63,7 +60,7 @@ With --check nothing is written; exit code 1 says that something is not up to da
 		},
 	}
 	cmd.Flags().StringVar(&out, "out", "", "write to this .md file, or to this directory")
-	cmd.Flags().BoolVar(&check, "check", false, "only tell whether what --out names is up to date")
+	cmd.Flags().BoolVar(&check, "check", false, "only check that the files in --out are up to date")
 	cmd.Flags().StringVarP(&output, "output", "o", "markdown", "output format: markdown or json")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"markdown", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd

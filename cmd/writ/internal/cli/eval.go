@@ -20,12 +20,13 @@ func (a *app) evalCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "eval [DIR|FILE] [PATH]",
-		Short: "Evaluate a program and print its value, or the part at a path",
-		Long: `Evaluates one program (default: this directory) as 'writ render' does, but looks for no
-documents and checks nothing: it prints what the program's value is, as JSON. PATH picks a
-part of it, such as .web.ports or '.spec.containers[0]'; the rest of the program need not be
-complete. In CUE it may be a definition, such as '#List'. With --positions it prints where
-each field was written instead. What Jsonnet's std.trace prints is shown on standard error.`,
+		Short: "Evaluate a program and print its value",
+		Long: `Evaluate one program (default: the current directory) and print its value as JSON. Unlike
+'writ render', this does not extract or validate documents.
+
+PATH selects part of the value, such as .web.ports, '.spec.containers[0]' or the CUE
+definition '#List'; the rest of the program may be incomplete. --positions prints each
+field's source position instead. Output of Jsonnet's std.trace goes to standard error.`,
 		Example: `  writ eval lib/defaults.cue
   writ eval .web.dependencies --env prod`,
 		Args: cobra.MaximumNArgs(2),
@@ -50,7 +51,7 @@ each field was written instead. What Jsonnet's std.trace prints is shown on stan
 		},
 	}
 	src.register(cmd)
-	cmd.Flags().BoolVar(&positions, "positions", false, "print where each field was written")
+	cmd.Flags().BoolVar(&positions, "positions", false, "print the source position of each field")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

@@ -2,23 +2,23 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 // outputFlag adds -o to a verb; empty means for people.
 func (a *app) outputFlag(cmd *cobra.Command, output *string) {
-	cmd.Flags().StringVarP(output, "output", "o", "", "output format: json or yaml (default for people)")
+	cmd.Flags().StringVarP(output, "output", "o", "", "output format: json or yaml (default: human-readable text)")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"json", "yaml"}, cobra.ShellCompDirectiveNoFileComp))
 	pre := cmd.PreRunE
 	cmd.PreRunE = func(c *cobra.Command, args []string) error {
 		switch *output {
 		case "", "json", "yaml":
 		default:
-			return usageError{fmt.Errorf("unknown output format %q: use json or yaml", *output)}
+			return terminal.Usagef("unknown output format %q: use json or yaml", *output)
 		}
 		if pre != nil {
 			return pre(c, args)
@@ -29,13 +29,13 @@ func (a *app) outputFlag(cmd *cobra.Command, output *string) {
 
 func (a *app) targetFlag(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&a.cluster.Target, "target", "", "what the cluster is: writ, or kube for any Kubernetes: there by server-side applies, in stages instead of one transaction (default: the environment's, or writ)")
+	f.StringVar(&a.cluster.Target, "target", "", "cluster type: writ, or kube for Kubernetes, which uses staged server-side apply instead of a transaction (default: the environment's target, or writ)")
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
 // envFlag adds --env to a command that takes a release's name.
 func (a *app) envFlag(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVarP(&a.cluster.Environments, "env", "e", nil, "use the cluster and namespace of this environment of ./writ.yaml")
+	cmd.Flags().StringArrayVarP(&a.cluster.Environments, "env", "e", nil, "use the cluster and namespace of this environment in ./writ.yaml")
 }
 
 // connect finds the cluster for a command that has no --target. It sets an

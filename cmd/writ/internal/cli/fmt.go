@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -19,17 +20,17 @@ func (a *app) fmtCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "fmt [PATH...]",
-		Short: "Bring CUE and Jsonnet files into standard form",
-		Long: `Rewrites the CUE and Jsonnet files below each PATH (default: this directory) in the
-standard form of their language, those of cue fmt and jsonnetfmt, and prints the names
-of those that changed. Vendored and hidden directories are left alone.`,
+		Short: "Format CUE and Jsonnet files",
+		Long: `Format the CUE and Jsonnet files under each PATH (default: the current directory) in
+place, as cue fmt and jsonnetfmt do, and list the files that changed. Vendored and hidden
+directories are skipped.`,
 		Example: `  writ fmt
-  writ fmt --check .     fail, and name the files, if any is not in standard form
-  writ fmt --stdin app.cue < app.cue    for editors`,
+  writ fmt --check .                    # list unformatted files and fail
+  writ fmt --stdin app.cue < app.cue    # editor integration`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("stdin") {
 				if len(args) > 0 || check || output != "" {
-					return usageError{errors.New("--stdin goes without paths and other flags")}
+					return terminal.UsageError("--stdin cannot be combined with paths or other flags")
 				}
 				return sourcetree.FormatStream(cmd.Context(), a.ui, stdin, cmd.InOrStdin())
 			}
@@ -67,13 +68,13 @@ of those that changed. Vendored and hidden directories are left alone.`,
 				}
 			}
 			if check && len(changed) > 0 {
-				return fmt.Errorf("not in standard form: %d of %d files; run 'writ fmt'", len(changed), total)
+				return fmt.Errorf("not formatted: %d of %d files; run 'writ fmt'", len(changed), total)
 			}
 			return nil
 		},
 	}
 	a.outputFlag(cmd, &output)
-	cmd.Flags().BoolVar(&check, "check", false, "change nothing; fail if a file would change")
-	cmd.Flags().StringVar(&stdin, "stdin", "", "print the standard form of what standard input has, as if it were this `FILE`")
+	cmd.Flags().BoolVar(&check, "check", false, "fail if any file needs formatting, without changing it")
+	cmd.Flags().StringVar(&stdin, "stdin", "", "format standard input as if it were `FILE` and print the result")
 	return cmd
 }

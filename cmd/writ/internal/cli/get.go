@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
 
@@ -27,13 +28,13 @@ func (a *app) getCmd() *cobra.Command {
 	var o getOptions
 	cmd := &cobra.Command{
 		Use:   "get KIND[/NAME] [NAME...]",
-		Short: "Show objects of the cluster",
+		Short: "Display cluster resources",
 		Example: `  writ get all
   writ get pods -A
   writ get deployment/web -o yaml
   writ get dependencies
-  writ get access                what is declared, with the packets counted
-  writ get refused               access that was tried but not declared, with the fix`,
+  writ get access     # declared connections, with packet counts
+  writ get refused    # denied connections, and how to declare them`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect(&o.namespace)
@@ -56,9 +57,9 @@ func (a *app) getCmd() *cobra.Command {
 	}
 	a.outputFlag(cmd, &o.output)
 	a.namespaceFlag(cmd, &o.namespace)
-	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "objects of all namespaces")
+	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "list objects in all namespaces")
 	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "label selector, such as app=web")
-	cmd.Flags().BoolVar(&o.wide, "wide", false, "show further columns")
+	cmd.Flags().BoolVar(&o.wide, "wide", false, "show additional columns")
 	return cmd
 }
 
@@ -77,10 +78,10 @@ func (a *app) get(cmd *cobra.Command, c *client.Client, args []string, o getOpti
 		return err
 	}
 	if len(names) > 0 && o.selector != "" {
-		return usageError{fmt.Errorf("names and --selector exclude each other")}
+		return terminal.Usagef("names cannot be combined with --selector")
 	}
 	if len(names) > 0 && o.allNamespaces {
-		return usageError{fmt.Errorf("names and --all-namespaces exclude each other")}
+		return terminal.Usagef("names cannot be combined with --all-namespaces")
 	}
 	q := inspect.Query{Kinds: kinds, Names: names, Namespace: o.namespace, Selector: o.selector}
 	if o.output == "" {
@@ -107,7 +108,7 @@ func (a *app) getAccess(cmd *cobra.Command, c *client.Client, o getOptions) erro
 		return a.ui.Encode(o.output, list)
 	}
 	if len(list) == 0 {
-		fmt.Fprintln(a.err, "nothing is declared")
+		fmt.Fprintln(a.err, "no declared connections")
 		return nil
 	}
 	tw := tabwriter.NewWriter(a.out, 0, 8, 3, ' ', 0)
@@ -136,7 +137,7 @@ func (a *app) getRefused(cmd *cobra.Command, c *client.Client, o getOptions) err
 		return a.ui.Encode(o.output, list)
 	}
 	if len(list) == 0 {
-		fmt.Fprintln(a.err, "nothing was refused")
+		fmt.Fprintln(a.err, "no refused connections")
 		return nil
 	}
 	return printRefusals(a.out, list, o.allNamespaces)
@@ -203,7 +204,7 @@ func (a *app) printTables(ctx context.Context, c *client.Client, q inspect.Query
 		}
 	}
 	if separator == "" {
-		fmt.Fprintln(a.err, "nothing found")
+		fmt.Fprintln(a.err, "no resources found")
 	}
 	return nil
 }

@@ -19,10 +19,10 @@ func (a *app) historyCmd() *cobra.Command {
 	var namespace, output string
 	cmd := &cobra.Command{
 		Use:   "history [RELEASE]",
-		Short: "Show what was applied, when, by whom and from which sources",
-		Long: `Lists the applications of RELEASE that are remembered, newest first; without RELEASE,
-those of every release in the namespace. 'writ diff RELEASE REV1 REV2' compares two of
-them, and 'writ rollback RELEASE REV' brings one back.`,
+		Short: "Show the revision history of a release",
+		Long: `List the retained revisions of RELEASE, or of all releases in the namespace, newest first,
+with their time, author and sources. Compare two with 'writ diff RELEASE REV1 REV2', or
+restore one with 'writ rollback RELEASE REV'.`,
 		Example: `  writ history
   writ history shop-prod -n shop -o json`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
@@ -90,7 +90,7 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 // did is what an application came to, in words.
 func (e entry) did() string {
 	if e.Rollback > 0 {
-		return fmt.Sprintf("%s, back to revision %d", e.Summary, e.Rollback)
+		return fmt.Sprintf("%s, rollback to revision %d", e.Summary, e.Rollback)
 	}
 	return e.Summary.String()
 }

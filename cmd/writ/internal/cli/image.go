@@ -33,9 +33,9 @@ func (a *app) imageBuildCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "build DIR",
 		Short: "Build the Go main package in DIR into an image",
-		Long: `Compiles the Go main package in DIR to a static binary and puts it into an image of one
-layer in the local store. The same source gives the same digest everywhere. The result
-is printed as NAME@DIGEST, which is what a program should be given as input.`,
+		Long: `Compile the Go main package in DIR to a static binary and store it locally as a
+single-layer image. Builds are reproducible. The image is printed as NAME@DIGEST, for use
+as a program input.`,
 		Example: `  writ image build ./web -t shop/web
   writ render . -i image_web=$(writ image build ./web -t shop/web)`,
 		ValidArgsFunction: completeDirs,
@@ -56,7 +56,7 @@ is printed as NAME@DIGEST, which is what a program should be given as input.`,
 		},
 	}
 	a.outputFlag(cmd, &output)
-	cmd.Flags().StringVarP(&tag, "tag", "t", "", "name of the image (default: the directory's)")
+	cmd.Flags().StringVarP(&tag, "tag", "t", "", "image name (default: the directory name)")
 	return cmd
 }
 
@@ -123,7 +123,7 @@ func (a *app) imageLoadCmd() *cobra.Command {
 		},
 	}
 	a.outputFlag(cmd, &output)
-	cmd.Flags().StringVar(&name, "name", "", "name for an image that has none in the archive, or only a tag")
+	cmd.Flags().StringVar(&name, "name", "", "image name to use if the archive has none, or only a tag")
 	return cmd
 }
 
@@ -164,7 +164,7 @@ func (a *app) imagePullCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "pull NAME",
 		Short: "Pull an image from a registry, by tag or digest",
-		Long: `Downloads an image into the local store and prints it as NAME@DIGEST. Credentials come
+		Long: `Download an image into the local store and print it as NAME@DIGEST. Credentials come
 from Docker's config and credential helpers. WRIT_REGISTRY_MIRRORS replaces registries,
 as in docker.io=127.0.0.1:5000,*=mirror.example.com.`,
 		Example: `  writ image pull redis:8`,
@@ -192,8 +192,8 @@ func (a *app) imagePushCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "push NAME [DESTINATION]",
 		Short: "Push a local image to a registry",
-		Long: `Uploads an image as DESTINATION, by default under its own name, and prints where it
-went as NAME@DIGEST. Credentials and mirrors are those of 'writ image pull'.`,
+		Long: `Upload an image to DESTINATION (default: its own name) and print it as NAME@DIGEST.
+Credentials and mirrors work as for 'writ image pull'.`,
 		Example: `  writ image push shop/web registry.example.com/shop/web:1.0`,
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -218,7 +218,7 @@ func (a *app) imagePruneCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "prune",
 		Short:   "Remove pulled images that no container uses",
-		Long:    `Removes unused pulled images and prints their names. Built and loaded images stay.`,
+		Long:    `Remove unused pulled images and print their names. Built and loaded images are kept.`,
 		Example: `  writ image prune --unused-for 72h`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 // scaffolds holds a small project in each language.
@@ -22,10 +24,10 @@ func (a *app) initCmd() *cobra.Command {
 	var language string
 	cmd := &cobra.Command{
 		Use:   "init [DIR]",
-		Short: "Write a small project to begin with",
-		Long: `Writes a project of one application with two environments and its tests into DIR
-(default: this directory). It renders and passes its tests as it is. Nothing that is
-there is overwritten.`,
+		Short: "Create a new project",
+		Long: `Create a project with one application, two environments and tests in DIR (default: the
+current directory). It renders, passes its tests and runs without changes. Existing files
+are never overwritten.`,
 		Example: `  writ init shop
   writ init shop --language jsonnet
   writ test shop && writ render shop --env dev`,
@@ -47,17 +49,17 @@ func (a *app) scaffold(dir, language string) error {
 	from := path.Join("scaffold", language)
 	entries, err := scaffolds.ReadDir(from)
 	if err != nil || strings.ContainsAny(language, `/\.`) {
-		return usageError{fmt.Errorf("--language %s: want cue, jsonnet or yaml", language)}
+		return terminal.Usagef("--language %s: want cue, jsonnet or yaml", language)
 	}
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is a file; name a directory", dir)
+		return fmt.Errorf("%s is a file, not a directory", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, e := range entries {
 		if _, err := os.Lstat(filepath.Join(dir, e.Name())); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s is there already; nothing was written", filepath.Join(dir, e.Name()))
+			return fmt.Errorf("%s already exists; nothing was written", filepath.Join(dir, e.Name()))
 		}
 	}
 	for _, e := range entries {

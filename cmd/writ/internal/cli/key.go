@@ -14,14 +14,13 @@ import (
 func (a *app) keyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key",
-		Short: "Make and rotate the keys that a server's data is sealed with",
-		Long: `A server seals everything it writes to its log and snapshots with the first key of
-its key file: DATA/encryption.key, which it makes by itself, or the one named with
-'writ server --encryption-key-file'. Keep the file away from backups of the data.
+		Short: "Manage the keys that encrypt server data at rest",
+		Long: `The server encrypts its Raft log and snapshots at rest with the first key in its key file.
+It creates DATA/encryption.key unless 'writ server --encryption-key-file' is set. Store
+the key file separately from data backups.
 
-To rotate, put a new key in front while the server runs or before it starts. Within
-half a minute the server seals everything with it and says so; then the older keys
-can go.`,
+Keys can be rotated whether or not the server is running. Within 30 seconds, a running
+server re-encrypts its data with the new key and logs that the old keys can be pruned.`,
 		Example: `  writ key rotate data/encryption.key
   writ key list data/encryption.key
   writ key prune data/encryption.key`,
@@ -30,7 +29,7 @@ can go.`,
 	}
 	var output string
 	list := &cobra.Command{
-		Use: "list FILE", Short: "Name the keys of a file, the one that seals first", Example: "  writ key list data/encryption.key", Args: cobra.ExactArgs(1),
+		Use: "list FILE", Short: "List the keys in a key file, active key first", Example: "  writ key list data/encryption.key", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			r, err := seal.OpenFile(args[0])
 			if err != nil {
@@ -44,9 +43,9 @@ can go.`,
 				return a.ui.Encode(output, map[string]any{"sealing": names[0], "keys": names})
 			}
 			for i, n := range names {
-				what := "opens what was sealed before"
+				what := "decrypts older data"
 				if i == 0 {
-					what = "seals"
+					what = "encrypts"
 				}
 				if _, err := fmt.Fprintf(a.out, "%s  %s\n", n, what); err != nil {
 					return err
@@ -57,7 +56,7 @@ can go.`,
 	}
 	a.outputFlag(list, &output)
 	cmd.AddCommand(&cobra.Command{
-		Use: "new FILE", Short: "Make a key file with one key", Example: "  writ key new /etc/writ/encryption.key", Args: cobra.ExactArgs(1),
+		Use: "new FILE", Short: "Create a key file with one key", Example: "  writ key new /etc/writ/encryption.key", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := seal.CreateFile(args[0])
 			if err == nil {
@@ -66,7 +65,7 @@ can go.`,
 			return err
 		},
 	}, &cobra.Command{
-		Use: "rotate FILE", Short: "Put a new key in front of those of a file", Example: "  writ key rotate data/encryption.key", Args: cobra.ExactArgs(1),
+		Use: "rotate FILE", Short: "Add a new active key to a key file", Example: "  writ key rotate data/encryption.key", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := seal.Rotate(args[0])
 			if err == nil {
@@ -81,10 +80,10 @@ can go.`,
 func (a *app) keyPruneCmd() *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
-		Use: "prune FILE", Short: "Take all keys but the first out of a file",
-		Long: `Takes all keys but the first out of a file, if the server has sealed everything with
-that one: what older keys sealed could not be read afterwards. The server's data
-directory tells; name it with --data unless the file is in it.`,
+		Use: "prune FILE", Short: "Remove inactive keys from a key file",
+		Long: `Remove all keys except the first from FILE. This fails unless the server has re-encrypted
+all data with that key, since other data would become unreadable. The check reads the
+server's data directory; set --data if FILE is stored elsewhere.`,
 		Example: "  writ key prune data/encryption.key\n  writ key prune /etc/writ/encryption.key --data data",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -95,6 +94,6 @@ directory tells; name it with --data unless the file is in it.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the server's data directory (default the one that FILE is in)")
+	cmd.Flags().StringVar(&data, "data", "", "server data directory (default: the directory containing FILE)")
 	return cmd
 }

@@ -23,30 +23,28 @@ func (a *app) lintCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "lint [DIR|FILE]",
-		Short: "Find what is likely to go wrong with sources, without evaluating them",
-		Long: `Looks at the CUE, Jsonnet, YAML and JSON files below DIR (default: this directory) for
-what is not wrong and likely to become so: names that nothing refers to or that hide
-others, text that readers of YAML do not agree about, calls that cannot work. Vendored
-and hidden directories and the templates of Helm are left out.
+		Short: "Find likely mistakes in source files by static analysis",
+		Long: `Check the CUE, Jsonnet, YAML and JSON files under DIR (default: the current directory) for
+likely mistakes: unused or shadowed names, ambiguous YAML, and invalid calls. Vendored
+directories, hidden directories and Helm templates are skipped.
 
-A comment on the line, or on one of its own above, has a finding ignored:
+To suppress a finding, add a comment on its line or the line above:
   mode: 0755 # writ:ignore OctalNumber as kubectl reads it
-In writ.yaml, for whole files and for those that have no comments:
-  lint: {ignore: [{rule: UnreadFile, files: [docs], reason: examples of the manual}]}
-The reason must be given; what has nothing to ignore is a finding itself.
+For whole files, or formats without comments, use writ.yaml:
+  lint: {ignore: [{rule: UnreadFile, files: [docs], reason: documentation examples}]}
+A reason is required. Unused suppressions are reported.
 
-A project with a writ.yaml is looked at as a whole too: files that nothing reads, inputs
-that no program takes, environments that do not differ. Without one, documents beside a
-program that does not read them are found. The analysis of Jsonnet runs in processes of
-its own, within the limits of an evaluation, and is kept in the cache.
-Exit code 1 says that there are findings.`,
+A project with a writ.yaml is also checked for unused files, unused inputs and identical
+environments. Without one, manifests next to a program that does not read them are
+reported. Jsonnet analysis runs in subprocesses under the evaluation limits, and is cached.
+The exit code is 1 if there are findings.`,
 		Example: `  writ lint
   writ lint apps -o github
   writ lint --list`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(checkFormats, output) {
-				return usageError{fmt.Errorf("unknown output format %q: use %s", output, strings.Join(checkFormats, ", "))}
+				return terminal.Usagef("unknown output format %q: use %s", output, strings.Join(checkFormats, ", "))
 			}
 			if list {
 				return a.listRules(output)
@@ -65,8 +63,8 @@ Exit code 1 says that there are findings.`,
 		},
 	}
 	limits.register(cmd)
-	cmd.Flags().StringArrayVarP(&settings.Search, "jpath", "J", nil, "a directory to look for Jsonnet's imports in, besides those of writ.yaml (repeatable)")
-	cmd.Flags().BoolVar(&list, "list", false, "list the rules instead")
+	cmd.Flags().StringArrayVarP(&settings.Search, "jpath", "J", nil, "Jsonnet import path, in addition to those in writ.yaml (repeatable)")
+	cmd.Flags().BoolVar(&list, "list", false, "list the lint rules")
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "output format: "+strings.Join(checkFormats, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(checkFormats, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
@@ -82,5 +80,5 @@ func (a *app) listRules(output string) error {
 		}
 		return nil
 	}
-	return usageError{fmt.Errorf("--list goes with -o text or json, not %s", output)}
+	return terminal.Usagef("--list supports -o text or json, not %s", output)
 }

@@ -44,11 +44,11 @@ func (a *app) logsCmd() *cobra.Command {
 	}
 	a.namespaceFlag(cmd, &namespace)
 	f := cmd.Flags()
-	f.BoolVarP(&o.Follow, "follow", "f", false, "go on until the containers end")
-	f.BoolVarP(&o.Previous, "previous", "p", false, "the container's former instance")
-	f.BoolVar(&o.Timestamps, "timestamps", false, "put the time before each line")
-	f.StringVarP(&o.Container, "container", "c", "", "the container (default: all)")
+	f.BoolVarP(&o.Follow, "follow", "f", false, "stream logs until the containers exit")
+	f.BoolVarP(&o.Previous, "previous", "p", false, "print the logs of the previous container instance")
+	f.BoolVar(&o.Timestamps, "timestamps", false, "prefix each line with a timestamp")
+	f.StringVarP(&o.Container, "container", "c", "", "container name (default: all containers)")
 	f.DurationVar(&since, "since", 0, "only lines newer than this, such as 5m")
-	f.Int64Var(&tail, "tail", -1, "only the last lines of each container (-1: all)")
+	f.Int64Var(&tail, "tail", -1, "number of recent lines to show per container; -1 means all")
 	return cmd
 }

@@ -19,13 +19,14 @@ func (a *app) planCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan DIR",
 		Short: "Show what applying a directory would change",
-		Long: `Renders DIR, compares the result with the cluster, and shows what would change. Nothing
-is written. With --out the plan is kept in a file: 'writ apply FILE' then commits exactly
-that, or refuses because the cluster has moved. The file's checksum, which is printed,
-tells one plan from another: 'writ apply FILE --checksum SUM' applies no other.`,
+		Long: `Render DIR, compare it with the live cluster, and show the changes. This is a dry run: the
+cluster is not modified.
+
+--out saves the plan and prints its checksum. 'writ apply FILE' applies exactly that plan,
+or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the checksum.`,
 		Example: `  writ plan . --env prod
   writ plan . --env prod --out plan.json
-  writ plan . --exit-code    exit with 3 when there is something to do`,
+  writ plan . --exit-code    # exit with 3 if there are changes or drift`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,12 +67,12 @@ tells one plan from another: 'writ apply FILE --checksum SUM' applies no other.`
 
 func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f := cmd.Flags()
-	f.BoolVar(&o.Adopt, "adopt", false, "take over objects that exist already, and their fields, from kubectl, Helm or another release")
-	f.StringArrayVar(&o.ForceFields, "force-field", nil, "set this field although another program has set it, such as .spec.replicas; or all (repeatable)")
+	f.BoolVar(&o.Adopt, "adopt", false, "adopt existing objects and their fields from kubectl, Helm or another release")
+	f.StringArrayVar(&o.ForceFields, "force-field", nil, "force ownership of a conflicting field, such as .spec.replicas, or all (repeatable)")
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
-	f.BoolVar(&o.Orphan, "orphan", false, "let go of what is no longer in the documents, instead of deleting it")
-	f.BoolVar(&o.Defaulted, "drift", false, "also list the defaults of live objects")
+	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
+	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")
 }
 
 const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data (repeatable)"

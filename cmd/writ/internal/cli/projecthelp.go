@@ -1,48 +1,50 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 // projectTopic is 'writ help project': no verb, but what writ.yaml may have.
 func projectTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:   "project",
-		Short: "What writ.yaml may have: programs, environments, inputs, policies",
-		Long: `A directory is a project of one program. With a writ.yaml it can have several, and
-environments, each of which is a release of its own. Every field may be left out:
+		Short: "Reference for writ.yaml: units, environments, inputs and policies",
+		Long: `By default, a directory is a project with one program. A writ.yaml can define several
+programs and environments. Each environment is a separate release. All fields are optional:
 
   name: shop
-  namespace: shop                          # of documents that name none
-  inputs: {registry: registry.example}     # offered to every program
-  units:                                   # the programs; with one alone, entry: app
-    apps: {entry: "apps/*"}                # a unit for each directory or program that matches
+  namespace: shop                          # default namespace
+  inputs: {registry: registry.example}     # available to every program
+  units:                                   # the programs; for just one, use entry: app
+    apps: {entry: "apps/*"}                # one unit per matching directory or program
     base: {entry: base, namespace: system}
   environments:
     dev:  {inputs: {env: dev}, namespace: shop-dev}
     prod: {inputs: {env: prod}, units: [apps, base],
            target: kube, context: prod, server: "https://prod.example:6443"}  # its cluster
   images:
-    web: {go: ./web}                       # built from a Go package; its digest is input image_web
-  policies: [policies/base.yaml]           # for writ check: CEL rules, or CUE definitions
-  schemas: [crds]                          # CustomResourceDefinitions of kinds that are used
-  modcache: .cue-cache                     # CUE modules, as cue keeps them in CUE_CACHE_DIR
-  jpath: [jsonnet]                         # where Jsonnet imports from, before lib and vendor
+    web: {go: ./web}                       # built from a Go package; passed as input image_web
+  policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
+  schemas: [crds]                          # CRDs for validating custom resources
+  modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR
+  jpath: [jsonnet]                         # Jsonnet import paths, searched before lib and vendor
   limits: {time: 30s, memory: 1GiB, stack: 1000}
-  lint: {ignore: [{rule: UnreadFile, files: [docs], reason: examples of the manual}]}
+  lint: {ignore: [{rule: UnreadFile, files: [docs], reason: documentation examples}]}
 
-An entry is a directory, which is its CUE package or its main.jsonnet, or else all of its
-other Jsonnet files and its YAML; a file, which is that file alone; or DIR/..., every
-program in and below a directory, but for modules of their own there (directories with a
-cue.mod or jsonnetfile.json).
-Within a CUE module (a directory with a cue.mod/module.cue) a package has its files in the
-directories above too.
+An entry is one of:
+  FILE      only that file
+  DIR       its CUE package or main.jsonnet; otherwise all its Jsonnet and YAML files
+  DIR/...   every program under DIR, except nested modules (cue.mod or jsonnetfile.json)
 
-A program takes an input as a @tag(NAME) of CUE, or as an argument or external variable of
-Jsonnet. It is text; {code: EXPRESSION} is an expression of Jsonnet.`,
+In a CUE module (a directory with cue.mod/module.cue), a package also includes its files
+in parent directories.
+
+CUE reads an input with @tag(NAME), Jsonnet as a top-level argument or external variable.
+Inputs are strings; use {code: EXPRESSION} for a Jsonnet expression.`,
 	}
 }
 
@@ -57,7 +59,7 @@ func helpCmd() *cobra.Command {
 				err = unknownVerb(found, rest[0])
 			}
 			if err != nil {
-				return usageError{fmt.Errorf("%w; see 'writ --help'", err)}
+				return terminal.Usagef("%v; see 'writ --help'", err)
 			}
 			found.InitDefaultHelpFlag()
 			return found.Help()

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -22,17 +21,17 @@ func (a *app) refactorCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "refactor --expect-no-change BASE [DIR]",
-		Short: "Prove that changed sources render to the same documents",
-		Long: `Renders BASE and DIR (default: this directory) in every environment and compares all
-documents. BASE is another directory, or a git revision of DIR. When anything differs,
-the first difference of each document is shown and the exit code is 1.`,
+		Short: "Verify that a refactoring does not change the rendered documents",
+		Long: `Render BASE and DIR (default: the current directory) in every environment and compare all
+documents. BASE is another directory or a Git revision of DIR. If they differ, print the
+first difference in each document and exit with 1.`,
 		Example: `  writ refactor --expect-no-change HEAD
   writ refactor --expect-no-change ../main/config config --env prod`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if base == "" {
-				return usageError{errors.New("--expect-no-change BASE is required: a directory or a git revision")}
+				return terminal.UsageError("--expect-no-change BASE is required: a directory or a git revision")
 			}
 			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
 			if err != nil {

@@ -2,14 +2,13 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -21,36 +20,38 @@ func (a *app) renderCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "render [DIR]",
-		Short: "Evaluate and check a directory, and print its documents",
-		Long: `Evaluates DIR (default: this directory; CUE, Jsonnet, YAML or JSON), checks every
-document as Kubernetes would ("writ check" tells what Writ's own cluster refuses), and
-prints the documents: as a YAML stream, as one List with -o json, or one a line in
-canonical form with -o jsonl. With several environments, or --env all, a line says which
-one it is of: {"document": ..., "environment": "prod"}. With --out every document becomes
-a file of its own; files that an earlier run wrote there and that are no longer rendered
-are removed. --provenance writes beside them where every field was written, for "writ why
---provenance DIR", which needs no source; --provenance=chains also how each got its value,
-which takes longer.`,
+		Short: "Render a project to Kubernetes manifests",
+		Long: `Evaluate the CUE, Jsonnet, YAML or JSON in DIR (default: the current directory), validate
+the documents as Kubernetes would, and print them. Use 'writ check' to also find what a
+Writ cluster would reject.
+
+The output is a YAML stream, a List (-o json), or one canonical document per line
+(-o jsonl). With several environments or --env all, each line has the form
+{"document": ..., "environment": "prod"}.
+
+--out writes one file per document and prunes stale files from earlier runs. --provenance
+also records each field's source position, so that 'writ why --provenance DIR' works without
+the sources. --provenance=chains is slower and also records how each value was computed.`,
 		Example: `  writ render .
   writ render . --env prod -o json
   writ render . --env all -o jsonl | jq -r '[.environment, .document.kind] | @tsv'
   writ render . --env prod --out rendered --provenance
-  writ render . --env all --out rendered    one directory for each environment
-  helm template chart | writ render -       what standard input has`,
+  writ render . --env all --out rendered    # one directory per environment
+  helm template chart | writ render -       # read standard input`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains([]string{"", "yaml", "json", "jsonl"}, output) {
-				return usageError{fmt.Errorf("-o %s: want yaml, json or jsonl", output)}
+				return terminal.Usagef("-o %s: want yaml, json or jsonl", output)
 			}
 			if out != "" && output != "" && output != "yaml" {
-				return usageError{errors.New("--out writes YAML; it goes without -o")}
+				return terminal.UsageError("--out writes YAML and cannot be combined with -o")
 			}
 			if origins != "" && out == "" {
-				return usageError{errors.New("--provenance is written beside the documents: give --out")}
+				return terminal.UsageError("--provenance requires --out")
 			}
 			if origins != "" && origins != sourcetree.ProvenanceFields && origins != sourcetree.ProvenanceChains {
-				return usageError{fmt.Errorf("--provenance=%s: want %s or %s", origins, sourcetree.ProvenanceFields, sourcetree.ProvenanceChains)}
+				return terminal.Usagef("--provenance=%s: want %s or %s", origins, sourcetree.ProvenanceFields, sourcetree.ProvenanceChains)
 			}
 			src.ClassifyInputs = origins == sourcetree.ProvenanceChains
 			p, err := a.openProject(&src, cmd.Flags().Arg(0))
@@ -72,9 +73,9 @@ which takes longer.`,
 	}
 	src.register(cmd)
 	cmd.Flags().StringVarP(&output, "output", "o", "", "output format: yaml, json or jsonl (default yaml)")
-	cmd.Flags().BoolVar(&src.Prove, "prove", false, "evaluate everything a second time in other surroundings, and compare")
-	cmd.Flags().StringVar(&out, "out", "", "write each document to a file below this directory")
-	cmd.Flags().StringVar(&origins, "provenance", "", "write beside the documents where each field was written, or, with =chains, how each got its value")
+	cmd.Flags().BoolVar(&src.Prove, "prove", false, "verify reproducibility by evaluating again in a different process environment")
+	cmd.Flags().StringVar(&out, "out", "", "write one file per document to this directory")
+	cmd.Flags().StringVar(&origins, "provenance", "", "with --out, record each field's source position; =chains also records how its value was computed")
 	cmd.Flags().Lookup("provenance").NoOptDefVal = sourcetree.ProvenanceFields
 	_ = cmd.RegisterFlagCompletionFunc("provenance", cobra.FixedCompletions([]string{sourcetree.ProvenanceFields, sourcetree.ProvenanceChains}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
@@ -102,7 +103,7 @@ func encodeRendered(all []project.Environment, output string, named bool) []byte
 func (a *app) printDocuments(ctx context.Context, p *project.Project, output string) error {
 	selected, _ := p.File.Selected(p.Environments) // Encode reports the error
 	named := output == "jsonl" && (len(selected) > 1 || slices.Contains(p.Environments, "all"))
-	tooMany := usageError{errors.New("cannot print several environments as one stream; add --out DIR, or -o jsonl")}
+	tooMany := terminal.UsageError("cannot print several environments as one stream; add --out DIR, or -o jsonl")
 	if len(selected) > 1 && !named && len(p.Units) == 0 {
 		return tooMany
 	}

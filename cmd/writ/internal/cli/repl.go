@@ -2,12 +2,12 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/shell"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/repl"
 	"github.com/writ-dev/writ/render/why"
@@ -21,25 +21,25 @@ func (a *app) replCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "repl [DIR|FILE]",
-		Short: "Look at the values of a program, one line after another",
-		Long: `Reads lines and prints what each comes to. A line is
+		Short: "Evaluate expressions interactively",
+		Long: `Evaluate each input line and print the result. A line is one of:
 
-  .web.ports[0]        a path into the value of the program; "." is all of it
-  web.replicas * 2     CUE, in the scope of the package
-  $.web.replicas * 2   Jsonnet, where $ is the value of the program
+  .web.ports[0]        a path in the program's value; "." is the whole value
+  web.replicas * 2     a CUE expression, in the package's scope
+  $.web.replicas * 2   a Jsonnet expression, where $ is the program's value
   :why .web.replicas   a command; ':help' lists them
 
-In YAML there are only paths. Programs are evaluated as by 'writ eval', within the same
-limits, and again whenever their files have changed. On a terminal Tab completes and
-Ctrl-C ends an evaluation, not the session. Otherwise the first line that fails ends it,
-unless --keep-going is given; exit code 1 says that one failed.`,
+YAML supports paths but not expressions. Programs are evaluated as by 'writ eval', with
+the same limits, and reloaded when their files change. On a terminal, Tab completes and
+Ctrl-C cancels the current evaluation. Otherwise the REPL stops at the first error unless
+--keep-going is set, and exits with 1 if any line failed.`,
 		Example: `  writ repl
   writ repl examples/guestbook
   echo ':type web' | writ repl . --env prod`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(src.Environments) > 1 || len(src.Units) > 1 {
-				return usageError{errors.New("a session looks at one unit in one environment; :load and :env change them")}
+				return terminal.UsageError("the REPL loads one unit in one environment; switch with :load and :env")
 			}
 			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
 			if err != nil {
@@ -51,7 +51,7 @@ unless --keep-going is given; exit code 1 says that one failed.`,
 		},
 	}
 	src.register(cmd)
-	cmd.Flags().BoolVar(&keepGoing, "keep-going", false, "read on after a line that fails")
+	cmd.Flags().BoolVar(&keepGoing, "keep-going", false, "continue after errors")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 func (a *app) rollbackCmd() *cobra.Command {
@@ -17,11 +17,10 @@ func (a *app) rollbackCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "rollback RELEASE [REVISION]",
-		Short: "Bring an earlier revision of a release back, as a plan",
-		Long: `Plans the documents of REVISION (default: the one before the present), shows the plan,
-asks, and commits it as one transaction, as 'writ apply' does; what was brought back is a
-new revision. A release does not keep the values of Secrets: those stay as they are now,
-and a Secret that is gone is skipped and named in the plan.`,
+		Short: "Roll back a release to an earlier revision",
+		Long: `Plan a rollback to REVISION (default: the previous one), ask for confirmation, and apply it
+as 'writ apply' does. The rollback creates a new revision. History contains no Secret
+values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.`,
 		Example: `  writ rollback shop
   writ rollback shop 41 -n shop --out plan.json`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
@@ -57,7 +56,7 @@ and a Secret that is gone is skipped and named in the plan.`,
 	a.targetFlag(cmd)
 	a.envFlag(cmd)
 	f := cmd.Flags()
-	f.StringVar(&out, "out", "", "write the plan to this file, and apply nothing")
+	f.StringVar(&out, "out", "", "save the plan to this file without applying it")
 	registerCommitFlags(cmd, &o)
 	return cmd
 }
@@ -65,7 +64,7 @@ and a Secret that is gone is skipped and named in the plan.`,
 func parseRevision(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 {
-		return 0, usageError{fmt.Errorf("revision %q: want a number as 'writ history' shows it", text)}
+		return 0, terminal.Usagef("revision %q: expected a number from 'writ history'", text)
 	}
 	return n, nil
 }

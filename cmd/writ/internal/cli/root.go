@@ -42,11 +42,6 @@ type app struct {
 	workers sync.WaitGroup
 }
 
-// usageError is a wrong command line.
-type usageError struct{ error }
-
-func (e usageError) Unwrap() error { return e.error }
-
 // Main runs the command line and returns its exit code.
 func Main(args []string, stdout, stderr *os.File) int {
 	a := &app{out: stdout, err: stderr, ui: terminal.New(stdout, stderr)}
@@ -76,7 +71,7 @@ func (a *app) report(err error) int {
 		return exitOK
 	case errors.As(err, &code):
 		return int(code)
-	case errors.As(err, new(usageError)), errors.As(err, new(terminal.UsageError)), errors.As(err, new(project.ConfigError)):
+	case errors.As(err, new(terminal.UsageError)), errors.As(err, new(project.ConfigError)):
 		fmt.Fprintf(a.err, "error: %v\n", err)
 		return exitUsage
 	case errors.Is(err, context.Canceled):
@@ -90,16 +85,16 @@ func (a *app) report(err error) int {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "writ",
-		Short: "Write applications once, typed; read them as data; run exactly that",
-		Long: `Writ evaluates typed configuration (CUE, Jsonnet, YAML) to plain documents, plans
-them against a cluster, commits the plan as one transaction, and runs the pods.
-What is not declared cannot connect.
+		Short: "Render, validate, deploy and run Kubernetes configuration",
+		Long: `Writ renders CUE, Jsonnet and YAML to Kubernetes manifests, validates them, and deploys
+them through reviewable plans. It targets any Kubernetes cluster, or its own, which applies
+each plan as one transaction, supports GitOps sync and denies undeclared connections.
 
 Start here:
-  writ init shop                 a small project to begin with
-  writ up examples/guestbook     everything on this machine, until Ctrl-C
+  writ init demo    create a project
+  writ up demo      run it in a local cluster until Ctrl-C
 
-Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit-code).`,
+Exit codes: 0 success, 1 failure, 2 usage error, 3 changes found (with --exit-code).`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.NoArgs,
@@ -108,9 +103,9 @@ Exit codes: 0 done, 1 failed, 2 wrong usage, 3 the plan has changes (plan --exit
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError{fmt.Errorf("%w%s; see '%s --help'", err, suggestFlag(cmd, err), cmd.CommandPath())}
+		return terminal.Usagef("%v%s; see '%s --help'", err, suggestFlag(cmd, err), cmd.CommandPath())
 	})
-	root.PersistentFlags().StringVar(&a.cluster.Kubeconfig, "kubeconfig", "", "the cluster to talk to (default $WRIT_KUBECONFIG, $KUBECONFIG, then the one running here, or ~/.kube/config for target kube)")
+	root.PersistentFlags().StringVar(&a.cluster.Kubeconfig, "kubeconfig", "", "path to the kubeconfig file (default: $WRIT_KUBECONFIG, $KUBECONFIG, then the running local cluster, or ~/.kube/config for target kube)")
 	root.AddGroup(
 		&cobra.Group{ID: "config", Title: "Configuration:"},
 		&cobra.Group{ID: "cluster", Title: "Cluster:"},
@@ -146,7 +141,7 @@ func usageArgs(cmd *cobra.Command) {
 			if c.HasSubCommands() && len(args) > 0 {
 				err = unknownVerb(c, args[0])
 			}
-			return usageError{fmt.Errorf("%w; see '%s --help'", err, c.CommandPath())}
+			return terminal.Usagef("%v; see '%s --help'", err, c.CommandPath())
 		}
 	}
 	for _, c := range cmd.Commands() {
@@ -161,7 +156,7 @@ func unknownVerb(cmd *cobra.Command, name string) error {
 			known = append(known, c.Name())
 		}
 	}
-	return fmt.Errorf("there is no '%s %s'%s", cmd.CommandPath(), name, didYouMean("", name, known))
+	return fmt.Errorf("unknown command '%s %s'%s", cmd.CommandPath(), name, didYouMean("", name, known))
 }
 
 // suggestFlag names the flag that an unknown one was probably meant to be.

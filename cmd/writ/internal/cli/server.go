@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 func (a *app) serverCmd() *cobra.Command {
@@ -24,34 +24,32 @@ func (a *app) serverCmd() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "server --data DIR",
-		Short: "Run a control plane: API, store, reconcilers, scheduler",
-		Long: `Runs a control plane until it is interrupted. The data directory holds the Raft log,
-the cluster's certificate authority, admin.kubeconfig for people and node.kubeconfig
-for 'writ agent'. An acknowledged write is on disk.
+		Short: "Run a control plane: API server, store, controllers and scheduler",
+		Long: `Run a control plane until interrupted. The data directory contains the Raft log, the
+cluster CA, admin.kubeconfig for administrators and node.kubeconfig for 'writ agent'.
+Writes are on disk before they are acknowledged.
 
-The log and its snapshots are sealed (AES-256-GCM) with the key in encryption.key,
-which is made in the data directory; keep it elsewhere with --encryption-key-file.
-'writ key' rotates it.
+The log and snapshots are encrypted at rest (AES-256-GCM) with the key in
+DATA/encryption.key, or in --encryption-key-file. Rotate it with 'writ key rotate'.
 
-A backup is a copy of the data directory, made while no server runs on it. Give
---from-backup at the first start on a restored copy: revisions then go on beyond all
-that were ever given out, and no client waits for old ones to come again.
+To back up, stop the server and copy the data directory. Start a restored copy once with
+--from-backup: this advances the revision past any issued before, so that clients relist.
 
-With --audit-log-path every request but those for health is logged, refused ones too:
-who, what, the decision and its reason, the result and how long it took, one line of
-JSON each (audit.k8s.io/v1 Event, level Metadata), never what was sent or answered.
+--audit-log-path logs every request except health checks, including denied requests. Each
+line is a JSON audit.k8s.io/v1 Event at level Metadata, with the user, action, authorization
+decision and reason, result and latency. Request and response bodies are never logged.
 
-Sources, directories of Git repositories, are kept applied: see 'writ sync'. Metrics in
-Prometheus' text format are at /metrics, for who may read that.`,
+The server also runs GitOps sync (see 'writ sync') and serves Prometheus metrics to
+authorized clients at /metrics.`,
 		Example: `  writ server --data data
   KUBECONFIG=data/admin.kubeconfig writ get nodes`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Data == "" {
-				return usageError{errors.New("--data DIR is required: it keeps the cluster's state")}
+				return terminal.UsageError("--data DIR is required to store the cluster state")
 			}
 			if auditMaxSize < 1 || o.AuditMaxBackups < 1 {
-				return usageError{errors.New("--audit-log-maxsize and --audit-log-maxbackup must be positive")}
+				return terminal.UsageError("--audit-log-maxsize and --audit-log-maxbackup must be positive")
 			}
 			for _, path := range []*string{&o.Data, &o.EncryptionKeyFile, &o.AuditPath} {
 				if *path == "" {
@@ -83,7 +81,7 @@ Prometheus' text format are at /metrics, for who may read that.`,
 					return nil
 				}
 				fmt.Fprintf(a.err, "serving   %s\n", s.URL())
-				fmt.Fprintf(a.err, "people    export KUBECONFIG=%s\n", s.AdminKubeconfig())
+				fmt.Fprintf(a.err, "admin     export KUBECONFIG=%s\n", s.AdminKubeconfig())
 				fmt.Fprintf(a.err, "nodes     writ agent --kubeconfig %s\n", s.NodeKubeconfig())
 				return nil
 			})
@@ -91,17 +89,17 @@ Prometheus' text format are at /metrics, for who may read that.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Data, "data", "", "directory of the cluster's state (required)")
+	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
-	f.StringVar(&o.EncryptionKeyFile, "encryption-key-file", "", "file of the keys that seal the data (default DATA/encryption.key, made if absent)")
-	f.BoolVar(&o.FromBackup, "from-backup", false, "DIR was restored from a backup: clients that saw what came after it list anew")
-	f.StringVar(&o.AuditPath, "audit-log-path", "", "file of the audit log (default: none is kept)")
+	f.StringVar(&o.EncryptionKeyFile, "encryption-key-file", "", "key file for encryption at rest (default: DATA/encryption.key, created if missing)")
+	f.BoolVar(&o.FromBackup, "from-backup", false, "start from a restored backup and force clients to relist")
+	f.StringVar(&o.AuditPath, "audit-log-path", "", "audit log file (default: no audit log)")
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
-	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "how many rotated audit logs are kept")
+	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "number of rotated audit logs to keep")
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
-	f.BoolVar(&syncSources, "sync", true, "keep Sources applied")
-	f.BoolVar(&syncFiles, "sync-files", false, "let Sources name repositories of this machine, as file:///PATH")
-	f.BoolVarP(&verbose, "verbose", "v", false, "log what the control plane does")
+	f.BoolVar(&syncSources, "sync", true, "run GitOps sync for Sources")
+	f.BoolVar(&syncFiles, "sync-files", false, "allow Sources to use local repositories (file:///PATH)")
+	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
 }
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
@@ -27,22 +27,22 @@ type sourceFlags struct {
 
 func (s *sourceFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVarP(&s.inputs, "input", "i", nil, "an input of the program, as name=value (repeatable)")
-	f.StringArrayVar(&s.code, "input-code", nil, "an input that is an expression of Jsonnet, as name=EXPRESSION (repeatable)")
-	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: what writ.yaml says, or DIR)")
-	f.StringArrayVarP(&s.Environments, "env", "e", nil, "the environment of writ.yaml")
-	f.StringArrayVar(&s.Units, "unit", nil, "only this unit of writ.yaml, or those that match a pattern (repeatable)")
+	f.StringArrayVarP(&s.inputs, "input", "i", nil, "program input, as name=value (repeatable)")
+	f.StringArrayVar(&s.code, "input-code", nil, "Jsonnet code input, as name=EXPRESSION (repeatable)")
+	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: from writ.yaml, or DIR)")
+	f.StringArrayVarP(&s.Environments, "env", "e", nil, "environment in writ.yaml")
+	f.StringArrayVar(&s.Units, "unit", nil, "select units in writ.yaml by name or pattern (repeatable)")
 	s.registerSettings(cmd)
 	s.completeSource(cmd)
-	f.BoolVar(&s.noCache, "no-cache", false, "evaluate everything, and keep nothing")
+	f.BoolVar(&s.noCache, "no-cache", false, "do not read or write the cache")
 }
 
 // registerSettings adds the flags that are about how programs are evaluated, whatever
 // they are.
 func (s *sourceFlags) registerSettings(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVarP(&s.Search, "jpath", "J", nil, "a directory to look for Jsonnet's imports in, before lib and vendor; the last one counts most (repeatable)")
-	f.StringVar(&s.ModCache, "modcache", "", "a cache of CUE modules inside of the module, as cue keeps one in CUE_CACHE_DIR")
+	f.StringArrayVarP(&s.Search, "jpath", "J", nil, "Jsonnet import path, searched before lib and vendor; later paths take precedence (repeatable)")
+	f.StringVar(&s.ModCache, "modcache", "", "CUE module cache inside the module, in the layout of CUE_CACHE_DIR")
 	s.limitFlags.register(cmd)
 }
 
@@ -53,26 +53,26 @@ type limitFlags struct {
 
 func (l *limitFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&l.time, "time", "", "how long one evaluation may take (default 1m, or what writ.yaml says)")
-	f.StringVar(&l.memory, "memory", "", "how much memory one evaluation may use (default 2GiB, or what writ.yaml says)")
-	f.StringVar(&l.stack, "stack", "", "how many calls inside calls one evaluation may have (default 500, or what writ.yaml says)")
+	f.StringVar(&l.time, "time", "", "time limit per evaluation (default: from writ.yaml, or 1m)")
+	f.StringVar(&l.memory, "memory", "", "memory limit per evaluation (default: from writ.yaml, or 2GiB)")
+	f.StringVar(&l.stack, "stack", "", "maximum stack depth per evaluation (default: from writ.yaml, or 500)")
 }
 
 // apply changes the limits that are given.
 func (l *limitFlags) apply(to *render.Limits) (err error) {
 	if l.time != "" {
 		if to.Time, err = render.ParseTime(l.time); err != nil {
-			return usageError{fmt.Errorf("--time: %w", err)}
+			return terminal.Usagef("--time: %v", err)
 		}
 	}
 	if l.memory != "" {
 		if to.Memory, err = render.ParseSize(l.memory); err != nil {
-			return usageError{fmt.Errorf("--memory: %w", err)}
+			return terminal.Usagef("--memory: %v", err)
 		}
 	}
 	if l.stack != "" {
 		if to.Stack, err = render.ParseStack(l.stack); err != nil {
-			return usageError{fmt.Errorf("--stack: %w", err)}
+			return terminal.Usagef("--stack: %v", err)
 		}
 	}
 	return nil
@@ -88,13 +88,13 @@ func (s *sourceFlags) parseSelection() (render.Select, error) {
 		}
 		name, value, ok := strings.Cut(f, "=")
 		if name == "" || code && !ok {
-			return g, usageError{fmt.Errorf("%s %q: want name=value", flag, f)}
+			return g, terminal.Usagef("%s %q: want name=value", flag, f)
 		}
 		if !ok {
 			value = "true"
 		}
 		if _, twice := g.Inputs[name]; twice {
-			return g, usageError{fmt.Errorf("%s %s is given twice", flag, name)}
+			return g, terminal.Usagef("%s %s is given twice", flag, name)
 		}
 		g.Inputs[name] = value
 		if code {

@@ -1,11 +1,10 @@
 package cli
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
 
@@ -14,7 +13,7 @@ func (a *app) suggestCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "suggest",
 		Short: "Print the dependencies that workloads use but do not declare",
-		Long: `Prints a declaration for each undeclared connection that the running cluster has
+		Long: `Print a declaration for each undeclared connection that the running cluster has
 recorded, in the language of the workload's source: Dependency documents for YAML, and
 fields of the standard library for CUE and Jsonnet.
 
@@ -27,7 +26,7 @@ that were attempted are known. Review the result, since it allows whatever was t
 			switch undeclared.Language(output) {
 			case "", "json", undeclared.YAML, undeclared.CUE, undeclared.Jsonnet:
 			default:
-				return usageError{fmt.Errorf("unknown output format %q; use yaml, cue, jsonnet or json", output)}
+				return terminal.Usagef("unknown output format %q; use yaml, cue, jsonnet or json", output)
 			}
 			c, err := a.connect(new(string)) // the default is all namespaces
 			if err != nil {

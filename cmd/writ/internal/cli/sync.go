@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 // syncFlags are those of every verb below sync.
@@ -27,12 +28,13 @@ type syncFlags struct {
 func (a *app) syncCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sync",
-		Short: "Keep directories of Git repositories applied",
-		Long: `A Source is a directory of a Git repository that the cluster keeps applied: every new
-commit is rendered, planned, and committed as one transaction. What is broken, or waits
-for approval, leaves the last good state as it is, and 'writ sync status' says why.
+		Short: "Sync the cluster from Git repositories (GitOps)",
+		Long: `Manage GitOps sync. A Source is a directory in a Git repository that the cluster reconciles
+continuously: each new commit is rendered, planned and applied as one transaction, and
+drift is corrected. If a commit is invalid or needs approval, the last good state remains
+and 'writ sync status' shows why.
 
-Sources are objects like others: 'writ get sources -A', kubectl and manifests work too.`,
+Sources are API objects, so 'writ get sources -A', kubectl and manifests also work.`,
 		Example: `  writ sync add shop https://github.com/example/shop --path deploy --env prod
   writ sync status shop`,
 		Args: cobra.NoArgs,
@@ -49,7 +51,7 @@ func (a *app) syncRegister(cmd *cobra.Command, f *syncFlags) {
 }
 
 func (f *syncFlags) waits(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait for what comes of it; 0 does not wait")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait for the result; 0 means do not wait")
 }
 
 // sourceOptions is a Source as flags say it.
@@ -69,21 +71,21 @@ type sourceOptions struct {
 
 func (o *sourceOptions) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.spec.Ref, "ref", "", "a branch, a tag, or a whole commit id (default: the repository's default branch)")
-	f.StringVar(&o.spec.Path, "path", "", "the project's directory in the repository (default: all of it)")
-	f.StringVarP(&o.spec.Environment, "env", "e", "", "the environment of writ.yaml")
-	f.StringArrayVarP(&o.inputs, "input", "i", nil, "an input of the program, as name=value (repeatable)")
-	f.StringVar(&o.spec.Interval, "interval", "", "how often the repository and the cluster are looked at (default 1m)")
-	f.StringVar(&o.secret, "secret", "", "the Secret with the credentials: username and password, or ssh-privatekey and known_hosts")
-	f.StringVar(&o.webhook, "webhook", "", "the Secret of which the key token signs webhooks to /hooks/NAMESPACE/NAME")
-	f.StringVar(&o.signers, "allowed-signers", "", "a file of allowed ssh signers, one of whom must have signed the commit")
-	f.StringVar(&o.pgp, "openpgp-keys", "", "a file of armored OpenPGP keys, by one of which the commit must be signed")
-	f.BoolVar(&o.keepRemoved, "orphan", false, "let go of what is no longer in the documents, instead of deleting it")
-	f.BoolVar(&o.spec.Adopt, "adopt", false, "take over objects that exist already")
-	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "more deletions and replacements than this wait for approval (default: of all, or most of many)")
-	f.BoolVar(&o.approve, "approve-access", false, "what opens access waits for approval")
-	f.BoolVar(&o.reportDrift, "report-drift", false, "report what somebody changed, instead of correcting it")
-	f.BoolVar(&o.print, "dry-run", false, "only print the Source")
+	f.StringVar(&o.spec.Ref, "ref", "", "branch, tag or full commit ID (default: the repository's default branch)")
+	f.StringVar(&o.spec.Path, "path", "", "project directory in the repository (default: the root)")
+	f.StringVarP(&o.spec.Environment, "env", "e", "", "environment in writ.yaml")
+	f.StringArrayVarP(&o.inputs, "input", "i", nil, "program input, as name=value (repeatable)")
+	f.StringVar(&o.spec.Interval, "interval", "", "interval between checks for new commits and drift (default 1m)")
+	f.StringVar(&o.secret, "secret", "", "Secret with Git credentials: username and password, or ssh-privatekey and known_hosts")
+	f.StringVar(&o.webhook, "webhook", "", "Secret whose 'token' key authenticates webhooks to /hooks/NAMESPACE/NAME")
+	f.StringVar(&o.signers, "allowed-signers", "", "require commits to be signed by a key in this SSH allowed signers file")
+	f.StringVar(&o.pgp, "openpgp-keys", "", "require commits to be signed by a key in this armored OpenPGP key file")
+	f.BoolVar(&o.keepRemoved, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
+	f.BoolVar(&o.spec.Adopt, "adopt", false, "adopt existing objects")
+	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "require approval to prune or replace more objects than this (default: all or most of the release)")
+	f.BoolVar(&o.approve, "approve-access", false, "require approval for changes that open network access")
+	f.BoolVar(&o.reportDrift, "report-drift", false, "report drift instead of correcting it")
+	f.BoolVar(&o.print, "dry-run", false, "print the Source without creating it")
 }
 
 // source makes the object.
@@ -101,7 +103,7 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 	for _, i := range o.inputs {
 		name, value, ok := strings.Cut(i, "=")
 		if !ok || name == "" {
-			return nil, usageError{fmt.Errorf("--input %q: want name=value", i)}
+			return nil, terminal.Usagef("--input %q: want name=value", i)
 		}
 		if s.Spec.Inputs == nil {
 			s.Spec.Inputs = map[string]string{}
@@ -141,7 +143,7 @@ func (o *sourceOptions) verify(s *api.Source) error {
 		}
 		b, err := os.ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("read whose signature counts: %w", err)
+			return fmt.Errorf("read trusted signers: %w", err)
 		}
 		*to = string(b)
 	}
@@ -153,12 +155,12 @@ func (a *app) syncAddCmd() *cobra.Command {
 	var o sourceOptions
 	cmd := &cobra.Command{
 		Use:   "add NAME REPO",
-		Short: "Make a Source, and wait for its first sync",
-		Long: `Makes the Source NAME for REPO: an https or ssh URL, or, where the server allows that, a
-directory of its machine. Then waits until it is applied, or it is known why not.
+		Short: "Create a Source and wait for its first sync",
+		Long: `Create the Source NAME and wait until its first sync succeeds, fails or needs approval.
+REPO is an HTTPS or SSH URL or, if the server allows it, a directory on the server's host.
 
-Gates hold a plan back until somebody approves it. Credentials are in a Secret of the
-same namespace, such as
+Approval gates hold a plan until 'writ sync approve' is run. Credentials are read from a
+Secret in the same namespace, for example:
   kubectl create secret generic shop-git --from-literal=username=robot --from-literal=password=TOKEN
   kubectl create secret generic shop-git --from-file=ssh-privatekey=id_ed25519 --from-file=known_hosts`,
 		Example: `  writ sync add shop https://github.com/example/shop --path deploy --env prod
@@ -229,9 +231,9 @@ func (a *app) syncRemoveCmd() *cobra.Command {
 	var f syncFlags
 	cmd := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove a Source; what it applied stays",
-		Long: `Removes the Source NAME. The release that it kept stays as it is, and belongs to whoever
-applies it next; 'writ delete RELEASE' removes that.`,
+		Short: "Delete a Source but keep its release",
+		Long: `Delete the Source NAME. Its release is left unchanged, and the next apply takes it over.
+To delete the release too, run 'writ delete RELEASE'.`,
 		Example: `  writ sync remove shop`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -248,9 +250,9 @@ applies it next; 'writ delete RELEASE' removes that.`,
 				}
 				stays := ""
 				if namespace, release, ok := strings.Cut(s.Status.Release, "/"); ok {
-					stays = fmt.Sprintf("; release %s stays: 'writ delete %s -n %s' removes it", s.Status.Release, release, namespace)
+					stays = fmt.Sprintf("; release %s was kept: delete it with 'writ delete %s -n %s'", s.Status.Release, release, namespace)
 				}
-				fmt.Fprintf(a.out, "source %s/%s is removed%s\n", f.namespace, args[0], stays)
+				fmt.Fprintf(a.out, "source %s/%s removed%s\n", f.namespace, args[0], stays)
 				return nil
 			})
 		},
@@ -259,4 +261,4 @@ applies it next; 'writ delete RELEASE' removes that.`,
 	return cmd
 }
 
-var errNoSources = errors.New("no sources; make one with 'writ sync add NAME REPO'")
+var errNoSources = errors.New("no sources; create one with 'writ sync add NAME REPO'")

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -38,9 +37,9 @@ func (a *app) editing(cmd *cobra.Command, edit func(*api.Source, []string) error
 func (a *app) syncNowCmd() *cobra.Command {
 	return a.editing(&cobra.Command{
 		Use:   "now NAME",
-		Short: "Sync at once, and show what comes of it",
-		Long: `Fetches the repository of the Source NAME now, instead of when its interval is over, and
-waits until it is applied, or it is known why not: then the exit code is 1.`,
+		Short: "Sync a Source immediately",
+		Long: `Sync the Source NAME without waiting for its poll interval, and wait for the result. The
+exit code is 1 if the commit was not applied.`,
 		Example: `  git push && writ sync now shop`,
 		Args:    cobra.ExactArgs(1),
 	}, func(*api.Source, []string) error { return nil })
@@ -49,9 +48,9 @@ waits until it is applied, or it is known why not: then the exit code is 1.`,
 func (a *app) syncApproveCmd() *cobra.Command {
 	return a.editing(&cobra.Command{
 		Use:   "approve NAME [APPROVAL]",
-		Short: "Let a plan go that waits for approval",
-		Long: `Approves what 'writ sync status NAME' shows as waiting: these documents and these reasons,
-and no others. With APPROVAL, the value that the status shows, it must still be that.`,
+		Short: "Approve a pending plan",
+		Long: `Approve the pending plan shown by 'writ sync status NAME'. The approval covers only those
+documents and reasons. If APPROVAL is given, it must match the value in the status.`,
 		Example: `  writ sync status shop
   writ sync approve shop`,
 		Args: cobra.RangeArgs(1, 2),
@@ -61,13 +60,13 @@ and no others. With APPROVAL, the value that the status shows, it must still be 
 func (a *app) syncSuspendCmd(suspend bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "resume NAME",
-		Short:   "Sync again after a suspension, and show what comes of it",
+		Short:   "Resume a suspended Source and show the sync result",
 		Example: `  writ sync resume shop`,
 		Args:    cobra.ExactArgs(1),
 	}
 	if suspend {
-		cmd.Use, cmd.Short = "suspend NAME", "Leave everything as it is until it is resumed"
-		cmd.Example = `  writ sync suspend shop    # and change what you like by hand`
+		cmd.Use, cmd.Short = "suspend NAME", "Suspend syncing of a Source"
+		cmd.Example = `  writ sync suspend shop    # manual changes are no longer reverted`
 	}
 	return a.editing(cmd, func(s *api.Source, _ []string) error {
 		s.Spec.Suspend = suspend
@@ -79,9 +78,9 @@ func (a *app) syncStatusCmd() *cobra.Command {
 	var f syncFlags
 	cmd := &cobra.Command{
 		Use:   "status [NAME]",
-		Short: "Show what is applied, what waits, and why",
-		Long: `Shows the Source NAME, or every one of the namespace: the commit that is applied, the one
-that was fetched last, and what keeps it from being applied.`,
+		Short: "Show the sync status of Sources",
+		Long: `Show the applied commit, the last fetched commit, and anything that blocks the sync, for
+the Source NAME or for all Sources in the namespace.`,
 		Example: `  writ sync status
   writ sync status shop -o json`,
 		Args: cobra.MaximumNArgs(1),
@@ -126,7 +125,7 @@ that was fetched last, and what keeps it from being applied.`,
 // reportSync waits for a requested sync and prints its result.
 func (a *app) reportSync(ctx context.Context, c *client.Client, s *api.Source, f syncFlags) error {
 	if f.timeout <= 0 {
-		fmt.Fprintf(a.err, "asked for; see 'writ sync status %s%s'\n", s.Name, gitops.FormatNamespaceFlag(s.Namespace))
+		fmt.Fprintf(a.err, "requested; see 'writ sync status %s%s'\n", s.Name, gitops.FormatNamespaceFlag(s.Namespace))
 		return nil
 	}
 	s, err := gitops.WaitForSync(ctx, a.ui, c, s, f.timeout)
@@ -149,17 +148,17 @@ func (a *app) syncRunCmd() *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "run [NAME...]",
-		Short: "Sync Sources from here, once or for as long as this runs",
-		Long: `Does what the server does with Sources, in this process: for a server that is started with
---sync=false, or that cannot reach the repositories. Without NAME it syncs every Source of
-the namespace. The exit code is 1 when one of them is not applied then.
+		Short: "Sync Sources from this process, once or continuously",
+		Long: `Run GitOps sync in this process. Use it if the server runs with --sync=false or cannot
+reach the repositories. Without NAME, all Sources in the namespace are synced. The exit
+code is 1 if any of them was not applied.
 
-With --follow it goes on, for all namespaces, until it is interrupted.`,
+With --follow, keep syncing all namespaces until interrupted.`,
 		Example: `  writ sync run shop
   writ sync run --follow`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if follow && (len(names) > 0 || f.output != "") {
-				return usageError{errors.New("--follow is for all Sources, and goes without NAME and -o")}
+				return terminal.UsageError("--follow syncs all Sources and cannot be combined with NAME or -o")
 			}
 			return a.onSources(cmd, &f, func(ctx context.Context, c *client.Client) error {
 				loop, err := gitops.NewLoop(ctx, c)
@@ -175,7 +174,7 @@ With --follow it goes on, for all namespaces, until it is interrupted.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on until interrupted")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep syncing until interrupted")
 	a.syncRegister(cmd, &f)
 	return cmd
 }

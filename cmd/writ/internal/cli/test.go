@@ -35,7 +35,7 @@ func (a *app) testCmd() *cobra.Command {
 	var src sourceFlags
 	cmd := &cobra.Command{
 		Use:   "test [DIR|FILE]",
-		Short: "Run the tests of configuration",
+		Short: "Run configuration tests",
 		Long:  testHelp,
 		Example: `  writ test
   writ test shop --run replicas --cover
@@ -64,15 +64,15 @@ func (a *app) testCmd() *cobra.Command {
 	src.registerSettings(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.run, "run", "", `run only tests whose "FILE: NAME" matches this regular expression`)
-	flags.IntVarP(&f.Parallel, "parallel", "p", 0, "how many evaluations run at a time (default: one a processor)")
-	flags.BoolVar(&f.Update, "update", false, "write snapshots instead of comparing, and remove obsolete ones")
-	flags.BoolVarP(&f.watch, "watch", "w", false, "run again after each change, until Ctrl-C")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "list the tests that pass too")
-	flags.BoolVar(&f.empty, "allow-empty", false, "finding no test is not a failure")
-	flags.StringVarP(&f.output, "output", "o", "", "output format: "+strings.Join(testFormats, ", ")+" (default for people)")
-	flags.BoolVar(&f.Cover, "cover", false, "count what the tests and environments use")
-	flags.StringVar(&f.coverOut, "cover-out", "", "write the sources with what is not used to this .html or .txt file; implies --cover")
-	flags.Float64Var(&f.coverMin, "cover-min", 0, "fail when less than this percentage is used; implies --cover")
+	flags.IntVarP(&f.Parallel, "parallel", "p", 0, "number of parallel evaluations (default: the number of CPUs)")
+	flags.BoolVar(&f.Update, "update", false, "update snapshots and remove obsolete ones")
+	flags.BoolVarP(&f.watch, "watch", "w", false, "rerun the tests when files change")
+	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list passing tests")
+	flags.BoolVar(&f.empty, "allow-empty", false, "succeed if no tests are found")
+	flags.StringVarP(&f.output, "output", "o", "", "output format: "+strings.Join(testFormats, ", ")+" (default: human-readable text)")
+	flags.BoolVar(&f.Cover, "cover", false, "report coverage by tests and environments")
+	flags.StringVar(&f.coverOut, "cover-out", "", "write a coverage report to this .html or .txt file; implies --cover")
+	flags.Float64Var(&f.coverMin, "cover-min", 0, "fail if coverage is below this percentage; implies --cover")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(testFormats, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
@@ -81,21 +81,21 @@ func (a *app) testCmd() *cobra.Command {
 func (f *testFlags) check() (err error) {
 	if f.run != "" {
 		if f.Run, err = regexp.Compile(f.run); err != nil {
-			return usageError{fmt.Errorf("--run: %w", err)}
+			return terminal.Usagef("--run: %v", err)
 		}
 	}
 	ext := filepath.Ext(f.coverOut)
 	switch {
 	case f.output != "" && !slices.Contains(testFormats, f.output):
-		return usageError{fmt.Errorf("unknown output format %q: use %s", f.output, strings.Join(testFormats, ", "))}
+		return terminal.Usagef("unknown output format %q: use %s", f.output, strings.Join(testFormats, ", "))
 	case f.watch && f.output != "":
-		return usageError{errors.New("--watch shows its results to people; leave out --output")}
+		return terminal.UsageError("--watch cannot be combined with --output")
 	case f.coverOut != "" && ext != ".html" && ext != ".txt":
-		return usageError{fmt.Errorf("--cover-out %s: name a .html or .txt file", f.coverOut)}
+		return terminal.Usagef("--cover-out %s: must be a .html or .txt file", f.coverOut)
 	case f.coverMin < 0 || f.coverMin > 100:
-		return usageError{fmt.Errorf("--cover-min %g: use a percentage", f.coverMin)}
+		return terminal.Usagef("--cover-min %g: use a percentage", f.coverMin)
 	case f.Parallel < 0:
-		return usageError{fmt.Errorf("--parallel %d: use a positive number", f.Parallel)}
+		return terminal.Usagef("--parallel %d: use a positive number", f.Parallel)
 	}
 	f.Cover = f.Cover || f.coverOut != "" || f.coverMin > 0
 	return nil
@@ -119,7 +119,7 @@ func (a *app) test(ctx context.Context, f *testFlags) error {
 		if _, ok := errors.AsType[terminal.ExitError](err); err != nil && !ok {
 			diag.Print(a.err, err)
 		}
-		fmt.Fprintln(a.err, "waiting for a change; Ctrl-C ends")
+		fmt.Fprintln(a.err, "waiting for a change; press Ctrl-C to exit")
 	})
 }
 
@@ -129,16 +129,16 @@ func (a *app) tested(report *test.Report, f *testFlags) error {
 		return err
 	}
 	if c := report.Coverage; c != nil && c.Percent() < f.coverMin {
-		return fmt.Errorf("coverage is %.1f%%, less than the %g%% asked for", c.Percent(), f.coverMin)
+		return fmt.Errorf("coverage is %.1f%%, below the minimum of %g%%", c.Percent(), f.coverMin)
 	}
 	switch {
 	case report.Failed > 0:
 		return terminal.ExitError(exitFailed)
 	case report.Tests() == 0 && !f.empty:
 		if f.Run != nil && len(report.Files) == 0 {
-			return diag.List{{Message: "no test matches " + f.run, Hint: "--run looks for it in \"FILE: NAME\"; 'writ test -v' lists all, and --allow-empty takes none for an answer"}}
+			return diag.List{{Message: "no test matches " + f.run, Hint: "--run matches against \"FILE: NAME\"; list tests with 'writ test -v', or pass --allow-empty"}}
 		}
-		return diag.List{{Message: "no tests in " + f.Path, Hint: "write a *_test.cue or *_test.jsonnet (see 'writ test --help'), or give --allow-empty"}}
+		return diag.List{{Message: "no tests in " + f.Path, Hint: "write a *_test.cue or *_test.jsonnet (see 'writ test --help'), or pass --allow-empty"}}
 	}
 	return nil
 }

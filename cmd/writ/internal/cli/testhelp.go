@@ -1,19 +1,19 @@
 package cli
 
 // testHelp is what writ test says about the tests that it runs.
-const testHelp = `Runs the tests in *_test.cue and *_test.jsonnet files of DIR and below. A file has one
-field "tests"; its members are the tests, by name:
+const testHelp = `Run the tests in the *_test.cue and *_test.jsonnet files under DIR. Each file has a field
+"tests" that maps names to tests:
 
   tests: {
-    // facts; env and inputs are for them too
-    "web is doubled": {got: web.replicas, want: 2}
-    "ports differ":   {holds: web.port != api.port, message: "both listen on one port"}
-    // a value that must not evaluate, with a message that matches
-    "needs a name":   {value: #App & {name: ""}, fail: "MinRunes"}
-    // a rendering of the unit or program beside the test file, or of another:
+    // assertions; these also accept env and inputs
+    "two replicas": {got: web.replicas, want: 2}
+    "ports differ": {holds: web.port != api.port, message: "port conflict"}
+    // a value that must fail with a matching error
+    "needs a name": {value: #App & {name: ""}, fail: "MinRunes"}
+    // render the unit or program next to the test file; select another with
     // unit: "NAME", or entry: "FILE" relative to the test file
     "production": {
-      env: "prod"                // an environment of writ.yaml
+      env: "prod"                // an environment in writ.yaml
       inputs: {image_web: "web:1"}
       expect: [
         {kind: "Deployment", name: "web", match: {spec: {replicas: 2}}},
@@ -22,15 +22,15 @@ field "tests"; its members are the tests, by name:
         {name: "web", kind: "Deployment",
          fields: {".spec.template.spec.containers[name=web].image": "web:1"}},
       ]
-      snapshot: true             // equal to FILE.snapshots/production.yaml
+      snapshot: true             // compare with FILE.snapshots/production.yaml
     }
-    "no such size": {inputs: {size: "huge"}, fail: "size"}
+    "invalid size": {inputs: {size: "huge"}, fail: "size"}
   }
 
-Jsonnet tests are the same object. A CUE test file sees the package that it names; a
-Jsonnet one imports what it needs. Evaluations are shared by all tests that look at
-the same program with the same inputs.
+Jsonnet tests have the same structure. A CUE test file is part of the package it declares;
+a Jsonnet test file imports what it needs. Tests with the same program and inputs share
+one evaluation.
 
---cover counts what of the programs the tests and the environments of writ.yaml use:
-fields, branches, alternatives, comprehensions and functions. Of a file that nothing
-reads, all counts as unused.`
+--cover reports which fields, branches, alternatives, comprehensions and functions are used
+by the tests and by the environments in writ.yaml. Files that are never read count as
+uncovered.`

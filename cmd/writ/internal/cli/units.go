@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/compare"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/units"
 )
@@ -31,22 +31,20 @@ func (a *app) unitsCmd() *cobra.Command {
 	var f unitsFlags
 	cmd := &cobra.Command{
 		Use:   "units [DIR]",
-		Short: "List the programs of a project, what each reads, and which a change affects",
-		Long: `Lists the units of DIR (default: this directory) in every environment, or in those of
---env, with the files that each depends on: those it reads, those it would read if they
-were there, and the directories whose names it looks at. What is in the cache is not
-evaluated for that. Images are not built.
+		Short: "List a project's units, their files, and which units a change affects",
+		Long: `List the units of DIR (default: the current directory) in all environments, or those
+selected by --env, with their dependencies: files read, files looked up but missing, and
+directories listed. Cached units are not evaluated again. Images are not built.
 
---reads lists the units that read a file. --affected-by lists those that may render to
-something else when a file (or anything in a directory) changes, comes or goes; files
-need not be there any more. --since compares with a git revision: a unit is listed when
-something that it reads, or is given as an input, is not as it was; files that git
-ignores count as unchanged. -o name prints the names of units alone:
+--reads selects units that read a file. --affected-by selects units whose output may change
+if a path, or anything under it, is modified, added or deleted; the path need not exist.
+--since selects units whose files or inputs differ from a Git revision; files ignored by
+Git count as unchanged. -o name prints only unit names:
 
   writ units --since origin/main -o name | sed 's/^/--unit=/' | xargs -r writ check .
 
-An image counts as changed with the files of its directory and the Go files of its Go
-module. Tests, policies and schemas are no part of what a unit renders to.`,
+An image depends on the files in its directory and the Go files in its module. Tests,
+policies and schemas do not affect a unit's output.`,
 		Example: `  writ units
   writ units --reads lib/app.libsonnet
   writ units --affected-by lib --affected-by writ.yaml -o name
@@ -68,16 +66,16 @@ module. Tests, policies and schemas are no part of what a unit renders to.`,
 	f.src.register(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.reads, "reads", nil, "only units that read this file (repeatable)")
-	flags.StringArrayVar(&f.affected, "affected-by", nil, "only units that a change of this file or directory may affect (repeatable)")
-	flags.StringVar(&f.since, "since", "", "only units that are affected by what has changed since this git revision")
-	flags.StringVarP(&f.output, "output", "o", "", "output format: "+strings.Join(unitFormats, ", ")+" (default for people)")
+	flags.StringArrayVar(&f.affected, "affected-by", nil, "only units affected by a change to this file or directory (repeatable)")
+	flags.StringVar(&f.since, "since", "", "only units affected by changes since this Git revision")
+	flags.StringVarP(&f.output, "output", "o", "", "output format: "+strings.Join(unitFormats, ", ")+" (default: human-readable text)")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(unitFormats, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
 func (f *unitsFlags) check() error {
 	if f.output != "" && !slices.Contains(unitFormats, f.output) {
-		return usageError{fmt.Errorf("unknown output format %q: use %s", f.output, strings.Join(unitFormats, ", "))}
+		return terminal.Usagef("unknown output format %q: use %s", f.output, strings.Join(unitFormats, ", "))
 	}
 	given := 0
 	for _, is := range []bool{f.reads != nil, f.affected != nil, f.since != ""} {
@@ -86,7 +84,7 @@ func (f *unitsFlags) check() error {
 		}
 	}
 	if given > 1 {
-		return usageError{errors.New("--reads, --affected-by and --since are questions of their own: give one of them")}
+		return terminal.UsageError("--reads, --affected-by and --since are mutually exclusive")
 	}
 	return nil
 }
@@ -179,11 +177,11 @@ func (a *app) showUnits(list []listedUnit, some bool, output string) error {
 func (u listedUnit) reason() string {
 	switch {
 	case u.Gone:
-		return "is gone"
+		return "was removed"
 	case u.Because[0].How == units.Added:
 		return "is new"
 	case u.Because[0].How == units.Unlike:
-		return "is another in writ.yaml"
+		return "changed in writ.yaml"
 	}
 	text := u.Because[0].String()
 	if n := len(u.Because) - 1; n > 0 {

@@ -14,18 +14,19 @@ func (a *app) upCmd() *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "up [DIR]",
-		Short: "Run a directory on this machine: cluster, images, plan, pods",
-		Long: `Starts a one-node cluster in this process, builds the project's images, renders DIR,
-shows the plan, commits it, waits until all is ready, prints the addresses to open, and
-follows what happens (access that was refused, with what would declare it) until Ctrl-C.
-It needs Linux, but no root and no daemon, and keeps nothing but images unless --data is given.
+		Short: "Run a project in a local cluster",
+		Long: `Start a single-node cluster in this process, build the project's images, then render, plan
+and apply DIR. The environment defaults to dev. Once the application is ready, print its
+URLs and report denied connections, with the declarations they need, until Ctrl-C.
 
-Other commands (writ get, logs, apply, and kubectl with the kubeconfig that is printed)
-work with the running cluster.`,
+Requires Linux, but neither root nor a daemon. Only images persist unless --data is set.
+
+Commands such as 'writ get', 'writ logs' and 'writ apply' find the running cluster
+automatically. For kubectl, use the printed kubeconfig.`,
 		Example: `  writ up examples/guestbook
   writ up examples/shop --data ~/shop-data
   writ up manifests --observe
-  writ up . --env dev`,
+  writ up . --env prod`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,14 +40,14 @@ work with the running cluster.`,
 	}
 	src.register(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.Data, "data", "", "keep the cluster's state and persistent volumes in this directory (default: none is kept)")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on (port 0: any free one)")
-	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait until all is ready")
-	f.BoolVar(&o.UntilReady, "until-ready", false, "stop and clean up as soon as all is ready, instead of following")
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data: delete claims that the project no longer has, and their data")
+	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: discard them on exit)")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on; port 0 picks a free port")
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness")
+	f.BoolVar(&o.UntilReady, "until-ready", false, "clean up and exit once the application is ready")
+	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data, prune PersistentVolumeClaims removed from the project, and their data")
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	registerNetworkFlags(f, &o.AgentOptions)
-	f.BoolVarP(&verbose, "verbose", "v", false, "log what server and agent do")
+	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")
 	return cmd
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,17 +29,16 @@ func (a *app) whyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "why KIND/NAME [FIELD] [DIR]",
 		Short: "Show how a field of a document got its value",
-		Long: `Evaluates DIR (the current directory when it is not given), finds the document, and
-shows each place that had to do with the value of FIELD: where the value is, what it was
-computed from back to where it was written, and what it overrode.
+		Long: `Render DIR (default: the current directory) and trace FIELD of a document back through the
+source: where its value is set, what it was computed from, and what it overrides.
 
 FIELD is a path such as .spec.replicas, .spec.containers[0].image,
-'.metadata.labels["app.kubernetes.io/name"]' or '.spec.ports[port=80].name'. Without it,
-every field is listed with where it was written. KIND is a kind, plural or short name as
-for kubectl, perhaps with its group. Images are not built.
+'.metadata.labels["app.kubernetes.io/name"]' or '.spec.ports[port=80].name'. Without FIELD,
+all fields are listed with their source positions. KIND is a kind, plural or short name as
+in kubectl, with an optional group. Images are not built.
 
---provenance asks what "writ render --out DIR --provenance" wrote, the file or its
-directory, and needs no source.`,
+--provenance reads the file or directory written by 'writ render --out DIR --provenance'
+instead of the sources.`,
 		Example: `  writ why deployment/web .spec.replicas --env prod
   writ why deploy/web '.spec.template.spec.containers[name=web].image' examples/guestbook
   writ why dependency/web-api examples/guestbook
@@ -49,17 +47,17 @@ directory, and needs no source.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := why.ParseName(args[0])
 			if err != nil {
-				return usageError{err}
+				return terminal.UsageError(err.Error())
 			}
 			if namespace != "" {
 				name.Namespace = namespace
 			}
 			if record != "" {
 				if len(args) > 2 {
-					return usageError{errors.New("--provenance is asked instead of a directory of sources")}
+					return terminal.UsageError("--provenance cannot be combined with a source directory")
 				}
 				if len(src.inputs)+len(src.Environments)+len(src.Units) > 0 || src.Entry != "" {
-					return usageError{errors.New("--provenance cannot be combined with --input, --env, --unit or --entry")}
+					return terminal.UsageError("--provenance cannot be combined with --input, --env, --unit or --entry")
 				}
 				return a.whyRecorded(cmd.Context(), record, name, append(args, "")[1], output)
 			}
@@ -93,8 +91,8 @@ directory, and needs no source.`,
 		ValidArgsFunction: a.completeWhy,
 	}
 	src.register(cmd)
-	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "the document's namespace, when the name is not enough")
-	cmd.Flags().StringVar(&record, "provenance", "", "answer from a record beside rendered documents: the file, or its directory")
+	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "namespace of the document, if its name is ambiguous")
+	cmd.Flags().StringVar(&record, "provenance", "", "read recorded provenance from this file or directory")
 	a.outputFlag(cmd, &output)
 	return cmd
 }
@@ -115,7 +113,7 @@ func fieldAndDir(args []string) (field, dir string, err error) {
 		return args[0], dir, nil
 	case len(args) == 1:
 		if info, err := os.Stat(filepath.Clean(strings.TrimSuffix(args[0], "..."))); err != nil || !info.IsDir() {
-			return "", "", usageError{fmt.Errorf("no such directory: %s; a field begins with '.'", args[0])}
+			return "", "", terminal.Usagef("no such directory: %s; a field begins with '.'", args[0])
 		}
 		return "", args[0], nil
 	}

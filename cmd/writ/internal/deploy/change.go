@@ -278,7 +278,7 @@ func GetRelease(ctx context.Context, c api.Client, namespace, name string) (*api
 	}
 	hint := "see 'writ get releases -A'"
 	if len(names) > 0 {
-		hint = "there are: " + strings.Join(names, ", ")
+		hint = "available releases: " + strings.Join(names, ", ")
 	}
 	return nil, diag.List{{Code: "RELEASE", Message: fmt.Sprintf("no release %s in namespace %s", name, namespace), Hint: hint}}
 }

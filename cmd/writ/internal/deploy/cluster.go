@@ -5,7 +5,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
@@ -53,7 +52,7 @@ func NewLocalCluster(ui *terminal.Printer, c *client.Client) *Cluster {
 // buildRequest combines the flags with an environment of the project in dir.
 func (f Connector) buildRequest(e render.Environment, dir string) (r destination.Request, err error) {
 	if f.Target != "" && f.Target != "writ" && f.Target != "kube" {
-		return r, terminal.UsageError(fmt.Sprintf("--target %q: want writ or kube", f.Target))
+		return r, terminal.Usagef("--target %q: want writ or kube", f.Target)
 	}
 	e.Pos = locate.From(dir)(e.Pos)
 	r = destination.Request{Kubeconfig: f.Kubeconfig, Context: f.Context, Pins: e.Pins(), Local: host.FindLocalKubeconfig}

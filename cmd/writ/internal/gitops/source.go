@@ -47,7 +47,7 @@ func GetSource(ctx context.Context, c *client.Client, namespace, name string) (*
 	}
 	hint := "see 'writ get sources -A'"
 	if names, _ := inspect.ListNames(ctx, c, api.SourceKind, namespace); len(names) > 0 {
-		hint = "there are: " + strings.Join(names, ", ")
+		hint = "available releases: " + strings.Join(names, ", ")
 	}
 	return nil, diag.List{{Code: "SOURCE", Message: fmt.Sprintf("no source %s in namespace %s", name, namespace), Hint: hint}}
 }
@@ -65,7 +65,7 @@ func CreateSource(ctx context.Context, c *client.Client, s *api.Source) error {
 		return err
 	}
 	if _, err = c.Create(ctx, o); apierrors.IsAlreadyExists(err) {
-		return diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s exists already", s.Namespace, s.Name), Hint: "change it with 'kubectl edit source " + s.Name + FormatNamespaceFlag(s.Namespace) + "', or remove it first"}}
+		return diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s already exists", s.Namespace, s.Name), Hint: "change it with 'kubectl edit source " + s.Name + FormatNamespaceFlag(s.Namespace) + "', or remove it first"}}
 	}
 	return err
 }

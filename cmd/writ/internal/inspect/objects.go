@@ -23,7 +23,7 @@ func ParseResources(args []string) ([]api.Kind, []string, error) {
 	names := args[1:]
 	if slash {
 		if name == "" || len(names) > 0 {
-			return nil, nil, terminal.UsageError(fmt.Sprintf("want KIND NAME... or KIND/NAME, not %q", strings.Join(args, " ")))
+			return nil, nil, terminal.Usagef("want KIND NAME... or KIND/NAME, not %q", strings.Join(args, " "))
 		}
 		names = []string{name}
 	}
@@ -38,10 +38,10 @@ func ParseResources(args []string) ([]api.Kind, []string, error) {
 		for i, k := range api.Kinds {
 			known[i] = k.Resource
 		}
-		return nil, nil, terminal.UsageError(fmt.Sprintf("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", ")))
+		return nil, nil, terminal.Usagef("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", "))
 	}
 	if len(kinds) > 1 && len(names) > 0 {
-		return nil, nil, terminal.UsageError(fmt.Sprintf("%q matches several kinds: name one to get an object by name", word))
+		return nil, nil, terminal.Usagef("%q matches several kinds: name one to get an object by name", word)
 	}
 	return kinds, names, nil
 }

@@ -161,7 +161,7 @@ func openRunDir(project string) (*runDir, error) {
 	sum := sha256.Sum256([]byte(project))
 	path := filepath.Join(base, "up", filepath.Base(project)+"-"+hex.EncodeToString(sum[:4]))
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("make the state directory: %w", err)
+		return nil, fmt.Errorf("create the state directory: %w", err)
 	}
 	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -179,7 +179,7 @@ func openRunDir(project string) (*runDir, error) {
 		return nil, fmt.Errorf("clear the run directory: %w", err)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
-		return nil, fmt.Errorf("make the run directory: %w", err)
+		return nil, fmt.Errorf("create the run directory: %w", err)
 	}
 	if err := lock.Truncate(0); err == nil {
 		_, _ = lock.WriteAt([]byte(strconv.Itoa(os.Getpid())), 0)

@@ -51,7 +51,7 @@ func removeStaleDirs(ui *terminal.Printer, out string, p *project.Project) error
 		if err != nil {
 			return err
 		}
-		ui.Step("removed", "%s: %d files of an earlier run", dir, w.Removed)
+		ui.Step("removed", "%s: %d files from an earlier run", dir, w.Removed)
 	}
 	return nil
 }

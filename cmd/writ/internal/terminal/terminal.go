@@ -46,6 +46,9 @@ type UsageError string
 
 func (e UsageError) Error() string { return string(e) }
 
+// Usagef returns a UsageError with a formatted message.
+func Usagef(format string, args ...any) error { return UsageError(fmt.Sprintf(format, args...)) }
+
 // ExitError ends the command with an exit code and no further message.
 type ExitError int
 
