@@ -126,7 +126,7 @@ func TestRenderRefuses(t *testing.T) {
 		notes                  int
 	}{
 		{"nothing", `{"a":1,"b":[true]}`, "a.json:1:1: the program produces no documents: its result is an object with the fields a, b", "apiVersion and kind", 0},
-		{"text", `{"a.yaml":"apiVersion: v1\nkind: Pod\n"}`, "a.json:1:1: the program produces no documents", "leave out std.manifestYamlDoc", 0},
+		{"text", `{"a.yaml":"apiVersion: v1\nkind: Pod\n"}`, "a.json:1:1: the program produces no documents", "remove std.manifestYamlDoc", 0},
 		{"no apiVersion", `{"x":{"kind":"Pod","metadata":{"name":"a"}}}`, "a.json:1:6: [0].x: document has no apiVersion", "add apiVersion", 0},
 		{"no kind", `{"apiVersion":"v1","metadata":{"name":"a"}}`, "a.json:1:1: [0]: document has no kind", "add kind", 0},
 		{"no metadata", `{"apiVersion":"v1","kind":"Pod"}`, "a.json:1:1: [0]: Pod has no metadata", "", 0},

@@ -227,7 +227,7 @@ func TestNothingIsStale(t *testing.T) {
 		}, everything},
 		{"a policy in CEL", func() { p.edit("policies/all.yaml", `"="`, `"~"`) }, "check"},
 		{"a policy in CUE", func() { p.edit("policies/more.cue", "nobody", "yaml") }, "check"},
-		{"the CRD for a kind", func() { p.write("crds/thing.yaml", crdOf("string")) }, "render check"},
+		{"the definition of a kind", func() { p.write("crds/thing.yaml", crdOf("string")) }, "render check"},
 		{"a document that fits it", func() { p.edit("manifests/a.yaml", "size: 1", "size: one") }, "render check"},
 		{"the tests", func() { p.edit("shop_test.jsonnet", "'?'", "'!'") }, "test"},
 		{"a test file more", func() { p.write("more_test.jsonnet", "{ tests: { more: true } }\n") }, "test"},

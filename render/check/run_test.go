@@ -105,7 +105,7 @@ func TestRun(t *testing.T) {
 		{name: "rule, with a default", target: check.Kubernetes, docs: []string{crd, thing("v1", "{size: 11}")}, want: `error Rule 2 Thing.example.com a/t .spec: too large`},
 		{name: "deprecated version", target: check.Kubernetes, docs: []string{crd, thing("v1beta1", "{}")},
 			want: `warning DeprecatedAPI 2 Thing.example.com a/t .apiVersion: use v1` + "\n" + `error UnknownField 2 Thing.example.com a/t .spec: a Thing has no field "spec"; available: apiVersion, kind, metadata`},
-		{name: "version not served", target: check.Kubernetes, docs: []string{crd, thing("v0", "{}")}, want: `error UnknownKind 2 Thing.example.com a/t .apiVersion: the definition of Thing does not serve version v0; it serves: v1, v1beta1`},
+		{name: "version not served", target: check.Kubernetes, docs: []string{crd, thing("v0", "{}")}, want: `error UnknownKind 2 Thing.example.com a/t .apiVersion: the CRD for Thing does not serve version v0; served versions: v1, v1beta1`},
 		{name: "metadata of a custom resource", target: check.Kubernetes, docs: []string{crd, strings.Replace(thing("v1", "{size: 1}"), "name: t", "name: T, lables: {a: b}", 1)},
 			want: `error UnknownField 2 Thing.example.com a/T .metadata.lables: metadata has no field "lables"; did you mean "labels"?` + "\n" +
 				`error FieldValueInvalid 2 Thing.example.com a/T .metadata.name: "T": a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')`},

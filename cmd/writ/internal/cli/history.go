@@ -90,7 +90,7 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 // did is what an application came to, in words.
 func (e entry) did() string {
 	if e.Rollback > 0 {
-		return fmt.Sprintf("%s, rollback to revision %d", e.Summary, e.Rollback)
+		return fmt.Sprintf("%s, back to revision %d", e.Summary, e.Rollback)
 	}
 	return e.Summary.String()
 }

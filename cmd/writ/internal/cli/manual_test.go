@@ -68,7 +68,7 @@ func readManual(t *testing.T) map[string]string {
 }
 
 var (
-	invocation = regexp.MustCompile("(?m)(?:^ *|[`'(]|[$|&·] |\\./cmd/)writ ([a-z][^`'\n|&;#·]*)")
+	invocation = regexp.MustCompile("(?m)(?:^ *|[`'(]|[$|&·] |\\./cmd/)writ ([a-z][^`'\n|&;#·(]*)")
 	codeSpan   = regexp.MustCompile("`([^`\n]+)`")
 	flagName   = regexp.MustCompile(`(?:^| )(--[a-z][-a-z]*|-[a-zA-Z]\b)`)
 	localLink  = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
@@ -126,13 +126,13 @@ func TestManualLinks(t *testing.T) {
 		if name := filepath.Base(file); name != "README.md" && !strings.Contains(pages[filepath.Join(repository, "README.md")], name+")") {
 			t.Errorf("the README does not link to %s", name)
 		}
-		for _, m := range localLink.FindAllStringSubmatch(text, -1) {
+		for _, m := range localLink.FindAllStringSubmatch(codeSpan.ReplaceAllString(text, ""), -1) {
 			if m[1] == "" {
 				continue
 			}
 			target := filepath.Join(filepath.Dir(file), m[1])
 			_, err := os.Stat(target)
-			if err != nil || m[2] != "" && !strings.Contains(strings.ToLower(strings.ReplaceAll(pages[target], " ", "-")), "#-"+m[2]+"\n") {
+			if err != nil || m[2] != "" && !strings.Contains(strings.ToLower(strings.NewReplacer(" ", "-", ":", "").Replace(pages[target])), "#-"+m[2]+"\n") {
 				t.Errorf("%s: broken link %s", file, m[0])
 			}
 		}
