@@ -107,7 +107,7 @@ func TestForcePush(t *testing.T) {
 		t.Fatalf("got %v, want %s", got, next)
 	}
 	_, err := m.Fetch(t.Context(), git.Remote{URL: r.URL(), Ref: old})
-	wantReason(t, err, git.RefNotFound, "gone")
+	wantReason(t, err, git.RefNotFound, "removed")
 	if err := os.Rename(r.Dir, r.Dir+".gone"); err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func TestHTTPS(t *testing.T) {
 	}
 	begin := time.Now()
 	_, err := openMirror(t, git.Options{Timeout: time.Second}).Fetch(t.Context(), git.Remote{URL: server.URL + "/hang/a", Credentials: good})
-	wantReason(t, err, git.Unreachable, "not done within 1s")
+	wantReason(t, err, git.Unreachable, "timed out after 1s")
 	if took := time.Since(begin); took > 10*time.Second {
 		t.Errorf("a server that does not answer takes %s", took)
 	}

@@ -198,7 +198,7 @@ spec:
 	old = s.Status.Pending.Approval
 	// Nothing starts pods here: what is applied is not ready.
 	s = w.sync("shop", approve)
-	wantReady(t, s, false, gitsync.Progressing, "Deployment.apps default/web: waits for the cluster")
+	wantReady(t, s, false, gitsync.Progressing, "Deployment.apps default/web: waiting for the controller")
 	if !meta.IsStatusConditionTrue(s.Status.Conditions, api.SourceApplied) || !meta.IsStatusConditionTrue(s.Status.Conditions, api.SourceReconciling) {
 		t.Errorf("status %+v", s.Status)
 	}
@@ -211,7 +211,7 @@ func TestShared(t *testing.T) {
 	w.commit(configMap("a", "red"))
 	w.source("one", defaults)
 	s := w.source("two", defaults)
-	wantReady(t, s, false, "ReleaseTaken", "kept by Source default/one")
+	wantReady(t, s, false, "ReleaseTaken", "managed by Source default/one")
 
 	other := w.commit(configMap("a", "blue"))
 	w.sync("two", unchanged)

@@ -130,7 +130,7 @@ func TestKubectlGet(t *testing.T) {
 	contains(t, "explain", k.run(t, "", "explain", "deploy.spec.template.spec.containers.image"), "Container image name", "FIELD: image <string>")
 	contains(t, "explain what is text or a number", k.run(t, "", "explain", "deploy.spec.strategy.rollingUpdate"), "maxSurge	<IntOrString>")
 	contains(t, "explain quantities", k.run(t, "", "explain", "pod.spec.containers.resources"), "limits	<map[string]Quantity>")
-	contains(t, "explain our own kind", k.run(t, "", "explain", "dependency.spec"), "DependencySpec names who uses what.", "consumer", "Consumer is a workload in the same namespace.")
+	contains(t, "explain our own kind", k.run(t, "", "explain", "dependency.spec"), "DependencySpec identifies the consumer and its target.", "consumer", "Consumer is a workload in the same namespace.")
 	for _, kind := range []string{"dependency", "grant", "source", "release", "crd"} {
 		if text := k.run(t, "", "explain", kind+".spec"); strings.Contains(strings.Split(text, "FIELDS:")[0], "<no description>") {
 			t.Errorf("explain %s.spec:\n%s", kind, text)

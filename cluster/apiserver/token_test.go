@@ -170,7 +170,7 @@ func TestTokenIsBoundToItsPod(t *testing.T) {
 	if _, err := h.holding(t, token).AuthenticationV1().SelfSubjectReviews().Create(ctx, &authenticationv1.SelfSubjectReview{}, metav1.CreateOptions{}); !apierrors.IsUnauthorized(err) {
 		t.Errorf("after its pod: %v", err)
 	}
-	if v := review(vault, "vault"); v.Authenticated || !strings.Contains(v.Error, "is gone") {
+	if v := review(vault, "vault"); v.Authenticated || !strings.Contains(v.Error, "no longer exists") {
 		t.Errorf("review after its pod: %+v", v)
 	}
 }

@@ -33,12 +33,12 @@ func (f *Fields) dropDuplicates(t smd.TypeRef, v any) any {
 		return out
 	}
 	list, ok := v.([]any)
-	if !ok || a.List == nil || a.List.ElementRelationship != smd.Associative {
+	if !ok || a.List == nil {
 		return v
 	}
 	out, last := []any{}, f.indexByKey(a.List, list)
 	for i, element := range list {
-		if last[f.formatKey(a.List, element)] == i {
+		if a.List.ElementRelationship != smd.Associative || last[f.formatKey(a.List, element)] == i {
 			out = append(out, f.dropDuplicates(a.List.ElementType, element))
 		}
 	}
@@ -62,8 +62,11 @@ func (f *Fields) restoreSent(t smd.TypeRef, merged, wanted any) any {
 		}
 	}
 	list, ok := merged.([]any)
-	if !ok || a.List == nil || a.List.ElementRelationship != smd.Associative {
+	if !ok || a.List == nil {
 		return merged
+	}
+	if a.List.ElementRelationship != smd.Associative {
+		return wanted // it replaced the whole list
 	}
 	w, _ := wanted.([]any)
 	sent, foreign := f.indexByKey(a.List, w), []any{}

@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/cli"
+	"github.com/writ-dev/writ/cmd/writ/internal/hello"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
@@ -27,7 +28,7 @@ var binDir string
 
 func TestMain(m *testing.M) {
 	sandbox.Init()
-	if filepath.Base(os.Args[0]) == "writ" {
+	if filepath.Base(os.Args[0]) == "writ" || hello.IsInvoked() {
 		os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr))
 	}
 	os.Exit(runTests(m))
