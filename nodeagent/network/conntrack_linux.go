@@ -2,12 +2,14 @@ package network
 
 import (
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -33,14 +35,21 @@ func (t *tracker) close() { t.handle.Close() }
 
 // forget removes the connections from and to an address.
 func (t *tracker) forget(ip netip.Addr) error {
-	return t.remove(matchFlow(func(f *netlink.ConntrackFlow) bool {
-		for _, a := range [][]byte{f.Forward.SrcIP, f.Forward.DstIP, f.Reverse.SrcIP, f.Reverse.DstIP} {
-			if addr, ok := netip.AddrFromSlice(a); ok && addr.Unmap() == ip {
-				return true
-			}
-		}
-		return false
-	}))
+	return t.remove(func(f *netlink.ConntrackFlow) bool { return isLeftBehind(f, ip) })
+}
+
+// isLeftBehind reports whether a flow must go with an address. A finished
+// connection through a Service stays: the client's next SYN from that port
+// replaces it, and since flows are deleted by their original tuple, a deletion
+// could hit that new connection to another endpoint and reset it.
+func isLeftBehind(f *netlink.ConntrackFlow, ip netip.Addr) bool {
+	is := net.IP(ip.AsSlice()).Equal
+	if is(f.Forward.SrcIP) || is(f.Forward.DstIP) {
+		return true
+	}
+	tcp, ok := f.ProtoInfo.(*netlink.ProtoInfoTCP)
+	finished := ok && tcp.State == nl.TCP_CONNTRACK_TIME_WAIT
+	return !finished && (is(f.Reverse.SrcIP) || is(f.Reverse.DstIP))
 }
 
 // backend is one endpoint behind one virtual address.
