@@ -99,7 +99,7 @@ func (r *Reader) locate(op, name string) (fs.FS, string, error) {
 var ErrOutside = errors.New("path is outside of the module root")
 
 // OutsideHint is what to do about ErrOutside.
-const OutsideHint = "copy it into the module, or make a common parent directory the module root with -J"
+const OutsideHint = "copy it into the module, or name a directory above both with -J, which is the module root then"
 
 // ReadFile returns the content of a file, which the caller must not change.
 func (r *Reader) ReadFile(name string) ([]byte, error) {

@@ -20,7 +20,7 @@ import (
 )
 
 // Form tells people how a time table is written.
-const Form = `use five cron fields (minute hour day month weekday), such as "30 4 * * 1-5"`
+const Form = `write five fields, minute hour day month weekday, such as "30 4 * * 1-5"`
 
 // Schedule is a time table.
 type Schedule struct {
