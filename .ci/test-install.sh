@@ -22,6 +22,7 @@ git add -f .
 git -c user.name=test -c user.email=test@example.com commit -qm test
 commit=$(git rev-parse HEAD)
 go mod download
+go mod graph >/dev/null # fetches the remaining go.mod files
 cd "$work"
 GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$work/repository.insteadOf" GIT_CONFIG_VALUE_0="https://$module" \
 	GIT_ALLOW_PROTOCOL=file GONOPROXY=$module GOPROXY=off GOSUMDB=off GOBIN=$work/go go install "$module/cmd/writ@$commit"
