@@ -54,10 +54,12 @@ type Options struct {
 	// CA is the cluster's certificate authority, in PEM. Pods get API credentials
 	// if it is set and Client is a pod.TokenIssuer.
 	CA string
-	// Listen is where logs are served; 127.0.0.1 and any port when empty.
+	// Address is where other nodes and the server reach this node; 127.0.0.1 when zero.
+	Address netip.Addr
+	// Listen is where logs are served; Address and any port when empty.
 	Listen string
 	// Publish is the address on which node ports, LoadBalancer Services and
-	// Ingresses are published; 127.0.0.1 when empty.
+	// Ingresses are published; Address when empty.
 	Publish string
 	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
 	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
@@ -122,11 +124,14 @@ func (o Options) withDefaults() (Options, error) {
 	if o.VolumeDir == "" {
 		o.VolumeDir = filepath.Join(o.Dir, "persistent-volumes")
 	}
+	if !o.Address.IsValid() {
+		o.Address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
 	if o.Listen == "" {
-		o.Listen = "127.0.0.1:0"
+		o.Listen = netip.AddrPortFrom(o.Address, 0).String()
 	}
 	if o.Publish == "" {
-		o.Publish = "127.0.0.1"
+		o.Publish = o.Address.String()
 	}
 	if o.MaxPods <= 0 {
 		o.MaxPods = 110
