@@ -1,0 +1,14 @@
+package runtime
+
+import "context"
+
+// Durable is an Engine whose sandboxes and containers outlive the process.
+// Close leaves them running, and the next runtime on the same directory lists them.
+type Durable interface {
+	Engine
+	// Version names the runtime for the Node's status, as in "containerd://1.6.20".
+	Version() string
+	// AdoptSandbox returns the network namespace of a listed sandbox, as
+	// CreateSandbox does.
+	AdoptSandbox(ctx context.Context, id string) (netNS int, err error)
+}
