@@ -9,6 +9,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -24,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/auth"
 )
 
 const (
@@ -39,16 +41,23 @@ type Agents struct {
 }
 
 // New finds nodes with cluster; config is the server's client certificate and
-// whom it trusts.
+// whom it trusts. If cluster is an auth.NodeKeys, revoked agents are refused.
 func New(cluster api.Client, config *tls.Config) *Agents {
-	return &Agents{cluster: cluster, tls: config, http: &http.Client{Transport: &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: connectTime}).DialContext,
-		TLSClientConfig:       config.Clone(),
-		TLSHandshakeTimeout:   connectTime,
+	a := &Agents{cluster: cluster, tls: config}
+	// The host of a URL is a node's name, so a connection that was verified for one
+	// node is never reused for another.
+	a.http = &http.Client{Transport: &http.Transport{
+		DialTLSContext: func(ctx context.Context, _, host string) (net.Conn, error) {
+			node, _, _ := net.SplitHostPort(host)
+			return a.Dial(ctx, node)
+		},
 		ResponseHeaderTimeout: answerTime,
 		MaxIdleConnsPerHost:   2,
 		IdleConnTimeout:       time.Minute,
-	}}}
+	}}
+	// A redirect would let one agent direct the server's credentials at another.
+	a.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return a
 }
 
 // Close ends the connections that nobody uses.
@@ -61,13 +70,16 @@ func (a *Agents) Get(ctx context.Context, node, path string, query url.Values) (
 	if err != nil {
 		return nil, err
 	}
-	u := url.URL{Scheme: "https", Host: address, Path: path, RawQuery: query.Encode()}
+	_, port, _ := net.SplitHostPort(address)
+	u := url.URL{Scheme: "https", Host: net.JoinHostPort(node, port), Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
 	resp, err := a.http.Do(req)
-	if err != nil {
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
+		return nil, status
+	} else if err != nil {
 		return nil, unreachable(node, err)
 	}
 	if resp.StatusCode != http.StatusOK {
@@ -83,12 +95,30 @@ func (a *Agents) Dial(ctx context.Context, node string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: connectTime}, Config: a.tls.Clone()}
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: connectTime}, Config: a.configureTLS(node)}
 	c, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, unreachable(node, err)
 	}
 	return c, nil
+}
+
+// configureTLS replaces host name verification: a node chooses its own address,
+// so only the certificate's subject and key identify it.
+func (a *Agents) configureTLS(node string) *tls.Config {
+	config := a.tls.Clone()
+	config.InsecureSkipVerify = true
+	config.VerifyConnection = func(s tls.ConnectionState) error {
+		cert := s.PeerCertificates[0]
+		if err := auth.VerifyNode(cert, config.RootCAs, node); err != nil {
+			return err
+		}
+		if keys, ok := a.cluster.(auth.NodeKeys); ok && auth.IsRevoked(keys, node, cert) {
+			return errors.New("its certificate is revoked")
+		}
+		return nil
+	}
+	return config
 }
 
 func unreachable(node string, err error) error {

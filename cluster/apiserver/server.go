@@ -46,6 +46,7 @@ const (
 	// disk most of its time. Watches and the like last, and are counted apart.
 	readsPerCPU      = 8
 	writesAtOnce     = 128
+	publicAtOnce     = 64
 	ofOneUser        = 75
 	waiting          = 2048
 	waitTime         = 15 * time.Second
@@ -57,6 +58,8 @@ const (
 type Options struct {
 	Registry    *registry.Registry
 	Credentials *auth.Credentials
+	// AdvertiseURL is where nodes reach the API; it may be empty.
+	AdvertiseURL string
 	// Version is Writ's version, shown in /version.
 	Version string
 	// Ready says whether the server can serve; nil means always. It is asked
@@ -81,6 +84,7 @@ type Server struct {
 	agents       *agents.Agents
 	reads        *fair.Limiter
 	writes       *fair.Limiter
+	public       *fair.Limiter
 	watches      *fair.Counter
 	// stop ends what would go on for long: watches and followed logs.
 	stopping context.Context
@@ -102,6 +106,7 @@ func New(o Options) (*Server, error) {
 		o:       o,
 		reads:   limit(readsPerCPU * runtime.GOMAXPROCS(0)),
 		writes:  limit(writesAtOnce),
+		public:  limit(publicAtOnce),
 		watches: fair.NewCounter(watchesAtOnce, watchesOfOneUser),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -129,7 +134,9 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("/openapi/v3/", s.described(func(d *description, w http.ResponseWriter, r *http.Request) { d.openapi.v3(w, r) }))
 	s.mux.HandleFunc("/openid/v1/jwks", s.keySet)
 	s.mux.HandleFunc("/.well-known/openid-configuration", s.openIDConfiguration)
-	s.mux.HandleFunc("/writ/v1/join", s.join)
+	s.mux.HandleFunc("/writ/v1/join", s.serveCertificate(s.bindKey))
+	s.mux.HandleFunc("/writ/v1/renew", s.serveCertificate(s.requireBoundKey))
+	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
 	s.mux.HandleFunc("/api/", s.resources)
 	s.mux.HandleFunc("/apis/", s.resources)
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -187,9 +194,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 	u, err := s.authenticate(r)
 	if err != nil || u.Name == registry.System.Name { // which no credential stands for
 		w.Header().Set("WWW-Authenticate", `Bearer realm="writ"`)
-		return apierrors.NewUnauthorized("Unauthorized")
+		return unauthorizedError(err)
 	}
 	a.by(u)
+	if node := u.Node(); node != "" && info.long() {
+		var stop func()
+		r, stop = s.cancelOnRevocation(r, node)
+		defer stop()
+	}
 	release, err := s.place(r.Context(), u, info)
 	if err != nil {
 		return err
@@ -214,6 +226,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 	limit := int64(maxBody)
 	if isTransaction(info) {
 		limit = maxTransaction
+	} else if auth.IsPublicPath(info.path) {
+		limit = maxPublicBody
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, limit)
 	s.mux.ServeHTTP(w, r.WithContext(ctx))
@@ -223,6 +237,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 // place waits for the user's turn among the requests at once.
 func (s *Server) place(ctx context.Context, u auth.User, info *requestInfo) (release func(), err error) {
 	switch {
+	case auth.IsPublicPath(info.path): // anonymous clients must not take the others' seats
+		release, err = s.public.Acquire(ctx, u.Name)
 	case info.long():
 		release, err = s.watches.Acquire(u.Name)
 	case info.computes():

@@ -19,6 +19,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/jointoken"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/rbac"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -43,7 +44,17 @@ const (
 // the token of a service account.
 func (s *Server) authenticate(r *http.Request) (auth.User, error) {
 	u, err := s.o.Credentials.Authenticate(r)
+	if err != nil && auth.IsPublicPath(r.URL.Path) {
+		return auth.User{Name: "system:anonymous"}, nil
+	}
+	if node := u.Node(); node != "" {
+		return u, s.checkRevocation(r, node)
+	}
 	if token := auth.Bearer(r); errors.Is(err, auth.ErrUnauthenticated) && token != "" {
+		if t, err := jointoken.Parse(token); err == nil {
+			u = auth.User{Name: "system:bootstrap:" + t.ID, Groups: []string{auth.GroupBootstrap}}
+			return u, jointoken.Verify(r.Context(), s.o.Registry.As(registry.System), t, time.Now())
+		}
 		u, _, err = s.holder(r.Context(), token, auth.Issuer)
 	}
 	return u, err

@@ -12,7 +12,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
@@ -215,53 +214,4 @@ func (s *Server) scale(w http.ResponseWriter, r *http.Request, c *call, k api.Ki
 	warn(w, warnings)
 	s.sendValue(w, r, http.StatusOK, out)
 	return nil
-}
-
-// join signs the certificate of a node.
-func (s *Server) join(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodPost {
-		s.fail(w, r, apierrors.NewGenericServerResponse(http.StatusMethodNotAllowed, r.Method, anyResource, "", "join requires POST", 0, false))
-		return
-	}
-	out, err := s.signNode(r)
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	s.sendValue(w, r, http.StatusOK, out)
-}
-
-// The request and answer of a join; cluster/client has the same.
-type joinRequest struct {
-	Name string `json:"name"`
-	CSR  []byte `json:"csr"`
-}
-
-type joinResult struct {
-	Certificate []byte `json:"certificate"`
-	CA          []byte `json:"ca"`
-}
-
-func (s *Server) signNode(r *http.Request) (*joinResult, error) {
-	b, err := readJSON(r, nil)
-	if err != nil {
-		return nil, err
-	}
-	var q joinRequest
-	if err := json.Unmarshal(b, &q); err != nil {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("decode join request: %v", err))
-	}
-	if problems := utilvalidation.IsDNS1123Subdomain(q.Name); len(problems) > 0 {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("node name %q: %s", q.Name, problems[0]))
-	}
-	if own := callOf(r).user.Node(); own != "" && own != q.Name {
-		return nil, apierrors.NewForbidden(anyResource, q.Name, fmt.Errorf("node %q may only renew its own certificate", own))
-	}
-	a := s.o.Credentials.Authority()
-	cert, err := a.SignNode(q.Name, q.CSR)
-	if err != nil {
-		return nil, apierrors.NewBadRequest(err.Error())
-	}
-	s.o.Logger.Info("node joined", "node", q.Name)
-	return &joinResult{Certificate: cert, CA: a.PEM()}, nil
 }

@@ -335,3 +335,24 @@ func TestAuthorize(t *testing.T) {
 		}
 	}
 }
+
+func TestRenewRewritesAdminKubeconfig(t *testing.T) {
+	now, path := time.Now(), filepath.Join(t.TempDir(), "admin.kubeconfig")
+	c, err := auth.Open(auth.Options{Dir: t.TempDir(), Now: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.WriteAdminKubeconfig(path, "https://127.0.0.1:1"); err != nil {
+		t.Fatal(err)
+	}
+	first, _ := os.ReadFile(path)
+	for _, wantRenewed := range []bool{false, true} {
+		now = now.AddDate(0, 5, 0)
+		if err := c.Renew(); err != nil {
+			t.Fatal(err)
+		}
+		if b, err := os.ReadFile(path); err != nil || bytes.Equal(b, first) == wantRenewed {
+			t.Errorf("at %s: want renewed %t, error %v", now, wantRenewed, err)
+		}
+	}
+}

@@ -91,6 +91,9 @@ type Subject struct {
 	Hosts []string
 	// ServerOnly certificates do not identify a client.
 	ServerOnly bool
+	// ClientOnly certificates are not valid for server authentication, whatever
+	// their Hosts.
+	ClientOnly bool
 }
 
 // Issue makes a key and a certificate for it.
@@ -110,37 +113,6 @@ func (a *Authority) Issue(s Subject) (Pair, error) {
 	return Pair{Cert: cert, Key: keyPEM}, nil
 }
 
-// SignNode signs a node's certificate request (PEM). Of the request only the
-// key and the IP addresses count.
-func (a *Authority) SignNode(name string, csr []byte) ([]byte, error) {
-	block, _ := pem.Decode(csr)
-	if block == nil || block.Type != "CERTIFICATE REQUEST" {
-		return nil, errors.New("certificate request: not PEM of type CERTIFICATE REQUEST")
-	}
-	r, err := x509.ParseCertificateRequest(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("certificate request: %w", err)
-	}
-	if err := r.CheckSignature(); err != nil {
-		return nil, fmt.Errorf("certificate request: %w", err)
-	}
-	switch k := r.PublicKey.(type) {
-	case *ecdsa.PublicKey:
-		if k.Curve != elliptic.P256() && k.Curve != elliptic.P384() {
-			return nil, errors.New("certificate request: the key must be ECDSA P-256 or P-384")
-		}
-	default:
-		return nil, fmt.Errorf("certificate request: the key must be ECDSA, not %T", k)
-	}
-	s := Subject{Name: NodePrefix + name, Groups: []string{GroupNodes}, Hosts: []string{name}}
-	for _, ip := range r.IPAddresses {
-		if len(s.Hosts) < 16 {
-			s.Hosts = append(s.Hosts, ip.String())
-		}
-	}
-	return a.sign(s, r.PublicKey)
-}
-
 func (a *Authority) sign(s Subject, public crypto.PublicKey) ([]byte, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 126))
 	if err != nil {
@@ -157,7 +129,7 @@ func (a *Authority) sign(s Subject, public crypto.PublicKey) ([]byte, error) {
 	if !s.ServerOnly {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
 	}
-	if len(s.Hosts) > 0 {
+	if len(s.Hosts) > 0 && !s.ClientOnly {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	for _, h := range s.Hosts {

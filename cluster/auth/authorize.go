@@ -35,11 +35,20 @@ func deny(format string, args ...any) Decision {
 // joinPath is where nodes ask for their certificate.
 const joinPath = "/writ/v1/join"
 
+// IsPublicPath reports whether a path needs no credential: a joining node reads
+// the CA before it trusts the server, and a renewal is signed with the node's key.
+func IsPublicPath(path string) bool {
+	return path == "/writ/v1/cluster-info" || path == "/writ/v1/renew"
+}
+
 // Authorize decides whether u may do a: administrators may do everything,
 // nodes what they need for their pods, and everybody what a role gives them.
 func Authorize(u User, a Attributes, f Facts) Decision {
 	if u.In(GroupMasters) {
 		return allow("system:masters has full access")
+	}
+	if IsPublicPath(a.Path) {
+		return allow("the path is public")
 	}
 	if a.Path == joinPath {
 		if u.In(GroupBootstrap) || u.In(GroupNodes) {

@@ -57,7 +57,13 @@ type Credentials struct {
 	mu      sync.Mutex // guards serving, client
 	serving *tls.Certificate
 	client  *tls.Certificate
+
+	adminMu sync.Mutex // guards admin and its files
+	admin   adminKubeconfig
 }
+
+// adminKubeconfig is the file that WriteAdminKubeconfig last wrote.
+type adminKubeconfig struct{ path, server, certificate string }
 
 // Open reads a cluster's credentials, and makes those that are missing or
 // about to expire.
@@ -103,9 +109,11 @@ func (c *Credentials) Renew() error {
 		return err
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.serving, c.client = serving, client
-	return nil
+	c.mu.Unlock()
+	c.adminMu.Lock()
+	defer c.adminMu.Unlock()
+	return c.refreshAdminKubeconfig()
 }
 
 // pair reads or makes the certificate kept as name.crt and name.key.
@@ -166,15 +174,30 @@ func (c *Credentials) NodeTLS() *tls.Config {
 }
 
 // WriteAdminKubeconfig writes the administrator's kubeconfig for a server URL.
+// Renew keeps the certificate in it current.
 func (c *Credentials) WriteAdminKubeconfig(path, server string) error {
+	c.adminMu.Lock()
+	defer c.adminMu.Unlock()
+	c.admin = adminKubeconfig{path: path, server: server}
+	return c.refreshAdminKubeconfig()
+}
+
+func (c *Credentials) refreshAdminKubeconfig() error {
+	if c.admin == (adminKubeconfig{}) {
+		return nil
+	}
 	p, err := c.stored("admin", Subject{Name: AdminUser, Groups: []string{GroupMasters}})
-	if err != nil {
+	if err != nil || string(p.Cert) == c.admin.certificate {
 		return err
 	}
-	return c.writeKubeconfig(path, server, AdminUser, map[string]any{
+	err = c.writeKubeconfig(c.admin.path, c.admin.server, AdminUser, map[string]any{
 		"client-certificate-data": base64.StdEncoding.EncodeToString(p.Cert),
 		"client-key-data":         base64.StdEncoding.EncodeToString(p.Key),
 	})
+	if err == nil {
+		c.admin.certificate = string(p.Cert)
+	}
+	return err
 }
 
 // WriteNodeKubeconfig writes the kubeconfig with which nodes join.

@@ -48,6 +48,9 @@ type Config struct {
 	// CA, Cert and Key are PEM. Without CA the system's roots are used. Cert
 	// and Key may be empty.
 	CA, Cert, Key []byte
+	// GetCertificate, if set, replaces Cert and Key. It is called for each new
+	// connection, so the certificate can be renewed.
+	GetCertificate func() *tls.Certificate
 	// Token is a bearer token, or empty.
 	Token string
 	// ServerName overrides the name that the server's certificate must carry.
@@ -102,6 +105,9 @@ func New(c Config) (*Client, error) {
 			return nil, fmt.Errorf("client certificate: %w", err)
 		}
 		t.Certificates = []tls.Certificate{pair}
+	}
+	if c.GetCertificate != nil {
+		t.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.GetCertificate(), nil }
 	}
 	agent := c.UserAgent
 	if agent == "" {

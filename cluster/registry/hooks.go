@@ -37,7 +37,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.Service):
 		return hooks{carry: (*tx).carryService, allocate: (*tx).allocateService, release: (*tx).releaseService}
 	case is(&api.Node):
-		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).releaseNode}
+		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).retireNode}
 	case is(&api.Namespace):
 		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, held: (*tx).isNamespaceInUse, status: (*tx).remains}
 	case is(&api.StatefulSet):

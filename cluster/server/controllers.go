@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -26,7 +27,7 @@ import (
 
 // controllers makes every loop of a control plane. The order means nothing:
 // they meet only in the store. usage tells what pods use.
-func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options) ([]*controller.Controller, error) {
+func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options, nodeGrace time.Duration) ([]*controller.Controller, error) {
 	var loops []*controller.Controller
 	for _, make := range []func(controller.Env) (*controller.Controller, error){
 		deployment.New,
@@ -48,7 +49,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 		scheduler.New,
 		func(env controller.Env) (*controller.Controller, error) { return autoscaler.New(env, usage) },
 		func(env controller.Env) (*controller.Controller, error) {
-			return node.New(node.Options{Env: env})
+			return node.New(node.Options{Env: env, GracePeriod: nodeGrace})
 		},
 	} {
 		c, err := make(env)

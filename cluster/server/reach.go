@@ -1,9 +1,14 @@
 package server
 
 import (
+	"cmp"
+	"fmt"
 	"net"
 	"os"
 	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
 )
 
 // reach is how a listener can be reached.
@@ -45,4 +50,43 @@ func reachable(a net.Addr) reach {
 		r.nodes = r.local
 	}
 	return r
+}
+
+// withNames adds the advertised address and the extra certificate names.
+func (r reach) withNames(o Options) reach {
+	r.hosts = append(r.hosts, o.CertificateNames...)
+	if o.Advertise != "" {
+		host, port := splitAddress(o.Advertise)
+		_, listening := splitAddress(strings.TrimPrefix(r.local, "https://"))
+		r.nodes, r.hosts = "https://"+net.JoinHostPort(host, cmp.Or(port, listening)), append(r.hosts, host)
+	}
+	return r
+}
+
+// splitAddress splits a host with an optional port.
+func splitAddress(address string) (host, port string) {
+	if host, port, err := net.SplitHostPort(address); err == nil {
+		return host, port
+	}
+	return address, ""
+}
+
+func validateNames(o Options) error {
+	for _, name := range o.CertificateNames {
+		if !isHost(strings.TrimPrefix(name, "*.")) {
+			return fmt.Errorf("certificate name %q must be a DNS name or an IP address, without a port", name)
+		}
+	}
+	host, port := splitAddress(o.Advertise)
+	if n, err := strconv.ParseUint(port, 10, 16); o.Advertise != "" && (!isHost(host) || port != "" && (err != nil || n == 0)) {
+		return fmt.Errorf("advertised address %q must be a HOST or HOST:PORT that nodes can reach", o.Advertise)
+	}
+	return nil
+}
+
+func isHost(name string) bool {
+	if ip := net.ParseIP(name); ip != nil {
+		return !ip.IsUnspecified()
+	}
+	return len(validation.IsDNS1123Subdomain(strings.ToLower(name))) == 0
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/jointoken"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/seal"
@@ -56,6 +57,14 @@ type Options struct {
 	Data string
 	// Listen is the TCP address of the API, host:port; port 0 picks a free one.
 	Listen string
+	// Advertise is the host or host:port at which nodes reach the API. The default
+	// is the address of Listen, or one of this machine's if that is unspecified.
+	Advertise string
+	// CertificateNames are extra DNS names and IP addresses of the API's certificate.
+	CertificateNames []string
+	// NodeGracePeriod is how long a node may miss heartbeats before it is
+	// unreachable. The default is the duration of its Lease.
+	NodeGracePeriod time.Duration
 	// EncryptionKeyFile holds the keys that the log and the snapshots are sealed
 	// with; see cluster/seal. Default: encryption.key in Data, made if absent.
 	EncryptionKeyFile string
@@ -107,6 +116,9 @@ func New(o Options) (*Server, error) {
 	}
 	if _, _, err := net.SplitHostPort(o.Listen); err != nil {
 		return nil, fmt.Errorf("listen on %q: want host:port: %w", o.Listen, err)
+	}
+	if err := validateNames(o); err != nil {
+		return nil, err
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -176,10 +188,16 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	if err := s.prepareLocalNode(ctx, system); err != nil {
 		return err
 	}
+	// The local agent has a new key in every run.
+	if previous, _ := system.NodeKey(s.localNode); previous != "" {
+		if err := system.BindNodeKey(ctx, s.localNode, "", previous); err != nil {
+			return err
+		}
+	}
 	if err := ensureAPIService(ctx, system); err != nil {
 		s.o.Logger.Warn("pods cannot reach the API yet", "error", err) // its controller retries
 	}
-	reach := reachable(l.Addr())
+	reach := reachable(l.Addr()).withNames(s.o)
 	creds, err := auth.Open(auth.Options{Dir: filepath.Join(s.o.Data, "pki"), Hosts: append(reach.hosts, api.APIServiceIP, "kubernetes.default.svc.cluster.local")})
 	if err != nil {
 		return err
@@ -192,7 +210,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	front, err := apiserver.New(apiserver.Options{
 		Registry: reg, Credentials: creds, Version: s.o.Version, Audit: s.audit,
-		Hooks: s.o.Hooks, Metrics: s.o.Metrics,
+		AdvertiseURL: reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics,
 		Ready: node.Barrier, Logger: s.o.Logger.With("component", "api"),
 	})
 	if err != nil {
@@ -200,7 +218,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	nodes := agents.New(system, creds.NodeTLS())
 	defer nodes.Close()
-	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods, access.Options{Observe: s.o.Observe})
+	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods, access.Options{Observe: s.o.Observe}, s.o.NodeGracePeriod)
 	if err != nil {
 		return err
 	}
@@ -253,8 +271,8 @@ func (s *Server) openAudit() (*audit.Log, error) {
 	return audit.Open(audit.Options{Path: s.o.AuditPath, MaxSize: s.o.AuditMaxSize, MaxBackups: s.o.AuditMaxBackups, Logger: s.o.Logger})
 }
 
-// keepHouse removes old Events and renews certificates. What fails is tried
-// again the next time.
+// keepHouse removes old Events and tokens, and renews certificates. What fails
+// is tried again the next time.
 func (s *Server) keepHouse(ctx context.Context, c *registry.Client, creds *auth.Credentials) error {
 	events, certificates := time.NewTicker(eventsEvery), time.NewTicker(certificatesEvery)
 	defer events.Stop()
@@ -268,6 +286,9 @@ func (s *Server) keepHouse(ctx context.Context, c *registry.Client, creds *auth.
 				s.o.Logger.Warn("remove old events", "error", err)
 			}
 		case <-certificates.C:
+			if err := jointoken.Prune(ctx, c, time.Now()); err != nil && ctx.Err() == nil {
+				s.o.Logger.Warn("remove expired join tokens", "error", err)
+			}
 			if err := creds.Renew(); err != nil {
 				s.o.Logger.Error("renew certificates", "error", err)
 			}

@@ -85,7 +85,7 @@ func (w *world) start(loops ...*controller.Controller) (stop func()) {
 // serve starts all loops of a control plane.
 func (w *world) serve() (stop func()) {
 	w.t.Helper()
-	loops, err := controllers(controller.Env{Client: w.client}, w.usage, access.Options{})
+	loops, err := controllers(controller.Env{Client: w.client}, w.usage, access.Options{}, 0)
 	if err != nil {
 		w.t.Fatal(err)
 	}

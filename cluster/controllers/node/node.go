@@ -16,6 +16,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -42,6 +43,9 @@ const (
 // Options configure the controller.
 type Options struct {
 	controller.Env
+	// GracePeriod is how long a node may miss heartbeats before it is
+	// unreachable; 0 means the duration of its Lease.
+	GracePeriod time.Duration
 	// EvictAfter is how long after its node fell silent a pod is removed; 0
 	// means one minute.
 	EvictAfter time.Duration
@@ -169,7 +173,7 @@ func (r *reconciler) listen(ctx context.Context, n *corev1.Node) (time.Time, tim
 		h = heartbeat{uid: string(n.UID), renewal: renewal, at: r.Now()}
 		r.heard[n.Name] = h
 	}
-	return h.at, duration, nil
+	return h.at, cmp.Or(r.GracePeriod, duration), nil
 }
 
 func (r *reconciler) forget(name string) {

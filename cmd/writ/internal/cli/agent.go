@@ -15,25 +15,39 @@ func (a *app) agentCmd() *cobra.Command {
 	var o localcluster.AgentOptions
 	var verbose bool
 	cmd := &cobra.Command{
-		Use:   "agent --kubeconfig FILE",
+		Use:   "agent [--join URL --token TOKEN]",
 		Short: "Run a node agent, which runs the pods scheduled to this machine",
-		Long: `Join the cluster in the kubeconfig FILE and run sandboxed pods until interrupted. The
-server writes node.kubeconfig to its data directory. Pods stop when the agent stops.
-Requires Linux, but neither root nor a daemon.`,
-		Example: `  writ agent --kubeconfig data/node.kubeconfig
+		Long: `Join a cluster and run pods until interrupted. 'writ token create' prints the command
+line for joining. On the server's machine, --kubeconfig DATA/node.kubeconfig also works.
+
+The agent stores its key, its certificate and the server's URL in its directory, so a
+restart needs neither --join nor a token. It waits for a server that is not up.
+
+Requires Linux. The sandbox runtime needs neither root nor a daemon, and its pods stop
+when the agent stops.`,
+		Example: `  writ agent --join https://192.0.2.1:6443 --token TOKEN
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Kubeconfig, o.Logger = a.cluster.Kubeconfig, a.logger(verbose)
-			if o.Kubeconfig == "" {
-				return terminal.UsageError("--kubeconfig FILE is required: use node.kubeconfig from the server's data directory")
+			if o.Token != "" && o.TokenFile != "" || o.Kubeconfig != "" && o.Token+o.TokenFile != "" {
+				return terminal.UsageError("use only one of --token, --token-file and --kubeconfig")
 			}
 			return localcluster.RunAgent(cmd.Context(), a.ui, o)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Name, "name", "", "node name (default: the host name)")
-	f.StringVar(&o.Dir, "dir", "", "directory for pod data (default: a temporary directory; persistent volumes go in the user's state directory)")
+	f.StringVar(&o.Dir, "dir", "", "directory for the node's identity, pod data and volumes (default: ~/.local/state/writ/nodes/NAME)")
+	f.StringVar(&o.Join, "join", "", "`URL` of the server (default: $WRIT_JOIN, then the stored one)")
+	f.StringVar(&o.Token, "token", "", "join token from 'writ token create' (default: $WRIT_TOKEN)")
+	f.StringVar(&o.TokenFile, "token-file", "", "read the join token from this `file`")
+	f.Func("address", "`IP` at which the server and other nodes reach this node (default: the source of the route to the server)", func(text string) (err error) {
+		if o.Address, err = netip.ParseAddr(text); err != nil {
+			return errors.New("must be an IP address")
+		}
+		return nil
+	})
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	registerNetworkFlags(f, &o)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")

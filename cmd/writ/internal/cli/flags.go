@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/spf13/cobra"
 
@@ -47,4 +48,16 @@ func (a *app) connect(namespace *string) (*client.Client, error) {
 	}
 	*namespace = cmp.Or(*namespace, c.Namespace)
 	return c.Direct, nil
+}
+
+// withClient connects before it runs a command that takes no namespace.
+func (a *app) withClient(run func(context.Context, *client.Client, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, err := a.connect(new(string))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return run(cmd.Context(), c, args)
+	}
 }

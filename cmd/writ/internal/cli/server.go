@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -51,6 +52,9 @@ authorized clients at /metrics.`,
 			if auditMaxSize < 1 || o.AuditMaxBackups < 1 {
 				return terminal.UsageError("--audit-log-maxsize and --audit-log-maxbackup must be positive")
 			}
+			if o.NodeGracePeriod < 3*time.Second {
+				return terminal.Usagef("--node-grace-period must be at least 3s, to exceed the heartbeat interval; got %s", o.NodeGracePeriod)
+			}
 			for _, path := range []*string{&o.Data, &o.EncryptionKeyFile, &o.AuditPath} {
 				if *path == "" {
 					continue
@@ -83,6 +87,7 @@ authorized clients at /metrics.`,
 				fmt.Fprintf(a.err, "serving   %s\n", s.URL())
 				fmt.Fprintf(a.err, "admin     export KUBECONFIG=%s\n", s.AdminKubeconfig())
 				fmt.Fprintf(a.err, "nodes     writ agent --kubeconfig %s\n", s.NodeKubeconfig())
+				fmt.Fprintln(a.err, "          or, for another machine: writ token create")
 				return nil
 			})
 			return g.Wait()
@@ -91,6 +96,9 @@ authorized clients at /metrics.`,
 	f := cmd.Flags()
 	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
+	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes reach the API (default: from --listen)")
+	f.StringSliceVar(&o.CertificateNames, "tls-san", nil, "extra DNS `names` or IP addresses for the API's certificate")
+	f.DurationVar(&o.NodeGracePeriod, "node-grace-period", 40*time.Second, "how long a node may miss heartbeats before it is unreachable")
 	f.StringVar(&o.EncryptionKeyFile, "encryption-key-file", "", "key file for encryption at rest (default: DATA/encryption.key, created if missing)")
 	f.BoolVar(&o.FromBackup, "from-backup", false, "start from a restored backup and force clients to relist")
 	f.StringVar(&o.AuditPath, "audit-log-path", "", "audit log file (default: no audit log)")

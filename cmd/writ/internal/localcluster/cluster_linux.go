@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/identity"
 )
 
 // cluster is one server and one node agent in this process.
@@ -63,11 +65,8 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err := start("server", 5*time.Second, s.Ready(), s.Run); err != nil {
 		return nil, err
 	}
-	kubeconfig, err := os.ReadFile(s.AdminKubeconfig())
-	if err != nil {
-		return nil, err
-	}
-	if err := os.WriteFile(run.kubeconfig(), kubeconfig, 0o600); err != nil {
+	// A link, because the server renews the certificate in its file.
+	if err := os.Symlink(s.AdminKubeconfig(), run.kubeconfig()); err != nil {
 		return nil, err
 	}
 	if c.client, err = client.FromKubeconfig(run.kubeconfig()); err != nil {
@@ -75,9 +74,10 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	}
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
+	o.Address, o.rejoin = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
 	joined := make(chan struct{})
 	err = start("node agent", 15*time.Second, joined, func(ctx context.Context) error {
-		return serveNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func() { close(joined) })
+		return runNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func(*identity.Identity) { close(joined) })
 	})
 	if err == nil {
 		err = waitForNode(ctx, c.client)

@@ -20,6 +20,12 @@ type AgentOptions struct {
 	HTTPPort, HTTPSPort             uint16
 	DNSServer                       netip.AddrPort
 	Logger                          *slog.Logger
+
+	Join, Token, TokenFile string
+	Address                netip.Addr
+	// rejoin and waiting are those of identity.Options.
+	rejoin  bool
+	waiting func(error)
 }
 
 // Options are the flags of writ up.

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/jointoken"
+	"github.com/writ-dev/writ/cmd/writ/internal/identity"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+func (a *app) tokenCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "token",
+		Short: "Manage the tokens with which nodes join",
+		Long: `A join token lets any number of agents join until it expires, and pins the cluster's CA.
+The cluster stores only its hash. A node that has joined no longer needs the token.`,
+		Example: "  writ token create\n  writ token list",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.tokenCreateCmd(), a.tokenListCmd(), a.tokenDeleteCmd())
+	return cmd
+}
+
+func (a *app) tokenCreateCmd() *cobra.Command {
+	var ttl time.Duration
+	var output string
+	cmd := &cobra.Command{
+		Use: "create", Short: "Create a join token and print the command that joins a node",
+		Example: "  writ token create\n  writ token create --ttl 10m -o json", Args: cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error {
+			if ttl < time.Second {
+				return terminal.Usagef("--ttl must be at least 1s, got %s", ttl)
+			}
+			return nil
+		},
+		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
+			invitation, err := identity.Invite(ctx, c, ttl)
+			if err != nil {
+				return err
+			}
+			if output != "" {
+				return a.ui.Encode(output, invitation)
+			}
+			a.ui.Step("token", "%s expires at %s; run this on each node:", invitation.ID, invitation.Expires.Format(time.RFC3339))
+			_, err = fmt.Fprintln(a.out, invitation.Command)
+			return err
+		}),
+	}
+	cmd.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "how long the token is valid")
+	a.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (a *app) tokenListCmd() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use: "list", Short: "List join tokens", Example: "  writ token list", Args: cobra.NoArgs,
+		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
+			tokens, err := jointoken.List(ctx, c)
+			if err != nil {
+				return err
+			}
+			if output != "" {
+				return a.ui.Encode(output, tokens)
+			}
+			const row = "%-10s %-22s %s\n"
+			fmt.Fprintf(a.out, row, "ID", "EXPIRES", "STATUS")
+			for _, t := range tokens {
+				status := "valid"
+				if time.Now().After(t.Expires) {
+					status = "expired"
+				}
+				fmt.Fprintf(a.out, row, t.ID, t.Expires.Format(time.RFC3339), status)
+			}
+			return nil
+		}),
+	}
+	a.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (a *app) tokenDeleteCmd() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use: "delete ID", Short: "Delete a join token; nodes that joined with it stay", Example: "  writ token delete 5f0c91ab", Args: cobra.ExactArgs(1),
+		RunE: a.withClient(func(ctx context.Context, c *client.Client, args []string) error {
+			id, err := jointoken.Delete(ctx, c, args[0])
+			if err != nil {
+				return err
+			}
+			if output != "" {
+				return a.ui.Encode(output, map[string]string{"id": id})
+			}
+			_, err = fmt.Fprintf(a.out, "token %s deleted\n", id)
+			return err
+		}),
+	}
+	a.outputFlag(cmd, &output)
+	return cmd
+}

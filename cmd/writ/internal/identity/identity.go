@@ -1,0 +1,163 @@
+// Package identity joins a node to a cluster and keeps its credentials valid.
+//
+// The key, the certificate, the CA and the server's URL are stored in the agent's
+// directory. The key never leaves it, a token is sent only to a server that the
+// pinned CA has certified, and a failed join leaves a stored identity unchanged.
+package identity
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/jointoken"
+)
+
+// Options configure Open. Once the node has joined, only Dir is required.
+type Options struct {
+	// Dir is the agent's directory, which the caller has created and locked.
+	Dir string
+	// Name defaults to the stored name, and then to DefaultName.
+	Name, DefaultName string
+	// Server replaces the stored URL. Token is a join token.
+	Server, Token string
+	// Kubeconfig is a server's node.kubeconfig, an alternative to Server and Token.
+	Kubeconfig string
+	// Address defaults to the local address of the route to the server.
+	Address netip.Addr
+	// Rejoin makes Maintain join again after the Node is deleted.
+	Rejoin bool
+	// Waiting, if set, is told why the server cannot be reached.
+	Waiting func(cause error)
+	// Logger may be nil.
+	Logger *slog.Logger
+}
+
+// Identity is a joined node.
+type Identity struct {
+	Name    string
+	Address netip.Addr
+	// APIAddress is the server's host:port.
+	APIAddress string
+	// Client always presents the current certificate. The caller closes it.
+	Client *client.Client
+
+	o    Options
+	path string
+	// bootstrap holds the server's URL and the credentials for joining, if any.
+	bootstrap client.Config
+	token     *jointoken.Token
+	stored    record
+	// current is nil until the node has a certificate of the requested cluster.
+	current atomic.Pointer[tls.Certificate]
+	// confirmed is set once the server has issued a certificate to this process.
+	confirmed bool
+	interval  time.Duration
+}
+
+// Open loads the identity in o.Dir, or joins. It waits for the server unless the
+// stored certificate is still valid.
+func Open(ctx context.Context, o Options) (_ *Identity, err error) {
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	id := &Identity{o: o, path: filepath.Join(o.Dir, fileName), interval: 5 * time.Second}
+	if id.stored, err = loadRecord(id.path); err != nil {
+		return nil, err
+	}
+	if err := id.applyOptions(); err != nil {
+		return nil, err
+	}
+	if err := id.waitForCertificate(ctx); err != nil {
+		return nil, err
+	}
+	id.Client, err = client.New(client.Config{Server: id.bootstrap.Server, CA: []byte(id.stored.CA), GetCertificate: id.current.Load})
+	return id, err
+}
+
+// applyOptions combines the options with the stored identity.
+func (id *Identity) applyOptions() (err error) {
+	o, stored := id.o, id.stored
+	id.Name, id.Address = cmp.Or(o.Name, stored.Name, o.DefaultName), o.Address
+	joined := stored.Certificate != ""
+	switch {
+	case o.Kubeconfig != "":
+		if id.bootstrap, err = client.LoadKubeconfig(o.Kubeconfig); err != nil {
+			return err
+		}
+		joined = joined && string(id.bootstrap.CA) == stored.CA
+	case o.Token != "":
+		token, err := jointoken.Parse(o.Token)
+		if err != nil {
+			return err
+		}
+		id.token, joined = &token, joined && token.Pins([]byte(stored.CA))
+	}
+	id.bootstrap.Server = cmp.Or(o.Server, id.bootstrap.Server, stored.Server)
+	if id.bootstrap.Server == "" || !joined && !id.canJoin() {
+		return fmt.Errorf("%w (there is no certificate in %s); pass --join URL and --token TOKEN from 'writ token create', or --kubeconfig with the server's node.kubeconfig", ErrNotJoined, o.Dir)
+	}
+	if id.APIAddress, err = parseServer(id.bootstrap.Server); err != nil {
+		return err
+	}
+	if joined {
+		if id.Name != stored.Name {
+			return fmt.Errorf("%s belongs to node %q, not %q; omit --name, or use another --dir", o.Dir, stored.Name, id.Name)
+		}
+		pair, err := stored.keyPair()
+		if err != nil {
+			return err
+		}
+		id.current.Store(pair)
+	}
+	return validateAddress(o.Address)
+}
+
+func (id *Identity) canJoin() bool { return id.token != nil || id.o.Kubeconfig != "" }
+
+// ServingTLS configures the agent's listener, which picks up renewed certificates.
+func (id *Identity) ServingTLS() *tls.Config {
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM([]byte(id.Client.CA()))
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return id.current.Load(), nil },
+	}
+}
+
+// Maintain renews the certificate when a third of its lifetime is left. It returns
+// nil when ctx ends, and an Unauthorized error when the certificate is revoked.
+func (id *Identity) Maintain(ctx context.Context) error {
+	for sleep(ctx, id.interval) {
+		leaf := id.current.Load().Leaf
+		if id.confirmed && time.Until(leaf.NotAfter) > leaf.NotAfter.Sub(leaf.NotBefore)/3 {
+			if _, err := id.Client.Version(ctx); !apierrors.IsUnauthorized(err) {
+				continue
+			}
+		}
+		err := id.obtainCertificate(ctx, id.o.Rejoin || !id.confirmed)
+		if apierrors.IsUnauthorized(err) || apierrors.IsConflict(err) {
+			return err
+		} else if err != nil && ctx.Err() == nil {
+			id.o.Logger.Warn("renew the node certificate", "error", err, "expires", leaf.NotAfter)
+		}
+	}
+	return nil
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,202 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/client"
+)
+
+// ErrNotJoined means that there is neither a stored identity nor a way to join.
+var ErrNotJoined = errors.New("this node has not joined a cluster")
+
+const (
+	// joinTimeout bounds one attempt, and restartTimeout the only attempt of a
+	// node that can start without the server.
+	joinTimeout    = 15 * time.Second
+	restartTimeout = 3 * time.Second
+	maxPause       = 2 * time.Second
+	reportInterval = 30 * time.Second
+)
+
+// waitForCertificate returns when the node has a valid certificate, or is refused.
+func (id *Identity) waitForCertificate(ctx context.Context) error {
+	pair, timeout := id.current.Load(), joinTimeout
+	valid := pair != nil && time.Now().Before(pair.Leaf.NotAfter) && len(pair.Leaf.IPAddresses) > 0
+	if valid {
+		timeout = restartTimeout
+	}
+	var reported time.Time
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, maxPause) {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		err := id.obtainCertificate(attempt, true)
+		cancel()
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if retry, err := classifyError(err); !retry {
+			return err
+		}
+		if id.o.Waiting != nil && time.Since(reported) > reportInterval {
+			reported = time.Now()
+			id.o.Waiting(err)
+		}
+		if valid {
+			last, _ := netip.AddrFromSlice(pair.Leaf.IPAddresses[0])
+			id.Address = cmp.Or(id.Address, last.Unmap())
+			return nil
+		}
+		id.Address = id.o.Address // routes may still be coming up
+		sleep(ctx, pause)
+	}
+}
+
+// classifyError reports whether waiting can help, and adds a remedy to TLS errors.
+func classifyError(err error) (retry bool, _ error) {
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return false, fmt.Errorf("%w; use one of those names, or start the server with --tls-san", err)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return false, fmt.Errorf("%w; check the URL and this machine's clock or, if the cluster was replaced, join again with 'writ token create'", err)
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
+		return false, fmt.Errorf("%w; check the port in the server URL", err)
+	}
+	return errors.As(err, new(*net.OpError)) || apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) ||
+		apierrors.IsTooManyRequests(err) || apierrors.IsInternalError(err), err
+}
+
+// obtainCertificate renews or joins, and stores the result.
+func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err error) {
+	if !id.Address.IsValid() {
+		if id.Address, err = findLocalAddress(ctx, id.APIAddress); err != nil {
+			return err
+		}
+	}
+	request := client.JoinRequest{Name: id.Name}
+	if request.CSR, err = id.stored.createCSR(id.Address); err != nil {
+		return err
+	}
+	var result client.JoinResult
+	joined := id.current.Load() != nil
+	if joined {
+		result, err = id.renew(ctx, request)
+	}
+	if !joined || apierrors.IsUnauthorized(err) && mayRejoin && id.canJoin() {
+		result, err = id.join(ctx, request)
+	}
+	if err != nil {
+		return err
+	}
+	next := id.stored
+	next.Name, next.Server, next.CA, next.Certificate = id.Name, id.bootstrap.Server, string(result.CA), string(result.Certificate)
+	pair, err := next.keyPair()
+	if err = cmp.Or(err, next.validate()); err != nil {
+		return fmt.Errorf("certificate from the server: %w", err)
+	}
+	if err := next.save(id.path); err != nil {
+		if !joined {
+			return err
+		}
+		// A full disk must not stop a node: the stored key can renew again.
+		id.o.Logger.Warn("store the renewed certificate", "error", err)
+	}
+	id.stored, id.confirmed = next, true
+	id.current.Store(pair)
+	return nil
+}
+
+// renew presents no certificate, because an expired one would fail the handshake.
+func (id *Identity) renew(ctx context.Context, r client.JoinRequest) (client.JoinResult, error) {
+	c, err := client.New(client.Config{Server: id.bootstrap.Server, CA: []byte(id.stored.CA)})
+	if err != nil {
+		return client.JoinResult{}, err
+	}
+	defer c.Close()
+	return c.RenewNode(ctx, r)
+}
+
+func (id *Identity) join(ctx context.Context, r client.JoinRequest) (_ client.JoinResult, err error) {
+	config := id.bootstrap
+	if id.token != nil {
+		if config.CA, err = id.fetchPinnedCA(ctx); err != nil {
+			return client.JoinResult{}, err
+		}
+		config.Token = id.token.Text()
+	}
+	c, err := client.New(config)
+	if err != nil {
+		return client.JoinResult{}, err
+	}
+	defer c.Close()
+	return c.Join(ctx, r)
+}
+
+// fetchPinnedCA downloads the CA over an unverified connection that carries no
+// credentials, and verifies it against the token.
+func (id *Identity) fetchPinnedCA(ctx context.Context) ([]byte, error) {
+	server := id.bootstrap.Server
+	c, err := client.Over(server, &http.Client{
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true}},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	info, err := c.ClusterInfo(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !id.token.Pins(info.CA) {
+		return nil, fmt.Errorf("the CA of %s is not the one that the token pins, so the token was not sent; check the URL, or run 'writ token create' on that cluster", server)
+	}
+	return info.CA, nil
+}
+
+// parseServer returns the host:port of a server URL.
+func parseServer(server string) (string, error) {
+	u, err := url.Parse(server)
+	if err != nil || u.Scheme != "https" || u.Hostname() == "" {
+		return "", fmt.Errorf("the server URL must be https://HOST:PORT, got %q", server)
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), nil
+}
+
+// findLocalAddress returns the source address of the route to a server, IPv4 if
+// possible. Connecting a UDP socket sends nothing.
+func findLocalAddress(ctx context.Context, server string) (netip.Addr, error) {
+	var d net.Dialer
+	c, err := d.DialContext(ctx, "udp4", server)
+	if err != nil {
+		c, err = d.DialContext(ctx, "udp", server)
+	}
+	if err != nil {
+		return netip.Addr{}, fmt.Errorf("find a route to the server: %w", err)
+	}
+	defer c.Close()
+	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), nil
+}
+
+// validateAddress rejects an address that the agent could not listen on.
+func validateAddress(address netip.Addr) error {
+	if !address.IsValid() {
+		return nil
+	}
+	if address.IsGlobalUnicast() || address.IsLoopback() {
+		if l, err := net.Listen("tcp", netip.AddrPortFrom(address, 0).String()); err == nil {
+			return l.Close()
+		}
+	}
+	return fmt.Errorf("--address %s is not a unicast address of this machine; choose one from 'ip address', or omit the flag", address)
+}
