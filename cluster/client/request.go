@@ -30,6 +30,8 @@ type request struct {
 	body         []byte
 	// accept and content are media types, JSON when empty.
 	accept, content string
+	// noRetry returns a 429 to the caller.
+	noRetry bool
 }
 
 // maxThrottled is how often a request is repeated after a 429.
@@ -40,7 +42,7 @@ const maxThrottled = 10
 func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	for attempt := 0; ; attempt++ {
 		resp, err := c.sendOnce(ctx, r)
-		if !apierrors.IsTooManyRequests(err) || attempt == maxThrottled {
+		if !apierrors.IsTooManyRequests(err) || attempt == maxThrottled || r.noRetry {
 			return resp, err
 		}
 		delay := 100 * time.Millisecond << min(attempt, 4)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -141,7 +142,8 @@ func (t *tx) podGrace(live object.Object, tree map[string]any, asked *int64) int
 	if node == "" || phase == "Succeeded" || phase == "Failed" {
 		return 0
 	}
-	if _, ok := t.get(api.Node.Key("", node)); !ok {
+	host, ok := t.get(api.Node.Key("", node))
+	if !ok {
 		return 0
 	}
 	// The agent's own deletion says that the containers are gone.
@@ -153,10 +155,25 @@ func (t *tx) podGrace(live object.Object, tree map[string]any, asked *int64) int
 	}
 	if n, ok := spec["terminationGracePeriodSeconds"].(json.Number); ok {
 		if s, err := n.Int64(); err == nil && s >= 0 {
+			if s == 0 && needsConfirmation(live, host) {
+				return 1
+			}
 			return s
 		}
 	}
 	return defaultGrace
+}
+
+// needsConfirmation reports whether even a pod without a grace period must wait
+// for its agent: its name or address could otherwise be reused while it runs.
+func needsConfirmation(pod, node object.Object) bool {
+	if slices.ContainsFunc(pod.Meta().OwnerReferences, func(r object.OwnerReference) bool { return r.Kind == api.StatefulSet.Kind }) {
+		return true
+	}
+	n, err := api.Decode[corev1.Node](node)
+	return err != nil || slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
+	})
 }
 
 // orphan frees the dependents of an object, wherever they are, in the same

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,9 +34,16 @@ func TestTaintEviction(t *testing.T) {
 			w.pass(time.Second)
 			disturb(w)
 			w.pass(290 * time.Second)
-			w.expect(name, w.pods(), "forever bad, limited bad")
+			tolerated, expired := "forever bad, limited bad", "forever bad"
+			if name == corev1.TaintNodeUnreachable { // no agent confirms
+				tolerated, expired = tolerated+", none bad going", expired+", limited bad going, none bad going"
+			}
+			if n, err := w.client.Get(w.t.Context(), api.Node.Key("", "n1")); err != nil || !strings.Contains(string(n.JSON()), name) {
+				w.t.Errorf("the Node lacks the taint %s: %v", name, err)
+			}
+			w.expect(name, w.pods(), tolerated)
 			w.pass(30 * time.Second)
-			w.expect(name+" expired", w.pods(), "forever bad")
+			w.expect(name+" expired", w.pods(), expired)
 		})
 	}
 }

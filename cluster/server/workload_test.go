@@ -191,7 +191,7 @@ func TestStatefulSetAnew(t *testing.T) {
 }
 
 // TestStatefulSetPowerCut: a pod on a node that is gone without a word is
-// replaced when its agent must have ended it, and not before.
+// replaced when the Node is deleted, and not before.
 func TestStatefulSetPowerCut(t *testing.T) {
 	inWorld(t, []string{"n1"}, func(w *world) {
 		defer w.serve()()
@@ -203,6 +203,11 @@ func TestStatefulSetPowerCut(t *testing.T) {
 		w.pass(60 * time.Second)
 		w.expect("the lease has ended", w.onNodes(), "n1 v1 -, n1 v1 -, ")
 		w.pass(30 * time.Second)
+		w.expect("evicted", w.pods(), "a-0 v1 going, a-1 v1 going")
+		if err := w.client.Delete(w.t.Context(), api.Node.Key("", "n1"), ""); err != nil {
+			w.t.Fatal(err)
+		}
+		w.pass(5 * time.Second)
 		w.expect("replaced", w.onNodes(), "n2 v1 ready, n2 v1 ready, ")
 	})
 }

@@ -191,10 +191,13 @@ func newPod(o object.Object, in input, node string) *corev1.Pod {
 	}
 }
 
-// specFor is what the pods of d are: a cordoned node is still one that they
-// serve.
+// specFor is what the pods of d are: a cordoned, not-ready or unreachable node is
+// still one that they serve.
 func specFor(d *appsv1.DaemonSet) *corev1.PodSpec {
 	s := d.Spec.Template.Spec.DeepCopy()
 	s.Tolerations = append(s.Tolerations, corev1.Toleration{Key: corev1.TaintNodeUnschedulable, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule})
+	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
+		s.Tolerations = append(s.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute})
+	}
 	return s
 }

@@ -46,12 +46,19 @@ func plan(in input) *decision {
 	p := &decision{status: *in.job.Status.DeepCopy()}
 	var active []pod
 	terminating, ready, restarts := int32(0), int32(0), int32(0)
+	// stopping pods are within their grace period. The Job waits no longer than
+	// that, because a pod on a lost node may terminate forever.
+	stopping := 0
 	for _, q := range in.pods {
 		switch {
 		case ended(q.Pod):
 			p.count(q)
 		case q.DeletionTimestamp != nil:
 			terminating++
+			if left := q.DeletionTimestamp.Sub(in.now); left > 0 {
+				stopping++
+				p.wait(left)
+			}
 		default:
 			active = append(active, q)
 			restarts += restartsOf(q.Pod)
@@ -72,7 +79,7 @@ func plan(in input) *decision {
 		return p
 	}
 	p.resume(in)
-	switch reason, message := p.verdict(in, len(active), int(terminating), restarts); {
+	switch reason, message := p.verdict(in, len(active), stopping, restarts); {
 	case reason == reasonDone:
 		p.finish(in, batchv1.JobComplete, batchv1.JobReasonCompletionsReached, message)
 		p.delete = active
@@ -84,7 +91,7 @@ func plan(in input) *decision {
 		p.set(0, 0, terminating+int32(len(active)))
 		return p
 	}
-	p.scale(in, active, int(terminating))
+	p.scale(in, active, stopping)
 	p.set(int32(len(active)+p.create-len(p.delete)), ready, terminating)
 	return p
 }

@@ -4,15 +4,15 @@
 // controller measures silence by its own clock, from the moment it saw the
 // last renewal, so a node's clock cannot make it look dead or alive. After the
 // lease's duration the node's Ready condition becomes Unknown and its pods are
-// no longer ready; after Options.EvictAfter more its pods are failed and
-// removed, so that their owners replace them. An agent that cannot renew its
-// lease for that long must have stopped its pods.
+// no longer ready.
 //
 // NoExecute taints evict the pods that do not tolerate them. A not-ready or
-// unreachable node counts as having the taint of that name, so tolerationSeconds
-// can shorten or extend a pod's stay.
+// unreachable node gets the taint of that name, which pods tolerate for
+// Options.EvictAfter unless they set tolerationSeconds.
 //
-// Pods bound to a node that no longer exists are removed at once.
+// An unreachable node may still run its pods, so an evicted pod keeps its name
+// and address until its agent confirms, the Node is deleted, or the Node is
+// tainted out-of-service. Time alone never removes it.
 package node
 
 import (
@@ -46,8 +46,8 @@ type Options struct {
 	// GracePeriod is how long a node may miss heartbeats before it is
 	// unreachable; 0 means the duration of its Lease.
 	GracePeriod time.Duration
-	// EvictAfter is how long after its node fell silent a pod is removed; 0
-	// means one minute.
+	// EvictAfter is how long a pod tolerates a not-ready or unreachable node by
+	// default; 0 means one minute.
 	EvictAfter time.Duration
 }
 
@@ -125,21 +125,24 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if err != nil {
 		return controller.Result{}, err
 	}
-	silent := r.Now().Sub(last)
-	next, err := r.evictIntolerant(ctx, n.Name, listEvictingTaints(n, silent >= duration))
-	if err != nil {
+	left := duration - r.Now().Sub(last)
+	unreachable := left <= 0
+	if unreachable {
+		if err := r.silence(ctx, o, n); err != nil {
+			return controller.Result{}, err
+		}
+	}
+	if err := r.syncHealthTaint(ctx, k); err != nil {
 		return controller.Result{}, err
 	}
-	if left := duration - silent; left > 0 {
-		return controller.Result{RequeueAfter: min(left, next)}, nil
+	next, err := r.evictIntolerant(ctx, n.Name, listEvictingTaints(n, unreachable))
+	if err == nil && isOutOfService(n) {
+		err = r.evict(ctx, n.Name, "its node is out of service", func(p object.Object) bool { return p.Meta().DeletionTimestamp == "" })
 	}
-	if err := r.silence(ctx, o, n); err != nil {
-		return controller.Result{}, err
+	if !unreachable {
+		next = min(left, next)
 	}
-	if left := duration + r.EvictAfter - silent; left > 0 {
-		return controller.Result{RequeueAfter: min(left, next)}, nil
-	}
-	return controller.Result{RequeueAfter: next}, r.evict(ctx, k.Name, "its node has been unreachable for too long", r.staysOnLostNode)
+	return controller.Result{RequeueAfter: next}, err
 }
 
 // listen returns when the node was last heard of, by our clock, and how long

@@ -135,7 +135,7 @@ func (w *world) ready(name string) corev1.ConditionStatus {
 	return ""
 }
 
-// pod returns whether the node's pod is there, and whether it is ready.
+// pod returns whether the node's pod is there and not terminating, and whether it is ready.
 func (w *world) pod(node string) (there, ready bool) {
 	w.t.Helper()
 	o, err := w.system.Get(w.t.Context(), api.Pod.Key("default", "on-"+node))
@@ -152,7 +152,7 @@ func (w *world) pod(node string) (there, ready bool) {
 	for _, c := range p.Status.Conditions {
 		ready = ready || c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	}
-	return true, ready
+	return p.DeletionTimestamp == nil, ready
 }
 
 func (w *world) expect(when, name string, nodeReady corev1.ConditionStatus, podThere, podReady bool) {
@@ -202,7 +202,7 @@ func TestNodeIsDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if there, _ := w.pod("n"); there {
+		if _, err := w.system.Get(w.t.Context(), api.Pod.Key("default", "on-n")); !apierrors.IsNotFound(err) {
 			t.Error("a pod outlives its node")
 		}
 	})

@@ -119,6 +119,9 @@ func (r *reconciler) evict(ctx context.Context, node, why string, keep func(obje
 		if err != nil {
 			return apierrors.NewConflict(api.Pod.GVR().GroupResource(), "", err) // One went by itself: look again.
 		}
+		for _, o := range batch {
+			r.Record(ctx, component, o, corev1.EventTypeWarning, "NodeLost", "Removed from node "+node+": "+why)
+		}
 		r.Logger.Info("removed pods", "node", node, "count", len(batch), "why", why)
 	}
 	return nil

@@ -7,20 +7,21 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // exposure identifies a pod under a NoExecute taint.
 type exposure struct{ podUID, taintKey string }
 
 // listEvictingTaints returns a node's NoExecute taints, with the one that its
-// health implies.
+// health implies. The stored health taint is ignored, so that a node has a full
+// grace period after the server restarts.
 func listEvictingTaints(n *corev1.Node, unreachable bool) []corev1.Taint {
-	taints := slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectNoExecute })
+	taints := slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectNoExecute || isHealthTaint(t) })
 	if unreachable {
 		return append(taints, corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute})
 	}
@@ -76,16 +77,49 @@ func (r *reconciler) evictIntolerant(ctx context.Context, node string, taints []
 // tolerationLimit returns how long p may stay under a taint.
 func (r *reconciler) tolerationLimit(p *corev1.Pod, taint *corev1.Taint) time.Duration {
 	limit, ok := affinity.TolerationLimit(&p.Spec, taint)
-	if !ok && (taint.Key == corev1.TaintNodeUnreachable || taint.Key == corev1.TaintNodeNotReady) {
+	if !ok && isHealthTaint(*taint) {
 		return r.EvictAfter
 	}
 	return limit
 }
 
-// staysOnLostNode reports whether a pod is kept although its node has been
-// unreachable for longer than EvictAfter.
-func (r *reconciler) staysOnLostNode(o object.Object) bool {
-	p, err := api.Decode[corev1.Pod](o)
-	return err == nil && p.DeletionTimestamp == nil && !podstate.Ended(p) &&
-		r.tolerationLimit(p, &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}) > r.EvictAfter
+func isHealthTaint(t corev1.Taint) bool {
+	return t.Effect == corev1.TaintEffectNoExecute && (t.Key == corev1.TaintNodeUnreachable || t.Key == corev1.TaintNodeNotReady)
+}
+
+// syncHealthTaint makes a Node's taints agree with its Ready condition.
+func (r *reconciler) syncHealthTaint(ctx context.Context, key object.Key) error {
+	o, err := r.Client.Get(ctx, key)
+	if err != nil {
+		return err
+	}
+	n, err := api.Decode[corev1.Node](o)
+	if err != nil {
+		return err
+	}
+	want := ""
+	if c := readiness(&n.Status); c != nil && c.Status == corev1.ConditionUnknown {
+		want = corev1.TaintNodeUnreachable
+	} else if c != nil && c.Status == corev1.ConditionFalse {
+		want = corev1.TaintNodeNotReady
+	}
+	taints := slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return isHealthTaint(t) && t.Key != want })
+	if want != "" && !slices.ContainsFunc(taints, isHealthTaint) {
+		taints = append(taints, corev1.Taint{Key: want, Effect: corev1.TaintEffectNoExecute, TimeAdded: &metav1.Time{Time: r.Now()}})
+	}
+	if slices.Equal(taints, n.Spec.Taints) {
+		return nil
+	}
+	n = n.DeepCopy()
+	n.Spec.Taints = taints
+	if o, err = api.Encode(api.Node, n); err == nil {
+		_, err = r.Client.Update(ctx, o)
+	}
+	return err
+}
+
+// isOutOfService reports whether an administrator has declared a node to be off.
+// A ready node is evidently not, and confirms the end of its pods itself.
+func isOutOfService(n *corev1.Node) bool {
+	return !affinity.IsReady(n) && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService })
 }
