@@ -50,6 +50,9 @@ func countGrant(g *api.GrantSpec, pods tenants, counts map[network.Edge]network.
 			continue
 		}
 		for _, e := range state.Edges {
+			if _, here := pods[e.From]; !here {
+				continue // the consumer's node counts it
+			}
 			c.Packets += counts[e].Packets
 			c.Bytes += counts[e].Bytes
 		}

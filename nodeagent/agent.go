@@ -12,6 +12,7 @@
 //
 // Run returns when its context ends, with every pod stopped. Should the
 // process die instead, the kernel takes network, rules and containers with it.
+// With Options.KeepPods they stay in both cases, and the next Run adopts them.
 package nodeagent
 
 import (
@@ -56,6 +57,8 @@ type Options struct {
 	CA string
 	// Address is where other nodes and the server reach this node; 127.0.0.1 when zero.
 	Address netip.Addr
+	// MTU is that of pods; the default fits the interface that has Address.
+	MTU int
 	// Listen is where logs are served; Address and any port when empty.
 	Listen string
 	// Publish is the address on which node ports, LoadBalancer Services and
@@ -82,22 +85,25 @@ type Options struct {
 
 // agent is a running node agent.
 type agent struct {
-	o   Options
-	log *slog.Logger
+	o        Options
+	log      *slog.Logger
+	networks api.Networks
 
-	fabric   *network.Fabric
-	egress   *egress.Gateway
-	names    *dns.Server
-	logs     *logs.Store
-	consoles console.Set
-	pods     *podSet
-	grants   *grantTable
-	programs *programmer
-	services *serviceTable
-	events   *recorder
-	node     *node
-	volumes  *localvolume.Manager
-	meter    *meter
+	fabric    *network.Fabric
+	egress    *egress.Gateway
+	names     *dns.Server
+	logs      *logs.Store
+	consoles  console.Set
+	pods      *podSet
+	grants    *grantTable
+	programs  *programmer
+	services  *serviceTable
+	peers     *peerTable
+	publisher *publisher
+	events    *recorder
+	node      *node
+	volumes   *localvolume.Manager
+	meter     *meter
 }
 
 // Run runs the agent until ctx ends or something it cannot do without fails.
@@ -107,7 +113,11 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("node agent: %w", err)
 	}
 	a := &agent{o: o, log: o.Logger}
-	if a.fabric, err = network.Open(network.Options{Logger: o.Logger}); err != nil {
+	options := network.Options{Logger: o.Logger, Address: o.Address, MTU: o.MTU}
+	if o.KeepPods {
+		options.Pin = filepath.Join(o.Dir, "netns")
+	}
+	if a.fabric, err = network.Open(options); err != nil {
 		return fmt.Errorf("node agent: open network: %w", err)
 	}
 	err = a.run(ctx)
@@ -123,6 +133,12 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.MTU != 0 && (o.MTU < 576 || o.MTU > 65000) {
+		return o, fmt.Errorf("the MTU must be from 576 to 65000, got %d", o.MTU)
+	}
+	if _, durable := o.Runtime.(runtime.Durable); !durable {
+		o.KeepPods = false
 	}
 	if o.VolumeDir == "" {
 		o.VolumeDir = filepath.Join(o.Dir, "persistent-volumes")
@@ -167,34 +183,26 @@ func (a *agent) run(ctx context.Context) error {
 	defer relayUDP.Close()
 	defer relayTCP.Close()
 
-	resolver := newResolver(a.o.DNSServer)
-	a.egress = a.newEgress(resolver)
-	a.names = dns.New(dns.Options{Logger: a.log, External: a.egress, Resolver: resolver, Resolved: a.reportObservedLookup})
-	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
-	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}
-	a.node = &node{o: a.o, logs: logListener.Addr(), log: a.log}
-	a.services = newServiceTable(a)
-	a.volumes = localvolume.New(a.o.Client, a.o.Name, a.o.VolumeDir, a.log)
-	a.pods = newPodSet(a)
-	a.grants = newGrantTable(a.o.Client)
-	a.programs = newProgrammer(a)
-	// Pods and grants are what rules are made of.
-	a.grants.changed, a.pods.changed = a.programs.poke, a.programs.poke
-
+	a.createParts(logListener.Addr())
 	if err := a.node.register(ctx); err != nil {
 		if errors.Is(err, context.Canceled) {
 			return nil
 		}
 		return err
 	}
+	if err := a.applyNetworks(); err != nil {
+		return err
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, newPublisher(a).run, a.volumes.Run, a.pods.run,
-		func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) },
-		func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) },
+		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
+		a.peers.run, a.reportApplied, a.afterFirstProgram(a.restoreEgress),
+		a.afterFirstProgram(func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) }),
+		a.afterFirstProgram(func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) }),
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },
+		func(ctx context.Context) error { return a.follow(ctx, api.GrantKind, a.grants.own, a.grants) },
 		func(ctx context.Context) error {
-			return a.follow(ctx, api.GrantKind, api.ListOptions{}, a.grants)
+			return a.follow(ctx, api.Node, api.ListOptions{FewBookmarks: true}, &a.peers.nodes)
 		},
 	} {
 		g.Go(func() error { return part(ctx) })
@@ -204,4 +212,35 @@ func (a *agent) run(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// createParts makes the agent's parts; served is where the server reaches it.
+func (a *agent) createParts(served net.Addr) {
+	resolver := newResolver(a.o.DNSServer)
+	a.egress = a.newEgress(resolver)
+	a.names = dns.New(dns.Options{Logger: a.log, External: a.egress, Resolver: resolver, Resolved: a.reportObservedLookup})
+	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
+	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}
+	a.node = &node{o: a.o, logs: served, log: a.log, tunnel: a.fabric.TunnelEndpoint(), renewNow: newSignal()}
+	a.services = newServiceTable(a)
+	a.volumes = localvolume.New(a.o.Client, a.o.Name, a.o.VolumeDir, a.log)
+	a.pods = newPodSet(a)
+	a.grants = newGrantTable(a.o.Client, a.o.Name)
+	a.publisher = newPublisher(a)
+	a.peers = &peerTable{a: a, wake: newSignal(), warned: map[string]string{}}
+	a.peers.nodes.changed = func() { a.peers.wake.raise(); a.publisher.wake.raise() }
+	a.programs = newProgrammer(a)
+	// Pods and grants are what rules are made of.
+	a.grants.changed, a.pods.changed = a.programs.poke, a.programs.poke
+}
+
+// afterFirstProgram delays a part that would refuse everything until the grants
+// are known. Meanwhile its sockets queue what adopted pods send.
+func (a *agent) afterFirstProgram(part func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := a.programs.settle(ctx); err != nil {
+			return err
+		}
+		return part(ctx)
+	}
 }

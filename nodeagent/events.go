@@ -89,7 +89,7 @@ func (r *recorder) record(about corev1.ObjectReference, e event) {
 		}
 		sum := sha256.Sum256([]byte(string(k.object) + "\x00" + k.reason + "\x00" + k.key))
 		entry = &eventEntry{event: corev1.Event{
-			ObjectMeta:     metav1.ObjectMeta{Namespace: about.Namespace, Name: about.Name + "." + hex.EncodeToString(sum[:8])},
+			ObjectMeta:     metav1.ObjectMeta{Namespace: cmp.Or(about.Namespace, metav1.NamespaceDefault), Name: about.Name + "." + hex.EncodeToString(sum[:8])},
 			InvolvedObject: about, Reason: e.reason, Type: e.kind, FirstTimestamp: now,
 			Source:              corev1.EventSource{Component: "writ-agent", Host: r.node},
 			ReportingController: "writ.dev/agent", ReportingInstance: r.node,

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -25,8 +23,8 @@ const (
 )
 
 // follow keeps s at the state of the cluster until ctx ends. When the watch
-// breaks it resumes where it was; when that is too long ago it starts anew,
-// and s learns what has gone.
+// ends it resumes where it was. After an error it relists, so that a node that
+// was cut off does not replay access that has been revoked since.
 func (a *agent) follow(ctx context.Context, k api.Kind, o api.ListOptions, s sink) error {
 	var revision uint64
 	pause := minPause
@@ -35,13 +33,11 @@ func (a *agent) follow(ctx context.Context, k api.Kind, o api.ListOptions, s sin
 		if ctx.Err() != nil {
 			break
 		}
-		switch {
-		case err == nil && reached > revision:
+		if err == nil && reached > revision {
 			pause = minPause
-		case apierrors.IsGone(err) || apierrors.IsResourceExpired(err):
-			reached = 0
 		}
 		if err != nil {
+			reached = 0
 			a.log.Warn("restart watch", "kind", k.Kind, "error", err.Error(), "pause", pause.String())
 		}
 		revision = reached
@@ -59,6 +55,7 @@ func (a *agent) followOnce(ctx context.Context, k api.Kind, o api.ListOptions, s
 			return 0, err
 		}
 		s.replace(list.Items, list.Revision)
+		a.programs.markListed(k)
 		revision = list.Revision
 	}
 	events, err := a.o.Client.Watch(ctx, k, revision, o)
@@ -74,6 +71,18 @@ func (a *agent) followOnce(ctx context.Context, k api.Kind, o api.ListOptions, s
 		}
 	}
 	return revision, nil
+}
+
+// signal wakes one goroutine; raising it repeatedly counts once.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
 }
 
 func sleep(ctx context.Context, d time.Duration) {

@@ -15,16 +15,19 @@ import (
 	"github.com/writ-dev/writ/nodeagent/network"
 )
 
-// grantTable mirrors the grants of the whole cluster.
+// grantTable mirrors the grants that concern this node.
 type grantTable struct {
 	mirror[api.Grant]
 	client api.Client
+	own    api.ListOptions
 
 	// listing is held by whoever lists, so that many who wait share one list.
 	listing sync.Mutex
 }
 
-func newGrantTable(c api.Client) *grantTable { return &grantTable{client: c} }
+func newGrantTable(c api.Client, node string) *grantTable {
+	return &grantTable{client: c, own: api.ListOptions{FieldSelector: "spec.nodes=" + node}}
+}
 
 // listAfter is how long await trusts the watch to come that far by itself.
 const listAfter = 5 * time.Millisecond
@@ -52,7 +55,7 @@ func (t *grantTable) await(ctx context.Context, revision uint64) error {
 	if done, _ := t.complete(revision); done {
 		return nil
 	}
-	list, err := t.client.List(ctx, api.GrantKind, api.ListOptions{})
+	list, err := t.client.List(ctx, api.GrantKind, t.own)
 	if err != nil {
 		return err
 	}

@@ -13,10 +13,15 @@ type mirror[T any] struct {
 	// changed is called after each change, without the lock.
 	changed func()
 
+	// updating is held from a change until changed has returned. Take it before mu.
+	updating sync.Mutex
+
 	mu    sync.Mutex
 	items map[object.Key]*T
 	// reached is the newest revision seen; all that happened up to floor is in.
 	reached, floor uint64
+	// changedAt is the revision of the last change.
+	changedAt uint64
 	// moved, where somebody waits, is closed when either grows.
 	moved chan struct{}
 }
@@ -28,13 +33,15 @@ func (m *mirror[T]) replace(items []object.Object, revision uint64) {
 			now[o.Key()] = v
 		}
 	}
+	m.updating.Lock()
+	defer m.updating.Unlock()
 	m.mu.Lock()
 	if revision < m.reached {
 		// The watch is ahead of this list.
 		m.mu.Unlock()
 		return
 	}
-	m.items, m.reached, m.floor = now, revision, revision
+	m.items, m.reached, m.floor, m.changedAt = now, revision, revision, revision
 	m.stir()
 	m.mu.Unlock()
 	m.tell()
@@ -42,6 +49,8 @@ func (m *mirror[T]) replace(items []object.Object, revision uint64) {
 
 func (m *mirror[T]) apply(e api.Event) {
 	v, err := api.Decode[T](e.Object)
+	m.updating.Lock()
+	defer m.updating.Unlock()
 	m.mu.Lock()
 	if e.Revision <= m.floor {
 		m.mu.Unlock()
@@ -55,7 +64,7 @@ func (m *mirror[T]) apply(e api.Event) {
 	} else {
 		m.items[e.Object.Key()] = v
 	}
-	m.reached = max(m.reached, e.Revision)
+	m.reached, m.changedAt = max(m.reached, e.Revision), e.Revision
 	m.stir()
 	m.mu.Unlock()
 	m.tell()
@@ -94,17 +103,23 @@ func (m *mirror[T]) all() []*T {
 	return list
 }
 
-// complete reports whether everything up to a revision is in, and otherwise
-// returns what is closed when there is more. Several objects change at one
-// revision, so having seen that revision is not enough.
+// complete reports whether everything up to a revision is in, and returns what is
+// closed when there is more.
 func (m *mirror[T]) complete(revision uint64) (bool, <-chan struct{}) {
+	upTo, _, moved := m.readProgress()
+	return upTo >= revision, moved
+}
+
+// readProgress returns the revision up to which changed has been called for all
+// changes, and that of the last change. Several objects change at one revision,
+// so having seen that revision is not enough.
+func (m *mirror[T]) readProgress() (upTo, changedAt uint64, moved <-chan struct{}) {
+	m.updating.Lock()
+	defer m.updating.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.floor >= revision || m.reached > revision {
-		return true, nil
-	}
 	if m.moved == nil {
 		m.moved = make(chan struct{})
 	}
-	return false, m.moved
+	return max(m.floor, max(m.reached, 1)-1), m.changedAt, m.moved
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	goruntime "runtime"
 	"runtime/debug"
 	"strconv"
@@ -18,14 +19,15 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Heartbeat: the lease is renewed every third of its duration or so.
+// Heartbeat: the lease is renewed often, because it also carries the applied revision.
 const (
 	leaseNamespace = "kube-node-lease"
-	leaseRenewal   = 10 * time.Second
+	leaseRenewal   = 2 * time.Second
 	leaseSeconds   = 40
 )
 
@@ -36,10 +38,16 @@ const lastWords = time.Second
 type node struct {
 	// allocatable is set by register.
 	allocatable atomic.Pointer[corev1.ResourceList]
+	// registered is the Node as register left it.
+	registered atomic.Pointer[corev1.Node]
+	// applied goes into the Lease, and renewNow asks for an early heartbeat.
+	applied  atomic.Uint64
+	renewNow signal
 
-	o    Options
-	logs net.Addr
-	log  *slog.Logger
+	tunnel netip.AddrPort
+	o      Options
+	logs   net.Addr
+	log    *slog.Logger
 }
 
 // address is where the server reaches this agent.
@@ -78,17 +86,38 @@ func (n *node) put(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.annotateTunnel(want)
 	o, err := api.Encode(api.Node, want)
 	if err != nil {
 		return err
 	}
-	_, err = n.o.Client.Create(ctx, o)
-	if !apierrors.IsAlreadyExists(err) {
+	stored, err := n.o.Client.Create(ctx, o)
+	if apierrors.IsAlreadyExists(err) {
+		// An earlier agent of this name has been here: only status and tunnel are new.
+		stored, err = n.o.Client.UpdateStatus(ctx, o)
+	}
+	if err != nil {
 		return err
 	}
-	// An earlier agent of this name has been here: only the status is new.
-	_, err = n.o.Client.UpdateStatus(ctx, o)
+	live, err := api.Decode[corev1.Node](stored)
+	if err != nil {
+		return err
+	}
+	n.registered.Store(live)
+	if readPeer(live).Endpoint == n.tunnel {
+		return nil
+	}
+	live = live.DeepCopy()
+	n.annotateTunnel(live)
+	if o, err = api.Encode(api.Node, live); err == nil {
+		_, err = n.o.Client.Update(ctx, o)
+	}
 	return err
+}
+
+func (n *node) annotateTunnel(node *corev1.Node) {
+	endpoint, _ := n.tunnel.MarshalText() // empty without a tunnel
+	metav1.SetMetaDataAnnotation(&node.ObjectMeta, api.AnnotationTunnel, string(endpoint))
 }
 
 // object is the Node as this agent sees it.
@@ -152,13 +181,18 @@ func (n *node) heartbeat(ctx context.Context) error {
 	for {
 		select {
 		case <-tick.C:
+		case <-n.renewNow:
 		case <-ctx.Done():
-			n.leave(ctx)
+			if !n.o.KeepPods {
+				n.leave(ctx)
+			}
 			return ctx.Err()
 		}
-		if err := errors.Join(n.renew(ctx), n.revive(ctx)); err != nil && ctx.Err() == nil {
+		attempt, cancel := context.WithTimeout(ctx, requestTimeout)
+		if err := errors.Join(n.renew(attempt), n.revive(attempt)); err != nil && ctx.Err() == nil {
 			n.log.Warn("renew node lease", "error", err.Error())
 		}
+		cancel()
 	}
 }
 
@@ -190,8 +224,10 @@ func (n *node) leave(ctx context.Context) {
 func (n *node) renew(ctx context.Context) error {
 	seconds, now := int32(leaseSeconds), metav1.NowMicro()
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: leaseNamespace, Name: n.o.Name},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: &n.o.Name, LeaseDurationSeconds: &seconds, RenewTime: &now},
+		ObjectMeta: metav1.ObjectMeta{Namespace: leaseNamespace, Name: n.o.Name, Annotations: map[string]string{
+			api.AnnotationApplied: strconv.FormatUint(n.applied.Load(), 10),
+		}},
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: &n.o.Name, LeaseDurationSeconds: &seconds, RenewTime: &now},
 	}
 	o, err := api.Encode(api.Lease, lease)
 	if err != nil {
@@ -210,12 +246,8 @@ func (n *node) revive(ctx context.Context) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	if err == nil {
-		for _, c := range live.Status.Conditions {
-			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
-				return nil
-			}
-		}
+	if err == nil && affinity.IsReady(live) && readPeer(live).Endpoint == n.tunnel {
+		return nil
 	}
 	return n.put(ctx)
 }

@@ -52,7 +52,7 @@ func (a *agent) listenOnGateway(ctx context.Context, port uint16) (net.PacketCon
 }
 
 // groupExternalGrants returns the grants with external targets by local pod.
-func groupExternalGrants(grants []*api.Grant, pods tenants) map[netip.Addr]egress.Pod {
+func groupExternalGrants(grants []*api.Grant, pods tenants, networks api.Networks) map[netip.Addr]egress.Pod {
 	out := map[netip.Addr]egress.Pod{}
 	for _, g := range grants {
 		if len(g.Spec.External) == 0 {
@@ -61,7 +61,7 @@ func groupExternalGrants(grants []*api.Grant, pods tenants) map[netip.Addr]egres
 		for _, f := range g.Spec.From {
 			ip, _ := netip.ParseAddr(f.IP)
 			if here, ok := pods.holds(ip, f.PodUID); here && ok {
-				out[ip] = egress.Pod{UID: f.PodUID, Grants: append(out[ip].Grants, &g.Spec)}
+				out[ip] = egress.Pod{UID: f.PodUID, Grants: append(out[ip].Grants, &g.Spec), Networks: networks}
 			}
 		}
 	}
@@ -100,4 +100,25 @@ func (a *agent) countExternal(g *api.GrantSpec) []api.AccessCount {
 		}
 	}
 	return out
+}
+
+// applyNetworks reserves the cluster's ranges, which the registered Node names.
+func (a *agent) applyNetworks() error {
+	node := a.node.registered.Load()
+	a.networks = api.ReadNetworks(node.Annotations)
+	for flag, prefix := range map[string]netip.Prefix{"--pod-cidr": a.networks.Pods, "--service-cidr": a.networks.Services} {
+		if prefix.Contains(a.o.Address) {
+			a.warnAboutNode(node, "OverlappingCIDR", fmt.Sprintf(
+				"the node's address %s is inside the cluster's %s %s, so pods cannot reach hosts in that range; create the cluster with another range", a.o.Address, flag, prefix))
+		}
+	}
+	return a.fabric.SetNetworks(a.networks)
+}
+
+// restoreEgress reopens the external hosts that adopted pods may have resolved.
+func (a *agent) restoreEgress(ctx context.Context) error {
+	if !a.fabric.Adopted() {
+		return nil
+	}
+	return a.egress.ResolveDeclared(ctx)
 }

@@ -2,7 +2,12 @@ package nodeagent
 
 import (
 	"context"
+	"slices"
 	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // programmer brings the kernel and the DNS views to what pods and grants say.
@@ -13,7 +18,10 @@ type programmer struct {
 	mu sync.Mutex
 	// asked counts changes, done is the count that the last program includes.
 	asked, done uint64
-	wake        chan struct{}
+	wake        signal
+	// unlisted holds the kinds that the first program waits for: an adopted network
+	// keeps its rules until they can be replaced in full.
+	unlisted map[string]bool
 	// advanced is closed, and replaced, when done grows.
 	advanced chan struct{}
 	// offers is where the last program leads to, by pod.
@@ -23,7 +31,24 @@ type programmer struct {
 }
 
 func newProgrammer(a *agent) *programmer {
-	return &programmer{a: a, wake: make(chan struct{}, 1), advanced: make(chan struct{})}
+	return &programmer{
+		a: a, asked: 1, wake: newSignal(), advanced: make(chan struct{}),
+		unlisted: map[string]bool{api.Pod.Kind: true, api.GrantKind.Kind: true, api.Service.Kind: true, api.EndpointSlice.Kind: true, api.Ingress.Kind: true},
+	}
+}
+
+func (p *programmer) markListed(k api.Kind) {
+	p.mu.Lock()
+	delete(p.unlisted, k.Kind)
+	p.mu.Unlock()
+	p.poke()
+}
+
+// pokeInbound says that published ports or their endpoints may have changed.
+func (p *programmer) pokeInbound() {
+	if p.a.peers.hasPeers() {
+		p.poke()
+	}
 }
 
 // poke says that something has changed.
@@ -31,10 +56,7 @@ func (p *programmer) poke() {
 	p.mu.Lock()
 	p.asked++
 	p.mu.Unlock()
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	p.wake.raise()
 }
 
 // settle waits until everything that has changed so far is programmed.
@@ -95,16 +117,30 @@ func (p *programmer) run(ctx context.Context) error {
 
 func (p *programmer) once() error {
 	p.mu.Lock()
-	count := p.asked
+	count, first, listed := p.asked, p.done == 0, len(p.unlisted) == 0
 	p.mu.Unlock()
+	nodes := p.a.peers.current.Load()
+	if !listed || nodes == nil {
+		return nil
+	}
+	if first {
+		// Another pod may have the address of one that was deleted meanwhile.
+		if err := p.a.fabric.Prune(func(uid string) bool {
+			return slices.ContainsFunc(p.a.pods.hosted(), func(pod *corev1.Pod) bool { return string(pod.UID) == uid })
+		}); err != nil {
+			return err
+		}
+	}
 	grants, pods := p.a.grants.all(), p.a.pods.tenants()
 	state, views := rulesOf(grants, pods)
+	nodes.dropUnreachable(state.Services)
+	state.Edges = append(state.Edges, p.a.listInboundEdges(nodes.connected, pods)...)
 	// The network first: a name must not lead to what is refused, and what is
 	// revoked must not be reached by an address that is known already.
 	if err := p.a.fabric.Program(state); err != nil {
 		return err
 	}
-	if err := p.a.egress.SetPods(groupExternalGrants(grants, pods)); err != nil {
+	if err := p.a.egress.SetPods(groupExternalGrants(grants, pods, p.a.networks)); err != nil {
 		return err
 	}
 	p.a.names.SetViews(views)

@@ -17,6 +17,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
 	"github.com/writ-dev/writ/nodeagent/internal/relay"
@@ -38,11 +39,10 @@ const (
 // others, so that their status has one writer.
 type publisher struct {
 	a         *agent
-	nodes     mirror[corev1.Node]
 	ingresses mirror[networkingv1.Ingress]
 	classes   mirror[networkingv1.IngressClass]
 	proxy     *ingress.Proxy
-	wake      chan struct{}
+	wake      signal
 
 	// The rest belongs to the goroutine that reconciles.
 	open        map[publishedPort]*hostPort
@@ -62,8 +62,9 @@ type publishedPort struct {
 }
 
 func newPublisher(a *agent) *publisher {
-	p := &publisher{a: a, wake: make(chan struct{}, 1), open: map[publishedPort]*hostPort{}, secrets: map[[2]string]cachedSecret{}}
-	p.nodes.changed, p.ingresses.changed, p.classes.changed, a.services.changed = p.poke, p.poke, p.poke, p.poke
+	p := &publisher{a: a, wake: newSignal(), open: map[publishedPort]*hostPort{}, secrets: map[[2]string]cachedSecret{}}
+	p.classes.changed = p.wake.raise
+	p.ingresses.changed = func() { p.wake.raise(); a.programs.pokeInbound() }
 	p.proxy = ingress.New(ingress.Options{
 		Endpoints: func(b ingress.Backend) ([]netip.AddrPort, string) {
 			return a.services.pickEndpoints(b, corev1.ProtocolTCP)
@@ -73,17 +74,9 @@ func newPublisher(a *agent) *publisher {
 	return p
 }
 
-func (p *publisher) poke() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
-
 // run publishes until ctx ends, then closes all ports.
 func (p *publisher) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return p.a.follow(ctx, api.Node, api.ListOptions{FewBookmarks: true}, &p.nodes) })
 	g.Go(func() error { return p.a.follow(ctx, api.Ingress, api.ListOptions{FewBookmarks: true}, &p.ingresses) })
 	g.Go(func() error {
 		return p.a.follow(ctx, api.IngressClass, api.ListOptions{FewBookmarks: true}, &p.classes)
@@ -100,7 +93,7 @@ func (p *publisher) run(ctx context.Context) error {
 			return g.Wait()
 		}
 		p.warned, p.warnedBefore = map[eventKey]bool{}, p.warned
-		entry := findEntryNode(p.nodes.all()) == p.a.o.Name
+		entry := findEntryNode(p.a.peers.nodes.all()) == p.a.o.Name
 		p.publishServices(ctx, p.a.services.services.all(), entry)
 		p.publishIngresses(ctx, entry)
 	}
@@ -108,11 +101,7 @@ func (p *publisher) run(ctx context.Context) error {
 
 // findEntryNode returns the name of the oldest ready node.
 func findEntryNode(nodes []*corev1.Node) string {
-	nodes = slices.DeleteFunc(nodes, func(n *corev1.Node) bool {
-		return !slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-		})
-	})
+	nodes = slices.DeleteFunc(nodes, func(n *corev1.Node) bool { return !affinity.IsReady(n) })
 	if len(nodes) == 0 {
 		return ""
 	}

@@ -21,8 +21,6 @@ type serviceTable struct {
 	a        *agent
 	services mirror[corev1.Service]
 	slices   mirror[discoveryv1.EndpointSlice]
-	// changed is called after a Service has changed.
-	changed func()
 
 	mu sync.Mutex
 	// pools caches ready endpoints until a Service or EndpointSlice changes.
@@ -43,8 +41,8 @@ type pool struct {
 
 func newServiceTable(a *agent) *serviceTable {
 	t := &serviceTable{a: a, pools: map[poolKey]*pool{}}
-	t.slices.changed = t.clearPools
-	t.services.changed = func() { t.clearPools(); t.changed() }
+	t.slices.changed = func() { t.clearPools(); a.programs.pokeInbound() }
+	t.services.changed = func() { t.slices.changed(); a.publisher.wake.raise() }
 	return t
 }
 
@@ -107,14 +105,15 @@ func (t *serviceTable) pickEndpoints(b ingress.Backend, protocol corev1.Protocol
 	return slices.Concat(p.ready[p.next:], p.ready[:p.next]), p.appProtocol
 }
 
+func isBackend(b ingress.Backend, s *corev1.Service, port corev1.ServicePort) bool {
+	return s.Namespace == b.Namespace && s.Name == b.Service && (port.Port == b.Port.Number || port.Name != "" && port.Name == b.Port.Name)
+}
+
 func (t *serviceTable) buildPool(b ingress.Backend, protocol corev1.Protocol) *pool {
 	p := new(pool)
 	for _, s := range t.services.all() {
-		if s.Namespace != b.Namespace || s.Name != b.Service {
-			continue
-		}
 		for _, port := range s.Spec.Ports {
-			if port.Protocol != protocol || port.Port != b.Port.Number && (port.Name == "" || port.Name != b.Port.Name) {
+			if port.Protocol != protocol || !isBackend(b, s, port) {
 				continue
 			}
 			if port.AppProtocol != nil {
@@ -122,7 +121,7 @@ func (t *serviceTable) buildPool(b ingress.Backend, protocol corev1.Protocol) *p
 			}
 			for _, e := range t.endpoints(s, port.Name) {
 				// An EndpointSlice may name any address, such as the node's own.
-				if e.ready && api.PodNetwork.Contains(e.address.Addr()) {
+				if e.ready && t.a.networks.Pods.Contains(e.address.Addr()) {
 					p.ready = append(p.ready, e.address)
 				}
 			}

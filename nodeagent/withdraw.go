@@ -20,9 +20,9 @@ const (
 )
 
 // withdraw returns when nobody is sent to a pod any more that is being deleted,
-// and who was just sent has been served, or when ctx ends. What leads to the pod
-// is all on this node: packet rules, names and published ports. They change when
-// the cluster has taken the pod out of its Services.
+// and who was just sent has been served, or when ctx ends. Packet rules, names and
+// published ports change, on every node, when the cluster has taken the pod out of
+// its Services.
 func (a *agent) withdraw(ctx context.Context, p *corev1.Pod) {
 	uid := string(p.UID)
 	for {
@@ -41,6 +41,9 @@ func (a *agent) withdraw(ctx context.Context, p *corev1.Pod) {
 			a.log.Warn("stopping a pod that may still receive traffic", "pod", p.Namespace+"/"+p.Name)
 			return
 		}
+	}
+	if behind := a.awaitPeers(ctx, uid); len(behind) > 0 {
+		a.log.Warn("stopping a pod that may still receive traffic", "pod", p.Namespace+"/"+p.Name, "nodes", behind)
 	}
 	ip, _ := netip.ParseAddr(p.Status.PodIP)
 	if err := a.fabric.AwaitAnswers(ctx, ip, answerTime); err != nil && ctx.Err() == nil {

@@ -230,8 +230,9 @@ func (p peer) holds(ip netip.Addr) bool {
 	if ip.IsValid() {
 		return p.block.Contains(ip) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool { return e.Contains(ip) })
 	}
-	return p.block.Overlaps(api.PodNetwork) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool {
-		return e.Bits() <= api.PodNetwork.Bits() && e.Contains(api.PodNetwork.Addr())
+	pods := api.DefaultNetworks().Pods // only predictions get here
+	return p.block.Overlaps(pods) && !slices.ContainsFunc(p.except, func(e netip.Prefix) bool {
+		return e.Bits() <= pods.Bits() && e.Contains(pods.Addr())
 	})
 }
 

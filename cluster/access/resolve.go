@@ -71,8 +71,23 @@ func (options Options) Resolve(s State, namespace string) Policy {
 		p.Edges = append(p.Edges, r.own(ns, consumers)...)
 		p.Edges = append(p.Edges, r.resolveObserved(ns, options)...)
 	}
+	for i := range p.Edges {
+		p.Edges[i].Spec.Nodes = r.listNodes(&p.Edges[i].Spec)
+	}
 	slices.SortFunc(p.Edges, func(a, b Edge) int { return strings.Compare(a.Grant, b.Grant) })
 	return p
+}
+
+// listNodes returns the nodes of a Grant's pods.
+func (r *resolver) listNodes(g *api.GrantSpec) []string {
+	var nodes []string
+	for uid := range g.Pods {
+		if pod := cmp.Or(r.pods[g.ConsumerNamespace][uid].pod, r.pods[g.ServiceNamespace][uid].pod); pod != nil {
+			nodes = append(nodes, pod.Spec.NodeName)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 // resolver remembers, per namespace, the pods by UID, the EndpointSlices by

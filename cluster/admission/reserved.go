@@ -58,7 +58,8 @@ func isReserved(key string) bool {
 		return false
 	}
 	// These are for everybody to say.
-	return key != api.AnnotationPrune && key != api.AnnotationReplace && key != api.AnnotationApprove && key != api.AnnotationSync && key != volume.StateAnnotation && key != api.LabelAccessMode
+	return key != api.AnnotationPrune && key != api.AnnotationReplace && key != api.AnnotationApprove && key != api.AnnotationSync && key != volume.StateAnnotation && key != api.LabelAccessMode &&
+		key != api.AnnotationTunnel && key != api.AnnotationApplied
 }
 
 func (p *problems) reservedKeys(at string, now, was map[string]string) {

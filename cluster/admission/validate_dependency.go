@@ -94,7 +94,7 @@ func (p *problems) validateExternalCIDR(at, cidr string) {
 		p.add(api.CodeInvalid, at, "use a range such as 192.0.2.0/24, or /32 for one address", "%q is not an IPv4 CIDR", cidr)
 	} else if prefix != prefix.Masked() {
 		p.add(api.CodeInvalid, at, "use "+prefix.Masked().String()+" or "+prefix.Addr().String()+"/32", "%q has bits set beyond its prefix length", cidr)
-	} else if r, reserved := api.FindReservedRange(prefix); reserved {
+	} else if r, reserved := (api.Networks{}).FindReserved(prefix); reserved { // the registry checks the cluster's ranges
 		p.add(api.CodeExternal, at, "depend on a Service or on an address outside that range", "%s is reserved for %s", r.Prefix, r.Use)
 	}
 }

@@ -212,7 +212,6 @@ func TestValidate(t *testing.T) {
 		{"external top-level domain", aDependency, `spec: {target: {service: null, external: {host: "*.com", ports: [1]}}}`, []string{"DEP009 .spec.target.external.host"}},
 		{"external cluster name", aDependency, `spec: {target: {service: null, external: {host: db.shop.svc, ports: [1]}}}`, []string{"DEP009 .spec.target.external.host"}},
 		{"external metadata", aDependency, `spec: {target: {service: null, external: {cidr: 169.254.169.254/32, ports: [80]}}}`, []string{"DEP009 .spec.target.external.cidr"}},
-		{"external pods", aDependency, `spec: {target: {service: null, external: {cidr: 10.64.1.0/24, ports: [80]}}}`, []string{"DEP009 .spec.target.external.cidr"}},
 		{"external host bits", aDependency, `spec: {target: {service: null, external: {cidr: 192.0.2.1/24, ports: [80]}}}`, []string{api.CodeInvalid + " .spec.target.external.cidr"}},
 		{"external IPv6", aDependency, `spec: {target: {service: null, external: {cidr: "2001:db8::/32", ports: [80]}}}`, []string{api.CodeInvalid + " .spec.target.external.cidr"}},
 		{"mode", aDependency, `spec: {mode: observe}`, []string{unsupported + " .spec.mode"}},

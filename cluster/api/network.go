@@ -23,7 +23,7 @@ const (
 	CodeExternal = "DEP009"
 )
 
-// The Service through which pods reach the API.
+// The Service through which pods reach the API. Its address is the same with any Networks.
 const (
 	APIServiceNamespace = "default"
 	APIServiceName      = "kubernetes"
@@ -114,36 +114,4 @@ func (l EgressLimit) Allows(to netip.AddrPort, protocol string) bool {
 		return (r.Protocol == "" || r.Protocol == protocol) && r.Port <= port && port <= r.EndPort &&
 			contains(r.CIDR) && !slices.ContainsFunc(r.Except, contains)
 	})
-}
-
-// ReservedRange is an address range that no external target can open.
-type ReservedRange struct {
-	Prefix netip.Prefix
-	// Use says what the range is for.
-	Use string
-}
-
-// PodNetwork is the range of pod addresses.
-var PodNetwork = netip.MustParsePrefix("10.64.0.0/16")
-
-// ReservedRanges are excluded from every external CIDR and DNS answer.
-var ReservedRanges = []ReservedRange{
-	{PodNetwork, "pods"},
-	{netip.MustParsePrefix("10.96.0.0/16"), "Services"},
-	{netip.MustParsePrefix("0.0.0.0/8"), "the local host"},
-	{netip.MustParsePrefix("127.0.0.0/8"), "loopback"},
-	{netip.MustParsePrefix("169.254.0.0/16"), "link-local addresses and cloud metadata"},
-	{netip.MustParsePrefix("100.100.100.200/32"), "cloud metadata"},
-	{netip.MustParsePrefix("168.63.129.16/32"), "cloud metadata"},
-	{netip.MustParsePrefix("224.0.0.0/3"), "multicast and broadcast"},
-}
-
-// FindReservedRange returns the reserved range that contains all of a prefix.
-func FindReservedRange(p netip.Prefix) (ReservedRange, bool) {
-	for _, r := range ReservedRanges {
-		if r.Prefix.Bits() <= p.Bits() && r.Prefix.Contains(p.Addr()) {
-			return r, true
-		}
-	}
-	return ReservedRange{}, false
 }

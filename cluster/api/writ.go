@@ -120,6 +120,16 @@ type DependencyStatus struct {
 	Phase string `json:"phase,omitempty"`
 	// Conditions explain the phase.
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// Nodes shows how far the latest change of the network rules has spread.
+	Nodes NodeCounts `json:"nodes,omitempty,omitzero"`
+}
+
+// NodeCounts counts the nodes that enforce a Dependency.
+type NodeCounts struct {
+	// Total is the number of nodes with pods of the consumer or the target.
+	Total int32 `json:"total"`
+	// Applied is how many of them have confirmed the current rules.
+	Applied int32 `json:"applied"`
 }
 
 // Grant holds the network rules that nodes enforce for one Dependency, or for a
@@ -158,6 +168,32 @@ type GrantSpec struct {
 	// Observed marks undeclared access that observe mode allows for all pods in a
 	// namespace. Nodes record its use.
 	Observed bool `json:"observed,omitempty"`
+	// Nodes are the sorted names of the nodes that run the pods on either end.
+	Nodes []string `json:"nodes,omitempty"`
+}
+
+// Concerns reports whether a node needs the Grant. One with pods and no Nodes was
+// stored by an earlier version, and concerns all until it is rewritten.
+func (g *GrantSpec) Concerns(node string) bool {
+	return slices.Contains(g.Nodes, node) || len(g.Nodes) == 0 && len(g.From) > 0
+}
+
+// Pods yields the UID and address of the pods on either end, some repeatedly.
+func (g *GrantSpec) Pods(yield func(uid, ip string) bool) {
+	for _, f := range g.From {
+		if !yield(f.PodUID, f.IP) {
+			return
+		}
+	}
+	for _, p := range g.Ports {
+		for _, list := range [][]GrantEndpoint{p.Endpoints, p.NotReady} {
+			for _, e := range list {
+				if !yield(e.PodUID, e.IP) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // GrantPort is one Service port with the endpoints behind it.

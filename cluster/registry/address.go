@@ -1,14 +1,19 @@
 package registry
 
 import (
+	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"net/netip"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -30,31 +35,52 @@ const (
 
 	firstNodePort, lastNodePort = 30000, 32767
 	// The first addresses of the Service range are kept for the cluster itself.
-	firstClusterIP, clusterIPs = 16, 1<<16 - 17
+	firstClusterIP = 16
 	// Of a node's /24, .0 and .255 are no host addresses and .1 is the node's.
 	firstPodIP, podIPs = 2, 253
-	nodeCIDRs          = 256
 )
 
-func clusterIP(i int) string { i += firstClusterIP; return fmt.Sprintf("10.96.%d.%d", i>>8, i&255) }
-func podCIDR(i int) string   { return fmt.Sprintf("10.64.%d.0/24", i) }
-func nodePort(i int) string  { return strconv.Itoa(firstNodePort + i) }
+func nodePort(i int) string { return strconv.Itoa(firstNodePort + i) }
+
+// addressAt returns the ith address of a range.
+func addressAt(p netip.Prefix, i int) netip.Addr {
+	b := p.Addr().As4()
+	binary.BigEndian.PutUint32(b[:], binary.BigEndian.Uint32(b[:])+uint32(i))
+	return netip.AddrFrom4(b)
+}
 
 // pool is one range of values.
 type pool struct {
 	name string
 	size int
-	// value is the i-th of the range; nameOf makes a record's name of it.
+	// value is the i-th of the range, and the name of its record.
 	value func(i int) string
 	// remember keeps records of released values.
 	remember bool
+	// what names the values in errors.
+	what string
+	// node is set to allocate a pod address on that node.
+	node string
 }
 
-var (
-	clusterIPPool = pool{name: poolClusterIP, size: clusterIPs, value: clusterIP}
-	nodePortPool  = pool{name: poolNodePort, size: lastNodePort - firstNodePort + 1, value: nodePort}
-	podCIDRPool   = pool{name: poolPodCIDR, size: nodeCIDRs, value: podCIDR, remember: true}
-)
+var nodePortPool = pool{name: poolNodePort, size: lastNodePort - firstNodePort + 1, value: nodePort, what: "node ports"}
+
+func (t *tx) clusterIPPool() pool {
+	services := t.readNetworks().Services
+	return pool{
+		name: poolClusterIP, size: 1<<(32-services.Bits()) - firstClusterIP - 1, what: "addresses of --service-cidr " + services.String(),
+		value: func(i int) string { return addressAt(services, firstClusterIP+i).String() },
+	}
+}
+
+// podCIDRPool holds the nodes' ranges, named by their address: a name has no slash.
+func (t *tx) podCIDRPool() pool {
+	pods := t.readNetworks().Pods
+	return pool{
+		name: poolPodCIDR, size: 1 << (24 - pods.Bits()), remember: true, what: "node ranges of --pod-cidr " + pods.String(),
+		value: func(i int) string { return addressAt(pods, i<<8).String() },
+	}
+}
 
 // podPool is the range of a node's CIDR, which must be an IPv4 /24.
 func podPool(cidr string) (pool, error) {
@@ -64,7 +90,7 @@ func podPool(cidr string) (pool, error) {
 	}
 	a := p.Masked().Addr().As4()
 	return pool{
-		name: fmt.Sprintf("pods-%d-%d-%d", a[0], a[1], a[2]), size: podIPs, remember: true,
+		name: fmt.Sprintf("pods-%d-%d-%d", a[0], a[1], a[2]), size: podIPs, remember: true, what: "pod addresses of " + cidr,
 		value: func(i int) string { return fmt.Sprintf("%d.%d.%d.%d", a[0], a[1], a[2], firstPodIP+i) },
 	}, nil
 }
@@ -100,20 +126,41 @@ func (t *tx) give(p pool, value, uid string) {
 		return
 	}
 	if p.remember {
-		t.record(p, value, "")
+		t.setRecordField(p.key(value), "uid", "")
 	} else {
 		t.stage(p.key(value), object.Object{})
 	}
 }
 
-func (t *tx) record(p pool, value, uid string) {
-	o, err := object.FromTree(map[string]any{
+func newRecord(key object.Key) map[string]any {
+	return map[string]any{
 		"apiVersion": recordGroup + "/" + recordVersion, "kind": recordKind,
-		"metadata": map[string]any{"namespace": p.name, "name": value},
-		"spec":     map[string]any{"uid": uid},
-	})
-	if err == nil { // Strings always encode.
-		t.stage(p.key(value), o)
+		"metadata": map[string]any{"namespace": key.Namespace, "name": key.Name},
+	}
+}
+
+// record makes uid the holder of a value.
+func (t *tx) record(p pool, value, uid string) {
+	tree := newRecord(p.key(value))
+	child(tree, "spec")["uid"] = uid
+	if p.node != "" {
+		child(tree, "spec")["takenAt"] = t.now.Format(time.RFC3339)
+	}
+	t.stageRecord(tree)
+}
+
+// setRecordField changes a record, if it exists.
+func (t *tx) setRecordField(key object.Key, name, value string) {
+	if o, ok := t.get(key); ok {
+		tree := o.Versioned(0).Tree()
+		child(tree, "spec")[name] = value
+		t.stageRecord(tree)
+	}
+}
+
+func (t *tx) stageRecord(tree map[string]any) {
+	if o, err := object.FromTree(tree); err == nil { // Strings always encode.
+		t.stage(o.Key(), o)
 	}
 }
 
@@ -131,17 +178,36 @@ func (t *tx) pick(p pool, uid string) (string, error) {
 			return value, nil
 		}
 	}
-	var best object.Object
+	var released []object.Object
 	for o := range t.each(recordGroup, recordKind, p.name) {
-		if held, _ := t.holder(p, o.Name()); held == "" && revisionOf(o) != 0 && (best.IsZero() || revisionOf(o) < revisionOf(best)) {
-			best = o
+		if held, _ := t.holder(p, o.Name()); held == "" && revisionOf(o) != 0 && !t.isOutsideNetworks(o.Name()) {
+			released = append(released, o)
 		}
 	}
-	if best.IsZero() {
-		return "", apierrors.NewInternalError(fmt.Errorf("allocate from %s: all %d are in use", p.name, p.size))
+	if len(released) == 0 {
+		return "", newExhausted("all %d %s are in use", p.size, p.what)
 	}
-	t.record(p, best.Name(), uid)
-	return best.Name(), nil
+	slices.SortStableFunc(released, func(a, b object.Object) int { return cmp.Compare(revisionOf(a), revisionOf(b)) })
+	value := released[0].Name()
+	if p.node != "" {
+		var waitingFor string
+		if value, waitingFor = t.findReusable(released, p.node); value == "" {
+			return "", newExhausted("the free %s are waiting for %s", p.what, waitingFor)
+		}
+	}
+	t.record(p, value, uid)
+	return value, nil
+}
+
+// isOutsideNetworks finds the records that an earlier --pod-cidr left behind.
+func (t *tx) isOutsideNetworks(address string) bool {
+	ip, _ := netip.ParseAddr(address)
+	return !t.readNetworks().Pods.Contains(ip)
+}
+
+// newExhausted is a 403, like an exceeded quota.
+func newExhausted(format string, args ...any) error {
+	return apierrors.NewForbidden(schema.GroupResource{}, "", fmt.Errorf(format, args...))
 }
 
 // allocate gives next the addresses its kind has. live is zero on create.
@@ -172,29 +238,22 @@ func (t *tx) allocateNode(k api.Kind, next, live object.Object, tree map[string]
 		}
 		cidr = name
 	} else if !t.takeCIDR(cidr, uid) {
-		return invalid(k, next.Name(), problem(api.CodeInvalid, ".spec.podCIDR", "%s is in use by another node, or not 10.64.0.0/24 to 10.64.255.0/24", cidr))
+		return invalid(k, next.Name(), problem(api.CodeInvalid, ".spec.podCIDR", "%s is in use by another node, or not a /24 of %s", cidr, t.readNetworks().Pods))
+	}
+	if n := t.readNetworks(); n != api.ReadNetworks(next.Meta().Annotations) {
+		annotateNetworks(tree, n)
 	}
 	spec["podCIDR"], spec["podCIDRs"] = cidr, []any{cidr}
 	return nil
 }
 
-// A CIDR's record is named by its address: a slash cannot be in a name.
-func cidrName(cidr string) string {
-	p, err := netip.ParsePrefix(cidr)
-	if err != nil {
-		return ""
-	}
-	return p.Addr().String()
-}
-
 func (t *tx) pickCIDR(uid string) (string, error) {
-	p := podCIDRPool
-	p.value = func(i int) string { return cidrName(podCIDR(i)) }
+	p := t.podCIDRPool()
 	// Node networks are handed out in order, so that addresses are easy to read.
 	for i := range p.size {
-		if _, known := t.holder(p, p.value(i)); !known {
+		if _, known := t.get(p.key(p.value(i))); !known {
 			t.record(p, p.value(i), uid)
-			return podCIDR(i), nil
+			return p.value(i) + "/24", nil
 		}
 	}
 	name, err := t.pick(p, uid)
@@ -202,12 +261,8 @@ func (t *tx) pickCIDR(uid string) (string, error) {
 }
 
 func (t *tx) takeCIDR(cidr, uid string) bool {
-	for i := range nodeCIDRs {
-		if podCIDR(i) == cidr {
-			return t.take(podCIDRPool, cidrName(cidr), uid)
-		}
-	}
-	return false
+	address := strings.TrimSuffix(cidr, "/24")
+	return ip24(address) == cidr && !t.isOutsideNetworks(address) && t.take(t.podCIDRPool(), address, uid)
 }
 
 // bindPod gives a pod that has just got its node an address there.
@@ -233,6 +288,7 @@ func (t *tx) bindPod(k api.Kind, next, live object.Object, tree map[string]any) 
 	if err != nil {
 		return apierrors.NewInternalError(fmt.Errorf("node %s: %w", node, err))
 	}
+	p.node = node
 	ip, err := t.pick(p, next.Meta().UID)
 	if err != nil {
 		return err
@@ -265,7 +321,7 @@ func (t *tx) release(k api.Kind, o object.Object) {
 func (t *tx) releaseService(uid string, tree map[string]any) {
 	ips, ports := serviceAddresses(child(tree, "spec"))
 	for _, ip := range ips {
-		t.give(clusterIPPool, ip, uid)
+		t.give(t.clusterIPPool(), ip, uid)
 	}
 	for _, port := range ports {
 		t.give(nodePortPool, port, uid)
@@ -274,7 +330,7 @@ func (t *tx) releaseService(uid string, tree map[string]any) {
 
 func (t *tx) releaseNode(uid string, tree map[string]any) {
 	if cidr, _ := child(tree, "spec")["podCIDR"].(string); cidr != "" {
-		t.give(podCIDRPool, cidrName(cidr), uid)
+		t.give(t.podCIDRPool(), strings.TrimSuffix(cidr, "/24"), uid)
 	}
 }
 

@@ -52,7 +52,7 @@ func (t *tx) dependency(o outcome) error {
 	if ps := access.Check(view{t}, next); len(ps) > 0 {
 		return invalid(api.DependencyKind, o.key.Name, ps)
 	}
-	return nil
+	return t.validateExternalRange(next)
 }
 
 // atOdds warns of a new or changed Dependency that NetworkPolicies close, and of

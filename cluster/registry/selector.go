@@ -59,11 +59,20 @@ func (s *selector) matches(o object.Object) bool {
 		return false
 	}
 	for _, r := range s.fields {
-		if equal := s.field(o, r.Field) == r.Value; equal == (r.Operator == "!=") {
+		if equal := s.hasValue(o, r.Field, r.Value); equal == (r.Operator == "!=") {
 			return false
 		}
 	}
 	return true
+}
+
+// hasValue compares a field. A Grant's spec.nodes equals each node that it concerns.
+func (s *selector) hasValue(o object.Object, name, value string) bool {
+	if name == "spec.nodes" && !s.kind.Custom {
+		g, err := api.Decode[api.Grant](o)
+		return err == nil && g.Spec.Concerns(value)
+	}
+	return s.field(o, name) == value
 }
 
 // fieldNames lists what each kind can be selected by, besides its name and
@@ -75,6 +84,7 @@ var fieldNames = map[string][]string{
 	"Node":      {"spec.unschedulable"},
 	"Namespace": {"status.phase"},
 	"Job":       {"status.successful"},
+	"Grant":     {"spec.nodes"},
 	// Who declares it.
 	"Dependency": {"spec.consumer.kind", "spec.consumer.name"},
 }

@@ -119,7 +119,7 @@ func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[stri
 	ips, ports := serviceAddresses(spec)
 	for _, ip := range oldIPs {
 		if !slices.Contains(ips, ip) {
-			t.give(clusterIPPool, ip, uid)
+			t.give(t.clusterIPPool(), ip, uid)
 		}
 	}
 	for _, p := range oldPorts {
@@ -142,28 +142,25 @@ func (t *tx) serviceIP(k api.Kind, key object.Key, uid string, spec map[string]a
 	case ip == "None":
 	case ip == api.APIServiceIP && key == api.Service.Key(api.APIServiceNamespace, api.APIServiceName):
 	case ip == "":
-		free, err := t.pick(clusterIPPool, uid)
+		free, err := t.pick(t.clusterIPPool(), uid)
 		if err != nil {
 			return err
 		}
 		ip = free
-	case !inClusterRange(ip):
-		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is not in the Service IP range, 10.96.0.16 to 10.96.255.254", ip))
-	case !t.take(clusterIPPool, ip, uid):
+	case !t.isServiceAddress(ip):
+		p := t.clusterIPPool()
+		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is not in the Service IP range, %s to %s", ip, p.value(0), p.value(p.size-1)))
+	case !t.take(t.clusterIPPool(), ip, uid):
 		return invalid(k, name, problem(api.CodeInvalid, ".spec.clusterIP", "%s is already allocated", ip))
 	}
 	spec["clusterIP"], spec["clusterIPs"] = ip, []any{ip}
 	return nil
 }
 
-func inClusterRange(ip string) bool {
-	a, err := netip.ParseAddr(ip)
-	if err != nil || !a.Is4() {
-		return false
-	}
-	b := a.As4()
-	n := int(b[2])<<8 + int(b[3])
-	return b[0] == 10 && b[1] == 96 && n >= firstClusterIP && n < firstClusterIP+clusterIPs && ip == a.String()
+func (t *tx) isServiceAddress(ip string) bool {
+	services := t.readNetworks().Services
+	a, _ := netip.ParseAddr(ip)
+	return services.Contains(a.Next()) && !a.Less(addressAt(services, firstClusterIP))
 }
 
 func (t *tx) servicePorts(k api.Kind, name, uid string, spec map[string]any) error {

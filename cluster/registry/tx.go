@@ -240,6 +240,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 			return nil, errs
 		}
 	}
+	t.markRevokedAddresses()
 	return outs, nil
 }
 

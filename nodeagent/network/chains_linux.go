@@ -2,6 +2,7 @@ package network
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
@@ -48,14 +49,18 @@ const (
 // returns the chain that translates destinations.
 func (r *rules) addChains() *nftables.Chain {
 	hook := func(name string, t nftables.ChainType, h *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
-		return r.w.conn.AddChain(&nftables.Chain{
+		c := r.w.conn.AddChain(&nftables.Chain{
 			Table: r.table, Name: name, Type: t, Hooknum: h, Priority: &priority,
 		})
+		r.w.conn.FlushChain(c)
+		return c
 	}
+	r.balance = r.w.conn.AddChain(&nftables.Chain{Table: r.table, Name: "balance"})
+	r.reserved = r.w.conn.AddChain(&nftables.Chain{Table: r.table, Name: "reserved"})
 	filter, nat := nftables.ChainTypeFilter, nftables.ChainTypeNAT
 	r.spoofing(hook("source", filter, nftables.ChainHookPrerouting, -300))
 	service := hook("service", nat, nftables.ChainHookPrerouting, -100)
-	r.translation(service)
+	r.rule(service, jump(r.balance))
 	// After translation, so that edges speak of endpoints, and before routing,
 	// so that one chain sees what is for pods, for the node, and for nobody.
 	r.verdict(hook("access", filter, nftables.ChainHookPrerouting, -90))
@@ -65,16 +70,18 @@ func (r *rules) addChains() *nftables.Chain {
 }
 
 func (r *rules) rule(c *nftables.Chain, parts ...[]expr.Any) {
-	var all []expr.Any
-	for _, p := range parts {
-		all = append(all, p...)
-	}
-	r.w.conn.AddRule(&nftables.Rule{Table: r.table, Chain: c, Exprs: all})
+	r.w.queued += ruleSize
+	r.w.conn.AddRule(newRule(c, parts...))
+}
+
+func newRule(c *nftables.Chain, parts ...[]expr.Any) *nftables.Rule {
+	return &nftables.Rule{Table: c.Table, Chain: c, Exprs: slices.Concat(parts...)}
 }
 
 // spoofing drops what does not come from the pod's own address.
 func (r *rules) spoofing(c *nftables.Chain) {
 	r.rule(c, fromLoopback(), accept())
+	r.rule(c, r.fromTunnel(), accept())
 	r.rule(c, []expr.Any{
 		&expr.Meta{Key: expr.MetaKeyIIF, Register: reg0},
 		network(reg1, offSource),
@@ -83,19 +90,13 @@ func (r *rules) spoofing(c *nftables.Chain) {
 	})
 }
 
-// translation picks one of a Service's endpoints for a new connection.
-func (r *rules) translation(c *nftables.Chain) {
-	r.rule(c, []expr.Any{
-		network(reg0, offDestination),
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg1},
-		transport(reg2, offPort),
-		&expr.Numgen{Register: reg3, Modulus: slots, Type: unix.NFT_NG_RANDOM},
-		&expr.Lookup{
-			SourceRegister: reg0, DestRegister: reg0, IsDestRegSet: true,
-			SetName: r.sets.services.Name, SetID: r.sets.services.ID,
-		},
-		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0, RegProtoMin: reg1, Specified: true},
-	})
+// fromTunnel matches what other nodes send to this node's pods. The carrier has
+// checked the source address.
+func (r *rules) fromTunnel() []expr.Any {
+	return append(maskDestination(reg1, 24),
+		&expr.Meta{Key: expr.MetaKeyIIF, Register: reg0},
+		&expr.Lookup{SourceRegister: reg0, SetName: r.sets.tunnel.Name, SetID: r.sets.tunnel.ID},
+	)
 }
 
 // verdict decides about every packet that enters the node.
@@ -110,7 +111,7 @@ func (r *rules) verdict(c *nftables.Chain) {
 			transport(reg0, offPort), equal(reg0, binaryutil.BigEndian.PutUint16(53)),
 		}, accept())
 	}
-	r.rule(c, direction(reply), toGateway(), marked(agentMark), accept())
+	r.rule(c, direction(reply), marked(agentMark), accept())
 	// Errors about allowed packets: path MTU, port unreachable.
 	for _, icmpType := range []byte{3, 11, 12} {
 		r.rule(c, state(stateRelated), protocol(ICMP), []expr.Any{
@@ -124,6 +125,9 @@ func (r *rules) verdict(c *nftables.Chain) {
 		&expr.Cmp{Op: expr.CmpOpGte, Register: reg0, Data: []byte{224, 0, 0, 0}},
 		&expr.Verdict{Kind: expr.VerdictDrop},
 	})
+	// The sender's node allowed this, so the grant may be about to arrive here.
+	// Unlike a reset, a dropped SYN is retried.
+	r.rule(c, state(stateNew), r.fromTunnel(), drop())
 	r.refuse(c)
 }
 
@@ -226,6 +230,12 @@ func equal(reg uint32, b []byte) expr.Any {
 }
 
 func accept() []expr.Any { return []expr.Any{&expr.Verdict{Kind: expr.VerdictAccept}} }
+
+func drop() []expr.Any { return []expr.Any{&expr.Verdict{Kind: expr.VerdictDrop}} }
+
+func jump(c *nftables.Chain) []expr.Any {
+	return []expr.Any{&expr.Verdict{Kind: expr.VerdictJump, Chain: c.Name}}
+}
 
 // fromLoopback matches the node's traffic with itself: lo is link 1 in every
 // network namespace.

@@ -28,6 +28,9 @@ func (r *rules) addEgressRules(c *nftables.Chain) error {
 	)
 	anyPort := &expr.Immediate{Register: reg3, Data: make([]byte, 4)}
 	for bits := 32; bits >= 0; bits-- {
+		if err := r.w.reserve(ruleSize); err != nil {
+			return err
+		}
 		for _, port := range []expr.Any{transport(reg3, offPort), anyPort} {
 			r.rule(c, maskDestination(reg1, bits), []expr.Any{
 				network(reg0, offSource), &expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2}, port,
@@ -36,19 +39,23 @@ func (r *rules) addEgressRules(c *nftables.Chain) error {
 			}, redirect)
 		}
 		if bits == 32 {
-			// Accepting here only ends translation; the access chain still decides.
-			for _, reserved := range api.ReservedRanges {
-				r.rule(c, maskDestination(reg0, reserved.Prefix.Bits()), []expr.Any{equal(reg0, reserved.Prefix.Addr().AsSlice())}, accept())
-			}
-		}
-		// The kernel echoes each rule, and an ordinary user's socket is small.
-		if bits%11 == 0 {
-			if err := r.w.flush(); err != nil {
-				return err
-			}
+			r.rule(c, jump(r.reserved))
 		}
 	}
 	return nil
+}
+
+// SetNetworks replaces api.DefaultNetworks as the ranges that an Egress never covers.
+func (f *Fabric) SetNetworks(n api.Networks) error {
+	r := f.rules
+	return r.update(func() error {
+		r.w.conn.FlushChain(r.reserved)
+		// Accepting here only ends translation; the access chain still decides.
+		for _, reserved := range n.ListReserved() {
+			r.rule(r.reserved, maskDestination(reg0, reserved.Prefix.Bits()), []expr.Any{equal(reg0, reserved.Prefix.Addr().AsSlice())}, accept())
+		}
+		return nil
+	})
 }
 
 func maskDestination(reg uint32, bits int) []expr.Any {
@@ -58,41 +65,25 @@ func maskDestination(reg uint32, bits int) []expr.Any {
 	}
 }
 
-func egressKey(e Egress) []byte {
-	key := edgeKey(Edge{From: e.From, To: e.To.Addr(), Proto: e.Proto, Port: e.Port})
-	return binary.NativeEndian.AppendUint32(key, uint32(e.To.Bits()))
+func egressKey(e Egress) elementKey {
+	key := edgeKey(Edge{From: e.From, To: e.To.Masked().Addr(), Proto: e.Proto, Port: e.Port})
+	binary.NativeEndian.PutUint32(key[keyLen:], uint32(e.To.Bits()))
+	return key
 }
 
 // ProgramEgress replaces the set of connections that are redirected to
 // RelayPort. It does not affect connections that exist.
 func (f *Fabric) ProgramEgress(list []Egress) error {
-	want := make(map[Egress]bool, len(list))
+	want := make(elements, len(list))
 	for _, e := range list {
 		if !e.From.Is4() || !e.To.IsValid() || !e.To.Addr().Is4() {
 			return fmt.Errorf("program egress: %s to %s is not IPv4", e.From, e.To)
 		}
-		e.To = e.To.Masked()
-		want[e] = true
+		want[egressKey(e)] = elementValue{}
 	}
-	r := f.rules
-	r.write.Lock()
-	defer r.write.Unlock()
-	if err := r.writer(); err != nil {
+	if err := f.rules.update(func() error { return f.rules.replaceElements(f.rules.sets.egress, want) }); err != nil {
 		return fmt.Errorf("program egress: %w", err)
 	}
-	if r.egress == nil {
-		r.w.conn.FlushSet(r.sets.egress)
-	}
-	err := r.changeSets([]setChange{
-		{r.sets.egress, subtract(want, r.egress, egressKey), r.w.conn.SetAddElements},
-		{r.sets.egress, subtract(r.egress, want, egressKey), r.w.conn.SetDeleteElements},
-	})
-	if err != nil {
-		r.egress = nil
-		r.recover()
-		return fmt.Errorf("program egress: %w", err)
-	}
-	r.egress = want
 	return nil
 }
 

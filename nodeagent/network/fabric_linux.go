@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,15 +13,21 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Fabric is the network of one node. All methods are safe for concurrent use.
 type Fabric struct {
-	log    *slog.Logger
-	thread *thread
-	route  *netlink.Handle
-	rules  *rules
-	tracks *tracker
+	log *slog.Logger
+	// thread is in the node's namespace, and host in the machine's.
+	thread, host *thread
+	route        *netlink.Handle
+	rules        *rules
+	tracks       *tracker
+	tunnel       tunnel
+	pin          string
+	adopted      bool
 
 	mu     sync.Mutex // guards what follows
 	closed bool
@@ -34,22 +41,34 @@ type attachment struct {
 	ip    netip.Addr
 	name  string
 	index int
+	// unclaimed marks an adopted link until Attach is called for it.
+	unclaimed bool
 }
 
 // Open makes the node's network namespace and loads the rules, which refuse
-// everything. The caller must Close it.
-func Open(o Options) (*Fabric, error) {
-	log := o.Logger
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	t, err := startThread()
-	if err != nil {
+// everything, or adopts the network at Options.Pin. The caller must Close it.
+func Open(o Options) (*Fabric, error) { return openOnHost(o, func() error { return nil }) }
+
+// openOnHost is Open with the host's network in the namespace that enterHost enters.
+func openOnHost(o Options, enterHost func() error) (_ *Fabric, err error) {
+	f := &Fabric{log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), pin: o.Pin, pods: map[string]*attachment{}, owner: map[netip.Addr]string{}}
+	if f.host, err = startThreadIn(enterHost); err != nil {
 		return nil, err
 	}
-	f := &Fabric{log: log, thread: t, pods: map[string]*attachment{}, owner: map[netip.Addr]string{}}
-	if err := f.setUp(); err != nil {
-		return nil, errors.Join(err, f.Close())
+	if o.Pin == "" {
+		f.thread, err = startThread()
+	} else {
+		f.thread, err = startThreadIn(func() (err error) { f.adopted, err = enterPinned(o.Pin); return err })
+	}
+	if err != nil {
+		f.host.stop()
+		return nil, err
+	}
+	if err = f.setUp(); err == nil {
+		err = f.openTunnel(o)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.close(f.adopted))
 	}
 	return f, nil
 }
@@ -75,7 +94,13 @@ func (f *Fabric) setUp() error {
 	if f.rules, err = loadRules(f.thread); err != nil {
 		return fmt.Errorf("load packet rules: %w", err)
 	}
-	return nil
+	if !f.adopted {
+		return f.SetNetworks(api.DefaultNetworks())
+	}
+	// The earlier process has reported these.
+	_, _ = f.Refusals()
+	_, _ = f.Observations()
+	return f.adoptLinks()
 }
 
 // loopback brings lo up and gives it the gateway's address, which the node
@@ -88,12 +113,14 @@ func (f *Fabric) loopback() error {
 	if err := f.route.LinkSetUp(lo); err != nil {
 		return err
 	}
-	return f.route.AddrAdd(lo, &netlink.Addr{IPNet: host(Gateway())})
+	return f.route.AddrReplace(lo, &netlink.Addr{IPNet: host(Gateway())})
 }
 
 // Close detaches every pod and gives the namespace back. The links and rules
-// go with it.
-func (f *Fabric) Close() error {
+// go with it. A pinned network that has pods stays as it is.
+func (f *Fabric) Close() error { return f.close(f.pin != "" && len(f.attached()) > 0) }
+
+func (f *Fabric) close(keep bool) error {
 	f.mu.Lock()
 	if f.closed {
 		f.mu.Unlock()
@@ -101,9 +128,9 @@ func (f *Fabric) Close() error {
 	}
 	f.closed = true
 	f.mu.Unlock()
-	var errs []error
-	for _, uid := range f.attached() {
-		errs = append(errs, f.Detach(uid))
+	errs := []error{f.Prune(func(string) bool { return keep }), f.tunnel.close(keep)}
+	if f.pin != "" && !keep {
+		errs = append(errs, removePin(f.pin))
 	}
 	if f.rules != nil {
 		errs = append(errs, f.rules.close())
@@ -115,6 +142,7 @@ func (f *Fabric) Close() error {
 		f.route.Close()
 	}
 	f.thread.stop()
+	f.host.stop()
 	return errors.Join(errs...)
 }
 
@@ -129,12 +157,15 @@ func (f *Fabric) attached() []string {
 }
 
 // Attach connects a pod: it can answer the node's probes and ask for names,
-// and reach what Program allows its address.
+// and reach what Program allows its address. An adopted pod keeps its link.
 func (f *Fabric) Attach(ctx context.Context, p PodNet) error {
 	if !p.IP.Is4() {
 		return fmt.Errorf("attach pod %s: %q is not an IPv4 address", p.UID, p.IP)
 	}
 	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if claimed, err := f.claimLink(p); claimed || err != nil {
 		return err
 	}
 	a, err := f.reserve(p)
@@ -192,7 +223,7 @@ func (f *Fabric) connect(ctx context.Context, p PodNet, a *attachment) error {
 	}
 	defer inside.Close()
 	veth := &netlink.Veth{
-		LinkAttrs:        netlink.LinkAttrs{Name: a.name, HardwareAddr: hardware(0, a.ip)},
+		LinkAttrs:        netlink.LinkAttrs{Name: a.name, MTU: f.tunnel.mtu, HardwareAddr: hardware(0, a.ip)},
 		PeerName:         podLink,
 		PeerHardwareAddr: hardware(1, a.ip),
 		PeerNamespace:    netlink.NsFd(p.NetNS),
@@ -204,8 +235,10 @@ func (f *Fabric) connect(ctx context.Context, p PodNet, a *attachment) error {
 	if err != nil {
 		return err
 	}
+	f.mu.Lock()
 	a.index = link.Attrs().Index
-	if err := f.rules.addPod(a.index, a.ip); err != nil {
+	f.mu.Unlock()
+	if err := f.programSources(); err != nil {
 		return err
 	}
 	if err := f.nodeSide(link, a.ip); err != nil {
@@ -214,7 +247,7 @@ func (f *Fabric) connect(ctx context.Context, p PodNet, a *attachment) error {
 	if err := podSide(inside, a.ip); err != nil {
 		return fmt.Errorf("set up the pod's end: %w", err)
 	}
-	return errors.Join(awaitCarrier(ctx, f.route, a.name), awaitCarrier(ctx, inside, podLink))
+	return errors.Join(f.route.LinkSetAlias(link, p.UID), awaitCarrier(ctx, f.route, a.name), awaitCarrier(ctx, inside, podLink))
 }
 
 // Detach removes a pod from the fabric. ErrNotAttached if it is not there.
@@ -233,22 +266,22 @@ func (f *Fabric) Detach(uid string) error {
 // disconnect undoes what connect did so far. The kernel may have been faster:
 // a pair goes when the pod's namespace goes.
 func (f *Fabric) disconnect(a *attachment) error {
-	var errs []error
-	if a.index != 0 {
-		errs = append(errs, f.rules.removePod(a.index, a.ip))
-	}
-	if link, err := f.route.LinkByName(a.name); err == nil {
-		if err := f.route.LinkDel(link); err != nil && !errors.Is(err, unix.ENODEV) {
-			errs = append(errs, fmt.Errorf("remove link: %w", err))
-		}
-	} else if !errors.As(err, new(netlink.LinkNotFoundError)) {
-		errs = append(errs, err)
-	}
-	errs = append(errs, f.tracks.forget(a.ip))
-	return errors.Join(errs...)
+	return errors.Join(f.programSources(), f.removeLink(a.name), f.tracks.forget(a.ip))
 }
 
-// Program makes s what the fabric allows, in one transaction.
+// removeLink removes a link if it exists.
+func (f *Fabric) removeLink(name string) error {
+	link, err := f.route.LinkByName(name)
+	if err == nil {
+		err = f.route.LinkDel(link)
+	}
+	if err != nil && !errors.Is(err, unix.ENODEV) && !errors.As(err, new(netlink.LinkNotFoundError)) {
+		return fmt.Errorf("remove link %s: %w", name, err)
+	}
+	return nil
+}
+
+// Program makes s what the fabric allows.
 func (f *Fabric) Program(s State) error {
 	gone, err := f.rules.program(s)
 	if err != nil {

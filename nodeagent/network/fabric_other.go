@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Fabric is the network of one node. It exists on Linux only.
@@ -68,3 +70,18 @@ func (f *Fabric) Listen(context.Context, string, string) (net.Listener, error) {
 func (f *Fabric) ListenPacket(context.Context, string, string) (net.PacketConn, error) {
 	return nil, ErrUnsupported
 }
+
+// Adopted returns false.
+func (f *Fabric) Adopted() bool { return false }
+
+// Prune returns ErrUnsupported.
+func (f *Fabric) Prune(func(uid string) bool) error { return ErrUnsupported }
+
+// SetNetworks returns ErrUnsupported.
+func (f *Fabric) SetNetworks(api.Networks) error { return ErrUnsupported }
+
+// SetPeers returns ErrUnsupported.
+func (f *Fabric) SetPeers(netip.Prefix, []Peer) error { return ErrUnsupported }
+
+// TunnelEndpoint returns the zero value.
+func (f *Fabric) TunnelEndpoint() netip.AddrPort { return netip.AddrPort{} }

@@ -81,7 +81,7 @@ func rerun() error {
 
 // testPod is a pod namespace with nothing in it but what the test opens there.
 type testPod struct {
-	t    *testing.T
+	t    testing.TB
 	ip   netip.Addr
 	uid  string
 	th   *thread
@@ -89,7 +89,7 @@ type testPod struct {
 	link *netlink.Handle
 }
 
-func newFabric(t *testing.T) *Fabric {
+func newFabric(t testing.TB) *Fabric {
 	t.Helper()
 	f, err := Open(Options{})
 	if err != nil {
@@ -103,14 +103,28 @@ func newFabric(t *testing.T) *Fabric {
 	return f
 }
 
-// pod makes a namespace and attaches it as 10.64.0.n.
-func pod(t *testing.T, f *Fabric, n int) *testPod {
+// pod makes a namespace and attaches it as the nth address of 10.64.0.0/16.
+func pod(t testing.TB, f *Fabric, n int) *testPod {
+	t.Helper()
+	p := newPod(t, n)
+	must(t, f.Attach(t.Context(), p.describe()))
+	t.Cleanup(func() {
+		if err := f.Detach(p.uid); err != nil && !errors.Is(err, ErrNotAttached) {
+			t.Error(err)
+		}
+	})
+	return p
+}
+
+func (p *testPod) describe() PodNet { return PodNet{UID: p.uid, IP: p.ip, NetNS: p.ns} }
+
+func newPod(t testing.TB, n int) *testPod {
 	t.Helper()
 	th, err := startThread()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &testPod{t: t, th: th, ip: netip.AddrFrom4([4]byte{10, 64, 0, byte(n)}), uid: fmt.Sprint("pod-", n)}
+	p := &testPod{t: t, th: th, ip: netip.AddrFrom4([4]byte{10, 64, byte(n >> 8), byte(n)}), uid: fmt.Sprint("pod-", n)}
 	p.in(func() error {
 		if p.ns, err = unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
 			return err
@@ -118,13 +132,7 @@ func pod(t *testing.T, f *Fabric, n int) *testPod {
 		p.link, err = netlink.NewHandle(unix.NETLINK_ROUTE)
 		return err
 	})
-	if err := f.Attach(t.Context(), PodNet{UID: p.uid, IP: p.ip, NetNS: p.ns}); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
-		if err := f.Detach(p.uid); err != nil && !errors.Is(err, ErrNotAttached) {
-			t.Error(err)
-		}
 		p.link.Close()
 		unix.Close(p.ns)
 		th.stop()
@@ -256,7 +264,7 @@ func (p *testPod) refused(network, address string, server *testPod) {
 	}
 }
 
-func program(t *testing.T, f *Fabric, s State) {
+func program(t testing.TB, f *Fabric, s State) {
 	t.Helper()
 	if err := f.Program(s); err != nil {
 		t.Fatal(err)
@@ -268,7 +276,7 @@ func edge(from, to *testPod, proto Protocol, port uint16) Edge {
 }
 
 // refusalTo polls for refusals until one matches.
-func refusalTo(t *testing.T, f *Fabric, from *testPod, to string, proto Protocol) Refusal {
+func refusalTo(t testing.TB, f *Fabric, from *testPod, to string, proto Protocol) Refusal {
 	t.Helper()
 	want := netip.MustParseAddrPort(to)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

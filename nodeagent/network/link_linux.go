@@ -37,6 +37,8 @@ func nodeSysctls() error {
 		{"ipv6/conf/default/disable_ipv6", "1"},
 		// A packet in the middle of an unknown connection starts no new one.
 		{"netfilter/nf_conntrack_tcp_loose", "0"},
+		// A packet that was delayed between nodes must not count as invalid and get a reset.
+		{"netfilter/nf_conntrack_tcp_be_liberal", "1"},
 		// AwaitAnswers needs to know when a connection was made.
 		{"netfilter/nf_conntrack_timestamp", "1"},
 	})
@@ -154,7 +156,7 @@ func awaitCarrier(ctx context.Context, h *netlink.Handle, name string) error {
 }
 
 // hardware is a locally administered address, unique on the node: end 0 is
-// the node's, 1 the pod's.
+// the node's, 1 the pod's, 2 the tunnel's.
 func hardware(end byte, ip netip.Addr) net.HardwareAddr {
 	b := ip.As4()
 	return net.HardwareAddr{0x02, end, b[0], b[1], b[2], b[3]}

@@ -10,16 +10,16 @@
 //     programs in which neither the old nor the new rules hold.
 //   - Every packet is looked up, in both directions; an established connection
 //     has no privilege. Removing an edge stops its live connections.
-//   - The namespace has no uplink. Connections that match an Egress end at a
-//     socket on RelayPort, whose owner carries them on and ends revoked ones.
-//   - A pod can only send from its own address.
+//   - The only uplink is the tunnel to other nodes. Connections that match an
+//     Egress end at a socket on RelayPort, whose owner carries them on and ends
+//     revoked ones.
+//   - A pod can only send from its own address, and another node from its /24.
 //   - What is refused is answered at once (TCP reset, ICMP administratively
 //     prohibited) and counted with its original destination.
 //
-// The fabric works for root and inside a user namespace alike. It belongs to
-// the process: when that ends, however it ends, the kernel removes namespace,
-// links and rules. The package never resolves names and never decides who may
-// talk to whom.
+// The fabric works for root and inside a user namespace alike. Unless it is
+// pinned, the kernel removes namespace, links and rules when the process ends.
+// The package never resolves names and never decides who may talk to whom.
 package network
 
 import (
@@ -77,6 +77,16 @@ func Gateway() netip.Addr { return netip.AddrFrom4([4]byte{169, 254, 1, 1}) }
 type Options struct {
 	// Logger receives one line per attached and detached pod; nil discards.
 	Logger *slog.Logger
+	// Address is the host's address for the tunnel; zero means no tunnel.
+	Address netip.Addr
+	// MTU is that of pods. The default fits the interface that has Address.
+	MTU int
+	// Pin is a file on which the namespace is mounted, so that links, rules and
+	// connections outlive the process. It needs root.
+	Pin string
+
+	// userSpace makes root use the tunnel of rootless nodes, in tests.
+	userSpace bool
 }
 
 // PodNet is what Attach needs to know of a pod.
@@ -122,7 +132,7 @@ const RelayPort = 15001
 // Egress lets a pod open connections to addresses outside the pod network.
 type Egress struct {
 	From netip.Addr
-	// To never covers api.ReservedRanges, unless it is a single address.
+	// To never covers a reserved range, unless it is a single address.
 	To    netip.Prefix
 	Proto Protocol
 	// Port is 0 for all ports.

@@ -19,9 +19,8 @@ const (
 	// how long after the last attempt.
 	maxRefused = 8192
 	refusedAge = 10 * time.Minute
-	// slots is over how many equal shares a Service spreads its endpoints, and
-	// so the most that it can have.
-	slots = 64
+	// ruleSize is more than the kernel's echo of a rule takes in the socket's buffer.
+	ruleSize = 12 << 10
 	// sendBuffer is what we ask for; an ordinary user gets less.
 	sendBuffer = 16 << 20
 )
@@ -31,13 +30,14 @@ type rules struct {
 	thread *thread
 	table  *nftables.Table
 	sets   sets
+	// balance picks the endpoints of Services, and reserved exempts addresses from egress.
+	balance, reserved *nftables.Chain
 
 	write sync.Mutex // serialises transactions and guards what follows
 	w     *channel
-	now   programmed
-	dirty bool
-	// egress is the content of sets.egress; nil when it is unknown.
-	egress map[Egress]bool
+	// content mirrors the programmed sets, and sizes the balancing rules; nil is unknown.
+	content map[*nftables.Set]elements
+	sizes   map[uint32]bool
 
 	read sync.Mutex // serialises dumps and guards what follows
 	r    *channel
@@ -52,7 +52,7 @@ type sets struct {
 	hairpin *nftables.Set
 	// edges holds what is allowed: ip saddr . ip daddr . proto . port.
 	edges *nftables.Set
-	// services maps ip daddr . proto . port . slot to an endpoint.
+	// services maps ip daddr . proto . port . size . index to an endpoint.
 	services *nftables.Set
 	// refused is filled by the rules: ip saddr . original ip daddr . proto . port.
 	refused *nftables.Set
@@ -60,14 +60,21 @@ type sets struct {
 	observable, observed *nftables.Set
 	// egress holds ip saddr . masked ip daddr . proto . port . prefix length.
 	egress *nftables.Set
+	// tunnel holds the tunnel link and the node's /24: iif . masked ip daddr.
+	tunnel *nftables.Set
+}
+
+// listProgrammed returns the sets that packets do not change.
+func (s sets) listProgrammed() []*nftables.Set {
+	return []*nftables.Set{s.pods, s.hairpin, s.edges, s.services, s.observable, s.egress, s.tunnel}
 }
 
 // channel is a netlink socket with the options we need.
 type channel struct {
 	conn   *nftables.Conn
 	socket *netlink.Conn
-	// budget is the number of bytes one transaction may have.
-	budget int
+	// budget is the number of bytes one transaction may have, and queued how many it has.
+	budget, queued int
 }
 
 func openChannel(t *thread) (*channel, error) {
@@ -105,11 +112,34 @@ func openChannel(t *thread) (*channel, error) {
 	return c, err
 }
 
+// reserve makes room in the transaction, by starting another if necessary.
+func (c *channel) reserve(bytes int) (err error) {
+	if c.queued+bytes > c.budget {
+		err = c.flush()
+	}
+	c.queued += bytes
+	return err
+}
+
+// listRules returns the committed rules of a chain by their user data.
+func (c *channel) listRules(chain *nftables.Chain) (map[string]*nftables.Rule, error) {
+	if err := c.socket.SetDeadline(time.Now().Add(kernelTimeout)); err != nil {
+		return nil, err
+	}
+	list, err := c.conn.GetRules(chain.Table, chain)
+	rules := map[string]*nftables.Rule{}
+	for _, rule := range list {
+		rules[string(rule.UserData)] = rule
+	}
+	return rules, err
+}
+
 // flush sends the buffered messages as one transaction, in bounded time.
 func (c *channel) flush() error {
 	if err := c.socket.SetDeadline(time.Now().Add(kernelTimeout)); err != nil {
 		return err
 	}
+	c.queued = 0
 	return c.conn.Flush()
 }
 
@@ -120,32 +150,32 @@ func (c *channel) dump(s *nftables.Set) ([]nftables.SetElement, error) {
 	return c.conn.GetSetElements(s)
 }
 
+// close ends the channel. A closed nftables.Conn would open sockets in its
+// caller's namespace, so it must not be used again.
 func (c *channel) close() error { return c.conn.CloseLasting() }
 
-// loadRules makes the table, empty of pods and edges.
+// loadRules creates the table. In an existing one it replaces the fixed rules,
+// which may be another version's, and keeps what was programmed. Only root has
+// an existing table, and a socket that takes it all in one transaction.
 func loadRules(t *thread) (*rules, error) {
 	r := &rules{
 		thread: t, seen: map[*nftables.Set]map[[keyLen]byte]uint64{},
-		now:   programmed{edges: map[Edge]bool{}, slots: map[slot]slotTarget{}},
 		table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "writ"},
 	}
 	var err error
 	if r.w, err = openChannel(t); err != nil {
 		return nil, err
 	}
-	if r.r, err = openChannel(t); err != nil {
-		return nil, err
-	}
 	r.w.conn.AddTable(r.table)
 	if err := r.addSets(); err != nil {
-		return nil, err
+		return r, err
 	}
 	nat := r.addChains()
 	r.dropIPv6()
-	if err := r.w.flush(); err != nil {
+	if err := r.addEgressRules(nat); err != nil {
 		return r, err
 	}
-	return r, r.addEgressRules(nat)
+	return r, r.w.flush()
 }
 
 func (r *rules) close() error {
@@ -172,10 +202,11 @@ func (r *rules) addSets() error {
 	}
 	ip, proto, port := nftables.TypeIPAddr, nftables.TypeInetProto, nftables.TypeInetService
 	r.sets.pods = concat("pods", nftables.TypeIFIndex, ip)
+	r.sets.tunnel = concat("tunnel", nftables.TypeIFIndex, ip)
 	r.sets.hairpin = concat("hairpin", ip, ip)
 	r.sets.edges = concat("edges", ip, ip, proto, port)
 	r.sets.edges.Counter = true
-	r.sets.services = concat("services", ip, proto, port, nftables.TypeInteger)
+	r.sets.services = concat("services", ip, proto, port, nftables.TypeMark, nftables.TypeMark)
 	r.sets.services.IsMap = true
 	r.sets.services.DataType = nftables.MustConcatSetType(ip, port)
 	r.sets.refused = concat("refused", ip, ip, proto, port)
@@ -185,31 +216,11 @@ func (r *rules) addSets() error {
 		s.Counter, s.Dynamic = true, true
 		s.HasTimeout, s.Timeout, s.Size = true, refusedAge, maxRefused
 	}
-	r.sets.egress = concat("egress", ip, ip, proto, port, nftables.TypeInteger)
-	for _, s := range []*nftables.Set{
-		r.sets.pods, r.sets.hairpin, r.sets.edges, r.sets.services, r.sets.refused, r.sets.observable, r.sets.observed, r.sets.egress,
-	} {
+	r.sets.egress = concat("egress", ip, ip, proto, port, nftables.TypeMark)
+	for _, s := range append(r.sets.listProgrammed(), r.sets.refused, r.sets.observed) {
 		if err := r.w.conn.AddSet(s, nil); err != nil {
 			return fmt.Errorf("add set %s: %w", s.Name, err)
 		}
 	}
 	return nil
-}
-
-// writer opens the write channel if there is none. A closed nftables.Conn
-// would open sockets in whatever namespace its caller happens to be: it must
-// not be used again.
-func (r *rules) writer() (err error) {
-	if r.w == nil {
-		r.w, err = openChannel(r.thread)
-	}
-	return err
-}
-
-// recover drops the write channel after an error: what is left of the failed
-// exchange must not be read as the answer to the next.
-func (r *rules) recover() {
-	r.dirty = true
-	_ = r.w.close()
-	r.w = nil
 }

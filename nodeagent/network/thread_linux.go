@@ -54,14 +54,24 @@ type thread struct {
 }
 
 // startThread makes a new network namespace and a thread in it.
-func startThread() (*thread, error) {
+func startThread() (*thread, error) { return startThreadIn(createNamespace) }
+
+// threadNamespace names the network namespace of the calling thread.
+const threadNamespace = "/proc/thread-self/ns/net"
+
+func createNamespace() error {
+	return os.NewSyscallError("create network namespace", unix.Unshare(unix.CLONE_NEWNET))
+}
+
+// startThreadIn starts a thread, which enter moves to its namespace.
+func startThreadIn(enter func() error) (*thread, error) {
 	t := &thread{calls: make(chan func()), quit: make(chan struct{}), done: make(chan struct{})}
 	started := make(chan error, 1)
 	go func() {
 		defer close(t.done)
 		onThread(func() {
-			if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-				started <- fmt.Errorf("create network namespace: %w", err)
+			if err := enter(); err != nil {
+				started <- err
 				return
 			}
 			started <- nil

@@ -75,6 +75,9 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 			{Kind: api.ReplicationController, Map: identity},
 			{Kind: api.Job, Map: identity},
 			{Kind: api.CronJob, Map: identity},
+			{Kind: api.Lease, ListOptions: api.ListOptions{Namespace: corev1.NamespaceNodeLease}, Map: func(_ context.Context, c controller.Change) []object.Key {
+				return r.readers.consumers(awaitedNode + c.Object().Name())
+			}},
 			{Kind: api.GrantKind, Map: grantNamespace},
 		},
 		Reconciler: r,

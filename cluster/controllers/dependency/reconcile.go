@@ -68,7 +68,7 @@ func (r *reconciler) once(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
-	statuses, err := r.statuses(policy)
+	statuses, err := r.statuses(v, policy, write)
 	if err != nil {
 		return err
 	}

@@ -96,6 +96,22 @@ func (g *Gateway) resolveName(ctx context.Context, from netip.Addr, name dns.Ext
 	return accepted, nil
 }
 
+// ResolveDeclared opens the current addresses of all hosts that are declared without
+// a wildcard, for pods that resolved them before the agent restarted.
+func (g *Gateway) ResolveDeclared(ctx context.Context) error {
+	g.mu.Lock()
+	for _, p := range g.pods {
+		for r := range p.rules() {
+			name := dns.ExternalName{Host: r.Host, Service: r.service()}
+			if r.Host != "" && r.Host[0] != '*' && p.answers[name] == nil {
+				p.answers[name] = &answer{addresses: map[netip.Addr]time.Time{}}
+			}
+		}
+	}
+	g.mu.Unlock()
+	return g.expireAnswers(ctx, time.Now())
+}
+
 // expireAnswers closes old addresses. Hosts declared without a wildcard are
 // resolved again first, because programs such as nginx resolve only at startup.
 func (g *Gateway) expireAnswers(ctx context.Context, now time.Time) error {

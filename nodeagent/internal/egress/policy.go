@@ -18,12 +18,15 @@ var apiAddress = netip.AddrPortFrom(netip.MustParseAddr(api.APIServiceIP), api.A
 type Pod struct {
 	UID    string
 	Grants []*api.GrantSpec
+	// Networks are the cluster's; zero means the default ones.
+	Networks api.Networks
 }
 
 // rule is one external target of a grant.
 type rule struct {
 	grant *api.GrantSpec
 	api.ExternalTarget
+	networks api.Networks
 }
 
 // rules yields the pod's rules, declared ones first.
@@ -32,7 +35,7 @@ func (p Pod) rules() iter.Seq[rule] {
 		for _, observed := range []bool{false, true} {
 			for _, g := range p.Grants {
 				for _, t := range g.External {
-					if g.Observed == observed && !yield(rule{g, t}) {
+					if g.Observed == observed && !yield(rule{g, t, p.Networks}) {
 						return
 					}
 				}
@@ -62,11 +65,11 @@ func (r rule) coversAddress(to netip.Addr, local bool) bool {
 		return r.grant.ClusterIP == api.APIServiceIP
 	}
 	prefix, err := netip.ParsePrefix(r.CIDR)
-	return err == nil && prefix.Contains(to) && !isReserved(to) && (!local || prefix.IsSingleIP())
+	return err == nil && prefix.Contains(to) && !isReserved(r.networks, to) && (!local || prefix.IsSingleIP())
 }
 
-func isReserved(a netip.Addr) bool {
-	_, reserved := api.FindReservedRange(netip.PrefixFrom(a, a.BitLen()))
+func isReserved(n api.Networks, a netip.Addr) bool {
+	_, reserved := cmp.Or(n, api.DefaultNetworks()).FindReserved(netip.PrefixFrom(a, a.BitLen()))
 	return reserved || !a.Is4()
 }
 
@@ -96,7 +99,7 @@ func (p Pod) findRule(c connection) (rule, bool) {
 // acceptsAnswer reports whether a DNS answer may lead the pod to an address. It
 // keeps the owner of a declared name from pointing it at the cluster or the node.
 func (p Pod) acceptsAnswer(a netip.Addr, local bool) bool {
-	if isReserved(a) {
+	if isReserved(p.Networks, a) {
 		return false
 	}
 	return !local || p.hasRule(func(r rule) bool { return r.coversAddress(a, true) })

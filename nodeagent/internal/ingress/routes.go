@@ -95,6 +95,20 @@ func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
 	return table, warnings
 }
 
+// ListBackends returns the Service ports that Ingresses name.
+func ListBackends(list []*networkingv1.Ingress) []Backend {
+	var backends []Backend
+	for i := range list {
+		table, _ := buildRoutes(list[i : i+1])
+		for _, routes := range table {
+			for _, r := range routes {
+				backends = append(backends, r.backend)
+			}
+		}
+	}
+	return backends
+}
+
 // precedence is higher for a longer path, and for Exact than for Prefix.
 func (r route) precedence() int {
 	if r.exact {

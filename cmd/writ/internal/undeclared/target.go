@@ -47,7 +47,7 @@ func parseTarget(text string) (target, error) {
 	case err == nil && !hasPort:
 		return target{}, fmt.Errorf("only TCP and UDP to %s can be declared", name)
 	case err == nil:
-		if r, reserved := api.FindReservedRange(netip.PrefixFrom(address, 32)); reserved {
+		if r, reserved := api.DefaultNetworks().FindReserved(netip.PrefixFrom(address, 32)); reserved {
 			return target{}, fmt.Errorf("%s is not a port of a Service, and %s is reserved for %s", text, r.Prefix, r.Use)
 		}
 		t.address = address
