@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -109,4 +110,22 @@ func (s *Store) makeTaskDir(task string) (string, error) {
 		return "", err
 	}
 	return dir, os.Mkdir(dir, 0o700)
+}
+
+// HoldLayer protects one of a Rootfs's Layers as Acquire does, for a process that
+// takes over a running container. The image need no longer have a name.
+func HoldLayer(ctx context.Context, layer string) (release func(), err error) {
+	hex, ok := parseTreeName(filepath.Base(layer))
+	if !ok {
+		return nil, fmt.Errorf("%s is not an unpacked image", layer)
+	}
+	s := Store{dir: filepath.Dir(filepath.Dir(layer))}
+	return s.leaseImage(ctx, hex)
+}
+
+// parseTreeName returns the manifest digest in the name of a directory of rootfs/.
+func parseTreeName(name string) (hex string, ok bool) {
+	rest, ok := strings.CutPrefix(name, treePrefix)
+	hex, _, _ = strings.Cut(rest, "-")
+	return hex, ok
 }

@@ -106,8 +106,7 @@ func (s *Store) trashTrees(index *v1.IndexManifest, claim func(hex string) bool)
 		return err
 	}
 	for _, e := range entries {
-		rest, current := strings.CutPrefix(e.Name(), treePrefix)
-		hex, _, _ := strings.Cut(rest, "-")
+		hex, current := parseTreeName(e.Name())
 		if !current || hasImage(index, hex) || !claim(hex) {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"sync"
 	"time"
@@ -21,14 +22,14 @@ const (
 type Log struct {
 	store *Store
 	path  string
+	// external logs have no file: another process writes them.
+	external bool
 
 	mu      sync.Mutex
 	file    *os.File
 	size    int64
 	streams []*stream
 	closed  bool
-	// turns counts rotations; a reader that missed one starts the file anew.
-	turns int
 	// changed is closed, and replaced, whenever there is more to read.
 	changed chan struct{}
 }
@@ -61,6 +62,10 @@ func (s *stream) Write(b []byte) (int, error) {
 	defer l.mu.Unlock()
 	if l.closed {
 		return 0, fmt.Errorf("write log: %w", os.ErrClosed)
+	}
+	if l.external {
+		l.wakeReaders()
+		return len(b), nil
 	}
 	var out bytes.Buffer
 	now := l.store.now()
@@ -113,14 +118,18 @@ func (l *Log) append(b []byte) error {
 	if err != nil {
 		return fmt.Errorf("write log: %w", err)
 	}
+	l.wakeReaders()
+	return nil
+}
+
+func (l *Log) wakeReaders() {
 	close(l.changed)
 	l.changed = make(chan struct{})
-	return nil
 }
 
 // rotate makes the file the older half. l.mu is held.
 func (l *Log) rotate() error {
-	if err := os.Rename(l.path, l.path+".old"); err != nil {
+	if err := os.Rename(l.path, l.path+".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("rotate log: %w", err)
 	}
 	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
@@ -129,7 +138,6 @@ func (l *Log) rotate() error {
 	}
 	old := l.file
 	l.file, l.size = f, 0
-	l.turns++
 	return old.Close()
 }
 
@@ -150,7 +158,9 @@ func (l *Log) Close() error {
 	}
 	err := l.append(out.Bytes())
 	l.closed = true
-	err = errors.Join(err, l.file.Close())
+	if !l.external {
+		err = errors.Join(err, l.file.Close())
+	}
 	close(l.changed)
 	l.mu.Unlock()
 	// Never under l.mu: a reader may hold the store's lock and want ours.
@@ -161,8 +171,8 @@ func (l *Log) Close() error {
 }
 
 // state says how far the log is: changed is closed when it goes on.
-func (l *Log) state() (turns int, changed <-chan struct{}, closed bool) {
+func (l *Log) state() (changed <-chan struct{}, closed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.turns, l.changed, l.closed
+	return l.changed, l.closed
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
@@ -68,7 +67,7 @@ type reader struct {
 
 func (r *reader) run(ctx context.Context, s *Store) error {
 	log := s.live(r.files[1])
-	older, newer, turns, err := r.open(log)
+	older, newer, err := r.open()
 	if err != nil {
 		return err
 	}
@@ -82,24 +81,17 @@ func (r *reader) run(ctx context.Context, s *Store) error {
 	for {
 		// Take the state first: what is written afterwards closes changed.
 		var changed <-chan struct{}
-		ended, now := true, turns
+		ended := true
 		if log != nil {
-			now, changed, ended = log.state()
+			changed, ended = log.state()
 		}
+		rotated := !newer.isAt(r.files[1])
 		if err := r.copy(newer); err != nil {
 			return err
 		}
-		if now != turns {
-			older.close()
-			newer.close()
-			missed := now - turns
-			if older, newer, turns, err = r.open(log); err != nil {
+		if rotated {
+			if older, newer, err = r.reopen(older, newer); err != nil {
 				return err
-			}
-			if missed += turns - now; missed > 1 {
-				if err := r.copy(older); err != nil {
-					return err
-				}
 			}
 			continue
 		}
@@ -114,22 +106,32 @@ func (r *reader) run(ctx context.Context, s *Store) error {
 	}
 }
 
-// open opens both halves as they are at one moment. The older may be nil.
-func (r *reader) open(log *Log) (older, newer *source, turns int, err error) {
-	if log != nil {
-		log.mu.Lock()
-		defer log.mu.Unlock()
-		turns = log.turns
-	}
-	if newer, err = openSource(r.files[1]); err != nil {
-		return nil, nil, 0, fmt.Errorf("read log: %w", err)
-	}
-	older, err = openSource(r.files[0])
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+// open opens both halves as they are at one moment. Either may be nil.
+func (r *reader) open() (older, newer *source, err error) {
+	for {
+		older, olderErr := openSource(r.files[0])
+		newer, newerErr := openSource(r.files[1])
+		err := errors.Join(olderErr, newerErr)
+		if err == nil && older.isAt(r.files[0]) {
+			return older, newer, nil
+		}
+		older.close()
 		newer.close()
-		return nil, nil, 0, fmt.Errorf("read log: %w", err)
+		if err != nil {
+			return nil, nil, fmt.Errorf("read log: %w", err)
+		}
 	}
-	return older, newer, turns, nil
+}
+
+// reopen replaces two halves that have been read, after a rotation. It copies
+// the older half if the reader has missed it.
+func (r *reader) reopen(readOlder, readNewer *source) (older, newer *source, err error) {
+	defer readOlder.close()
+	defer readNewer.close()
+	if older, newer, err = r.open(); err == nil && older != nil && !readOlder.isFile(older.info) && !readNewer.isFile(older.info) {
+		err = r.copy(older)
+	}
+	return older, newer, err
 }
 
 // setSkip finds how many lines lie before the tail, and rewinds.

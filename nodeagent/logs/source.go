@@ -3,7 +3,9 @@ package logs
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"time"
 )
@@ -12,17 +14,37 @@ import (
 // empty.
 type source struct {
 	file  *os.File
+	info  fs.FileInfo
 	lines *bufio.Reader
 	// rest is a line whose end was not there yet: a read may see half a write.
 	rest []byte
 }
 
+// openSource returns nil if the file does not exist.
 func openSource(path string) (*source, error) {
 	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	return &source{file: f, lines: bufio.NewReaderSize(f, 2*maxLine)}, nil
+	info, err := f.Stat()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &source{file: f, info: info, lines: bufio.NewReaderSize(f, 2*maxLine)}, nil
+}
+
+func (s *source) isFile(info fs.FileInfo) bool { return s != nil && os.SameFile(s.info, info) }
+
+// isAt reports whether opening path would give the same source again.
+func (s *source) isAt(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return s == nil
+	}
+	return s.isFile(info)
 }
 
 func (s *source) close() {

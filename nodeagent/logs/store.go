@@ -19,7 +19,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -35,8 +37,8 @@ type Options struct {
 	Now func() time.Time
 }
 
-// Store holds the logs below one directory. It is safe for concurrent use,
-// and the only writer there.
+// Store holds the logs below one directory. It is safe for concurrent use.
+// Each log has one writer, which may be another process.
 type Store struct {
 	dir string
 	max int64
@@ -66,6 +68,24 @@ func Open(dir string, o Options) (*Store, error) {
 // Create begins the log of a container's run; runs count from 0. The logs of
 // runs before the previous one go.
 func (s *Store) Create(container string, run int) (*Log, error) {
+	return s.openLog(container, run, os.O_TRUNC)
+}
+
+// Append is Create, but continues the log if it exists.
+func (s *Store) Append(container string, run int) (*Log, error) {
+	return s.openLog(container, run, os.O_APPEND)
+}
+
+// Track lets readers follow a log that another process writes, until it is
+// closed. Writes to the returned Log store nothing; they wake the readers.
+func (s *Store) Track(container string, run int) *Log {
+	return s.register(&Log{path: paths(filepath.Join(s.dir, container), run)[1], external: true})
+}
+
+// Dir returns the store's directory.
+func (s *Store) Dir() string { return s.dir }
+
+func (s *Store) openLog(container string, run, flag int) (*Log, error) {
 	dir := filepath.Join(s.dir, container)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create log: %w", err)
@@ -80,15 +100,23 @@ func (s *Store) Create(container string, run int) (*Log, error) {
 		}
 	}
 	path := paths(dir, run)[1]
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
+	f, err := os.OpenFile(path, os.O_CREATE|flag|os.O_WRONLY, 0o640)
 	if err != nil {
 		return nil, fmt.Errorf("create log: %w", err)
 	}
-	l := &Log{store: s, path: path, file: f, changed: make(chan struct{})}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, fmt.Errorf("create log: %w", errors.Join(err, f.Close()))
+	}
+	return s.register(&Log{path: path, file: f, size: info.Size()}), nil
+}
+
+func (s *Store) register(l *Log) *Log {
+	l.store, l.changed = s, make(chan struct{})
 	s.mu.Lock()
-	s.open[path] = l
+	s.open[l.path] = l
 	s.mu.Unlock()
-	return l, nil
+	return l
 }
 
 // Remove deletes every log of a container, or of all whose name begins with
@@ -111,11 +139,11 @@ func (s *Store) runs(container string) []int {
 	}
 	var runs []int
 	for _, e := range entries {
-		name := e.Name()
+		name := strings.TrimSuffix(e.Name(), ".old") // the only file during a rotation
 		if filepath.Ext(name) != ".log" {
 			continue
 		}
-		if n, err := strconv.Atoi(name[:len(name)-len(".log")]); err == nil {
+		if n, err := strconv.Atoi(name[:len(name)-len(".log")]); err == nil && !slices.Contains(runs, n) {
 			runs = append(runs, n)
 		}
 	}

@@ -11,4 +11,15 @@ type Durable interface {
 	// AdoptSandbox returns the network namespace of a listed sandbox, as
 	// CreateSandbox does.
 	AdoptSandbox(ctx context.Context, id string) (netNS int, err error)
+	// AdoptContainer connects the streams of a container that an earlier process
+	// started. Output from before the call is only in the log.
+	AdoptContainer(ctx context.Context, id string, s Streams) error
+}
+
+// LogConfig names a log of package nodeagent/logs.
+type LogConfig struct {
+	// Dir is the store's directory.
+	Dir       string
+	Container string
+	Run       int
 }

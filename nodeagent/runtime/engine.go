@@ -73,6 +73,8 @@ type SandboxOptions struct {
 	// Sysctls are set in the sandbox's namespaces. Only those that Kubernetes
 	// calls safe are supported.
 	Sysctls map[string]string
+	// Resources apply to all containers together.
+	Resources Resources
 	// Labels are returned by ListSandboxes.
 	Labels map[string]string
 }
@@ -81,6 +83,10 @@ type SandboxOptions struct {
 // creates no cgroups and does not enforce them.
 type Resources struct {
 	MilliCPU, MemoryBytes int64
+	// RequestMilliCPU is the weight when CPU time is contended.
+	RequestMilliCPU int64
+	// OOMScoreAdj ranks a container for the OOM killer; see proc_pid_oom_score_adj(5).
+	OOMScoreAdj int
 }
 
 // SandboxStatus describes a sandbox.

@@ -25,6 +25,8 @@ var (
 	ErrInvalidImageName = errors.New("invalid image name")
 	// ErrDiskFull: there is no space to pull or unpack an image.
 	ErrDiskFull = errors.New("disk full")
+	// ErrUnavailable: the runtime's daemon is down, which says nothing about the container.
+	ErrUnavailable = errors.New("container runtime is unavailable")
 	// ErrUnsupported: this runtime or this user cannot do what was asked, for
 	// example run as another user inside a single-user namespace.
 	ErrUnsupported = errors.New("not supported by this runtime")
@@ -80,6 +82,8 @@ type ContainerConfig struct {
 	Resources                Resources
 	// Labels are returned by ListContainers.
 	Labels map[string]string
+	// Log is where a Durable runtime writes the output, before it passes it to Streams.
+	Log *LogConfig
 	Streams
 }
 
@@ -111,6 +115,8 @@ type Exit struct {
 	At     time.Time
 	// Message is the runtime's own error when the process never ran.
 	Message string
+	// OOMKilled means that the container failed after it ran out of memory.
+	OOMKilled bool
 }
 
 // Usage is what a running container has used and uses.

@@ -54,7 +54,8 @@ func testProcess(t *testing.T, s *suite) {
 		{"working directory", func(c *runtime.ContainerConfig) { c.WorkingDir = "/some/new/place" }, []string{"dir"}, "/some/new/place\n"},
 		{"default working directory", nil, []string{"dir"}, "/\n"},
 		{"command by name", func(c *runtime.ContainerConfig) { c.Command = []string{"probe", "say:first"} }, []string{"say:then"}, "first\nthen\n"},
-		{"devices", nil, []string{"write:/dev/null=x", "list:/dev/*"},
+		// runc adds /dev/core and /dev/mqueue.
+		{"devices", nil, []string{"write:/dev/null=x", "list:/dev/[^cm]*"},
 			"/dev/fd /dev/full /dev/null /dev/ptmx /dev/pts /dev/random /dev/shm /dev/stderr /dev/stdin /dev/stdout /dev/tty /dev/urandom /dev/zero\n"},
 		{"files", nil, []string{"write:/tmp/f=text", "read:/tmp/f", "write:/dev/shm/g=too", "read:/dev/shm/g"}, "text\ntoo\n"},
 		{"fresh root each time", nil, []string{"list:/tmp/*", "list:/.*"}, "\n\n"},

@@ -12,15 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func lookupEnv(env []string, name string) string {
-	for _, v := range env {
-		if n, value, ok := strings.Cut(v, "="); ok && n == name {
-			return value
-		}
-	}
-	return ""
-}
-
 // lookPath finds a command as execvp does, in the container's own PATH. An
 // empty element of PATH means the working directory.
 func lookPath(name, path string) (string, error) {

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // container is one running or ended container. Its fields but exit are set
@@ -47,7 +47,7 @@ type container struct {
 // StartContainer starts a container's process and returns when it has been
 // replaced by the command, or says why not.
 func (r *Runtime) StartContainer(ctx context.Context, cc runtime.ContainerConfig) error {
-	if !idPattern().MatchString(cc.ID) {
+	if !setup.IsValidID(cc.ID) {
 		return fmt.Errorf("start container: %q is not a valid ID", cc.ID)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("timed out after %v", startTimeout))
@@ -93,15 +93,12 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	root, release, err := r.acquireImage(ctx, cc.Image)
+	root, release, err := r.images.Acquire(ctx, cc.Image)
 	if err != nil {
 		return err
 	}
 	c.image, c.releaseImage, c.labels = root, release, maps.Clone(cc.Labels)
-	if _, err := parseSignal(root.Config.StopSignal); err != nil {
-		return fmt.Errorf("the image's STOPSIGNAL: %w", err)
-	}
-	if c.spec, err = merge(cc, root.Config, c.pod.hostname); err != nil {
+	if c.spec.Process, err = setup.MergeProcess(cc, root.Config, c.pod.hostname); err != nil {
 		return err
 	}
 	if err := c.place(root); err != nil {
@@ -152,14 +149,7 @@ func (c *container) place(root image.Rootfs) error {
 	for i, m := range s.Mounts {
 		s.Mounts[i].Source = c.pod.localPath(m.Source)
 	}
-	// The pod's own files come last in order but first by depth only if the
-	// container mounts nothing there itself.
-	for _, name := range []string{"hostname", "hosts", "resolv.conf"} {
-		target := "/etc/" + name
-		if !slices.ContainsFunc(s.Mounts, func(m runtime.Mount) bool { return m.Target == target }) {
-			s.Mounts = append(s.Mounts, runtime.Mount{Source: filepath.Join(c.pod.dir, name), Target: target})
-		}
-	}
+	s.AddEtcMounts(c.pod.dir)
 	return nil
 }
 

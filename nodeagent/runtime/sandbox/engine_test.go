@@ -4,24 +4,17 @@ package sandbox
 
 import (
 	"fmt"
-	"io"
-	"log"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
-	"github.com/google/go-containerregistry/pkg/registry"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/registrytest"
 	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
 )
 
@@ -33,26 +26,10 @@ func check(t *testing.T, err error) {
 }
 
 func TestEngineContract(t *testing.T) {
-	handler := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, password, _ := r.BasicAuth(); password != "p" {
-			w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
-			w.WriteHeader(http.StatusUnauthorized)
-			return
-		}
-		handler.ServeHTTP(w, r)
-	}))
-	defer server.Close()
-	config := t.TempDir()
-	check(t, os.WriteFile(filepath.Join(config, "config.json"), []byte("{}"), 0o600))
-	t.Setenv("DOCKER_CONFIG", config)
-	t.Setenv(image.MirrorsEnv, "*="+server.URL)
 	store, err := probeStore()
 	check(t, err)
-	tag, err := name.NewTag(server.Listener.Addr().String() + "/probe")
-	check(t, err)
 	img := probeImage(t, store, v1.Config{StopSignal: "SIGQUIT"}, layer(t, entry{name: "owned/", owner: 999, mode: 0o700}, entry{name: "owned/a", owner: 999}))
-	check(t, remote.Write(tag, img, remote.WithAuth(&authn.Basic{Username: "u", Password: "p"})))
+	ref, secret := registrytest.Serve(t, img)
 	ids, err := readIDMaps("/proc/self")
 	check(t, err)
 	runtimetest.RunEngine(t, func(t *testing.T) runtimetest.EngineFixture {
@@ -60,8 +37,8 @@ func TestEngineContract(t *testing.T) {
 		check(t, err)
 		return runtimetest.EngineFixture{
 			Fixture:     runtimetest.Fixture{Runtime: openRuntime(t), Image: probe64, Users: mapped(ids.users, 1234)},
-			RemoteImage: "registry.test/probe",
-			Secret:      runtime.PullSecret{Data: []byte(`{"auths":{"registry.test":{"username":"u","password":"p"}}}`)},
+			RemoteImage: ref,
+			Secret:      secret,
 		}
 	})
 }
@@ -108,19 +85,6 @@ func TestHostIsUnchanged(t *testing.T) {
 	if err := unix.Stat(out.Name(), &stat); err != nil || stat.Uid != 0 {
 		t.Errorf("owner %d, %v", stat.Uid, err)
 	}
-}
-
-func FuzzParseSignal(f *testing.F) {
-	known := map[string]unix.Signal{"": 15, "SIGQUIT": 3, "int": 2, "9": 9, "SIGRTMIN+3": 37, "SIGRTMAX-1": 63, "RTMAX+1": 0, "0": 0, "SIG": 0}
-	for s := range known {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		got, err := parseSignal(s)
-		if want, ok := known[s]; ok && got != want || (err == nil) != (got >= 1 && got <= 64) {
-			t.Errorf("parseSignal(%q) = %d, %v", s, got, err)
-		}
-	})
 }
 
 func TestAppArmorProfile(t *testing.T) {

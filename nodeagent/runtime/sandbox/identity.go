@@ -3,101 +3,15 @@
 package sandbox
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
-
-// identity is who a container runs as.
-type identity struct {
-	uid, gid int
-	// name is empty for a user without an entry in /etc/passwd.
-	name, home string
-}
-
-// resolveUser finds user[:group] in the container's own /etc/passwd and
-// /etc/group. A number needs no entry there.
-func resolveUser(s string) (identity, error) {
-	user, group, _ := strings.Cut(s, ":")
-	if user == "" {
-		user = "0"
-	}
-	who := identity{home: "/"}
-	uid, numErr := strconv.ParseUint(user, 10, 31)
-	entry, err := lookupEntry("/etc/passwd", 7, func(f []string) bool {
-		return f[0] == user || numErr == nil && f[2] == strconv.FormatUint(uid, 10)
-	})
-	if err != nil {
-		return who, err
-	}
-	switch {
-	case entry != nil:
-		who.name = entry[0]
-		who.uid, _ = strconv.Atoi(entry[2])
-		who.gid, _ = strconv.Atoi(entry[3])
-		if entry[5] != "" {
-			who.home = entry[5]
-		}
-	case numErr == nil:
-		who.uid = int(uid)
-	default:
-		return who, fmt.Errorf("no user %q in the image's /etc/passwd", user)
-	}
-	if group == "" {
-		return who, nil
-	}
-	gid, numErr := strconv.ParseUint(group, 10, 31)
-	if numErr == nil {
-		who.gid = int(gid)
-		return who, nil
-	}
-	entry, err = lookupEntry("/etc/group", 3, func(f []string) bool { return f[0] == group })
-	if err != nil {
-		return who, err
-	}
-	if entry == nil {
-		return who, fmt.Errorf("no group %q in the image's /etc/group", group)
-	}
-	who.gid, _ = strconv.Atoi(entry[2])
-	return who, nil
-}
-
-// lookupEntry returns the fields of the first line that matches, nil if none
-// does. Lines that are too short or carry no numbers are passed over.
-func lookupEntry(file string, fields int, match func([]string) bool) ([]string, error) {
-	f, err := os.Open(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for n := 0; lines.Scan() && n < 100_000; n++ {
-		entry := strings.Split(lines.Text(), ":")
-		if len(entry) < fields {
-			continue
-		}
-		if _, err := strconv.ParseUint(entry[2], 10, 31); err != nil {
-			continue
-		}
-		if match(entry) {
-			return entry, nil
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("read %s: %w", file, err)
-	}
-	return nil, nil
-}
 
 // idMaps are the users and groups that exist in this user namespace.
 type idMaps struct {
@@ -156,42 +70,34 @@ func unmappedError(kind string, id int, source string) error {
 }
 
 // check refuses who does not exist in the user namespace.
-func (m idMaps) check(who identity, p privileges) error {
-	if !mapped(m.users, who.uid) {
-		return unmappedError("user", who.uid, p.UserSource)
+func (m idMaps) check(who setup.Identity, p setup.Privileges) error {
+	if !mapped(m.users, who.UID) {
+		return unmappedError("user", who.UID, p.UserSource)
 	}
-	if !mapped(m.groups, who.gid) {
-		return unmappedError("group", who.gid, p.GroupSource)
+	if !mapped(m.groups, who.GID) {
+		return unmappedError("group", who.GID, p.GroupSource)
 	}
 	return nil
 }
 
 // applyGroups sets the supplementary groups. Without subordinate IDs there is
 // nothing to set: the only user owns every file.
-func (m idMaps) applyGroups(who identity, p privileges) error {
+func (m idMaps) applyGroups(who setup.Identity, p setup.Privileges) error {
 	if !m.setGroups {
 		return nil
 	}
-	groups := append([]int{who.gid}, p.Groups...)
 	for _, gid := range p.Groups {
 		if !mapped(m.groups, gid) {
 			return unmappedError("group", gid, "supplementalGroups or fsGroup")
 		}
 	}
-	if who.name != "" && !p.StrictGroups {
-		_, err := lookupEntry("/etc/group", 4, func(f []string) bool {
-			// An unmapped group owns no file of the image.
-			if gid, _ := strconv.Atoi(f[2]); mapped(m.groups, gid) && slices.Contains(strings.Split(f[3], ","), who.name) {
-				groups = append(groups, gid)
-			}
-			return false
-		})
-		if err != nil {
-			return err
-		}
+	groups, err := setup.ResolveGroups("/", who, p)
+	if err != nil {
+		return err
 	}
-	slices.Sort(groups)
-	if err := unix.Setgroups(slices.Compact(groups)); err != nil {
+	// An unmapped group owns no file of the image.
+	groups = slices.DeleteFunc(groups, func(gid int) bool { return !mapped(m.groups, gid) })
+	if err := unix.Setgroups(groups); err != nil {
 		return fmt.Errorf("set groups: %w", err)
 	}
 	return nil
@@ -217,8 +123,8 @@ func shareStreams(uid int) {
 }
 
 // dropPrivileges becomes who, with no more than p allows.
-func dropPrivileges(who identity, p privileges) error {
-	shareStreams(who.uid)
+func dropPrivileges(who setup.Identity, p setup.Privileges) error {
+	shareStreams(who.UID)
 	if err := dropBounding(p.Capabilities); err != nil {
 		return err
 	}
@@ -234,14 +140,14 @@ func dropPrivileges(who identity, p privileges) error {
 		return err
 	}
 	// The raw calls change this thread alone, which is the one that goes on.
-	gid, uid := uintptr(who.gid), uintptr(who.uid)
+	gid, uid := uintptr(who.GID), uintptr(who.UID)
 	if err := rawCall("set group", unix.SYS_SETRESGID, gid, gid, gid); err != nil {
 		return err
 	}
 	if err := rawCall("set user", unix.SYS_SETRESUID, uid, uid, uid); err != nil {
 		return err
 	}
-	if err := keepCapabilities(who.uid, p.Capabilities); err != nil {
+	if err := keepCapabilities(who.UID, p.Capabilities); err != nil {
 		return err
 	}
 	if p.AllowEscalation {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // Init must be the first thing main does (and TestMain, of tests that run
@@ -84,7 +85,7 @@ func becomeContainer(control *os.File) error {
 	if err != nil {
 		return err
 	}
-	who, err := resolveUser(s.User)
+	who, err := setup.ResolveUser("/", s.User)
 	if err != nil {
 		return err
 	}
@@ -138,12 +139,12 @@ func setLimits() error {
 }
 
 // runCommand makes the last preparations and becomes the command.
-func runCommand(s *spec, who identity, control *os.File) error {
+func runCommand(s *spec, who setup.Identity, control *os.File) error {
 	env := s.Env
-	if lookupEnv(env, "HOME") == "" {
-		env = append(env, "HOME="+who.home)
+	if setup.LookupEnv(env, "HOME") == "" {
+		env = append(env, "HOME="+who.Home)
 	}
-	file, err := lookPath(s.Argv[0], lookupEnv(env, "PATH"))
+	file, err := lookPath(s.Argv[0], setup.LookupEnv(env, "PATH"))
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // ListSandboxes returns the sandboxes, ordered by ID.
@@ -33,7 +34,7 @@ func (r *Runtime) ListContainers(context.Context) ([]runtime.ContainerStatus, er
 		if !isClosed(c.ready) || c.process == nil {
 			continue
 		}
-		status := runtime.ContainerStatus{ID: id, SandboxID: c.pod.id, Image: describeImage(c.image), Labels: maps.Clone(c.labels), Started: c.started}
+		status := runtime.ContainerStatus{ID: id, SandboxID: c.pod.id, Image: setup.DescribeImage(c.image), Labels: maps.Clone(c.labels), Started: c.started}
 		if isClosed(c.done) {
 			exit := c.exit
 			status.Exit = &exit

@@ -9,18 +9,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
-
-// shmSize is the size of a pod's /dev/shm, as in Kubernetes.
-const shmSize = 64 << 20
 
 // CreateMemoryVolume mounts a tmpfs in the pod's mount namespace, from which
 // containers inherit it. The returned path enters that namespace through /proc.
 func (r *Runtime) CreateMemoryVolume(ctx context.Context, sandboxID, name string, size int64) (string, error) {
-	if !idPattern().MatchString(name) || size < 0 {
+	if !setup.IsValidID(name) || size < 0 {
 		return "", fmt.Errorf("create memory volume %q of %d bytes: invalid name or size", name, size)
 	}
 	if err := ctx.Err(); err != nil {
@@ -50,15 +46,7 @@ func (p *pod) mountMemory(name string, size int64, mode uint32) (string, error) 
 	} else if err != nil {
 		return "", err
 	}
-	options := fmt.Sprintf("mode=%o", mode)
-	if size > 0 {
-		options += fmt.Sprintf(",size=%d", size)
-	}
-	if err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, options); err != nil {
-		_ = os.Remove(dir)
-		return "", fmt.Errorf("mount tmpfs: %w", err)
-	}
-	return dir, nil
+	return dir, setup.MountMemory(dir, size, mode)
 }
 
 // localPath translates a path from CreateMemoryVolume for use inside the pod's

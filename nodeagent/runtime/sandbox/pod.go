@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
-	goruntime "runtime"
 	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // namespaces are those that the containers of a pod share.
@@ -40,41 +39,13 @@ type pod struct {
 	standby standby
 }
 
-// onThread runs f on a thread of its own, which ends with it: f may change
-// what belongs to a thread without giving it back.
-func onThread(f func()) {
-	go func() {
-		goruntime.LockOSThread()
-		if unix.Gettid() != unix.Getpid() {
-			f()
-			// No unlock: the Go runtime then ends the thread.
-			return
-		}
-		// The main thread cannot end, and its namespaces are what /proc/PID/ns
-		// shows. Hold it until f has got another.
-		got := make(chan struct{})
-		go func() {
-			goruntime.LockOSThread()
-			close(got)
-			f()
-		}()
-		<-got
-		goruntime.UnlockOSThread()
-	}()
-}
-
 // start makes the namespaces and leaves the thread waiting for work.
 func (p *pod) start(c runtime.SandboxConfig) error {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
 	}
-	hostname := []byte(c.Hostname + "\n")
-	for name, data := range map[string][]byte{"hostname": hostname, "hosts": []byte(c.Hosts), "resolv.conf": []byte(c.ResolvConf)} {
-		file := filepath.Join(p.dir, name)
-		// Every user of a container reads them, whatever the umask.
-		if err := errors.Join(os.WriteFile(file, data, 0o644), os.Chmod(file, 0o644)); err != nil {
-			return errors.Join(err, os.RemoveAll(p.dir))
-		}
+	if err := setup.WriteEtcFiles(p.dir, c); err != nil {
+		return errors.Join(err, os.RemoveAll(p.dir))
 	}
 	var options runtime.SandboxOptions
 	if c.Options != nil {
@@ -82,7 +53,7 @@ func (p *pod) start(c runtime.SandboxConfig) error {
 	}
 	p.labels = maps.Clone(options.Labels)
 	result := make(chan error)
-	onThread(func() {
+	setup.OnThread(func() {
 		defer close(p.ended)
 		err := p.enter(options.Sysctls)
 		result <- err
@@ -115,10 +86,10 @@ func (p *pod) enter(sysctls map[string]string) error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return fmt.Errorf("make mounts private: %w", err)
 	}
-	if _, err := p.mountMemory("shm", shmSize, 0o1777); err != nil {
+	if _, err := p.mountMemory("shm", setup.ShmSize, 0o1777); err != nil {
 		return err
 	}
-	if err := setSysctls(sysctls); err != nil {
+	if err := setup.SetSysctls(sysctls); err != nil {
 		return err
 	}
 	thread, err := os.Readlink("/proc/thread-self")

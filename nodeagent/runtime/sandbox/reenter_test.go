@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // asNobody starts this program as an ordinary user in a given role; root's run
@@ -133,7 +135,7 @@ func TestPrivilegedMatchesKernel(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := make(chan error, 1)
-	onThread(func() { result <- unix.Unshare(unix.CLONE_NEWUTS) })
+	setup.OnThread(func() { result <- unix.Unshare(unix.CLONE_NEWUTS) })
 	if err := <-result; Privileged() != (err == nil) {
 		t.Errorf("Privileged() = %v, but making a namespace: %v", Privileged(), err)
 	}

@@ -10,9 +10,10 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // buildRoot makes the container's file system in the mount namespace that
@@ -59,8 +60,8 @@ func buildRoot(s *spec) error {
 func mountOverlay(s *spec) error {
 	// userxattr works for root and others alike; volatile, because nobody
 	// needs these files after a crash.
-	data := "lowerdir=" + escape(s.Lower) +
-		",upperdir=" + escape(s.Upper) + ",workdir=" + escape(s.Work) + ",userxattr,volatile"
+	data := "lowerdir=" + setup.EscapeOverlayPath(s.Lower) +
+		",upperdir=" + setup.EscapeOverlayPath(s.Upper) + ",workdir=" + setup.EscapeOverlayPath(s.Work) + ",userxattr,volatile"
 	err := unix.Mount("overlay", s.Root, "overlay", unix.MS_NODEV, data)
 	switch {
 	case errors.Is(err, unix.ENODEV):
@@ -71,11 +72,6 @@ func mountOverlay(s *spec) error {
 		return fmt.Errorf("mount image: overlay below %s: %w (the directory must be on a file system that overlayfs can write to, not on another overlay or NFS)", filepath.Dir(s.Upper), err)
 	}
 	return nil
-}
-
-// escape protects the separators of overlayfs options.
-func escape(dir string) string {
-	return strings.NewReplacer(`\`, `\\`, `,`, `\,`, `:`, `\:`).Replace(dir)
 }
 
 func pivot(s *spec) error {

@@ -9,14 +9,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 var _ runtime.Engine = (*Runtime)(nil)
@@ -29,14 +28,10 @@ const (
 	drainTimeout = 10 * time.Second
 )
 
-// idPattern is what may name a sandbox or container: it names a directory too. It
-// is compiled when it is first needed: most processes have no sandbox.
-var idPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,200}$`) })
-
 // Runtime runs pods as children of this program. Make one with New; Close it.
 type Runtime struct {
 	dir    string
-	images *image.Store
+	images setup.Images
 	log    *slog.Logger
 	lock   *os.File
 	guard  *guard
@@ -94,14 +89,14 @@ func New(o Options) (*Runtime, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Runtime{dir: dir, images: o.Images, log: log, lock: lock, guard: guard,
+	return &Runtime{dir: dir, images: setup.Images{Store: o.Images}, log: log, lock: lock, guard: guard,
 		pods: map[string]*pod{}, containers: map[string]*container{}}, nil
 }
 
 // probe tries on a thread of its own what every sandbox needs.
 func probe() error {
 	result := make(chan error)
-	onThread(func() {
+	setup.OnThread(func() {
 		err := unix.Unshare(namespaces)
 		if err != nil {
 			err = fmt.Errorf("create namespaces: %w", err)
@@ -113,7 +108,7 @@ func probe() error {
 
 // CreateSandbox makes a pod's namespaces.
 func (r *Runtime) CreateSandbox(ctx context.Context, c runtime.SandboxConfig) (int, error) {
-	if !idPattern().MatchString(c.ID) {
+	if !setup.IsValidID(c.ID) {
 		return -1, fmt.Errorf("create sandbox: %q is not a valid ID", c.ID)
 	}
 	if err := ctx.Err(); err != nil {

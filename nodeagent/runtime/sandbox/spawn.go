@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 const (
@@ -212,7 +213,7 @@ func socketPair() (ours, theirs *os.File, err error) {
 
 // execIn runs a command in a container's namespaces and waits for it.
 func execIn(ctx context.Context, c *container, e runtime.ExecConfig) (int, error) {
-	s := spec{Exec: true, Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User, Privileges: c.spec.Privileges}
+	s := spec{Exec: true, Process: setup.Process{Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User, Privileges: c.spec.Privileges}}
 	process, err := c.handle()
 	if err != nil {
 		return 0, err
@@ -268,7 +269,7 @@ type execThread struct {
 
 func newExecThread(target int) *execThread {
 	t := &execThread{work: make(chan func()), quit: make(chan struct{}), dead: make(chan struct{})}
-	onThread(func() {
+	setup.OnThread(func() {
 		if err := unix.Setns(target, namespaces|unix.CLONE_NEWPID); err != nil {
 			t.err = fmt.Errorf("enter the container's namespaces: %w", err)
 			close(t.dead)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // runWithSubIDs runs cmd as nobody, in a private mount namespace where
@@ -24,7 +26,7 @@ func runWithSubIDs(t *testing.T, cmd *exec.Cmd, ranges string) string {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	var out []byte
 	result := make(chan error)
-	onThread(func() {
+	setup.OnThread(func() {
 		err := unix.Unshare(unix.CLONE_NEWNS)
 		if err == nil {
 			err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")

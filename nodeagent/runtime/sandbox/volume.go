@@ -3,12 +3,12 @@
 package sandbox
 
 import (
-	"errors"
 	"fmt"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // mountVolumes mounts in order. A volume becomes read-only last, because later
@@ -45,26 +45,9 @@ func mountVolumes(old string, mounts []runtime.Mount) error {
 	return nil
 }
 
-// bindVolume mounts a subPath by descriptor, so that a running container cannot
-// swap in a symbolic link between the check and the mount.
 func bindVolume(source, subPath, target string) error {
 	if subPath == "" {
 		return bind(source, target)
 	}
-	volume, err := unix.Open(source, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return fmt.Errorf("mount at %s: %w", target, err)
-	}
-	defer unix.Close(volume)
-	fd, err := unix.Openat2(volume, subPath, &unix.OpenHow{
-		Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS,
-	})
-	if errors.Is(err, unix.EXDEV) {
-		return fmt.Errorf("mount at %s: subPath %q escapes the volume", target, subPath)
-	}
-	if err != nil {
-		return fmt.Errorf("mount at %s: open subPath %q: %w", target, subPath, err)
-	}
-	defer unix.Close(fd)
-	return bind(fmt.Sprintf("/proc/self/fd/%d", fd), target)
+	return setup.BindSubPath(source, subPath, target, bind)
 }

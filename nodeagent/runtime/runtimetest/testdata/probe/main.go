@@ -182,8 +182,8 @@ func files() error {
 	var open []string
 	for _, name := range names {
 		target, err := os.Readlink(name)
-		if err != nil || strings.HasPrefix(target, "anon_inode:") {
-			continue // The second is epoll, the first was Glob's own.
+		if err != nil || strings.HasPrefix(target, "anon_inode:") || strings.HasPrefix(target, "/sys/fs/cgroup/") {
+			continue // Glob's own, epoll, and the CPU limit.
 		}
 		target, _, _ = strings.Cut(target, ":")
 		open = append(open, target)

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package containerd
+
+// Init does nothing on this system.
+func Init() {}

@@ -1,0 +1,184 @@
+//go:build linux
+
+// Package containerdtest runs a private containerd for a test. A test program
+// that creates a runtime itself must call containerd.Init in TestMain.
+package containerdtest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	ctr "github.com/containerd/containerd/v2/client"
+	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
+)
+
+const config = `version = 2
+root = "%[1]s/root"
+state = "%[1]s/state"
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.cri.v1.runtime", "io.containerd.cri.v1.images",
+  "io.containerd.nri.v1.nri", "io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.aufs"]
+[grpc]
+address = "%[2]s"
+`
+
+// Daemon is a containerd that several agents can share.
+type Daemon struct {
+	// Socket and CgroupParent are the values of the agents' flags.
+	Socket, CgroupParent string
+	// Dir is for the agents' directories. Unlike a later t.TempDir, it is deleted
+	// only after their pods, which have mounts there.
+	Dir string
+
+	t      testing.TB
+	cmd    *exec.Cmd
+	cgroup cgroup.Group
+}
+
+// Check returns why this machine cannot run a daemon, or nil.
+func Check() error {
+	ids, _ := os.ReadFile("/proc/self/uid_map")
+	if os.Geteuid() != 0 || !slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"}) {
+		return errors.New("tests on containerd need root")
+	}
+	for _, program := range []string{"containerd", "containerd-shim-runc-v2", "runc"} {
+		if _, err := exec.LookPath(program); err != nil {
+			return fmt.Errorf("%w; install it with `apt-get install containerd runc`", err)
+		}
+	}
+	return nil
+}
+
+// Start starts a daemon. If Check fails it skips the test, or fails it if CI is
+// set. After the test it removes all pods, so agents must have ended by then.
+func Start(t testing.TB) *Daemon {
+	t.Helper()
+	if err := Check(); err != nil && os.Getenv("CI") != "" {
+		t.Fatal(err)
+	} else if err != nil {
+		t.Skip(err)
+	}
+	dir, err := os.MkdirTemp("", "writ-ctr-") // t.TempDir may be too long for a socket
+	// The relative parent keeps pods inside the test's own cgroups.
+	d := &Daemon{t: t, Dir: dir, Socket: filepath.Join(dir, "containerd.sock"), CgroupParent: filepath.Base(dir)}
+	d.check(err)
+	d.cgroup, err = cgroup.Resolve(d.CgroupParent, os.Getpid())
+	d.check(err)
+	d.check(os.WriteFile(filepath.Join(dir, "config.toml"), fmt.Appendf(nil, config, dir, d.Socket), 0o600))
+	t.Cleanup(d.cleanUp)
+	d.Restart()
+	return d
+}
+
+func (d *Daemon) check(err error) {
+	d.t.Helper()
+	if err != nil {
+		log, _ := os.ReadFile(filepath.Join(d.Dir, "containerd.log"))
+		d.t.Fatalf("%v\ncontainerd's log ends with:\n%s", err, log[max(0, len(log)-2000):])
+	}
+}
+
+// Kill sends SIGKILL to the daemon, if it runs. Containers keep running.
+func (d *Daemon) Kill() {
+	if d.cmd != nil {
+		_ = d.cmd.Process.Kill()
+		_ = d.cmd.Wait()
+		d.cmd = nil
+	}
+}
+
+// Restart kills the daemon, starts it again and waits until it answers.
+func (d *Daemon) Restart() {
+	d.t.Helper()
+	d.Kill()
+	log, err := os.OpenFile(filepath.Join(d.Dir, "containerd.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	d.check(err)
+	defer log.Close()
+	cmd := exec.Command("containerd", "--config", filepath.Join(d.Dir, "config.toml"))
+	cmd.Stdout, cmd.Stderr = log, log
+	d.check(cmd.Start())
+	d.cmd = cmd
+	d.withClient(func(ctx context.Context, client *ctr.Client) {
+		_, err := client.IsServing(ctx)
+		d.check(err)
+	})
+}
+
+func (d *Daemon) withClient(use func(context.Context, *ctr.Client)) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	client, err := ctr.New(d.Socket, ctr.WithTimeout(time.Second))
+	d.check(err)
+	defer client.Close()
+	use(ctx, client)
+}
+
+// RemovePods purges every agent directory that has used the daemon. Call it
+// before deleting one that is outside Dir.
+func (d *Daemon) RemovePods() {
+	if d.cmd == nil {
+		d.Restart()
+	}
+	d.withClient(func(ctx context.Context, client *ctr.Client) {
+		names, err := client.NamespaceService().List(ctx)
+		for _, name := range names {
+			labels, cause := client.NamespaceService().Labels(ctx, name)
+			if dir := labels[containerd.DirLabel]; dir != "" {
+				cause = containerd.Purge(ctx, dir)
+			}
+			err = errors.Join(err, cause)
+		}
+		d.check(err)
+	})
+}
+
+// Leftovers lists the shims and pod cgroups of the daemon, and the mounts below Dir.
+// A process of a container keeps its cgroup in the list.
+func (d *Daemon) Leftovers() []string {
+	list := d.listMounts()
+	for _, dir := range d.cgroup.Dirs() {
+		pods, _ := filepath.Glob(filepath.Join(dir, "*", "pod-*"))
+		list = append(list, pods...)
+	}
+	processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, file := range processes {
+		if line, _ := os.ReadFile(file); bytes.Contains(line, []byte("\x00-address\x00"+d.Socket)) {
+			list = append(list, strings.ReplaceAll(string(line), "\x00", " "))
+		}
+	}
+	return list
+}
+
+func (d *Daemon) listMounts() (list []string) {
+	mounts, err := os.ReadFile("/proc/self/mounts")
+	d.check(err)
+	for line := range strings.Lines(string(mounts)) {
+		if point := strings.Fields(line)[1]; strings.HasPrefix(point, d.Dir+"/") {
+			list = append(list, point)
+		}
+	}
+	return list
+}
+
+func (d *Daemon) cleanUp() {
+	defer d.Kill()
+	d.RemovePods()
+	d.Kill()
+	for _, point := range slices.Backward(d.listMounts()) { // such as a node's pinned network
+		d.check(unix.Unmount(point, unix.MNT_DETACH))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	d.check(errors.Join(d.cgroup.Remove(ctx), os.RemoveAll(d.Dir)))
+}

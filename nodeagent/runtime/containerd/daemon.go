@@ -1,0 +1,167 @@
+//go:build linux
+
+package containerd
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/containerd/containerd/api/services/tasks/v1"
+	tasktypes "github.com/containerd/containerd/api/types/task"
+	ctr "github.com/containerd/containerd/v2/client"
+	"github.com/containerd/errdefs"
+	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	grpcstatus "google.golang.org/grpc/status"
+)
+
+const (
+	connectTimeout = 20 * time.Second
+	retryPause     = 100 * time.Millisecond
+	// runcRoot is where the shim keeps runc's state, by namespace.
+	runcRoot = "/run/containerd/runc"
+)
+
+// daemon is a client whose calls wait for a containerd that is restarting.
+type daemon struct {
+	*ctr.Client
+	version string
+}
+
+// findDaemon returns the PID of the process that listens on socket.
+func findDaemon(socket string) (int, error) {
+	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer unix.Close(fd)
+	if err := unix.Connect(fd, &unix.SockaddrUnix{Name: socket}); err != nil {
+		remedy := "install and start containerd (`sudo systemctl start containerd`), or name its socket with --containerd-socket"
+		if errors.Is(err, fs.ErrPermission) {
+			remedy = "run writ as root"
+		}
+		return 0, fmt.Errorf("connect to containerd at %s: %w; %s", socket, err, remedy)
+	}
+	peer, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return 0, fmt.Errorf("identify containerd at %s: %w", socket, err)
+	}
+	if peer.Pid == 0 {
+		return 0, fmt.Errorf("containerd at %s runs in another PID namespace; run writ on its host", socket)
+	}
+	return int(peer.Pid), nil
+}
+
+// connect returns a client for the namespace of the agent directory dir.
+func connect(ctx context.Context, socket, dir string) (*daemon, error) {
+	sum := sha256.Sum256([]byte(dir))
+	namespace := fmt.Sprintf("writ-%x", sum[:6])
+	// The timeout also bounds the pause between attempts to reconnect.
+	client, err := ctr.New(socket, ctr.WithDefaultNamespace(namespace), ctr.WithTimeout(time.Second),
+		ctr.WithExtraDialOpts([]grpc.DialOption{grpc.WithChainUnaryInterceptor(retryUnavailable)}))
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	version, err := client.Version(ctx)
+	if err == nil {
+		err = client.NamespaceService().Create(ctx, namespace, map[string]string{DirLabel: dir})
+	}
+	if err != nil && !errdefs.IsAlreadyExists(err) {
+		client.Close()
+		return nil, fmt.Errorf("connect to containerd at %s: %w; check that this is containerd's gRPC socket, and its log", socket, err)
+	}
+	return &daemon{client, strings.TrimPrefix(version.Version, "v")}, nil
+}
+
+// retryUnavailable repeats a call until the daemon answers. A call may thus take
+// effect twice, so callers expect AlreadyExists and NotFound.
+func retryUnavailable(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	for {
+		err := invoke(ctx, method, request, reply, conn, options...)
+		if grpcstatus.Code(err) != codes.Unavailable || !pause(ctx) {
+			return err
+		}
+	}
+}
+
+// pause waits before a retry, and reports whether ctx allows one.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(retryPause):
+		return true
+	}
+}
+
+func ignoreNotFound(err error) error {
+	if grpcstatus.Code(err) == codes.NotFound || errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// watchOutage returns a function, to be called once, that reports whether the
+// daemon has been unreachable at any time since.
+func (d *daemon) watchOutage() func() bool {
+	ctx, cancel := context.WithCancel(context.Background())
+	conn := d.Conn().(*grpc.ClientConn)
+	changed := make(chan bool, 1)
+	go func() { changed <- conn.WaitForStateChange(ctx, connectivity.Ready) }()
+	return func() bool {
+		cancel()
+		return <-changed
+	}
+}
+
+// processID names a container's first process or, with exec, an additional one.
+type processID struct{ container, exec string }
+
+// signalProcess succeeds if the process has ended.
+func (d *daemon) signalProcess(ctx context.Context, p processID, sig unix.Signal) error {
+	_, err := d.TaskService().Kill(ctx, &tasks.KillRequest{ContainerID: p.container, ExecID: p.exec, Signal: uint32(sig)})
+	return ignoreNotFound(err)
+}
+
+func (d *daemon) waitProcess(ctx context.Context, p processID) (*tasks.WaitResponse, error) {
+	return d.TaskService().Wait(ctx, &tasks.WaitRequest{ContainerID: p.container, ExecID: p.exec})
+}
+
+// readStatus returns UNKNOWN for a container without a task.
+func (d *daemon) readStatus(ctx context.Context, id string) (tasktypes.Status, error) {
+	task, err := d.TaskService().Get(ctx, &tasks.GetRequest{ContainerID: id})
+	return task.GetProcess().GetStatus(), ignoreNotFound(err)
+}
+
+// deleteContainer kills and deletes whatever exists of a container.
+func (d *daemon) deleteContainer(ctx context.Context, id string) error {
+	status, err := d.readStatus(ctx, id)
+	if err == nil && status != tasktypes.Status_UNKNOWN && status != tasktypes.Status_STOPPED {
+		if err = d.signalProcess(ctx, processID{container: id}, unix.SIGKILL); err == nil {
+			_, err = d.waitProcess(ctx, processID{container: id})
+		}
+	}
+	if ignoreNotFound(err) != nil {
+		return err
+	}
+	if _, err := d.TaskService().Delete(ctx, &tasks.DeleteTaskRequest{ContainerID: id}); ignoreNotFound(err) != nil {
+		return err
+	}
+	return ignoreNotFound(d.ContainerService().Delete(ctx, id))
+}
+
+func (d *daemon) removeNamespace(ctx context.Context) error {
+	_ = os.Remove(filepath.Join(runcRoot, d.DefaultNamespace())) // empty, if it exists
+	return ignoreNotFound(d.NamespaceService().Delete(ctx, d.DefaultNamespace()))
+}

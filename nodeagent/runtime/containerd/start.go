@@ -1,0 +1,164 @@
+//go:build linux
+
+package containerd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/containerd/containerd/api/services/tasks/v1"
+	tasktypes "github.com/containerd/containerd/api/types/task"
+	"github.com/containerd/containerd/v2/core/containers"
+	"github.com/containerd/containerd/v2/plugins"
+	"github.com/containerd/typeurl/v2"
+	"github.com/opencontainers/runtime-spec/specs-go"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
+)
+
+// StartContainer starts a container. While the daemon is down it waits.
+func (r *Runtime) StartContainer(ctx context.Context, config runtime.ContainerConfig) error {
+	if err := r.startContainer(ctx, config); err != nil {
+		return fmt.Errorf("start container %s: %w", config.ID, err)
+	}
+	return nil
+}
+
+func (r *Runtime) startContainer(ctx context.Context, config runtime.ContainerConfig) error {
+	if !setup.IsValidID(config.ID) {
+		return errors.New("not a valid ID")
+	}
+	if _, err := r.daemon.Version(ctx); err != nil {
+		return err
+	}
+	p, err := r.lockPod(config.SandboxID)
+	if err != nil {
+		return err
+	}
+	defer p.mu.Unlock()
+	if _, err := r.findContainer(config.ID); err == nil {
+		return errors.New("already exists")
+	}
+	root, release, err := r.Acquire(ctx, config.Image)
+	if err != nil {
+		return err
+	}
+	c := p.newContainer(config.ID)
+	c.labels, c.releaseImage = maps.Clone(config.Labels), release
+	c.record = record{ID: config.ID, Sandbox: p.id, Image: setup.DescribeImage(root), Layer: root.Layers[0], StopSignal: root.Config.StopSignal, Started: time.Now(), Log: config.Log}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
+	defer cancel()
+	defer p.unmountAll(subPathPrefix) // After a failure, removing the pod tries again.
+	spec, err := r.generateSpec(ctx, c, config, root.Config)
+	if err == nil {
+		c.process = spec.Process
+		err = r.runTask(ctx, c, spec, config.Stdin != nil)
+	}
+	if err != nil {
+		defer c.release()
+		return errors.Join(explainStartError(err), r.daemon.deleteContainer(ctx, c.id), os.RemoveAll(c.dir))
+	}
+	c.setStreams(config.Streams)
+	r.monitor(c)
+	return nil
+}
+
+func (r *Runtime) runTask(ctx context.Context, c *container, spec *specs.Spec, stdin bool) error {
+	err := r.createTask(ctx, c, spec, stdin)
+	for try := 0; try < 3 && isInterrupted(err) && pause(ctx); try++ {
+		if err = r.daemon.deleteContainer(ctx, c.id); err == nil {
+			err = r.createTask(ctx, c, spec, stdin)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.output.Start(); err != nil {
+		return err
+	}
+	hadOutage := r.daemon.watchOutage()
+	_, err = r.daemon.TaskService().Start(ctx, &tasks.StartRequest{ContainerID: c.id})
+	if hadOutage() && err != nil {
+		// The first attempt may have succeeded.
+		if status, _ := r.daemon.readStatus(ctx, c.id); status == tasktypes.Status_RUNNING || status == tasktypes.Status_STOPPED {
+			return nil
+		}
+	}
+	return err
+}
+
+// isInterrupted recognizes the remains of an earlier attempt, and a shim that was
+// just ending. The errors of shim and runc arrive as text.
+func isInterrupted(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), "exists") || strings.Contains(err.Error(), "ttrpc") || strings.Contains(err.Error(), "dial unix"))
+}
+
+func (r *Runtime) createTask(ctx context.Context, c *container, spec *specs.Spec, stdin bool) (err error) {
+	request := &tasks.CreateTaskRequest{ContainerID: c.id, Terminal: spec.Process.Terminal}
+	if request.Rootfs, err = c.createRoot(); err != nil {
+		return err
+	}
+	if c.output != nil {
+		c.output.Close()
+	}
+	if c.output, err = r.logger.Create(c.logJob()); err != nil {
+		return err
+	}
+	request.Stdout, request.Stderr = c.output.Paths()
+	if request.Stdin, err = createStdin(c.dir, stdin); err != nil {
+		return err
+	}
+	saved, err := json.Marshal(c.record)
+	if err != nil {
+		return err
+	}
+	stored := containers.Container{ID: c.id, Runtime: containers.RuntimeInfo{Name: plugins.RuntimeRuncV2}, Labels: map[string]string{}}
+	maps.Copy(stored.Labels, c.labels)
+	stored.Labels[recordLabel] = string(saved)
+	if stored.Spec, err = typeurl.MarshalAny(spec); err != nil {
+		return err
+	}
+	if _, err := r.daemon.ContainerService().Create(ctx, stored); err != nil {
+		return err
+	}
+	task, err := r.daemon.TaskService().Create(ctx, request)
+	if err == nil {
+		sharePipes(task.Pid)
+	}
+	return err
+}
+
+// sharePipes lets a created container open /dev/stdout after it changes its user.
+// If that fails, the inherited descriptors still work.
+func sharePipes(pid uint32) {
+	for fd := range 3 {
+		file := fmt.Sprintf("/proc/%d/fd/%d", pid, fd)
+		if target, _ := os.Readlink(file); strings.HasPrefix(target, "pipe:") {
+			_ = os.Chmod(file, 0o666)
+		}
+	}
+}
+
+// explainStartError shortens runc's errors about the command.
+func explainStartError(err error) error {
+	message := strings.TrimSuffix(grpcstatus.Convert(err).Message(), ": unknown")
+	_, cause, _ := strings.Cut(message, "container process: ")
+	_, cause, ok := strings.Cut(cause, "exec: ")
+	if !ok {
+		return err
+	}
+	return errors.New("run " + strings.NewReplacer(
+		"executable file not found in $PATH", "not found in the container's PATH",
+		"permission denied", "not executable by this user",
+		"is a directory", "not executable: is a directory",
+	).Replace(cause))
+}
