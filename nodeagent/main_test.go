@@ -30,6 +30,8 @@ import (
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
@@ -45,6 +47,7 @@ var scratch string
 // nobody. Without root they run in a user namespace.
 func TestMain(m *testing.M) {
 	sandbox.Init()
+	containerd.Init()
 	// No test may reach a public registry.
 	os.Setenv(image.MirrorsEnv, "*=127.0.0.1:1")
 	if !sandbox.Privileged() {
@@ -166,6 +169,8 @@ type cluster struct {
 	// imageDir and plainRuntime, which hides runtime.Engine, apply at the next start.
 	imageDir     string
 	plainRuntime bool
+	// daemon, if set, runs the pods, and they outlive the agent.
+	daemon *containerdtest.Daemon
 }
 
 const nodeName = "n1"
@@ -201,11 +206,11 @@ func (c *cluster) start(client api.Client) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	rt, err := sandbox.New(sandbox.Options{Dir: filepath.Join(c.dir, "run"), Images: images})
+	rt, err := c.openRuntime(images)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	var offered runtime.Runtime = rt
+	offered := rt
 	if c.plainRuntime {
 		offered = struct{ runtime.Runtime }{rt}
 	}
@@ -222,7 +227,7 @@ func (c *cluster) start(client api.Client) {
 	go func() {
 		done <- Run(ctx, Options{
 			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: offered, Dir: filepath.Join(c.dir, "agent"),
-			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()},
+			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()}, KeepPods: c.daemon != nil,
 		})
 	}()
 	c.stop = sync.OnceFunc(func() {

@@ -3,7 +3,6 @@ package nodeagent
 import (
 	"context"
 	"net/netip"
-	"path/filepath"
 	"strconv"
 	"sync"
 
@@ -27,6 +26,8 @@ type podSet struct {
 	// ctx is what workers live in, from run on.
 	ctx     context.Context
 	workers sync.WaitGroup
+	// listed starts what must wait for the first list of pods.
+	listed sync.Once
 }
 
 // hostedPod is a pod with its worker.
@@ -64,6 +65,7 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 			s.gone(string(h.UID))
 		}
 	}
+	s.listed.Do(func() { s.workers.Go(func() { s.collectOrphans(s.ctx) }) })
 }
 
 func (s *podSet) apply(e api.Event) {
@@ -170,7 +172,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		tokens, _ = a.o.Client.(pod.TokenIssuer)
 	}
 	h.worker = pod.New(pod.Options{
-		Pod: p, Runtime: a.o.Runtime, Logs: a.logs, Consoles: &a.consoles, Dir: filepath.Join(a.o.Dir, "volumes"),
+		Pod: p, Runtime: a.o.Runtime, Logs: a.logs, Consoles: &a.consoles, Dir: s.volumeDir(),
 		ResolvConf: dns.ResolvConf(network.Gateway(), p.Namespace), Domain: dns.SearchList(p.Namespace)[0], HostIP: a.node.address(),
 		Attach: func(ctx context.Context, netNS int) error {
 			return a.fabric.Attach(ctx, network.PodNet{UID: uid, IP: ip, NetNS: netNS})
@@ -196,7 +198,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})
 		},
-		StopGrace: a.o.StopGrace, Logger: a.log,
+		StopGrace: a.o.StopGrace, Keep: a.o.KeepPods, Logger: a.log,
 	})
 	s.pods[uid] = h
 	s.workers.Go(func() { s.work(ctx, h) })
@@ -215,11 +217,14 @@ func (s *podSet) work(ctx context.Context, h *hostedPod) {
 	if ctx.Err() == nil {
 		h.status.finish(ctx)
 	} else {
-		// The agent ends and the pod has ended with it: say so.
+		// The agent ends: write the pod's last status.
 		h.status.flush(lastWords)
 	}
 	stop()
 	writer.Wait()
+	if ctx.Err() != nil && s.a.o.KeepPods {
+		return // The pod may still run, so it must stay in the packet rules.
+	}
 	s.mu.Lock()
 	delete(s.pods, string(h.pod.UID))
 	s.mu.Unlock()

@@ -107,10 +107,11 @@ func (s *Set) Attach(ctx context.Context, id string, guest runtime.Streams) erro
 
 // Console is that of one run of a container.
 type Console struct {
-	o     Options
-	set   *Set
-	id    string
-	ended chan struct{} // closed by Close
+	o        Options
+	set      *Set
+	id       string
+	ended    chan struct{} // closed by Close and Detach
+	inputErr error         // set before ended closes
 
 	input  chan []byte
 	noMore chan struct{} // closed when the input has ended
@@ -144,7 +145,13 @@ func (c *Console) Streams() runtime.Streams {
 
 // Close lets everybody go who is attached. The container has ended, and its output
 // is written.
-func (c *Console) Close() {
+func (c *Console) Close() { c.close(io.EOF) }
+
+// Detach is Close for a container that keeps running: its input does not end.
+func (c *Console) Detach() { c.close(io.ErrClosedPipe) }
+
+func (c *Console) close(inputErr error) {
+	c.inputErr = inputErr
 	c.set.mu.Lock()
 	if c.set.consoles[c.id] == c {
 		delete(c.set.consoles, c.id)
@@ -201,7 +208,7 @@ func (r reader) Read(b []byte) (int, error) {
 		case <-c.noMore:
 			return 0, io.EOF
 		case <-c.ended:
-			return 0, io.EOF
+			return 0, c.inputErr
 		}
 	}
 	n := copy(b, c.rest)

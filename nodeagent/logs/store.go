@@ -59,7 +59,11 @@ func Open(dir string, o Options) (*Store, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o755)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open log store: %w", err)
 	}
 	return &Store{dir: dir, max: o.MaxBytes, now: o.Now, open: map[string]*Log{}}, nil
@@ -82,7 +86,7 @@ func (s *Store) Track(container string, run int) *Log {
 	return s.register(&Log{path: paths(filepath.Join(s.dir, container), run)[1], external: true})
 }
 
-// Dir returns the store's directory.
+// Dir returns the store's absolute path.
 func (s *Store) Dir() string { return s.dir }
 
 func (s *Store) openLog(container string, run, flag int) (*Log, error) {

@@ -87,6 +87,10 @@ func (w *Worker) setUpAPIAccess(ctx context.Context) (*volume, error) {
 	if !*automount {
 		return nil, nil
 	}
+	return w.setUpVolume(ctx, newAPIAccessVolume())
+}
+
+func newAPIAccessVolume() *corev1.Volume {
 	spec := &corev1.Volume{Name: "kube-api.access"} // no declared volume has a dot in its name
 	spec.Projected = &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{
 		{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: corev1.ServiceAccountTokenKey}},
@@ -95,7 +99,7 @@ func (w *Worker) setUpAPIAccess(ctx context.Context) (*volume, error) {
 			{Path: corev1.ServiceAccountNamespaceKey, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}},
 		}}},
 	}}
-	return w.setUpVolume(ctx, spec)
+	return spec
 }
 
 // renewToken returns old, or a new token once half of old's lifetime has passed.

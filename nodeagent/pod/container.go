@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ func (e waitError) Unwrap() error { return e.error }
 // start begins a run: everything up to the process, then the wait for its end.
 func (w *Worker) start(ctx, setup context.Context, c *container) {
 	c.id = fmt.Sprintf("%s%s-%s-%d", IDPrefix, w.pod.UID, c.spec.Name, c.run)
-	id, number := runtimeID(c), c.run
+	id, begun := runtimeID(c), *c
 	w.task(func() {
 		var config runtime.ContainerConfig
 		info, err := w.ensureImage(setup, c)
@@ -46,10 +47,16 @@ func (w *Worker) start(ctx, setup context.Context, c *container) {
 			w.postponeStart(setup, c, err)
 			return
 		}
-		r, err := w.launch(ctx, c.spec, config, number-1)
+		begun.startedAt = w.o.Now()
+		r, err := w.launch(ctx, begun, config)
+		if err != nil && ctx.Err() != nil {
+			return // The next agent starts it.
+		}
 		if err != nil {
 			w.o.Event(corev1.EventTypeWarning, eventFailed, fmt.Sprintf("start container %s: %v", c.spec.Name, err))
-			w.ended(c, runtime.Exit{Code: 128, Message: err.Error()}, reasonStartError)
+			exit := runtime.Exit{Code: 128, At: w.o.Now(), Message: err.Error()}
+			w.saveExit(begun, exit, reasonStartError)
+			w.ended(c, exit, reasonStartError)
 			return
 		}
 		w.o.Event(corev1.EventTypeNormal, "Started", "Started container "+c.spec.Name)
@@ -60,50 +67,75 @@ func (w *Worker) start(ctx, setup context.Context, c *container) {
 				m.kill(c, gracePeriod(w.pod, nil), w.o.Now())
 			}
 		})
-		exit, err := w.o.Runtime.Wait(ctx, id)
-		if err != nil {
-			exit = runtime.Exit{Code: 137, Message: err.Error()}
-		}
-		w.finish(id, r)
-		exit.Message = cmp.Or(exit.Message, w.readTerminationMessage(ctx, c.spec, exit.Code != 0))
-		w.ended(c, exit, "")
+		w.awaitExit(ctx, c, r)
 	})
 }
 
-// launch starts the process.
-func (w *Worker) launch(ctx context.Context, spec *corev1.Container, config runtime.ContainerConfig, number int) (*run, error) {
-	id := config.ID
-	log, err := w.o.Logs.Create(LogName(string(w.pod.UID), spec.Name), number)
+// awaitExit reports the end of a run. If ctx ends first, the container keeps running.
+func (w *Worker) awaitExit(ctx context.Context, c *container, r *run) {
+	id := runtimeID(&r.begun)
+	exit, err := w.o.Runtime.Wait(ctx, id)
+	if ctx.Err() != nil {
+		r.console.Detach()
+		_ = r.log.Close() // only tracked
+		return
+	}
 	if err != nil {
+		exit = runtime.Exit{Code: 137, At: w.o.Now(), Message: err.Error()}
+	}
+	w.closeRun(r)
+	exit.Message = cmp.Or(exit.Message, w.readTerminationMessage(ctx, c.spec, exit.Code != 0))
+	w.saveExit(r.begun, exit, "")
+	w.removeContainer(id)
+	w.ended(c, exit, "")
+}
+
+// launch starts the process.
+func (w *Worker) launch(ctx context.Context, c container, config runtime.ContainerConfig) (r *run, err error) {
+	var log *logs.Log
+	name := LogName(string(w.pod.UID), c.spec.Name)
+	if w.durable != nil {
+		log, config.Log = w.o.Logs.Track(name, c.run-1), &runtime.LogConfig{Dir: w.o.Logs.Dir(), Container: name, Run: c.run - 1}
+	} else if log, err = w.o.Logs.Create(name, c.run-1); err != nil {
 		return nil, err
 	}
-	r := &run{log: log, console: w.o.Consoles.Open(id, console.Options{
-		Stdin: spec.Stdin, Once: spec.StdinOnce, TTY: spec.TTY, Stdout: log.Stdout(), Stderr: log.Stderr(),
-	})}
+	r = w.openRun(c, log)
 	config.Streams = r.console.Streams()
+	config.Labels = map[string]string{labelPod: w.pod.Namespace + "/" + w.pod.Name, labelContainer: c.spec.Name, labelRun: strconv.Itoa(c.run)}
 	if err := w.o.Runtime.StartContainer(ctx, config); err != nil {
-		w.finish(id, r)
+		w.removeContainer(config.ID)
+		w.closeRun(r)
 		return nil, err
 	}
 	return r, nil
 }
 
+func (w *Worker) openRun(c container, log *logs.Log) *run {
+	return &run{begun: c, log: log, console: w.o.Consoles.Open(runtimeID(&c), console.Options{
+		Stdin: c.spec.Stdin, Once: c.spec.StdinOnce, TTY: c.spec.TTY, Stdout: log.Stdout(), Stderr: log.Stderr(),
+	})}
+}
+
 // run is what a run of a container has open.
 type run struct {
+	// begun is a copy of the container's state, for use outside Run's goroutine.
+	begun   container
 	log     *logs.Log
 	console *console.Console
 }
 
-// finish frees what is left of a run.
-func (w *Worker) finish(id string, r *run) {
+func (w *Worker) removeContainer(id string) {
 	ctx, cancel := context.WithTimeout(context.Background(), endTimeout)
 	defer cancel()
 	if err := w.o.Runtime.RemoveContainer(ctx, id); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		w.log.Warn("remove container", "id", id, "error", err.Error())
 	}
+}
+
+func (w *Worker) closeRun(r *run) {
 	r.console.Close()
 	if err := r.log.Close(); err != nil {
-		w.log.Warn("close log", "id", id, "error", err.Error())
+		w.log.Warn("close log", "id", r.begun.id, "error", err.Error())
 	}
 }
 
@@ -154,7 +186,7 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) 
 		Command: env.expandAll(spec.Command), Args: env.expandAll(spec.Args),
 		Env: env.list(), WorkingDir: spec.WorkingDir, Mounts: mounts,
 	}
-	c.Resources = runtime.Resources{MilliCPU: spec.Resources.Limits.Cpu().MilliValue(), MemoryBytes: spec.Resources.Limits.Memory().Value()}
+	c.Resources = convertResources(spec.Resources, QOSClass(w.pod), w.o.Allocatable.Memory().Value())
 	applySecurity(&c, valueOf(w.pod.Spec.SecurityContext), valueOf(spec.SecurityContext))
 	return c, nil
 }
@@ -164,13 +196,13 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) 
 func (w *Worker) superviseProbes(ctx context.Context) {
 	for _, c := range w.machine.containers {
 		cancel, probed := w.probes[c]
-		switch should := c.phase == running && !c.stop; {
+		switch should := c.phase == running && !c.stop && !w.machine.reattaching; {
 		case should && !probed:
 			// Not the run's context alone: a restart begins with new probes.
 			ctx, cancel := context.WithCancel(ctx)
 			w.probes[c] = cancel
-			id, run := runtimeID(c), c.run
-			w.task(func() { w.probe(ctx, c, id, run) })
+			id, run, started := runtimeID(c), c.run, c.started
+			w.task(func() { w.probe(ctx, c, id, run, started) })
 		case !should && probed:
 			cancel()
 			delete(w.probes, c)
@@ -183,13 +215,17 @@ func (w *Worker) probeTarget(c *container, id string) probe.Target {
 	return probe.Target{
 		IP: w.pod.Status.PodIP, Ports: c.spec.Ports, Dial: w.o.Dial,
 		Exec: func(ctx context.Context, argv []string, out io.Writer) (int, error) {
-			return w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdout: out, Stderr: out}})
+			code, err := w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdout: out, Stderr: out}})
+			if errors.Is(err, runtime.ErrUnavailable) {
+				err = probe.ErrSkipped
+			}
+			return code, err
 		},
 	}
 }
 
 // probe runs the probes of one run: startup first, then the others.
-func (w *Worker) probe(ctx context.Context, c *container, id string, run int) {
+func (w *Worker) probe(ctx context.Context, c *container, id string, run int, started bool) {
 	target := w.probeTarget(c, id)
 	// tell hands a verdict to the machine if it is still about this run.
 	tell := func(f func(*machine)) {
@@ -199,7 +235,7 @@ func (w *Worker) probe(ctx context.Context, c *container, id string, run int) {
 			}
 		})
 	}
-	if p := c.spec.StartupProbe; p != nil {
+	if p := c.spec.StartupProbe; p != nil && !started {
 		if !w.startup(ctx, c, p, target, tell) {
 			return
 		}

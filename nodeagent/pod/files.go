@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -80,4 +81,19 @@ func linkFiles(dir, version string, files []file) error {
 		}
 	}
 	return err
+}
+
+// hasFiles reports whether replaceFiles has completely written exactly these contents.
+func hasFiles(dir string, files []file) bool {
+	count := 0
+	err := fs.WalkDir(os.DirFS(filepath.Join(dir, dataLink)), ".", func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			count++
+		}
+		return err
+	})
+	return err == nil && count == len(files) && !slices.ContainsFunc(files, func(f file) bool {
+		data, err := os.ReadFile(filepath.Join(dir, f.path))
+		return err != nil || string(data) != f.data
+	})
 }

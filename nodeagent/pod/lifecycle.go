@@ -73,7 +73,18 @@ func (w *Worker) sendStopSignal(ctx context.Context, c *container) {
 	}
 	// The machine decides when to kill; the engine's timer is only a backstop.
 	config := runtime.StopConfig{Signal: string(valueOf(c.lifecycle().StopSignal)), Grace: max(0, c.killAt.Sub(w.o.Now())) + endTimeout}
-	id := runtimeID(c)
+	w.stopContainer(ctx, runtimeID(c), config)
+}
+
+func (w *Worker) kill(ctx context.Context, c *container) {
+	if w.durable == nil {
+		w.signal(c, sigKill)
+		return
+	}
+	w.stopContainer(ctx, runtimeID(c), runtime.StopConfig{}) // may have to wait for a daemon
+}
+
+func (w *Worker) stopContainer(ctx context.Context, id string, config runtime.StopConfig) {
 	w.task(func() {
 		if err := w.engine.StopContainer(ctx, id, config); err != nil && ctx.Err() == nil && !errors.Is(err, runtime.ErrNotFound) {
 			w.o.Event(corev1.EventTypeWarning, "FailedKillPod", err.Error())

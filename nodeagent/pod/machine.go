@@ -18,6 +18,7 @@ const (
 	reasonConfigError  = "CreateContainerConfigError"
 	reasonCompleted    = "Completed"
 	reasonError        = "Error"
+	reasonOOMKilled    = "OOMKilled"
 	reasonStartError   = "StartError"
 	reasonUnknown      = "ContainerStatusUnknown"
 	reasonSandbox      = "FailedCreatePodSandBox"
@@ -127,6 +128,8 @@ type machine struct {
 	granted    bool
 	containers []*container
 
+	// reattaching holds back starts and probes until an adopted sandbox is connected.
+	reattaching     bool
 	sandboxError    string
 	sandboxRetry    time.Time
 	sandboxFailures int
@@ -151,7 +154,10 @@ type machine struct {
 
 // newMachine takes up a pod, which may have run under an earlier agent: its
 // containers ended with that agent.
-func newMachine(p *corev1.Pod, now time.Time) *machine {
+func newMachine(p *corev1.Pod, now time.Time) *machine { return restoreMachine(p, remains{}, now) }
+
+// restoreMachine is newMachine for a pod of which something may be left.
+func restoreMachine(p *corev1.Pod, left remains, now time.Time) *machine {
 	m := &machine{pod: p, startTime: now, since: map[corev1.PodConditionType]corev1.PodCondition{}}
 	if t := p.Status.StartTime; t != nil {
 		m.startTime = t.Time
@@ -170,10 +176,14 @@ func newMachine(p *corev1.Pod, now time.Time) *machine {
 	if ph := p.Status.Phase; ph == corev1.PodSucceeded || ph == corev1.PodFailed {
 		m.ended, m.stage = ph, removed
 	}
-	m.resume(now)
+	m.resume(left, now)
 	m.update(p, now)
 	m.conclude()
-	m.resetInit()
+	if left.sandbox {
+		m.adoptSandbox()
+	} else {
+		m.resetInit()
+	}
 	return m
 }
 
@@ -194,20 +204,18 @@ func (m *machine) resetInit() {
 func (m *machine) isStopping() bool { return m.leaving || m.ended != "" }
 
 // resume takes over what the status says of earlier runs.
-func (m *machine) resume(now time.Time) {
+func (m *machine) resume(left remains, now time.Time) {
 	statuses := map[string]corev1.ContainerStatus{}
 	for _, s := range append(m.pod.Status.InitContainerStatuses, m.pod.Status.ContainerStatuses...) {
 		statuses[s.Name] = s
 	}
 	for _, c := range m.containers {
-		s, ok := statuses[c.spec.Name]
-		if !ok {
-			continue
-		}
+		s := statuses[c.spec.Name]
 		c.image = runtime.ImageInfo{ID: s.ImageID}
 		c.id, c.last = s.ContainerID, s.LastTerminationState.Terminated
 		c.run = int(s.RestartCount)
 		switch {
+		case m.adoptContainer(c, s, left):
 		case s.State.Terminated != nil:
 			c.run++
 			c.phase, c.state = exited, s.State.Terminated
@@ -307,12 +315,6 @@ func (m *machine) setProgress(c *container, message string) {
 
 // exit takes the end of a run and decides about the next.
 func (m *machine) exit(c *container, e runtime.Exit, reason string, now time.Time) {
-	if reason == "" {
-		reason = reasonError
-		if e.Code == 0 {
-			reason = reasonCompleted
-		}
-	}
 	if e.At.IsZero() {
 		e.At = now
 	}

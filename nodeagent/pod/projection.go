@@ -74,6 +74,9 @@ func (w *Worker) writeProjection(ctx context.Context, v *volume) error {
 		}
 		files = append(files, more...)
 	}
+	if v.files == nil && hasFiles(v.dir, files) {
+		v.files = files // Replacing them would empty the subPath mounts of an adopted pod.
+	}
 	if v.files != nil && slices.Equal(files, v.files) {
 		return nil
 	}

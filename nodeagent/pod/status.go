@@ -16,6 +16,15 @@ const IDPrefix = "writ://"
 
 // terminated describes the end of c's latest run.
 func terminated(c *container, e runtime.Exit, reason string) *corev1.ContainerStateTerminated {
+	switch {
+	case reason != "":
+	case e.OOMKilled:
+		reason = reasonOOMKilled
+	case e.Code == 0:
+		reason = reasonCompleted
+	default:
+		reason = reasonError
+	}
 	return &corev1.ContainerStateTerminated{
 		ExitCode: int32(e.Code), Signal: int32(e.Signal), Reason: reason, Message: e.Message,
 		StartedAt: metav1.NewTime(c.startedAt), FinishedAt: metav1.NewTime(e.At), ContainerID: c.id,
@@ -30,7 +39,7 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 	s := corev1.PodStatus{
 		Phase: m.phase(), StartTime: &start, PodIP: old.PodIP, PodIPs: old.PodIPs,
 		HostIP: old.HostIP, HostIPs: old.HostIPs, NominatedNodeName: old.NominatedNodeName,
-		QOSClass: old.QOSClass, Message: old.Message, Reason: old.Reason,
+		QOSClass: QOSClass(m.pod), Message: old.Message, Reason: old.Reason,
 	}
 	for _, c := range m.containers {
 		if c.init {

@@ -52,7 +52,7 @@ func (m *machine) step(now time.Time) (todo []action, wake time.Time) {
 		m.stage = preparing
 		todo = append(todo, action{verb: prepareSandbox})
 	case ready:
-		if m.granted {
+		if m.granted && !m.reattaching {
 			todo = append(todo, m.starting(now, at)...)
 		}
 	}
@@ -174,7 +174,7 @@ func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 
 // windDown ends every container, then the sandbox.
 func (m *machine) windDown(now time.Time, at func(time.Time)) []action {
-	alive := m.stage == preparing
+	alive := m.stage == preparing || m.reattaching
 	for _, c := range m.containers {
 		alive = alive || c.alive()
 		if m.ended != "" && c.phase == waiting && c.state != nil {

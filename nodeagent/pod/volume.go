@@ -21,6 +21,15 @@ type volumeSet struct {
 	byName map[string]*volume
 	// stale asks for a refresh before the next period.
 	stale chan struct{}
+	// adopted names the volumes that an earlier agent has set up.
+	adopted []string
+}
+
+func (s *volumeSet) requestRefresh() {
+	select {
+	case s.stale <- struct{}{}:
+	default:
+	}
 }
 
 // volume is a directory that containers can mount.
@@ -120,13 +129,14 @@ func (w *Worker) setUpVolume(ctx context.Context, spec *corev1.Volume) (v *volum
 	if v := w.volumes.byName[spec.Name]; v != nil {
 		return v, nil
 	}
-	v = &volume{dir: filepath.Join(w.dir(), "volumes", spec.Name), projection: asProjection(spec)}
+	v = w.newVolume(spec)
+	adopted := slices.Contains(w.volumes.adopted, spec.Name)
 	switch {
 	case v.projection != nil:
-		v.readOnly, v.tokens = true, map[string]token{}
 		err = w.writeProjection(ctx, v)
 	case spec.EmptyDir != nil && spec.EmptyDir.Medium == corev1.StorageMediumMemory:
 		v.dir, err = w.createMemoryVolume(ctx, spec)
+	case spec.EmptyDir != nil && adopted && isDir(v.dir):
 	case spec.EmptyDir != nil:
 		err = createVolumeDir(v.dir, 0o777)
 	case spec.PersistentVolumeClaim != nil && w.o.Claim != nil:
@@ -135,7 +145,7 @@ func (w *Worker) setUpVolume(ctx context.Context, spec *corev1.Volume) (v *volum
 	default:
 		err = errors.New("this node does not support the volume's type")
 	}
-	if err == nil && !v.readOnly {
+	if err == nil && !v.readOnly && !adopted {
 		err = applyFSGroup(ctx, v.dir, w.pod.Spec.SecurityContext, 0o660)
 	}
 	if err != nil {
@@ -143,6 +153,16 @@ func (w *Worker) setUpVolume(ctx context.Context, spec *corev1.Volume) (v *volum
 	}
 	w.volumes.byName[spec.Name] = v
 	return v, nil
+}
+
+func (w *Worker) newVolume(spec *corev1.Volume) *volume {
+	projection := asProjection(spec)
+	return &volume{dir: filepath.Join(w.dir(), "volumes", spec.Name), projection: projection, readOnly: projection != nil, tokens: map[string]token{}}
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }
 
 // createVolumeDir creates dir below parents that other users of the host cannot enter.

@@ -69,6 +69,9 @@ type Options struct {
 	// StopGrace bounds a pod's grace period when Run's context ends. When 0 it
 	// is 30 s for a pod with a claim and 2 s for others.
 	StopGrace time.Duration
+	// Keep leaves the pod running when Run's context ends, if Runtime is a
+	// runtime.Durable. Optional.
+	Keep bool
 	// Now is the clock; time.Now when nil.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -81,7 +84,8 @@ type Worker struct {
 	log  *slog.Logger
 	wake chan struct{}
 
-	engine    runtime.Engine // nil if the runtime is not one
+	engine    runtime.Engine  // nil if the runtime is not one
+	durable   runtime.Durable // likewise
 	latest    atomic.Pointer[corev1.Pod]
 	automount atomic.Pointer[bool] // the ServiceAccount's setting, once read
 	volumes   volumeSet
@@ -114,6 +118,7 @@ func New(o Options) *Worker {
 		volumes: volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
 	}
 	w.engine, _ = o.Runtime.(runtime.Engine)
+	w.durable, _ = o.Runtime.(runtime.Durable)
 	w.latest.Store(o.Pod)
 	return w
 }
@@ -136,10 +141,7 @@ func (w *Worker) send(f func(*machine)) {
 // Update takes a newer version of the object.
 func (w *Worker) Update(p *corev1.Pod) {
 	if old := w.latest.Swap(p); !maps.Equal(old.Labels, p.Labels) || !maps.Equal(old.Annotations, p.Annotations) {
-		select {
-		case w.volumes.stale <- struct{}{}:
-		default:
-		}
+		w.volumes.requestRefresh()
 	}
 	w.send(func(m *machine) { m.update(p, w.o.Now()) })
 }
@@ -163,7 +165,8 @@ func (w *Worker) report() {
 
 // Run runs the pod until it is deleted and stopped, and then removes its
 // volumes and logs. When ctx ends before, the pod is stopped within
-// Options.StopGrace and its logs stay. Nothing of the pod runs when it returns.
+// Options.StopGrace and its logs stay. Nothing of the pod runs when it returns,
+// unless Options.Keep applies.
 func (w *Worker) Run(ctx context.Context) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -171,6 +174,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer cancelSetup()
 	refresh, cancelRefresh := context.WithCancel(work)
 	defer cancelRefresh()
+	if err := w.adopt(work, setup); err != nil {
+		return err
+	}
 	w.task(func() { w.refreshVolumes(refresh) })
 	m := w.machine
 	ending := ctx.Done()
@@ -196,6 +202,10 @@ func (w *Worker) Run(ctx context.Context) error {
 		case <-w.wake:
 		case <-timer:
 		case <-ending:
+			if w.o.Keep && w.durable != nil {
+				w.endTasks(cancel)
+				return nil
+			}
 			ending = nil
 			m.leave(min(w.o.StopGrace, gracePeriod(w.pod, nil)), w.o.Now())
 			m.withdrawn() // there is nobody left who could be told
@@ -203,9 +213,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		stop()
 		w.deliver()
 	}
-	cancel()
-	w.close()
-	w.tasks.Wait()
+	w.endTasks(cancel)
 	if ctx.Err() != nil && w.machine.pod.DeletionTimestamp == nil {
 		return os.RemoveAll(w.dir())
 	}
@@ -235,10 +243,13 @@ func (w *Worker) deliver() {
 	}
 }
 
-func (w *Worker) close() {
+// endTasks closes the mailbox, cancels the tasks and waits for them.
+func (w *Worker) endTasks(cancel func()) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.closed = true
+	w.mu.Unlock()
+	cancel()
+	w.tasks.Wait()
 }
 
 // task runs f beside the worker. Run waits for it.
@@ -277,7 +288,7 @@ func (w *Worker) perform(ctx, setup context.Context, a action) {
 		w.o.Event(corev1.EventTypeNormal, "Killing", "Stopping container "+a.container.spec.Name)
 		w.sendStopSignal(ctx, a.container)
 	case killContainer:
-		w.signal(a.container, sigKill)
+		w.kill(ctx, a.container)
 	}
 }
 
@@ -315,7 +326,7 @@ func (w *Worker) makeSandbox(ctx context.Context) error {
 	netNS, err := w.o.Runtime.CreateSandbox(ctx, runtime.SandboxConfig{
 		ID: string(w.pod.UID), Hostname: hostname(w.pod),
 		ResolvConf: formatResolvConf(w.pod, w.o.ResolvConf), Hosts: formatHosts(w.pod, w.o.Domain),
-		Options: &runtime.SandboxOptions{Sysctls: collectSysctls(w.pod)},
+		Options: &runtime.SandboxOptions{Sysctls: collectSysctls(w.pod), Resources: sumPodResources(w.pod)},
 	})
 	if err != nil {
 		return fmt.Errorf("create sandbox: %w", err)

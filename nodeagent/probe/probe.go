@@ -29,6 +29,10 @@ const maxOutput = 1 << 10
 
 const userAgent = "writ-probe/1"
 
+// ErrSkipped from Target.Exec means that the command could not be tried. Run
+// counts that as neither success nor failure.
+var ErrSkipped = errors.New("the container runtime is unavailable")
+
 // Target is the container that a probe asks.
 type Target struct {
 	// IP is the pod's address, Ports the container's, for ports given by name.

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -76,6 +77,10 @@ func Run(ctx context.Context, p *corev1.Probe, t Target, report func(Result)) {
 		err := Check(ctx, p, t)
 		if ctx.Err() != nil {
 			return
+		}
+		if errors.Is(err, ErrSkipped) {
+			wait = period
+			continue
 		}
 		if err != nil && !tally.OK && tally.failures == 0 && eager < period {
 			// Still starting: look again soon, without counting it.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // runSteps runs commands such as "append FILE TEXT" and exits if one fails.
@@ -36,6 +37,14 @@ func runSteps(steps []string) {
 		case "wait":
 			fmt.Println("waiting")
 			fmt.Println("got", <-signals)
+		case "await":
+			for _, err := os.Stat(w[1]); err != nil; _, err = os.Stat(w[1]) {
+				time.Sleep(20 * time.Millisecond)
+			}
+		case "allocate":
+			mebibytes, err := strconv.Atoi(w[1])
+			check(err)
+			fmt.Println("allocated", len(strings.Repeat("x", mebibytes<<20)))
 		case "exit":
 			code, err := strconv.Atoi(w[1])
 			check(err)

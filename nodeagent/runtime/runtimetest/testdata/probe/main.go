@@ -100,6 +100,10 @@ func more(name, arg string) error {
 		signal.Notify(signals, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
 		fmt.Println("ready")
 		fmt.Println(<-signals)
+	case "await":
+		for _, err := os.Stat(arg); err != nil; _, err = os.Stat(arg) {
+			time.Sleep(10 * time.Millisecond)
+		}
 	case "chown":
 		return os.Chown(arg, 1234, 1234)
 	case "readlink":

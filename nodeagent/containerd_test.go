@@ -1,0 +1,133 @@
+//go:build linux
+
+package nodeagent
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
+	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+)
+
+func (c *cluster) openRuntime(images *image.Store) (runtime.Runtime, error) {
+	dir := filepath.Join(c.dir, "run")
+	if c.daemon == nil {
+		return sandbox.New(sandbox.Options{Dir: dir, Images: images})
+	}
+	return containerd.New(c.t.Context(), containerd.Options{Dir: dir, Images: images, Socket: c.daemon.Socket, CgroupParent: c.daemon.CgroupParent})
+}
+
+func newContainerdCluster(t *testing.T) *cluster {
+	d := containerdtest.Start(t)
+	c := newCluster(t)
+	c.stop()
+	c.daemon, c.dir = d, d.Dir
+	c.start(c.client())
+	return c
+}
+
+func (c *cluster) podFile(p *corev1.Pod, name string) string {
+	return filepath.Join(c.dir, "agent", "volumes", string(p.UID), name)
+}
+
+func (c *cluster) reload(p *corev1.Pod) *corev1.Pod {
+	return c.until(p, "exists", func(*corev1.Pod) bool { return true })
+}
+
+func TestContainerdLimits(t *testing.T) {
+	c := newContainerdCluster(t)
+	hog := c.launch("hog", `
+restartPolicy: Never
+containers: [{name: app, args: [do, allocate 200], resources: {limits: {cpu: 1, memory: 32Mi}}}]`)
+	idle := c.launch("idle", `containers: [{name: app, args: [do, cat /proc/self/oom_score_adj, wait]}]`)
+	c.awaitStatus(hog, "Phase:Failed", "OOMKilled", "ExitCode:137", "Guaranteed")
+	c.awaitStatus(idle, "BestEffort")
+	c.awaitLog(idle, "oom_score_adj=1000")
+}
+
+func TestContainerdAdoption(t *testing.T) {
+	c := newContainerdCluster(t)
+	c.createYAML(api.ConfigMap, "conf", "data: {a: one}")
+	c.createYAML(api.ConfigMap, "fixed", "data: {a: kept}")
+	web := c.launch("web", `
+volumes:
+- {name: v, emptyDir: {}}
+- {name: conf, configMap: {name: conf}}
+- {name: fixed, configMap: {name: fixed, items: [{key: a, path: dir/a}]}}
+initContainers:
+- {name: init, args: [do, append /v/runs x], volumeMounts: [{name: v, mountPath: /v}]}
+- {name: side--car, restartPolicy: Always, args: [do, wait]}
+containers:
+- name: app
+  args: [do, await /v/away, cat /v/runs, await /conf/b, await /v/back, cat /fixed/a, wait]
+  volumeMounts: [{name: v, mountPath: /v}, {name: conf, mountPath: /conf}, {name: fixed, mountPath: /fixed, subPath: dir}, {name: v, mountPath: /conf/nested}]
+  readinessProbe: {exec: {command: [APP, do]}, initialDelaySeconds: 1, timeoutSeconds: 30}`)
+	const exits = `
+volumes: [{name: v, emptyDir: {}}]
+containers: [{name: app, args: [do, await /v/away, exit 3], volumeMounts: [{name: v, mountPath: /v}]}]`
+	job, crasher, deleted := c.launch("job", "restartPolicy: Never"+exits), c.launch("crasher", exits), c.launch("deleted", exits)
+	for _, p := range []*corev1.Pod{web, job, crasher, deleted} {
+		c.awaitStatus(p, "Type:Ready,Status:True")
+	}
+	c.stop()
+
+	web = c.reload(web)
+	for _, p := range []*corev1.Pod{web, job, crasher} {
+		c.must(os.WriteFile(c.podFile(p, "volumes/v/away"), nil, 0o644))
+	}
+	c.must(os.WriteFile(c.podFile(web, "init.exit.json"), []byte("{"), 0o600))
+	c.must(c.system.Delete(t.Context(), api.Pod.Key("default", "deleted"), ""))
+	_ = c.client().Delete(t.Context(), api.Pod.Key("default", "deleted"), "") // ends the grace period
+	c.must(c.system.Delete(t.Context(), api.ConfigMap.Key("default", "conf"), ""))
+	c.createYAML(api.ConfigMap, "conf", "data: {b: two}")
+	c.daemon.Restart()
+	c.start(c.client())
+
+	c.awaitStatus(job, "Phase:Failed", "ExitCode:3", "RestartCount:0")
+	c.awaitStatus(crasher, "CrashLoopBackOff", "ExitCode:3")
+	c.eventually("the deleted pod is removed", func() error {
+		if _, err := os.Stat(c.podFile(deleted, "")); err == nil || strings.Contains(fmt.Sprint(c.daemon.Leftovers()), string(deleted.UID)) {
+			return errors.New("it is still there")
+		}
+		return nil
+	})
+	c.must(os.WriteFile(c.podFile(web, "volumes/v/back"), nil, 0o644))
+	c.awaitLog(web, "/v/runs=x\n/fixed/a=kept\nwaiting")
+	if now := c.reload(web); now.ResourceVersion != web.ResourceVersion {
+		t.Errorf("the status was written:\n%v\nbefore:\n%v", &now.Status, &web.Status)
+	}
+}
+
+// The agent may end before it has written any status.
+func TestContainerdAdoptionWithStaleStatus(t *testing.T) {
+	c := newContainerdCluster(t)
+	p := c.launch("web", `
+restartPolicy: OnFailure
+volumes: [{name: v, emptyDir: {}}]
+initContainers: [{name: init, args: [do, append /v/runs i], volumeMounts: [{name: v, mountPath: /v}]}]
+containers: [{name: app, args: [do, append /v/runs a, wait], volumeMounts: [{name: v, mountPath: /v}]}]`)
+	c.awaitLog(p, "waiting")
+	c.stop()
+	p = c.reload(p)
+	p.Status.InitContainerStatuses, p.Status.ContainerStatuses = nil, nil
+	o, err := api.Encode(api.Pod, p)
+	c.must(err)
+	_, err = c.system.UpdateStatus(t.Context(), o)
+	c.must(err)
+	c.start(c.client())
+	c.awaitStatus(p, "Completed", "Running:&")
+	if runs, err := os.ReadFile(c.podFile(p, "volumes/v/runs")); string(runs) != "ia" {
+		t.Errorf("runs: %q, %v; want ia", runs, err)
+	}
+}

@@ -1,0 +1,56 @@
+package pod
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	resourcehelper "k8s.io/component-helpers/resource"
+
+	"github.com/writ-dev/writ/nodeagent/runtime"
+)
+
+// QOSClass classifies a pod by its CPU and memory requests and limits.
+func QOSClass(p *corev1.Pod) corev1.PodQOSClass {
+	bestEffort, guaranteed := true, true
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+			request, limit := c.Resources.Requests[name], c.Resources.Limits[name]
+			bestEffort = bestEffort && request.IsZero() && limit.IsZero()
+			guaranteed = guaranteed && !limit.IsZero() && request.Equal(limit)
+		}
+	}
+	switch {
+	case bestEffort:
+		return corev1.PodQOSBestEffort
+	case guaranteed:
+		return corev1.PodQOSGuaranteed
+	}
+	return corev1.PodQOSBurstable
+}
+
+// sumPodResources limits the pod's memory only if every container has a limit.
+// That bounds memory volumes, which outlast the container that filled them.
+func sumPodResources(p *corev1.Pod) runtime.Resources {
+	requests, limits := resourcehelper.PodRequests(p, resourcehelper.PodResourcesOptions{}), resourcehelper.PodLimits(p, resourcehelper.PodResourcesOptions{})
+	r := runtime.Resources{RequestMilliCPU: requests.Cpu().MilliValue(), MemoryBytes: limits.Memory().Value()}
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		if c.Resources.Limits.Memory().IsZero() {
+			r.MemoryBytes = 0
+		}
+	}
+	return r
+}
+
+// convertResources ranks containers for the OOM killer as Kubernetes does.
+func convertResources(c corev1.ResourceRequirements, class corev1.PodQOSClass, nodeMemory int64) runtime.Resources {
+	r := runtime.Resources{MilliCPU: c.Limits.Cpu().MilliValue(), MemoryBytes: c.Limits.Memory().Value(), RequestMilliCPU: c.Requests.Cpu().MilliValue()}
+	switch class {
+	case corev1.PodQOSGuaranteed:
+		r.OOMScoreAdj = -997
+	case corev1.PodQOSBestEffort:
+		r.OOMScoreAdj = 1000
+	default:
+		r.OOMScoreAdj = int(min(max(1000-1000*c.Requests.Memory().Value()/max(1, nodeMemory), 3), 999))
+	}
+	return r
+}
