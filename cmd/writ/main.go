@@ -7,11 +7,13 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/cli"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
 func main() {
 	sandbox.Init()
+	containerd.Init()
 	quickstart.Start()
 	os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr))
 }

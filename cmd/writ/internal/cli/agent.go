@@ -24,7 +24,8 @@ The agent stores its key, its certificate and the server's URL in its directory,
 restart needs neither --join nor a token. It waits for a server that is not up.
 
 Requires Linux. The sandbox runtime needs neither root nor a daemon, and its pods stop
-when the agent stops.`,
+when the agent stops. With --runtime containerd they keep running, and the next agent
+adopts them.`,
 		Example: `  writ agent --join https://192.0.2.1:6443 --token TOKEN
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
@@ -50,6 +51,7 @@ when the agent stops.`,
 	})
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	registerNetworkFlags(f, &o)
+	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
 }

@@ -48,6 +48,7 @@ automatically. For kubectl, use the printed kubeconfig.`,
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	registerNetworkFlags(f, &o.AgentOptions)
+	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")
 	return cmd
 }

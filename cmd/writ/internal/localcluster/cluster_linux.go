@@ -75,6 +75,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
 	o.Address, o.rejoin = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
+	o.Runtime.ephemeral = true
 	joined := make(chan struct{})
 	err = start("node agent", 15*time.Second, joined, func(ctx context.Context) error {
 		return runNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func(*identity.Identity) { close(joined) })
@@ -180,7 +181,7 @@ func openRunDir(project string) (*runDir, error) {
 		}
 		return nil, fmt.Errorf("lock the project: %w", err)
 	}
-	if err := os.RemoveAll(path); err != nil {
+	if err := removeRunDir(path); err != nil {
 		return nil, fmt.Errorf("clear the run directory: %w", err)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
@@ -202,7 +203,7 @@ func readLockHolder(lock *os.File) string {
 }
 
 func (d *runDir) close() error {
-	err := os.RemoveAll(d.path)
+	err := removeRunDir(d.path)
 	_ = os.Remove(d.path + ".lock")
 	_ = d.lock.Close()
 	return err

@@ -19,6 +19,7 @@ type AgentOptions struct {
 	Kubeconfig, Name, Dir, ImageDir string
 	HTTPPort, HTTPSPort             uint16
 	DNSServer                       netip.AddrPort
+	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
 
 	Join, Token, TokenFile string
