@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -130,4 +131,27 @@ containers: [{name: app, args: [do, append /v/runs a, wait], volumeMounts: [{nam
 	if runs, err := os.ReadFile(c.podFile(p, "volumes/v/runs")); string(runs) != "ia" {
 		t.Errorf("runs: %q, %v; want ia", runs, err)
 	}
+}
+
+func TestContainerdOutageFailsNoProbe(t *testing.T) {
+	c := newContainerdCluster(t)
+	p := c.launch("web", `
+volumes: [{name: v, emptyDir: {}}]
+containers:
+- name: app
+  args: [do, await /v/back, await /v/probed, wait]
+  volumeMounts: [{name: v, mountPath: /v}]
+  livenessProbe: {exec: {command: [APP, do, append /v/probed x]}, periodSeconds: 1, timeoutSeconds: 4, failureThreshold: 2}`)
+	probed := c.podFile(p, "volumes/v/probed")
+	for range 2 {
+		c.eventually("a probe", func() error { return os.Remove(probed) })
+	}
+	c.daemon.Kill()
+	late := c.launch("late", "restartPolicy: Never\ncontainers: [{name: app, args: [do]}]")
+	time.Sleep(11 * time.Second) // long enough for two timeouts
+	c.must(errors.Join(os.RemoveAll(probed), os.WriteFile(c.podFile(p, "volumes/v/back"), nil, 0o644)))
+	c.daemon.Restart()
+	c.awaitLog(p, "waiting")
+	c.awaitStatus(late, "Phase:Succeeded")
+	c.awaitStatus(p, "Type:Ready,Status:True", "RestartCount:0")
 }

@@ -17,7 +17,8 @@ import (
 
 // podSet is the pods bound to this node, each with its worker.
 type podSet struct {
-	a *agent
+	a        *agent
+	pressure *pressureMonitor
 	// changed is called when an address gets or loses its pod.
 	changed func()
 
@@ -40,7 +41,9 @@ type hostedPod struct {
 	gating bool
 }
 
-func newPodSet(a *agent) *podSet { return &podSet{a: a, pods: map[string]*hostedPod{}} }
+func newPodSet(a *agent) *podSet {
+	return &podSet{a: a, pressure: newPressureMonitor(a), pods: map[string]*hostedPod{}}
+}
 
 // run follows the node's pods until ctx ends, then waits for their workers.
 func (s *podSet) run(ctx context.Context) error {
@@ -65,7 +68,10 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 			s.gone(string(h.UID))
 		}
 	}
-	s.listed.Do(func() { s.workers.Go(func() { s.collectOrphans(s.ctx) }) })
+	s.listed.Do(func() {
+		s.workers.Go(func() { s.collectOrphans(s.ctx) })
+		s.workers.Go(func() { s.pressure.run(s.ctx) })
+	})
 }
 
 func (s *podSet) apply(e api.Event) {
@@ -194,6 +200,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		},
 		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
 		Tokens:     tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
+		Admit:  func() error { return s.pressure.admit(p) },
 		Report: h.status.set,
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})

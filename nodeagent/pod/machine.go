@@ -149,7 +149,9 @@ type machine struct {
 	ended corev1.PodPhase
 	// expired means that activeDeadlineSeconds ended the pod.
 	expired bool
-	since   map[corev1.PodConditionType]corev1.PodCondition
+	// eviction is why the node evicted the pod, if it did.
+	eviction string
+	since    map[corev1.PodConditionType]corev1.PodCondition
 }
 
 // newMachine takes up a pod, which may have run under an earlier agent: its
@@ -175,6 +177,9 @@ func restoreMachine(p *corev1.Pod, left remains, now time.Time) *machine {
 	}
 	if ph := p.Status.Phase; ph == corev1.PodSucceeded || ph == corev1.PodFailed {
 		m.ended, m.stage = ph, removed
+	}
+	if p.Status.Reason == reasonEvicted {
+		m.evict(p.Status.Message)
 	}
 	m.resume(left, now)
 	m.update(p, now)

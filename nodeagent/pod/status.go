@@ -48,6 +48,9 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 			s.ContainerStatuses = append(s.ContainerStatuses, m.containerStatus(c))
 		}
 	}
+	if m.eviction != "" {
+		s.Reason, s.Message = reasonEvicted, m.eviction
+	}
 	if m.expired {
 		s.Reason, s.Message = reasonDeadline, "the pod was active for longer than its activeDeadlineSeconds"
 	}

@@ -184,7 +184,9 @@ func (m *machine) windDown(now time.Time, at func(time.Time)) []action {
 			continue
 		}
 		by := now.Add(gracePeriod(m.pod, nil))
-		if m.leaving {
+		if m.forced {
+			by = now
+		} else if m.leaving {
 			by = m.leaveBy
 		}
 		if !c.stop || by.Before(c.killAt) {

@@ -38,6 +38,8 @@ type Options struct {
 	Domain string
 	// HostIP is the node's address.
 	HostIP string
+	// Admit returns why the sandbox cannot be created yet. Optional.
+	Admit func() error
 	// Attach connects a sandbox to the network; Detach undoes it.
 	Attach func(ctx context.Context, netNS int) error
 	Detach func() error
@@ -83,6 +85,8 @@ type Worker struct {
 	pod  *corev1.Pod // as it was at the beginning: the spec does not change
 	log  *slog.Logger
 	wake chan struct{}
+	// freed is closed when the sandbox is removed for good.
+	freed chan struct{}
 
 	engine    runtime.Engine  // nil if the runtime is not one
 	durable   runtime.Durable // likewise
@@ -113,7 +117,7 @@ func New(o Options) *Worker {
 	}
 	w := &Worker{
 		o: o, pod: o.Pod, log: o.Logger.With("pod", o.Pod.Namespace+"/"+o.Pod.Name),
-		wake: make(chan struct{}, 1), probes: map[*container]context.CancelFunc{},
+		wake: make(chan struct{}, 1), freed: make(chan struct{}), probes: map[*container]context.CancelFunc{},
 		machine: newMachine(o.Pod, o.Now()),
 		volumes: volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
 	}
@@ -270,6 +274,8 @@ func (w *Worker) perform(ctx, setup context.Context, a action) {
 	case removeSandbox:
 		w.task(func() {
 			w.removeSandbox()
+			w.removeVolumes()
+			close(w.freed)
 			w.send(func(m *machine) { m.sandboxDown() })
 		})
 	case withdrawPod:
@@ -323,6 +329,11 @@ func (w *Worker) prepare(ctx context.Context) {
 }
 
 func (w *Worker) makeSandbox(ctx context.Context) error {
+	if w.o.Admit != nil {
+		if err := w.o.Admit(); err != nil {
+			return err
+		}
+	}
 	netNS, err := w.o.Runtime.CreateSandbox(ctx, runtime.SandboxConfig{
 		ID: string(w.pod.UID), Hostname: hostname(w.pod),
 		ResolvConf: formatResolvConf(w.pod, w.o.ResolvConf), Hosts: formatHosts(w.pod, w.o.Domain),

@@ -14,6 +14,14 @@ type Durable interface {
 	// AdoptContainer connects the streams of a container that an earlier process
 	// started. Output from before the call is only in the log.
 	AdoptContainer(ctx context.Context, id string, s Streams) error
+	// MemoryHeadroom returns the bytes left below a limit on all pods together,
+	// or math.MaxInt64 if there is none.
+	MemoryHeadroom() int64
+	// SandboxMemory returns a sandbox's working set in bytes, memory volumes
+	// included, or 0 if it is gone.
+	SandboxMemory(id string) int64
+	// WritableDir returns the directory of a sandbox's writable layers.
+	WritableDir(id string) string
 }
 
 // LogConfig names a log of package nodeagent/logs.

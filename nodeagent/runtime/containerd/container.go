@@ -47,7 +47,7 @@ func (p *pod) newContainer(id string) *container {
 	if identifiers.Validate(id) != nil {
 		id = fmt.Sprintf("%x", sha256.Sum256([]byte(id)))
 	}
-	return &container{id: id, pod: p, dir: filepath.Join(p.dir, "containers", id), connected: make(chan struct{}), done: make(chan struct{})}
+	return &container{id: id, pod: p, dir: filepath.Join(p.containerDir(), id), connected: make(chan struct{}), done: make(chan struct{})}
 }
 
 func (c *container) cgroup() cgroup.Group { return c.pod.cgroup.Child("container-" + c.id) }
@@ -233,20 +233,4 @@ func (r *Runtime) ListContainers(context.Context) (list []runtime.ContainerStatu
 		list = append(list, status)
 	}
 	return list, nil
-}
-
-// Usage reads the cgroups of the running containers. Memory is the working set.
-func (r *Runtime) Usage() (map[string]runtime.Usage, error) {
-	usage := map[string]runtime.Usage{}
-	for _, c := range r.sortedContainers() {
-		stats, err := c.cgroup().ReadStats()
-		if c.hasEnded() {
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read usage of container %s: %w", c.ID, err)
-		}
-		usage[c.ID] = runtime.Usage{Started: c.Started, CPU: stats.CPU, Memory: stats.WorkingSet}
-	}
-	return usage, nil
 }

@@ -55,7 +55,7 @@ func (d *daemon) execProcess(ctx context.Context, c *container, e runtime.ExecCo
 	if _, err := d.Version(ctx); err != nil {
 		return 0, err
 	}
-	dir, err := os.MkdirTemp(filepath.Dir(c.dir), "exec-")
+	dir, err := os.MkdirTemp(c.pod.containerDir(), "exec-")
 	if err != nil {
 		return 0, err
 	}

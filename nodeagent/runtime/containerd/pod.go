@@ -37,6 +37,8 @@ func (r *Runtime) newPod(id string) *pod {
 	return &pod{id: id, dir: filepath.Join(r.dir, "pods", id), cgroup: r.cgroup.Child("pod-" + id)}
 }
 
+func (p *pod) containerDir() string { return filepath.Join(p.dir, "containers") }
+
 // mountPath is in the directory that holds all of the pod's mounts on the host.
 func (p *pod) mountPath(name string) string { return filepath.Join(p.dir, "mounts", name) }
 

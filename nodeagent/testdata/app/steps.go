@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	goruntime "runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -44,7 +45,7 @@ func runSteps(steps []string) {
 		case "allocate":
 			mebibytes, err := strconv.Atoi(w[1])
 			check(err)
-			fmt.Println("allocated", len(strings.Repeat("x", mebibytes<<20)))
+			defer goruntime.KeepAlive(strings.Repeat("x", mebibytes<<20))
 		case "exit":
 			code, err := strconv.Atoi(w[1])
 			check(err)

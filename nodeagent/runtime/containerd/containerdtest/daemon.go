@@ -18,6 +18,7 @@ import (
 	"time"
 
 	ctr "github.com/containerd/containerd/v2/client"
+	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
@@ -122,6 +123,11 @@ func (d *Daemon) withClient(use func(context.Context, *ctr.Client)) {
 	d.check(err)
 	defer client.Close()
 	use(ctx, client)
+}
+
+// LimitMemory limits all pods together.
+func (d *Daemon) LimitMemory(limit int64) {
+	d.check(d.cgroup.Create(&specs.LinuxResources{Memory: &specs.LinuxMemory{Limit: &limit}}))
 }
 
 // RemovePods purges every agent directory that has used the daemon. Call it

@@ -71,6 +71,9 @@ func exists(hierarchy, name string) bool {
 	return err == nil
 }
 
+// Parent returns the cgroup above g.
+func (g Group) Parent() Group { return Group{path.Dir(g.Path), g.bases} }
+
 // Child returns a cgroup below g.
 func (g Group) Child(name string) Group { return Group{path.Join(g.Path, name), g.bases} }
 
@@ -144,8 +147,8 @@ func (g Group) MoveFromService(pid int) error {
 type Stats struct {
 	CPU time.Duration
 	// WorkingSet is the memory in bytes, without inactive file pages.
-	WorkingSet int64
-	OOMKills   uint64
+	WorkingSet            int64
+	MemoryLimit, OOMKills uint64
 }
 
 // ReadStats reads the cgroup's counters.
@@ -157,7 +160,7 @@ func (g Group) ReadStats() (Stats, error) {
 		}
 		m, err := group.Stat()
 		workingSet := int64(m.GetMemory().GetUsage()) - int64(m.GetMemory().GetInactiveFile())
-		return Stats{time.Duration(m.GetCPU().GetUsageUsec()) * time.Microsecond, max(0, workingSet), m.GetMemoryEvents().GetOomKill()}, err
+		return Stats{time.Duration(m.GetCPU().GetUsageUsec()) * time.Microsecond, max(0, workingSet), m.GetMemory().GetUsageLimit(), m.GetMemoryEvents().GetOomKill()}, err
 	}
 	group, err := cgroup1.Load(g.pathIn, cgroup1.WithHierarchy(selectControllers))
 	if err != nil {
@@ -165,7 +168,7 @@ func (g Group) ReadStats() (Stats, error) {
 	}
 	m, err := group.Stat(cgroup1.IgnoreNotExist)
 	workingSet := int64(m.GetMemory().GetUsage().GetUsage()) - int64(m.GetMemory().GetTotalInactiveFile())
-	return Stats{time.Duration(m.GetCPU().GetUsage().GetTotal()), max(0, workingSet), m.GetMemoryOomControl().GetOomKill()}, err
+	return Stats{time.Duration(m.GetCPU().GetUsage().GetTotal()), max(0, workingSet), m.GetMemory().GetUsage().GetLimit(), m.GetMemoryOomControl().GetOomKill()}, err
 }
 
 // Remove removes the cgroup and its children, once their processes have ended.

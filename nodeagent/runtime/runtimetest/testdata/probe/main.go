@@ -100,6 +100,8 @@ func more(name, arg string) error {
 		signal.Notify(signals, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
 		fmt.Println("ready")
 		fmt.Println(<-signals)
+	case "threads":
+		return startThreads(arg)
 	case "await":
 		for _, err := os.Stat(arg); err != nil; _, err = os.Stat(arg) {
 			time.Sleep(10 * time.Millisecond)
@@ -138,6 +140,20 @@ func more(name, arg string) error {
 		return fmt.Errorf("no action %q", name)
 	}
 	return nil
+}
+
+func startThreads(arg string) error {
+	n, err := strconv.Atoi(arg)
+	for range n {
+		locked := make(chan struct{})
+		go func() {
+			runtime.LockOSThread()
+			close(locked)
+			time.Sleep(time.Hour)
+		}()
+		<-locked
+	}
+	return err
 }
 
 // try attempts what a container must not be able to do and says how it went.

@@ -1,0 +1,36 @@
+package nodeagent
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// isDiskLow reports whether less than 5% of a file system's space or inodes are
+// free. The absolute bounds keep a large disk usable to near its end.
+func isDiskLow(dir string) (bool, error) {
+	const enoughBytes, enoughInodes = 2 << 30, 100_000
+	var s unix.Statfs_t
+	if err := unix.Statfs(dir, &s); err != nil {
+		return false, fmt.Errorf("read free space of %s: %w", dir, err)
+	}
+	return s.Bavail < s.Blocks/20 && s.Bavail*uint64(s.Bsize) < enoughBytes || s.Ffree < min(s.Files/20, enoughInodes), nil
+}
+
+// sumDiskUsage returns the bytes allocated below dirs, which may be changing. A
+// file counts as at least one block, so that a pod that exhausts inodes ranks high.
+func sumDiskUsage(ctx context.Context, dirs ...string) (total int64) {
+	for _, dir := range dirs {
+		_ = filepath.WalkDir(dir, func(file string, _ fs.DirEntry, _ error) error {
+			var s unix.Stat_t
+			if unix.Lstat(file, &s) == nil {
+				total += max(s.Blocks*512, 4096)
+			}
+			return ctx.Err()
+		})
+	}
+	return total
+}

@@ -1,0 +1,13 @@
+//go:build !linux
+
+package nodeagent
+
+import (
+	"context"
+	"errors"
+)
+
+// Nodes run only on Linux.
+func isDiskLow(string) (bool, error) { return false, errors.ErrUnsupported }
+
+func sumDiskUsage(context.Context, ...string) int64 { return 0 }
