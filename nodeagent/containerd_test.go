@@ -155,3 +155,8 @@ containers:
 	c.awaitStatus(late, "Phase:Succeeded")
 	c.awaitStatus(p, "Type:Ready,Status:True", "RestartCount:0")
 }
+
+func runOnBothRuntimes(t *testing.T, test func(*testing.T, *cluster)) {
+	t.Run("sandbox", func(t *testing.T) { test(t, newCluster(t)) })
+	t.Run("containerd", func(t *testing.T) { test(t, newContainerdCluster(t)) })
+}

@@ -104,8 +104,9 @@ func (c *cluster) enableTokens() string {
 	return config.Server
 }
 
-func TestPodVolumesAndEnvironment(t *testing.T) {
-	c := newCluster(t)
+func TestPodVolumesAndEnvironment(t *testing.T) { runOnBothRuntimes(t, testPodVolumesAndEnvironment) }
+
+func testPodVolumesAndEnvironment(t *testing.T, c *cluster) {
 	c.createYAML(api.ConfigMap, "conf", "data: {a: one}")
 	c.createYAML(api.Secret, "keys", "stringData: {b: two}")
 	p := c.launch("web", `
@@ -205,8 +206,9 @@ containers: [{name: app, args: [do, cat /data/f, wait], volumeMounts: [{name: da
 	c.awaitLog(p, "=prepared\n")
 }
 
-func TestPodSidecarAndHooks(t *testing.T) {
-	c := newCluster(t)
+func TestPodSidecarAndHooks(t *testing.T) { runOnBothRuntimes(t, testPodSidecarAndHooks) }
+
+func testPodSidecarAndHooks(t *testing.T, c *cluster) {
 	p := c.launch("job", `
 restartPolicy: Never
 os: {name: linux}
@@ -284,8 +286,9 @@ func TestPodOnRuntimeWithoutEngine(t *testing.T) {
 	c.awaitLog(p, "got terminated")
 }
 
-func TestPodFailures(t *testing.T) {
-	c := newCluster(t)
+func TestPodFailures(t *testing.T) { runOnBothRuntimes(t, testPodFailures) }
+
+func testPodFailures(t *testing.T, c *cluster) {
 	for name, test := range map[string]struct{ spec, want string }{
 		"logs":     {"containers: [{name: app, args: [say, oops, '3'], terminationMessagePolicy: FallbackToLogsOnError}]", "\noops"},
 		"deadline": {"activeDeadlineSeconds: 1\ncontainers: [{name: app, args: [serve]}]", "DeadlineExceeded"},
@@ -298,8 +301,9 @@ func TestPodFailures(t *testing.T) {
 	}
 }
 
-func TestPodAPICredentials(t *testing.T) {
-	c := newCluster(t)
+func TestPodAPICredentials(t *testing.T) { runOnBothRuntimes(t, testPodAPICredentials) }
+
+func testPodAPICredentials(t *testing.T, c *cluster) {
 	server := c.enableTokens()
 	c.createYAML(api.ServiceAccount, "quiet", "automountServiceAccountToken: false")
 	const dir = "/var/run/secrets/kubernetes.io/serviceaccount/"

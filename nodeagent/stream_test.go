@@ -85,8 +85,9 @@ func (s *sizes) Next() *remotecommand.TerminalSize {
 }
 
 // TestExecStreams runs commands over both protocols.
-func TestExecStreams(t *testing.T) {
-	c := newCluster(t)
+func TestExecStreams(t *testing.T) { runOnBothRuntimes(t, testExecStreams) }
+
+func testExecStreams(t *testing.T, c *cluster) {
 	p := c.run(app("p", "serve"))
 	config, err := clientcmd.BuildConfigFromFlags("", c.serveAPI())
 	if err != nil {
@@ -162,8 +163,9 @@ func (b blocked) Read([]byte) (int, error) {
 }
 
 // TestPortForwardSPDY connects to a port inside a pod, which no grant allows.
-func TestPortForwardSPDY(t *testing.T) {
-	c := newCluster(t)
+func TestPortForwardSPDY(t *testing.T) { runOnBothRuntimes(t, testPortForwardSPDY) }
+
+func testPortForwardSPDY(t *testing.T, c *cluster) {
 	p := c.run(app("p", "serve"))
 	config, err := clientcmd.BuildConfigFromFlags("", c.serveAPI())
 	if err != nil {
@@ -220,7 +222,9 @@ func TestPortForwardSPDY(t *testing.T) {
 }
 
 // TestKubectlStreams is the real kubectl: exec, cp, attach, port-forward.
-func TestKubectlStreams(t *testing.T) {
+func TestKubectlStreams(t *testing.T) { runOnBothRuntimes(t, testKubectlStreams) }
+
+func testKubectlStreams(t *testing.T, c *cluster) {
 	kubectl := os.Getenv("WRIT_KUBECTL")
 	if kubectl == "" {
 		var err error
@@ -228,7 +232,6 @@ func TestKubectlStreams(t *testing.T) {
 			t.Fatal("there is no kubectl: run `make test`, or set WRIT_KUBECTL")
 		}
 	}
-	c := newCluster(t)
 	p := c.run(app("p", "serve"))
 	config := c.serveAPI()
 	command := func(ctx context.Context, args ...string) *exec.Cmd {

@@ -207,3 +207,35 @@ func FuzzParseLine(f *testing.F) {
 		}
 	})
 }
+
+// Two stores on one directory stand for the agent and the logger process.
+func TestFollowTrackedLog(t *testing.T) {
+	dir := t.TempDir()
+	agent, agentErr := Open(dir, Options{})
+	writer, writerErr := Open(dir, Options{MaxBytes: 100})
+	if err := errors.Join(agentErr, writerErr); err != nil {
+		t.Fatal(err)
+	}
+	tracked := agent.Track("c", 0)
+	wake := tracked.Stdout()
+	r, w := io.Pipe()
+	for i := range 20 {
+		log, err := writer.Append("c", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintln(io.MultiWriter(log.Stdout(), wake), i)
+		log.Close()
+		if i == 0 {
+			go func() { w.CloseWithError(agent.Read(t.Context(), "c", ReadOptions{Follow: true, Tail: -1}, w)) }()
+		}
+		var got int
+		if _, err := fmt.Fscanln(r, &got); err != nil || got != i {
+			t.Fatalf("got %d, %v; want %d", got, err, i)
+		}
+	}
+	tracked.Close()
+	if rest, err := io.ReadAll(r); err != nil || len(rest) > 0 {
+		t.Errorf("after the end: %q, %v", rest, err)
+	}
+}

@@ -5,7 +5,6 @@ package containerd
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/containerd/containerd/v2/pkg/identifiers"
 	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
@@ -27,7 +25,8 @@ import (
 // container is a started container. exit is set before done closes.
 type container struct {
 	record
-	// id is the name in containerd, and record.ID the caller's.
+	// id is the name in containerd, and record.ID the caller's. It is random:
+	// containerd limits names, and one stays taken after an interrupted start.
 	id, dir string
 	pod     *pod
 	labels  map[string]string
@@ -43,10 +42,6 @@ type container struct {
 }
 
 func (p *pod) newContainer(id string) *container {
-	// containerd accepts neither more than 76 characters nor "--".
-	if identifiers.Validate(id) != nil {
-		id = fmt.Sprintf("%x", sha256.Sum256([]byte(id)))
-	}
 	return &container{id: id, pod: p, dir: filepath.Join(p.containerDir(), id), connected: make(chan struct{}), done: make(chan struct{})}
 }
 

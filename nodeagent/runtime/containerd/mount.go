@@ -126,7 +126,7 @@ func (p *pod) prepareMounts(mounts []runtime.Mount) (list []specs.Mount, err err
 // createRoot makes an empty writable layer and returns the mount for the shim.
 func (c *container) createRoot() ([]*apitypes.Mount, error) {
 	upper, work := filepath.Join(c.dir, "upper"), filepath.Join(c.dir, "work")
-	err := errors.Join(os.RemoveAll(c.dir), os.MkdirAll(work, 0o700), os.Mkdir(upper, 0o755), os.Chmod(upper, 0o755))
+	err := errors.Join(os.MkdirAll(work, 0o700), os.Mkdir(upper, 0o755), os.Chmod(upper, 0o755))
 	// volatile skips syncing files that no one needs after a reboot.
 	return []*apitypes.Mount{{Type: "overlay", Source: "overlay", Options: []string{
 		"lowerdir=" + setup.EscapeOverlayPath(c.Layer), "upperdir=" + setup.EscapeOverlayPath(upper),

@@ -4,6 +4,7 @@ package containerd
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
+const maxStartAttempts = 4
+
 // StartContainer starts a container. While the daemon is down it waits.
 func (r *Runtime) StartContainer(ctx context.Context, config runtime.ContainerConfig) error {
 	if err := r.startContainer(ctx, config); err != nil {
@@ -36,9 +39,6 @@ func (r *Runtime) startContainer(ctx context.Context, config runtime.ContainerCo
 	if !setup.IsValidID(config.ID) {
 		return errors.New("not a valid ID")
 	}
-	if _, err := r.daemon.Version(ctx); err != nil {
-		return err
-	}
 	p, err := r.lockPod(config.SandboxID)
 	if err != nil {
 		return err
@@ -47,11 +47,26 @@ func (r *Runtime) startContainer(ctx context.Context, config runtime.ContainerCo
 	if _, err := r.findContainer(config.ID); err == nil {
 		return errors.New("already exists")
 	}
+	for attempt := 1; ; attempt++ {
+		if _, err := r.daemon.Version(ctx); err != nil {
+			return err
+		}
+		hadOutage := r.daemon.watchOutage()
+		err := r.attemptStart(ctx, p, config)
+		if outage := hadOutage(); err == nil || attempt == maxStartAttempts || !outage && !isShimLost(err) {
+			return err
+		}
+		pause(ctx)
+	}
+}
+
+// attemptStart is not cancelled halfway, and removes what it created if it fails.
+func (r *Runtime) attemptStart(ctx context.Context, p *pod, config runtime.ContainerConfig) error {
 	root, release, err := r.Acquire(ctx, config.Image)
 	if err != nil {
 		return err
 	}
-	c := p.newContainer(config.ID)
+	c := p.newContainer(strings.ToLower(rand.Text()))
 	c.labels, c.releaseImage = maps.Clone(config.Labels), release
 	c.record = record{ID: config.ID, Sandbox: p.id, Image: setup.DescribeImage(root), Layer: root.Layers[0], StopSignal: root.Config.StopSignal, Started: time.Now(), Log: config.Log}
 
@@ -73,20 +88,14 @@ func (r *Runtime) startContainer(ctx context.Context, config runtime.ContainerCo
 }
 
 func (r *Runtime) runTask(ctx context.Context, c *container, spec *specs.Spec, stdin bool) error {
-	err := r.createTask(ctx, c, spec, stdin)
-	for try := 0; try < 3 && isInterrupted(err) && pause(ctx); try++ {
-		if err = r.daemon.deleteContainer(ctx, c.id); err == nil {
-			err = r.createTask(ctx, c, spec, stdin)
-		}
-	}
-	if err != nil {
+	if err := r.createTask(ctx, c, spec, stdin); err != nil {
 		return err
 	}
 	if err := c.output.Start(); err != nil {
 		return err
 	}
 	hadOutage := r.daemon.watchOutage()
-	_, err = r.daemon.TaskService().Start(ctx, &tasks.StartRequest{ContainerID: c.id})
+	_, err := r.daemon.TaskService().Start(ctx, &tasks.StartRequest{ContainerID: c.id})
 	if hadOutage() && err != nil {
 		// The first attempt may have succeeded.
 		if status, _ := r.daemon.readStatus(ctx, c.id); status == tasktypes.Status_RUNNING || status == tasktypes.Status_STOPPED {
@@ -96,19 +105,15 @@ func (r *Runtime) runTask(ctx context.Context, c *container, spec *specs.Spec, s
 	return err
 }
 
-// isInterrupted recognizes the remains of an earlier attempt, and a shim that was
-// just ending. The errors of shim and runc arrive as text.
-func isInterrupted(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), "exists") || strings.Contains(err.Error(), "ttrpc") || strings.Contains(err.Error(), "dial unix"))
+// isShimLost recognizes a request to a shim that was just ending. The error arrives as text.
+func isShimLost(err error) bool {
+	return strings.Contains(err.Error(), "ttrpc") || strings.Contains(err.Error(), "dial unix")
 }
 
 func (r *Runtime) createTask(ctx context.Context, c *container, spec *specs.Spec, stdin bool) (err error) {
 	request := &tasks.CreateTaskRequest{ContainerID: c.id, Terminal: spec.Process.Terminal}
 	if request.Rootfs, err = c.createRoot(); err != nil {
 		return err
-	}
-	if c.output != nil {
-		c.output.Close()
 	}
 	if c.output, err = r.logger.Create(c.logJob()); err != nil {
 		return err
