@@ -11,10 +11,11 @@ import (
 	"github.com/writ-dev/writ/cluster/registry"
 )
 
-// ownPods narrows a node's lists of pods to those that it runs.
-func ownPods(i *requestInfo, node string) {
-	if i.group == "" && i.resource == api.Pod.Resource && (i.verb == "list" || i.verb == "watch") {
-		i.query.Set("fieldSelector", narrowed("spec.nodeName="+node, i.query.Get("fieldSelector")))
+// narrowNodeLists limits a node's lists to its own pods and their Grants.
+func narrowNodeLists(i *requestInfo, node string) {
+	field := map[string]string{"/pods": "spec.nodeName=", "writ.dev/grants": "spec.nodes="}[i.group+"/"+i.resource]
+	if field != "" && (i.verb == "list" || i.verb == "watch") {
+		i.query.Set("fieldSelector", narrowed(field+node, i.query.Get("fieldSelector")))
 	}
 }
 

@@ -200,7 +200,7 @@ func (s *Server) authorize(ctx context.Context, c *call) error {
 	}
 	refusal := s.allowed(c.user, a, c.record)
 	if node := c.user.Node(); node != "" && refusal == nil {
-		ownPods(c.info, node)
+		narrowNodeLists(c.info, node)
 	}
 	return s.ownDependencies(ctx, c, refusal)
 }

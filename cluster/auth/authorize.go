@@ -93,7 +93,7 @@ func Refusal(u User, a Attributes, reason string) string {
 }
 
 // nodeReadable are the resources that a node may read without being named by
-// one of its pods. Lists of pods show it only its own: the caller narrows them.
+// one of its pods. The caller narrows lists of pods and Grants to its own.
 var nodeReadable = map[string]bool{
 	"/nodes": true, "/pods": true, "/services": true, "/events": true, "/persistentvolumes": true,
 	"discovery.k8s.io/endpointslices": true, "coordination.k8s.io/leases": true, "writ.dev/grants": true,
@@ -108,6 +108,9 @@ func authorizeNode(node string, a Attributes, f Facts) Decision {
 			if on, ok := f.PodNode(a.Namespace, a.Name); ok && on != node {
 				return deny("pod %s/%s is not on node %q", a.Namespace, a.Name, node)
 			}
+		}
+		if res == "writ.dev/grants" && a.Verb == "get" {
+			return deny("node %q may only list and watch the Grants that concern it", node)
 		}
 		if a.Subresource == "" && nodeReadable[res] {
 			return allow("nodes may do this for their pods")

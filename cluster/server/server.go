@@ -83,6 +83,9 @@ type Options struct {
 	// Observe makes observe mode the default of namespaces: undeclared
 	// connections are allowed and recorded. It is not stored.
 	Observe bool
+	// Networks are the cluster's address ranges, which are stored. A zero range keeps
+	// the stored or the default one.
+	Networks api.Networks
 	// Version is Writ's version, shown by the API.
 	Version string
 	// Loops are run with the control plane's own, as the user that Companion is.
@@ -183,6 +186,9 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	system := reg.As(registry.System)
 	if err := system.Bootstrap(ctx); err != nil {
+		return err
+	}
+	if err := reg.SetNetworks(ctx, s.o.Networks); err != nil {
 		return err
 	}
 	if err := s.prepareLocalNode(ctx, system); err != nil {

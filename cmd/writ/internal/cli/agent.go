@@ -49,6 +49,7 @@ adopts them.`,
 		}
 		return nil
 	})
+	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: 50 less than that of the interface with --address)")
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	registerNetworkFlags(f, &o)
 	registerRuntimeFlags(cmd, &o.Runtime)

@@ -3,12 +3,15 @@ package cli
 import (
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
@@ -104,11 +107,18 @@ authorized clients at /metrics.`,
 	f.StringVar(&o.AuditPath, "audit-log-path", "", "audit log file (default: no audit log)")
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "number of rotated audit logs to keep")
+	registerRangeFlags(f, &o.Networks)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	f.BoolVar(&syncSources, "sync", true, "run GitOps sync for Sources")
 	f.BoolVar(&syncFiles, "sync-files", false, "allow Sources to use local repositories (file:///PATH)")
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
+}
+
+func registerRangeFlags(f *pflag.FlagSet, n *api.Networks) {
+	defaults := api.DefaultNetworks()
+	f.TextVar(&n.Pods, "pod-cidr", netip.Prefix{}, "address `range` of a new cluster's pods, with a /24 for each node (default: "+defaults.Pods.String()+")")
+	f.TextVar(&n.Services, "service-cidr", netip.Prefix{}, "address `range` of a new cluster's Services (default: "+defaults.Services.String()+")")
 }
 
 // logger logs to standard error: warnings, or everything.

@@ -47,6 +47,7 @@ automatically. For kubectl, use the printed kubeconfig.`,
 	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data, prune PersistentVolumeClaims removed from the project, and their data")
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
+	registerRangeFlags(f, &o.Networks)
 	registerNetworkFlags(f, &o.AgentOptions)
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")

@@ -43,7 +43,7 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
 		APIAddress: id.APIAddress, Address: id.Address,
-		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, KeepPods: o.Runtime.keepsPods(),
+		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(),
 	})
 	return errors.Join(err, rt.Close())
 }

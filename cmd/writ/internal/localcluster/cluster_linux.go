@@ -39,7 +39,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err != nil {
 		return nil, err
 	}
-	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
+	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
 	if err := gitops.AddToServer(&options, true); err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 type AgentOptions struct {
 	Kubeconfig, Name, Dir, ImageDir string
 	HTTPPort, HTTPSPort             uint16
+	MTU                             int
 	DNSServer                       netip.AddrPort
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
@@ -33,6 +34,7 @@ type AgentOptions struct {
 type Options struct {
 	AgentOptions
 	Data, Listen                      string
+	Networks                          api.Networks
 	Timeout                           time.Duration
 	UntilReady, DeleteClaims, Observe bool
 	AllowReplace                      []string
