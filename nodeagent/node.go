@@ -159,7 +159,7 @@ func (n *node) object() (*corev1.Node, error) {
 			NodeInfo: corev1.NodeSystemInfo{
 				OperatingSystem: goruntime.GOOS, Architecture: goruntime.GOARCH,
 				KernelVersion: machine.kernel, MachineID: "", KubeletVersion: version(),
-				ContainerRuntimeVersion: "writ-sandbox://" + version(),
+				ContainerRuntimeVersion: describeRuntime(n.o.Runtime),
 			},
 		},
 	}, nil
