@@ -18,8 +18,9 @@ import (
 // The bodies of the join routes; cluster/client has the same.
 type (
 	joinRequest struct {
-		Name string `json:"name"`
-		CSR  []byte `json:"csr"`
+		Name       string `json:"name"`
+		CSR        []byte `json:"csr"`
+		Persistent bool   `json:"persistent"`
 	}
 	joinResult struct {
 		Certificate []byte `json:"certificate"`
@@ -43,7 +44,7 @@ func (s *Server) serveClusterInfo(w http.ResponseWriter, r *http.Request) {
 }
 
 // admitKey decides whether the key with a fingerprint may act as a node.
-type admitKey func(r *http.Request, node, fingerprint string) error
+type admitKey func(r *http.Request, q joinRequest, fingerprint string) error
 
 // serveCertificate handles a node's certificate request.
 func (s *Server) serveCertificate(admit admitKey) http.HandlerFunc {
@@ -79,7 +80,7 @@ func (s *Server) signNode(r *http.Request, admit admitKey) (*joinResult, error) 
 	if err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
-	if err := admit(r, q.Name, auth.Fingerprint(csr.RawSubjectPublicKeyInfo)); err != nil {
+	if err := admit(r, q, auth.Fingerprint(csr.RawSubjectPublicKeyInfo)); err != nil {
 		return nil, err
 	}
 	a := s.o.Credentials.Authority()
@@ -92,20 +93,20 @@ func (s *Server) signNode(r *http.Request, admit admitKey) (*joinResult, error) 
 }
 
 // bindKey admits a key for a free name. A node may also replace its own key.
-func (s *Server) bindKey(r *http.Request, node, fingerprint string) error {
-	previous := ""
+func (s *Server) bindKey(r *http.Request, q joinRequest, fingerprint string) error {
+	binding := registry.NodeKeyBinding{Fingerprint: fingerprint, Persistent: q.Persistent}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		previous = auth.Fingerprint(r.TLS.PeerCertificates[0].RawSubjectPublicKeyInfo)
+		binding.Previous = auth.Fingerprint(r.TLS.PeerCertificates[0].RawSubjectPublicKeyInfo)
 	}
-	return s.o.Registry.As(registry.System).BindNodeKey(r.Context(), node, fingerprint, previous)
+	return s.o.Registry.As(registry.System).BindNodeKey(r.Context(), q.Name, binding)
 }
 
 // requireBoundKey admits renewals. The request's signature is its only
 // credential, so a node can renew an expired certificate. Replaying a request
 // yields a certificate that is useless without the key.
-func (s *Server) requireBoundKey(_ *http.Request, node, fingerprint string) error {
-	if bound, _ := s.o.Registry.As(registry.System).NodeKey(node); bound != fingerprint {
-		return revokedError(node)
+func (s *Server) requireBoundKey(_ *http.Request, q joinRequest, fingerprint string) error {
+	if bound, _ := s.o.Registry.As(registry.System).NodeKey(q.Name); bound != fingerprint {
+		return revokedError(q.Name)
 	}
 	return nil
 }

@@ -17,6 +17,9 @@ type JoinRequest struct {
 	// CSR is a PEM certificate request; its key stays with the node. Its IP
 	// addresses are copied to the certificate.
 	CSR []byte `json:"csr"`
+	// Persistent says that the node stores its key, so the name stays bound to it
+	// after the agent has stopped.
+	Persistent bool `json:"persistent,omitempty"`
 }
 
 // JoinResult is what a node needs to act as itself.

@@ -170,10 +170,7 @@ func needsConfirmation(pod, node object.Object) bool {
 	if slices.ContainsFunc(pod.Meta().OwnerReferences, func(r object.OwnerReference) bool { return r.Kind == api.StatefulSet.Kind }) {
 		return true
 	}
-	n, err := api.Decode[corev1.Node](node)
-	return err != nil || slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
-	})
+	return hasReadyStatus(node, corev1.ConditionFalse, corev1.ConditionUnknown)
 }
 
 // orphan frees the dependents of an object, wherever they are, in the same

@@ -3,8 +3,11 @@ package registry
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -33,23 +36,32 @@ func (c *Client) NodeKey(name string) (fingerprint string, recorded bool) {
 	return o.Meta().Annotations["key"], true
 }
 
-// BindNodeKey binds a node name to a key. It returns a Conflict if the name is
-// bound to a key other than fingerprint and previous. An empty fingerprint frees
-// the name. The caller has authorized the request.
-func (c *Client) BindNodeKey(ctx context.Context, name, fingerprint, previous string) error {
+// NodeKeyBinding is a request to bind a node name.
+type NodeKeyBinding struct {
+	// Fingerprint identifies the key; an empty one frees the name. Previous is a
+	// key that it may replace.
+	Fingerprint, Previous string
+	// Persistent is set if the agent stores its key. Any other key loses the name
+	// to the next one once the agent has reported that it stopped.
+	Persistent bool
+}
+
+// BindNodeKey binds a node name to a key, or returns a Conflict if another key
+// has it. The caller has authorized the request.
+func (c *Client) BindNodeKey(ctx context.Context, name string, b NodeKeyBinding) error {
 	_, _, errs := c.commit(ctx, []op{func(t *tx) (outcome, error) {
 		if record, ok := t.get(nodeKeyRecord(name)); ok {
 			switch record.Meta().Annotations["key"] {
-			case fingerprint:
+			case b.Fingerprint:
 				return outcome{}, nil
-			case "", previous:
+			case "", b.Previous:
 			default:
 				if err := t.checkNameAbandoned(record); err != nil {
 					return outcome{}, err
 				}
 			}
 		}
-		t.stageNodeKey(name, fingerprint)
+		t.stageNodeKey(name, b)
 		return outcome{}, nil
 	}}, false)
 	if errs != nil {
@@ -58,26 +70,39 @@ func (c *Client) BindNodeKey(ctx context.Context, name, fingerprint, previous st
 	return nil
 }
 
-// checkNameAbandoned succeeds if the holder of a name never registered its Node.
+// checkNameAbandoned succeeds if the holder of a name never registered its Node,
+// or has stopped and discarded its key.
 func (t *tx) checkNameAbandoned(record object.Object) error {
 	name := record.Name()
 	remedy := fmt.Sprintf("if that node is gone for good, free the name with 'kubectl delete node %s'", name)
-	if _, registered := t.get(api.Node.Key("", name)); !registered {
+	if node, registered := t.get(api.Node.Key("", name)); !registered {
 		since, _ := time.Parse(time.RFC3339, record.Meta().Annotations["since"])
 		if t.now.Sub(since) >= registrationTime {
 			return nil
 		}
 		remedy = "if that agent failed to start, try again in a minute"
+	} else if record.Meta().Annotations["persistent"] == "false" && hasReadyStatus(node, corev1.ConditionFalse) {
+		return nil
 	}
 	e := apierrors.NewConflict(resourceOf(api.Node), name, nil)
 	e.ErrStatus.Message = fmt.Sprintf("node name %q belongs to another agent's key; choose another name with --name or, %s", name, remedy)
 	return e
 }
 
-func (t *tx) stageNodeKey(name, fingerprint string) {
+// hasReadyStatus reports whether a Node's Ready condition has one of the statuses.
+func hasReadyStatus(node object.Object, statuses ...corev1.ConditionStatus) bool {
+	n, err := api.Decode[corev1.Node](node)
+	return err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && slices.Contains(statuses, c.Status)
+	})
+}
+
+func (t *tx) stageNodeKey(name string, b NodeKeyBinding) {
 	o, err := object.FromTree(map[string]any{
 		"apiVersion": recordGroup + "/" + recordVersion, "kind": nodeKeyKind,
-		"metadata": map[string]any{"name": name, "annotations": map[string]any{"key": fingerprint, "since": t.now.Format(time.RFC3339)}},
+		"metadata": map[string]any{"name": name, "annotations": map[string]any{
+			"key": b.Fingerprint, "persistent": strconv.FormatBool(b.Persistent), "since": t.now.Format(time.RFC3339),
+		}},
 	})
 	if err == nil { // Strings always encode.
 		t.stage(nodeKeyRecord(name), o)
@@ -87,5 +112,5 @@ func (t *tx) stageNodeKey(name, fingerprint string) {
 // retireNode frees a removed Node's addresses and name, which revokes its certificates.
 func (t *tx) retireNode(uid string, tree map[string]any) {
 	t.releaseNode(uid, tree)
-	t.stageNodeKey(treeName(tree), "")
+	t.stageNodeKey(treeName(tree), NodeKeyBinding{})
 }

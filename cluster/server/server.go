@@ -196,7 +196,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, 
 	}
 	// The local agent has a new key in every run.
 	if previous, _ := system.NodeKey(s.localNode); previous != "" {
-		if err := system.BindNodeKey(ctx, s.localNode, "", previous); err != nil {
+		if err := system.BindNodeKey(ctx, s.localNode, registry.NodeKeyBinding{Previous: previous}); err != nil {
 			return err
 		}
 	}

@@ -35,8 +35,9 @@ type Options struct {
 	Kubeconfig string
 	// Address defaults to the local address of the route to the server.
 	Address netip.Addr
-	// Rejoin makes Maintain join again after the Node is deleted.
-	Rejoin bool
+	// Embedded is for a node in its server's process: Dir is temporary, and
+	// Maintain joins again after the Node is deleted.
+	Embedded bool
 	// Waiting, if set, is told why the server cannot be reached.
 	Waiting func(cause error)
 	// Logger may be nil.
@@ -143,7 +144,7 @@ func (id *Identity) Maintain(ctx context.Context) error {
 				continue
 			}
 		}
-		err := id.obtainCertificate(ctx, id.o.Rejoin || !id.confirmed)
+		err := id.obtainCertificate(ctx, id.o.Embedded || !id.confirmed)
 		if apierrors.IsUnauthorized(err) || apierrors.IsConflict(err) {
 			return err
 		} else if err != nil && ctx.Err() == nil {

@@ -110,6 +110,21 @@ func TestNameIsBoundUntilNodeIsDeleted(t *testing.T) {
 	register(t, first)
 }
 
+func TestStoppedAgentKeepsNameOnlyWithStoredKey(t *testing.T) {
+	c := startCluster(t, server.Options{})
+	stopped := must(api.Encode(api.Node, &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: "n1"},
+		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse}}},
+	}))
+	temporary, stored := c.invite(time.Hour), c.invite(time.Hour)
+	temporary.Embedded = true
+	id := register(t, temporary)
+	wantRefusal(t, stored, "another agent's key")
+	must(id.Client.UpdateStatus(t.Context(), stopped))
+	register(t, stored)
+	wantRefusal(t, temporary, "another agent's key")
+}
+
 func TestServerIsDown(t *testing.T) {
 	c := startCluster(t, server.Options{})
 	joined, late := c.invite(time.Hour), c.invite(time.Hour)

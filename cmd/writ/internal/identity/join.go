@@ -83,7 +83,7 @@ func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err 
 			return err
 		}
 	}
-	request := client.JoinRequest{Name: id.Name}
+	request := client.JoinRequest{Name: id.Name, Persistent: !id.o.Embedded}
 	if request.CSR, err = id.stored.createCSR(id.Address); err != nil {
 		return err
 	}

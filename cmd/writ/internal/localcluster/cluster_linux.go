@@ -74,7 +74,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	}
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
-	o.Address, o.rejoin = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
+	o.Address, o.embedded = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
 	o.Runtime.ephemeral = true
 	joined := make(chan struct{})
 	err = start("node agent", 15*time.Second, joined, func(ctx context.Context) error {

@@ -25,9 +25,9 @@ type AgentOptions struct {
 
 	Join, Token, TokenFile string
 	Address                netip.Addr
-	// rejoin and waiting are those of identity.Options.
-	rejoin  bool
-	waiting func(error)
+	// embedded and waiting are those of identity.Options.
+	embedded bool
+	waiting  func(error)
 }
 
 // Options are the flags of writ up.
