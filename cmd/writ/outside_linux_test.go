@@ -28,13 +28,17 @@ func TestOutside(t *testing.T) {
 
 // enterIsolatedNetwork runs the test again in new network and mount namespaces,
 // with no route out. It returns true in that second run.
-func enterIsolatedNetwork(t *testing.T) bool {
+func enterIsolatedNetwork(t testing.TB) bool {
 	const marker = "WRIT_TEST_ISOLATED"
 	if os.Getenv(marker) != "" {
 		return true
 	}
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), t.Name()+"/")
-	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$/"+subtests, "-test.timeout=20m", fmt.Sprint("-test.v=", testing.Verbose()))
+	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$/"+subtests, "-test.timeout="+flag.Lookup("test.timeout").Value.String(), fmt.Sprint("-test.v=", testing.Verbose()))
+	_, benchmark := t.(*testing.B)
+	if benchmark {
+		cmd.Args = append(cmd.Args, "-test.bench=^"+t.Name()+"$", "-test.benchtime=1x")
+	}
 	cmd.Env = append(os.Environ(), marker+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS}
 	if os.Geteuid() != 0 {
@@ -43,6 +47,11 @@ func enterIsolatedNetwork(t *testing.T) bool {
 		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
 	}
 	out, err := cmd.CombinedOutput()
+	if benchmark {
+		fmt.Printf("%s", out)
+		must(t, err)
+		t.SkipNow() // the second run has printed the results
+	}
 	t.Logf("in the isolated network:\n%s", out)
 	if err != nil {
 		t.Fatal(err)
@@ -120,7 +129,7 @@ func startOutside(t *testing.T) {
 	}
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -24,21 +24,11 @@ const mirror = "127.0.0.1:5000"
 // TestShop runs examples/shop with real nginx, PostgreSQL and Redis. WRIT_SHOP
 // names the output of testdata/shop/images/build.sh.
 func TestShop(t *testing.T) {
-	parts := os.Getenv("WRIT_SHOP")
-	if parts == "" {
-		t.Skip("needs root and Debian's packages: run 'make shop'")
-	}
-	if os.Geteuid() != 0 {
-		t.Fatal("this test needs root, to run the shop as several users")
-	}
+	parts := findShopParts(t)
 	if !enterIsolatedNetwork(t) {
 		return
 	}
-	startOutside(t)
-	startRegistry(t, parts)
-	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "nginx:1.28", "SIGQUIT")
-	pushStandIn(t, filepath.Join(parts, "postgres.tar"), "postgres:17", "SIGINT")
-	pushStandIn(t, filepath.Join(parts, "redis.tar"), "redis:7", "")
+	startShopServices(t, parts)
 
 	// These mounts exist only in the test's mount namespace.
 	shared := worldReadable(t)
@@ -67,6 +57,26 @@ func TestShop(t *testing.T) {
 	}
 }
 
+func findShopParts(t *testing.T) string {
+	parts := os.Getenv("WRIT_SHOP")
+	if parts == "" {
+		t.Skip("needs root and Debian's packages: run 'make shop'")
+	}
+	if os.Geteuid() != 0 {
+		t.Fatal("this test needs root")
+	}
+	return parts
+}
+
+// startShopServices starts the external hosts and a registry with the shop's images.
+func startShopServices(t *testing.T, parts string) {
+	startOutside(t)
+	startRegistry(t, parts)
+	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "nginx:1.28", "SIGQUIT")
+	pushStandIn(t, filepath.Join(parts, "postgres.tar"), "postgres:17", "SIGINT")
+	pushStandIn(t, filepath.Join(parts, "redis.tar"), "redis:7", "")
+}
+
 // bindMount mounts read-only until the test ends.
 func bindMount(t *testing.T, source, target string) {
 	must(t, unix.Mount(source, target, "", unix.MS_BIND, ""))
@@ -76,7 +86,7 @@ func bindMount(t *testing.T, source, target string) {
 
 func startRegistry(t *testing.T, parts string) {
 	dir := t.TempDir()
-	config := "version: 0.1\nlog: {level: error, accesslog: {disabled: true}}\nstorage: {filesystem: {rootdirectory: " + dir + "}}\nhttp: {addr: '" + mirror + "'}\n"
+	config := "version: 0.1\nlog: {level: error, accesslog: {disabled: true}}\nstorage: {filesystem: {rootdirectory: " + dir + "}}\nhttp: {addr: ':5000'}\n"
 	must(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o644))
 	ended := serve(t, dir, filepath.Join(parts, "docker-registry"), "serve", "config.yaml")
 	for {

@@ -49,8 +49,9 @@ web: app.#App & {
 }
 
 api: app.#App & {
-	name:  "api"
-	image: _apiImage
+	name:     "api"
+	image:    _apiImage
+	replicas: 2
 	ports: http: port: 8080
 	probes: {http: path: "/healthz", period: 2}
 	env: {
@@ -66,6 +67,14 @@ api: app.#App & {
 		supplier: service: "example.com:80"
 	}
 }
+
+// Draining a node takes one replica at a time.
+budgets: [for tier in [web, api] {
+	apiVersion: "policy/v1"
+	kind:       "PodDisruptionBudget"
+	metadata: name: tier.name
+	spec: {maxUnavailable: 1, selector: tier.documents.deployment.spec.selector}
+}]
 
 db: app.#App & {
 	name:  "db"

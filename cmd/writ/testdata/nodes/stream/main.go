@@ -1,0 +1,63 @@
+// Command stream echoes TCP on port 7000. GET :8080/hold?to=ADDRESS connects to
+// another's echo, answers "connected SOURCE", and sends a byte every millisecond.
+// The response ends with the error that ended the connection. GET /broken lists
+// those errors.
+package main
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+var broken sync.Map
+
+func main() {
+	echo, err := net.Listen("tcp4", ":7000")
+	if err != nil {
+		log.Fatal(err)
+	}
+	http.HandleFunc("/hold", holdConnection)
+	http.HandleFunc("/broken", func(w http.ResponseWriter, _ *http.Request) {
+		for err := range broken.Range {
+			fmt.Fprintln(w, err)
+		}
+		fmt.Fprintln(w, "end")
+	})
+	go func() { log.Fatal(http.ListenAndServe(":8080", nil)) }()
+	for {
+		c, err := echo.Accept()
+		if err != nil {
+			log.Fatal(err)
+		}
+		go func() {
+			defer c.Close()
+			fmt.Fprintln(c, c.RemoteAddr())
+			_, _ = io.Copy(c, c)
+		}()
+	}
+}
+
+func holdConnection(w http.ResponseWriter, r *http.Request) {
+	c, err := net.DialTimeout("tcp4", r.FormValue("to"), 10*time.Second)
+	if err != nil {
+		fmt.Fprintln(w, err)
+		return
+	}
+	defer c.Close()
+	var source string
+	_, err = fmt.Fscanln(c, &source)
+	fmt.Fprintln(w, "connected", source)
+	w.(http.Flusher).Flush()
+	for b := []byte{0}; err == nil; time.Sleep(time.Millisecond) {
+		if _, err = c.Write(b); err == nil {
+			_, err = c.Read(b)
+		}
+	}
+	broken.Store(err, true)
+	fmt.Fprintln(w, err)
+}
