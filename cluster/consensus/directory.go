@@ -17,11 +17,16 @@ import (
 // entries and the snapshots.
 const dirFormat = 1
 
+// Format is the version of the entries and snapshots that this server reads and
+// writes. Members must agree on it.
+const Format = dirFormat
+
 // directory is an open data directory:
 //
 //	lock       held while open
 //	version    "writ data N", N being dirFormat; written first
 //	member     this server's identity, made once
+//	joined     present if the server joined an existing cluster
 //	sealed     the key that everything is sealed with, if any
 //	wal/       the log
 //	snapshots/ the snapshots

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,10 @@ import (
 type fsm struct {
 	store *store.Store
 	fail  func(error)
+	// applied, if set, is told the size of each entry.
+	applied func(bytes int)
+	// ahead is added to the revision of snapshots.
+	ahead uint64
 	// broken is why nothing is applied any more. Raft calls Apply, Snapshot and
 	// Restore from one goroutine.
 	broken error
@@ -31,6 +36,12 @@ var errStopped = errors.New("an earlier entry could not be applied")
 func (f *fsm) Apply(l *raft.Log) any {
 	if f.broken != nil {
 		return errStopped
+	}
+	if len(l.Extensions) > 0 && !bytes.Equal(l.Extensions, encodeTerm(l.Term)) {
+		return store.ErrNotLeader // see Term.Bind
+	}
+	if f.applied != nil {
+		f.applied(len(l.Data))
 	}
 	results, err := f.apply(l)
 	if err != nil {
@@ -65,7 +76,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.broken != nil {
 		return nil, f.broken
 	}
-	return snapshot{f.store.View()}, nil
+	return snapshot{f.store.View().Ahead(f.ahead)}, nil
 }
 
 // Restore replaces the store's state.
@@ -93,10 +104,3 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 
 // Release has nothing to release.
 func (snapshot) Release() {}
-
-// discardFSM stands in while only the cluster configuration is read.
-type discardFSM struct{}
-
-func (discardFSM) Apply(*raft.Log) any                 { return nil }
-func (discardFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, errStopped }
-func (discardFSM) Restore(io.ReadCloser) error         { return nil }

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"time"
@@ -26,6 +25,7 @@ const (
 type proposal struct {
 	command store.Command
 	size    int
+	term    uint64
 	answer  chan answer // takes one without blocking
 }
 
@@ -77,7 +77,7 @@ func (n *Node) gather(first *proposal) (group []*proposal, held *proposal) {
 	for len(group) < groupCommands {
 		select {
 		case p := <-n.proposals:
-			if size += p.size; size > groupBytes {
+			if size += p.size; size > groupBytes || p.term != first.term {
 				return group, p
 			}
 			group = append(group, p)
@@ -91,6 +91,9 @@ func (n *Node) gather(first *proposal) (group []*proposal, held *proposal) {
 // commit hands one entry to Raft and waits until it is applied.
 func (n *Node) commit(group []*proposal) ([]store.Result, error) {
 	if err := n.dir.checkFree(n.options.MinFree); err != nil {
+		if !n.isSoleVoter() {
+			n.fail(err) // so that another member leads
+		}
 		return nil, err
 	}
 	n.mu.RLock()
@@ -105,8 +108,7 @@ func (n *Node) commit(group []*proposal) ([]store.Result, error) {
 	for i, p := range group {
 		commands[i] = p.command
 	}
-	entry := store.Encode(commands...)
-	f := n.raft.Apply(entry, 0)
+	f := n.raft.ApplyLog(raft.Log{Data: store.Encode(commands...), Extensions: encodeTerm(group[0].term)}, 0)
 	done := make(chan error, 1)
 	go func() {
 		defer n.futures.Done()
@@ -124,33 +126,15 @@ func (n *Node) commit(group []*proposal) ([]store.Result, error) {
 	if err != nil {
 		return nil, n.explain(err)
 	}
+	if f.Response() == store.ErrNotLeader {
+		return nil, store.ErrNotLeader
+	}
 	results, ok := f.Response().([]store.Result)
 	if !ok {
 		// The entry is in the log, but this server stopped before it.
 		return nil, fmt.Errorf("%w: %w", store.ErrOutcomeUnknown, n.Err())
 	}
-	if n.unsaved.Add(int64(len(entry))) > n.saveAt.Load() && n.saving.CompareAndSwap(false, true) {
-		n.workers.Go(n.shorten)
-	}
 	return results, nil
-}
-
-// shorten takes a snapshot, so that the log can be cut, when it has grown by half
-// of what the last one holds: then a start reads a state and a half at most, and
-// what is written twice stays in proportion.
-func (n *Node) shorten() {
-	defer n.saving.Store(false)
-	grown := n.unsaved.Load()
-	if kept, err := n.files.List(); err == nil && len(kept) > 0 && grown < kept[0].Size/2 {
-		n.saveAt.Store(kept[0].Size / 2)
-		return
-	}
-	n.unsaved.Add(-grown)
-	n.saveAt.Store(n.options.SnapshotBytes)
-	err := n.await(context.Background(), func() raft.Future { return n.raft.Snapshot() }, func() {})
-	if err != nil && n.Err() == nil {
-		n.options.Logger.Warn("take snapshot", "err", err)
-	}
 }
 
 // refuse answers what is waiting when the Node has ended: nothing more comes.

@@ -10,8 +10,8 @@
 // write its log, stops and says why (Done, Err): it never goes on with a gap.
 //
 // A data directory belongs to one process at a time and to one format version.
-// A new directory becomes a cluster of one voter; the log, the snapshots and
-// the configuration in them are those of a larger cluster already.
+// A new directory becomes a cluster of one voter, to which AddMember adds others.
+// Only the leader proposes, and a Term confirms that its state is current.
 //
 // With keys, everything that is somebody's data is sealed before it is written
 // to disk; see cluster/seal.
@@ -29,7 +29,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/writ-dev/writ/cluster/seal"
@@ -48,6 +47,15 @@ type Options struct {
 	// FromBackup says that Dir was restored from a backup: revisions go on far
 	// beyond those that were given out after it was made.
 	FromBackup bool
+	// Address is the host:port at which other members reach this one, and Network
+	// how it reaches them. A cluster of one needs neither.
+	Address string
+	Network Dialer
+	// Join makes a new directory wait to be added to a cluster, instead of becoming one.
+	Join bool
+	// ElectionTimeout is how long a follower waits for the leader, and the leader for
+	// a majority. Default DefaultElectionTimeout.
+	ElectionTimeout time.Duration
 	// Logger gets Raft's messages and state changes. nil discards them.
 	Logger *slog.Logger
 	// MaxWaiting bounds the proposals in flight; more wait for a place until
@@ -71,6 +79,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.MaxWaiting = cmp.Or(o.MaxWaiting, 1024)
+	o.ElectionTimeout = cmp.Or(o.ElectionTimeout, DefaultElectionTimeout)
 	o.MinFree = cmp.Or(o.MinFree, 64<<20)
 	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, 8192)
 	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 128<<20)
@@ -82,14 +91,12 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// These hold while this server is the only voter: there is nobody to wait for,
-// so an election is won as soon as it is called, and a start takes little more
-// than reading the log. A larger cluster needs the library's own second.
+// DefaultElectionTimeout suits servers with round trips of up to about 50 ms.
+const DefaultElectionTimeout = 500 * time.Millisecond
+
 const (
-	soleTimeout   = 25 * time.Millisecond
-	groupTimeout  = time.Second
-	groupLease    = 500 * time.Millisecond
-	maxBatch      = 256  // entries in one write to disk
+	maxBatch      = 64   // entries in one write to disk, or one message
+	cachedEntries = 16   // entries that replication need not read back from disk
 	trailingLogs  = 4096 // entries kept behind a snapshot for slow followers
 	soleTrailing  = 64   // without any
 	keptSnapshots = 2
@@ -98,21 +105,23 @@ const (
 
 // Node is a member of the cluster. It satisfies store.Proposer.
 type Node struct {
-	options Options
-	dir     *directory
-	log     *logStore
-	files   raft.SnapshotStore
-	raft    *raft.Raft
-	// leading is set only after the barrier of this term.
-	leading atomic.Bool
-	ready   chan struct{} // closed when leading for the first time
-	slots   chan struct{} // one token for each proposal in flight
+	options   Options
+	dir       *directory
+	log       *logStore
+	files     raft.SnapshotStore
+	raft      *raft.Raft
+	transport *transport
+	// term is nil unless this server leads. leaderChanged is closed and replaced.
+	term          atomic.Pointer[Term]
+	leaderChanged atomic.Pointer[chan struct{}]
+	changing      sync.Mutex    // held while the membership changes
+	slots         chan struct{} // one token for each proposal in flight
 	// proposals are for commitGroups. Send only with mu held for reading and err nil.
 	proposals chan *proposal
 	// unsaved is how many bytes were written since the last snapshot was begun, and
 	// saveAt with how many there may have to be another; see shorten.
 	unsaved, saveAt atomic.Int64
-	saving          atomic.Bool // shorten runs
+	logGrown        chan struct{} // wakes compactLog
 	transfers       transferWatch
 
 	ended chan struct{} // closed when the Node stops, whatever the reason
@@ -120,17 +129,39 @@ type Node struct {
 	err   error // why; guarded by mu
 
 	sealed    atomic.Bool // see Sealed
-	resealing sync.Mutex  // held by Reseal
+	resealing sync.Mutex  // held by Reseal; guards resealed
+	resealed  resealMark
 
 	futures sync.WaitGroup // asked of Raft; Add only with mu held for reading and err nil
 	stopped chan struct{}  // closed when Raft has stopped after the Node ended
 	workers sync.WaitGroup
 }
 
-// Open opens or makes the data directory, and returns when this server leads
-// and has applied all that was ever acknowledged. ctx bounds the opening only;
-// Close ends the Node.
+// Open opens or makes the data directory. If this server is the only voter, it
+// returns when it leads and has applied all that was ever acknowledged; otherwise
+// at once. ctx bounds the opening only; Close ends the Node.
 func Open(ctx context.Context, o Options) (*Node, error) {
+	n, err := newNode(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.start(); err != nil {
+		return nil, errors.Join(err, n.release())
+	}
+	if n.isSoleVoter() {
+		if _, err = n.AwaitTerm(ctx); err == nil && o.FromBackup {
+			err = n.leaveBackup(ctx)
+		}
+	} else if o.FromBackup {
+		err = errors.New("it is one member of several; make it a cluster of its own with 'writ recover'")
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("open %s: %w", o.Dir, err), n.Close())
+	}
+	return n, nil
+}
+
+func newNode(o Options) (*Node, error) {
 	if o.Dir == "" || o.Store == nil {
 		return nil, errors.New("open consensus: Dir and Store are required")
 	}
@@ -142,73 +173,16 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{
 		options:   o,
 		dir:       dir,
-		ready:     make(chan struct{}),
+		logGrown:  make(chan struct{}, 1),
 		slots:     make(chan struct{}, o.MaxWaiting),
 		proposals: make(chan *proposal, o.MaxWaiting),
 		ended:     make(chan struct{}),
 		stopped:   make(chan struct{}),
 	}
 	n.saveAt.Store(o.SnapshotBytes)
-	if err := n.start(); err != nil {
-		return nil, errors.Join(err, n.release())
-	}
-	select {
-	case <-n.ready:
-		// The barrier also passes when an entry before it could not be applied.
-		if err = n.Err(); err == nil && o.FromBackup {
-			err = n.leaveBackup(ctx)
-		}
-		if err == nil {
-			return n, nil
-		}
-	case <-n.ended:
-		err = n.Err()
-	case <-ctx.Done():
-		err = fmt.Errorf("wait for leadership: %w", ctx.Err())
-	}
-	return nil, errors.Join(fmt.Errorf("open %s: %w", o.Dir, err), n.Close())
-}
-
-func (n *Node) start() error {
-	logger := raftLogger(n.options.Logger)
-	var err error
-	if n.log, err = openLog(n.dir, n.options.SegmentSize, n.options.Keys, logger, n.fail); err != nil {
-		return err
-	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(n.dir.path, keptSnapshots, logger)
-	if err != nil {
-		return fmt.Errorf("open snapshots in %s: %w", n.dir.path, err)
-	}
-	n.files = files
-	snapshots := &sealedSnapshots{SnapshotStore: files, keys: n.options.Keys}
-	existing, err := raft.HasExistingState(n.log, n.log, snapshots)
-	if err != nil {
-		return fmt.Errorf("read state in %s: %w", n.dir.path, err)
-	}
-	sealed, err := n.dir.checkSealed(n.options.Keys, !existing)
-	if err != nil {
-		return err
-	}
-	n.sealed.Store(sealed)
-	if err := n.dropBeforeBackup(snapshots); err != nil {
-		return err
-	}
-	transport := newTransport(n.dir.member)
-	notify := make(chan bool, 8)
-	config, err := n.config(logger, snapshots, transport)
-	if err != nil {
-		return err
-	}
-	config.NotifyCh = notify
-	f := &fsm{store: n.options.Store, fail: n.fail}
-	n.raft, err = raft.NewRaft(config, f, n.log, n.log, snapshots, transport)
-	if err != nil {
-		return fmt.Errorf("start raft in %s: %w", n.dir.path, err)
-	}
-	n.workers.Go(func() { n.followLeadership(notify) })
-	n.workers.Go(n.commitGroups)
-	n.workers.Go(n.stopRaft)
-	return nil
+	n.leaderChanged.Store(new(make(chan struct{})))
+	n.transport = newTransport(n.Self(), o.Network, raftLogger(o.Logger))
+	return n, nil
 }
 
 // stopRaft waits until the Node has ended and stops Raft. Raft v1.8.0 never
@@ -226,105 +200,10 @@ func (n *Node) stopRaft() {
 	case <-time.After(maxDrain):
 		n.options.Logger.Error("raft is unresponsive; stopping it", "waited", maxDrain)
 	}
-	n.raft.Shutdown().Error()
+	stopping := n.raft.Shutdown()
+	_ = n.transport.Close() // ends the exchanges that Raft waits for
+	_ = stopping.Error()
 	close(n.stopped)
-}
-
-// config makes the cluster of one if there is none yet, and returns Raft's
-// configuration for as many voters as there are.
-func (n *Node) config(logger hclog.Logger, snapshots raft.SnapshotStore, t raft.Transport) (*raft.Config, error) {
-	c := raft.DefaultConfig()
-	c.Logger = logger
-	c.LocalID = raft.ServerID(n.dir.member)
-	c.BatchApplyCh = true
-	c.MaxAppendEntries = maxBatch
-	c.TrailingLogs = soleTrailing
-	c.SnapshotThreshold = n.options.SnapshotEntries
-	c.SnapshotInterval = n.options.SnapshotInterval
-	c.NoLegacyTelemetry = true
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = soleTimeout, soleTimeout, soleTimeout
-	if err := n.bootstrap(c, snapshots, t); err != nil {
-		return nil, err
-	}
-	reading := *c // GetConfiguration changes what it is given
-	reading.NoSnapshotRestoreOnStart = true
-	members, err := raft.GetConfiguration(&reading, discardFSM{}, n.log, n.log, snapshots, t)
-	if err != nil {
-		return nil, fmt.Errorf("read cluster configuration in %s: %w", n.dir.path, err)
-	}
-	if len(members.Servers) > 1 {
-		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = groupTimeout, groupTimeout, groupLease
-		c.TrailingLogs = trailingLogs
-	}
-	return c, nil
-}
-
-func (n *Node) bootstrap(c *raft.Config, snapshots raft.SnapshotStore, t raft.Transport) error {
-	exists, err := raft.HasExistingState(n.log, n.log, snapshots)
-	if err != nil {
-		return fmt.Errorf("read state in %s: %w", n.dir.path, err)
-	}
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: c.LocalID, Address: t.LocalAddr()}}}
-	if exists {
-		return n.checkExisting(snapshots, alone)
-	}
-	if err := raft.BootstrapCluster(c, n.log, n.log, snapshots, t, alone); err != nil {
-		return fmt.Errorf("bootstrap cluster in %s: %w", n.dir.path, err)
-	}
-	return nil
-}
-
-// checkExisting deals with a directory that has a term but neither log nor
-// snapshot. In the first term a kill may have cut the making of the cluster
-// short between the two writes, so the second is made now. In a later one the
-// contents were lost, and to begin anew would hide that.
-func (n *Node) checkExisting(snapshots raft.SnapshotStore, alone raft.Configuration) error {
-	last, err := n.log.LastIndex()
-	if err != nil {
-		return fmt.Errorf("read log in %s: %w", n.dir.path, err)
-	}
-	kept, err := snapshots.List()
-	if err != nil {
-		return fmt.Errorf("list snapshots in %s: %w", n.dir.path, err)
-	}
-	if last != 0 || len(kept) != 0 {
-		return nil
-	}
-	term, err := n.log.GetUint64([]byte("CurrentTerm"))
-	if err != nil {
-		return fmt.Errorf("read term in %s: %w", n.dir.path, err)
-	}
-	if term > 1 {
-		return fmt.Errorf("open %s: the Raft log is missing: the directory is initialized but has no entries or snapshots; restore it from a backup, or remove it to start an empty cluster", n.dir.path)
-	}
-	return n.log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(alone)})
-}
-
-// followLeadership runs until Raft has stopped. A leader proposes only after a
-// barrier in its term: before, the store may lack entries committed earlier.
-func (n *Node) followLeadership(changes <-chan bool) {
-	for {
-		select {
-		case <-n.ended:
-			return
-		case leader := <-changes:
-			n.leading.Store(false)
-			if !leader {
-				continue
-			}
-			err := n.await(context.Background(), func() raft.Future { return n.raft.Barrier(0) }, func() {})
-			if err != nil {
-				n.options.Logger.Warn("lost leadership before the barrier", "err", err)
-				continue
-			}
-			n.leading.Store(true)
-			select {
-			case <-n.ready:
-			default:
-				close(n.ready)
-			}
-		}
-	}
 }
 
 // fail stops the Node because of err. Only the first error counts. It does not
@@ -336,7 +215,6 @@ func (n *Node) fail(err error) {
 		return
 	}
 	n.err = err
-	n.leading.Store(false)
 	if !errors.Is(err, store.ErrClosed) {
 		n.options.Logger.Error("consensus stopped", "err", err)
 	}
@@ -364,9 +242,9 @@ func (n *Node) Close() error {
 
 func (n *Node) release() error {
 	n.workers.Wait()
-	var err error
+	err := n.transport.Close()
 	if n.log != nil {
-		err = n.log.Close()
+		err = errors.Join(err, n.log.Close())
 	}
 	return errors.Join(err, n.dir.Close())
 }

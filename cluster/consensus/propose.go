@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,10 +21,15 @@ func (n *Node) Propose(ctx context.Context, c store.Command) (store.Result, erro
 	if err := c.Validate(); err != nil {
 		return store.Result{}, err
 	}
+	bound, _ := ctx.Value(termKey{}).(*Term)
+	term := cmp.Or(bound, n.term.Load())
+	if term == nil {
+		return store.Result{}, cmp.Or(n.Err(), store.ErrNotLeader)
+	}
 	if err := n.enter(ctx); err != nil {
 		return store.Result{}, err
 	}
-	p := &proposal{command: c, size: c.Size(), answer: make(chan answer, 1)}
+	p := &proposal{command: c, size: c.Size(), term: term.Number, answer: make(chan answer, 1)}
 	n.mu.RLock()
 	if err := n.err; err != nil {
 		n.mu.RUnlock()
@@ -64,7 +70,7 @@ func (n *Node) enter(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", store.ErrBusy, ctx.Err())
 	}
-	if n.Err() == nil && !n.leading.Load() {
+	if n.Err() == nil && n.term.Load() == nil {
 		<-n.slots
 		return store.ErrNotLeader
 	}

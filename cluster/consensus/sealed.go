@@ -94,6 +94,10 @@ type sealedSnapshots struct {
 
 // Create implements raft.SnapshotStore.
 func (s *sealedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+	// Installing it would take the state back, and drop entries that were acknowledged.
+	if kept, err := s.List(); err == nil && len(kept) > 0 && kept[0].Index > index {
+		return nil, fmt.Errorf("snapshot of entry %d is older than this server's, of entry %d", index, kept[0].Index)
+	}
 	sink, err := s.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err != nil || s.keys == nil {
 		return sink, err
@@ -127,9 +131,12 @@ func (s *sealedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	if err != nil || s.keys == nil {
 		return meta, from, err
 	}
-	plain, _, err := s.keys.NewReader(from)
+	plain, sealed, err := s.keys.NewReader(from)
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open snapshot %s: %w", id, err), from.Close())
+	}
+	if sealed {
+		meta.Size = seal.PlaintextSize(meta.Size) // a follower checks what it receives against it
 	}
 	return meta, &openedSnapshot{plain, from}, nil
 }
@@ -144,7 +151,8 @@ func (n *Node) Sealed() bool { return n.sealed.Load() }
 
 // Reseal makes everything on disk sealed with the first key, and with no other
 // any more. Proposals wait meanwhile, for about as long as a snapshot takes: the
-// log's files go only when nothing in them is needed.
+// log's files go only when nothing in them is needed. A follower cannot hold
+// up the leader, so under load it may need several calls.
 func (n *Node) Reseal(ctx context.Context) error {
 	keys := n.options.Keys
 	if keys == nil {
@@ -153,6 +161,9 @@ func (n *Node) Reseal(ctx context.Context) error {
 	n.resealing.Lock()
 	defer n.resealing.Unlock()
 	primary := keys.Primary()
+	if n.resealed.key != primary {
+		n.resealed = resealMark{primary, n.log.meta.next.Load()}
+	}
 	resume, err := n.pause(ctx)
 	if err != nil {
 		return fmt.Errorf("re-encrypt: wait for proposals: %w", err)
@@ -178,6 +189,12 @@ func (n *Node) Reseal(ctx context.Context) error {
 	}
 	n.sealed.Store(true)
 	return nil
+}
+
+// resealMark is the first log segment in which only a key was used.
+type resealMark struct {
+	key     seal.ID
+	segment uint64
 }
 
 // pause waits for the proposals under way and holds up further ones.
@@ -211,7 +228,7 @@ var nothing = store.Command{Mutations: []store.Mutation{{Key: object.Key{Group: 
 // replaceLog takes a snapshot and drops the log. Nobody may propose.
 func (n *Node) replaceLog(ctx context.Context) error {
 	wait := func(begin func() raft.Future) error { return n.await(ctx, begin, func() {}) }
-	if err := wait(func() raft.Future { return n.raft.Apply(store.Encode(nothing), 0) }); err != nil {
+	if err := wait(func() raft.Future { return n.raft.Apply(store.Encode(nothing), 0) }); err != nil && !errors.Is(err, store.ErrNotLeader) {
 		return err
 	}
 	usual := n.raft.ReloadableConfig()
@@ -232,7 +249,7 @@ func (n *Node) replaceLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if first != 0 && first <= last {
+	if first != 0 && first <= last && n.log.meta.oldest.Load() < n.resealed.segment {
 		return fmt.Errorf("the log still holds entries %d to %d", first, last)
 	}
 	return nil

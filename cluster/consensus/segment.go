@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync/atomic"
 	"time"
 
 	walfs "github.com/hashicorp/raft-wal/fs"
@@ -20,6 +21,18 @@ import (
 type segmentMeta struct {
 	metadb.BoltMetaDB
 	segmentSize int
+	// oldest is the ID of the first segment, and next that of the one to be created.
+	oldest, next atomic.Uint64
+}
+
+// CommitState implements types.MetaStore.
+func (m *segmentMeta) CommitState(state types.PersistentState) error {
+	err := m.BoltMetaDB.CommitState(state)
+	if err == nil && len(state.Segments) > 0 {
+		m.oldest.Store(state.Segments[0].ID)
+		m.next.Store(state.NextSegmentID)
+	}
+	return err
 }
 
 // Load implements types.MetaStore.
@@ -28,6 +41,7 @@ func (m *segmentMeta) Load(dir string) (types.PersistentState, error) {
 	if err != nil || len(state.Segments) == 0 {
 		return state, err
 	}
+	m.next.Store(state.NextSegmentID)
 	tail := &state.Segments[len(state.Segments)-1]
 	if !tail.SealTime.IsZero() {
 		return state, nil

@@ -200,7 +200,7 @@ func TestBootstrapCutShort(t *testing.T) {
 // TestTransportOffersPreVote: Raft finds it by a type assertion, which a wrapper
 // around the interface would break without a word.
 func TestTransportOffersPreVote(t *testing.T) {
-	if _, ok := any(newTransport("m")).(raft.WithPreVote); !ok {
+	if _, ok := any((*transport)(nil)).(raft.WithPreVote); !ok {
 		t.Error("the transport hides RequestPreVote")
 	}
 }

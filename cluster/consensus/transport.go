@@ -1,26 +1,206 @@
 package consensus
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
-// transport is a Transport whose heartbeats take the ordinary way through
-// Raft's main loop. In raft v1.8.0 the short cut, run on the transport's
-// goroutine, can change the term while the main loop appends with the old one,
-// so that logs diverge (hashicorp/raft issue 695).
+const (
+	// rpcTimeout bounds one exchange; Raft scales it for snapshots.
+	rpcTimeout = 10 * time.Second
+	// pooledConnections are for replication and for heartbeats.
+	pooledConnections = 2
+)
+
+// Dialer opens an authenticated connection, which the member with that ID, and
+// no other, must pass to Node.Accept.
+type Dialer interface {
+	DialPeer(ctx context.Context, to Peer) (net.Conn, error)
+}
+
+// transport is Raft's network transport. It also records the followers' answers,
+// which the library keeps to itself.
 type transport struct {
-	// The cluster of one has nobody to talk to. Its in-memory transport also
-	// offers RequestPreVote, which Raft finds by a type assertion, hence the
-	// concrete type here.
-	*raft.InmemTransport
+	*raft.NetworkTransport
+	streams *streams
+
+	mu       sync.Mutex
+	progress map[raft.ServerID]progress
 }
 
-func newTransport(member string) transport {
-	_, t := raft.NewInmemTransportWithTimeout(raft.ServerAddress(member), time.Second)
-	return transport{t}
+// progress is what this server, as leader of a term, knows of a follower.
+type progress struct {
+	term uint64
+	// contact is when the latest request that it answered was sent.
+	contact time.Time
+	// matched is the last entry that it is known to have.
+	matched uint64
+	// snapshots counts those sent since it last accepted entries.
+	snapshots int
 }
 
-// SetHeartbeatHandler ignores the short cut.
-func (transport) SetHeartbeatHandler(func(raft.RPC)) {}
+func newTransport(self Peer, dial Dialer, logger hclog.Logger) *transport {
+	s := &streams{self: self, dial: dial, accepted: make(chan net.Conn)}
+	s.open, s.cancel = context.WithCancel(context.Background())
+	return &transport{
+		streams: s, progress: map[raft.ServerID]progress{},
+		// One entry is in flight at a time, so pipelining would gain nothing.
+		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream: s, Logger: logger, MaxPool: pooledConnections, MaxRPCsInFlight: 1, Timeout: rpcTimeout,
+		}),
+	}
+}
+
+// SetHeartbeatHandler does nothing, so that heartbeats go through Raft's main
+// loop. In raft v1.8.0 the fast path can change the term while the main loop
+// appends with the old one, and logs diverge (hashicorp/raft issue 695).
+func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
+
+// AppendEntries implements raft.Transport.
+func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+	sent, last := time.Now(), request.PrevLogEntry+uint64(len(request.Entries)) // 0 in a heartbeat
+	err := t.NetworkTransport.AppendEntries(id, to, request, response)
+	if err != nil && last != 0 {
+		t.awaitContact(id, sent)
+	}
+	if err != nil || response.Term > request.Term {
+		return err
+	}
+	t.updateProgress(id, request.Term, func(p *progress) {
+		if sent.After(p.contact) {
+			p.contact = sent
+		}
+		if response.Success && last != 0 {
+			p.matched, p.snapshots = last, 0
+		}
+	})
+	return nil
+}
+
+// awaitContact delays the failure of a replication until the follower answers a
+// heartbeat. Raft's backoff would otherwise soon keep a restarted follower waiting
+// for ten seconds.
+func (t *transport) awaitContact(id raft.ServerID, since time.Time) {
+	for t.streams.open.Err() == nil && time.Since(since) < time.Minute {
+		t.mu.Lock()
+		answered := t.progress[id].contact.After(since)
+		t.mu.Unlock()
+		if answered {
+			return
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// InstallSnapshot implements raft.Transport.
+func (t *transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
+	sent := time.Now()
+	t.updateProgress(id, request.Term, func(p *progress) { p.snapshots++ })
+	err := t.NetworkTransport.InstallSnapshot(id, to, request, response, data)
+	if err != nil {
+		t.awaitContact(id, sent)
+	}
+	return err
+}
+
+// RequestPreVote skips pooled connections to a member that has restarted since.
+// Each would otherwise cost an election.
+func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) (err error) {
+	for range pooledConnections + 1 {
+		if err = t.NetworkTransport.RequestPreVote(id, to, request, response); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+func (t *transport) updateProgress(id raft.ServerID, term uint64, change func(*progress)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.progress[id]
+	if p.term < term {
+		p = progress{term: term}
+	}
+	if p.term == term {
+		change(&p)
+		t.progress[id] = p
+	}
+}
+
+func (t *transport) readProgress(id raft.ServerID, term uint64) progress {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.progress[id]; p.term == term {
+		return p
+	}
+	return progress{}
+}
+
+// streams is a raft.StreamLayer over connections that the Node's owner makes.
+// Close also closes them, so that no exchange delays a shutdown.
+type streams struct {
+	self     Peer
+	dial     Dialer
+	accepted chan net.Conn
+	open     context.Context
+	cancel   context.CancelFunc
+}
+
+// Accept takes over a connection from another member's Dialer.
+func (n *Node) Accept(c net.Conn) {
+	s := n.transport.streams
+	select {
+	case s.accepted <- s.track(c):
+	case <-s.open.Done():
+	}
+}
+
+func (s *streams) Accept() (net.Conn, error) {
+	select {
+	case c := <-s.accepted:
+		return c, nil
+	case <-s.open.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	if s.dial == nil {
+		return nil, errors.New("this server has no network")
+	}
+	ctx, cancel := context.WithTimeout(s.open, timeout)
+	defer cancel()
+	c, err := s.dial.DialPeer(ctx, decodePeer(address))
+	if err != nil {
+		return nil, err
+	}
+	return s.track(c), nil
+}
+
+func (s *streams) Addr() net.Addr { return &net.UnixAddr{Net: "raft", Name: string(s.self.encode())} }
+
+func (s *streams) Close() error {
+	s.cancel()
+	return nil
+}
+
+func (s *streams) track(c net.Conn) net.Conn {
+	return trackedConn{c, context.AfterFunc(s.open, func() { _ = c.Close() })}
+}
+
+type trackedConn struct {
+	net.Conn
+	untrack func() bool
+}
+
+func (c trackedConn) Close() error {
+	c.untrack()
+	return c.Conn.Close()
+}

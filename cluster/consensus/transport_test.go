@@ -2,22 +2,25 @@ package consensus
 
 import (
 	"testing"
-	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
 // TestHeartbeatsTakeTheMainLoop: whatever the transport is, a heartbeat comes to
 // where Raft's main loop reads, also when Raft offers a short cut.
 func TestHeartbeatsTakeTheMainLoop(t *testing.T) {
-	follower := newTransport("follower")
+	follower := newTransport(Peer{ID: "follower"}, nil, hclog.NewNullLogger())
+	defer follower.Close()
 	var offered raft.Transport = follower
 	offered.SetHeartbeatHandler(func(r raft.RPC) {
 		t.Error("a heartbeat took the short cut")
 		r.Respond(&raft.AppendEntriesResponse{}, nil)
 	})
-	_, leader := raft.NewInmemTransportWithTimeout("leader", time.Minute)
-	leader.Connect(follower.LocalAddr(), follower.InmemTransport)
+	group := &testGroup{}
+	group.nodes.Store("follower", &Node{transport: follower})
+	leader := newTransport(Peer{ID: "leader"}, &testMember{group: group}, hclog.NewNullLogger())
+	defer leader.Close()
 	sent := make(chan error, 1)
 	go func() {
 		// This is how transports know a heartbeat: a term, a leader and nothing else.

@@ -22,6 +22,14 @@ const (
 	chunkSize   = 64 << 10
 )
 
+// PlaintextSize returns the size of the content of an encrypted stream.
+func PlaintextSize(encrypted int64) int64 {
+	const overhead = 4 + tagSize
+	body := encrypted - int64(len(streamMagic)+1+idSize+saltSize)
+	chunks := (body + chunkSize + overhead - 1) / (chunkSize + overhead)
+	return body - chunks*overhead
+}
+
 // Writer seals a stream. Close it to write its end; the writer below stays
 // open.
 type Writer struct {
