@@ -155,7 +155,11 @@ func (o Options) withDefaults() (Options, error) {
 	if o.MaxPods <= 0 {
 		o.MaxPods = 110
 	}
-	return o, nil
+	// Runtimes mount volumes from these.
+	var dirErr, volumeErr error
+	o.Dir, dirErr = filepath.Abs(o.Dir)
+	o.VolumeDir, volumeErr = filepath.Abs(o.VolumeDir)
+	return o, errors.Join(dirErr, volumeErr)
 }
 
 // run opens what can fail at once, then starts every part and waits for them.
