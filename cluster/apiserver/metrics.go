@@ -14,6 +14,9 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	if err := metrics.Process().WriteText(w); err == nil && s.o.Metrics != nil {
 		_ = s.o.Metrics.WriteText(w) // whoever asked is gone
 	}
+	if s.o.CollectMetrics != nil {
+		_ = s.o.CollectMetrics().WriteText(w)
+	}
 }
 
 // hookTime bounds a request to Hooks, which comes from anybody.

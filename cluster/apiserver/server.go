@@ -72,6 +72,12 @@ type Options struct {
 	Hooks http.Handler
 	// Metrics are shown at /metrics, besides the process's own; it may be nil.
 	Metrics *metrics.Set
+	// CollectMetrics returns further metrics for each scrape; it may be nil.
+	CollectMetrics func() *metrics.Set
+	// Routes are served besides the API's own.
+	Routes []Route
+	// Wrap, if set, returns the handler that Serve puts in front of the Server.
+	Wrap func(http.Handler) http.Handler
 	// Logger may be nil.
 	Logger *slog.Logger
 }
@@ -137,6 +143,9 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("/writ/v1/join", s.serveCertificate(s.bindKey))
 	s.mux.HandleFunc("/writ/v1/renew", s.serveCertificate(s.requireBoundKey))
 	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
+	for _, route := range s.o.Routes {
+		s.addRoute(route)
+	}
 	s.mux.HandleFunc("/api/", s.resources)
 	s.mux.HandleFunc("/apis/", s.resources)
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -284,6 +293,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			SendPingTimeout:      30 * time.Second, PingTimeout: 15 * time.Second,
 			WriteByteTimeout: writeTime,
 		},
+	}
+	if s.o.Wrap != nil {
+		h.Handler = s.o.Wrap(s)
 	}
 	h.TLSConfig.DynamicRecordSizingDisabled = true // API clients have no use for partial objects
 	done := make(chan error, 1)

@@ -3,6 +3,7 @@ package auth
 import (
 	"fmt"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/rbac"
 )
 
@@ -50,7 +51,7 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 	if IsPublicPath(a.Path) {
 		return allow("the path is public")
 	}
-	if a.Path == joinPath {
+	if a.Path == joinPath || a.Path == api.PathServerJoin { // the latter checks the kind of token
 		if u.In(GroupBootstrap) || u.In(GroupNodes) {
 			return allow("nodes may join")
 		}

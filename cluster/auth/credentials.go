@@ -41,6 +41,9 @@ type Options struct {
 	// Hosts are the names and addresses that the server is reached by;
 	// 127.0.0.1, ::1 and localhost are always among them.
 	Hosts []string
+	// CertFile and KeyFile are an optional certificate from another CA. It is served
+	// to clients that ask for one of its DNS names, other than Hosts. Renew rereads it.
+	CertFile, KeyFile string
 	// Now is the clock; time.Now when nil.
 	Now func() time.Time
 }
@@ -54,9 +57,10 @@ type Credentials struct {
 	signing   *signingKeys
 	verified  verifiedTokens
 
-	mu      sync.Mutex // guards serving, client
-	serving *tls.Certificate
-	client  *tls.Certificate
+	mu       sync.Mutex // guards serving, client, external
+	external *tls.Certificate
+	serving  *tls.Certificate
+	client   *tls.Certificate
 
 	adminMu sync.Mutex // guards admin and its files
 	admin   adminKubeconfig
@@ -100,7 +104,7 @@ func (c *Credentials) Renew() error {
 	if err := c.signing.renew(); err != nil {
 		return err
 	}
-	serving, err := c.pair("server", Subject{Name: "writ-server", Hosts: c.o.Hosts, ServerOnly: true})
+	serving, err := c.pair("server", Subject{Name: servingName, Hosts: c.o.Hosts, ServerOnly: true})
 	if err != nil {
 		return err
 	}
@@ -113,7 +117,24 @@ func (c *Credentials) Renew() error {
 	c.mu.Unlock()
 	c.adminMu.Lock()
 	defer c.adminMu.Unlock()
-	return c.refreshAdminKubeconfig()
+	return errors.Join(c.refreshAdminKubeconfig(), c.loadExternal())
+}
+
+func (c *Credentials) loadExternal() error {
+	if c.o.CertFile == "" {
+		return nil
+	}
+	pair, err := tls.LoadX509KeyPair(c.o.CertFile, c.o.KeyFile)
+	if err != nil {
+		return fmt.Errorf("load the serving certificate %s: %w", c.o.CertFile, err)
+	}
+	if !slices.ContainsFunc(pair.Leaf.DNSNames, func(name string) bool { return !slices.Contains(c.o.Hosts, name) }) {
+		return fmt.Errorf("the serving certificate %s needs a DNS name of its own: nodes expect the cluster's CA for %s", c.o.CertFile, strings.Join(c.o.Hosts, ", "))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.external = &pair
+	return nil
 }
 
 // pair reads or makes the certificate kept as name.crt and name.key.
@@ -152,9 +173,12 @@ func (c *Credentials) ServerTLS() *tls.Config {
 		ClientAuth: tls.VerifyClientCertIfGiven,
 		ClientCAs:  c.authority.Pool(),
 		NextProtos: []string{"h2", "http/1.1"},
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
+			if name := hello.ServerName; c.external != nil && c.external.Leaf.VerifyHostname(name) == nil && !slices.Contains(c.o.Hosts, name) {
+				return c.external, nil
+			}
 			return c.serving, nil
 		},
 	}

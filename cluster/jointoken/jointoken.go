@@ -1,4 +1,4 @@
-// Package jointoken manages the expiring tokens with which nodes join.
+// Package jointoken manages the expiring tokens with which nodes and servers join.
 //
 // A token is writ1.ID.SECRET.CAHASH. The cluster stores only its SHA-256 hash
 // and its expiry, in the Secret kube-system/join-token-ID, so RBAC on those
@@ -61,16 +61,40 @@ func (t Token) Pins(ca []byte) bool { return t.caHash == hash(ca) }
 type Info struct {
 	ID      string    `json:"id"`
 	Expires time.Time `json:"expires"`
+	// ForServers says that servers can join with it too.
+	ForServers bool `json:"forServers,omitempty"`
 }
 
 // Create stores a new token that pins ca (PEM).
 func Create(ctx context.Context, c api.Client, ca []byte, expires time.Time) (Token, error) {
+	return storeToken(ctx, c, ca, expires, false)
+}
+
+// CreateForServer is Create for a token that also admits servers, and so gives
+// away the CA's key. c must be the control plane.
+func CreateForServer(ctx context.Context, c api.Client, ca []byte, expires time.Time) (Token, error) {
+	return storeToken(ctx, c, ca, expires, true)
+}
+
+// serverAnnotation repeats the data of a server token's Secret. Only the control
+// plane can write it, so the right to edit Secrets does not yield such a token.
+const serverAnnotation = "writ.dev/server-token"
+
+func summarizeData(s *corev1.Secret) string {
+	return fmt.Sprintf("%s %s", s.Data["sha256"], s.Data["expires"])
+}
+
+func storeToken(ctx context.Context, c api.Client, ca []byte, expires time.Time, forServers bool) (Token, error) {
 	t := Token{ID: randomHex(idBytes), secret: randomHex(secretBytes), caHash: hash(ca)}
-	o, err := api.Encode(api.Secret, &corev1.Secret{
+	s := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: namePrefix + t.ID},
 		Type:       secretType,
 		Data:       map[string][]byte{"sha256": []byte(hash([]byte(t.Text()))), "expires": []byte(expires.UTC().Format(time.RFC3339))},
-	})
+	}
+	if forServers {
+		s.Annotations = map[string]string{serverAnnotation: summarizeData(s)}
+	}
+	o, err := api.Encode(api.Secret, s)
 	if err == nil {
 		_, err = c.Create(ctx, o)
 	}
@@ -79,6 +103,15 @@ func Create(ctx context.Context, c api.Client, ca []byte, expires time.Time) (To
 
 // Verify returns an Unauthorized error unless t is stored and has not expired.
 func Verify(ctx context.Context, c api.Client, t Token, now time.Time) error {
+	return verifyToken(ctx, c, t, now, false)
+}
+
+// VerifyForServer is Verify for a server that joins.
+func VerifyForServer(ctx context.Context, c api.Client, t Token, now time.Time) error {
+	return verifyToken(ctx, c, t, now, true)
+}
+
+func verifyToken(ctx context.Context, c api.Client, t Token, now time.Time, forServers bool) error {
 	unknown := apierrors.NewUnauthorized(fmt.Sprintf("join token %s is not valid: it was deleted, has expired or is mistyped; %s", t.ID, remedy))
 	o, err := c.Get(ctx, secretKey(t.ID))
 	if apierrors.IsNotFound(err) {
@@ -92,6 +125,9 @@ func Verify(ctx context.Context, c api.Client, t Token, now time.Time) error {
 	}
 	if s.Type != secretType || s.DeletionTimestamp != nil || subtle.ConstantTimeCompare(s.Data["sha256"], []byte(hash([]byte(t.Text())))) != 1 {
 		return unknown
+	}
+	if forServers && !readInfo(s).ForServers {
+		return apierrors.NewUnauthorized(fmt.Sprintf("join token %s is for nodes only; create one with 'writ token create --server'", t.ID))
 	}
 	if expires := readInfo(s).Expires; !now.Before(expires) {
 		return apierrors.NewUnauthorized(fmt.Sprintf("join token %s expired at %s; %s", t.ID, expires.Format(time.RFC3339), remedy))
@@ -146,7 +182,7 @@ func Prune(ctx context.Context, c api.Client, now time.Time) error {
 
 func readInfo(s *corev1.Secret) Info {
 	expires, _ := time.Parse(time.RFC3339, string(s.Data["expires"])) // an invalid time counts as expired
-	return Info{ID: strings.TrimPrefix(s.Name, namePrefix), Expires: expires}
+	return Info{ID: strings.TrimPrefix(s.Name, namePrefix), Expires: expires, ForServers: s.Annotations[serverAnnotation] == summarizeData(s)}
 }
 
 func secretKey(id string) object.Key { return api.Secret.Key(metav1.NamespaceSystem, namePrefix+id) }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/store"
 )
 
 // anyResource is for errors that are about no one resource.
@@ -47,6 +49,11 @@ func contextError(err error) error {
 // proposeError maps what consensus said. Whether the write happened is not
 // known then.
 func proposeError(ctx context.Context, err error) error {
+	if errors.Is(err, store.ErrNotLeader) { // nothing was written, so clients may repeat the request
+		e := apierrors.NewServiceUnavailable("the leader is changing; please try again")
+		e.ErrStatus.Details = &metav1.StatusDetails{RetryAfterSeconds: 1}
+		return e
+	}
 	if ctx.Err() != nil {
 		return contextError(ctx.Err())
 	}

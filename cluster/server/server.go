@@ -1,5 +1,5 @@
 // Package server is a member of the control plane: it opens the store, puts the
-// API in front of it, and runs the reconcilers and the scheduler behind it.
+// API in front of it, and runs the reconcilers and the scheduler while it leads.
 //
 // It composes and decides nothing. What runs inside acts through the registry
 // with the system identity; everybody else comes over HTTPS. If any part ends
@@ -12,6 +12,7 @@
 //	pki/               the certificate authority and what it issued
 //	admin.kubeconfig   for people
 //	node.kubeconfig    for node agents that join
+//	joining            present until a server that joins has been added
 //	node-name          the name of Options.LocalNode
 package server
 
@@ -22,21 +23,21 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/writ-dev/writ/cluster/access"
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/apiserver"
 	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/jointoken"
+	"github.com/writ-dev/writ/cluster/internal/membership"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/seal"
@@ -65,6 +66,13 @@ type Options struct {
 	// NodeGracePeriod is how long a node may miss heartbeats before it is
 	// unreachable. The default is the duration of its Lease.
 	NodeGracePeriod time.Duration
+	// Join is the URL of a server whose cluster this one joins, with JoinToken.
+	Join, JoinToken string
+	// ElectionTimeout and SnapshotBytes are those of consensus.Options.
+	ElectionTimeout time.Duration
+	SnapshotBytes   int64
+	// CertFile and KeyFile are those of auth.Options.
+	CertFile, KeyFile string
 	// EncryptionKeyFile holds the keys that the log and the snapshots are sealed
 	// with; see cluster/seal. Default: encryption.key in Data, made if absent.
 	EncryptionKeyFile string
@@ -89,6 +97,7 @@ type Options struct {
 	// Version is Writ's version, shown by the API.
 	Version string
 	// Loops are run with the control plane's own, as the user that Companion is.
+	// They are created again for each term in which this server leads.
 	Loops []func(controller.Env) (*controller.Controller, error)
 	// Hooks answers below /hooks/, and finds out by itself who asks; it may be
 	// nil.
@@ -103,7 +112,7 @@ type Options struct {
 // they write is Writ's, as if somebody had applied it.
 var Companion = registry.User{Name: "system:writ:companion", Groups: []string{auth.GroupMasters}, Manager: api.ManagerApply}
 
-// Server is a control plane of one member.
+// Server is one member of a control plane.
 type Server struct {
 	o         Options
 	ready     chan struct{}
@@ -122,6 +131,15 @@ func New(o Options) (*Server, error) {
 	}
 	if err := validateNames(o); err != nil {
 		return nil, err
+	}
+	if (o.Join == "") != (o.JoinToken == "") {
+		return nil, errors.New("--join and --token must be used together; 'writ token create --server' prints both")
+	}
+	if (o.CertFile == "") != (o.KeyFile == "") {
+		return nil, errors.New("--tls-cert-file and --tls-key-file must be used together")
+	}
+	if o.ElectionTimeout != 0 && (o.ElectionTimeout < 100*time.Millisecond || o.ElectionTimeout > 5*time.Second) {
+		return nil, fmt.Errorf("--election-timeout must be from 100ms to 5s, got %s", o.ElectionTimeout)
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -158,115 +176,137 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if s.audit, err = s.openAudit(); err != nil {
 		return err
 	}
-	keys, err := s.openKeys()
-	if err != nil {
-		return err
-	}
-	state := store.New(store.Options{})
-	openCtx, cancel := context.WithTimeout(ctx, openTime)
-	node, err := consensus.Open(openCtx, consensus.Options{
-		Dir: s.raftDir(), Store: state, Keys: keys, FromBackup: s.o.FromBackup, Logger: s.o.Logger.With("component", "raft"),
-	})
-	cancel()
+	p, err := s.openParts(ctx, reachable(listener.Addr()).withNames(s.o))
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
 		return err
 	}
-	defer func() { err = errors.Join(err, node.Close()) }()
-	return s.serve(ctx, listener, state, node, keys)
+	defer func() { err = errors.Join(err, p.node.Close()) }()
+	return s.serve(ctx, listener, p)
+}
+
+// parts are what a running server is made of.
+type parts struct {
+	reach    reach
+	keys     *seal.Ring
+	state    *store.Store
+	node     *consensus.Node
+	creds    *auth.Credentials
+	peers    *membership.Peers
+	registry *registry.Registry
+}
+
+// openParts opens the store. Its lock also guards the credentials, so they come after.
+func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
+	joining, err := membership.Join{Data: s.o.Data, PKIDir: s.pkiDir(), RaftDir: s.raftDir(), Server: s.o.Join, Token: s.o.JoinToken}.Prepare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &parts{reach: r, state: store.New(store.Options{}), peers: new(membership.Peers)}
+	if p.keys, err = s.openKeys(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTime)
+	defer cancel()
+	p.node, err = consensus.Open(ctx, consensus.Options{
+		Dir: s.raftDir(), Store: p.state, Keys: p.keys, FromBackup: s.o.FromBackup, Logger: s.o.Logger.With("component", "raft"),
+		Address: strings.TrimPrefix(r.nodes, "https://"), Network: p.peers, Join: joining, ElectionTimeout: s.o.ElectionTimeout,
+		SnapshotBytes: s.o.SnapshotBytes,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, Logger: s.o.Logger}); err == nil {
+		err = s.openCredentials(p)
+	}
+	if err != nil {
+		return nil, errors.Join(err, p.node.Close())
+	}
+	return p, nil
+}
+
+func (s *Server) pkiDir() string { return filepath.Join(s.o.Data, "pki") }
+
+func (s *Server) openCredentials(p *parts) (err error) {
+	if _, err := os.Stat(s.pkiDir()); err != nil && len(p.node.Members()) > 1 {
+		return fmt.Errorf("%w; copy that directory from another server", err)
+	}
+	p.creds, err = auth.Open(auth.Options{
+		Dir: s.pkiDir(), Hosts: append(p.reach.hosts, api.APIServiceIP, "kubernetes.default.svc.cluster.local"),
+		CertFile: s.o.CertFile, KeyFile: s.o.KeyFile,
+	})
+	if err != nil {
+		return err
+	}
+	p.peers.Configure(p.creds.PeerTLS())
+	return errors.Join(p.creds.WriteNodeKubeconfig(s.NodeKubeconfig(), p.reach.nodes), p.creds.WriteAdminKubeconfig(s.AdminKubeconfig(), p.reach.local))
 }
 
 // serve runs everything in front of and behind an open store.
-func (s *Server) serve(ctx context.Context, l net.Listener, state *store.Store, node *consensus.Node, keys *seal.Ring) error {
-	reg, err := registry.New(registry.Options{Store: state, Proposer: node, Logger: s.o.Logger})
-	if err != nil {
-		return err
-	}
-	system := reg.As(registry.System)
-	if err := system.Bootstrap(ctx); err != nil {
-		return err
-	}
-	if err := reg.SetNetworks(ctx, s.o.Networks); err != nil {
-		return err
-	}
-	if err := s.prepareLocalNode(ctx, system); err != nil {
-		return err
-	}
-	// The local agent has a new key in every run.
-	if previous, _ := system.NodeKey(s.localNode); previous != "" {
-		if err := system.BindNodeKey(ctx, s.localNode, registry.NodeKeyBinding{Previous: previous}); err != nil {
-			return err
-		}
-	}
-	if err := ensureAPIService(ctx, system); err != nil {
-		s.o.Logger.Warn("pods cannot reach the API yet", "error", err) // its controller retries
-	}
-	reach := reachable(l.Addr()).withNames(s.o)
-	creds, err := auth.Open(auth.Options{Dir: filepath.Join(s.o.Data, "pki"), Hosts: append(reach.hosts, api.APIServiceIP, "kubernetes.default.svc.cluster.local")})
-	if err != nil {
-		return err
-	}
-	if err := creds.WriteNodeKubeconfig(s.NodeKubeconfig(), reach.nodes); err != nil {
-		return err
-	}
-	if err := creds.WriteAdminKubeconfig(s.AdminKubeconfig(), reach.local); err != nil {
-		return err
-	}
+func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
+	defer p.peers.Close()
+	member := membership.New(membership.Options{
+		Data: s.o.Data, RaftDir: s.raftDir(), Node: p.node, Store: p.state, Peers: p.peers, Credentials: p.creds,
+		System: p.registry.As(registry.System), ElectionTimeout: s.o.ElectionTimeout, Version: s.o.Version, Logger: s.o.Logger,
+	})
 	front, err := apiserver.New(apiserver.Options{
-		Registry: reg, Credentials: creds, Version: s.o.Version, Audit: s.audit,
-		AdvertiseURL: reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics,
-		Ready: node.Barrier, Logger: s.o.Logger.With("component", "api"),
+		Registry: p.registry, Credentials: p.creds, Version: s.o.Version, Audit: s.audit,
+		AdvertiseURL: p.reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics, Logger: s.o.Logger.With("component", "api"),
+		Wrap: member.Wrap, Routes: member.Routes(), CollectMetrics: member.CollectMetrics,
 	})
 	if err != nil {
 		return err
 	}
-	nodes := agents.New(system, creds.NodeTLS())
-	defer nodes.Close()
-	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods, access.Options{Observe: s.o.Observe}, s.o.NodeGracePeriod)
-	if err != nil {
-		return err
-	}
-	for _, companion := range s.o.Loops {
-		c, err := companion(controller.Env{Client: reg.As(Companion), Logger: s.o.Logger})
-		if err != nil {
-			return err
-		}
-		loops = append(loops, c)
-	}
-
 	g, ctx := errgroup.WithContext(ctx)
+	// The API stops after the handover, and the audit log after the last request.
+	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
+	auditing, stopAuditing := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error {
+		defer stopServing()
+		defer member.StepDown()
 		select {
-		case <-node.Done():
-			return node.Err()
+		case <-p.node.Done():
 		case <-ctx.Done():
-			return nil
 		}
+		return p.node.Err()
 	})
-	auditCtx, audited := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error {
-		defer audited() // after the last request
-		return front.Serve(ctx, l)
+		defer stopAuditing()
+		return front.Serve(serving, l)
 	})
 	if s.audit != nil {
-		g.Go(func() error { return s.audit.Run(auditCtx) })
+		g.Go(func() error { return s.audit.Run(auditing) })
 	}
-	for _, c := range loops {
-		g.Go(func() error {
-			if err := c.Run(ctx); err != nil {
-				return fmt.Errorf("controller %s: %w", c.Name(), err)
-			}
-			return nil
-		})
-	}
+	g.Go(func() error {
+		return member.Lead(ctx,
+			func(ctx context.Context) error { return s.prepareTerm(ctx, p.registry) },
+			func(ctx context.Context) error { return s.runControllers(ctx, p) })
+	})
+	g.Go(func() error { return member.Run(ctx) })
 	g.Go(func() error { return tendCollector(ctx) })
-	g.Go(func() error { return s.keepHouse(ctx, system, creds) })
-	g.Go(func() error { return s.keepSealed(ctx, node, keys) })
-	s.url = reach.local
-	close(s.ready)
+	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", p.creds.Renew) })
+	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })
+	if member.AwaitReady(ctx) {
+		s.url = p.reach.local
+		close(s.ready)
+	}
 	return g.Wait()
+}
+
+// repeatTask runs a task periodically until ctx ends, and logs its errors.
+func (s *Server) repeatTask(ctx context.Context, interval time.Duration, name string, task func() error) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(interval):
+		}
+		if err := task(); err != nil && ctx.Err() == nil {
+			s.o.Logger.Error(name, "error", err)
+		}
+	}
 }
 
 // openAudit opens the audit log; there is none without a path.
@@ -275,31 +315,6 @@ func (s *Server) openAudit() (*audit.Log, error) {
 		return nil, nil
 	}
 	return audit.Open(audit.Options{Path: s.o.AuditPath, MaxSize: s.o.AuditMaxSize, MaxBackups: s.o.AuditMaxBackups, Logger: s.o.Logger})
-}
-
-// keepHouse removes old Events and tokens, and renews certificates. What fails
-// is tried again the next time.
-func (s *Server) keepHouse(ctx context.Context, c *registry.Client, creds *auth.Credentials) error {
-	events, certificates := time.NewTicker(eventsEvery), time.NewTicker(certificatesEvery)
-	defer events.Stop()
-	defer certificates.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-events.C:
-			if err := c.ExpireEvents(ctx); err != nil && ctx.Err() == nil {
-				s.o.Logger.Warn("remove old events", "error", err)
-			}
-		case <-certificates.C:
-			if err := jointoken.Prune(ctx, c, time.Now()); err != nil && ctx.Err() == nil {
-				s.o.Logger.Warn("remove expired join tokens", "error", err)
-			}
-			if err := creds.Renew(); err != nil {
-				s.o.Logger.Error("renew certificates", "error", err)
-			}
-		}
-	}
 }
 
 // unwrapOp drops the words that net puts before what is wrong.

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -24,6 +26,7 @@ func (a *app) serverCmd() *cobra.Command {
 		o                      server.Options
 		auditMaxSize           int64
 		syncSources, syncFiles bool
+		snapshotKiB            uint32
 		verbose                bool
 	)
 	cmd := &cobra.Command{
@@ -69,6 +72,10 @@ authorized clients at /metrics.`,
 				*path = abs
 			}
 			o.AuditMaxSize, o.Version, o.Logger = auditMaxSize<<20, host.Version(), a.logger(verbose)
+			o.SnapshotBytes = int64(snapshotKiB) << 10
+			if o.Join != "" {
+				o.JoinToken = cmp.Or(o.JoinToken, os.Getenv("WRIT_TOKEN"))
+			}
 			if syncSources {
 				if err := gitops.AddToServer(&o, syncFiles); err != nil {
 					return err
@@ -99,8 +106,14 @@ authorized clients at /metrics.`,
 	f := cmd.Flags()
 	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
-	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes reach the API (default: from --listen)")
+	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes and other servers reach the API (default: from --listen)")
 	f.StringSliceVar(&o.CertificateNames, "tls-san", nil, "extra DNS `names` or IP addresses for the API's certificate")
+	f.StringVar(&o.CertFile, "tls-cert-file", "", "certificate from another CA, served to clients that ask for one of its DNS names")
+	f.StringVar(&o.KeyFile, "tls-key-file", "", "private key of --tls-cert-file")
+	f.StringVar(&o.Join, "join", "", "`URL` of a server whose cluster to join")
+	f.StringVar(&o.JoinToken, "token", "", "token for --join (default: $WRIT_TOKEN)")
+	f.DurationVar(&o.ElectionTimeout, "election-timeout", 0, "how long servers wait for the leader before electing another (default: 500ms)")
+	f.Uint32Var(&snapshotKiB, "snapshot-kib", 128<<10, "KiB by which the Raft log grows between snapshots")
 	f.DurationVar(&o.NodeGracePeriod, "node-grace-period", 40*time.Second, "how long a node may miss heartbeats before it is unreachable")
 	f.StringVar(&o.EncryptionKeyFile, "encryption-key-file", "", "key file for encryption at rest (default: DATA/encryption.key, created if missing)")
 	f.BoolVar(&o.FromBackup, "from-backup", false, "start from a restored backup and force clients to relist")

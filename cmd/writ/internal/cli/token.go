@@ -16,7 +16,7 @@ import (
 func (a *app) tokenCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Manage the tokens with which nodes join",
+		Short: "Manage the tokens with which nodes and servers join",
 		Long: `A join token lets any number of agents join until it expires, and pins the cluster's CA.
 The cluster stores only its hash. A node that has joined no longer needs the token.`,
 		Example: "  writ token create\n  writ token list",
@@ -30,6 +30,7 @@ The cluster stores only its hash. A node that has joined no longer needs the tok
 func (a *app) tokenCreateCmd() *cobra.Command {
 	var ttl time.Duration
 	var output string
+	var forServers bool
 	cmd := &cobra.Command{
 		Use: "create", Short: "Create a join token and print the command that joins a node",
 		Example: "  writ token create\n  writ token create --ttl 10m -o json", Args: cobra.NoArgs,
@@ -40,19 +41,24 @@ func (a *app) tokenCreateCmd() *cobra.Command {
 			return nil
 		},
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
-			invitation, err := identity.Invite(ctx, c, ttl)
+			invite, machine := identity.Invite, "node"
+			if forServers {
+				invite, machine = identity.InviteServer, "new server"
+			}
+			invitation, err := invite(ctx, c, ttl)
 			if err != nil {
 				return err
 			}
 			if output != "" {
 				return a.ui.Encode(output, invitation)
 			}
-			a.ui.Step("token", "%s expires at %s; run this on each node:", invitation.ID, invitation.Expires.Format(time.RFC3339))
+			a.ui.Step("token", "%s expires at %s; run this on each %s:", invitation.ID, invitation.Expires.Format(time.RFC3339), machine)
 			_, err = fmt.Fprintln(a.out, invitation.Command)
 			return err
 		}),
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "how long the token is valid")
+	cmd.Flags().BoolVar(&forServers, "server", false, "create a token for servers, which gives full control of the cluster")
 	a.outputFlag(cmd, &output)
 	return cmd
 }
@@ -73,6 +79,9 @@ func (a *app) tokenListCmd() *cobra.Command {
 			fmt.Fprintf(a.out, row, "ID", "EXPIRES", "STATUS")
 			for _, t := range tokens {
 				status := "valid"
+				if t.ForServers {
+					status = "valid for servers"
+				}
 				if time.Now().After(t.Expires) {
 					status = "expired"
 				}

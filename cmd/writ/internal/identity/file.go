@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/util/keyutil"
 
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/jointoken"
 )
 
 const (
@@ -88,7 +89,7 @@ func (r record) validate() error {
 	if !x509.NewCertPool().AppendCertsFromPEM([]byte(r.CA)) {
 		return errors.New("the CA is not a PEM certificate")
 	}
-	_, err = parseServer(r.Server)
+	_, err = jointoken.ParseServer(r.Server)
 	return err
 }
 

@@ -106,7 +106,7 @@ func (id *Identity) applyOptions() (err error) {
 	if id.bootstrap.Server == "" || !joined && !id.canJoin() {
 		return fmt.Errorf("%w (there is no certificate in %s); pass --join URL and --token TOKEN from 'writ token create', or --kubeconfig with the server's node.kubeconfig", ErrNotJoined, o.Dir)
 	}
-	if id.APIAddress, err = parseServer(id.bootstrap.Server); err != nil {
+	if id.APIAddress, err = jointoken.ParseServer(id.bootstrap.Server); err != nil {
 		return err
 	}
 	if joined {

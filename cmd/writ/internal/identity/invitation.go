@@ -21,12 +21,32 @@ type Invitation struct {
 
 // Invite creates a join token for the server's advertised address.
 func Invite(ctx context.Context, c *client.Client, ttl time.Duration) (Invitation, error) {
+	return createInvitation(ctx, c, ttl, false)
+}
+
+// InviteServer is Invite for further servers.
+func InviteServer(ctx context.Context, c *client.Client, ttl time.Duration) (Invitation, error) {
+	return createInvitation(ctx, c, ttl, true)
+}
+
+func createToken(ctx context.Context, c *client.Client, ca []byte, expires time.Time, forServers bool) (jointoken.Token, error) {
+	if !forServers {
+		return jointoken.Create(ctx, c, ca, expires)
+	}
+	text, err := c.CreateServerToken(ctx, expires)
+	if err != nil {
+		return jointoken.Token{}, err
+	}
+	return jointoken.Parse(text)
+}
+
+func createInvitation(ctx context.Context, c *client.Client, ttl time.Duration, forServers bool) (Invitation, error) {
 	info, err := c.ClusterInfo(ctx)
 	if err != nil {
 		return Invitation{}, err
 	}
 	expires := time.Now().Add(ttl).UTC().Round(time.Second)
-	token, err := jointoken.Create(ctx, c, info.CA, expires)
+	token, err := createToken(ctx, c, info.CA, expires, forServers)
 	if err != nil {
 		return Invitation{}, fmt.Errorf("create a join token: %w", err)
 	}
@@ -35,8 +55,12 @@ func Invite(ctx context.Context, c *client.Client, ttl time.Duration) (Invitatio
 	if strings.Contains(server, "[") { // an IPv6 address looks like a shell pattern
 		quoted = "'" + server + "'"
 	}
+	command := "writ agent"
+	if forServers {
+		command = "writ server --data /var/lib/writ/server --listen 0.0.0.0:6443"
+	}
 	return Invitation{
-		Info: jointoken.Info{ID: token.ID, Expires: expires}, Token: token.Text(), Server: server,
-		Command: "writ agent --join " + quoted + " --token " + token.Text(),
+		Info: jointoken.Info{ID: token.ID, Expires: expires, ForServers: forServers}, Token: token.Text(), Server: server,
+		Command: command + " --join " + quoted + " --token " + token.Text(),
 	}, nil
 }

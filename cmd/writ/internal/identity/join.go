@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -129,7 +128,7 @@ func (id *Identity) renew(ctx context.Context, r client.JoinRequest) (client.Joi
 func (id *Identity) join(ctx context.Context, r client.JoinRequest) (_ client.JoinResult, err error) {
 	config := id.bootstrap
 	if id.token != nil {
-		if config.CA, err = id.fetchPinnedCA(ctx); err != nil {
+		if config.CA, err = id.token.FetchCA(ctx, id.bootstrap.Server); err != nil {
 			return client.JoinResult{}, err
 		}
 		config.Token = id.token.Text()
@@ -140,37 +139,6 @@ func (id *Identity) join(ctx context.Context, r client.JoinRequest) (_ client.Jo
 	}
 	defer c.Close()
 	return c.Join(ctx, r)
-}
-
-// fetchPinnedCA downloads the CA over an unverified connection that carries no
-// credentials, and verifies it against the token.
-func (id *Identity) fetchPinnedCA(ctx context.Context) ([]byte, error) {
-	server := id.bootstrap.Server
-	c, err := client.Over(server, &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true}},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	info, err := c.ClusterInfo(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !id.token.Pins(info.CA) {
-		return nil, fmt.Errorf("the CA of %s is not the one that the token pins, so the token was not sent; check the URL, or run 'writ token create' on that cluster", server)
-	}
-	return info.CA, nil
-}
-
-// parseServer returns the host:port of a server URL.
-func parseServer(server string) (string, error) {
-	u, err := url.Parse(server)
-	if err != nil || u.Scheme != "https" || u.Hostname() == "" {
-		return "", fmt.Errorf("the server URL must be https://HOST:PORT, got %q", server)
-	}
-	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), nil
 }
 
 // findLocalAddress returns the source address of the route to a server, IPv4 if

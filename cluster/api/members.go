@@ -1,0 +1,59 @@
+package api
+
+import "time"
+
+// Routes and headers of a cluster's servers.
+const (
+	// PathMembers answers GET with a ClusterStatus, also without a quorum, and with
+	// digests for ?digest=true. DELETE on PathMembers/ID removes a server.
+	PathMembers = "/writ/v1/members"
+	// PathServerTokens answers the POST of a ServerToken's expiry with the token.
+	PathServerTokens = "/writ/v1/server-tokens"
+	// PathServerJoin gives the holder of such a token the cluster's keys.
+	PathServerJoin = "/writ/v1/server-join"
+	// HeaderServers lists the URLs of all servers, separated by commas, in every
+	// response of a cluster that has several.
+	HeaderServers = "Writ-Servers"
+)
+
+// The roles of a member.
+const (
+	RoleLeader   = "leader"
+	RoleVoter    = "voter"
+	RoleNonVoter = "non-voter"
+)
+
+// ClusterStatus is the servers as one of them sees them.
+type ClusterStatus struct {
+	// Leader is a member's ID, or empty.
+	Leader  string         `json:"leader"`
+	Members []MemberStatus `json:"members"`
+	// CAExpires is when the cluster's certificate authority expires.
+	CAExpires time.Time `json:"caExpires"`
+}
+
+// MemberStatus describes a server. If it did not answer, Error says why and the
+// fields after it are zero.
+type MemberStatus struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+	Role    string `json:"role"`
+	Error   string `json:"error,omitempty"`
+
+	Version string `json:"version,omitempty"`
+	Term    uint64 `json:"term"`
+	// Revision is that of its state, and Lag how far it is behind the newest.
+	Revision uint64 `json:"revision"`
+	Lag      uint64 `json:"lag"`
+	// Digest is the SHA-256 of its whole state at Revision.
+	Digest             string    `json:"digest,omitempty"`
+	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
+	// EncryptionKey is the ID of the key that its data was last fully encrypted with.
+	EncryptionKey string `json:"encryptionKey,omitempty"`
+}
+
+// ServerToken lets servers join.
+type ServerToken struct {
+	Token   string    `json:"token,omitempty"`
+	Expires time.Time `json:"expires"`
+}
