@@ -68,3 +68,22 @@ func LongRunningContainers(s *corev1.PodSpec) []corev1.Container {
 	}
 	return containers
 }
+
+// QOSClass classifies a pod by its CPU and memory requests and limits.
+func QOSClass(p *corev1.Pod) corev1.PodQOSClass {
+	bestEffort, guaranteed := true, true
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+			request, limit := c.Resources.Requests[name], c.Resources.Limits[name]
+			bestEffort = bestEffort && request.IsZero() && limit.IsZero()
+			guaranteed = guaranteed && !limit.IsZero() && request.Equal(limit)
+		}
+	}
+	switch {
+	case bestEffort:
+		return corev1.PodQOSBestEffort
+	case guaranteed:
+		return corev1.PodQOSGuaranteed
+	}
+	return corev1.PodQOSBurstable
+}

@@ -11,6 +11,7 @@ import (
 	resourcehelpers "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/affinity"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 const (
@@ -118,8 +119,22 @@ func (r *room) exclude(p *corev1.Pod) refusal {
 		return "being deleted"
 	case !affinity.IsReady(r.node):
 		return "not ready"
+	case hasCondition(r.node, corev1.NodeDiskPressure) && !toleratesPressure(p, corev1.TaintNodeDiskPressure):
+		return "under disk pressure"
+	case hasCondition(r.node, corev1.NodeMemoryPressure) && podstate.QOSClass(p) == corev1.PodQOSBestEffort && !toleratesPressure(p, corev1.TaintNodeMemoryPressure):
+		return "under memory pressure"
 	}
 	return refusal(affinity.Refuse(r.node, &p.Spec))
+}
+
+func hasCondition(n *corev1.Node, kind corev1.NodeConditionType) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
+}
+
+// toleratesPressure applies the taint that Kubernetes derives from a condition.
+func toleratesPressure(p *corev1.Pod, key string) bool {
+	_, ok := affinity.TolerationLimit(&p.Spec, &corev1.Taint{Key: key, Effect: corev1.TaintEffectNoSchedule})
+	return ok
 }
 
 // full returns what the node has too little of.
@@ -161,6 +176,8 @@ func (r *room) score(need amounts, owner string, most int) float64 {
 // sameOffer reports whether two states of a node are equal to the scheduler.
 func sameOffer(a, b *corev1.Node) bool {
 	return a.UID == b.UID && affinity.IsReady(a) == affinity.IsReady(b) && a.Spec.Unschedulable == b.Spec.Unschedulable &&
+		hasCondition(a, corev1.NodeDiskPressure) == hasCondition(b, corev1.NodeDiskPressure) &&
+		hasCondition(a, corev1.NodeMemoryPressure) == hasCondition(b, corev1.NodeMemoryPressure) &&
 		equality.Semantic.DeepEqual(a.Spec.Taints, b.Spec.Taints) &&
 		maps.Equal(a.Labels, b.Labels) && (a.DeletionTimestamp == nil) == (b.DeletionTimestamp == nil) &&
 		equality.Semantic.DeepEqual(a.Status.Allocatable, b.Status.Allocatable) &&
