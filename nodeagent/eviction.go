@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 
-	"github.com/writ-dev/writ/nodeagent/pod"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -36,7 +36,7 @@ func rankWorkload(p *corev1.Pod) int {
 	switch {
 	case p.Spec.RestartPolicy == corev1.RestartPolicyNever, p.Spec.RestartPolicy == corev1.RestartPolicyOnFailure:
 		return 0
-	case pod.QOSClass(p) == corev1.PodQOSBestEffort:
+	case podstate.QOSClass(p) == corev1.PodQOSBestEffort:
 		return 1
 	}
 	return 2

@@ -72,6 +72,8 @@ func (n *node) register(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case apierrors.IsConflict(err): // the node controller has removed a taint
+			continue
 		case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) || apierrors.IsInvalid(err):
 			return fmt.Errorf("register node: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -205,7 +206,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})
 		},
-		StopGrace: a.o.StopGrace, Keep: a.o.KeepPods, Logger: a.log,
+		StopGrace: a.o.StopGrace, Keep: func() bool { return a.keepsPods(ctx) }, Logger: a.log,
 	})
 	s.pods[uid] = h
 	s.workers.Go(func() { s.work(ctx, h) })
@@ -229,13 +230,19 @@ func (s *podSet) work(ctx context.Context, h *hostedPod) {
 	}
 	stop()
 	writer.Wait()
-	if ctx.Err() != nil && s.a.o.KeepPods {
+	if ctx.Err() != nil && s.a.keepsPods(ctx) {
 		return // The pod may still run, so it must stay in the packet rules.
 	}
 	s.mu.Lock()
 	delete(s.pods, string(h.pod.UID))
 	s.mu.Unlock()
 	s.changed()
+}
+
+// keepsPods reports whether pods outlive an agent whose context has ended. Those
+// of a revoked node do not: the cluster has replaced them.
+func (a *agent) keepsPods(ctx context.Context) bool {
+	return a.o.KeepPods && !apierrors.IsUnauthorized(context.Cause(ctx))
 }
 
 // get reads and decodes one object.

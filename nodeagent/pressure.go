@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/pod"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -57,7 +57,7 @@ func (m *pressureMonitor) admit(p *corev1.Pod) error {
 	case podPriority(p) >= criticalPriority:
 	case m.has(corev1.NodeDiskPressure):
 		return fmt.Errorf("the node has DiskPressure; free space on the file system of %s", m.a.o.Dir)
-	case m.has(corev1.NodeMemoryPressure) && pod.QOSClass(p) == corev1.PodQOSBestEffort:
+	case m.has(corev1.NodeMemoryPressure) && podstate.QOSClass(p) == corev1.PodQOSBestEffort:
 		return errors.New("the node has MemoryPressure and starts no BestEffort pods; free memory, or set resources.requests")
 	}
 	return nil

@@ -171,7 +171,7 @@ func plain(t *testing.T, b []byte) any {
 func TestWarnings(t *testing.T) {
 	s := built(t, aPod, `spec: {containers: [{name: c, image: i, resources: {limits: {cpu: 1}}, securityContext: {capabilities: {drop: [ALL]}}}], volumes: [{name: v}], automountServiceAccountToken: true}`)
 	want := []string{
-		".spec.containers[0].resources.limits: not enforced by the sandbox runtime yet",
+		".spec.containers[0].resources.limits: not enforced by the sandbox runtime; use --runtime containerd",
 		`.spec.volumes[0]: no container mounts "v"`,
 	}
 	if diff := cmp.Diff(want, Warnings(s.kind, s.object)); diff != "" {

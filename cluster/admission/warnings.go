@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -22,6 +23,11 @@ func Warnings(k api.Kind, o object.Object) []string {
 	return w.list
 }
 
+const sandboxLimits = "not enforced by the sandbox runtime; use --runtime containerd"
+
+// IsSandboxWarning reports whether a warning does not apply to nodes on containerd.
+func IsSandboxWarning(warning string) bool { return strings.HasSuffix(warning, sandboxLimits) }
+
 type warnings struct {
 	list []string
 }
@@ -36,7 +42,7 @@ func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
 	w.containers(at+".containers", s.Containers, mounted)
 	for i, v := range s.Volumes {
 		if v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil && v.EmptyDir.Medium != corev1.StorageMediumMemory {
-			w.add(api.IndexPath(at+".volumes", i)+".emptyDir.sizeLimit", "not enforced by the sandbox runtime yet")
+			w.add(api.IndexPath(at+".volumes", i)+".emptyDir.sizeLimit", "not enforced on disk by Writ's cluster")
 		}
 		if !mounted[v.Name] {
 			w.add(api.IndexPath(at+".volumes", i), "no container mounts %q", v.Name)
@@ -48,7 +54,7 @@ func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
 func (w *warnings) containers(at string, list []corev1.Container, mounted map[string]bool) {
 	for i, c := range list {
 		if len(c.Resources.Limits) > 0 {
-			w.add(api.IndexPath(at, i)+".resources.limits", "not enforced by the sandbox runtime yet")
+			w.add(api.IndexPath(at, i)+".resources.limits", sandboxLimits)
 		}
 		for _, m := range c.VolumeMounts {
 			mounted[m.Name] = true

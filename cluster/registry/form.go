@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -234,8 +235,20 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 	for _, w := range found.Warnings {
 		t.warnings = append(t.warnings, w.String())
 	}
-	t.warnings = append(t.warnings, admission.Warnings(k, o)...)
+	t.warnings = append(t.warnings, slices.DeleteFunc(admission.Warnings(k, o), func(w string) bool {
+		return admission.IsSandboxWarning(w) && (t.u.system() || t.runsOnlyContainerd())
+	})...)
 	return o, nil
+}
+
+func (t *tx) runsOnlyContainerd() (only bool) {
+	for o := range t.each("", api.Node.Kind, "") {
+		n, err := api.Decode[corev1.Node](o)
+		if only = err == nil && strings.HasPrefix(n.Status.NodeInfo.ContainerRuntimeVersion, "containerd:"); !only {
+			break
+		}
+	}
+	return only
 }
 
 // dropInherited excuses the problems that a controller copied from the stored

@@ -5,17 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/google/nftables"
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netns"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -169,6 +175,112 @@ func TestRestartsDisturbNothing(t *testing.T) {
 	c.run("kubectl delete dependency echo")
 	if rest, err := io.ReadAll(stream); !strings.Contains(string(rest), "reset by peer") {
 		t.Errorf("the revoked connection ended with %q, %v", rest, err)
+	}
+
+	// The pods of a deleted node must not run on beside their replacements.
+	c.run("kubectl delete node n1 n2 n3")
+	for _, agent := range c.agents {
+		_ = agent.Wait()
+	}
+	c.awaitLeftovers()
+}
+
+// awaitLeftovers waits until no shim, mount or cgroup remains but those given.
+func (c *labCluster) awaitLeftovers(want ...string) {
+	c.t.Helper()
+	for start := time.Now(); !slices.Equal(c.daemon.Leftovers(), want); time.Sleep(100 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			c.t.Fatalf("left behind: %q, want %q", c.daemon.Leftovers(), want)
+		}
+	}
+}
+
+// startFleet starts one node with a Deployment "fleet" of no pods, behind a Service.
+func startFleet(t testing.TB) *labCluster {
+	c := newLabCluster(t)
+	c.daemon.LimitMemory(4 << 30)
+	c.startServer(labAddress)
+	c.joinNodes("n1")
+	c.runOnPath("testdata/nodes/stream", "writ", "image", "build", "-t=stream:1")
+	c.run("kubectl create deployment fleet --image=stream:1 --replicas=0")
+	if out := c.run("kubectl set resources deployment fleet --limits=memory=64Mi --requests=memory=1Mi"); strings.Contains(out, "not enforced") {
+		t.Errorf("containerd enforces limits, but: %s", out)
+	}
+	c.run("kubectl expose deployment fleet --port=7000")
+	return c
+}
+
+func (c *labCluster) scaleFleet(replicas int) {
+	c.run(fmt.Sprint("kubectl scale deployment fleet --replicas=", replicas))
+	c.run("kubectl rollout status --timeout=5m deployment fleet")
+	c.await(`^$`, "kubectl get pods -o jsonpath={..deletionTimestamp}")
+}
+
+// countNetwork counts the links, routes, rules and set elements of a namespace.
+func countNetwork(t *testing.T, path string) map[string]int {
+	namespace, err := netns.GetFromPath(path)
+	must(t, err)
+	defer namespace.Close()
+	handle, err := netlink.NewHandleAt(namespace, syscall.NETLINK_ROUTE)
+	must(t, err)
+	defer handle.Close()
+	conn, table := &nftables.Conn{NetNS: int(namespace)}, &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "writ"}
+	links, linksErr := handle.LinkList()
+	routes, routesErr := handle.RouteList(nil, syscall.AF_INET)
+	rules, rulesErr := conn.GetRules(table, &nftables.Chain{Name: "balance"})
+	must(t, errors.Join(linksErr, routesErr, rulesErr))
+	counts := map[string]int{"links": len(links), "routes": len(routes), "rules": len(rules)}
+	for _, set := range []string{"pods", "hairpin", "edges", "services"} {
+		elements, err := conn.GetSetElements(&nftables.Set{Table: table, Name: set})
+		must(t, err)
+		counts[set] = len(elements)
+	}
+	return counts
+}
+
+func TestTwoHundredPodsLeaveNothing(t *testing.T) {
+	if !enterContainerdLab(t) {
+		return
+	}
+	c := startFleet(t)
+	pin := filepath.Join(c.dir, "n1", "netns")
+	before := countNetwork(t, pin)
+	for range 8 {
+		c.scaleFleet(25)
+		if during := countNetwork(t, pin); during["pods"] != 25 || during["edges"] == 0 {
+			t.Fatalf("with 25 pods the network has %v", during)
+		}
+		c.scaleFleet(0)
+	}
+	c.awaitLeftovers(pin)
+	for start := time.Now(); !maps.Equal(countNetwork(t, pin), before); time.Sleep(100 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			t.Fatalf("the network had %v, and has %v", before, countNetwork(t, pin))
+		}
+	}
+}
+
+// BenchmarkAgentMemory reads the resident memory of an agent and of its log
+// writer, with 100 pods that may all reach each other.
+func BenchmarkAgentMemory(b *testing.B) {
+	if !enterContainerdLab(b) {
+		return
+	}
+	c := startFleet(b)
+	c.scaleFleet(100)
+	time.Sleep(10 * time.Second)
+	report := func(pid int, field, unit string) {
+		kib, err := strconv.ParseFloat(c.await(field+`:\s+(\d+)`, fmt.Sprintf("cat /proc/%d/status", pid)), 64)
+		must(b, err)
+		b.ReportMetric(kib*1024/1e6, unit)
+	}
+	agent := c.agents["n1"].Process.Pid
+	report(agent, "VmRSS", "agent-MB")
+	report(agent, "VmHWM", "agent-peak-MB")
+	for _, p := range processes() {
+		if p.parent == agent {
+			report(p.pid, "RssAnon", "logger-unshared-MB")
+		}
 	}
 }
 

@@ -9,25 +9,6 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-// QOSClass classifies a pod by its CPU and memory requests and limits.
-func QOSClass(p *corev1.Pod) corev1.PodQOSClass {
-	bestEffort, guaranteed := true, true
-	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
-		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-			request, limit := c.Resources.Requests[name], c.Resources.Limits[name]
-			bestEffort = bestEffort && request.IsZero() && limit.IsZero()
-			guaranteed = guaranteed && !limit.IsZero() && request.Equal(limit)
-		}
-	}
-	switch {
-	case bestEffort:
-		return corev1.PodQOSBestEffort
-	case guaranteed:
-		return corev1.PodQOSGuaranteed
-	}
-	return corev1.PodQOSBurstable
-}
-
 // sumPodResources limits the pod's memory only if every container has a limit.
 // That bounds memory volumes, which outlast the container that filled them.
 func sumPodResources(p *corev1.Pod) runtime.Resources {

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -39,7 +40,7 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 	s := corev1.PodStatus{
 		Phase: m.phase(), StartTime: &start, PodIP: old.PodIP, PodIPs: old.PodIPs,
 		HostIP: old.HostIP, HostIPs: old.HostIPs, NominatedNodeName: old.NominatedNodeName,
-		QOSClass: QOSClass(m.pod), Message: old.Message, Reason: old.Reason,
+		QOSClass: podstate.QOSClass(m.pod), Message: old.Message, Reason: old.Reason,
 	}
 	for _, c := range m.containers {
 		if c.init {

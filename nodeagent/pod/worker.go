@@ -73,7 +73,8 @@ type Options struct {
 	StopGrace time.Duration
 	// Keep leaves the pod running when Run's context ends, if Runtime is a
 	// runtime.Durable. Optional.
-	Keep bool
+	// It is asked at that moment, and may be nil.
+	Keep func() bool
 	// Now is the clock; time.Now when nil.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -206,7 +207,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		case <-w.wake:
 		case <-timer:
 		case <-ending:
-			if w.o.Keep && w.durable != nil {
+			if w.o.Keep != nil && w.o.Keep() && w.durable != nil {
 				w.endTasks(cancel)
 				return nil
 			}

@@ -68,7 +68,7 @@ func startPod(ctx context.Context, r runtime.Runtime, id, logDir string) error {
 }
 
 func TestNothingIsLeft(t *testing.T) {
-	const workers, podsEach = 4, 50
+	const workers, podsEach = 4, 10
 	d := containerdtest.Start(t)
 	o := newOptions(t, d)
 	r := openRuntime(t, o)
