@@ -18,7 +18,10 @@ up: ## Run the guestbook until Ctrl-C.
 
 .PHONY: test
 test: kubectl ## Run the tests.
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -timeout 30m $(PACKAGES)
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -timeout 40m $(PACKAGES)
+	@[ "$$(id -u)" = 0 ] && command -v containerd >/dev/null && command -v runc >/dev/null || \
+	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
+	@echo "Not part of this target: the shop on one and three nodes (make shop), server faults (make faults), Kubernetes (make kube)."
 
 .PHONY: apidiff
 apidiff: ## Check that the exported Go API of the last release still exists.
@@ -33,8 +36,16 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 	$(SHOP_IMAGES)/build.sh $(BIN)/shop
 
 .PHONY: shop
-shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop as root and rootless (needs root, Debian and uidmap).
+shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
 	WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
+
+.PHONY: faults
+faults: ## Kill, pause and partition servers for two minutes, and check the histories.
+	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults$$' -v ./cmd/writ
+
+.PHONY: soak
+soak: ## The same with 1,000 faults.
+	WRIT_FAULTS=1000 $(GO) test -count=1 -timeout 2h -run 'TestFaults$$' -v ./cmd/writ
 
 RACE ?= ./cluster/store/... ./cluster/consensus/... ./nodeagent
 .PHONY: race
@@ -107,6 +118,15 @@ bench: ## Measure: benchmarks of the packages, then the whole path.
 .PHONY: bench-api
 bench-api: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Measure the API beside kube-apiserver and etcd, built when missing.
 	PEERS=$(KUBE) .ci/bench-api.sh
+
+.PHONY: bench-servers
+bench-servers: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Measure three servers beside kube-apiserver on three etcd members.
+	PEERS=$(KUBE) .ci/bench-servers.sh
+
+.PHONY: bench-nodes
+bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).
+	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory' ./cmd/writ
 
 .PHONY: clean
 clean: ## Remove what the other targets built.

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -107,5 +109,39 @@ func TestShopOnThreeNodes(t *testing.T) {
 	c.connect(c.nodes["n3"])
 	c.await(`^n2 n2 n2 n2$`, stateless)
 	c.await(`n3 +Ready`, "writ get nodes")
+	stop()
+}
+
+func TestShopSurvivesItsLeader(t *testing.T) {
+	parts := findShopParts(t)
+	if !enterContainerdLab(t) {
+		return
+	}
+	startShopServices(t, parts)
+	c := newLabCluster(t)
+	servers := map[string]*exec.Cmd{labAddress: c.startServer(labAddress)}
+	join := strings.Fields(c.await(`--join \S+ --token \S+`, "writ token create --server"))
+	for _, name := range []string{"s2", "s3"} {
+		m := c.addMachine(name)
+		servers[m.address] = c.start(name, m, append([]string{"writ", "server", "--data=" + name, "--listen=:6443"}, join...)...)
+		c.await("serving", "cat "+name+".log")
+	}
+	c.joinNodes("n1", "n2")
+	c.deployShop()
+	stop := startShopLoad(t, c.nodes["n1"].address)
+	old := strings.Fields(c.run("kubectl get pods -l app.kubernetes.io/name!=db,app.kubernetes.io/name!=cache -o name"))
+	leader := c.await(`"address":"([0-9.]+):6443","role":"leader"`, "kubectl get --raw /writ/v1/members")
+	c.run("kubectl rollout restart deploy api web")
+	stopProcess(servers[leader], syscall.SIGKILL)
+	delete(servers, leader)
+
+	// The agents and writ were given only the first server. kubectl cannot fail over.
+	c.run("writ get pods")
+	for address := range servers {
+		kubectl := "kubectl --server=https://" + address + ":6443 "
+		c.run(kubectl + "rollout status --timeout=3m deploy api web")
+		c.await(`^$`, kubectl+"get --ignore-not-found "+strings.Join(old, " "))
+		c.await("proxy_pass", kubectl+"exec deploy/web -- cat /etc/nginx/conf.d/default.conf")
+	}
 	stop()
 }
