@@ -32,8 +32,16 @@ func newResolver(server netip.AddrPort) *net.Resolver {
 func (a *agent) newEgress(resolver *net.Resolver) *egress.Gateway {
 	return egress.New(egress.Options{
 		Network: a.fabric, LookupIP: resolver.LookupNetIP, Dial: (&net.Dialer{Timeout: outboundDialTimeout}).DialContext,
-		IsLocal: egress.IsHostAddress, APIAddress: a.o.APIAddress, Report: a.reportOutbound, Logger: a.log,
+		IsLocal: egress.IsHostAddress, APIAddress: a.findAPIAddress, Report: a.reportOutbound, Logger: a.log,
 	})
+}
+
+// findAPIAddress follows the failover of the agent's client, which heartbeats keep current.
+func (a *agent) findAPIAddress() string {
+	if c, ok := a.o.Client.(interface{ CurrentAddress() string }); ok && a.o.APIAddress != "" {
+		return c.CurrentAddress()
+	}
+	return a.o.APIAddress
 }
 
 // listenOnGateway opens a port for pods, over UDP and TCP.

@@ -14,6 +14,8 @@ const (
 	// HeaderServers lists the URLs of all servers, separated by commas, in every
 	// response of a cluster that has several.
 	HeaderServers = "Writ-Servers"
+	// ExtensionServers is the extension of a kubeconfig's cluster that lists them as "urls".
+	ExtensionServers = "writ.dev/servers"
 )
 
 // The roles of a member.

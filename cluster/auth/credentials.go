@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // The names of users and groups.
@@ -57,7 +59,8 @@ type Credentials struct {
 	signing   *signingKeys
 	verified  verifiedTokens
 
-	mu       sync.Mutex // guards serving, client, external
+	mu       sync.Mutex // guards serving, client, external, servers
+	servers  []string
 	external *tls.Certificate
 	serving  *tls.Certificate
 	client   *tls.Certificate
@@ -229,11 +232,23 @@ func (c *Credentials) WriteNodeKubeconfig(path, server string) error {
 	return c.writeKubeconfig(path, server, BootstrapUser, map[string]any{"token": c.token})
 }
 
+// SetServers sets the members' URLs that kubeconfigs list from now on.
+func (c *Credentials) SetServers(urls []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.servers = urls
+}
+
 func (c *Credentials) writeKubeconfig(path, server, user string, credential map[string]any) error {
+	cluster := map[string]any{"server": server, "certificate-authority-data": base64.StdEncoding.EncodeToString(c.authority.pem)}
+	c.mu.Lock()
+	if len(c.servers) > 1 {
+		cluster["extensions"] = []any{map[string]any{"name": api.ExtensionServers, "extension": map[string]any{"urls": c.servers}}}
+	}
+	c.mu.Unlock()
 	b, err := yaml.Marshal(map[string]any{
 		"apiVersion": "v1", "kind": "Config", "current-context": "writ",
-		"clusters": []any{map[string]any{"name": "writ", "cluster": map[string]any{
-			"server": server, "certificate-authority-data": base64.StdEncoding.EncodeToString(c.authority.pem)}}},
+		"clusters": []any{map[string]any{"name": "writ", "cluster": cluster}},
 		"users":    []any{map[string]any{"name": user, "user": credential}},
 		"contexts": []any{map[string]any{"name": "writ", "context": map[string]any{"cluster": "writ", "user": user}}},
 	})

@@ -5,7 +5,8 @@
 // answered, or, when it could not be asked, ServiceUnavailable or Timeout. A
 // request has its context's deadline, or RequestTimeout when there is none;
 // watches and followed logs last as long as their context. A Client repeats
-// only requests that got 429: callers know what else is safe to repeat.
+// requests that got 429. With several servers it also repeats reads, dry runs and
+// writes that certainly had no effect. It never repeats a write of unknown outcome.
 package client
 
 import (
@@ -45,6 +46,10 @@ const (
 type Config struct {
 	// Server is the base URL, such as https://127.0.0.1:6443.
 	Server string
+	// Failover lets the client use the cluster's other servers when Server fails. It
+	// starts with the URLs in Servers, and learns the current ones from responses.
+	Failover bool
+	Servers  []string
 	// CA, Cert and Key are PEM. Without CA the system's roots are used. Cert
 	// and Key may be empty.
 	CA, Cert, Key []byte
@@ -61,11 +66,12 @@ type Config struct {
 
 // Client is safe for concurrent use.
 type Client struct {
-	base  *url.URL
-	http  *http.Client
-	token string
-	agent string
-	ca    string
+	base    *url.URL
+	servers *serverList
+	http    *http.Client
+	token   string
+	agent   string
+	ca      string
 	// served are the kinds beside those of api.Kinds, as last seen.
 	served *atomic.Pointer[[]api.Kind]
 	// warnings, if set, collects the server's Warning headers.
@@ -74,12 +80,14 @@ type Client struct {
 
 var _ api.Client = (*Client)(nil)
 
-// FromKubeconfig makes a client of the current context of a kubeconfig file.
+// FromKubeconfig makes a client of the current context of a kubeconfig file,
+// with failover.
 func FromKubeconfig(path string) (*Client, error) {
 	c, err := LoadKubeconfig(path)
 	if err != nil {
 		return nil, err
 	}
+	c.Failover = true
 	return New(c)
 }
 
@@ -113,22 +121,34 @@ func New(c Config) (*Client, error) {
 	if agent == "" {
 		agent = api.ManagerApply
 	}
-	return &Client{base: u, token: c.Token, agent: agent, ca: string(c.CA), served: new(atomic.Pointer[[]api.Kind]), http: &http.Client{
-		Transport: &http.Transport{
-			Proxy:                 http.ProxyFromEnvironment,
-			DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
-			TLSClientConfig:       t,
-			TLSHandshakeTimeout:   10 * time.Second,
-			ResponseHeaderTimeout: RequestTimeout,
-			IdleConnTimeout:       90 * time.Second,
-			MaxIdleConnsPerHost:   16,
-			ForceAttemptHTTP2:     true,
-			// A server that went away without a word is noticed by these pings;
-			// else its watches would hang for ever.
-			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second},
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	servers := newServerList(u)
+	if c.Failover && u.Scheme == "https" {
+		servers.enableFailover(newFailoverTransport(t), c.Servers, nil)
+	}
+	return &Client{
+		base: u, servers: servers, http: newHTTPClient(newTransport(t)),
+		token: c.Token, agent: agent, ca: string(c.CA), served: new(atomic.Pointer[[]api.Kind]),
+	}, nil
+}
+
+func newTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
+		Proxy:                 http.ProxyFromEnvironment,
+		DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
+		TLSClientConfig:       config,
+		TLSHandshakeTimeout:   10 * time.Second,
+		ResponseHeaderTimeout: RequestTimeout,
+		IdleConnTimeout:       90 * time.Second,
+		MaxIdleConnsPerHost:   16,
+		ForceAttemptHTTP2:     true,
+		// Without pings, watches on a silent server would hang forever.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second},
+	}
+}
+
+// newHTTPClient follows no redirect, to which the transport could add credentials.
+func newHTTPClient(t http.RoundTripper) *http.Client {
+	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // Over makes a client that sends its requests through h, which knows how to
@@ -149,14 +169,19 @@ func (c *Client) CollectWarnings(list *[]string) *Client {
 	return &collecting
 }
 
-// URL returns the server's base URL.
+// URL returns the configured base URL, also after a failover.
 func (c *Client) URL() string { return c.base.String() }
 
 // CA returns Config.CA.
 func (c *Client) CA() string { return c.ca }
 
 // Close drops idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.http.CloseIdleConnections()
+	if c.servers.http != nil {
+		c.servers.http.CloseIdleConnections()
+	}
+}
 
 // Version returns the server's version.
 func (c *Client) Version(ctx context.Context) (version.Info, error) {
@@ -253,7 +278,7 @@ func (c *Client) Transact(ctx context.Context, t api.Transaction) (*api.Transact
 	}
 	out := new(api.TransactionResult)
 	path := "/apis/" + api.Group + "/" + api.Version + "/transactions"
-	return out, c.call(ctx, request{method: http.MethodPost, path: path, body: body}, maxList, out)
+	return out, c.call(ctx, request{method: http.MethodPost, path: path, body: body, repeatable: t.DryRun}, maxList, out)
 }
 
 // Changes compares the cluster at two moments, each a resourceVersion or how
@@ -302,14 +327,20 @@ func (c *Client) answer(ctx context.Context, r request, limit int64, out any) (i
 		ctx, cancel = context.WithTimeout(ctx, RequestTimeout)
 		defer cancel()
 	}
-	resp, err := c.send(ctx, r)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
-	if err != nil {
-		return 0, unreachable(ctx, c.base.Host, err)
+	var resp *http.Response
+	var body []byte
+	for attempt := 1; ; attempt++ {
+		var err error
+		if resp, err = c.send(ctx, r); err != nil {
+			return 0, err
+		}
+		body, err = io.ReadAll(io.LimitReader(resp.Body, limit+1))
+		if _ = resp.Body.Close(); err == nil {
+			break
+		}
+		if !r.isRepeatable() || ctx.Err() != nil || attempt >= len(c.servers.listCandidates()) {
+			return 0, unreachable(ctx, c.servers.listCandidates()[0].Host, err)
+		}
 	}
 	if int64(len(body)) > limit {
 		return 0, apierrors.NewInternalError(fmt.Errorf("%s %s: the response is larger than %d bytes", r.method, r.path, limit))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +35,8 @@ type Connection struct {
 	Namespace string
 	// Server is the base URL, without credentials.
 	Server string
+	// Members is as in Context.
+	Members []string
 }
 
 // String names the cluster for plans and prompts.
@@ -59,6 +60,8 @@ func Connect(o ConnectOptions) (*Connection, error) {
 type Kubeconfig struct {
 	// Skipped are the files listed in $KUBECONFIG that do not exist.
 	Skipped []string
+	// CacheDir, if set, is where clients remember their cluster's servers.
+	CacheDir string
 
 	files  []string
 	config *clientcmdapi.Config
@@ -103,6 +106,8 @@ func (k *Kubeconfig) String() string { return strings.Join(k.files, string(filep
 type Context struct {
 	Name, Server, Namespace string
 	Current                 bool
+	// Members are the URLs of all servers, if the kubeconfig lists them.
+	Members []string
 }
 
 // Contexts returns all contexts, sorted by name.
@@ -112,7 +117,7 @@ func (k *Kubeconfig) Contexts() []Context {
 		context := k.config.Contexts[name]
 		c := Context{Name: name, Namespace: context.Namespace, Current: name == currentContext(k.config)}
 		if cluster := k.config.Clusters[context.Cluster]; cluster != nil {
-			c.Server = cluster.Server
+			c.Server, c.Members = cluster.Server, readServers(cluster)
 		}
 		all = append(all, c)
 	}
@@ -129,7 +134,7 @@ func (k *Kubeconfig) Connect(context string) (*Connection, error) {
 	} else if _, _, err := resolveContext(k.config, context); err != nil {
 		return nil, fmt.Errorf("read kubeconfig %s: %w", k, err)
 	}
-	c, err := newConnection(loader, context)
+	c, err := k.newConnection(loader, context)
 	if clientcmd.IsEmptyConfig(err) {
 		err = errors.New("no cluster is configured")
 	}
@@ -139,7 +144,7 @@ func (k *Kubeconfig) Connect(context string) (*Connection, error) {
 	return c, nil
 }
 
-func newConnection(loader clientcmd.ClientConfig, context string) (*Connection, error) {
+func (k *Kubeconfig) newConnection(loader clientcmd.ClientConfig, context string) (*Connection, error) {
 	config, err := loader.ClientConfig()
 	if err != nil {
 		return nil, err
@@ -157,14 +162,42 @@ func newConnection(loader clientcmd.ClientConfig, context string) (*Connection, 
 	if err != nil {
 		return nil, err
 	}
-	c, err := Over(server.String(), &http.Client{
-		Transport: transport,
-		// The transport would add the credentials to a redirected request too.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	})
+	c, err := Over(server.String(), newHTTPClient(transport))
 	if err != nil {
 		return nil, err
 	}
 	server.User = nil
-	return &Connection{Client: c, Context: context, Namespace: namespace, Server: strings.TrimSuffix(server.String(), "/")}, nil
+	connection := &Connection{Client: c, Context: context, Namespace: namespace, Server: strings.TrimSuffix(server.String(), "/")}
+	if cluster, _, err := resolveContext(k.config, context); err == nil {
+		connection.Members = readServers(cluster)
+	}
+	return connection, connection.enableFailover(config, k.CacheDir)
+}
+
+// enableFailover has no effect until several servers are known, so none on Kubernetes.
+// It needs the cluster's CA, which alone certifies the members' addresses.
+func (c *Connection) enableFailover(config *rest.Config, cacheDir string) error {
+	if err := rest.LoadTLSFiles(config); err != nil || len(config.CAData) == 0 || c.Client.base.Scheme != "https" {
+		return err
+	}
+	tlsConfig, err := rest.TLSConfigFor(config)
+	if err != nil {
+		return err
+	}
+	base := newFailoverTransport(tlsConfig)
+	if config.Proxy != nil {
+		base.Proxy = config.Proxy
+	}
+	transport, err := rest.HTTPWrappersForConfig(config, base)
+	if err != nil {
+		return err
+	}
+	known, save := openServerCache(cacheDir, c.Server, config.CAData)
+	for _, member := range c.Members {
+		if !slices.Contains(known, member) {
+			known = append(known, member)
+		}
+	}
+	c.Client.servers.enableFailover(transport, known, save)
+	return nil
 }

@@ -2,13 +2,17 @@ package client
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // LoadKubeconfig reads the current context of a kubeconfig file.
@@ -50,7 +54,7 @@ func ParseKubeconfig(b []byte, dir string) (Config, error) {
 		return data
 	}
 	out := Config{
-		Server: cluster.Server, ServerName: cluster.TLSServerName,
+		Server: cluster.Server, ServerName: cluster.TLSServerName, Servers: readServers(cluster),
 		CA:    inline("certificate-authority", cluster.CertificateAuthorityData, cluster.CertificateAuthority),
 		Cert:  inline("client-certificate", user.ClientCertificateData, user.ClientCertificate),
 		Key:   inline("client-key", user.ClientKeyData, user.ClientKey),
@@ -60,6 +64,17 @@ func ParseKubeconfig(b []byte, dir string) (Config, error) {
 		return Config{}, err
 	}
 	return out, nil
+}
+
+// readServers returns the URLs in api.ExtensionServers.
+func readServers(cluster *clientcmdapi.Cluster) []string {
+	var extension struct {
+		URLs []string `json:"urls"`
+	}
+	if raw, ok := cluster.Extensions[api.ExtensionServers].(*runtime.Unknown); ok {
+		_ = json.Unmarshal(raw.Raw, &extension) // only a hint: responses list the servers too
+	}
+	return extension.URLs
 }
 
 // currentContext returns current-context, or else the only context.

@@ -32,6 +32,8 @@ type request struct {
 	accept, content string
 	// noRetry returns a 429 to the caller.
 	noRetry bool
+	// repeatable marks a POST that is safe to send twice.
+	repeatable bool
 }
 
 // maxThrottled is how often a request is repeated after a 429.
@@ -41,7 +43,7 @@ const maxThrottled = 10
 // A request that got 429 was not processed, so it is safe to repeat.
 func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	for attempt := 0; ; attempt++ {
-		resp, err := c.sendOnce(ctx, r)
+		resp, err := c.sendToAny(ctx, r)
 		if !apierrors.IsTooManyRequests(err) || attempt == maxThrottled || r.noRetry {
 			return resp, err
 		}
@@ -57,8 +59,8 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	}
 }
 
-func (c *Client) sendOnce(ctx context.Context, r request) (*http.Response, error) {
-	u := *c.base
+func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, r request) (*http.Response, error) {
+	u := *server
 	u.Path = strings.TrimSuffix(u.Path, "/") + r.path
 	u.RawQuery = r.query.Encode()
 	req, err := http.NewRequestWithContext(ctx, r.method, u.String(), bytes.NewReader(r.body))
@@ -76,10 +78,11 @@ func (c *Client) sendOnce(ctx context.Context, r request) (*http.Response, error
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := h.Do(req)
 	if err != nil {
-		return nil, unreachable(ctx, c.base.Host, err)
+		return nil, unreachable(ctx, server.Host, err)
 	}
+	c.servers.learnMembers(server, resp)
 	if c.warnings != nil && r.method != http.MethodGet {
 		headers, _ := utilnet.ParseWarningHeaders(resp.Header.Values("Warning")) // malformed ones are not the API server's
 		for _, h := range headers {

@@ -25,6 +25,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -47,9 +48,10 @@ import (
 const (
 	// openTime bounds the opening of the store, which reads the whole log.
 	openTime = 2 * time.Minute
-	// eventsEvery and certificatesEvery pace the housekeeping.
+	// These pace the housekeeping.
 	eventsEvery       = time.Minute
 	certificatesEvery = time.Hour
+	membersEvery      = 500 * time.Millisecond
 )
 
 // Options configure a Server. Data and Listen are required.
@@ -196,6 +198,8 @@ type parts struct {
 	creds    *auth.Credentials
 	peers    *membership.Peers
 	registry *registry.Registry
+	// listed are the servers in the kubeconfigs.
+	listed []string
 }
 
 // openParts opens the store. Its lock also guards the credentials, so they come after.
@@ -241,7 +245,24 @@ func (s *Server) openCredentials(p *parts) (err error) {
 		return err
 	}
 	p.peers.Configure(p.creds.PeerTLS())
-	return errors.Join(p.creds.WriteNodeKubeconfig(s.NodeKubeconfig(), p.reach.nodes), p.creds.WriteAdminKubeconfig(s.AdminKubeconfig(), p.reach.local))
+	return s.updateKubeconfigs(p)
+}
+
+// updateKubeconfigs writes the kubeconfigs at start and when the members have changed.
+func (s *Server) updateKubeconfigs(p *parts) error {
+	urls := []string{}
+	for _, member := range p.node.Members() {
+		urls = append(urls, "https://"+member.Address)
+	}
+	if p.listed != nil && slices.Equal(urls, p.listed) {
+		return nil
+	}
+	p.creds.SetServers(urls)
+	err := errors.Join(p.creds.WriteNodeKubeconfig(s.NodeKubeconfig(), p.reach.nodes), p.creds.WriteAdminKubeconfig(s.AdminKubeconfig(), p.reach.local))
+	if err == nil {
+		p.listed = urls
+	}
+	return err
 }
 
 // serve runs everything in front of and behind an open store.
@@ -289,6 +310,9 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", p.creds.Renew) })
 	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })
 	if member.AwaitReady(ctx) {
+		update := func() error { return s.updateKubeconfigs(p) }
+		_ = update() // the task retries and logs
+		g.Go(func() error { return s.repeatTask(ctx, membersEvery, "update the kubeconfigs", update) })
 		s.url = p.reach.local
 		close(s.ready)
 	}

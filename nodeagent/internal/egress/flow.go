@@ -130,7 +130,7 @@ func (g *Gateway) connect(ctx context.Context, from netip.Addr, to netip.AddrPor
 	}
 	address := to.String()
 	if to == apiAddress {
-		address = g.o.APIAddress
+		address = g.o.APIAddress()
 	}
 	var err error
 	if f.Conn, err = g.o.Dial(ctx, strings.ToLower(proto.String()), address); err != nil {

@@ -54,7 +54,7 @@ type Report struct {
 	ClosedBy string
 }
 
-// Options configure a Gateway. All but APIAddress are required.
+// Options configure a Gateway. All are required.
 type Options struct {
 	Network Network
 	// LookupIP and Dial act in the host's network.
@@ -62,8 +62,8 @@ type Options struct {
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	// IsLocal reports whether an address is the host's own.
 	IsLocal func(netip.Addr) bool
-	// APIAddress is the host:port that the API's Service leads to.
-	APIAddress string
+	// APIAddress returns the host:port that the API's Service leads to.
+	APIAddress func() string
 	Report     func(Report)
 	Logger     *slog.Logger
 }

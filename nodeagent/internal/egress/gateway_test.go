@@ -34,7 +34,7 @@ type testGateway struct {
 func newTestGateway(t *testing.T, grants ...*api.GrantSpec) *testGateway {
 	g := &testGateway{t: t, address: "192.0.2.1"}
 	g.Gateway = New(Options{
-		Network: g, APIAddress: "server:6443", Logger: slog.New(slog.DiscardHandler),
+		Network: g, APIAddress: func() string { return "server:6443" }, Logger: slog.New(slog.DiscardHandler),
 		IsLocal: func(a netip.Addr) bool { return a == nodeIP },
 		Report:  func(r Report) { g.reports = append(g.reports, r) },
 		LookupIP: func(context.Context, string, string) ([]netip.Addr, error) {

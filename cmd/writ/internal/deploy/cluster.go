@@ -66,6 +66,9 @@ func (f Connector) Connect() (*Cluster, error) {
 }
 
 func (f Connector) openCluster(r destination.Request) (*Cluster, error) {
+	if r.Target != check.Kubernetes {
+		r.CacheDir = host.ServersDir()
+	}
 	c, skipped, err := destination.Connect(r)
 	for _, file := range skipped {
 		f.UI.Step("warning", "$KUBECONFIG lists %s, which does not exist", file)

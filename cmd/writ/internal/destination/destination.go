@@ -38,6 +38,8 @@ type Request struct {
 	// Local finds the kubeconfig of the running `writ up`, the last resort of
 	// the Writ target.
 	Local func() (string, error)
+	// CacheDir is that of client.Kubeconfig.
+	CacheDir string
 }
 
 // Connect returns a client for the requested cluster, and the entries of
@@ -52,6 +54,7 @@ func Connect(r Request) (c *client.Connection, skipped []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	config.CacheDir = r.CacheDir
 	if contexts := config.Contexts(); r.Context == "" && len(r.Pins) > 0 && len(contexts) > 0 {
 		if r.Context, err = selectContext(contexts, r.Pins); err != nil {
 			return nil, config.Skipped, err
@@ -61,7 +64,7 @@ func Connect(r Request) (c *client.Connection, skipped []string, err error) {
 		return nil, config.Skipped, err
 	}
 	for _, pin := range r.Pins {
-		if rankContext(pin, client.Context{Name: c.Context, Server: c.Server}) < 0 {
+		if rankContext(pin, client.Context{Name: c.Context, Server: c.Server, Members: c.Members}) < 0 {
 			return nil, config.Skipped, diag.List{{
 				Code: code, Pos: pin.Pos, Hint: "remove --context, or use another kubeconfig",
 				Message: fmt.Sprintf("the environment requires %s, but the selected cluster is %s", pin, c),

@@ -41,7 +41,7 @@ func selectContext(contexts []client.Context, pins []render.ClusterPin) (string,
 	}
 	first := contexts[0]
 	for _, c := range contexts[1:] {
-		if !sameServer(c.Server, first.Server) || c.Namespace != first.Namespace {
+		if !hasServer(c, first.Server) || c.Namespace != first.Namespace {
 			return "", diag.List{{
 				Code: code, Pos: pins[0].Pos, Hint: "choose one with --context",
 				Message: fmt.Sprintf("%s is ambiguous: it matches %s", pins[0], describeContexts(contexts)),
@@ -54,7 +54,7 @@ func selectContext(contexts []client.Context, pins []render.ClusterPin) (string,
 // rankContext returns the index of the pin's first pattern that matches c, or
 // -1 if c does not satisfy the pin.
 func rankContext(pin render.ClusterPin, c client.Context) int {
-	if pin.Server != "" && !sameServer(pin.Server, c.Server) {
+	if pin.Server != "" && !hasServer(c, pin.Server) {
 		return -1
 	}
 	if len(pin.Contexts) == 0 {
@@ -72,6 +72,11 @@ func describeContexts(contexts []client.Context) string {
 		names = append(names, fmt.Sprintf("context %s (%s)", c.Name, normalizeServer(c.Server)))
 	}
 	return strings.Join(names, ", ")
+}
+
+// hasServer reports whether a URL is that of any server of the context's cluster.
+func hasServer(c client.Context, server string) bool {
+	return sameServer(c.Server, server) || slices.ContainsFunc(c.Members, func(member string) bool { return sameServer(member, server) })
 }
 
 func sameServer(a, b string) bool { return *normalizeServer(a) == *normalizeServer(b) }

@@ -18,6 +18,8 @@ import (
 type Syncer struct {
 	// Server is the URL that a syncing client uses.
 	Server string
+	// Members, if set, returns the URLs of the other servers of that cluster.
+	Members func() []string
 	// Data is the data directory of a server that syncs by itself.
 	Data string
 }
@@ -42,18 +44,26 @@ func (s Syncer) Verify(e render.Environment) error {
 	return nil
 }
 
-// verifyServer accepts every name in a server's certificate, on any port, since
-// a load balancer may be in front. On loopback only the port tells servers apart.
+// verifyServer accepts the URL of any member. It also accepts every name in this
+// server's certificate, on any port, since a load balancer may be in front.
+// On loopback only the port tells servers apart.
 func (s Syncer) verifyServer(server string) error {
 	if s.Data == "" {
-		if !sameServer(server, s.Server) {
+		own := client.Context{Server: s.Server}
+		if s.Members != nil {
+			own.Members = s.Members()
+		}
+		if !hasServer(own, server) {
 			return fmt.Errorf("this cluster is %s", s.Server)
 		}
 		return nil
 	}
+	own, err := client.LoadKubeconfig(filepath.Join(s.Data, "admin.kubeconfig"))
+	if err == nil && hasServer(client.Context{Server: own.Server, Members: own.Servers}, server) {
+		return nil
+	}
 	want := normalizeServer(server)
 	if host := want.Hostname(); host == "localhost" || net.ParseIP(host).IsLoopback() {
-		own, err := client.LoadKubeconfig(filepath.Join(s.Data, "admin.kubeconfig"))
 		if err == nil && normalizeServer(own.Server).Port() != want.Port() {
 			err = fmt.Errorf("this cluster is %s", own.Server)
 		}

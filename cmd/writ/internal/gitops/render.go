@@ -49,7 +49,7 @@ func NewLoop(ctx context.Context, c *client.Client) (*gitsync.Loop, error) {
 	} else if !apierrors.IsForbidden(err) {
 		return nil, err
 	}
-	return gitsync.New(gitsync.Options{Dir: filepath.Join(base, "sync", id), AllowFile: true, Render: sourceRenderer{destination.Syncer{Server: c.URL()}}.renderSource})
+	return gitsync.New(gitsync.Options{Dir: filepath.Join(base, "sync", id), AllowFile: true, Render: sourceRenderer{destination.Syncer{Server: c.URL(), Members: c.Servers}}.renderSource})
 }
 
 type sourceRenderer struct{ cluster destination.Syncer }

@@ -153,6 +153,15 @@ func RevisionsDir() (string, error) {
 	return filepath.Join(cache, "revisions"), err
 }
 
+// ServersDir returns the cache directory for the clusters' server lists, or "".
+func ServersDir() string {
+	base, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(base, "writ", "servers")
+}
+
 // KubeconfigName is the name of the kubeconfig in a run directory of writ up.
 const KubeconfigName = "kubeconfig"
 

@@ -35,6 +35,8 @@ type record struct {
 	Server      string `json:"server,omitempty"`
 	CA          string `json:"ca,omitempty"`
 	Certificate string `json:"certificate,omitempty"`
+	// Servers are the URLs of all servers, if there are several.
+	Servers []string `json:"servers,omitempty"`
 }
 
 // loadRecord reads the file, or creates it with a new key. The key is stored
@@ -76,7 +78,7 @@ func (r record) validate() error {
 	if _, err := keyutil.ParsePrivateKeyPEM([]byte(r.Key)); err != nil {
 		return err
 	}
-	if r == (record{Format: fileFormat, Key: r.Key}) {
+	if r.Format == fileFormat && r.Name+r.Server+r.CA+r.Certificate == "" {
 		return nil
 	}
 	pair, err := r.keyPair()

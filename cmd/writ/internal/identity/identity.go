@@ -1,6 +1,6 @@
 // Package identity joins a node to a cluster and keeps its credentials valid.
 //
-// The key, the certificate, the CA and the server's URL are stored in the agent's
+// The key, the certificate, the CA and the servers' URLs are stored in the agent's
 // directory. The key never leaves it, a token is sent only to a server that the
 // pinned CA has certified, and a failed join leaves a stored identity unchanged.
 package identity
@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +49,7 @@ type Options struct {
 type Identity struct {
 	Name    string
 	Address netip.Addr
-	// APIAddress is the server's host:port.
+	// APIAddress is the configured server's host:port.
 	APIAddress string
 	// Client always presents the current certificate. The caller closes it.
 	Client *client.Client
@@ -80,8 +81,31 @@ func Open(ctx context.Context, o Options) (_ *Identity, err error) {
 	if err := id.waitForCertificate(ctx); err != nil {
 		return nil, err
 	}
-	id.Client, err = client.New(client.Config{Server: id.bootstrap.Server, CA: []byte(id.stored.CA), GetCertificate: id.current.Load})
+	config := id.newClientConfig()
+	config.GetCertificate = id.current.Load
+	id.Client, err = client.New(config)
 	return id, err
+}
+
+// newClientConfig describes the joined cluster, without credentials.
+func (id *Identity) newClientConfig() client.Config {
+	return client.Config{Server: id.bootstrap.Server, Failover: true, Servers: id.bootstrap.Servers, CA: []byte(id.stored.CA)}
+}
+
+// storeServers records a changed membership, so that the agent can restart while
+// its configured server is down.
+func (id *Identity) storeServers() {
+	next := id.stored
+	next.Servers = id.Client.Servers()
+	id.bootstrap.Servers = next.Servers
+	if slices.Equal(next.Servers, id.stored.Servers) {
+		return
+	}
+	if err := next.save(id.path); err != nil {
+		id.o.Logger.Warn("store the list of servers", "error", err)
+		return
+	}
+	id.stored = next
 }
 
 // applyOptions combines the options with the stored identity.
@@ -118,6 +142,10 @@ func (id *Identity) applyOptions() (err error) {
 			return err
 		}
 		id.current.Store(pair)
+		// A new URL may be that of a restored cluster, which the former servers are not part of.
+		if id.bootstrap.Server == stored.Server || slices.Contains(stored.Servers, id.bootstrap.Server) {
+			id.bootstrap.Servers = append(id.bootstrap.Servers, stored.Servers...)
+		}
 	}
 	return validateAddress(o.Address)
 }
@@ -137,7 +165,9 @@ func (id *Identity) ServingTLS() *tls.Config {
 // Maintain renews the certificate when a third of its lifetime is left. It returns
 // nil when ctx ends, and an Unauthorized error when the certificate is revoked.
 func (id *Identity) Maintain(ctx context.Context) error {
+	defer id.storeServers()
 	for sleep(ctx, id.interval) {
+		id.storeServers()
 		leaf := id.current.Load().Leaf
 		if id.confirmed && time.Until(leaf.NotAfter) > leaf.NotAfter.Sub(leaf.NotBefore)/3 {
 			if _, err := id.Client.Version(ctx); !apierrors.IsUnauthorized(err) {

@@ -221,3 +221,28 @@ func TestBadInputKeepsIdentity(t *testing.T) {
 		wantRefusal(t, id.o, "is corrupt")
 	}
 }
+
+func TestRestartWhileConfiguredServerIsDown(t *testing.T) {
+	first := startCluster(t, server.Options{ElectionTimeout: 2 * time.Second})
+	o := first.invite(time.Hour)
+	id := register(t, o)
+	in := must(InviteServer(t.Context(), first.admin, time.Hour))
+	for range 2 {
+		startCluster(t, server.Options{Join: in.Server, JoinToken: in.Token, ElectionTimeout: 2 * time.Second})
+	}
+	check(id.Client.Ready(t.Context()))
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	check(id.Maintain(ended))
+	for len(must(client.LoadKubeconfig(first.NodeKubeconfig())).Servers) < 3 {
+		time.Sleep(50 * time.Millisecond)
+	}
+	first.stop()
+
+	id = register(t, o)
+	check(id.obtainCertificate(t.Context(), false))
+	if id.Client.CurrentAddress() == id.APIAddress {
+		t.Error("pods would still be relayed to the stopped server")
+	}
+	register(t, Options{Dir: t.TempDir(), Name: "n2", Kubeconfig: first.NodeKubeconfig()})
+}

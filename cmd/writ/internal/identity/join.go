@@ -98,6 +98,7 @@ func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err 
 		return err
 	}
 	next := id.stored
+	next.Servers = id.bootstrap.Servers
 	next.Name, next.Server, next.CA, next.Certificate = id.Name, id.bootstrap.Server, string(result.CA), string(result.Certificate)
 	pair, err := next.keyPair()
 	if err = cmp.Or(err, next.validate()); err != nil {
@@ -117,16 +118,17 @@ func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err 
 
 // renew presents no certificate, because an expired one would fail the handshake.
 func (id *Identity) renew(ctx context.Context, r client.JoinRequest) (client.JoinResult, error) {
-	c, err := client.New(client.Config{Server: id.bootstrap.Server, CA: []byte(id.stored.CA)})
+	c, err := client.New(id.newClientConfig())
 	if err != nil {
 		return client.JoinResult{}, err
 	}
-	defer c.Close()
+	defer id.closeClient(c)
 	return c.RenewNode(ctx, r)
 }
 
 func (id *Identity) join(ctx context.Context, r client.JoinRequest) (_ client.JoinResult, err error) {
 	config := id.bootstrap
+	config.Failover = true
 	if id.token != nil {
 		if config.CA, err = id.token.FetchCA(ctx, id.bootstrap.Server); err != nil {
 			return client.JoinResult{}, err
@@ -137,8 +139,14 @@ func (id *Identity) join(ctx context.Context, r client.JoinRequest) (_ client.Jo
 	if err != nil {
 		return client.JoinResult{}, err
 	}
-	defer c.Close()
+	defer id.closeClient(c)
 	return c.Join(ctx, r)
+}
+
+// closeClient keeps the servers that a temporary client has learned.
+func (id *Identity) closeClient(c *client.Client) {
+	id.bootstrap.Servers = c.Servers()
+	c.Close()
 }
 
 // findLocalAddress returns the source address of the route to a server, IPv4 if
