@@ -157,14 +157,14 @@ examples/guestbook/web:
 examples/shop/api:
 `
 
-// only names the one package that may import each heavy dependency.
+// only names the packages that may import each heavy dependency.
 var only = map[string]string{
 	"cuelang.org/go":                          "lang/cue",
-	"github.com/containerd/containerd":        "nodeagent/image",
+	"github.com/containerd/containerd":        "nodeagent/image nodeagent/runtime/containerd nodeagent/runtime/containerd/containerdtest",
 	"github.com/gomodule/redigo":              "examples/shop/api",
 	"github.com/lib/pq":                       "examples/shop/api",
 	"github.com/google/cel-go":                "cluster/expression",
-	"github.com/google/go-containerregistry":  "nodeagent/image",
+	"github.com/google/go-containerregistry":  "nodeagent/image nodeagent/runtime/internal/registrytest",
 	"github.com/google/go-jsonnet":            "lang/jsonnet",
 	"github.com/google/nftables":              "nodeagent/network",
 	"github.com/hashicorp/go-immutable-radix": "cluster/store",
@@ -219,7 +219,7 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s: %s must not import %s", path, pkg, own)
 			}
 			for dep, home := range only {
-				if (imp == dep || strings.HasPrefix(imp, dep+"/")) && pkg != home && !strings.HasPrefix(pkg, home+"/internal/") {
+				if (imp == dep || strings.HasPrefix(imp, dep+"/")) && !slices.Contains(strings.Fields(home), pkg) && !strings.HasPrefix(pkg, home+"/internal/") {
 					t.Errorf("%s: only %s may import %s", path, home, imp)
 				}
 			}
