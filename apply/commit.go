@@ -101,7 +101,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 			return nil, cm.stopped(partial)
 		case p.Target == Kube && unanswered(err):
 			return nil, refusal(err, cm.tx.items)
-		case unanswered(err):
+		case unanswered(err), p.Target != Kube && apierrors.IsInternalError(err):
 			return cm.findOut(ctx, err)
 		case !overtaken(err):
 			return nil, refusal(err, cm.tx.items)
@@ -168,6 +168,8 @@ type commit struct {
 	recorded []object.Object
 	moved    []Moved
 	proof    []*item
+	// resent are the ReleaseRevisions of the repetitions after a lost response.
+	resent []object.Object
 }
 
 // prepare compares the cluster with the plan and makes the operations.

@@ -107,15 +107,17 @@ func newFeed(ctx context.Context, c api.Client, scopes []*watchScope) *feed {
 
 func (f *feed) wait() { f.group.Wait() }
 
-// run follows one scope. A failure of the first list is reported; later ones
-// are tried again, since a server may restart while one waits. Without the right
+// run follows one scope. A refusal of the first list is reported; other failures
+// are retried, since a server may restart or lose its leader. Without the right
 // to list or watch, it polls.
 func (f *feed) run(ctx context.Context, s *watchScope) {
+	listed, began := false, time.Now()
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		items, revision, err := f.list(ctx, s)
 		switch {
 		case err == nil:
-			n := news{scope: s, first: attempt == 0, again: attempt > 0}
+			n := news{scope: s, first: !listed, again: listed}
+			listed = true
 			for _, item := range items {
 				n.events = append(n.events, api.Event{Type: api.Added, Object: item})
 			}
@@ -126,7 +128,7 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 			if revision > 0 {
 				f.watch(ctx, s.kind, revision, api.ListOptions{Namespace: s.namespace})
 			}
-		case attempt == 0 && ctx.Err() == nil:
+		case !listed && ctx.Err() == nil && (!unanswered(err) || time.Since(began) > patience):
 			f.send(ctx, news{err: err})
 			return
 		}

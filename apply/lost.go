@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -34,18 +36,34 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	var last []diag.Note
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		pause(ctx, min(100*time.Millisecond<<min(attempt, 4), time.Second))
 		result, err := cm.again(ctx)
 		if err == nil {
 			return result, nil
 		}
-		if !unanswered(err) && !overtaken(err) {
-			return nil, err
+		// Only a stale plan rules the first transaction out. After any other refusal it
+		// may still be on its way.
+		if stale := err; errors.As(stale, new(*StaleError)) {
+			if result, err = cm.findCommit(ctx); result != nil {
+				return result, nil
+			} else if err == nil && cm.plan.Record != nil {
+				return nil, stale
+			} else if err == nil {
+				break // without a record, its own changes look like anybody's
+			}
+		}
+		if !unanswered(err) {
+			last = []diag.Note{{Text: "the last attempt failed: " + err.Error()}}
+		}
+		if errors.Is(err, errNoTrace) {
+			break
 		}
 	}
 	return nil, diag.List{{
 		Code:    "UNKNOWN",
+		Notes:   last,
 		Message: fmt.Sprintf("the connection was lost during the commit, and it is unknown whether the plan was applied: %v", cause),
 		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s -n %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.Namespace, cm.release.spec.Revision+1, cm.transaction),
 	}}
@@ -53,17 +71,14 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 
 // again looks whether the transaction was committed, and else sends it again.
 func (cm *commit) again(ctx context.Context) (*Result, error) {
-	r, err := readRelease(ctx, cm.client, Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace})
-	if err != nil {
-		return nil, err
-	}
-	if r.spec.Transaction == cm.transaction {
-		return cm.committed(ctx, r)
+	if result, err := cm.findCommit(ctx); result != nil || err != nil {
+		return result, err
 	}
 	next, err := prepare(ctx, cm.client, cm.plan, cm.options, cm.transaction)
 	if err != nil {
 		return nil, err
 	}
+	cm.resent = append(cm.resent, next.tx.listRevisions()...)
 	res, err := cm.client.Transact(ctx, api.Transaction{Operations: next.tx.ops})
 	if err != nil {
 		if unanswered(err) || overtaken(err) {
@@ -74,13 +89,52 @@ func (cm *commit) again(ctx context.Context) (*Result, error) {
 	return next.done(res)
 }
 
-// committed is the result of a transaction that was found to be committed.
-func (cm *commit) committed(ctx context.Context, r *release) (*Result, error) {
-	revision, err := strconv.ParseUint(r.object.Meta().ResourceVersion, 10, 64)
-	if err != nil {
-		return nil, fmt.Errorf("read the revision of release %s: %w", r.name(), err)
+var errNoTrace = errors.New("the release has changed since, and its history does not have that revision")
+
+// findCommit returns nil if the transaction has not been committed so far.
+func (cm *commit) findCommit(ctx context.Context) (*Result, error) {
+	r, err := readRelease(ctx, cm.client, Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace})
+	number := cm.release.spec.Revision + 1
+	switch {
+	case err != nil:
+		return nil, err
+	case r.spec.Transaction == cm.transaction:
+		return cm.committed(ctx, r.object, r.spec.Revision)
+	case r.spec.Revision == number-1, r.spec.Revision == number:
+		return nil, nil
 	}
-	out := &Result{Revision: revision, Release: r.spec.Revision}
+	// A later apply has replaced the mark, so look for the revision that was sent.
+	stored, err := get(ctx, cm.client, api.RevisionKind.Key(cm.plan.Namespace, revisionName(cm.plan.Release, number)))
+	if err != nil {
+		return nil, err
+	} else if stored.IsZero() {
+		return nil, errNoTrace
+	}
+	for _, sent := range append(cm.tx.listRevisions(), cm.resent...) {
+		if reflect.DeepEqual(sent.Tree()["spec"], stored.Tree()["spec"]) {
+			return cm.committed(ctx, stored, number)
+		}
+	}
+	return nil, nil
+}
+
+// listRevisions returns the ReleaseRevisions that the transaction creates.
+func (t *transaction) listRevisions() (created []object.Object) {
+	for i, op := range t.ops {
+		if op.Action == api.ActionCreate && t.items[i].kind.GVK() == api.RevisionKind.GVK() {
+			created = append(created, op.Object)
+		}
+	}
+	return created
+}
+
+// committed is the result of the transaction that wrote record as revision number.
+func (cm *commit) committed(ctx context.Context, record object.Object, number int64) (*Result, error) {
+	revision, err := strconv.ParseUint(record.Meta().ResourceVersion, 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("read the revision of %s: %w", record.Key(), err)
+	}
+	out := &Result{Revision: revision, Release: number}
 	for _, o := range cm.plan.Objects {
 		if o.Action != Create && o.Action != Update && o.Action != Replace {
 			continue

@@ -117,7 +117,8 @@ func New(o Options) (*Loop, error) {
 	return &Loop{o: o, counts: newCounts(), renders: make(chan struct{}, rendersAtOnce), memories: map[object.Key]*memory{}, repositories: map[string]*repository{}, holders: map[string]object.Key{}}, nil
 }
 
-// Controller makes the loop's controller; it may be called once.
+// Controller makes the loop's controller. It may be called again once the previous
+// controller has stopped, as for each term of a leader.
 func (l *Loop) Controller(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
 	c, err := controller.New(controller.Options{
@@ -130,8 +131,27 @@ func (l *Loop) Controller(env controller.Env) (*controller.Controller, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.resetState()
 	l.env, l.controller = env, c
 	return c, nil
+}
+
+// resetState drops what another leader may have outdated. Claims are rebuilt from
+// the Sources' status. Every repository is fetched again, which also covers the
+// webhooks that were pending. l.mu is held.
+func (l *Loop) resetState() {
+	for k := range l.memories {
+		l.counts.forget(k)
+	}
+	for _, r := range l.repositories {
+		if r.mirror != nil {
+			r.mirror.Close()
+		}
+	}
+	clear(l.memories)
+	clear(l.repositories)
+	clear(l.holders)
+	l.tidied = sync.Once{}
 }
 
 // wakes says whether a change of a Source asks for a look at it. Its status does

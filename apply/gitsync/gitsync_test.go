@@ -248,3 +248,21 @@ func TestReplacementWaitsForApproval(t *testing.T) {
 		})
 	}
 }
+
+// TestSecondTerm changes Sources and the repository while another server leads.
+func TestSecondTerm(t *testing.T) {
+	w := newWorld(t)
+	w.commit(configMap("a", "red"))
+	w.source("old", defaults)
+	w.endTerm()
+	w.commit(configMap("a", "blue"))
+	w.beginTerm(w.hooks)
+	w.until("old", "fetched again", func(*api.Source) bool { return w.color("a") == "blue" })
+
+	w.endTerm()
+	if err := w.client.Delete(t.Context(), api.SourceKind.Key("default", "old"), ""); err != nil {
+		t.Fatal(err)
+	}
+	w.beginTerm(w.hooks)
+	wantReady(t, w.source("new", defaults), true, "Succeeded", "")
+}

@@ -3,11 +3,11 @@ package gitsync_test
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,11 +25,13 @@ import (
 
 // world is a cluster's registry with the loop at work, and a repository.
 type world struct {
-	t      testing.TB
-	client *registry.Client
-	repo   *gittest.Repository
-	hooks  http.Handler
-	marks  int
+	t       testing.TB
+	client  *registry.Client
+	repo    *gittest.Repository
+	hooks   *gitsync.Loop
+	marks   int
+	env     controller.Env
+	endTerm func()
 }
 
 func newWorld(t testing.TB) *world {
@@ -52,20 +54,27 @@ func newWorldWith(t testing.TB, files bool) *world {
 		t.Fatal(err)
 	}
 	w.hooks = loop
-	c, err := loop.Controller(controller.Env{Client: r.As(registry.User{Name: "sync", Groups: []string{"system:masters"}, Manager: api.ManagerApply})})
+	w.env = controller.Env{Client: r.As(registry.User{Name: "sync", Groups: []string{"system:masters"}, Manager: api.ManagerApply})}
+	w.beginTerm(loop)
+	return w
+}
+
+// beginTerm runs a loop until endTerm.
+func (w *world) beginTerm(loop *gitsync.Loop) {
+	c, err := loop.Controller(w.env)
 	if err != nil {
-		t.Fatal(err)
+		w.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- c.Run(ctx) }()
-	t.Cleanup(func() {
+	w.endTerm = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
-			t.Error(err)
+			w.t.Error(err)
 		}
 	})
-	return w
+	w.t.Cleanup(w.endTerm)
 }
 
 // renderHere evaluates in this process.

@@ -23,6 +23,8 @@ const maxMoments = 8192
 type moments struct {
 	mu   sync.Mutex
 	kept []moment // oldest first
+	// takeover is the last reset. The times of the revisions up to it are unknown.
+	takeover moment
 }
 
 type moment struct {
@@ -50,16 +52,29 @@ func (m *moments) note(at time.Time, revision uint64) {
 	m.kept = thin
 }
 
-// before returns the revision that the cluster had at a time, or 0 when that is
-// too long ago.
-func (m *moments) before(at time.Time) uint64 {
+// ResetTimeIndex is called when this server becomes the leader, because the index
+// lacks the writes of other leaders.
+func (r *Registry) ResetTimeIndex() {
+	m := &r.moments
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.kept, m.takeover = nil, moment{r.o.Now(), r.Revision()}
+}
+
+// before returns the revision that the cluster had at a time, but at least oldest.
+func (m *moments) before(at time.Time, oldest uint64) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := sort.Search(len(m.kept), func(i int) bool { return m.kept[i].at.After(at) })
-	if i == 0 {
-		return 0
+	if i > 0 {
+		return max(oldest, m.kept[i-1].revision), nil
 	}
-	return m.kept[i-1].revision
+	if at.Before(m.takeover.at) && m.takeover.revision > oldest {
+		return 0, apierrors.NewResourceExpired(fmt.Sprintf(
+			"the times of changes before the leader election at %s (revision %d) are unknown; use a shorter duration, or a revision from %d on",
+			m.takeover.at.UTC().Format(time.RFC3339), m.takeover.revision, oldest))
+	}
+	return max(oldest, m.takeover.revision), nil
 }
 
 // at returns the state at a revision, which may be an earlier one.
@@ -107,7 +122,9 @@ func (c *Client) Changes(from, to, namespace string) (*api.ChangeList, error) {
 		if err != nil || ago < 0 {
 			return nil, apierrors.NewBadRequest(fmt.Sprintf("%s: %q is neither a resourceVersion nor a duration such as 10m", m.name, m.text))
 		}
-		*m.into = max(out.Oldest, c.r.moments.before(c.r.o.Now().Add(-ago)))
+		if *m.into, err = c.r.moments.before(c.r.o.Now().Add(-ago), out.Oldest); err != nil {
+			return nil, err
+		}
 	}
 	if out.From > out.To {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("from (revision %d) is later than to (revision %d)", out.From, out.To))
