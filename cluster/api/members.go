@@ -11,6 +11,8 @@ const (
 	PathServerTokens = "/writ/v1/server-tokens"
 	// PathServerJoin gives the holder of such a token the cluster's keys.
 	PathServerJoin = "/writ/v1/server-join"
+	// PathBackup answers GET with a backup of the cluster.
+	PathBackup = "/writ/v1/backup"
 	// HeaderServers lists the URLs of all servers, separated by commas, in every
 	// response of a cluster that has several.
 	HeaderServers = "Writ-Servers"

@@ -90,7 +90,7 @@ func verbOf(method string, i *requestInfo) string {
 
 // long says whether the request may last as long as its client wants.
 func (i *requestInfo) long() bool {
-	return i.verb == "watch" || i.upgrades() || (i.sub == "log" && i.query.Get("follow") == "true")
+	return i.verb == "watch" || i.upgrades() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
 }
 
 // computes says whether the request takes computing time, rather than waits:

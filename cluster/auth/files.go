@@ -60,17 +60,25 @@ func writePair(certPath, keyPath string, p Pair) error {
 
 // WriteFile writes a file that only its owner can read, whole or not at all,
 // and durably.
-func WriteFile(path string, b []byte) (err error) {
+func WriteFile(path string, b []byte) error {
+	return ReplaceFile(path, func(f *os.File) error {
+		_, err := f.Write(b)
+		return err
+	})
+}
+
+// ReplaceFile is WriteFile for content that fill writes to a temporary file.
+func ReplaceFile(path string, fill func(*os.File) error) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
-		return err
+		return fmt.Errorf("write %s: %w", path, errors.Unwrap(err)) // without the temporary name
 	}
 	defer func() {
 		if err != nil {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	_, err = f.Write(b) // CreateTemp made it with mode 0600.
+	err = fill(f) // CreateTemp made it with mode 0600.
 	if err == nil {
 		err = f.Sync()
 	}

@@ -2,10 +2,14 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -14,12 +18,29 @@ import (
 // ClusterStatus describes the servers. With digest, each also hashes its state.
 func (c *Client) ClusterStatus(ctx context.Context, digest bool) (status api.ClusterStatus, err error) {
 	err = c.call(ctx, request{method: http.MethodGet, path: api.PathMembers, query: url.Values{"digest": {strconv.FormatBool(digest)}}}, maxError, &status)
-	return status, err
+	return status, c.explainMissingRoute(err)
 }
 
-// RemoveServer removes a member by its ID. The error is a Conflict if that is refused.
+// OpenBackup streams a backup, which the caller verifies and closes.
+func (c *Client) OpenBackup(ctx context.Context) (io.ReadCloser, error) {
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: api.PathBackup, accept: "*/*"})
+	if err != nil {
+		return nil, c.explainMissingRoute(err)
+	}
+	return resp.Body, nil
+}
+
+func (c *Client) explainMissingRoute(err error) error {
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("%s is not a current Writ server: %w", c.base.Host, err)
+	}
+	return err
+}
+
+// RemoveServer removes a member by its ID. The error is a Conflict if that is refused,
+// or if an attempt whose response was lost has removed it.
 func (c *Client) RemoveServer(ctx context.Context, id string) error {
-	return c.call(ctx, request{method: http.MethodDelete, path: api.PathMembers + "/" + url.PathEscape(id)}, maxError, new(struct{}))
+	return c.call(ctx, request{method: http.MethodDelete, path: api.PathMembers + "/" + url.PathEscape(id), repeatable: true}, maxError, new(struct{}))
 }
 
 // CreateServerToken returns a token with which servers join.

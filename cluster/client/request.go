@@ -32,7 +32,7 @@ type request struct {
 	accept, content string
 	// noRetry returns a 429 to the caller.
 	noRetry bool
-	// repeatable marks a POST that is safe to send twice.
+	// repeatable marks a write that is safe to send twice.
 	repeatable bool
 }
 

@@ -22,6 +22,9 @@ const (
 	chunkSize   = 64 << 10
 )
 
+// IsStream reports whether b is the start of an encrypted stream.
+func IsStream(b []byte) bool { return bytes.HasPrefix(b, []byte(streamMagic)) }
+
 // PlaintextSize returns the size of the content of an encrypted stream.
 func PlaintextSize(encrypted int64) int64 {
 	const overhead = 4 + tagSize
@@ -102,7 +105,7 @@ func (w *Writer) Close() error {
 func (r *Ring) NewReader(from io.Reader) (plain io.Reader, sealed bool, err error) {
 	head := make([]byte, len(streamMagic)+1+idSize+saltSize)
 	n, err := io.ReadFull(from, head)
-	if !bytes.HasPrefix(head[:n], []byte(streamMagic)) {
+	if !IsStream(head[:n]) {
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && err != io.EOF {
 			return nil, false, err
 		}

@@ -16,12 +16,14 @@ import (
 // keysEvery is how often the key file is looked at.
 const keysEvery = 15 * time.Second
 
+const defaultKeyFile = "encryption.key"
+
 // keyFile returns the path of the keys that seal the data.
 func (s *Server) keyFile() string {
 	if s.o.EncryptionKeyFile != "" {
 		return s.o.EncryptionKeyFile
 	}
-	return filepath.Join(s.o.Data, "encryption.key")
+	return filepath.Join(s.o.Data, defaultKeyFile)
 }
 
 // openKeys reads the key file. The default one is made if absent, but not when

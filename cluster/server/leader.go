@@ -15,7 +15,11 @@ import (
 )
 
 // prepareTerm creates what must exist before a new leader answers requests.
-func (s *Server) prepareTerm(ctx context.Context, reg *registry.Registry) error {
+func (s *Server) prepareTerm(ctx context.Context, p *parts) error {
+	reg := p.registry
+	if len(p.node.Members()) > 1 {
+		reg.ResetTimeIndex()
+	}
 	system := reg.As(registry.System)
 	if err := system.Bootstrap(ctx); err != nil {
 		return err

@@ -13,6 +13,7 @@
 //	admin.kubeconfig   for people
 //	node.kubeconfig    for node agents that join
 //	joining            present until a server that joins has been added
+//	restoring          present until a restore is complete
 //	node-name          the name of Options.LocalNode
 package server
 
@@ -204,6 +205,9 @@ type parts struct {
 
 // openParts opens the store. Its lock also guards the credentials, so they come after.
 func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
+	if err := s.checkRestoreFinished(); err != nil {
+		return nil, err
+	}
 	joining, err := membership.Join{Data: s.o.Data, PKIDir: s.pkiDir(), RaftDir: s.raftDir(), Server: s.o.Join, Token: s.o.JoinToken}.Prepare(ctx)
 	if err != nil {
 		return nil, err
@@ -302,7 +306,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	}
 	g.Go(func() error {
 		return member.Lead(ctx,
-			func(ctx context.Context) error { return s.prepareTerm(ctx, p.registry) },
+			func(ctx context.Context) error { return s.prepareTerm(ctx, p) },
 			func(ctx context.Context) error { return s.runControllers(ctx, p) })
 	})
 	g.Go(func() error { return member.Run(ctx) })

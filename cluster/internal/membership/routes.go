@@ -23,6 +23,7 @@ func (m *Member) Routes() []apiserver.Route {
 	return []apiserver.Route{
 		{Pattern: "GET " + api.PathMembers, Serve: m.serveStatus},
 		{Pattern: "DELETE " + api.PathMembers + "/{id}", Serve: m.removeMember, AdminOnly: true},
+		{Pattern: "GET " + api.PathBackup, Serve: m.serveBackup, AdminOnly: true},
 		{Pattern: "POST " + api.PathServerTokens, Serve: m.createToken, AdminOnly: true},
 		{Pattern: "POST " + api.PathServerJoin, Serve: m.shareCredentials},
 	}

@@ -20,7 +20,8 @@ It creates DATA/encryption.key unless 'writ server --encryption-key-file' is set
 the key file separately from data backups.
 
 Keys can be rotated whether or not the server is running. Within 30 seconds, a running
-server re-encrypts its data with the new key and logs that the old keys can be pruned.`,
+server re-encrypts its data with the new key and logs that the old keys can be pruned.
+Each server has its own key file; 'writ status' shows the key that each one uses.`,
 		Example: `  writ key rotate data/encryption.key
   writ key list data/encryption.key
   writ key prune data/encryption.key`,

@@ -34,13 +34,18 @@ func (a *app) serverCmd() *cobra.Command {
 		Short: "Run a control plane: API server, store, controllers and scheduler",
 		Long: `Run a control plane until interrupted. The data directory contains the Raft log, the
 cluster CA, admin.kubeconfig for administrators and node.kubeconfig for 'writ agent'.
-Writes are on disk before they are acknowledged.
+Writes are on the disks of a majority of the servers before they are acknowledged.
 
 The log and snapshots are encrypted at rest (AES-256-GCM) with the key in
 DATA/encryption.key, or in --encryption-key-file. Rotate it with 'writ key rotate'.
 
-To back up, stop the server and copy the data directory. Start a restored copy once with
---from-backup: this advances the revision past any issued before, so that clients relist.
+Three servers tolerate one failure, and five tolerate two. To add one, run the line that
+'writ token create --server' prints; every server needs a --listen address that the others
+can reach. Any server answers requests, and writ and agents fail over by themselves. See
+'writ status' and 'writ server remove'.
+
+'writ backup' saves a running cluster, 'writ restore' creates a data directory from the
+backup, and 'writ recover' repairs a cluster that has lost most of its servers.
 
 --audit-log-path logs every request except health checks, including denied requests. Each
 line is a JSON audit.k8s.io/v1 Event at level Metadata, with the user, action, authorization
@@ -49,7 +54,8 @@ decision and reason, result and latency. Request and response bodies are never l
 The server also runs GitOps sync (see 'writ sync') and serves Prometheus metrics to
 authorized clients at /metrics.`,
 		Example: `  writ server --data data
-  KUBECONFIG=data/admin.kubeconfig writ get nodes`,
+  KUBECONFIG=data/admin.kubeconfig writ status
+  writ server --data data --listen 0.0.0.0:6443 --join https://10.0.0.1:6443 --token TOKEN`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Data == "" {
@@ -103,6 +109,7 @@ authorized clients at /metrics.`,
 			return g.Wait()
 		},
 	}
+	cmd.AddCommand(a.serverRemoveCmd())
 	f := cmd.Flags()
 	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
@@ -116,7 +123,7 @@ authorized clients at /metrics.`,
 	f.Uint32Var(&snapshotKiB, "snapshot-kib", 128<<10, "KiB by which the Raft log grows between snapshots")
 	f.DurationVar(&o.NodeGracePeriod, "node-grace-period", 40*time.Second, "how long a node may miss heartbeats before it is unreachable")
 	f.StringVar(&o.EncryptionKeyFile, "encryption-key-file", "", "key file for encryption at rest (default: DATA/encryption.key, created if missing)")
-	f.BoolVar(&o.FromBackup, "from-backup", false, "start from a restored backup and force clients to relist")
+	f.BoolVar(&o.FromBackup, "from-backup", false, "start from a copy of a single server's data directory and force clients to relist")
 	f.StringVar(&o.AuditPath, "audit-log-path", "", "audit log file (default: no audit log)")
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "number of rotated audit logs to keep")
