@@ -24,7 +24,10 @@ func (n *Node) compactLog() {
 		case <-n.ended:
 			return
 		case <-n.logGrown:
+		case err := <-n.snapshotFailed:
+			n.stopUnlessAlone(err)
 		case <-time.After(time.Second):
+			n.stopUnlessAlone(n.dir.checkFree(n.options.MinFree))
 		}
 		n.resealing.Lock()
 		_ = n.reloadConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = n.chooseTrailing() }) // any number is valid
@@ -32,6 +35,14 @@ func (n *Node) compactLog() {
 		if n.unsaved.Load() > n.saveAt.Load() {
 			n.shorten()
 		}
+	}
+}
+
+// stopUnlessAlone stops a member whose disk is full, so that the others carry on
+// without it. The only voter keeps serving reads.
+func (n *Node) stopUnlessAlone(err error) {
+	if err != nil && !n.isSoleVoter() {
+		n.fail(err)
 	}
 }
 

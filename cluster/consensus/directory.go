@@ -28,6 +28,7 @@ const Format = dirFormat
 //	member     this server's identity, made once
 //	joined     present if the server joined an existing cluster
 //	sealed     the key that everything is sealed with, if any
+//	acknowledged  how far the log must reach
 //	wal/       the log
 //	snapshots/ the snapshots
 type directory struct {

@@ -91,9 +91,7 @@ func (n *Node) gather(first *proposal) (group []*proposal, held *proposal) {
 // commit hands one entry to Raft and waits until it is applied.
 func (n *Node) commit(group []*proposal) ([]store.Result, error) {
 	if err := n.dir.checkFree(n.options.MinFree); err != nil {
-		if !n.isSoleVoter() {
-			n.fail(err) // so that another member leads
-		}
+		n.stopUnlessAlone(err)
 		return nil, err
 	}
 	n.mu.RLock()

@@ -3,7 +3,10 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"runtime/debug"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -25,6 +28,9 @@ type logStore struct {
 	meta *segmentMeta
 	keys *seal.Ring // nil writes entries as they are
 	fail func(error)
+
+	writing sync.Mutex // keeps synced in step with the log
+	synced  *watermark
 }
 
 // A follower whose last entries differ from a snapshot would install it for ever if
@@ -39,11 +45,23 @@ func openLog(dir *directory, segmentSize int, keys *seal.Ring, logger hclog.Logg
 	// raft-wal's Close leaves the meta database it opens itself open and
 	// locked, so it is given one that can be closed here.
 	meta := &segmentMeta{segmentSize: segmentSize}
-	w, err := wal.Open(path, wal.WithMetaStore(meta), wal.WithSegmentSize(segmentSize), wal.WithLogger(logger.Named("wal")))
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open log %s: %w", path, err), closeMeta(meta))
+	l := &logStore{dir: dir, meta: meta, keys: keys, fail: fail}
+	if err := l.openFiles(path, logger); err != nil {
+		return nil, errors.Join(dir.explainRead(fmt.Errorf("open log %s: %w", path, err)), closeMeta(meta))
 	}
-	return &logStore{WAL: w, dir: dir, meta: meta, keys: keys, fail: fail}, nil
+	return l, nil
+}
+
+func (l *logStore) openFiles(path string, logger hclog.Logger) (err error) {
+	defer recoverDamage(&err)
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // bbolt maps its file, which may be truncated
+	if l.WAL, err = wal.Open(path, wal.WithMetaStore(l.meta), wal.WithSegmentSize(l.meta.segmentSize), wal.WithLogger(logger.Named("wal"))); err != nil {
+		return err
+	}
+	if l.synced, err = openWatermark(l.dir); err != nil {
+		return errors.Join(err, l.WAL.Close())
+	}
+	return nil
 }
 
 // StoreLog implements raft.LogStore.
@@ -54,12 +72,27 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 	if l.keys != nil {
 		entries = sealEntries(l.keys, entries)
 	}
-	return l.check("append to", l.WAL.StoreLogs(entries))
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	err := l.WAL.StoreLogs(addChecksums(entries))
+	if err == nil && len(entries) > 0 {
+		err = l.synced.set(entries[len(entries)-1].Index)
+	}
+	return l.check("append to", err)
 }
 
 // GetLog reads an entry. One that cannot be opened stops the Node.
 func (l *logStore) GetLog(index uint64, entry *raft.Log) error {
-	if err := l.WAL.GetLog(index, entry); err != nil {
+	if err := l.readVerified(index, entry); err != nil {
+		first, last, closed := l.readRange()
+		if closed != nil {
+			return closed
+		}
+		if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, os.ErrClosed) || index < first || index > last {
+			return raft.ErrLogNotFound // also if it was deleted during the read
+		}
+		err = l.dir.explainRead(fmt.Errorf("log entry %d: %w", index, err))
+		l.fail(err)
 		return err
 	}
 	if err := openEntry(l.keys, entry); err != nil {
@@ -71,7 +104,21 @@ func (l *logStore) GetLog(index uint64, entry *raft.Log) error {
 
 // DeleteRange drops entries from one end of the log.
 func (l *logStore) DeleteRange(first, last uint64) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	if last >= l.synced.index && first > 0 {
+		if err := l.synced.set(first - 1); err != nil {
+			return l.check("truncate", err)
+		}
+	}
 	return l.check("truncate", l.WAL.DeleteRange(first, last))
+}
+
+func (l *logStore) readRange() (first, last uint64, err error) {
+	if first, err = l.FirstIndex(); err == nil {
+		last, err = l.LastIndex()
+	}
+	return first, last, err
 }
 
 // Set implements raft.StableStore.
@@ -93,13 +140,14 @@ func (l *logStore) check(what string, err error) error {
 		// when it cannot.
 		err = fmt.Errorf("create the next segment: %w", err)
 	}
-	err = fmt.Errorf("%s log in %s (%s): %w", what, l.dir.path, l.dir.describeFree(), err)
+	err = l.dir.explainWrite(what+" log", err)
 	l.fail(err)
 	return err
 }
 
 // Close closes the files. Raft must have stopped.
 func (l *logStore) Close() error {
+	_ = l.synced.file.Close() // it is only a lower bound
 	if err := errors.Join(l.WAL.Close(), closeMeta(l.meta)); err != nil {
 		return fmt.Errorf("close log in %s: %w", l.dir.path, err)
 	}

@@ -122,6 +122,7 @@ type Node struct {
 	// saveAt with how many there may have to be another; see shorten.
 	unsaved, saveAt atomic.Int64
 	logGrown        chan struct{} // wakes compactLog
+	snapshotFailed  chan error    // for compactLog
 	transfers       transferWatch
 
 	ended chan struct{} // closed when the Node stops, whatever the reason
@@ -134,6 +135,7 @@ type Node struct {
 
 	futures sync.WaitGroup // asked of Raft; Add only with mu held for reading and err nil
 	stopped chan struct{}  // closed when Raft has stopped after the Node ended
+	halted  chan struct{}  // closed when Raft may answer nothing more; see haltingStore
 	workers sync.WaitGroup
 }
 
@@ -171,13 +173,15 @@ func newNode(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options:   o,
-		dir:       dir,
-		logGrown:  make(chan struct{}, 1),
-		slots:     make(chan struct{}, o.MaxWaiting),
-		proposals: make(chan *proposal, o.MaxWaiting),
-		ended:     make(chan struct{}),
-		stopped:   make(chan struct{}),
+		options:        o,
+		dir:            dir,
+		logGrown:       make(chan struct{}, 1),
+		slots:          make(chan struct{}, o.MaxWaiting),
+		proposals:      make(chan *proposal, o.MaxWaiting),
+		ended:          make(chan struct{}),
+		halted:         make(chan struct{}),
+		snapshotFailed: make(chan error, 1),
+		stopped:        make(chan struct{}),
 	}
 	n.saveAt.Store(o.SnapshotBytes)
 	n.leaderChanged.Store(new(make(chan struct{})))
@@ -197,6 +201,7 @@ func (n *Node) stopRaft() {
 	}()
 	select {
 	case <-answered:
+	case <-n.halted:
 	case <-time.After(maxDrain):
 		n.options.Logger.Error("raft is unresponsive; stopping it", "waited", maxDrain)
 	}

@@ -41,19 +41,21 @@ func (n *Node) leaveBackup(ctx context.Context) error {
 
 // dropBeforeBackup ends what a kill may have cut short in leaveBackup: a log that
 // ends before the newest snapshot takes no further entry, and says nothing that
-// the snapshot does not.
+// the snapshot does not. Nor does one that conflicts with a snapshot from the leader.
 func (n *Node) dropBeforeBackup(snapshots raft.SnapshotStore) error {
 	kept, err := snapshots.List()
 	if err != nil || len(kept) == 0 {
 		return err
 	}
-	first, err := n.log.FirstIndex()
-	if err != nil {
+	first, last, err := n.log.readRange()
+	if err != nil || last == 0 || first > kept[0].Index {
 		return err
 	}
-	last, err := n.log.LastIndex()
-	if err != nil || last == 0 || last >= kept[0].Index {
-		return err
+	if last >= kept[0].Index {
+		var entry raft.Log
+		if err := n.log.GetLog(kept[0].Index, &entry); err != nil || entry.Term == kept[0].Term {
+			return err
+		}
 	}
 	return n.log.DeleteRange(first, last)
 }

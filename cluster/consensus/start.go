@@ -1,10 +1,12 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -24,7 +26,10 @@ func (n *Node) openStores() (snapshots raft.SnapshotStore, existing bool, err er
 	if n.files, err = raft.NewFileSnapshotStoreWithLogger(n.dir.path, keptSnapshots, logger); err != nil {
 		return nil, false, fmt.Errorf("open snapshots in %s: %w", n.dir.path, err)
 	}
-	snapshots = &sealedSnapshots{SnapshotStore: n.files, keys: n.options.Keys}
+	if err := n.checkComplete(); err != nil {
+		return nil, false, err
+	}
+	snapshots = &sealedSnapshots{SnapshotStore: checkedSnapshots{n.files, n}, keys: n.options.Keys}
 	if existing, err = raft.HasExistingState(n.log, n.log, snapshots); err != nil {
 		return nil, false, fmt.Errorf("read state in %s: %w", n.dir.path, err)
 	}
@@ -44,7 +49,8 @@ func (n *Node) start() error {
 	if err := n.bootstrap(snapshots, existing); err != nil {
 		return err
 	}
-	cached, err := raft.NewLogCache(cachedEntries, n.log)
+	log := haltingStore{n.log, sync.OnceFunc(func() { close(n.halted) })}
+	cached, err := raft.NewLogCache(cachedEntries, log)
 	if err != nil {
 		return err
 	}
@@ -52,17 +58,23 @@ func (n *Node) start() error {
 	config.HeartbeatTimeout++
 	config.ElectionTimeout++
 	f := &fsm{store: n.options.Store, fail: n.fail, applied: n.countApplied}
-	if n.raft, err = raft.NewRaft(config, f, cached, n.log, snapshots, n.transport); err != nil {
-		return fmt.Errorf("start raft in %s: %w", n.dir.path, err)
+	requests := &inbox{n.transport, n, make(chan raft.RPC)}
+	var starting sync.WaitGroup // the log may end the goroutine
+	starting.Go(func() {
+		defer recoverDamage(&err)
+		n.raft, err = raft.NewRaft(config, f, cached, log, snapshots, requests)
+	})
+	if starting.Wait(); n.raft == nil {
+		return fmt.Errorf("start raft in %s: %w", n.dir.path, cmp.Or(n.Err(), err))
 	}
 	if n.isSoleVoter() {
 		// Lowering the timeout, by however little, starts the election at once.
 		_ = n.reloadConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout-- })
 	}
-	for _, work := range []func(){n.followLeadership, n.commitGroups, n.compactLog, n.stopRaft} {
+	for _, work := range []func(){requests.relayRequests, n.followLeadership, n.commitGroups, n.compactLog, n.stopRaft} {
 		n.workers.Go(work)
 	}
-	return nil
+	return n.Err()
 }
 
 // reloadConfig changes Raft's settings. Once the Node runs, hold resealing.

@@ -31,6 +31,8 @@ func TestTornWrite(t *testing.T) {
 		t.Fatalf("segments %v, want one (%v)", segments, err)
 	}
 	before := readFile(t, segments[0])
+	watermark := filepath.Join(dir, "acknowledged")
+	acknowledged := readFile(t, watermark)
 	if _, err := n.Propose(t.Context(), put("last", padding)); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +45,7 @@ func TestTornWrite(t *testing.T) {
 	for cut := first; cut <= end; cut += (end-first)/10 + 1 {
 		torn := bytes.Clone(after)
 		copy(torn[cut:end], before[cut:end])
-		if err := os.WriteFile(segments[0], torn, 0o600); err != nil {
+		if err := errors.Join(os.WriteFile(segments[0], torn, 0o600), os.WriteFile(watermark, acknowledged, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		checkTorn(t, dir, fmt.Sprintf("cut after %d of %d bytes", cut-first, end-first))

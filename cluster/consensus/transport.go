@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,6 +16,8 @@ import (
 const (
 	// rpcTimeout bounds one exchange; Raft scales it for snapshots.
 	rpcTimeout = 10 * time.Second
+	// minStall is the shortest time for which a request may stall.
+	minStall = 2 * time.Second
 	// pooledConnections are for replication and for heartbeats.
 	pooledConnections = 2
 )
@@ -157,7 +160,7 @@ type streams struct {
 func (n *Node) Accept(c net.Conn) {
 	s := n.transport.streams
 	select {
-	case s.accepted <- s.track(c):
+	case s.accepted <- &requestConn{Conn: s.track(c), timeout: max(minStall, 4*n.options.ElectionTimeout)}:
 	case <-s.open.Done():
 	}
 }
@@ -193,6 +196,27 @@ func (s *streams) Close() error {
 
 func (s *streams) track(c net.Conn) net.Conn {
 	return trackedConn{c, context.AfterFunc(s.open, func() { _ = c.Close() })}
+}
+
+// requestConn gives up on a request that stalls halfway. Raft receives snapshots in
+// its main loop, so a leader that vanished would keep the follower from voting.
+type requestConn struct {
+	net.Conn
+	timeout time.Duration
+	// receiving is set from a request's first byte until its response.
+	receiving atomic.Bool
+}
+
+func (c *requestConn) Read(b []byte) (int, error) {
+	if c.receiving.Swap(true) {
+		defer time.AfterFunc(c.timeout, func() { _ = c.Close() }).Stop()
+	}
+	return c.Conn.Read(b)
+}
+
+func (c *requestConn) Write(b []byte) (int, error) {
+	c.receiving.Store(false)
+	return c.Conn.Write(b)
 }
 
 type trackedConn struct {

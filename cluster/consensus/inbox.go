@@ -1,0 +1,81 @@
+package consensus
+
+import (
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// inbox is the transport as Raft sees it. It corrects the requests that a follower
+// of raft v1.8.0 mishandles, and passes on none after the Node has ended.
+type inbox struct {
+	*transport
+	node     *Node
+	requests chan raft.RPC
+}
+
+// Consumer implements raft.Transport.
+func (b *inbox) Consumer() <-chan raft.RPC { return b.requests }
+
+func (b *inbox) relayRequests() {
+	for {
+		select {
+		case <-b.node.ended:
+			return
+		case rpc := <-b.transport.Consumer():
+			switch request := rpc.Command.(type) {
+			case *raft.AppendEntriesRequest:
+				b.correctAppend(request)
+			case *raft.InstallSnapshotRequest:
+				if b.holdsEntries(request) {
+					b.node.workers.Go(func() {
+						_, err := io.Copy(io.Discard, rpc.Reader)
+						rpc.Respond(&raft.InstallSnapshotResponse{Term: request.Term, Success: true}, err)
+					})
+					continue
+				}
+			}
+			b.deliver(rpc)
+		}
+	}
+}
+
+func (b *inbox) deliver(rpc raft.RPC) {
+	select {
+	case b.requests <- rpc:
+	case <-b.node.ended:
+	}
+}
+
+func (b *inbox) correctAppend(request *raft.AppendEntriesRequest) {
+	// Raft would also commit entries that this request has not compared with the leader's.
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, request.PrevLogEntry+uint64(len(request.Entries)))
+	// A compacted entry is committed, so it matches. Raft would reject the request
+	// for not finding it, and be sent the snapshot that it already has.
+	first, err := b.node.log.FirstIndex()
+	if err == nil && (request.PrevLogEntry+1 == first || request.PrevLogEntry < first && len(request.Entries) == 0) {
+		request.PrevLogEntry, request.PrevLogTerm = 0, 0
+	}
+}
+
+// holdsEntries reports whether this server has everything that a snapshot covers,
+// as when a request that timed out arrives after its retry. Installing it would drop
+// the whole log, with the entries that were acknowledged since.
+func (b *inbox) holdsEntries(snapshot *raft.InstallSnapshotRequest) bool {
+	// The first probe only waits until Raft has handled the previous request.
+	for _, index := range []uint64{0, snapshot.LastLogIndex} {
+		probe := &raft.AppendEntriesRequest{RPCHeader: snapshot.RPCHeader, Term: snapshot.Term, PrevLogEntry: index, PrevLogTerm: snapshot.LastLogTerm}
+		b.correctAppend(probe)
+		answer := make(chan raft.RPCResponse, 1)
+		b.deliver(raft.RPC{Command: probe, RespChan: answer})
+		select {
+		case a := <-answer:
+			if response, ok := a.Response.(*raft.AppendEntriesResponse); !ok || !response.Success {
+				return false
+			}
+		case <-b.node.ended:
+			return false
+		}
+	}
+	return true
+}
