@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/internal/watchstream"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -63,6 +64,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, c *call, k api.Ki
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set(watchstream.Header, "1")
 	w.WriteHeader(http.StatusOK)
 	t.copy(ctx, w, events)
 	return nil
@@ -121,21 +123,38 @@ func (t *watching) copy(ctx context.Context, w http.ResponseWriter, events *regi
 	if l.flush(writeTime) != nil {
 		return
 	}
-	var buf []byte
-	events.Run(ctx, func(e api.Event) bool {
-		if buf = t.append(buf[:0], e); len(buf) == 0 {
+	// An event is held until the next shows whether its transaction continues.
+	var held []byte
+	var revision uint64
+	release := func(ending string) bool {
+		if len(held) == 0 {
 			return true
 		}
-		return l.add(w, buf, writeTime) == nil
-	}, func() bool {
-		if cap(buf) > 4<<10 { // most watches wait most of the time
-			buf = nil
+		line := append(held, ending...)
+		held = line[:0]
+		return l.add(w, line, writeTime) == nil
+	}
+	events.Run(ctx, func(e api.Event) bool {
+		ending := "\n"
+		if e.Revision == revision && e.Type != api.Bookmark {
+			ending = watchstream.Continued
 		}
-		return l.flush(writeTime) == nil
+		if !release(ending) {
+			return false
+		}
+		held, revision = t.append(held, e), e.Revision
+		return true
+	}, func() bool {
+		ok := release("\n")
+		if cap(held) > 4<<10 { // most watches wait most of the time
+			held = nil
+		}
+		return ok && l.flush(writeTime) == nil
 	})
+	release("\n") // Run ends between transactions
 }
 
-// append adds one event as a line, or nothing when the client does not want it.
+// append adds one event without its line ending, or nothing when the client does not want it.
 func (t *watching) append(buf []byte, e api.Event) []byte {
 	var doc []byte
 	if e.Type == api.Bookmark {
@@ -149,7 +168,7 @@ func (t *watching) append(buf []byte, e api.Event) []byte {
 	buf = append(buf, e.Type...)
 	buf = append(buf, `","object":`...)
 	buf = append(buf, doc...)
-	return append(buf, "}\n"...)
+	return append(buf, '}')
 }
 
 func (t *watching) document(o object.Object) []byte {

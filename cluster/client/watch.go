@@ -11,12 +11,15 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/internal/watchstream"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Watch sends the changes of one kind after revision from; see api.Client.
 // To resume after the channel closed, watch again from the last Revision seen;
-// when that is answered with Gone, list anew.
+// when that is answered with Gone, relist. The events of a transaction arrive
+// together or not at all, unless ctx ends. A watch from 0 can be resumed only
+// after its first Bookmark.
 func (c *Client) Watch(ctx context.Context, k api.Kind, from uint64, o api.ListOptions) (<-chan api.Event, error) {
 	q := selectors(o)
 	q.Set("watch", "true")
@@ -38,7 +41,7 @@ func (c *Client) Watch(ctx context.Context, k api.Kind, from uint64, o api.ListO
 	go func() {
 		defer close(out)
 		defer resp.Body.Close()
-		_ = readEvents(ctx, resp.Body, out)
+		_ = readEvents(ctx, watchstream.NewReader(resp.Body), out)
 	}()
 	return out, nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/watchstream"
 )
 
 // A follower tells the leader who is calling. It only verifies the certificate's
@@ -55,7 +56,8 @@ func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader consensu
 	failed := false
 	proxy := httputil.ReverseProxy{
 		Transport: m.o.Peers, BufferPool: &m.buffers, ErrorLog: slog.NewLogLogger(m.o.Logger.Handler(), slog.LevelDebug),
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { failed = true },
+		ErrorHandler:   func(http.ResponseWriter, *http.Request, error) { failed = true },
+		ModifyResponse: keepTransactionsWhole,
 		// Rewrite runs after a client's Connection header has removed what it names.
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Scheme, p.Out.URL.Host = "https", leader.Address
@@ -76,6 +78,15 @@ func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader consensu
 		return true, newLostLeaderError()
 	}
 	return !failed, nil
+}
+
+// keepTransactionsWhole ends a watch between two transactions when the leader is
+// lost, so that any client can resume it.
+func keepTransactionsWhole(response *http.Response) error {
+	if response.Header.Get(watchstream.Header) != "" {
+		response.Body = watchstream.NewReader(response.Body)
+	}
+	return nil
 }
 
 // bodyTimeout frees a follower from a client that stops sending.
