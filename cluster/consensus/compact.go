@@ -58,7 +58,8 @@ func (n *Node) chooseTrailing() uint64 {
 			return 64 * trailingLogs
 		}
 	}
-	return trailingLogs
+	// Whoever asks for a short log gets a short tail, too.
+	return uint64(min(trailingLogs, max(cachedEntries, n.options.SnapshotBytes>>13)))
 }
 
 // shorten takes a snapshot, so that the log can be cut, when it has grown by half

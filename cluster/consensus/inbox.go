@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
@@ -52,8 +53,8 @@ func (b *inbox) correctAppend(request *raft.AppendEntriesRequest) {
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, request.PrevLogEntry+uint64(len(request.Entries)))
 	// A compacted entry is committed, so it matches. Raft would reject the request
 	// for not finding it, and be sent the snapshot that it already has.
-	first, err := b.node.log.FirstIndex()
-	if err == nil && (request.PrevLogEntry+1 == first || request.PrevLogEntry < first && len(request.Entries) == 0) {
+	if first, err := b.node.log.FirstIndex(); err == nil && request.PrevLogEntry < first {
+		request.Entries = slices.DeleteFunc(request.Entries, func(l *raft.Log) bool { return l.Index < first })
 		request.PrevLogEntry, request.PrevLogTerm = 0, 0
 	}
 }

@@ -92,7 +92,8 @@ func TestFollowerAcceptsARetryAfterItsSnapshot(t *testing.T) {
 	l := newScriptedLeader(t)
 	l.installSnapshot(10)
 	l.mustAppend(10, 10, "a")
-	l.mustAppend(10, 12, "a", "b")
+	l.mustAppend(10, 10, "a")
+	l.mustAppend(9, 12, "compacted", "a", "b")
 	l.expectState("a", "b")
 }
 

@@ -42,8 +42,6 @@ func openLog(dir *directory, segmentSize int, keys *seal.Ring, logger hclog.Logg
 	if err := makeDir(path); err != nil {
 		return nil, err
 	}
-	// raft-wal's Close leaves the meta database it opens itself open and
-	// locked, so it is given one that can be closed here.
 	meta := &segmentMeta{segmentSize: segmentSize}
 	l := &logStore{dir: dir, meta: meta, keys: keys, fail: fail}
 	if err := l.openFiles(path, logger); err != nil {
@@ -83,6 +81,10 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 
 // GetLog reads an entry. One that cannot be opened stops the Node.
 func (l *logStore) GetLog(index uint64, entry *raft.Log) error {
+	// Until it is reopened, raft-wal still returns what was compacted in its last segment.
+	if first, _ := l.FirstIndex(); index < first {
+		return raft.ErrLogNotFound
+	}
 	if err := l.readVerified(index, entry); err != nil {
 		first, last, closed := l.readRange()
 		if closed != nil {

@@ -17,7 +17,7 @@ import (
 // what a crash may have left half done: a segment is sealed by the append that
 // fills it, and only then is the list told, and the next segment made. A
 // process that dies in between leaves a sealed segment at the end of the list,
-// on which raft-wal v0.4.0 would refuse every append for ever.
+// on which raft-wal v0.4.1 would refuse every append for ever.
 type segmentMeta struct {
 	metadb.BoltMetaDB
 	segmentSize int

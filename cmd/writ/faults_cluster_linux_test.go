@@ -84,16 +84,26 @@ func (c *faultCluster) formCluster() {
 		must(c.t, err)
 		s.Transport = &http.Transport{TLSClientConfig: tls, ForceAttemptHTTP2: true, MaxConnsPerHost: 1}
 	}
-	// This compacts the log, so every server that joins has to install a snapshot.
-	for range 100 {
-		c.call(first, "POST", "/api/v1/namespaces/default/configmaps", fmt.Sprintf(`{"metadata":{"generateName":"ballast-"},"data":{"a":"%03000d"}}`, 0))
-	}
+	c.compactLog(first)
 	expires := fmt.Sprintf(`{"expires":%q}`, time.Now().Add(48*time.Hour).Format(time.RFC3339))
 	must(c.t, json.Unmarshal(c.call(first, "POST", api.PathServerTokens, expires), &c.token))
 	for _, s := range c.servers[1:] {
 		c.joinServer(s, first)
 	}
 	c.awaitEqualReplicas()
+}
+
+// compactLog writes so much that a server which misses it needs a snapshot.
+func (c *faultCluster) compactLog(through *faultServer) {
+	writes := 40
+	if c.round == nil {
+		writes = 100 // a single server keeps more entries
+	}
+	const path = "/api/v1/namespaces/default/configmaps"
+	for range writes / 2 {
+		c.call(through, "POST", path, fmt.Sprintf(`{"metadata":{"generateName":"ballast-","labels":{"ballast":""}},"data":{"a":"%016000d"}}`, 0))
+		c.call(through, "DELETE", path+"?labelSelector=ballast", "")
+	}
 }
 
 // await polls a condition. It fails as soon as a server exits by itself.
@@ -174,7 +184,7 @@ func (c *faultCluster) startServers(servers ...*faultServer) {
 	for _, s := range servers {
 		log, err := os.Create(s.logFile)
 		must(c.t, err)
-		args := []string{"writ", "server", "--verbose", "--data", s.data, "--listen", s.address + ":6443", "--election-timeout", faultElectionTimeout.String(), "--snapshot-kib", "256"}
+		args := []string{"writ", "server", "--verbose", "--data", s.data, "--listen", s.address + ":6443", "--election-timeout", faultElectionTimeout.String(), "--snapshot-kib", "64"}
 		process, exited := c.lab.newCommand(context.Background(), s.machine, append(args, s.flags...)), make(chan struct{})
 		process.Env = append(slices.Clone(process.Env), "GOMEMLIMIT=256MiB", "GOMAXPROCS=2")
 		process.Stdout, process.Stderr, process.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -51,6 +50,9 @@ func TestFaults(t *testing.T) {
 			}
 			c.stopServers(syscall.SIGTERM, c.servers...)
 			t.Logf("no violations: %v", c.counts)
+			if c.counts["snapshot"] == 0 {
+				t.Error("no snapshot was installed")
+			}
 			for _, name := range []string{"create", "get", "update", "delete", "list", "transaction", "resume", "event"} {
 				if c.counts[name] < c.counts["round"] {
 					t.Errorf("too few operations succeeded: %d of type %s in %d rounds", c.counts[name], name, c.counts["round"])
@@ -129,8 +131,11 @@ func (c *faultCluster) injectFault(random *rand.Rand) {
 	c.counts["fault"]++
 	c.t.Logf("%s fault %d: %s %s", time.Now().Format("15:04:05.000"), c.counts["fault"], kind.name, name)
 	kind.inject(f)
-	if random.IntN(4) > 0 { // otherwise the next fault hits the recovery
-		c.awaitWrites(len(c.servers)/2 + 1)
+	// Unless it waits for all servers, the next fault may hit the recovery.
+	healed, majority := time.Now(), len(c.servers)/2+1
+	c.awaitWrites([]int{0, majority, majority, len(c.servers)}[random.IntN(4)])
+	if took := time.Since(healed); took > 2*time.Second {
+		c.t.Logf("recovery took %.1fs", took.Seconds())
 	}
 }
 
@@ -162,16 +167,10 @@ func (f fault) isolateVictims() {
 }
 
 // compactOthers leaves the victims in need of a snapshot, a leader among them with
-// entries that were never committed. A server that starts with a new key drops its log.
+// entries that were never committed.
 func (f fault) compactOthers() {
 	f.isolateVictims()
-	f.awaitWrites(1)
-	for _, s := range f.others {
-		f.lab.run("writ key rotate " + filepath.Join(s.data, "encryption.key"))
-	}
-	f.stopServers(syscall.SIGKILL, f.others...)
-	f.startServers(f.others...)
-	f.awaitWrites(1)
+	f.compactLog(f.others[0])
 	f.healNetwork()
 }
 

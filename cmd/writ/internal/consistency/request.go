@@ -107,6 +107,8 @@ func (o *operation) decodeResponse(response *http.Response, body []byte) error {
 	switch code := response.StatusCode; {
 	case code == http.StatusTooManyRequests, code == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != "":
 		o.outcome = refused
+	case code == http.StatusConflict && strings.Contains(string(body), "write conflict after"): // contention, not a precondition
+		o.outcome = refused
 	case code >= http.StatusInternalServerError:
 		o.outcome = unknown
 	case code == http.StatusNotFound && o.verb == "get", code == http.StatusOK && o.verb == "delete":
