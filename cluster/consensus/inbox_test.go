@@ -25,7 +25,7 @@ func newScriptedLeader(t *testing.T) *scriptedLeader {
 	m := &testMember{group: g, config: Options{Dir: t.TempDir(), Join: true, SegmentSize: 1 << 16}}
 	m.open()
 	g.members = []*testMember{m}
-	network := newTransport(Peer{ID: "leader"}, m, hclog.NewNullLogger()).NetworkTransport
+	network := newTransport(Peer{ID: "leader"}, m, minStall, hclog.NewNullLogger()).NetworkTransport
 	t.Cleanup(func() { network.Close() })
 	return &scriptedLeader{g, m, network, raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader@")}, 1}
 }

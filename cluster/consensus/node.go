@@ -185,7 +185,7 @@ func newNode(o Options) (*Node, error) {
 	}
 	n.saveAt.Store(o.SnapshotBytes)
 	n.leaderChanged.Store(new(make(chan struct{})))
-	n.transport = newTransport(n.Self(), o.Network, raftLogger(o.Logger))
+	n.transport = newTransport(n.Self(), o.Network, max(minStall, 4*o.ElectionTimeout), raftLogger(o.Logger))
 	return n, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,7 +17,7 @@ const (
 	rpcTimeout = 10 * time.Second
 	// minStall is the shortest time for which a request may stall.
 	minStall = 2 * time.Second
-	// pooledConnections are for replication and for heartbeats.
+	// pooledConnections are for replication and for votes.
 	pooledConnections = 2
 )
 
@@ -32,7 +31,9 @@ type Dialer interface {
 // which the library keeps to itself.
 type transport struct {
 	*raft.NetworkTransport
-	streams *streams
+	// heartbeats has a short timeout, so that it soon notices the end of a partition.
+	heartbeats *raft.NetworkTransport
+	streams    *streams
 
 	mu       sync.Mutex
 	progress map[raft.ServerID]progress
@@ -49,16 +50,22 @@ type progress struct {
 	snapshots int
 }
 
-func newTransport(self Peer, dial Dialer, logger hclog.Logger) *transport {
-	s := &streams{self: self, dial: dial, accepted: make(chan net.Conn)}
+func newTransport(self Peer, dial Dialer, stall time.Duration, logger hclog.Logger) *transport {
+	s := &streams{self: self, dial: dial, stall: stall, accepted: make(chan net.Conn)}
 	s.open, s.cancel = context.WithCancel(context.Background())
 	return &transport{
 		streams: s, progress: map[raft.ServerID]progress{},
+		heartbeats: raft.NewNetworkTransportWithLogger(outgoingStreams{s}, 1, stall, logger),
 		// One entry is in flight at a time, so pipelining would gain nothing.
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, Logger: logger, MaxPool: pooledConnections, MaxRPCsInFlight: 1, Timeout: rpcTimeout,
 		}),
 	}
+}
+
+// Close implements raft.WithClose.
+func (t *transport) Close() error {
+	return errors.Join(t.heartbeats.Close(), t.NetworkTransport.Close())
 }
 
 // SetHeartbeatHandler does nothing, so that heartbeats go through Raft's main
@@ -69,7 +76,11 @@ func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	sent, last := time.Now(), request.PrevLogEntry+uint64(len(request.Entries)) // 0 in a heartbeat
-	err := t.NetworkTransport.AppendEntries(id, to, request, response)
+	network := t.NetworkTransport
+	if last == 0 {
+		network = t.heartbeats
+	}
+	err := network.AppendEntries(id, to, request, response)
 	if err != nil && last != 0 {
 		t.awaitContact(id, sent)
 	}
@@ -144,87 +155,4 @@ func (t *transport) readProgress(id raft.ServerID, term uint64) progress {
 		return p
 	}
 	return progress{}
-}
-
-// streams is a raft.StreamLayer over connections that the Node's owner makes.
-// Close also closes them, so that no exchange delays a shutdown.
-type streams struct {
-	self     Peer
-	dial     Dialer
-	accepted chan net.Conn
-	open     context.Context
-	cancel   context.CancelFunc
-}
-
-// Accept takes over a connection from another member's Dialer.
-func (n *Node) Accept(c net.Conn) {
-	s := n.transport.streams
-	select {
-	case s.accepted <- &requestConn{Conn: s.track(c), timeout: max(minStall, 4*n.options.ElectionTimeout)}:
-	case <-s.open.Done():
-	}
-}
-
-func (s *streams) Accept() (net.Conn, error) {
-	select {
-	case c := <-s.accepted:
-		return c, nil
-	case <-s.open.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if s.dial == nil {
-		return nil, errors.New("this server has no network")
-	}
-	ctx, cancel := context.WithTimeout(s.open, timeout)
-	defer cancel()
-	c, err := s.dial.DialPeer(ctx, decodePeer(address))
-	if err != nil {
-		return nil, err
-	}
-	return s.track(c), nil
-}
-
-func (s *streams) Addr() net.Addr { return &net.UnixAddr{Net: "raft", Name: string(s.self.encode())} }
-
-func (s *streams) Close() error {
-	s.cancel()
-	return nil
-}
-
-func (s *streams) track(c net.Conn) net.Conn {
-	return trackedConn{c, context.AfterFunc(s.open, func() { _ = c.Close() })}
-}
-
-// requestConn gives up on a request that stalls halfway. Raft receives snapshots in
-// its main loop, so a leader that vanished would keep the follower from voting.
-type requestConn struct {
-	net.Conn
-	timeout time.Duration
-	// receiving is set from a request's first byte until its response.
-	receiving atomic.Bool
-}
-
-func (c *requestConn) Read(b []byte) (int, error) {
-	if c.receiving.Swap(true) {
-		defer time.AfterFunc(c.timeout, func() { _ = c.Close() }).Stop()
-	}
-	return c.Conn.Read(b)
-}
-
-func (c *requestConn) Write(b []byte) (int, error) {
-	c.receiving.Store(false)
-	return c.Conn.Write(b)
-}
-
-type trackedConn struct {
-	net.Conn
-	untrack func() bool
-}
-
-func (c trackedConn) Close() error {
-	c.untrack()
-	return c.Conn.Close()
 }

@@ -85,6 +85,7 @@ var faultKinds = []struct {
 	}},
 	{"pause", 4, func(f fault) { f.pauseVictims(func() {}) }},
 	{"pause and partition", 3, func(f fault) {
+		f.failover = true // a leader resumes with stale state, and nobody tells it
 		f.pauseVictims(f.isolateVictims)
 		time.Sleep(faultElectionTimeout / 2)
 		f.healNetwork()

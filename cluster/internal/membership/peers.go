@@ -49,7 +49,7 @@ func (p *Peers) Configure(config *tls.Config) {
 		return &http.Transport{
 			TLSClientConfig: config.Clone(), ForceAttemptHTTP2: http2, DisableCompression: true, IdleConnTimeout: time.Minute,
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout,
-			HTTP2: &http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: dialTimeout},
+			HTTP2: &http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: 2 * time.Second},
 		}
 	}
 	p.multiplexed, p.upgrading = newTransport(true), newTransport(false)
