@@ -38,6 +38,8 @@ type faultCluster struct {
 	token   api.ServerToken
 	round   *consistency.Round
 	counts  map[string]int
+	// snapshotKiB is for the servers that start next.
+	snapshotKiB int
 }
 
 type faultServer struct {
@@ -52,7 +54,7 @@ type faultServer struct {
 }
 
 func newFaultCluster(t *testing.T, l *lab, size int) *faultCluster {
-	c := &faultCluster{t: t, lab: l, counts: map[string]int{}}
+	c := &faultCluster{t: t, lab: l, counts: map[string]int{}, snapshotKiB: 64}
 	for i := range size {
 		s := &faultServer{machine: l.addMachine(fmt.Sprint("server", l.machines)), index: i, data: t.TempDir(), logFile: filepath.Join(t.TempDir(), "log")}
 		s.URL = "https://" + s.address + ":6443"
@@ -184,7 +186,7 @@ func (c *faultCluster) startServers(servers ...*faultServer) {
 	for _, s := range servers {
 		log, err := os.Create(s.logFile)
 		must(c.t, err)
-		args := []string{"writ", "server", "--verbose", "--data", s.data, "--listen", s.address + ":6443", "--election-timeout", faultElectionTimeout.String(), "--snapshot-kib", "64"}
+		args := []string{"writ", "server", "--verbose", "--data", s.data, "--listen", s.address + ":6443", "--election-timeout", faultElectionTimeout.String(), "--snapshot-kib", fmt.Sprint(c.snapshotKiB)}
 		process, exited := c.lab.newCommand(context.Background(), s.machine, append(args, s.flags...)), make(chan struct{})
 		process.Env = append(slices.Clone(process.Env), "GOMEMLIMIT=256MiB", "GOMAXPROCS=2")
 		process.Stdout, process.Stderr, process.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -243,10 +245,14 @@ func (c *faultCluster) replaceServer(s *faultServer) {
 	other := c.servers[(s.index+1)%len(c.servers)]
 	id, err := os.ReadFile(filepath.Join(s.data, "raft", "member"))
 	must(c.t, err)
-	c.await("the removal of a server", func() bool {
-		response, body, err := other.Call(c.t.Context(), "DELETE", api.PathMembers+"/"+strings.TrimSpace(string(id)), "")
-		return err == nil && (response.StatusCode == http.StatusOK || strings.Contains(string(body), "is not a member"))
-	})
+	// A removal that was answered with an error is certain only after a later commit.
+	for range 2 {
+		c.await("the removal of a server", func() bool {
+			response, body, err := other.Call(c.t.Context(), "DELETE", api.PathMembers+"/"+strings.TrimSpace(string(id)), "")
+			return err == nil && (response.StatusCode == http.StatusOK || strings.Contains(string(body), "is not a member"))
+		})
+		c.awaitWrites(1)
+	}
 	files, err := os.ReadDir(s.data)
 	must(c.t, err)
 	for _, f := range files {
@@ -287,7 +293,7 @@ func (c *faultCluster) runRound(seed uint64, inject func()) {
 	must(c.t, c.round.Finish(ctx, c.counts))
 	c.awaitEqualReplicas()
 	for _, resource := range []string{"configmaps", "secrets"} {
-		c.call(c.servers[0], "DELETE", "/api/v1/namespaces/default/"+resource+"?labelSelector=round", "")
+		c.call(c.servers[0], "DELETE", fmt.Sprintf("/api/v1/namespaces/default/%s?labelSelector=round=%d", resource, c.counts["round"]), "")
 	}
 }
 

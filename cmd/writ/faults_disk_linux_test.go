@@ -24,6 +24,9 @@ func TestDiskFaults(t *testing.T) {
 		t.Cleanup(func() { must(t, syscall.Unmount(s.data, syscall.MNT_DETACH)) })
 	}
 	c.formCluster()
+	c.snapshotKiB = 1 << 20 // damage to a log that a snapshot covers would be harmless
+	c.stopServers(syscall.SIGTERM, c.servers...)
+	c.startServers(c.servers...)
 	for offset := range 2 {
 		pick := func() *faultServer { return c.servers[(c.findLeader().index+offset)%len(c.servers)] }
 		c.runRound(1, func() { c.fillDisk(pick()) })
