@@ -31,7 +31,7 @@ func (p *planner) impact(ctx context.Context) (opened, closed []Access, err erro
 	for _, it := range p.items {
 		if it.Action != Unchanged {
 			touched[it.Key] = it
-			declares = declares || it.kind.GVK() == api.DependencyKind.GVK() || it.kind.GVK() == api.Service.GVK()
+			declares = declares || it.kind.GVK() == api.DependencyKind.GVK() || it.kind.GVK() == api.Service.GVK() || it.kind.GVK() == api.OfferKind.GVK()
 			decides = decides || slices.ContainsFunc(narrowing, func(k api.Kind) bool { return k.GVK() == it.kind.GVK() })
 		}
 	}
@@ -42,7 +42,7 @@ func (p *planner) impact(ctx context.Context) (opened, closed []Access, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	kinds := []api.Kind{api.DependencyKind, api.Service} // an ExternalName decides where a Dependency leads
+	kinds := []api.Kind{api.DependencyKind, api.OfferKind, api.Service} // an ExternalName decides where a Dependency leads
 	if len(live) > 0 || slices.ContainsFunc(p.items, func(it *item) bool { return it.kind.GVK() == api.NetworkPolicy.GVK() }) {
 		kinds = slices.Concat(kinds, narrowing[2:])
 	} else if !declares {
@@ -108,8 +108,9 @@ func (p *planner) list(ctx context.Context, k api.Kind) ([]object.Object, error)
 }
 
 // CompareAccess lists the connections that only one of two states of a cluster
-// allows: what Dependencies declare, but not what NetworkPolicies close of it.
+// allows: what Dependencies declare, but not what NetworkPolicies or Offers close of it.
 func CompareAccess(before, after []render.Document) (opened, closed []Access, err error) {
+	before, after = dropRefused(before, before), dropRefused(after, before)
 	var was, is *access.Outlook
 	split := map[object.Key]bool{}
 	if slices.ContainsFunc(before, restricts) || slices.ContainsFunc(after, restricts) {
@@ -134,6 +135,29 @@ func CompareAccess(before, after []render.Document) (opened, closed []Access, er
 		}
 	}
 	return opened, closed, nil
+}
+
+// dropRefused removes the Dependencies that an Offer refuses, or whose Offer has
+// been deleted since before. An Offer that is in neither state may be hidden
+// from the reader, so its Dependencies stay.
+func dropRefused(documents, before []render.Document) []render.Document {
+	isOffer := func(d render.Document) bool { return api.OfferKind.Is(d.Object) }
+	if !slices.ContainsFunc(documents, isOffer) && !slices.ContainsFunc(before, isOffer) {
+		return documents
+	}
+	state, earlier := stateOf(documents), stateOf(before)
+	return slices.DeleteFunc(slices.Clone(documents), func(doc render.Document) bool {
+		d, _ := dependency(doc.Object) // connections reports the error
+		if d == nil {
+			return false
+		}
+		if _, existed := earlier.Get(doc.Object.Key()); existed && d.Status.Consent == nil {
+			d = d.DeepCopy()
+			d.Status.Consent, _ = access.DecideConsent(earlier, d)
+		}
+		_, r := access.DecideConsent(state, d)
+		return r != nil && cmp.Or(access.FindOffer(state, r.Service.Namespace, r.Service.Name), access.FindOffer(earlier, r.Service.Namespace, r.Service.Name)) != nil
+	})
 }
 
 func restricts(d render.Document) bool { return api.NetworkPolicy.Is(d.Object) }

@@ -83,6 +83,14 @@ func (a *agent) reportPackets(r network.Refusal) {
 // reportUndeclared records that a pod tried to use something undeclared.
 func (a *agent) reportUndeclared(p *corev1.Pod, target, how string, attempts uint64) {
 	from := workload(a.grants.all(), p)
+	service, _, _ := strings.Cut(target, ":")
+	ip, _ := netip.ParseAddr(p.Status.PodIP)
+	for _, g := range a.grants.all() {
+		if g.Spec.Denied != "" && g.Spec.Denied == service && grantedTo(&g.Spec, ip, string(p.UID)) {
+			a.reportAccess(p, api.ReasonDenied, from, target, fmt.Sprintf("%s has no consent for %s: refused (%s); see Dependency %s", from, target, how, g.Spec.Dependency), attempts)
+			return
+		}
+	}
 	a.reportAccess(p, api.ReasonUndeclared, from, target, fmt.Sprintf("%s does not declare %s: refused (%s)", from, target, how), attempts)
 }
 

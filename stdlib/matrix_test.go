@@ -96,6 +96,7 @@ var (
 			"probes":   {`{}`, `{"http": {}}`, `{"tcp": {"port": 9000}, "period": 1, "timeout": 2, "delay": 0, "failures": 4, "live": {"exec": {"command": ["x", "y"]}}}`, `{"start": {"http": {"path": "/s", "port": "dns"}}, "live": {"tcp": {}}}`},
 		}, map[string][]string{"replicas": {`-1`, `"2"`, `1.5`, `null`}, "probes": badProbes}),
 		brief.with("App", "app", nil, map[string][]string{
+			"offer":    {`{}`, `{"visibility": ["//a:b", "public"], "approval": "manual"}`},
 			"ports":    {`{}`, `{"web": {"port": 80, "public": true, "nodePort": 30000}}`, `{"a": {"port": 1, "public": true}, "b-2": {"port": 65535, "target": 2}}`},
 			"replicas": {`2`},
 		}, map[string][]string{"ports": badPorts}),
@@ -126,12 +127,14 @@ var (
 		}, map[string][]string{"data": {`{"A": 1}`, `{"a/b": ""}`, `[]`}, "namespace": {`"A"`}, "labels": {`{"a": 1}`}, "date": {`{}`}}),
 		twin{}.with("Service", "service", []string{`"selector": {"app": "x"}`, `"ports": {"a": {"port": 1}, "b": {"port": 2, "target": 3, "protocol": "UDP"}}`}, map[string][]string{
 			"namespace":    {`"shop"`},
+			"offer":        {`{}`, `{"visibility": ["//a:b", "public"], "approval": "manual"}`},
 			"headless":     {`true`, `false`},
 			"workload":     {`{}`, `{"kind": "StatefulSet"}`, `{"name": "other.x", "kind": "CronJob"}`},
 			"dependencies": common.good["dependencies"],
 			"labels":       {`{}`, `{"a": "b"}`},
 		}, map[string][]string{
 			"namespace": {`"A"`}, "selector": {`{"a": 1}`, `{}`}, "ports": badPorts, "headless": {`"no"`},
+			"offer":        {`{"approval": "never"}`, `{"visibility": "public"}`, `{"visible": []}`},
 			"workload":     {`{"kind": "Daemon"}`, `{"name": "A"}`, `{"uid": "x"}`, `"web"`},
 			"dependencies": common.bad["dependencies"], "labels": {`{"a": 1}`}, "port": {`80`},
 		}),

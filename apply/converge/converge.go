@@ -163,7 +163,7 @@ func dependency(o object.Object) (Status, error) {
 	switch d.Status.Phase {
 	case "Ready":
 		return Status{Done, "", "granted"}, nil
-	case "Degraded":
+	case "Degraded", "Denied":
 		return Status{Stuck, reason, message}, nil
 	case "":
 		return Status{Moving, "Pending", "waiting for the controller to observe it"}, nil

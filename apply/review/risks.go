@@ -90,7 +90,7 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	}
 	add(NewRights, "", risk.DescribeNewRights(old, new)...)
 	add(OpenedAccess, "", risk.DescribeOpenedAccess(old, new)...)
-	g.Risky = g.Risky || !new.IsZero() && api.DependencyKind.Is(new)
+	g.Risky = g.Risky || !new.IsZero() && (api.DependencyKind.Is(new) || api.OfferKind.Is(new))
 }
 
 func describeGate(old, new object.Object) string {

@@ -13,10 +13,11 @@ import (
 )
 
 // Check applies the dependency rules that need to see other objects (DEP001,
-// DEP002, DEP004, DEP005) to the Dependency d. s is the state as it will be: for a
+// DEP002 to DEP005) to the Dependency d. s is the state as it will be: for a
 // transaction or a bundle, with all of its objects in it. Call it when a
 // Dependency is created or its spec changes, not on other updates: a consumer
-// may go before its Dependency does. A target that does not exist yet is fine.
+// may go before its Dependency does. A target that does not exist yet is fine,
+// if the consumer has consent for it.
 func Check(s State, d object.Object) []api.Problem {
 	dep, err := api.Decode[api.Dependency](d)
 	if err != nil {
@@ -29,6 +30,9 @@ func Check(s State, d object.Object) []api.Problem {
 	t := dep.Spec.Target.Service
 	if t == nil {
 		return out
+	}
+	if _, r := DecideConsent(s, dep); r != nil && r.Phase == Denied {
+		return append(out, api.Problem{Code: api.CodeNotVisible, Path: ".spec.target.service", Message: r.Message, Hint: r.Hint})
 	}
 	namespace := t.Namespace
 	if namespace == "" {
@@ -97,4 +101,24 @@ func checkPorts(service *corev1.Service, namespace string, t *api.ServiceTarget)
 		})
 	}
 	return out
+}
+
+// CheckOffer warns of a Service or a workload that an Offer names and s lacks. It
+// returns nothing for another kind.
+func CheckOffer(s State, o object.Object) (warnings []api.Problem) {
+	if !api.OfferKind.Is(o) {
+		return nil
+	}
+	require := func(k object.Key, path, hint string) {
+		if _, ok := s.Get(k); !ok {
+			warnings = append(warnings, api.Problem{Code: api.CodeNotFound, Path: path, Hint: hint, Message: fmt.Sprintf("%s %s/%s does not exist", k.Kind, k.Namespace, k.Name)})
+		}
+	}
+	require(api.Service.Key(o.Namespace(), o.Name()), ".metadata.name", "give the Offer the name of its Service")
+	if offer, err := api.Decode[api.Offer](o); err == nil && offer.Spec.Backend.Workload != nil {
+		w := offer.Spec.Backend.Workload
+		k, _ := workloadKind(w.Kind)
+		require(k.Key(o.Namespace(), w.Name), ".spec.backend.workload", "name the workload behind the Service; no other pod becomes an endpoint")
+	}
+	return warnings
 }

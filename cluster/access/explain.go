@@ -90,8 +90,12 @@ func Explain(s State, namespace string, consumer api.WorkloadReference, target a
 	}
 	name := consumer.Kind + "/" + consumer.Name
 	var lacking []string
+	denial := ""
 	for _, e := range Resolve(s, namespace).Edges {
 		g := e.Spec
+		if g.Consumer == name && g.Denied == target.Namespace+"/"+target.Name {
+			denial = e.Message
+		}
 		if g.Consumer != name || g.ServiceNamespace != target.Namespace || g.ServiceName != target.Name {
 			continue
 		}
@@ -114,6 +118,9 @@ func Explain(s State, namespace string, consumer api.WorkloadReference, target a
 			reason += ", but " + e.Message
 		}
 		return Decision{Allowed: true, Grant: e.Grant, Reason: reason}
+	}
+	if denial != "" {
+		return Decision{Reason: denial}
 	}
 	if len(lacking) > 0 {
 		return Decision{Reason: fmt.Sprintf("%s declares Service %s/%s, but not its port %s", name, target.Namespace, target.Name, strings.Join(lacking, ", "))}

@@ -58,6 +58,9 @@ func (r *resolver) resolveObserved(namespace string, o Options) []Edge {
 			e.Spec.ServiceNamespace, e.Spec.ServiceName = ns.Name(), service.Name()
 			r.followAlias(&e.Spec)
 			r.target(&e.Spec, nil, nil)
+			if e.Spec.ServiceNamespace != namespace && FindOffer(r.s, e.Spec.ServiceNamespace, e.Spec.ServiceName) != nil {
+				continue // the Offer decides
+			}
 			provider, _ := r.s.Get(api.Namespace.Key("", e.Spec.ServiceNamespace))
 			if e.Spec.ClusterIP == api.APIServiceIP || o.Observes(ns) && o.Observes(provider) {
 				r.narrow(&e.Spec)

@@ -45,6 +45,8 @@ type Edge struct {
 	Start string
 	// Phase, Reason and Message say whether the target can be used now.
 	Phase, Reason, Message string
+	// Consent is the record for the Dependency's status.
+	Consent *api.Consent
 }
 
 // Policy is who may reach what: what is in no edge is refused. Edges are
@@ -188,6 +190,13 @@ func (r *resolver) declared(o object.Object, d *api.Dependency, consumers map[st
 			ConsumerNamespace: o.Namespace(), Consumer: name,
 			From: consumers[name].from,
 		},
+	}
+	var refusal *Refusal
+	if e.Consent, refusal = DecideConsent(r.s, d); refusal != nil {
+		target := targetKey(o.Namespace(), d)
+		e.Spec.Denied = target.Namespace + "/" + target.Name
+		e.Phase, e.Reason, e.Message = refusal.Phase, refusal.Reason, refusal.Message+"; "+refusal.Hint
+		return e
 	}
 	var missing []string
 	if t := d.Spec.Target.Service; t != nil {

@@ -68,7 +68,7 @@ func isPort(p corev1.ServicePort, w api.PortName) bool {
 // endpoints fills in the live pods behind a port. An endpoint counts only when
 // its slice names the pod and the pod holds the address.
 func (r *resolver) endpoints(p *api.GrantPort, namespace, service string, only *Workload) {
-	live := r.live(namespace)
+	live, offer := r.live(namespace), FindOffer(r.s, namespace, service)
 	for _, slice := range r.endpointSlices(namespace)[service] {
 		number, ok := slicePort(slice, p)
 		if !ok {
@@ -77,7 +77,7 @@ func (r *resolver) endpoints(p *api.GrantPort, namespace, service string, only *
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
 			b, ok := live[podUID(e)]
-			if !ok || !slices.Contains(e.Addresses, b.ip) || only != nil && b.workload != *only {
+			if !ok || !slices.Contains(e.Addresses, b.ip) || only != nil && b.workload != *only || !b.workload.serves(offer) {
 				continue
 			}
 			end := api.GrantEndpoint{IP: b.ip, Port: number, PodUID: podUID(e)}

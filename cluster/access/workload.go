@@ -30,7 +30,9 @@ var makers = map[string][]api.Kind{
 // Deployment, Pod to Job to CronJob, or the pod itself. Each step must name a
 // live object in the pod's namespace by its UID; else the pod acts for nobody,
 // and false is returned. Labels do not count.
-func WorkloadOf(s State, pod object.Object) (Workload, bool) {
+func WorkloadOf(s State, pod object.Object) (Workload, bool) { return findWorkload(s, pod) }
+
+func findWorkload(s Getter, pod object.Object) (Workload, bool) {
 	o := pod
 	for {
 		kinds, step := makers[o.Kind()]
@@ -54,7 +56,7 @@ func refersTo(r *object.OwnerReference, k api.Kind) bool {
 	return r.Kind == k.Kind && r.APIVersion == k.APIVersion()
 }
 
-func owner(s State, k api.Kind, namespace string, r *object.OwnerReference) (object.Object, bool) {
+func owner(s Getter, k api.Kind, namespace string, r *object.OwnerReference) (object.Object, bool) {
 	o, ok := s.Get(k.Key(namespace, r.Name))
 	if !ok || r.UID == "" || o.Meta().UID != r.UID {
 		return object.Object{}, false

@@ -61,7 +61,7 @@ var strategies = []*strategy{
 	&claimStrategy, &persistentVolumeStrategy, &storageClassStrategy,
 	&roleStrategy, &clusterRoleStrategy, &roleBindingStrategy, &clusterRoleBindingStrategy,
 	&admissionPolicyStrategy, &policyBindingStrategy,
-	&dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy,
+	&offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy,
 	// Not served by Writ; validated for Kubernetes only.
 	&podTemplateStrategy, &validatingWebhookStrategy, &mutatingWebhookStrategy, &ipAddressStrategy,
 }

@@ -12,26 +12,8 @@ import (
 )
 
 func (p *problems) dependency(d *api.Dependency) {
-	var consumers []string
-	for _, k := range api.Workloads {
-		consumers = append(consumers, k.Kind)
-	}
 	s := &d.Spec
-	switch c := s.Consumer; {
-	case c.Kind == "":
-		p.required(".spec.consumer.kind", "use "+strings.Join(consumers, ", "))
-	case !slices.Contains(consumers, c.Kind):
-		hint := "use " + strings.Join(consumers, ", ")
-		if near := api.Nearest(c.Kind, consumers); near != "" {
-			hint = api.DidYouMean(near)
-		}
-		p.add(api.CodeConsumer, ".spec.consumer.kind", hint, "%q is not a workload kind", c.Kind)
-	}
-	if s.Consumer.Name == "" {
-		p.required(".spec.consumer.name", "")
-	} else {
-		p.check(".spec.consumer.name", s.Consumer.Name, validation.IsDNS1123Subdomain(s.Consumer.Name))
-	}
+	p.validateWorkloadReference(".spec.consumer", s.Consumer)
 	p.oneOf(".spec.start", s.Start, "none", "ready")
 	if s.Mode == "observe" {
 		p.add(api.CodeUnsupported, ".spec.mode", "label the Namespace "+api.LabelAccessMode+": observe", "observe mode is set per namespace")
@@ -47,6 +29,28 @@ func (p *problems) dependency(d *api.Dependency) {
 		p.serviceTarget(t.Service)
 	default:
 		p.required(".spec.target.service", "name the Service that is used, or a host or CIDR in .spec.target.external")
+	}
+}
+
+func (p *problems) validateWorkloadReference(at string, c api.WorkloadReference) {
+	var kinds []string
+	for _, k := range api.Workloads {
+		kinds = append(kinds, k.Kind)
+	}
+	switch {
+	case c.Kind == "":
+		p.required(at+".kind", "use "+strings.Join(kinds, ", "))
+	case !slices.Contains(kinds, c.Kind):
+		hint := "use " + strings.Join(kinds, ", ")
+		if near := api.Nearest(c.Kind, kinds); near != "" {
+			hint = api.DidYouMean(near)
+		}
+		p.add(api.CodeConsumer, at+".kind", hint, "%q is not a workload kind", c.Kind)
+	}
+	if c.Name == "" {
+		p.required(at+".name", "")
+	} else {
+		p.check(at+".name", c.Name, validation.IsDNS1123Subdomain(c.Name))
 	}
 }
 

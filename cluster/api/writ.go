@@ -116,10 +116,12 @@ func (p *PortName) UnmarshalJSON(b []byte) error {
 
 // DependencyStatus is written by the control plane.
 type DependencyStatus struct {
-	// Phase is Pending, Ready or Degraded.
+	// Phase is Pending, AwaitingConsent, Denied, Ready or Degraded.
 	Phase string `json:"phase,omitempty"`
 	// Conditions explain the phase.
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// Consent cannot be written by clients.
+	Consent *Consent `json:"consent,omitempty"`
 	// Nodes shows how far the latest change of the network rules has spread.
 	Nodes NodeCounts `json:"nodes,omitempty,omitzero"`
 }
@@ -168,6 +170,9 @@ type GrantSpec struct {
 	// Observed marks undeclared access that observe mode allows for all pods in a
 	// namespace. Nodes record its use.
 	Observed bool `json:"observed,omitempty"`
+	// Denied is the target, "namespace/name", if its provider has not consented. The
+	// Grant then allows nothing.
+	Denied string `json:"denied,omitempty"`
 	// Nodes are the sorted names of the nodes that run the pods on either end.
 	Nodes []string `json:"nodes,omitempty"`
 }

@@ -89,6 +89,7 @@ var printers = map[string]printer{
 	"ClusterRoleBinding": {bindingColumns, typed(func(v *rbacv1.ClusterRoleBinding, o object.Object, now time.Time) []any {
 		return bindingCells(v.RoleRef, v.Subjects, o, now)
 	})},
+	"Offer":      {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
 	"Dependency": {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
 	"Grant": {[]column{colName, text("Consumer"), text("Service"), text("Cluster-IP"), count("From"), count("Endpoints"), colAge}, typed(func(v *api.Grant, o object.Object, now time.Time) []any {
 		ends := 0
@@ -300,6 +301,14 @@ func eventCells(v *corev1.Event, _ object.Object, now time.Time) []any {
 		target += "/" + v.InvolvedObject.Name
 	}
 	return []any{since(last, now), v.Type, v.Reason, target, v.InvolvedObject.FieldPath, source, strings.TrimSpace(v.Message), since(first, now), max(n, 1), v.Name}
+}
+
+func offerCells(v *api.Offer, o object.Object, now time.Time) []any {
+	var consumers []string
+	for _, c := range v.Status.Consumers {
+		consumers = append(consumers, c.Workload+" ("+c.Phase+")")
+	}
+	return []any{v.Name, cmp.Or(strings.Join(v.Spec.Visibility, ","), "<none>"), v.Spec.Approval, cmp.Or(strings.Join(consumers, ","), "<none>"), age(o, now)}
 }
 
 func dependencyCells(v *api.Dependency, o object.Object, now time.Time) []any {

@@ -41,10 +41,10 @@ var (
 	appsEdit  = []string{"daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale", "statefulsets", "statefulsets/scale"}
 	batchView = []string{"cronjobs", "cronjobs/status", "jobs", "jobs/status"}
 	batchEdit = []string{"cronjobs", "jobs"}
-	writView  = []string{"dependencies", "dependencies/status", "releases", "releaserevisions", "sources", "sources/status"}
+	writView  = []string{"dependencies", "dependencies/status", "offers", "offers/status", "releases", "releaserevisions", "sources", "sources/status"}
 	// Who writes a Source applies whatever is in a repository, in every
 	// namespace: that is for cluster-admin.
-	writEdit = []string{"dependencies", "releases", "releaserevisions"}
+	writEdit = []string{"dependencies", "offers", "releases", "releaserevisions"}
 )
 
 // aggregated are the roles that people give to others in namespaces. Each is

@@ -82,7 +82,7 @@ func (t *tx) asks(o outcome, k api.Kind) object.Object {
 		return object.Object{}
 	}
 	s, ok := t.staged[o.key]
-	if !ok || s.next.IsZero() || !s.live.IsZero() && reflect.DeepEqual(s.live.Tree()["spec"], s.next.Tree()["spec"]) {
+	if !ok || s.next.IsZero() || !o.created && !s.live.IsZero() && reflect.DeepEqual(s.live.Tree()["spec"], s.next.Tree()["spec"]) {
 		return object.Object{}
 	}
 	return s.next

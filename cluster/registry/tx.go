@@ -217,10 +217,14 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		outs[i].warnings = t.warnings
 		refused = refused || errs[i] != nil
 	}
+	if err := t.recordConsent(outs); err != nil {
+		errs[0] = err
+		return nil, errs
+	}
 	for i, o := range outs {
 		if errs[i] == nil {
 			errs[i] = t.dependency(o)
-			outs[i].warnings = append(outs[i].warnings, t.atOdds(o)...)
+			outs[i].warnings = slices.Concat(outs[i].warnings, t.atOdds(o), t.warnAboutOffer(o))
 		}
 		if errs[i] == nil {
 			errs[i] = t.escalation(o)

@@ -218,6 +218,9 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 		copyField(status, old, "podIP")
 		copyField(status, old, "podIPs")
 	}
+	if api.DependencyKind.Is(live) && !t.u.system() {
+		copyField(child(was, "status"), old, "consent")
+	}
 	next, err := object.FromTree(was)
 	if err != nil {
 		return outcome{}, apierrors.NewBadRequest(err.Error())

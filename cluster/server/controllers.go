@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controllers/job"
 	"github.com/writ-dev/writ/cluster/controllers/namespace"
 	"github.com/writ-dev/writ/cluster/controllers/node"
+	"github.com/writ-dev/writ/cluster/controllers/offer"
 	"github.com/writ-dev/writ/cluster/controllers/quota"
 	"github.com/writ-dev/writ/cluster/controllers/replicaset"
 	"github.com/writ-dev/writ/cluster/controllers/statefulset"
@@ -39,6 +40,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 		job.New,
 		cronjob.New,
 		endpoint.New,
+		offer.New,
 		gc.New,
 		namespace.New,
 		clusterrole.New,

@@ -66,7 +66,7 @@ cluster/controllers/statefulset: cluster/controller cluster/revision cluster/pod
 cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume
 cluster/controllers/job: cluster/controller cluster/podstate cluster/api cluster/object
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
-cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate
+cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate cluster/access
 cluster/controllers/gc: cluster/controller cluster/api cluster/object
 cluster/controllers/namespace: cluster/controller cluster/api cluster/object
 cluster/controllers/clusterrole: cluster/controller cluster/rbac cluster/api cluster/object
@@ -75,8 +75,9 @@ cluster/controllers/disruption: cluster/controller cluster/disruption cluster/ap
 cluster/controllers/quota: cluster/controller cluster/api cluster/object
 cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/affinity cluster/podstate
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object
+cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
@@ -133,7 +134,7 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api
@@ -149,6 +150,7 @@ cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server 
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib
 cmd/writ/internal/terminal: lang lang/diag
+cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd
 examples/guestbook/api:
 examples/guestbook/intruder:

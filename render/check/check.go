@@ -83,7 +83,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 		c.findings(unconnected(b.Documents))
 	}
 	ofPods := o.Policies != nil || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return limitsOthers(d.Object) })
-	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) {
+	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) }) {
 		all := servedOf(b.Documents, judged)
 		var pods pods
 		if ofPods {
@@ -214,7 +214,14 @@ func dependencies(documents []checked) []Finding {
 	var found []Finding
 	state := stateOf(documents)
 	for _, g := range documents {
-		if !g.good || !api.DependencyKind.Is(g.object) {
+		if !g.good {
+			continue
+		}
+		for _, p := range access.CheckOffer(state, g.object) {
+			p.Message += " in these documents"
+			found = append(found, finding(Warning, g.object.Key(), g.origin, p))
+		}
+		if !api.DependencyKind.Is(g.object) {
 			continue
 		}
 		for _, p := range access.Check(state, g.object) {

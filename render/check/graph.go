@@ -21,7 +21,7 @@ func edges(documents []checked, pods pods, index map[object.Key]int) []policy.Ed
 	outlook := access.NewOutlook(state)
 	var out []policy.Edge
 	for _, e := range access.Resolve(state, "").Edges {
-		if e.Dependency.IsZero() {
+		if e.Dependency.IsZero() || e.Spec.Denied != "" {
 			continue
 		}
 		d, err := api.Decode[api.Dependency](e.Dependency)

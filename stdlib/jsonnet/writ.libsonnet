@@ -78,11 +78,12 @@ local task(s, template) = {
   app(name, spec)::
     local at = 'app ' + std.toString(name);
     local ports = c.map(c.portName, service.port)(at + '.ports', service.get(c.object(at, spec), 'ports', {}));
-    local s = { replicas: 1 } + c.record(deploymentFields(name, ports) { ports(at, v): ports }, ['image'])(at, spec);
+    local s = { replicas: 1 } + c.record(deploymentFields(name, ports) { ports(at, v): ports, offer: service.offerTerms }, ['image'])(at, spec);
     local w = replicated(at, name, s, ports);
     { address:: service.addresses(name, service.get(s, 'namespace', null), ports) }
     + checked(s, w.documents {
       [if std.length(ports) > 0 then 'service']: service.service(w.meta(name), w.selector, ports, function(p) p),
+      [if std.objectHas(s, 'offer') then 'offer']: service.offer(w.meta(name), { kind: 'Deployment', name: name }, s.offer),
     }),
 
   // worker is a Deployment without a Service: an app without ports.
@@ -176,12 +177,14 @@ local task(s, template) = {
       workload: c.record({ kind: c.oneOf(['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'ReplicationController', 'Job', 'CronJob', 'Pod']), name: c.objectName }),
       selector: c.map(function(_, l) l, c.string),
       ports: c.map(c.portName, service.port),
+      offer: service.offerTerms,
       headless: c.boolean,
       dependencies: c.map(c.name, service.dependency),
       labels: c.map(function(_, l) l, c.string),
     })(at, spec);
     local named = c.name(at + '.name', name);
     local ports = service.get(s, 'ports', {});
+    local backend = { kind: 'Deployment', name: named } + service.get(s, 'workload', {});
     local selector = service.get(s, 'selector', {});
     local labels = service.get(s, 'labels', {});
     local meta(n) = {
@@ -195,8 +198,9 @@ local task(s, template) = {
            [if std.length(ports) > 0 then 'service']:
              if std.length(selector) == 0 then c.fail(at, 'ports need a selector: the labels of the pods that serve')
              else service.service(meta(named), selector, ports, function(p) ports[p].target, service.get(s, 'headless', false)),
+           [if std.objectHas(s, 'offer') then 'offer']: service.offer(meta(named), backend, s.offer),
          } + service.edges(
-           { kind: 'Deployment', name: named } + service.get(s, 'workload', {}),
+           backend,
            named,
            meta,
            service.get(s, 'dependencies', {}),

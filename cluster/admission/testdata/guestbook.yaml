@@ -474,3 +474,12 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: web, namespace: guestbook}
 spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Offer
+metadata: {name: store, namespace: default}
+spec:
+  backend: {workload: {kind: Deployment, name: store}}
+  visibility: ["//payments:checkout", "//audit:*", public]
+  approval: manual
+  approved: [0b8f4c1e-52a7-4c0d-9d55-7e2f6a1b3c90]

@@ -60,6 +60,7 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 			{Kind: api.Pod, Map: when(podFacts, served)},
 			{Kind: api.EndpointSlice, Map: served},
 			{Kind: api.Service, Map: served},
+			{Kind: api.OfferKind, Map: served},
 			{Kind: api.NetworkPolicy, Map: served},
 			{Kind: api.Namespace, Map: when(func(o object.Object) any { return labelsOf(o) }, func(_ context.Context, c controller.Change) []object.Key {
 				ns := c.Object().Name()

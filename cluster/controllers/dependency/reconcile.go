@@ -1,6 +1,7 @@
 package dependency
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -174,7 +175,7 @@ func (r *reconciler) pods(v *view, p access.Policy, namespace string) ([]api.Ope
 		c := corev1.PodCondition{Type: api.ConditionGranted, Status: corev1.ConditionTrue, Reason: "Committed"}
 		if e, ok := waiting[o.Meta().UID]; ok {
 			c.Status, c.Reason = corev1.ConditionFalse, "WaitingForDependency"
-			c.Message = fmt.Sprintf("start=ready on %s/%s: %s", e.Spec.ServiceNamespace, e.Spec.ServiceName, e.Message)
+			c.Message = fmt.Sprintf("start=ready on %s: %s", cmp.Or(e.Spec.Denied, e.Spec.ServiceNamespace+"/"+e.Spec.ServiceName), e.Message)
 		}
 		next, changed := r.condition(pod, c)
 		if !changed {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/store"
 )
 
 func TestStatusCountsTheNodesThatApplied(t *testing.T) {
@@ -30,4 +31,25 @@ func TestStatusCountsTheNodesThatApplied(t *testing.T) {
 			t.Errorf("Grants of %s: got %v, %v; want %d", node, list, err, want)
 		}
 	}
+}
+
+func TestStoredDependencyKeepsItsAccess(t *testing.T) {
+	c := newCluster(t)
+	c.deployment("d", "web")
+	service := c.service("x", "store")
+	// As the last release stored it, without status.consent.
+	key := api.DependencyKind.Key("d", "old")
+	if _, err := c.proposer.Propose(t.Context(), store.Command{Mutations: []store.Mutation{{Key: key, Object: []byte(
+		`{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"name":"old","namespace":"d","uid":"u"},"spec":{"consumer":{"kind":"Deployment","name":"web"},` +
+			`"mode":"enforce","start":"none","target":{"service":{"name":"store","namespace":"x"}}},"status":{"phase":"Ready"}}`),
+	}}}); err != nil {
+		t.Fatal(err)
+	}
+	c.run()
+	c.until("a grant", func() bool { g := c.grants()["d/old"]; return g != nil && len(g.Spec.Ports) == 1 })
+	if got := decode[api.Dependency](t, c.get(key)).Status.Consent.Services[0]; got.By != "upgrade" || got.ServiceUID != service.Meta().UID {
+		t.Errorf("consent: %+v", got)
+	}
+	c.make(`{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: store, namespace: x}, spec: {backend: {workload: {kind: Pod, name: p}}}}`)
+	c.until("the Offer to end it", func() bool { return len(c.grants()["d/old"].Spec.Ports) == 0 })
 }

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -42,6 +43,9 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.Service},
+			{Kind: api.OfferKind, Map: func(_ context.Context, c controller.Change) []object.Key {
+				return []object.Key{api.Service.Key(c.Object().Namespace(), c.Object().Name())}
+			}},
 			{Kind: api.Pod, Map: r.selecting},
 			{Kind: api.EndpointSlice, Map: toService},
 		},
@@ -87,7 +91,7 @@ func matters(c controller.Change) bool {
 	}
 	return a.Status.PodIP != b.Status.PodIP || usable(a) != usable(b) || podstate.IsReady(a) != podstate.IsReady(b) ||
 		(a.DeletionTimestamp == nil) != (b.DeletionTimestamp == nil) || !maps.Equal(a.Labels, b.Labels) ||
-		a.UID != b.UID
+		a.UID != b.UID || !equality.Semantic.DeepEqual(a.OwnerReferences, b.OwnerReferences)
 }
 
 // toService names the Service of one of our slices.
@@ -157,6 +161,11 @@ func (r *reconciler) pods(ctx context.Context, svc *corev1.Service) ([]*corev1.P
 		return nil, err
 	}
 	sel := labels.SelectorFromSet(svc.Spec.Selector)
+	get := getter(func(k object.Key) (object.Object, bool) {
+		o, err := r.Client.Get(ctx, k)
+		return o, err == nil // The client reads memory.
+	})
+	offer := access.FindOffer(get, svc.Namespace, svc.Name)
 	var pods []*corev1.Pod
 	for _, o := range list.Items {
 		if !sel.Matches(labels.Set(o.Meta().Labels)) {
@@ -166,12 +175,17 @@ func (r *reconciler) pods(ctx context.Context, svc *corev1.Service) ([]*corev1.P
 		if err != nil {
 			return nil, err
 		}
-		if usable(p) {
+		if usable(p) && access.IsBackend(get, offer, o) {
 			pods = append(pods, p)
 		}
 	}
 	return pods, nil
 }
+
+// getter is an access.Getter.
+type getter func(object.Key) (object.Object, bool)
+
+func (g getter) Get(k object.Key) (object.Object, bool) { return g(k) }
 
 // differences returns the operations that turn have into want.
 func differences(want []*discoveryv1.EndpointSlice, have map[string]*discoveryv1.EndpointSlice) ([]api.Operation, error) {

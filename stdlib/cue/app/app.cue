@@ -27,6 +27,9 @@ import "list"
 	ports: [#PortName]: #Port
 	_ports: ports
 
+	// offer lets other namespaces depend on the Service, and pins it to the workload.
+	offer?: #Offer
+
 	// address has each port's address for use in other apps' dependencies. In
 	// dependencies: web: service: web.address.http the first web shadows the
 	// second, so give the dependency another name:
@@ -38,6 +41,9 @@ import "list"
 	_selector:  _
 	documents: {
 		...
+		if offer != _|_ {
+			"offer": (_#OfferDocument & {meta: _meta & {"name": name}, terms: offer, backend: {kind: "Deployment", "name": name}}).out
+		}
 		if len(ports) > 0 {
 			service: {
 				apiVersion: "v1"

@@ -31,6 +31,8 @@ import (
 	selector: [string]: string
 	// ports are the Service's ports. Without any, no Service is rendered.
 	ports: [#PortName]: #Port
+	// offer lets other namespaces depend on the Service, and pins it to the workload.
+	offer?: #Offer
 	// headless omits the cluster IP, so that the name resolves to the pods.
 	headless: *false | bool | error("headless must be true or false")
 	// dependencies are the services that the workload may reach. Keys are free.
@@ -52,6 +54,9 @@ import (
 	// that the options above do not cover.
 	documents: {
 		...
+		if offer != _|_ {
+			"offer": (_#OfferDocument & {meta: _meta & {"name": name}, terms: offer, backend: workload}).out
+		}
 		if len(ports) > 0 {
 			service: {
 				apiVersion: "v1"
@@ -75,6 +80,31 @@ import (
 		}
 		if len(ports)+len(dependencies) == 0 {error("a service needs ports or dependencies")}
 		(_#Edges & {consumer: workload, meta: _meta, prefix: name, uses: dependencies}).out
+	}
+}
+
+// #Offer says who in other namespaces may depend on a service.
+#Offer: {
+	// visibility has entries "//namespace:workload", "//namespace:*" or "public".
+	visibility?: [...string]
+	// approval is "auto" (the default), or "manual" if each consumer also needs
+	// writ offer approve.
+	approval?: "auto" | "manual" | error("approval must be \"auto\" or \"manual\"")
+}
+
+_#OfferDocument: {
+	meta: {...}
+	terms: {...}
+	backend: {kind: string, name: string}
+	out: {
+		apiVersion: "writ.dev/v1alpha1"
+		kind:       "Offer"
+		metadata:   meta
+		spec: {
+			...
+			"backend": workload: backend
+			for k, v in terms {(k): v}
+		}
 	}
 }
 

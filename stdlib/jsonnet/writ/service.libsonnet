@@ -26,6 +26,15 @@ local external(s) =
 
   dependency:: c.record({ service: c.servicePort, start: c.oneOf(['none', 'ready']) }, ['service']),
 
+  offerTerms:: c.record({ visibility: c.list(c.string), approval: c.oneOf(['auto', 'manual']) }),
+
+  offer(meta, workload, terms):: {
+    apiVersion: 'writ.dev/v1alpha1',
+    kind: 'Offer',
+    metadata: meta,
+    spec: terms { backend: { workload: workload } },
+  },
+
   // addresses is how others name each of the ports in their dependencies.
   addresses(name, namespace, ports):: {
     [p]: (if namespace == null then '' else namespace + '/') + name + ':' + p

@@ -1,0 +1,74 @@
+// Package offer lists an Offer's consumers in its status, for a provider who
+// cannot read their namespaces. It decides nothing: cluster/access does.
+package offer
+
+import (
+	"context"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// New makes the controller.
+func New(env controller.Env) (*controller.Controller, error) {
+	return controller.New(controller.Options{
+		Name: "offer-controller", Env: env,
+		Watches: []controller.Watch{{Kind: api.OfferKind}, {Kind: api.DependencyKind, Map: findOffers}},
+		Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
+			return controller.Result{}, updateConsumers(ctx, env.Client, k)
+		}),
+	})
+}
+
+// readConsents decodes a Dependency, which may be zero.
+func readConsents(o object.Object) (*api.Dependency, []api.ServiceConsent) {
+	if !o.IsZero() {
+		if d, err := api.Decode[api.Dependency](o); err == nil && d.Status.Consent != nil {
+			return d, d.Status.Consent.Services
+		}
+	}
+	return nil, nil
+}
+
+func findOffers(_ context.Context, c controller.Change) (keys []object.Key) {
+	_, before := readConsents(c.Old)
+	_, after := readConsents(c.New)
+	for _, consent := range slices.Concat(before, after) {
+		keys = append(keys, api.OfferKind.Key(consent.Namespace, consent.Name))
+	}
+	return keys
+}
+
+func updateConsumers(ctx context.Context, c api.Client, k object.Key) error {
+	_, offer, err := controller.Live[api.Offer](ctx, c, k)
+	if offer == nil {
+		return err
+	}
+	dependencies, err := c.List(ctx, api.DependencyKind, api.ListOptions{})
+	if err != nil {
+		return err
+	}
+	var consumers []api.OfferConsumer
+	for _, o := range dependencies.Items {
+		d, consents := readConsents(o)
+		for _, consent := range consents {
+			consumer := api.OfferConsumer{Workload: access.NameConsumer(d), UID: consent.ConsumerUID, Phase: d.Status.Phase}
+			if consent.OfferUID == string(offer.UID) && !slices.Contains(consumers, consumer) {
+				consumers = append(consumers, consumer)
+			}
+		}
+	}
+	if slices.Equal(consumers, offer.Status.Consumers) {
+		return nil
+	}
+	offer = offer.DeepCopy()
+	offer.Status.Consumers = consumers
+	o, err := api.Encode(api.OfferKind, offer)
+	if err == nil {
+		_, err = c.UpdateStatus(ctx, o)
+	}
+	return err
+}
