@@ -243,7 +243,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		plan.Others = append(plan.Others, *rec)
 	}
 	slices.SortFunc(plan.Others, func(a, b Record) int { return compareKeys(a.Object.Key(), b.Object.Key()) })
-	plan.Warnings = p.warnings
+	plan.Warnings, plan.Closures = p.warnings, p.listClosures()
 	return plan, plan.checkSelectors(p.options.AllowReplace)
 }
 

@@ -206,7 +206,11 @@ func connections(documents []render.Document, o *access.Outlook, split map[objec
 				open[a] = pos
 			}
 		}
-		t := d.Spec.Target.Service
+		t := d.TargetService()
+		if t == nil && d.Spec.Target.Class != "" {
+			a.Target = "any " + d.Spec.Target.Class
+			open[a] = pos
+		}
 		if t == nil || len(external) > 0 {
 			continue
 		}

@@ -76,6 +76,8 @@ type Plan struct {
 	// Opened and Closed are the connections that the plan allows and cuts.
 	Opened []Access `json:"opened,omitempty"`
 	Closed []Access `json:"closed,omitempty"`
+	// Closures are what changed Dependencies provision.
+	Closures []Closure `json:"closures,omitempty"`
 	// Rollouts are the workloads of which pods start or stop, and Capacity what
 	// the pods ask for where that changes.
 	Rollouts []Rollout  `json:"rollouts,omitempty"`

@@ -46,6 +46,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 		out.line("", "objects:")
 	}
 	p.printObjects(out)
+	p.printClosures(out)
 	p.printRollouts(out)
 	p.printConflicts(out)
 	p.printDrift(out)

@@ -19,6 +19,11 @@ func enforceable(b *render.Bundle) (*render.Bundle, int) {
 
 // leaveOut takes what Kubernetes does not have out of the documents, and says so.
 func (p *planner) leaveOut() {
+	for _, doc := range p.bundle.Documents {
+		if d, _ := dependency(doc.Object); d != nil && d.Spec.Target.Class != "" {
+			p.warnings = append(p.warnings, fmt.Sprintf("%s gets no %s: only Writ's cluster provisions and binds a ServiceClass", doc.Object.Key(), d.Spec.Target.Class))
+		}
+	}
 	var n int
 	if p.bundle, n = enforceable(p.bundle); n > 0 {
 		p.warnings = append(p.warnings, fmt.Sprintf("documents of %s are skipped (%d): Kubernetes does not enforce declared dependencies; write NetworkPolicies", api.Group, n))

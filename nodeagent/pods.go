@@ -178,6 +178,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 	if a.o.CA != "" {
 		tokens, _ = a.o.Client.(pod.TokenIssuer)
 	}
+	bindings, _ := a.o.Client.(pod.BindingSource)
 	h.worker = pod.New(pod.Options{
 		Pod: p, Runtime: a.o.Runtime, Logs: a.logs, Consoles: &a.consoles, Dir: s.volumeDir(),
 		ResolvConf: dns.ResolvConf(network.Gateway(), p.Namespace), Domain: dns.SearchList(p.Namespace)[0], HostIP: a.node.address(),
@@ -200,7 +201,7 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 			return a.volumes.ClaimDir(ctx, p.Namespace, name)
 		},
 		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
-		Tokens:     tokens, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
+		Tokens:     tokens, Bindings: bindings, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Admit:  func() error { return s.pressure.admit(p) },
 		Report: h.status.set,
 		Event: func(kind, reason, message string) {

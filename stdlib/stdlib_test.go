@@ -33,9 +33,10 @@ func TestTwins(t *testing.T) {
 		documents int
 		inputs    map[string]string
 	}{
-		"small": {documents: 2},
-		"full":  {documents: 6, inputs: map[string]string{"image_web": "web@sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"}},
-		"many":  {documents: 4*3 + 3},
+		"small":      {documents: 2},
+		"full":       {documents: 6, inputs: map[string]string{"image_web": "web@sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"}},
+		"blueprints": {documents: 10},
+		"many":       {documents: 4*3 + 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cue := renderFile(t, name+"/app.cue", want.inputs)

@@ -13,7 +13,7 @@ import (
 )
 
 // Check applies the dependency rules that need to see other objects (DEP001,
-// DEP002 to DEP005) to the Dependency d. s is the state as it will be: for a
+// DEP002 to DEP006, DEP008) to the Dependency d. s is the state as it will be: for a
 // transaction or a bundle, with all of its objects in it. Call it when a
 // Dependency is created or its spec changes, not on other updates: a consumer
 // may go before its Dependency does. A target that does not exist yet is fine,
@@ -27,12 +27,15 @@ func Check(s State, d object.Object) []api.Problem {
 	if p, ok := checkConsumer(s, d.Namespace(), dep.Spec.Consumer); !ok {
 		out = append(out, p)
 	}
-	t := dep.Spec.Target.Service
+	if dep.Spec.Target.Class != "" {
+		out = append(out, checkClass(s, dep)...)
+	}
+	t := dep.TargetService()
 	if t == nil {
 		return out
 	}
 	if _, r := DecideConsent(s, dep); r != nil && r.Phase == Denied {
-		return append(out, api.Problem{Code: api.CodeNotVisible, Path: ".spec.target.service", Message: r.Message, Hint: r.Hint})
+		return append(out, api.Problem{Code: api.CodeNotVisible, Path: ".spec.target", Message: r.Message, Hint: r.Hint})
 	}
 	namespace := t.Namespace
 	if namespace == "" {

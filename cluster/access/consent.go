@@ -59,7 +59,7 @@ func (w Workload) serves(offer *api.Offer) bool {
 // ListForeignServices returns the Services of other namespaces that a Dependency
 // leads to: its target, and what that stands for. The API is open to all.
 func ListForeignServices(s State, d *api.Dependency) []object.Key {
-	if d.Spec.Target.Service == nil {
+	if d.TargetService() == nil {
 		return nil
 	}
 	target := targetKey(d.Namespace, d)

@@ -20,12 +20,7 @@ const ReasonExternal = "External"
 const anyAddress = "0.0.0.0/0"
 
 func getService(s State, namespace, name string) *corev1.Service {
-	o, ok := s.Get(api.Service.Key(namespace, name))
-	if !ok {
-		return nil
-	}
-	service, _ := api.Decode[corev1.Service](o) // nil if it cannot be decoded
-	return service
+	return Find[corev1.Service](s, api.Service.Key(namespace, name))
 }
 
 // externalName returns the host that an ExternalName Service stands for, and ""

@@ -42,7 +42,7 @@ type DeclaredPort struct {
 
 // Ports lists the ports that a Dependency declares, of those that its Service has.
 func (o *Outlook) Ports(namespace string, d *api.Dependency) []DeclaredPort {
-	t := d.Spec.Target.Service
+	t := d.TargetService()
 	if t == nil {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (o *Outlook) closed(namespace string, d *api.Dependency) []api.Problem {
 		if p.ClosedBy == "" {
 			continue
 		}
-		t := d.Spec.Target.Service
+		t := d.TargetService()
 		path := ".spec.target.service"
 		if i := slices.IndexFunc(t.Ports, func(w api.PortName) bool { return isPort(p.Port, w) }); i >= 0 {
 			path = api.IndexPath(path+".ports", i)
@@ -226,7 +226,7 @@ func (o *Outlook) declares(from, to maker) bool {
 		o.uses = map[node][]*corev1.Service{}
 		for x := range o.r.s.List(api.Group, api.DependencyKind.Kind, "") {
 			d, err := api.Decode[api.Dependency](x)
-			if err != nil || d.Spec.Target.Service == nil {
+			if err != nil || d.TargetService() == nil {
 				continue
 			}
 			if found, ok := o.r.s.Get(targetKey(x.Namespace(), d)); ok {

@@ -45,8 +45,11 @@ type Edge struct {
 	Start string
 	// Phase, Reason and Message say whether the target can be used now.
 	Phase, Reason, Message string
-	// Consent is the record for the Dependency's status.
+	// Consent and Offer are for the Dependency's status.
 	Consent *api.Consent
+	Offer   *api.PinnedOffer
+	// Unbound says that the consumer's pods wait for their credentials.
+	Unbound bool
 }
 
 // Policy is who may reach what: what is in no edge is refused. Edges are
@@ -191,15 +194,19 @@ func (r *resolver) declared(o object.Object, d *api.Dependency, consumers map[st
 			From: consumers[name].from,
 		},
 	}
-	var refusal *Refusal
-	if e.Consent, refusal = DecideConsent(r.s, d); refusal != nil {
-		target := targetKey(o.Namespace(), d)
-		e.Spec.Denied = target.Namespace + "/" + target.Name
+	d, refusal := Decide(r.s, d)
+	e.Consent, e.Offer = d.Status.Consent, d.Status.Offer
+	binding := FindBinding(r.s, d)
+	e.Unbound = d.Spec.Target.Class != "" && (binding == nil || binding.Spec.Active == 0)
+	if refusal != nil {
+		if t := d.TargetService(); t != nil {
+			e.Spec.Denied = cmp.Or(t.Namespace, d.Namespace) + "/" + t.Name
+		}
 		e.Phase, e.Reason, e.Message = refusal.Phase, refusal.Reason, refusal.Message+"; "+refusal.Hint
 		return e
 	}
 	var missing []string
-	if t := d.Spec.Target.Service; t != nil {
+	if t := d.TargetService(); t != nil {
 		e.Spec.ServiceNamespace, e.Spec.ServiceName = cmp.Or(t.Namespace, o.Namespace()), t.Name
 		r.followAlias(&e.Spec)
 		missing = r.target(&e.Spec, t.Ports, nil)
@@ -232,6 +239,8 @@ func (r *resolver) judge(e *Edge, d *api.Dependency, missing []string) {
 	case !consumerExists(r.s, e.Spec.ConsumerNamespace, d.Spec.Consumer):
 		e.Phase, e.Reason = Degraded, ReasonConsumerMissing
 		e.Message = fmt.Sprintf("%s %s/%s does not exist", d.Spec.Consumer.Kind, e.Spec.ConsumerNamespace, d.Spec.Consumer.Name)
+	case e.Unbound:
+		e.Phase, e.Reason, e.Message = Pending, ReasonNotBound, "waiting for "+service+" to learn the new credentials"
 	case len(e.Spec.External) > 0 && len(missing) == 0:
 		e.Phase, e.Reason, e.Message = Ready, ReasonExternal, "access is granted; the destination is not probed"
 	case getService(r.s, e.Spec.ServiceNamespace, e.Spec.ServiceName) == nil:

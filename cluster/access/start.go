@@ -46,7 +46,7 @@ func checkStart(s State, namespace string, dep *api.Dependency) []api.Problem {
 }
 
 func targetKey(namespace string, dep *api.Dependency) object.Key {
-	t := dep.Spec.Target.Service
+	t := dep.TargetService()
 	if t.Namespace != "" {
 		namespace = t.Namespace
 	}
@@ -91,7 +91,7 @@ func (g *waiting) blocked(service object.Key) []string {
 func (g *waiting) waits(w node) []string {
 	for o := range g.s.List(api.Group, api.DependencyKind.Kind, w.namespace) {
 		d, err := api.Decode[api.Dependency](o)
-		if err != nil || d.Spec.Consumer != w.ref || d.Spec.Start != "ready" || d.Spec.Target.Service == nil {
+		if err != nil || d.Spec.Consumer != w.ref || d.Spec.Start != "ready" || d.TargetService() == nil {
 			continue
 		}
 		if chain := g.blocked(targetKey(w.namespace, d)); chain != nil {

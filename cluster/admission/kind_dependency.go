@@ -20,6 +20,11 @@ func defaultDependency(t tree) {
 	spec := t.make("spec")
 	spec.fill("start", "none")
 	spec.fill("mode", "enforce")
+	if target := spec.sub("target"); target["offer"] != nil {
+		target.fill("instance", api.InstanceExact)
+	} else if target["class"] != nil {
+		target.fill("instance", api.InstanceDedicated)
+	}
 	if s := spec.sub("target").sub("service"); s != nil && namespace != "" {
 		s.fill("namespace", namespace)
 	}

@@ -59,7 +59,7 @@ func isReserved(key string) bool {
 	}
 	// These are for everybody to say.
 	return key != api.AnnotationPrune && key != api.AnnotationReplace && key != api.AnnotationApprove && key != api.AnnotationSync && key != volume.StateAnnotation && key != api.LabelAccessMode &&
-		key != api.AnnotationTunnel && key != api.AnnotationApplied
+		key != api.AnnotationTunnel && key != api.AnnotationApplied && key != api.AnnotationBindings && key != api.AnnotationRotate
 }
 
 func (p *problems) reservedKeys(at string, now, was map[string]string) {

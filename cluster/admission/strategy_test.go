@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryKindHasStrategy(t *testing.T) {
-	metadataOnly := []string{api.ServiceAccount.Kind, api.GrantKind.Kind}
+	metadataOnly := []string{api.ServiceAccount.Kind, api.GrantKind.Kind, api.BindingKind.Kind}
 	for _, k := range api.Kinds {
 		s := findStrategy(k)
 		isWorkload := slices.ContainsFunc(api.Workloads, func(w api.Kind) bool { return w.GVK() == k.GVK() })

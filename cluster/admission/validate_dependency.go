@@ -20,7 +20,9 @@ func (p *problems) dependency(d *api.Dependency) {
 	} else {
 		p.oneOf(".spec.mode", s.Mode, "enforce")
 	}
+	p.validateClassFields(d)
 	switch t := s.Target; {
+	case t.Class != "":
 	case t.Service != nil && t.External != nil:
 		p.add(api.CodeInvalid, ".spec.target", "write one Dependency for each", "must not have both service and external")
 	case t.External != nil:

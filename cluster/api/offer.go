@@ -28,6 +28,8 @@ type Offer struct {
 // OfferSpec is the provider's side of its Dependencies.
 type OfferSpec struct {
 	Backend OfferBackend `json:"backend"`
+	// Class makes the Offer an instance of a ServiceClass.
+	Class string `json:"class,omitempty"`
 	// Visibility lists who may depend on the Service, besides its own namespace:
 	// "//namespace:workload", "//namespace:*" or "public".
 	Visibility []string `json:"visibility,omitempty"`
@@ -45,6 +47,8 @@ type OfferBackend struct {
 
 // OfferStatus is written by the control plane.
 type OfferStatus struct {
+	// Instance is set if the Offer was made from a Blueprint.
+	Instance *Instance `json:"instance,omitempty"`
 	// Consumers are the workloads of other namespaces that depend on the Offer.
 	Consumers []OfferConsumer `json:"consumers,omitempty"`
 }

@@ -68,6 +68,11 @@ type DependencySpec struct {
 	// (default) waits only for the network rules, and "ready" also waits for a ready
 	// endpoint of the target.
 	Start string `json:"start,omitempty"`
+	// BindingName is the directory of an instance's credentials; the default is the name.
+	BindingName string `json:"bindingName,omitempty"`
+	// DeletionPolicy is "retain" (default), or "delete" to delete a provisioned
+	// instance's PersistentVolumeClaims with it.
+	DeletionPolicy string `json:"deletionPolicy,omitempty"`
 	// Mode is "enforce", the default. Observe mode is set per namespace.
 	Mode string `json:"mode,omitempty"`
 }
@@ -79,10 +84,22 @@ type WorkloadReference struct {
 	Name string `json:"name"`
 }
 
-// DependencyTarget has exactly one field set.
+// DependencyTarget is a Service, an external destination, or an instance of a class.
 type DependencyTarget struct {
 	Service  *ServiceTarget  `json:"service,omitempty"`
 	External *ExternalTarget `json:"external,omitempty"`
+	// Class is a ServiceClass.
+	Class string `json:"class,omitempty"`
+	// Instance is "dedicated" (default), "shared", "exact" (default with an offer) or "any".
+	Instance string `json:"instance,omitempty"`
+	// Offer is the exact instance.
+	Offer *OfferReference `json:"offer,omitempty"`
+	// Where has the labels of any instance. The key "namespace" matches the Offer's namespace.
+	Where *map[string]string `json:"where,omitempty"`
+	// Key tells the shared instances of a namespace apart.
+	Key string `json:"key,omitempty"`
+	// Params are the parameters of a dedicated or shared instance.
+	Params *runtime.RawExtension `json:"params,omitempty"`
 }
 
 // ServiceTarget is a Service of the same cluster; it need not exist yet.
@@ -122,6 +139,10 @@ type DependencyStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// Consent cannot be written by clients.
 	Consent *Consent `json:"consent,omitempty"`
+	// Offer is the instance of a class.
+	Offer *PinnedOffer `json:"offer,omitempty"`
+	// Provisioned lists what was made for the Dependency, transitively.
+	Provisioned []ProvisionedObject `json:"provisioned,omitempty"`
 	// Nodes shows how far the latest change of the network rules has spread.
 	Nodes NodeCounts `json:"nodes,omitempty,omitzero"`
 }

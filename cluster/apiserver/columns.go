@@ -89,8 +89,11 @@ var printers = map[string]printer{
 	"ClusterRoleBinding": {bindingColumns, typed(func(v *rbacv1.ClusterRoleBinding, o object.Object, now time.Time) []any {
 		return bindingCells(v.RoleRef, v.Subjects, o, now)
 	})},
-	"Offer":      {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
-	"Dependency": {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
+	"Binding":      {[]column{colName, text("Offer"), text("Generation"), text("Chain"), colAge}, typed(bindingOfferCells)},
+	"ServiceClass": {[]column{colName, text("Blueprint"), colAge}, typed(serviceClassCells)},
+	"Blueprint":    {[]column{colName, text("Objects"), colAge}, typed(blueprintCells)},
+	"Offer":        {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
+	"Dependency":   {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
 	"Grant": {[]column{colName, text("Consumer"), text("Service"), text("Cluster-IP"), count("From"), count("Endpoints"), colAge}, typed(func(v *api.Grant, o object.Object, now time.Time) []any {
 		ends := 0
 		for _, p := range v.Spec.Ports {
@@ -303,21 +306,13 @@ func eventCells(v *corev1.Event, _ object.Object, now time.Time) []any {
 	return []any{since(last, now), v.Type, v.Reason, target, v.InvolvedObject.FieldPath, source, strings.TrimSpace(v.Message), since(first, now), max(n, 1), v.Name}
 }
 
-func offerCells(v *api.Offer, o object.Object, now time.Time) []any {
-	var consumers []string
-	for _, c := range v.Status.Consumers {
-		consumers = append(consumers, c.Workload+" ("+c.Phase+")")
-	}
-	return []any{v.Name, cmp.Or(strings.Join(v.Spec.Visibility, ","), "<none>"), v.Spec.Approval, cmp.Or(strings.Join(consumers, ","), "<none>"), age(o, now)}
-}
-
 func dependencyCells(v *api.Dependency, o object.Object, now time.Time) []any {
 	target, ports := "<none>", "*"
 	if e := v.Spec.Target.External; e != nil {
 		target = e.Host + e.CIDR
 		ports = strings.ReplaceAll(strings.Join(e.Destinations(), ","), target+":", "")
 	}
-	if s := v.Spec.Target.Service; s != nil {
+	if s := v.TargetService(); s != nil {
 		ns := s.Namespace
 		if ns == "" {
 			ns = v.Namespace

@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/agents"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/fair"
@@ -143,6 +144,7 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("/writ/v1/join", s.serveCertificate(s.bindKey))
 	s.mux.HandleFunc("/writ/v1/renew", s.serveCertificate(s.requireBoundKey))
 	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
+	s.addRoute(Route{Pattern: "GET " + api.PathBindingFiles + "{namespace}/{pod}", Serve: s.serveBindingFiles})
 	for _, route := range s.o.Routes {
 		s.addRoute(route)
 	}

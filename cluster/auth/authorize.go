@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/rbac"
@@ -56,6 +57,9 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 			return allow("nodes may join")
 		}
 		return deny("joining requires the node join token")
+	}
+	if u.Node() != "" && strings.HasPrefix(a.Path, api.PathBindingFiles) {
+		return allow("nodes may do this for their pods") // the handler checks the pod
 	}
 	var refused Decision
 	if node := u.Node(); node != "" && a.Path == "" {

@@ -39,13 +39,15 @@ type Ref struct {
 // Claims is what a token of a service account says, named as in Kubernetes.
 // Times are Unix seconds.
 type Claims struct {
-	Audience   []string `json:"aud"`
-	Expiry     int64    `json:"exp"`
-	IssuedAt   int64    `json:"iat"`
-	Issuer     string   `json:"iss"`
-	ID         string   `json:"jti"`
-	NotBefore  int64    `json:"nbf"`
-	Subject    string   `json:"sub"`
+	Audience  []string `json:"aud"`
+	Expiry    int64    `json:"exp"`
+	IssuedAt  int64    `json:"iat"`
+	Issuer    string   `json:"iss"`
+	ID        string   `json:"jti"`
+	NotBefore int64    `json:"nbf"`
+	Subject   string   `json:"sub"`
+	// Chain is set in the identity token of a Binding.
+	Chain      []string `json:"chain,omitempty"`
 	Kubernetes Bound    `json:"kubernetes.io"`
 }
 
@@ -53,7 +55,7 @@ type Claims struct {
 // another of that name is there, the token is no good.
 type Bound struct {
 	Namespace      string `json:"namespace"`
-	ServiceAccount Ref    `json:"serviceaccount"`
+	ServiceAccount Ref    `json:"serviceaccount,omitzero"`
 	Pod            *Ref   `json:"pod,omitempty"`
 	Node           *Ref   `json:"node,omitempty"`
 	Secret         *Ref   `json:"secret,omitempty"`

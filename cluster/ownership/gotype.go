@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	smd "sigs.k8s.io/structured-merge-diff/v6/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -51,6 +52,8 @@ func (r *reader) goRef(t reflect.Type) smd.TypeRef {
 		name := "meta/v1.ObjectMeta"
 		_ = r.named(name) // Every document of Kubernetes' kinds has it.
 		return smd.TypeRef{NamedType: &name}
+	case reflect.TypeFor[runtime.RawExtension]():
+		return smd.TypeRef{Inlined: deduced(smd.Atomic)}
 	case reflect.TypeFor[metav1.Time](), reflect.TypeFor[api.PortName](), reflect.TypeFor[[]byte]():
 		return scalar(smd.Untyped)
 	}

@@ -41,7 +41,7 @@ var (
 	appsEdit  = []string{"daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale", "statefulsets", "statefulsets/scale"}
 	batchView = []string{"cronjobs", "cronjobs/status", "jobs", "jobs/status"}
 	batchEdit = []string{"cronjobs", "jobs"}
-	writView  = []string{"dependencies", "dependencies/status", "offers", "offers/status", "releases", "releaserevisions", "sources", "sources/status"}
+	writView  = []string{"dependencies", "dependencies/status", "offers", "offers/status", "bindings", "releases", "releaserevisions", "sources", "sources/status"}
 	// Who writes a Source applies whatever is in a repository, in every
 	// namespace: that is for cluster-admin.
 	writEdit = []string{"dependencies", "offers", "releases", "releaserevisions"}
@@ -104,6 +104,7 @@ var roles = []struct {
 		rule([]string{"create"}, "authentication.k8s.io", "selfsubjectreviews"),
 		// writ apply reads a claim's volumeBindingMode to decide whether to wait for it.
 		rule([]string{"get", "list"}, "storage.k8s.io", "storageclasses"),
+		rule([]string{"get", "list"}, "writ.dev", "serviceclasses"),
 	}},
 	{"system:discovery", []rbacv1.PolicyRule{
 		urls("/api", "/api/*", "/apis", "/apis/*", "/healthz", "/livez", "/openapi", "/openapi/*", "/readyz", "/version", "/version/"),

@@ -50,15 +50,15 @@ func (t *tx) stageConsent(dependency object.Object) error {
 		return err
 	}
 	d := *shared
-	d.Status.Consent = new(api.Consent)
+	d.Status.Consent, d.Status.Offer = new(api.Consent), nil
 	for _, service := range access.ListForeignServices(view{t}, &d) {
 		if !t.mayUpdate(api.Service, service) {
 			continue
 		}
 		d.Status.Consent.Services = append(d.Status.Consent.Services, api.ServiceConsent{Namespace: service.Namespace, Name: service.Name, By: t.u.Name})
 	}
-	d.Status.Consent, _ = access.DecideConsent(view{t}, &d)
-	return t.stageStatus(dependency, d.Status)
+	decided, _ := access.Decide(view{t}, &d)
+	return t.stageStatus(dependency, decided.Status)
 }
 
 // renewConsent lets a writer who controls both ends of a Dependency recreate its
@@ -66,14 +66,14 @@ func (t *tx) stageConsent(dependency object.Object) error {
 func (t *tx) renewConsent(rewritten map[object.Key]bool) error {
 	for _, o := range slices.Collect(t.each(api.Group, api.DependencyKind.Kind, "")) {
 		d, err := api.Decode[api.Dependency](o)
-		if err != nil || d.Status.Consent == nil {
+		if err != nil || d.Status.Consent == nil || d.Spec.Target.Class != "" {
 			continue
 		}
 		services := access.ListForeignServices(view{t}, d)
 		if len(services) == 0 || slices.ContainsFunc(d.Status.Consent.Services, func(c api.ServiceConsent) bool { return c.By == "" }) {
 			continue
 		}
-		target := d.Spec.Target.Service
+		target := d.TargetService()
 		touched := rewritten[access.ConsumerKey(d)] || rewritten[api.Service.Key(target.Namespace, target.Name)] || rewritten[services[len(services)-1]]
 		if !touched || !t.mayUpdate(api.DependencyKind, o.Key()) || slices.ContainsFunc(services, func(k object.Key) bool { return !t.mayUpdate(api.Service, k) }) {
 			continue
@@ -101,8 +101,9 @@ func (t *tx) warnAboutOffer(o outcome) []string {
 		if err != nil || t.revision(dependency.Key()) == 0 {
 			continue
 		}
-		_, before := access.DecideConsent(t.snap, d)
-		if _, after := access.DecideConsent(view{t}, d); before == nil && after != nil && after.Service == api.Service.Key(o.key.Namespace, o.key.Name) {
+		_, before := access.Decide(t.snap, d)
+		service := api.Service.Key(o.key.Namespace, o.key.Name)
+		if _, after := access.Decide(view{t}, d); before == nil && after != nil && (after.Service == service || d.Status.Offer != nil && d.Status.Offer.Namespace == service.Namespace && d.Status.Offer.Name == service.Name) {
 			warnings = append(warnings, "cuts off "+access.NameConsumer(d))
 		}
 	}

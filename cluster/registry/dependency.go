@@ -2,9 +2,12 @@ package registry
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"reflect"
 	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -45,6 +48,9 @@ func (r *Registry) WorkloadOf(pod object.Key) (access.Workload, bool) {
 // that is new or asks for something else than before. Run it when everything
 // of the transaction is staged.
 func (t *tx) dependency(o outcome) error {
+	if o.removed && o.key == api.ServiceClassKind.Key("", o.key.Name) {
+		return t.requireUnusedClass(o.key)
+	}
 	next := t.asks(o, api.DependencyKind)
 	if next.IsZero() {
 		return nil
@@ -53,6 +59,20 @@ func (t *tx) dependency(o outcome) error {
 		return invalid(api.DependencyKind, o.key.Name, ps)
 	}
 	return t.validateExternalRange(next)
+}
+
+// requireUnusedClass keeps a ServiceClass that Bindings need. Nested Dependencies go
+// with their originator's.
+func (t *tx) requireUnusedClass(class object.Key) error {
+	if _, replaced := t.get(class); replaced {
+		return nil
+	}
+	for _, d := range access.ListDependencies(view{t}, "") {
+		if d.Spec.Target.Class == class.Name && len(access.BuildChain(view{t}, d)) == 1 {
+			return apierrors.NewForbidden(resourceOf(api.ServiceClassKind), class.Name, fmt.Errorf("it is used by Dependency %s/%s; delete that first", d.Namespace, d.Name))
+		}
+	}
+	return nil
 }
 
 // atOdds warns of a new or changed Dependency that NetworkPolicies close, and of

@@ -33,7 +33,7 @@ func findHooks(group, kind string) hooks {
 	is := func(k *api.Kind) bool { return k.Kind == kind && k.Group == group }
 	switch {
 	case is(&api.Pod):
-		return hooks{initialPhase: "Pending", prepare: (*tx).prioritise, carry: (*tx).carryPod, allocate: (*tx).bindPod, release: (*tx).releasePod, held: (*tx).isPodStopping}
+		return hooks{initialPhase: "Pending", prepare: (*tx).preparePod, carry: (*tx).carryPod, allocate: (*tx).bindPod, release: (*tx).releasePod, held: (*tx).isPodStopping}
 	case is(&api.Service):
 		return hooks{carry: (*tx).carryService, allocate: (*tx).allocateService, release: (*tx).releaseService}
 	case is(&api.Node):
@@ -54,6 +54,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{initialPhase: "Pending", prepare: (*tx).prepareClaim, carry: (*tx).carryClaim, validate: (*tx).validateClaim}
 	case is(&api.PersistentVolume):
 		return hooks{initialPhase: "Pending", prepare: (*tx).prepareVolume, carry: (*tx).carryVolume, validate: (*tx).restrictNodeVolumeUpdate}
+	case is(&api.BindingKind):
+		return hooks{prepare: func(t *tx, _ map[string]any) error { t.ensureSeed(); return nil }}
 	case is(&api.Ingress):
 		return hooks{prepare: (*tx).setDefaultIngressClass}
 	}

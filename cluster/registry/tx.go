@@ -217,6 +217,9 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		outs[i].warnings = t.warnings
 		refused = refused || errs[i] != nil
 	}
+	if !refused {
+		t.provisionAll(outs, errs)
+	}
 	if err := t.recordConsent(outs); err != nil {
 		errs[0] = err
 		return nil, errs

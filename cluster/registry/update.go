@@ -218,8 +218,10 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 		copyField(status, old, "podIP")
 		copyField(status, old, "podIPs")
 	}
-	if api.DependencyKind.Is(live) && !t.u.system() {
-		copyField(child(was, "status"), old, "consent")
+	if (api.DependencyKind.Is(live) || api.OfferKind.Is(live)) && !t.u.system() {
+		for _, name := range []string{"consent", "offer", "provisioned", "instance"} {
+			copyField(child(was, "status"), old, name)
+		}
 	}
 	next, err := object.FromTree(was)
 	if err != nil {

@@ -29,7 +29,7 @@ cluster/object:
 cluster/api: cluster/object
 cluster/builtin:
 cluster/builtin/gen:
-cluster/access: cluster/api cluster/object cluster/podstate
+cluster/access: cluster/api cluster/object cluster/podstate cluster/internal/blueprint
 cluster/diff: cluster/object cluster/api
 cluster/ownership: cluster/builtin cluster/api cluster/object
 cluster/policy: cluster/expression cluster/api cluster/object
@@ -37,7 +37,7 @@ cluster/schedule:
 cluster/affinity:
 cluster/podstate:
 cluster/podsecurity:
-cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume
+cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
 cluster/disruption: cluster/api cluster/object cluster/podstate
@@ -52,11 +52,11 @@ cluster/h2:
 cluster/metrics:
 cluster/consensus: cluster/store cluster/seal cluster/object
 cluster/auth: cluster/rbac cluster/api
-cluster/client: cluster/api cluster/object
+cluster/client: cluster/api cluster/object cluster/internal/watchstream
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume
 cluster/agents: cluster/api cluster/object cluster/auth
-cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken
+cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream
 cluster/controller: cluster/api cluster/object
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object
@@ -77,11 +77,14 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
+cluster/internal/backup: cluster/auth cluster/seal cluster/store
+cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
-cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store
+cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream
+cluster/internal/watchstream:
 cluster/jointoken: cluster/api cluster/client cluster/object
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
@@ -134,8 +137,9 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units
+cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
@@ -151,6 +155,8 @@ cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object
+cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal
+cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd
 examples/guestbook/api:
 examples/guestbook/intruder:

@@ -80,10 +80,12 @@ func TestShopOnThreeNodes(t *testing.T) {
 	c.startServer(labAddress)
 	c.joinNodes("n1")
 	curl := c.deployShop()
-	const stateless = "kubectl get pods -l app.kubernetes.io/name!=db,app.kubernetes.io/name!=cache -o jsonpath={.items[*].spec.nodeName}"
+	const stateless = "kubectl get pods -l app.kubernetes.io/name!=api-db,app.kubernetes.io/name!=api-cache -o jsonpath={.items[*].spec.nodeName}"
 
 	// The Ingress, PostgreSQL and Redis stay on n1. The rest rolls to n2, which is drained.
 	stop := startShopLoad(t, c.nodes["n1"].address)
+	c.run("writ rotate api-db")
+	c.run("writ rotate api-cache")
 	c.run("kubectl cordon n1")
 	c.joinNodes("n2")
 	c.moveStateless()
@@ -129,7 +131,7 @@ func TestShopSurvivesItsLeader(t *testing.T) {
 	c.joinNodes("n1", "n2")
 	c.deployShop()
 	stop := startShopLoad(t, c.nodes["n1"].address)
-	old := strings.Fields(c.run("kubectl get pods -l app.kubernetes.io/name!=db,app.kubernetes.io/name!=cache -o name"))
+	old := strings.Fields(c.run("kubectl get pods -l app.kubernetes.io/name!=api-db,app.kubernetes.io/name!=api-cache -o name"))
 	leader := c.await(`"address":"([0-9.]+):6443","role":"leader"`, "kubectl get --raw /writ/v1/members")
 	c.run("kubectl rollout restart deploy api web")
 	stopProcess(servers[leader], syscall.SIGKILL)

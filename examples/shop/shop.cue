@@ -2,7 +2,10 @@
 // external host.
 package shop
 
-import "writ.dev/app"
+import (
+	"writ.dev/app"
+	"writ.dev/blueprint"
+)
 
 _apiImage: string @tag(image_api)
 
@@ -55,15 +58,15 @@ api: app.#App & {
 	ports: http: port: 8080
 	probes: {http: path: "/healthz", period: 2}
 	env: {
-		DATABASE_URL:  "postgres://postgres@db/postgres?sslmode=disable"
-		PGPASSWORD:    _password
-		REDIS_ADDRESS: "cache:6379"
-		SUPPLIER_URL:  "http://example.com/"
-		TRACKER_URL:   "http://example.net/"
+		SUPPLIER_URL: "http://example.com/"
+		TRACKER_URL:  "http://example.net/"
 	}
+	// Another team can use the API after `writ offer approve`.
+	offer: {visibility: ["//reports:*"], approval: "manual"}
 	dependencies: {
-		db: {service: "db:5432", start: "ready"}
-		cache: service:    "cache:6379"
+		// Each line provisions a server. Its credentials appear in /bindings.
+		db: {class: "postgres", start: "ready"}
+		cache: {class: "redis", start: "ready"}
 		supplier: service: "example.com:80"
 	}
 }
@@ -76,40 +79,5 @@ budgets: [for tier in [web, api] {
 	spec: {maxUnavailable: 1, selector: tier.documents.deployment.spec.selector}
 }]
 
-db: app.#App & {
-	name:  "db"
-	image: "postgres:17"
-	ports: sql: port: 5432
-	probes: {exec: command: ["pg_isready", "-h", "127.0.0.1", "-U", "postgres"], period: 2, timeout: 5}
-	env: {
-		POSTGRES_PASSWORD: _password
-		PGDATA:            "/var/lib/postgresql/data/pgdata"
-	}
-	mounts: data: {path: "/var/lib/postgresql/data", claim: dbClaim.metadata.name}
-	// Two servers must never open the same data directory.
-	documents: deployment: spec: strategy: type: "Recreate"
-}
-
-dbClaim: {
-	apiVersion: "v1"
-	kind:       "PersistentVolumeClaim"
-	metadata: {name: "db", annotations: "writ.dev/prune": "keep"}
-	spec: {accessModes: ["ReadWriteOnce"], resources: requests: storage: "1Gi"}
-}
-
-cache: app.#App & {
-	name:  "cache"
-	image: "redis:7"
-	ports: redis: port: 6379
-	probes: {tcp: port: "redis", period: 2}
-}
-
-// The password is here so that the example runs with one command. A real project
-// creates the Secret separately and refers to it with app.#Secret.
-dbSecret: {
-	apiVersion: "v1"
-	kind:       "Secret"
-	metadata: name:       "db"
-	stringData: password: "example-only"
-}
-_password: secret: {name: dbSecret.metadata.name, key: "password"}
+// On a shared cluster an administrator applies these once, for all teams.
+classes: {postgres: blueprint.#Postgres, redis: blueprint.#Redis}

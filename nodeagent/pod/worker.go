@@ -61,6 +61,8 @@ type Options struct {
 	ServiceAccount func(ctx context.Context, name string) (*corev1.ServiceAccount, error)
 	Tokens         TokenIssuer
 	CA             string
+	// Bindings is needed by pods with api.AnnotationBindings. Optional.
+	Bindings BindingSource
 	// Allocatable stands in for missing limits in the downward API. Optional.
 	Allocatable corev1.ResourceList
 	// Report receives each new status; it must not block.
@@ -94,6 +96,7 @@ type Worker struct {
 	latest    atomic.Pointer[corev1.Pod]
 	automount atomic.Pointer[bool] // the ServiceAccount's setting, once read
 	volumes   volumeSet
+	bindings  bindingSet
 
 	mu     sync.Mutex // guards the mailbox
 	inbox  []func(*machine)
@@ -183,6 +186,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	w.task(func() { w.refreshVolumes(refresh) })
+	w.task(func() { w.refreshBindings(refresh) })
 	m := w.machine
 	ending := ctx.Done()
 	w.report()

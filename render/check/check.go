@@ -226,8 +226,8 @@ func dependencies(documents []checked) []Finding {
 		}
 		for _, p := range access.Check(state, g.object) {
 			f := finding(Error, g.object.Key(), g.origin, p)
-			if p.Code == api.CodeConsumer {
-				// The consumer may be in the cluster already.
+			if p.Code == api.CodeConsumer || p.Code == api.CodeNotFound {
+				// The consumer or the class may be in the cluster already.
 				f.Message += " in these documents"
 				f.Severity = Warning
 			}

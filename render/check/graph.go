@@ -21,12 +21,15 @@ func edges(documents []checked, pods pods, index map[object.Key]int) []policy.Ed
 	outlook := access.NewOutlook(state)
 	var out []policy.Edge
 	for _, e := range access.Resolve(state, "").Edges {
-		if e.Dependency.IsZero() || e.Spec.Denied != "" {
+		if e.Dependency.IsZero() || e.Phase == access.Denied {
 			continue
 		}
 		d, err := api.Decode[api.Dependency](e.Dependency)
 		if err != nil || !narrow(&e.Spec, outlook.Ports(e.Spec.ConsumerNamespace, d)) {
 			continue
+		}
+		if t := d.TargetService(); t != nil && e.Spec.ServiceName == "" { // an instance that does not exist yet
+			e.Spec.ServiceNamespace, e.Spec.ServiceName = t.Namespace, t.Name
 		}
 		out = append(out, policy.Edge{Document: index[e.Dependency.Key()], Facts: map[string]any{
 			"from":       from(state, e, d),

@@ -1,9 +1,6 @@
 package check
 
 import (
-	"encoding/json"
-	"slices"
-
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -95,32 +92,9 @@ func (r *keeper) charge(q *corev1.ResourceQuota) {
 			}
 		}
 		if spec := r.specs[key]; spec != nil {
-			if err := account.Charge(nil, quota.TakePods(q, spec, copies(d.object))); err != nil {
+			if err := account.Charge(nil, quota.TakePods(q, spec, quota.CountPods(d.object))); err != nil {
 				r.say(d, r.pods.byKey[key].path, err)
 			}
 		}
 	}
-}
-
-// copies is how many pods a workload has at one time; at least one where only the
-// cluster knows.
-func copies(o object.Object) int64 {
-	var w struct {
-		Spec struct {
-			Replicas, Parallelism, Completions *int64
-		}
-	}
-	if json.Unmarshal(o.JSON(), &w) != nil {
-		return 1
-	}
-	var given []int64
-	for _, n := range []*int64{w.Spec.Replicas, w.Spec.Parallelism, w.Spec.Completions} {
-		if n != nil {
-			given = append(given, *n)
-		}
-	}
-	if len(given) == 0 {
-		return 1
-	}
-	return slices.Min(given)
 }

@@ -206,6 +206,10 @@ local task(s, template) = {
            service.get(s, 'dependencies', {}),
          )),
 
+  // blueprint has postgres(image) and redis(image). Each returns a ServiceClass and
+  // its Blueprint, which an administrator applies once for a cluster.
+  blueprint:: import 'writ/blueprint.libsonnet',
+
   // environment selects the settings of one environment. The field all has the
   // default value of every setting, and the field of has each environment's
   // overrides. An override replaces the whole setting, which must exist

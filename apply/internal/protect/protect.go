@@ -83,7 +83,7 @@ var stateless = map[string][]string{
 	"rbac.authorization.k8s.io":    {"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"},
 	"scheduling.k8s.io":            {"PriorityClass"},
 	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
-	api.Group:                      {"Dependency", "Offer", "Source"},
+	api.Group:                      {"Dependency", "Offer", "Blueprint", "ServiceClass", "Source"},
 }
 
 // DescribeDataLoss says which data is lost if an object is deleted or replaced.

@@ -483,3 +483,16 @@ spec:
   visibility: ["//payments:checkout", "//audit:*", public]
   approval: manual
   approved: [0b8f4c1e-52a7-4c0d-9d55-7e2f6a1b3c90]
+---
+apiVersion: writ.dev/v1alpha1
+kind: ServiceClass
+metadata: {name: queue}
+spec: {blueprint: queue, params: {type: object, properties: {size: {type: integer, default: 1}}}}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Blueprint
+metadata: {name: queue}
+spec:
+  objects:
+  - {apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}
+  - {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}

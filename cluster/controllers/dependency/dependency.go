@@ -12,7 +12,8 @@
 // stand for is not: they belong to the Dependency whose UID is in their name,
 // and this controller removes them when that is gone.
 //
-// The controller must run as the system identity. It never polls.
+// The controller must run as the system identity. It never polls: only
+// the credentials of Bindings have timers.
 package dependency
 
 import (
@@ -60,7 +61,10 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 			{Kind: api.Pod, Map: when(podFacts, served)},
 			{Kind: api.EndpointSlice, Map: served},
 			{Kind: api.Service, Map: served},
-			{Kind: api.OfferKind, Map: served},
+			{Kind: api.BindingKind, Map: own},
+			{Kind: api.OfferKind, Map: func(ctx context.Context, c controller.Change) []object.Key {
+				return append(served(ctx, c), r.readers.consumers(anyOffer)...)
+			}},
 			{Kind: api.NetworkPolicy, Map: served},
 			{Kind: api.Namespace, Map: when(func(o object.Object) any { return labelsOf(o) }, func(_ context.Context, c controller.Change) []object.Key {
 				ns := c.Object().Name()
@@ -85,6 +89,9 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 		Workers:    2,
 	})
 }
+
+// anyOffer stands in readers for the Offers of all namespaces.
+const anyOffer = "offers/"
 
 // keys names the work on a consumer namespace.
 func keys(namespace string) []object.Key { return []object.Key{api.Namespace.Key("", namespace)} }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
@@ -212,7 +213,7 @@ func TestReconcileTwiceIsOnce(t *testing.T) {
 	c.endpoints("d", "store", true, a)
 	c.pod("d", "web-1-a", "web", web)
 	r := &reconciler{client: c.Client, now: time.Now}
-	if err := r.once(t.Context(), "d"); err != nil {
+	if err := r.once(t.Context(), "d", new(controller.Result)); err != nil {
 		t.Fatal(err)
 	}
 	revision := func() uint64 {
@@ -223,7 +224,7 @@ func TestReconcileTwiceIsOnce(t *testing.T) {
 		return l.Revision
 	}
 	before := revision()
-	if err := r.once(t.Context(), "d"); err != nil {
+	if err := r.once(t.Context(), "d", new(controller.Result)); err != nil {
 		t.Fatal(err)
 	}
 	if after := revision(); after != before {

@@ -35,22 +35,26 @@ type reconciler struct {
 
 // Reconcile brings the Grants of the namespace k names in line.
 func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Result, error) {
+	var result controller.Result
 	var err error
 	for range attempts {
-		if err = r.once(ctx, k.Name); !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
+		if err = r.once(ctx, k.Name, &result); !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
 			break
 		}
 	}
 	if err != nil {
 		return controller.Result{}, fmt.Errorf("grant in namespace %s: %w", k.Name, err)
 	}
-	return controller.Result{}, nil
+	return result, nil
 }
 
-func (r *reconciler) once(ctx context.Context, namespace string) error {
+func (r *reconciler) once(ctx context.Context, namespace string, result *controller.Result) error {
 	r.readers.forget(namespace)
 	v := newView(func(k api.Kind, in string) (*api.List, error) {
 		r.readers.record(namespace, in)
+		if k.Kind == api.OfferKind.Kind && in == "" {
+			r.readers.record(namespace, anyOffer)
+		}
 		return r.client.List(ctx, k, api.ListOptions{Namespace: in})
 	})
 	policy := r.options.Resolve(v, namespace)
@@ -65,6 +69,13 @@ func (r *reconciler) once(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
+	bindings, due, err := planBindings(v, namespace, r.now())
+	if err != nil {
+		return err
+	}
+	if len(due) > 0 {
+		result.RequeueAfter = max(time.Millisecond, slices.MinFunc(due, time.Time.Compare).Sub(r.now()))
+	}
 	pods, err := r.pods(v, policy, namespace)
 	if err != nil {
 		return err
@@ -76,7 +87,7 @@ func (r *reconciler) once(ctx context.Context, namespace string) error {
 	if v.err != nil {
 		return v.err
 	}
-	err = r.commit(ctx, slices.Concat(write, pods, remove, statuses))
+	err = r.commit(ctx, slices.Concat(write, bindings, pods, remove, statuses))
 	if err == nil || !refused(err) {
 		return err
 	}
@@ -86,7 +97,7 @@ func (r *reconciler) once(ctx context.Context, namespace string) error {
 		return err
 	}
 	var errs []error
-	for _, op := range slices.Concat(pods, statuses) {
+	for _, op := range slices.Concat(bindings, pods, statuses) {
 		errs = append(errs, r.commit(ctx, []api.Operation{op}))
 	}
 	return errors.Join(errs...)
@@ -104,7 +115,7 @@ func (r *reconciler) commit(ctx context.Context, ops []api.Operation) error {
 
 // refused reports whether trying again cannot help.
 func refused(err error) bool {
-	return apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsRequestEntityTooLargeError(err)
+	return apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) || apierrors.IsRequestEntityTooLargeError(err)
 }
 
 // grants compares the policy with the live Grants.
@@ -157,7 +168,7 @@ func precondition(a api.Action, o object.Object) api.Operation {
 func (r *reconciler) pods(v *view, p access.Policy, namespace string) ([]api.Operation, error) {
 	waiting := map[string]access.Edge{}
 	for _, e := range p.Edges {
-		if e.Start != "ready" || e.Phase == access.Ready {
+		if !e.Unbound && (e.Start != "ready" || e.Phase == access.Ready) {
 			continue
 		}
 		for _, f := range e.Spec.From {
@@ -176,6 +187,9 @@ func (r *reconciler) pods(v *view, p access.Policy, namespace string) ([]api.Ope
 		if e, ok := waiting[o.Meta().UID]; ok {
 			c.Status, c.Reason = corev1.ConditionFalse, "WaitingForDependency"
 			c.Message = fmt.Sprintf("start=ready on %s: %s", cmp.Or(e.Spec.Denied, e.Spec.ServiceNamespace+"/"+e.Spec.ServiceName), e.Message)
+			if e.Unbound {
+				c.Message = "Dependency " + e.Spec.Dependency + " is not bound: " + e.Message
+			}
 		}
 		next, changed := r.condition(pod, c)
 		if !changed {

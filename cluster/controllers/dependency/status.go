@@ -33,7 +33,7 @@ func (r *reconciler) statuses(v *view, p access.Policy, grantWrites []api.Operat
 			return nil, err
 		}
 		next := was.DeepCopy()
-		next.Status.Phase, next.Status.Consent = e.Phase, e.Consent
+		next.Status.Phase, next.Status.Consent, next.Status.Offer = e.Phase, e.Consent, e.Offer
 		next.Status.Nodes = r.countNodes(v, e, changing[e.Grant])
 		c := metav1.Condition{
 			Type: conditionReady, Status: metav1.ConditionFalse, Reason: e.Reason, Message: e.Message,

@@ -1,5 +1,6 @@
 // Package offer lists an Offer's consumers in its status, for a provider who
-// cannot read their namespaces. It decides nothing: cluster/access does.
+// cannot read their namespaces, and removes provisioned instances that are no
+// longer used. Who may use an Offer is decided in cluster/access.
 package offer
 
 import (
@@ -18,7 +19,10 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Name: "offer-controller", Env: env,
 		Watches: []controller.Watch{{Kind: api.OfferKind}, {Kind: api.DependencyKind, Map: findOffers}},
 		Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
-			return controller.Result{}, updateConsumers(ctx, env.Client, k)
+			if err := updateConsumers(ctx, env.Client, k); err != nil {
+				return controller.Result{}, err
+			}
+			return tearDown(ctx, env.Client, k)
 		}),
 	})
 }
@@ -34,7 +38,10 @@ func readConsents(o object.Object) (*api.Dependency, []api.ServiceConsent) {
 }
 
 func findOffers(_ context.Context, c controller.Change) (keys []object.Key) {
-	_, before := readConsents(c.Old)
+	old, before := readConsents(c.Old)
+	if old != nil && old.Spec.Target.Provisions() {
+		keys = append(keys, api.OfferKind.Key(old.Namespace, old.TargetService().Name))
+	}
 	_, after := readConsents(c.New)
 	for _, consent := range slices.Concat(before, after) {
 		keys = append(keys, api.OfferKind.Key(consent.Namespace, consent.Name))

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -22,11 +24,8 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	db, err := sql.Open("postgres", os.Getenv("DATABASE_URL"))
-	if err != nil {
-		log.Fatalf("DATABASE_URL: %v", err)
-	}
-	s := shop{db: db, redisAddress: os.Getenv("REDIS_ADDRESS")}
+	s := shop{db: sql.OpenDB(boundPostgres{})}
+	s.db.SetConnMaxLifetime(5 * time.Minute) // well within the overlap of a rotation
 	mux := http.NewServeMux()
 	mux.Handle("GET /healthz", handler(s.ensureSchema))
 	mux.Handle("GET /api/orders", handler(s.listOrders))
@@ -56,10 +55,31 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-type shop struct {
-	db           *sql.DB
-	redisAddress string
+// readURI reads a dependency's address and credentials. They change when they are
+// rotated, so it is called for each new connection.
+func readURI(dependency string) (string, error) {
+	uri, err := os.ReadFile(filepath.Join(os.Getenv("SERVICE_BINDING_ROOT"), dependency, "uri"))
+	return string(uri), err
 }
+
+// boundPostgres is a driver.Connector.
+type boundPostgres struct{}
+
+func (boundPostgres) Driver() driver.Driver { return pq.Driver{} }
+
+func (boundPostgres) Connect(ctx context.Context) (driver.Conn, error) {
+	uri, err := readURI("db")
+	if err != nil {
+		return nil, err
+	}
+	connector, err := pq.NewConnector(uri)
+	if err != nil {
+		return nil, err
+	}
+	return connector.Connect(ctx)
+}
+
+type shop struct{ db *sql.DB }
 
 // ensureSchema is the readiness check: the API is ready once its table exists.
 func (s shop) ensureSchema(_ http.ResponseWriter, r *http.Request) error {
@@ -89,7 +109,11 @@ func (s shop) listOrders(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	cache, err := redis.DialContext(r.Context(), "tcp", s.redisAddress)
+	uri, err := readURI("cache")
+	if err != nil {
+		return err
+	}
+	cache, err := redis.DialURLContext(r.Context(), uri)
 	if err != nil {
 		return err
 	}

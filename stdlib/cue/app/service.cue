@@ -85,6 +85,8 @@ import (
 
 // #Offer says who in other namespaces may depend on a service.
 #Offer: {
+	// class makes the service an instance of a ServiceClass.
+	class?: #Name
 	// visibility has entries "//namespace:workload", "//namespace:*" or "public".
 	visibility?: [...string]
 	// approval is "auto" (the default), or "manual" if each consumer also needs
@@ -127,9 +129,23 @@ _#OfferDocument: {
 #ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?:[0-9]{1,5}(/UDP)?$" |
 	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\"")
 
-// #Dependency declares the use of a service.
+// #Dependency declares the use of a service, or of an instance of a class.
 #Dependency: {
-	service!: #ServicePort
+	service?: #ServicePort
+	// class names a ServiceClass. The credentials appear in /bindings/NAME.
+	class?: #Name
+	// instance is "dedicated" (the default), "shared", "exact" or "any".
+	instance?: "dedicated" | "shared" | "exact" | "any"
+	// offer names the exact instance.
+	offer?: {namespace?: #Name, name!: #Name}
+	// where has the labels that any instance must have.
+	where?: [string]: string
+	// key tells the shared instances of a namespace apart.
+	key?: #Name
+	// params are the parameters of a dedicated or shared instance.
+	params?: {...}
+	// deletionPolicy is "delete" to delete the instance's data with it.
+	deletionPolicy?: "retain" | "delete"
 	// start is "ready" to delay the pods until the service has a ready
 	// endpoint, or "none" (the default).
 	start?: "none" | "ready" | error("start must be \"none\" or \"ready\"")
@@ -151,8 +167,17 @@ _#Edges: {
 				spec: {
 					...
 					"consumer": consumer
-					if !strings.Contains(d.service, ".") {target: "service": (_#Target & {service: d.service}).out}
-					if strings.Contains(d.service, ".") {target: external: (_#External & {service: d.service}).out}
+					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 {error("dependencies.\(n) needs either a service or a class")}
+					for k, v in d if k == "service" {
+						if !strings.Contains(v, ".") {target: "service": (_#Target & {service: v}).out}
+						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
+					}
+					if d.class != _|_ {bindingName: n}
+					for k, v in d if k != "start" && k != "service" {
+						if k != "class" && d.class == _|_ {error("dependencies.\(n).\(k) needs a class")}
+						if k == "deletionPolicy" {deletionPolicy: v}
+						if k != "deletionPolicy" {target: (k): v}
+					}
 					if d.start != _|_ {start: d.start}
 				}
 			}

@@ -101,6 +101,7 @@ import (
 		metadata: {
 			...
 			"labels": _meta.labels
+			for _, d in dependencies if d.class != _|_ {annotations: "writ.dev/bindings": "true"}
 			if len(config) > 0 {
 				annotations: "config-digest": hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), "")))
 			}

@@ -24,9 +24,20 @@ local external(s) =
     }, ['port'])(at, v);
     { target: p.port, protocol: 'TCP', public: false } + p,
 
-  dependency:: c.record({ service: c.servicePort, start: c.oneOf(['none', 'ready']) }, ['service']),
+  dependency(at, v)::
+    local common = { start: c.oneOf(['none', 'ready']) };
+    if !std.objectHas(c.object(at, v), 'class') then c.record(common { service: c.servicePort }, ['service'])(at, v)
+    else c.record(common {
+      class: c.name,
+      instance: c.oneOf(['dedicated', 'shared', 'exact', 'any']),
+      offer: c.record({ namespace: c.name, name: c.name }, ['name']),
+      where: c.map(function(_, l) l, c.string),
+      key: c.name,
+      params: c.object,
+      deletionPolicy: c.oneOf(['retain', 'delete']),
+    })(at, v),
 
-  offerTerms:: c.record({ visibility: c.list(c.string), approval: c.oneOf(['auto', 'manual']) }),
+  offerTerms:: c.record({ class: c.name, visibility: c.list(c.string), approval: c.oneOf(['auto', 'manual']) }),
 
   offer(meta, workload, terms):: {
     apiVersion: 'writ.dev/v1alpha1',
@@ -66,6 +77,7 @@ local external(s) =
   // edges makes the Dependency documents of a consumer.
   edges(consumer, prefix, meta, uses):: {
     ['dependency-' + d]:
+      local isClass = std.objectHas(uses[d], 'class');
       local parts = std.split(uses[d].service, '/');
       local last = std.split(parts[std.length(parts) - 1], ':');
       {
@@ -74,7 +86,10 @@ local external(s) =
         metadata: meta(prefix + '-' + d),
         spec: {
           consumer: consumer,
-          target: if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
+          [if isClass then 'bindingName']: d,
+          [if std.objectHas(uses[d], 'deletionPolicy') then 'deletionPolicy']: uses[d].deletionPolicy,
+          target: if isClass then { [f]: uses[d][f] for f in std.objectFields(uses[d]) if f != 'start' && f != 'deletionPolicy' }
+          else if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],
               name: last[0],

@@ -84,6 +84,7 @@ local written = {
     local mounts = service.get(s, 'mounts', {});
     local env = service.get(s, 'env', {});
     local hasConfig = std.length(config) > 0;
+    local hasBindings = std.any([std.objectHas(d, 'class') for d in std.objectValues(service.get(s, 'dependencies', {}))]);
     local has(f) = if std.objectHas(s, f) then f;
     local some(f) = if std.length(service.get(s, f, [])) > 0 then f;
     {
@@ -112,8 +113,9 @@ local written = {
       template:: {
         metadata: {
           labels: w.labels,
-          [if hasConfig then 'annotations']: {
-            'config-digest': std.sha256(std.join('', std.sort(['%s=%s\n' % [f, config[f]] for f in std.objectFields(config)]))),
+          [if hasConfig || hasBindings then 'annotations']: {
+            [if hasBindings then 'writ.dev/bindings']: 'true',
+            [if hasConfig then 'config-digest']: std.sha256(std.join('', std.sort(['%s=%s\n' % [f, config[f]] for f in std.objectFields(config)]))),
           },
         },
         spec: {

@@ -1,0 +1,66 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Closure is what a Dependency provisions or gives up, transitively. A shared
+// instance is created for its first consumer and removed after its last.
+type Closure struct {
+	// Dependency is "namespace/name".
+	Dependency string                  `json:"dependency"`
+	Added      []api.ProvisionedObject `json:"added,omitempty"`
+	Released   []api.ProvisionedObject `json:"released,omitempty"`
+}
+
+// listClosures compares what the server recorded with what its dry run did.
+func (p *planner) listClosures() (closures []Closure) {
+	for _, it := range p.items {
+		if it.kind.GVK() != api.DependencyKind.GVK() || !slices.Contains([]Action{Create, Update, Replace, Delete}, it.Action) {
+			continue
+		}
+		c := Closure{Dependency: it.Key.Namespace + "/" + it.Key.Name, Added: subtractClosure(it.result, it.live), Released: subtractClosure(it.live, it.result)}
+		if len(c.Added)+len(c.Released) > 0 {
+			closures = append(closures, c)
+		}
+	}
+	return closures
+}
+
+func subtractClosure(a, b object.Object) []api.ProvisionedObject {
+	return slices.DeleteFunc(readClosure(a), func(x api.ProvisionedObject) bool {
+		return slices.ContainsFunc(readClosure(b), func(y api.ProvisionedObject) bool { return x.Key("") == y.Key("") })
+	})
+}
+
+func readClosure(o object.Object) []api.ProvisionedObject {
+	if o.IsZero() {
+		return nil
+	}
+	if d, _ := dependency(o); d != nil && d.Spec.Target.Provisions() {
+		return slices.Clone(d.Status.Provisioned)
+	}
+	return nil
+}
+
+func (p *Plan) printClosures(out *printer) {
+	for _, c := range p.Closures {
+		out.line("", "provisioned for %s:", c.Dependency)
+		for _, o := range c.Added {
+			out.line(green, "  + %s %s", o.Kind, o.Name)
+		}
+		for _, o := range c.Released {
+			switch {
+			case o.Retained:
+				out.line("", "    %s %s is retained", o.Kind, o.Name)
+			case o.Kind == api.PersistentVolumeClaim.Kind:
+				out.line(red, "  - %s %s, with its data", o.Kind, o.Name)
+			default:
+				out.line(red, "  - %s %s", o.Kind, o.Name)
+			}
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package dependency
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
+)
+
+const (
+	// activationDelay lets a running provider learn a password before its consumer does.
+	activationDelay = 3 * api.BindingRefresh
+	defaultOverlap  = time.Hour
+)
+
+// planBindings returns the writes that give each Dependency on a class its Binding,
+// and the times at which a credential changes.
+func planBindings(v *view, namespace string, now time.Time) (ops []api.Operation, due []time.Time, err error) {
+	for o := range v.List(api.Group, api.BindingKind.Kind, namespace) {
+		if access.FindBinding(v, access.Find[api.Dependency](v, api.DependencyKind.Key(namespace, o.Name()))) == nil {
+			ops = append(ops, controller.DeleteOperation(o))
+		}
+	}
+	for _, d := range access.ListDependencies(v, namespace) {
+		spec, wanted := access.IdentifyBinding(v, d)
+		if !wanted || isTerminating(v, namespace) {
+			continue
+		}
+		next, write := api.Binding{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: d.Name}, Spec: spec}, controller.CreateOperation
+		live := access.FindBinding(v, d)
+		if live != nil {
+			next, write = *live, controller.UpdateOperation
+		}
+		next.Spec.Chain = access.BuildChain(v, d)
+		due = append(due, newSchedule(v, d, spec.Offer).advance(&next.Spec, d.Annotations[api.AnnotationRotate], now)...)
+		if live == nil || !equality.Semantic.DeepEqual(live.Spec, next.Spec) {
+			op, err := write(api.BindingKind, &next)
+			if err != nil {
+				return nil, nil, err
+			}
+			ops = append(ops, op)
+		}
+	}
+	return ops, due, nil
+}
+
+func isTerminating(v *view, namespace string) bool {
+	o, ok := v.Get(api.Namespace.Key("", namespace))
+	return !ok || o.Meta().DeletionTimestamp != ""
+}
+
+// schedule times a Binding's credentials.
+type schedule struct{ delay, overlap time.Duration }
+
+func newSchedule(v *view, d *api.Dependency, pin api.PinnedOffer) schedule {
+	class := cmp.Or(access.Find[api.ServiceClass](v, api.ServiceClassKind.Key("", d.Spec.Target.Class)), new(api.ServiceClass))
+	s := schedule{overlap: defaultOverlap}
+	if seconds := class.Spec.Binding.OverlapSeconds; seconds != nil {
+		s.overlap = time.Duration(*seconds) * time.Second
+	}
+	// A provider that has yet to start reads the password then.
+	offer := access.FindOffer(v, pin.Namespace, pin.Name)
+	for o := range v.List("", api.Pod.Kind, pin.Namespace) {
+		if pod, err := api.Decode[corev1.Pod](o); err == nil && class.Spec.Binding.Passwords && granted(pod) && access.IsBackend(v, offer, o) {
+			s.delay = activationDelay
+		}
+	}
+	return s
+}
+
+// advance mints a credential for a new request, activates those that are due and
+// retires those whose overlap has passed. It returns when more is due.
+func (s schedule) advance(b *api.BindingSpec, request string, now time.Time) (due []time.Time) {
+	if len(b.Credentials) == 0 || request != "" && request != b.Rotation {
+		minted := api.Credential{Generation: 1, ActiveFrom: metav1.NewTime(now.Add(s.delay).Truncate(time.Second))}
+		if n := len(b.Credentials); n > 0 {
+			minted.Generation += b.Credentials[n-1].Generation
+			if strings.HasSuffix(request, api.RotateNow) {
+				b.Credentials, minted.ActiveFrom.Time = nil, now.Truncate(time.Second)
+			}
+		}
+		b.Credentials, b.Rotation = append(slices.Clone(b.Credentials), minted), request
+	}
+	all := b.Credentials
+	for i, c := range all {
+		if now.Before(c.ActiveFrom.Time) {
+			due = append(due, c.ActiveFrom.Time)
+			continue
+		}
+		b.Active = max(b.Active, c.Generation)
+		if retire := c.ActiveFrom.Add(s.overlap); !now.Before(retire) {
+			b.Credentials = all[i:]
+		} else if i > 0 {
+			due = append(due, retire)
+		}
+	}
+	return due
+}

@@ -1,0 +1,32 @@
+package dependency
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+func TestRotationOverlaps(t *testing.T) {
+	var b api.BindingSpec
+	for _, step := range []struct {
+		second        int64
+		request, want string
+	}{
+		{0, "", "0 of [1], due [15]"}, {15, "", "1 of [1], due []"},
+		{100, "a", "1 of [1 2], due [115]"}, {115, "a", "2 of [1 2], due [175]"}, {175, "", "2 of [2], due []"},
+		{200, "b", "2 of [2 3], due [215]"}, {201, "c/now", "4 of [4], due []"},
+	} {
+		var due, accepted []int64
+		for _, at := range (schedule{15 * time.Second, time.Minute}).advance(&b, step.request, time.Unix(step.second, 0)) {
+			due = append(due, at.Unix())
+		}
+		for _, c := range b.Credentials {
+			accepted = append(accepted, int64(c.Generation))
+		}
+		if got := fmt.Sprintf("%d of %v, due %v", b.Active, accepted, due); got != step.want {
+			t.Errorf("at %d s: got %s, want %s", step.second, got, step.want)
+		}
+	}
+}

@@ -1,0 +1,141 @@
+// Package blueprint replaces the placeholders of a Blueprint. A placeholder stands
+// for a whole value, and what replaces it is never read again, so nothing is computed.
+package blueprint
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/structural"
+)
+
+// Values are what placeholders stand for.
+type Values struct {
+	Namespace, Name string
+	// Param returns a parameter, a JSON value, or nil if it is not set.
+	Param func(name string) any
+	// Generate returns the secret of a label, the same one each time.
+	Generate func(label string) string
+}
+
+// Expand returns a Blueprint's objects in the order in which they are created.
+func Expand(b *api.Blueprint, v Values) ([]object.Object, *api.Problem) {
+	var objects []object.Object
+	has := func(k object.Key) bool {
+		return slices.ContainsFunc(objects, func(o object.Object) bool { return o.Key() == k })
+	}
+	for i, raw := range b.Spec.Objects {
+		o, err := expandObject(raw.Raw, v)
+		if err == nil && has(o.Key()) {
+			err = fmt.Errorf("an earlier %s has the same name", o.Kind())
+		}
+		if err != nil {
+			return nil, &api.Problem{Code: api.CodeClosure, Path: api.IndexPath(".spec.objects", i), Message: err.Error()}
+		}
+		objects = append(objects, o)
+	}
+	if !has(api.Service.Key(v.Namespace, v.Name)) || !has(api.OfferKind.Key(v.Namespace, v.Name)) {
+		return nil, &api.Problem{Code: api.CodeClosure, Path: ".spec.objects", Message: `must include a Service and an Offer named {"$name": ""}`}
+	}
+	slices.SortStableFunc(objects, func(a, b object.Object) int { return findKind(a) - findKind(b) })
+	return objects, nil
+}
+
+// kinds are those that a Blueprint can create, in order. None gives rights in the API.
+var kinds = []api.Kind{
+	api.ServiceAccount, api.Secret, api.ConfigMap, api.PersistentVolumeClaim, api.NetworkPolicy, api.DisruptionBudget,
+	api.Service, api.OfferKind, api.DependencyKind, api.Deployment, api.StatefulSet, api.CronJob,
+}
+
+func findKind(o object.Object) int {
+	return slices.IndexFunc(kinds, func(k api.Kind) bool { return k.Is(o) })
+}
+
+func expandObject(raw []byte, v Values) (object.Object, error) {
+	value, err := object.Unmarshal(raw)
+	if err != nil {
+		return object.Object{}, err
+	}
+	tree, _ := value.(map[string]any)
+	metadata, _ := tree["metadata"].(map[string]any)
+	if name, _ := metadata["name"].(map[string]any); name["$name"] == nil || metadata["namespace"] != nil {
+		return object.Object{}, errors.New(`metadata must have a name of the form {"$name": suffix}, and no namespace`)
+	}
+	if tree["kind"] != api.Secret.Kind {
+		v.Generate = nil
+	}
+	if _, err := replacePlaceholders(tree, v); err != nil {
+		return object.Object{}, err
+	}
+	metadata["namespace"] = v.Namespace
+	o, err := object.FromTree(tree)
+	if err == nil && findKind(o) < 0 {
+		var names []string
+		for _, k := range kinds {
+			names = append(names, k.Kind)
+		}
+		err = fmt.Errorf("a Blueprint cannot create %s %s, only %s", o.APIVersion(), o.Kind(), strings.Join(names, ", "))
+	}
+	return o, err
+}
+
+// replacePlaceholders changes a JSON value in place.
+func replacePlaceholders(value any, v Values) (_ any, err error) {
+	switch value := value.(type) {
+	case []any:
+		for i := range value {
+			if value[i], err = replacePlaceholders(value[i], v); err != nil {
+				return nil, err
+			}
+		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			if argument, isText := value[key].(string); strings.HasPrefix(key, "$") {
+				if !isText || len(value) > 1 {
+					return nil, fmt.Errorf("the placeholder %s must have a string, and no other field beside it", key)
+				}
+				return resolvePlaceholder(key, argument, v)
+			}
+			if value[key], err = replacePlaceholders(value[key], v); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return value, nil
+}
+
+func resolvePlaceholder(name, argument string, v Values) (any, error) {
+	switch name {
+	case "$name":
+		return strings.TrimSuffix(v.Name+"-"+argument, "-"), nil
+	case "$param":
+		if value := v.Param(argument); value != nil {
+			return value, nil
+		}
+		return nil, fmt.Errorf("the parameter %q is not set and has no default", argument)
+	case "$generate":
+		if v.Generate == nil {
+			return nil, errors.New("$generate is allowed only in a Secret")
+		}
+		return v.Generate(argument), nil
+	}
+	return nil, fmt.Errorf("unknown placeholder %s; use $name, $param or $generate", name)
+}
+
+// ParseParams returns the schema of a class's parameters. Without one it takes none.
+func ParseParams(class *api.ServiceClass) (*structural.Schema, []api.Problem) {
+	const at = ".spec.params"
+	tree := map[string]any{"type": "object", "properties": map[string]any{}}
+	if raw := class.Spec.Params; raw != nil {
+		value, _ := object.Unmarshal(raw.Raw)
+		if tree, _ = value.(map[string]any); tree["type"] != "object" || strings.Contains(string(raw.Raw), `"x-kubernetes-validations"`) {
+			return nil, []api.Problem{{Code: api.CodeInvalid, Path: at, Message: "must be a schema of type object, without CEL rules"}}
+		}
+	}
+	return structural.Parse(tree, at, nil)
+}

@@ -1,0 +1,199 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/quota"
+)
+
+// A Dependency's whole closure is staged by the write that asks for it. So it is
+// created completely or not at all, and a dry run shows it. Teardown waits for pods
+// to end, and is the job of controllers/offer.
+
+// provisioner writes the objects of instances. It has no rights, so it consents to
+// nothing, and admission treats it like any user.
+var provisioner = User{Name: "system:writ:provisioner", Manager: "writ-provisioner"}
+
+// labelInstance lets a later instance of the same name and class find retained data.
+const labelInstance, labelClass = "app.kubernetes.io/instance", "app.kubernetes.io/component"
+
+// provisionAll stages the closures of changed Dependencies, and those of all when a
+// Blueprint or ServiceClass changes.
+func (t *tx) provisionAll(outs []outcome, errs []error) {
+	var made []outcome
+	changedClass := slices.IndexFunc(outs, func(o outcome) bool {
+		return !t.asks(o, api.BlueprintKind).IsZero() || !t.asks(o, api.ServiceClassKind).IsZero()
+	})
+	provision := func(i int, key object.Key) {
+		if d := access.Find[api.Dependency](view{t}, key); errs[i] == nil && d != nil && d.Spec.Target.Provisions() {
+			var more []outcome
+			more, errs[i] = t.provisionClosure(d)
+			made = append(made, more...)
+		}
+	}
+	for i, o := range outs {
+		if !t.asks(o, api.DependencyKind).IsZero() {
+			provision(i, o.key)
+		}
+	}
+	if changedClass < 0 {
+		return
+	}
+	first := len(made)
+	for _, d := range access.ListDependencies(view{t}, "") {
+		if d.Spec.Target.Provisions() && t.isClassStaged(d.Spec.Target.Class) && t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) == nil {
+			provision(changedClass, api.DependencyKind.Key(d.Namespace, d.Name))
+		}
+	}
+	for _, o := range made[first:] {
+		if s := t.staged[o.key]; s != nil && (o.created || !s.live.IsZero() && !slices.Equal(bare(s.live), bare(s.next))) {
+			outs[changedClass].warnings = append(outs[changedClass].warnings, "also writes the provisioned "+o.key.String())
+		}
+	}
+}
+
+func (t *tx) isClassStaged(name string) bool {
+	key := api.ServiceClassKind.Key("", name)
+	class := access.Find[api.ServiceClass](view{t}, key)
+	return class != nil && (t.staged[key] != nil || t.staged[api.BlueprintKind.Key("", class.Spec.Blueprint)] != nil)
+}
+
+func (t *tx) provisionClosure(d *api.Dependency) (made []outcome, err error) {
+	namespace, _ := t.get(api.Namespace.Key("", d.Namespace))
+	seed := t.ensureSeed()
+	provisions, problems := access.ExpandClosure(view{t}, d, func(instance, label string) string {
+		return deriveSecret(seed, "generate", namespace.Meta().UID, instance, label)
+	})
+	if len(problems) > 0 {
+		return nil, invalid(api.DependencyKind, d.Name, problems)
+	}
+	defer func(writer User) { t.u = writer }(t.u)
+	t.u = provisioner
+	status := d.Status
+	status.Provisioned = nil
+	for _, p := range provisions {
+		more, err := t.provisionInstance(p)
+		if err != nil {
+			return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s/%s: %v", d.Namespace, p.Dependency.TargetService().Name, err))
+		}
+		made = append(made, more...)
+		for _, o := range p.Objects {
+			retained := api.PersistentVolumeClaim.Is(o) && p.Dependency.Spec.DeletionPolicy != "delete"
+			status.Provisioned = append(status.Provisioned, api.ProvisionedObject{Group: o.Group(), Kind: o.Kind(), Name: o.Name(), Retained: retained})
+		}
+	}
+	if err := t.recordConsent(made); err != nil {
+		return nil, err
+	}
+	for _, o := range made {
+		if err := t.dependency(o); err != nil {
+			return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s: %v", o.key, err))
+		}
+	}
+	if err := t.checkClosureQuota(d.Namespace); err != nil {
+		return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosureQuota, ".spec.target", "%v", err))
+	}
+	stored, _ := t.get(api.DependencyKind.Key(d.Namespace, d.Name))
+	return made, t.stageStatus(stored, status)
+}
+
+func (t *tx) provisionInstance(p access.Provision) (made []outcome, err error) {
+	d := access.Find[api.Dependency](view{t}, api.DependencyKind.Key(p.Dependency.Namespace, p.Dependency.Name))
+	key := api.OfferKind.Key(d.Namespace, d.TargetService().Name)
+	instance := api.Instance{Tenancy: d.Spec.Target.Instance, DependencyUID: string(d.UID), Chain: access.BuildChain(view{t}, d), DeleteData: d.Spec.DeletionPolicy == "delete"}
+	var status api.OfferStatus
+	var earlier []api.ProvisionedObject
+	if offer := access.FindOffer(view{t}, key.Namespace, key.Name); offer != nil && offer.Status.Instance != nil {
+		if status, earlier = offer.Status, offer.Status.Instance.Objects; instance.Tenancy == api.InstanceShared {
+			instance.Chain = status.Instance.Chain
+		}
+	}
+	for _, o := range p.Objects {
+		out, err := t.applyProvisioned(o, key, d.Spec.Target.Class)
+		if err != nil {
+			return nil, err
+		}
+		if made = append(made, out); out.key != key {
+			instance.Objects = append(instance.Objects, api.ProvisionedObject{Group: o.Group(), Kind: o.Kind(), Name: o.Name(), UID: out.object.Meta().UID})
+		}
+	}
+	// What the Blueprint no longer has is deleted, except data, which waits for teardown.
+	for _, old := range earlier {
+		switch {
+		case slices.Contains(instance.Objects, old):
+		case old.Kind == api.PersistentVolumeClaim.Kind:
+			instance.Objects = slices.Insert(instance.Objects, 0, old)
+		default:
+			if _, err := t.delete(old.Key(key.Namespace), DeleteOptions{UID: old.UID}); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+				return nil, err
+			}
+		}
+	}
+	status.Instance = &instance
+	offer, _ := t.get(key)
+	return made, t.stageStatus(offer, status)
+}
+
+// applyProvisioned writes an object of an instance, unless its name is taken.
+func (t *tx) applyProvisioned(o object.Object, offer object.Key, class string) (outcome, error) {
+	marks := labels.Set{labelInstance: offer.Name, labelClass: class, "app.kubernetes.io/managed-by": provisioner.Manager}
+	if live, exists := t.get(o.Key()); exists && !marks.AsSelector().Matches(labels.Set(live.Meta().Labels)) {
+		return outcome{}, fmt.Errorf("%s exists and is not part of this instance; delete it, or use another name or key", o.Key())
+	} else if exists && live.Meta().DeletionTimestamp != "" {
+		return outcome{}, fmt.Errorf("%s is still being deleted; try again when it is gone", o.Key())
+	}
+	tree := o.Tree()
+	for name, value := range marks {
+		child(metadata(tree), "labels")[name] = value
+	}
+	if o.Key() == offer {
+		child(tree, "spec")["class"] = class
+	}
+	o, err := object.FromTree(tree)
+	if err != nil {
+		return outcome{}, err
+	}
+	return t.applyOperation(api.Operation{Action: api.ActionApply, Object: o, FieldManager: provisioner.Manager, Force: true})
+}
+
+// checkClosureQuota charges the new objects of a namespace, and the pods that its new
+// workloads will have, to a copy of each quota.
+func (t *tx) checkClosureQuota(namespace string) error {
+	ranges, err := t.listLimitRanges(namespace)
+	if err != nil {
+		return err
+	}
+	for o := range t.each("", api.ResourceQuota.Kind, namespace) {
+		q, err := api.Decode[corev1.ResourceQuota](o)
+		if err != nil {
+			return err
+		}
+		account := t.count(q)
+		for _, key := range t.order {
+			s := t.staged[key]
+			k, served := t.lookup(key.Group, key.Kind)
+			if !served || key.Namespace != namespace || !s.live.IsZero() || s.next.IsZero() {
+				continue
+			}
+			err := account.Charge(nil, quota.Take(q, k, s.next))
+			if template, _ := api.PodTemplate(s.next); template != nil && !api.Pod.Is(s.next) {
+				spec := template.Spec.DeepCopy()
+				quota.Complete(spec, ranges)
+				err = cmp.Or(err, account.Charge(nil, quota.TakePods(q, spec, quota.CountPods(s.next))))
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", key, err)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/rotation"
+)
+
+func (a *app) rotateCmd() *cobra.Command {
+	var namespace, output string
+	var now bool
+	cmd := &cobra.Command{
+		Use: "rotate DEPENDENCY", Short: "Replace the password of a dependency",
+		Long: `Give the provider a new user and password, and 15 seconds later the consumer's pods. The
+old ones stay valid for the overlap of the ServiceClass, by default an hour. Pods are not
+restarted: an application must read its binding again within that time.`,
+		Example: "  writ rotate api-db\n  writ rotate api-db --now", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.connect(&namespace)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			b, err := rotation.Rotate(cmd.Context(), c, namespace, args[0], now)
+			if err != nil {
+				return err
+			}
+			if output != "" {
+				return a.ui.Encode(output, b)
+			}
+			a.ui.Step("rotated", "%s/%s to generation %d; older ones still valid: %d", namespace, b.Name, b.Spec.Active, len(b.Spec.Credentials)-1)
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&now, "now", false, "end the old passwords at once, after a leak; logins may fail for a few seconds")
+	a.namespaceFlag(cmd, &namespace)
+	a.outputFlag(cmd, &output)
+	return cmd
+}

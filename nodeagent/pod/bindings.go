@@ -1,0 +1,115 @@
+package pod
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/runtime"
+)
+
+const (
+	bindingRootVariable = "SERVICE_BINDING_ROOT"
+	defaultBindingRoot  = "/bindings"
+	consumersPath       = "/var/run/secrets/writ.dev/consumers"
+)
+
+// BindingSource returns a pod's credentials, as client.Client does.
+type BindingSource interface {
+	BindingFiles(ctx context.Context, namespace, pod, uid string) (api.BindingFiles, error)
+}
+
+// bindingSet is what the worker last wrote.
+type bindingSet struct {
+	mu      sync.Mutex
+	files   map[string]string
+	renewAt time.Time
+}
+
+func (w *Worker) hasBindings() bool { return w.pod.Annotations[api.AnnotationBindings] != "" }
+
+// bindingDirs returns the host's directories. No declared volume has a dot in its name.
+func (w *Worker) bindingDirs() (bindings, consumers string) {
+	return filepath.Join(w.dir(), "volumes", "writ.bindings"), filepath.Join(w.dir(), "volumes", "writ.consumers")
+}
+
+// addBindings mounts the pod's bindings where the container's environment says.
+func (w *Worker) addBindings(ctx context.Context, mounts []runtime.Mount, env *environment) ([]runtime.Mount, error) {
+	if !w.hasBindings() {
+		return mounts, nil
+	}
+	bindings, consumers := w.bindingDirs()
+	// A container can restart while the server is away.
+	if err := w.writeBindings(ctx); err != nil && !isDir(consumers) {
+		return nil, waitError{fmt.Errorf("get bindings: %w", err), reasonCreating, eventFailedMount}
+	}
+	root, err := env.expandStrictly("$(" + bindingRootVariable + ")")
+	if err != nil {
+		root = defaultBindingRoot
+		env.set(bindingRootVariable, root)
+	}
+	return append(mounts, runtime.Mount{Source: bindings, Target: root, ReadOnly: true}, runtime.Mount{Source: consumers, Target: consumersPath, ReadOnly: true}), nil
+}
+
+// refreshBindings keeps the files current until ctx ends. After an error they stay.
+func (w *Worker) refreshBindings(ctx context.Context) {
+	for w.hasBindings() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(api.BindingRefresh):
+		}
+		if err := w.writeBindings(ctx); err != nil && ctx.Err() == nil {
+			w.o.Event(corev1.EventTypeWarning, eventFailedMount, "refresh bindings: "+err.Error())
+		}
+	}
+}
+
+func (w *Worker) writeBindings(ctx context.Context) error {
+	if w.o.Bindings == nil {
+		return errors.New("this node cannot request bindings")
+	}
+	set := &w.bindings
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	got, err := w.o.Bindings.BindingFiles(ctx, w.pod.Namespace, w.pod.Name, string(w.pod.UID))
+	if err != nil {
+		return err
+	}
+	// Each response has new tokens, and programs reload when a file changes.
+	if now := w.o.Now().Round(0); !now.Before(set.renewAt) || !isSameButForTokens(set.files, got.Bindings) {
+		set.files, set.renewAt = got.Bindings, now.Add(api.IdentityRenewal)
+	}
+	bindings, consumers := w.bindingDirs()
+	return errors.Join(w.syncFiles(ctx, bindings, set.files), w.syncFiles(ctx, consumers, got.Consumers))
+}
+
+func isSameButForTokens(a, b map[string]string) bool {
+	for name, content := range a {
+		if content != b[name] && path.Base(name) != api.IdentityFile {
+			return false
+		}
+	}
+	return len(a) == len(b)
+}
+
+func (w *Worker) syncFiles(ctx context.Context, dir string, contents map[string]string) error {
+	var files []file
+	for name, content := range contents {
+		files = append(files, file{name, content, fs.FileMode(defaultFileMode)})
+	}
+	if hasFiles(dir, files) {
+		return nil
+	}
+	return replaceFiles(ctx, dir, files, w.pod.Spec.SecurityContext)
+}

@@ -1,0 +1,17 @@
+import (
+	"writ.dev/app"
+	"writ.dev/blueprint"
+)
+
+postgres: blueprint.#Postgres
+redis: blueprint.#Redis & {image: "redis:8"}
+web: app.#Worker & {
+	name:  "web"
+	image: "web:1"
+	dependencies: {
+		own: {class: "postgres", params: storage: "5Gi", deletionPolicy: "delete", start: "ready"}
+		common: {class: "redis", instance: "shared", key: "sessions"}
+		ledger: {class: "postgres", offer: {namespace: "bank", name: "ledger"}}
+		near: {class: "redis", instance: "any", where: region: "eu"}
+	}
+}

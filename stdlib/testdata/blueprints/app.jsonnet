@@ -1,0 +1,14 @@
+local writ = import 'writ.libsonnet';
+{
+  postgres: writ.blueprint.postgres(),
+  redis: writ.blueprint.redis('redis:8'),
+  web: writ.worker('web', {
+    image: 'web:1',
+    dependencies: {
+      own: { class: 'postgres', params: { storage: '5Gi' }, deletionPolicy: 'delete', start: 'ready' },
+      common: { class: 'redis', instance: 'shared', key: 'sessions' },
+      ledger: { class: 'postgres', offer: { namespace: 'bank', name: 'ledger' } },
+      near: { class: 'redis', instance: 'any', where: { region: 'eu' } },
+    },
+  }),
+}
