@@ -41,7 +41,7 @@ shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop on one and on se
 
 .PHONY: faults
 faults: ## Kill, pause and partition servers for two minutes, and check the histories.
-	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults$$' -v ./cmd/writ
+	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults' -v ./cmd/writ
 
 .PHONY: soak
 soak: ## The same with 1,000 faults.

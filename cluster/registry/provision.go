@@ -26,39 +26,48 @@ var provisioner = User{Name: "system:writ:provisioner", Manager: "writ-provision
 // labelInstance lets a later instance of the same name and class find retained data.
 const labelInstance, labelClass = "app.kubernetes.io/instance", "app.kubernetes.io/component"
 
-// provisionAll stages the closures of changed Dependencies, and those of all when a
-// Blueprint or ServiceClass changes.
+// provisionAll stages the closures of changed Dependencies, and those that use a
+// changed Blueprint or ServiceClass.
 func (t *tx) provisionAll(outs []outcome, errs []error) {
-	var made []outcome
-	changedClass := slices.IndexFunc(outs, func(o outcome) bool {
-		return !t.asks(o, api.BlueprintKind).IsZero() || !t.asks(o, api.ServiceClassKind).IsZero()
-	})
-	provision := func(i int, key object.Key) {
-		if d := access.Find[api.Dependency](view{t}, key); errs[i] == nil && d != nil && d.Spec.Target.Provisions() {
-			var more []outcome
-			more, errs[i] = t.provisionClosure(d)
-			made = append(made, more...)
-		}
-	}
+	changedClass := -1
 	for i, o := range outs {
-		if !t.asks(o, api.DependencyKind).IsZero() {
-			provision(i, o.key)
+		if !t.asks(o, api.BlueprintKind).IsZero() || !t.asks(o, api.ServiceClassKind).IsZero() {
+			changedClass = i
+		}
+		if o.key.Kind != api.DependencyKind.Kind || o.key.Group != api.Group {
+			continue
+		}
+		if d := access.Find[api.Dependency](view{t}, o.key); d != nil && d.Spec.Target.Provisions() && !t.asks(o, api.DependencyKind).IsZero() {
+			errs[i] = t.provisionClosure(d)
 		}
 	}
-	if changedClass < 0 {
-		return
+	if changedClass >= 0 && cmp.Or(errs...) == nil {
+		errs[changedClass] = t.updateInstances(&outs[changedClass])
 	}
-	first := len(made)
+}
+
+// updateInstances provisions again what depends on the staged classes, and says so
+// in the warnings of the cause.
+func (t *tx) updateInstances(cause *outcome) error {
+	unrelated := len(t.order)
 	for _, d := range access.ListDependencies(view{t}, "") {
-		if d.Spec.Target.Provisions() && t.isClassStaged(d.Spec.Target.Class) && t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) == nil {
-			provision(changedClass, api.DependencyKind.Key(d.Namespace, d.Name))
+		if !d.Spec.Target.Provisions() || len(access.BuildChain(view{t}, d)) > 1 || t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) != nil {
+			continue
+		}
+		before, _ := access.ExpandClosure(t.snap, d, func(_, label string) string { return label })
+		if !t.isClassStaged(d.Spec.Target.Class) && !slices.ContainsFunc(before, func(p access.Provision) bool { return t.isClassStaged(p.Dependency.Spec.Target.Class) }) {
+			continue
+		}
+		if err := t.provisionClosure(d); err != nil {
+			return err
 		}
 	}
-	for _, o := range made[first:] {
-		if s := t.staged[o.key]; s != nil && (o.created || !s.live.IsZero() && !slices.Equal(bare(s.live), bare(s.next))) {
-			outs[changedClass].warnings = append(outs[changedClass].warnings, "also writes the provisioned "+o.key.String())
+	for _, key := range t.order[unrelated:] {
+		if s := t.staged[key]; key.Group != recordGroup && (s.live.IsZero() || s.next.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) {
+			cause.warnings = append(cause.warnings, "also writes the provisioned "+key.String())
 		}
 	}
+	return nil
 }
 
 func (t *tx) isClassStaged(name string) bool {
@@ -67,23 +76,24 @@ func (t *tx) isClassStaged(name string) bool {
 	return class != nil && (t.staged[key] != nil || t.staged[api.BlueprintKind.Key("", class.Spec.Blueprint)] != nil)
 }
 
-func (t *tx) provisionClosure(d *api.Dependency) (made []outcome, err error) {
+func (t *tx) provisionClosure(d *api.Dependency) error {
 	namespace, _ := t.get(api.Namespace.Key("", d.Namespace))
 	seed := t.ensureSeed()
 	provisions, problems := access.ExpandClosure(view{t}, d, func(instance, label string) string {
 		return deriveSecret(seed, "generate", namespace.Meta().UID, instance, label)
 	})
 	if len(problems) > 0 {
-		return nil, invalid(api.DependencyKind, d.Name, problems)
+		return invalid(api.DependencyKind, d.Name, problems)
 	}
 	defer func(writer User) { t.u = writer }(t.u)
 	t.u = provisioner
+	var made []outcome
 	status := d.Status
 	status.Provisioned = nil
 	for _, p := range provisions {
 		more, err := t.provisionInstance(p)
 		if err != nil {
-			return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s/%s: %v", d.Namespace, p.Dependency.TargetService().Name, err))
+			return invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s/%s: %v", d.Namespace, p.Dependency.TargetService().Name, err))
 		}
 		made = append(made, more...)
 		for _, o := range p.Objects {
@@ -92,18 +102,18 @@ func (t *tx) provisionClosure(d *api.Dependency) (made []outcome, err error) {
 		}
 	}
 	if err := t.recordConsent(made); err != nil {
-		return nil, err
+		return err
 	}
 	for _, o := range made {
 		if err := t.dependency(o); err != nil {
-			return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s: %v", o.key, err))
+			return invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s: %v", o.key, err))
 		}
 	}
 	if err := t.checkClosureQuota(d.Namespace); err != nil {
-		return nil, invalid(api.DependencyKind, d.Name, problem(api.CodeClosureQuota, ".spec.target", "%v", err))
+		return invalid(api.DependencyKind, d.Name, problem(api.CodeClosureQuota, ".spec.target", "%v", err))
 	}
 	stored, _ := t.get(api.DependencyKind.Key(d.Namespace, d.Name))
-	return made, t.stageStatus(stored, status)
+	return t.stageStatus(stored, status)
 }
 
 func (t *tx) provisionInstance(p access.Provision) (made []outcome, err error) {

@@ -60,7 +60,7 @@ func (j Join) Prepare(ctx context.Context) (joining bool, err error) {
 		return false, nil
 	}
 	if !started {
-		if shared, err = fetchShared(ctx, "https://"+address, token); err != nil {
+		if shared, err = awaitShared(ctx, "https://"+address, token); err != nil {
 			return false, fmt.Errorf("join %s: %w", j.Server, err)
 		}
 	}
@@ -75,9 +75,19 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func fetchShared(ctx context.Context, server string, token jointoken.Token) (auth.Shared, error) {
+// awaitShared waits out an election, or a server that is still starting.
+func awaitShared(ctx context.Context, server string, token jointoken.Token) (auth.Shared, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
+	for {
+		shared, err := fetchShared(ctx, server, token)
+		if !apierrors.IsServiceUnavailable(err) || !sleep(ctx, time.Second) {
+			return shared, err
+		}
+	}
+}
+
+func fetchShared(ctx context.Context, server string, token jointoken.Token) (auth.Shared, error) {
 	ca, err := token.FetchCA(ctx, server)
 	if err != nil {
 		return auth.Shared{}, err

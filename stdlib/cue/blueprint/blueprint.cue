@@ -68,13 +68,14 @@ _#Server: {
 	}
 	let Pod = {
 		automountServiceAccountToken: false
-		securityContext: {runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: "OnRootMismatch"}
+		securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: "OnRootMismatch"}
 		volumes: [{name: "data", persistentVolumeClaim: claimName: Name}]
 		containers: [{
 			name:    class
 			"image": image
 			command: ["sh", "-ec", _watchUsers + script]
 			resources: "$param": "resources"
+			securityContext: {allowPrivilegeEscalation: false, capabilities: drop: ["ALL"], seccompProfile: type: "RuntimeDefault"}
 			volumeMounts: [{name: "data", mountPath: "/data"}]
 			startupProbe: {exec: command: ["test", "-e", "/tmp/ready"], periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 3600}
 			readinessProbe: {tcpSocket: "port": port, periodSeconds: 2}

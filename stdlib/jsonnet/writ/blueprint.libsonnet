@@ -62,13 +62,14 @@ local labels = { 'app.kubernetes.io/name': name };
 local server(class, image, port, binding, script) = {
   local pod = {
     automountServiceAccountToken: false,
-    securityContext: { runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: 'OnRootMismatch' },
+    securityContext: { runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: 'OnRootMismatch' },
     volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }],
     containers: [{
       name: class,
       image: image,
       command: ['sh', '-ec', watchUsers + script],
       resources: { '$param': 'resources' },
+      securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' } },
       volumeMounts: [{ name: 'data', mountPath: '/data' }],
       startupProbe: { exec: { command: ['test', '-e', '/tmp/ready'] }, periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 3600 },
       readinessProbe: { tcpSocket: { port: port }, periodSeconds: 2 },
