@@ -29,6 +29,7 @@ func (r *Review) formatMarkdown(limit int) string {
 	m.add(fmt.Sprintf("### writ: %s\n\n%s → %s\n\n", r.Summary(), code(r.Base), code(r.Head)))
 	groups, shown := r.sortGroups(), 0
 	if m.addSections(r.listSections()) {
+		m.add(r.drawAccess(m.left() / 4))
 		if table := r.formatEnvironments(); len(table) <= m.left()/4 {
 			m.add(table)
 		} else {

@@ -45,6 +45,8 @@ type Review struct {
 	// Opened and Closed are connections that come and go.
 	Opened []Access `json:"opened,omitempty"`
 	Closed []Access `json:"closed,omitempty"`
+	// Closures are the changes to what Dependencies provision.
+	Closures []Closure `json:"closures,omitempty"`
 	// Groups are the differences, those in most objects first.
 	Groups []Group `json:"groups,omitempty"`
 }
@@ -206,6 +208,7 @@ func (c *comparison) environment(p Pair) error {
 		}
 	}
 	c.review.Environments = append(c.review.Environments, e)
+	c.review.Closures = append(c.review.Closures, compareClosures(p)...)
 	return c.access(p)
 }
 

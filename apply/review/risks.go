@@ -38,6 +38,7 @@ type Risk struct {
 // MarkObserved adapts a review of two states of a cluster. Its changes have
 // already happened, whatever the objects' annotations say.
 func (r *Review) MarkObserved() {
+	r.Closures = nil // provisioned objects are among the changes
 	for i := range r.Risks {
 		x := &r.Risks[i]
 		if x.Gate = ""; x.Category == Orphaned {
@@ -127,6 +128,7 @@ func (r *Review) listSections() []section {
 		{"Replacements", r.formatRisks("! ", Replacement)},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
 		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},
+		{"Provisioning", r.formatClosures()},
 		{"Kept", r.formatRisks("! ", Orphaned)},
 	}, func(s section) bool { return len(s.Lines) == 0 })
 }
