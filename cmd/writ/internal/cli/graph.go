@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/graph"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/render/project"
+)
+
+func (a *app) graphCmd() *cobra.Command {
+	var (
+		src    sourceFlags
+		query  graph.Query
+		output string
+		live   bool
+	)
+	cmd := &cobra.Command{
+		Use:   "graph [DIR]",
+		Short: "Show dependencies, dependents, and why one workload can reach another",
+		Long: `Show the dependency graph of the project in DIR (default: the current directory), or with
+--live that of the cluster, including health and denied attempts.
+
+--from and --to together explain why a connection is allowed or denied. They take
+[NAMESPACE/][KIND/]NAME. --to also takes a Service, a host or an address, and :PORT.`,
+		Example: `  writ graph . --from web
+  writ graph . --from web --to api-db:5432
+  writ graph --live -o html > graph.html`,
+		ValidArgsFunction: completeDirs,
+		Args:              cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var m *graph.Model
+			switch changed := cmd.Flags().Changed; {
+			case !slices.Contains(graph.Formats, output):
+				return terminal.Usagef("unknown output format %q; use one of %s", output, strings.Join(graph.Formats, ", "))
+			case live && (len(args) > 0 || slices.ContainsFunc([]string{"input", "input-code", "entry", "unit"}, changed)):
+				return terminal.UsageError("--live reads the cluster and takes no DIR, --entry, --unit or inputs")
+			case live:
+				a.cluster.Environments = src.Environments
+				m, err = a.readLiveGraph(cmd.Context(), query.Namespace)
+			case changed("kubeconfig") || changed("context"):
+				return terminal.UsageError("add --live to read the cluster")
+			default:
+				m, err = a.readSourceGraph(cmd.Context(), &src, cmd.Flags().Arg(0))
+			}
+			if err != nil {
+				return err
+			}
+			g, err := m.Select(query)
+			if err != nil {
+				return err
+			}
+			return g.Print(a.ui, output)
+		},
+	}
+	src.register(cmd)
+	f := cmd.Flags()
+	f.BoolVar(&live, "live", false, "read the cluster instead of sources")
+	f.StringVar(&query.From, "from", "", "show what this workload depends on, transitively")
+	f.StringVar(&query.To, "to", "", "show what depends on this workload, Service or host, transitively")
+	f.StringVarP(&query.Namespace, "namespace", "n", "", "show this namespace and its neighbors, and look up names there first (default: all that you can read)")
+	f.StringVarP(&output, "output", "o", "text", "output format: "+strings.Join(graph.Formats, ", "))
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(graph.Formats, cobra.ShellCompDirectiveNoFileComp))
+	a.completeNamespace(cmd)
+	return cmd
+}
+
+func (a *app) readLiveGraph(ctx context.Context, namespace string) (*graph.Model, error) {
+	c, err := a.connect(&namespace)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return graph.ReadCluster(ctx, c, namespace)
+}
+
+func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, path string) (*graph.Model, error) {
+	src.Mode = project.SkipChecks // the graph explains Dependencies that the checks reject
+	p, err := a.openProject(src, path)
+	if err != nil {
+		return nil, err
+	}
+	result, err := p.Load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(result.Environments) != 1 {
+		return nil, terminal.UsageError("a graph shows one environment; select it with --env")
+	}
+	return graph.ReadDocuments(result.Environments[0].Documents)
+}

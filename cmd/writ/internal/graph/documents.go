@@ -1,0 +1,87 @@
+package graph
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/admission"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// ReadDocuments builds the graph of documents, and of what the classes among them provision.
+func ReadDocuments(documents []render.Document) (*Model, error) {
+	apiService := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: api.APIServiceIP, Ports: []corev1.ServicePort{{Name: "https", Port: api.APIServicePort}}}}
+	apiService.Namespace, apiService.Name = api.APIServiceNamespace, api.APIServiceName
+	builtin, err := api.Encode(api.Service, apiService)
+	if err != nil {
+		return nil, err
+	}
+	objects := []object.Object{builtin}
+	for _, d := range documents {
+		o, err := admitDocument(d)
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, o)
+	}
+	m, state := new(Model), access.NewObjects(objects)
+	for _, d := range access.ListDependencies(state, "") {
+		if !d.Spec.Target.Provisions() {
+			continue
+		}
+		provisions, problems := access.ExpandClosure(state, d, func(_, label string) string { return label })
+		for _, p := range problems {
+			if p.Code != api.CodeNotFound {
+				return nil, fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, p)
+			}
+			m.notes = append(m.notes, fmt.Sprintf("Dependency %s/%s is not expanded: %s in these documents", d.Namespace, d.Name, p.Message))
+		}
+		for _, p := range provisions {
+			for _, o := range p.Objects {
+				if o, err = markInstance(o, p.Dependency); err != nil {
+					return nil, fmt.Errorf("expand Dependency %s/%s: %w", d.Namespace, d.Name, err)
+				}
+				objects = append(objects, o)
+			}
+		}
+	}
+	m.build(objects)
+	return m, nil
+}
+
+// admitDocument adds defaults, and rejects what the graph would otherwise misread or omit.
+func admitDocument(d render.Document) (o object.Object, err error) {
+	k, known := api.Lookup(d.Object.Group(), d.Object.Kind())
+	if !known || k.Group != api.Group && !slices.ContainsFunc(inputKinds, func(k api.Kind) bool { return k.Is(d.Object) }) {
+		return d.Object, nil
+	}
+	problems := admission.Strict(k, d.Object)
+	if len(problems) == 0 {
+		if o, err = admission.Default(k, d.Object); err == nil && k.Group == api.Group {
+			problems = admission.Validate(k, o, object.Object{})
+		}
+	}
+	if len(problems) > 0 {
+		return o, fmt.Errorf("%s: %s: %s", d.Origin.Field(problems[0].Path), d.Object.Key(), problems[0])
+	}
+	return o, err
+}
+
+// markInstance completes an instance's Offer as the server does, and returns other objects unchanged.
+func markInstance(o object.Object, d *api.Dependency) (object.Object, error) {
+	if o.Key() != api.OfferKind.Key(d.Namespace, d.TargetService().Name) {
+		return o, nil
+	}
+	shared, err := api.Decode[api.Offer](o)
+	if err != nil {
+		return o, err
+	}
+	offer := *shared
+	offer.Spec.Class, offer.Status.Instance = d.Spec.Target.Class, new(api.Instance)
+	return api.Encode(api.OfferKind, &offer)
+}
