@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/network"
@@ -20,6 +21,10 @@ func (a *agent) accessReport(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	report := api.AccessReport{Node: a.o.Name, Access: []api.AccessCount{}}
+	if report.Dependencies, report.Since, err = a.ledger.collect(time.Now()); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
 	for _, g := range a.grants.all() {
 		if g.Spec.Observed {
 			continue

@@ -104,6 +104,7 @@ type agent struct {
 	node      *node
 	volumes   *localvolume.Manager
 	meter     *meter
+	ledger    *ledger
 }
 
 // Run runs the agent until ctx ends or something it cannot do without fails.
@@ -200,7 +201,7 @@ func (a *agent) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
-		a.peers.run, a.reportApplied, a.afterFirstProgram(a.restoreEgress),
+		a.peers.run, a.reportApplied, a.afterFirstProgram(a.watchTraffic), a.afterFirstProgram(a.restoreEgress),
 		a.afterFirstProgram(func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) }),
 		a.afterFirstProgram(func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) }),
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },
@@ -222,6 +223,10 @@ func (a *agent) run(ctx context.Context) error {
 func (a *agent) createParts(served net.Addr) {
 	resolver := newResolver(a.o.DNSServer)
 	a.egress = a.newEgress(resolver)
+	a.ledger = &ledger{
+		readEdges: a.fabric.CollectTraffic, readExternal: a.egress.CollectTraffic,
+		owners: edgeOwners{}, since: time.Now(), accounts: map[string]api.Traffic{},
+	}
 	a.names = dns.New(dns.Options{Logger: a.log, External: a.egress, Resolver: resolver, Resolved: a.reportObservedLookup})
 	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}

@@ -135,6 +135,8 @@ func (p *programmer) once() error {
 	state, views := rulesOf(grants, pods)
 	nodes.dropUnreachable(state.Services)
 	state.Edges = append(state.Edges, p.a.listInboundEdges(nodes.connected, pods)...)
+	p.a.ledger.beginProgram(grants, pods)
+	defer p.a.ledger.finishProgram()
 	// The network first: a name must not lead to what is refused, and what is
 	// revoked must not be reached by an address that is known already.
 	if err := p.a.fabric.Program(state); err != nil {

@@ -102,6 +102,7 @@ func (r *rules) fromTunnel() []expr.Any {
 // verdict decides about every packet that enters the node.
 func (r *rules) verdict(c *nftables.Chain) {
 	r.rule(c, fromLoopback(), accept())
+	r.meterEdges(c)
 	r.acceptEdges(c, r.sets.edges)
 	r.rule(c, direction(original), toGateway(), marked(egressMark), accept())
 	r.rule(c, state(stateNew), matchEdge(r.sets.observable, offSource, offDestination, offPort), countAttempt(r.sets.observed))

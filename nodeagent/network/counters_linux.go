@@ -6,11 +6,11 @@ import (
 	"github.com/google/nftables"
 )
 
-// counters dumps the edges with their counters.
-func (r *rules) counters() (map[Edge]Count, error) {
+// readCounters dumps a set of edges with their counters.
+func (r *rules) readCounters(set *nftables.Set) (map[Edge]Count, error) {
 	r.read.Lock()
 	defer r.read.Unlock()
-	elements, err := r.dump(r.sets.edges)
+	elements, err := r.dump(set)
 	if err != nil {
 		return nil, fmt.Errorf("read edge counters: %w", err)
 	}

@@ -100,6 +100,7 @@ func (f *Fabric) setUp() error {
 	// The earlier process has reported these.
 	_, _ = f.Refusals()
 	_, _ = f.Observations()
+	_, _ = f.CollectTraffic()
 	return f.adoptLinks()
 }
 
@@ -315,7 +316,7 @@ func (f *Fabric) AwaitAnswers(ctx context.Context, ip netip.Addr, recent time.Du
 }
 
 // Counters returns the traffic of every programmed edge.
-func (f *Fabric) Counters() (map[Edge]Count, error) { return f.rules.counters() }
+func (f *Fabric) Counters() (map[Edge]Count, error) { return f.rules.readCounters(f.rules.sets.edges) }
 
 // Refusals returns what was refused since the last call. It costs a dump of a
 // set that is nearly empty; call it a few times a second.

@@ -37,6 +37,9 @@ func (f *Fabric) AwaitAnswers(context.Context, netip.Addr, time.Duration) error 
 // Counters returns ErrUnsupported.
 func (f *Fabric) Counters() (map[Edge]Count, error) { return nil, ErrUnsupported }
 
+// CollectTraffic returns ErrUnsupported.
+func (f *Fabric) CollectTraffic() (map[Edge]Count, error) { return nil, ErrUnsupported }
+
 // Refusals returns ErrUnsupported.
 func (f *Fabric) Refusals() ([]Refusal, error) { return nil, ErrUnsupported }
 

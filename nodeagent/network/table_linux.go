@@ -42,6 +42,10 @@ type rules struct {
 	read sync.Mutex // serialises dumps and guards what follows
 	r    *channel
 	seen map[*nftables.Set]map[[keyLen]byte]uint64
+
+	collect sync.Mutex // taken before read and write; guards what follows
+	// collected is what CollectTraffic has returned of each counter.
+	collected map[Edge]Count
 }
 
 // sets are the table's sets and maps.
@@ -52,6 +56,8 @@ type sets struct {
 	hairpin *nftables.Set
 	// edges holds what is allowed: ip saddr . ip daddr . proto . port.
 	edges *nftables.Set
+	// traffic is filled by the rules with the edges that were used, up to 65,535.
+	traffic *nftables.Set
 	// services maps ip daddr . proto . port . size . index to an endpoint.
 	services *nftables.Set
 	// refused is filled by the rules: ip saddr . original ip daddr . proto . port.
@@ -159,7 +165,7 @@ func (c *channel) close() error { return c.conn.CloseLasting() }
 // an existing table, and a socket that takes it all in one transaction.
 func loadRules(t *thread) (*rules, error) {
 	r := &rules{
-		thread: t, seen: map[*nftables.Set]map[[keyLen]byte]uint64{},
+		thread: t, seen: map[*nftables.Set]map[[keyLen]byte]uint64{}, collected: map[Edge]Count{},
 		table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "writ"},
 	}
 	var err error
@@ -206,6 +212,8 @@ func (r *rules) addSets() error {
 	r.sets.hairpin = concat("hairpin", ip, ip)
 	r.sets.edges = concat("edges", ip, ip, proto, port)
 	r.sets.edges.Counter = true
+	r.sets.traffic = concat("traffic", ip, ip, proto, port)
+	r.sets.traffic.Counter, r.sets.traffic.Dynamic = true, true
 	r.sets.services = concat("services", ip, proto, port, nftables.TypeMark, nftables.TypeMark)
 	r.sets.services.IsMap = true
 	r.sets.services.DataType = nftables.MustConcatSetType(ip, port)
@@ -217,7 +225,7 @@ func (r *rules) addSets() error {
 		s.HasTimeout, s.Timeout, s.Size = true, refusedAge, maxRefused
 	}
 	r.sets.egress = concat("egress", ip, ip, proto, port, nftables.TypeMark)
-	for _, s := range append(r.sets.listProgrammed(), r.sets.refused, r.sets.observed) {
+	for _, s := range append(r.sets.listProgrammed(), r.sets.refused, r.sets.observed, r.sets.traffic) {
 		if err := r.w.conn.AddSet(s, nil); err != nil {
 			return fmt.Errorf("add set %s: %w", s.Name, err)
 		}

@@ -29,7 +29,11 @@ type flow struct {
 
 type trafficKey struct{ dependencyUID, destination string }
 
-type traffic struct{ connections, bytes atomic.Uint64 }
+type traffic struct {
+	connections, bytes atomic.Uint64
+	// collected is what CollectTraffic has returned.
+	collected api.Traffic
+}
 
 func (f *flow) Read(b []byte) (int, error) {
 	n, err := f.Conn.Read(b)
@@ -64,6 +68,25 @@ func (g *Gateway) Traffic(dependencyUID, destination string) (connections, bytes
 		return t.connections.Load(), t.bytes.Load()
 	}
 	return 0, 0
+}
+
+// CollectTraffic returns what was relayed since the last call, by Dependency UID.
+// It frees the counters of Dependencies that have no pod here any more.
+func (g *Gateway) CollectTraffic() map[string]api.Traffic {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	added := map[string]api.Traffic{}
+	for key, t := range g.traffic {
+		uid, total := key.dependencyUID, api.Traffic{Connections: t.connections.Load(), Bytes: t.bytes.Load()}
+		if uid != "" && total != t.collected {
+			added[uid] = added[uid].Add(api.Traffic{Connections: total.Connections - t.collected.Connections, Bytes: total.Bytes - t.collected.Bytes})
+		}
+		t.collected = total
+		if !g.granted[uid] {
+			delete(g.traffic, key)
+		}
+	}
+	return added
 }
 
 // Describe names a destination as a Dependency would declare it: by the host

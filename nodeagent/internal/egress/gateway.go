@@ -77,6 +77,8 @@ type Gateway struct {
 	mu      sync.Mutex // guards what follows, and all that the pods hold
 	pods    map[netip.Addr]*podState
 	traffic map[trafficKey]*traffic
+	// granted has the UIDs of the pods' Dependencies.
+	granted map[string]bool
 }
 
 type podState struct {
@@ -137,7 +139,7 @@ func (g *Gateway) SetPods(pods map[netip.Addr]Pod) error {
 			dependencies[grant.DependencyUID] = true
 		}
 	}
-	maps.DeleteFunc(g.traffic, func(k trafficKey, _ *traffic) bool { return !dependencies[k.dependencyUID] })
+	g.granted = dependencies
 	g.mu.Unlock()
 	for _, f := range revoked {
 		f.cancel()

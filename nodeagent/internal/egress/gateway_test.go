@@ -164,3 +164,14 @@ func TestObserveRecordsEachNameOfASharedAddress(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTrafficOutlivesItsPod(t *testing.T) {
+	g := newTestGateway(t, &api.GrantSpec{DependencyUID: "d", External: []api.ExternalTarget{{CIDR: "192.0.2.0/24"}}})
+	g.dial("192.0.2.1")
+	g.CollectTraffic()
+	g.dial("192.0.2.1")
+	g.setPod("b")
+	if got := g.CollectTraffic(); got["d"].Connections != 1 || len(g.traffic) != 0 {
+		t.Errorf("collected %v and kept %d counters, want 1 connection and none", got, len(g.traffic))
+	}
+}

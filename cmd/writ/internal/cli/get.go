@@ -34,6 +34,7 @@ func (a *app) getCmd() *cobra.Command {
   writ get deployment/web -o yaml
   writ get dependencies
   writ get access     # declared connections, with packet counts
+  writ get usage      # traffic and provisioned resources by consumer
   writ get refused    # denied connections, and how to declare them`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,9 +52,12 @@ func (a *app) getCmd() *cobra.Command {
 			if len(args) == 1 && args[0] == "access" {
 				return a.getAccess(cmd, c, o)
 			}
+			if len(args) == 1 && args[0] == "usage" {
+				return a.getUsage(cmd, c, o)
+			}
 			return a.get(cmd, c, args, o)
 		},
-		ValidArgsFunction: a.completeObjects("all", "access", "refused"),
+		ValidArgsFunction: a.completeObjects("all", "access", "refused", "usage"),
 	}
 	a.outputFlag(cmd, &o.output)
 	a.namespaceFlag(cmd, &o.namespace)
@@ -125,6 +129,25 @@ func (a *app) getAccess(cmd *cobra.Command, c *client.Client, o getOptions) erro
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\n", consumer, e.Target, packets, e.Bytes)
 	}
 	return tw.Flush()
+}
+
+// getUsage is `writ get usage`.
+func (a *app) getUsage(cmd *cobra.Command, c *client.Client, o getOptions) error {
+	if o.selector != "" {
+		return terminal.Usagef("usage cannot be combined with --selector")
+	}
+	usage, err := inspect.ReadUsage(cmd.Context(), c, o.namespace)
+	if err != nil {
+		return err
+	}
+	if o.output != "" {
+		return a.ui.Encode(o.output, usage)
+	}
+	if len(usage.Dependencies) == 0 {
+		fmt.Fprintln(a.err, "no dependencies")
+		return nil
+	}
+	return usage.Print(a.out, o.namespace, time.Now())
 }
 
 // getRefused is `writ get refused`.

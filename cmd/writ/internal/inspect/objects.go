@@ -38,7 +38,7 @@ func ParseResources(args []string) ([]api.Kind, []string, error) {
 		for i, k := range api.Kinds {
 			known[i] = k.Resource
 		}
-		return nil, nil, terminal.Usagef("unknown kind %q; kinds are: all, access, refused, %s", word, strings.Join(known, ", "))
+		return nil, nil, terminal.Usagef("unknown kind %q; kinds are: all, access, refused, usage, %s", word, strings.Join(known, ", "))
 	}
 	if len(kinds) > 1 && len(names) > 0 {
 		return nil, nil, terminal.Usagef("%q matches several kinds: name one to get an object by name", word)
@@ -113,30 +113,33 @@ func (q Query) GetTable(ctx context.Context, c *client.Client, k api.Kind) (*met
 	return all, nil
 }
 
-// CountAccess merges the counters of all nodes. Both ends count traffic between nodes, so
-// it keeps the larger count.
+// CountAccess adds up the counters of all nodes.
 func CountAccess(ctx context.Context, c *client.Client, namespace string) ([]api.AccessCount, error) {
-	nodes, err := c.List(ctx, api.Node, api.ListOptions{})
-	if err != nil {
-		return nil, err
+	reports, unanswered, err := readReports(ctx, c)
+	if nodes := slices.Sorted(maps.Keys(unanswered)); err == nil && len(nodes) > 0 {
+		err = fmt.Errorf("node %s: %s", nodes[0], unanswered[nodes[0]])
 	}
+	return sumAccess(reports, namespace), err
+}
+
+func sumAccess(reports []api.AccessReport, namespace string) []api.AccessCount {
 	merged := map[[3]string]api.AccessCount{}
-	for _, n := range nodes.Items {
-		report, err := c.Access(ctx, n.Name())
-		if err != nil {
-			return nil, fmt.Errorf("node %s: %w", n.Name(), err)
-		}
+	for _, report := range reports {
+		// Overlapping Dependencies report the same counters.
+		seen := map[api.AccessCount]bool{}
 		for _, e := range report.Access {
-			if !e.Declared || namespace != "" && e.Namespace != namespace {
+			if !e.Declared || namespace != "" && e.Namespace != namespace || seen[e] {
 				continue
 			}
+			seen[e] = true
 			id := [3]string{e.Namespace, e.Consumer, e.Target}
-			if e.Bytes >= merged[id].Bytes {
-				merged[id] = e
-			}
+			e.Packets += merged[id].Packets
+			e.Bytes += merged[id].Bytes
+			e.Connections += merged[id].Connections
+			merged[id] = e
 		}
 	}
 	return slices.SortedFunc(maps.Values(merged), func(x, y api.AccessCount) int {
 		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Consumer, y.Consumer), cmp.Compare(x.Target, y.Target))
-	}), nil
+	})
 }

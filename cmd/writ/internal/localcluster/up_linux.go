@@ -247,8 +247,13 @@ func printEvent(ctx context.Context, ui *terminal.Printer, c *client.Client, e a
 		}
 		return
 	}
-	fmt.Fprintf(ui.Err, "%s %s → %s  not declared, %s\n",
-		terminal.Paint(ui.ErrColor, terminal.Red, fmt.Sprintf("%-9s", "refused")), r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"), formatAttempts(r.Attempts))
+	cause := "not declared"
+	if event.Reason == api.ReasonDenied {
+		denials, _ := undeclared.ReadDenials(ctx, c, r.Namespace) // the Event names the Dependency
+		cause, r.Fix = "no consent", cmp.Or(denials.FindFix(r), event.Message)
+	}
+	fmt.Fprintf(ui.Err, "%s %s → %s  %s, %s\n",
+		terminal.Paint(ui.ErrColor, terminal.Red, fmt.Sprintf("%-9s", "refused")), r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"), cause, formatAttempts(r.Attempts))
 	if !known {
 		fmt.Fprintf(ui.Err, "          fix: %s\n", r.Fix)
 	}

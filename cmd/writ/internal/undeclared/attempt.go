@@ -15,8 +15,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// Attempt is access that a workload tried and that is undeclared, or closed by
-// a NetworkPolicy.
+// Attempt is access that a workload tried and that is undeclared, lacks consent,
+// or is closed by a NetworkPolicy.
 type Attempt struct {
 	Namespace string    `json:"namespace"`
 	Consumer  string    `json:"consumer"`
@@ -49,7 +49,7 @@ func FromEvent(e *corev1.Event, origins Origins) (a Attempt, ok bool) {
 		Namespace: e.Namespace, Consumer: e.Annotations[api.AnnotationFrom], Target: e.Annotations[api.AnnotationTo],
 		Attempts: e.Count, Last: e.LastTimestamp.Time,
 	}
-	if e.Reason != api.ReasonClosed {
+	if e.Reason != api.ReasonClosed && e.Reason != api.ReasonDenied {
 		a.Origin = origins[a.Namespace+"/"+a.Consumer]
 		a.Fix = a.describeFix()
 	}
@@ -59,7 +59,15 @@ func FromEvent(e *corev1.Event, origins Origins) (a Attempt, ok bool) {
 // ListRefused returns the refused attempts in a namespace, or in all if it is
 // empty, newest first. It omits what has been declared or opened since.
 func ListRefused(ctx context.Context, c api.Client, namespace string) ([]Attempt, error) {
-	list, err := listAttempts(ctx, c, namespace, []string{api.ReasonUndeclared, api.ReasonClosed}, func(a *Attempt, reason string, d *declaration) bool {
+	denials, err := ReadDenials(ctx, c, namespace)
+	if err != nil {
+		return nil, err
+	}
+	list, err := listAttempts(ctx, c, namespace, []string{api.ReasonUndeclared, api.ReasonClosed, api.ReasonDenied}, func(a *Attempt, reason string, d *declaration) bool {
+		if fix := denials.FindFix(*a); fix != "" || reason == api.ReasonDenied {
+			a.Fix = fix
+			return fix != ""
+		}
 		if reason == api.ReasonUndeclared {
 			return d == nil || a.Last.After(d.since)
 		}

@@ -1,0 +1,171 @@
+package nodeagent
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/network"
+)
+
+const (
+	// collectPeriod is how often traffic is attributed to Dependencies.
+	collectPeriod = 10 * time.Second
+	// maxAccounts bounds the ledger, because a node cannot tell a deleted Dependency
+	// from one whose pods have left.
+	maxAccounts = 16384
+)
+
+// ledger adds up the traffic of this node's pods by Dependency UID.
+type ledger struct {
+	readEdges    func() (map[network.Edge]network.Count, error)
+	readExternal func() map[string]api.Traffic
+
+	mu sync.Mutex // guards what follows; never held while reading counters
+	// grants and pods are those of the latest program.
+	grants []*api.Grant
+	pods   tenants
+	// owners covers all programs since the last collection.
+	owners edgeOwners
+
+	collecting sync.Mutex // guards what follows
+	since      time.Time
+	accounts   map[string]api.Traffic
+	// previous has the owners at the last collection, whose edges may be gone by now.
+	previous edgeOwners
+}
+
+// edgeOwners has both ends of each Dependency's edges, by its UID.
+type edgeOwners map[string]*edgeEnds
+
+type edgeEnds struct {
+	sources map[netip.Addr]bool
+	targets map[serviceKey]bool
+	// latest is the Grant whose targets were added last.
+	latest *api.Grant
+}
+
+func (o edgeOwners) addGrants(grants []*api.Grant, pods tenants) {
+	for _, g := range grants {
+		uid := g.Spec.DependencyUID
+		if g.Spec.Dependency == "" {
+			continue
+		}
+		for _, f := range g.Spec.From {
+			ip, _ := netip.ParseAddr(f.IP)
+			if here, ok := pods.holds(ip, f.PodUID); !here || !ok {
+				continue
+			}
+			if o[uid] == nil {
+				o[uid] = &edgeEnds{sources: map[netip.Addr]bool{}, targets: map[serviceKey]bool{}}
+			}
+			o[uid].sources[ip] = true
+			o[uid].addTargets(g)
+		}
+	}
+}
+
+func (e *edgeEnds) addTargets(g *api.Grant) {
+	if e.latest == g {
+		return
+	}
+	e.latest = g
+	for _, p := range g.Spec.Ports {
+		proto, _ := network.ParseProtocol(p.Protocol) // what is invalid matches no edge
+		for _, endpoint := range slices.Concat(p.Endpoints, p.NotReady) {
+			ip, _ := netip.ParseAddr(endpoint.IP)
+			e.targets[serviceKey{netip.AddrPortFrom(ip, uint16(endpoint.Port)), proto}] = true
+		}
+	}
+}
+
+// beginProgram announces new edges, in case their traffic is collected before
+// finishProgram. It takes constant time, because revocations wait for it.
+func (l *ledger) beginProgram(grants []*api.Grant, pods tenants) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.grants, l.pods = grants, pods
+}
+
+// finishProgram remembers the owners of the edges beyond the next program.
+func (l *ledger) finishProgram() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.owners.addGrants(l.grants, l.pods)
+}
+
+// takeOwners returns the owners of all edges since its last call.
+func (l *ledger) takeOwners() edgeOwners {
+	l.mu.Lock()
+	owners, grants, pods := l.owners, l.grants, l.pods
+	l.owners = edgeOwners{}
+	l.mu.Unlock()
+	owners.addGrants(grants, pods)
+	return owners
+}
+
+// collect attributes new traffic. It returns the totals, and since when they are complete.
+func (l *ledger) collect(now time.Time) (map[string]api.Traffic, time.Time, error) {
+	l.collecting.Lock()
+	defer l.collecting.Unlock()
+	counts, err := l.readEdges()
+	if counts == nil && err != nil {
+		return nil, l.since, err
+	}
+	owners := l.takeOwners()
+	l.chargeEdges(owners, counts, now)
+	l.chargeEdges(l.previous, counts, now)
+	l.previous = owners
+	for uid, traffic := range l.readExternal() {
+		traffic.LastUsed = now
+		l.accounts[uid] = l.accounts[uid].Add(traffic)
+	}
+	l.evictAccounts()
+	return maps.Clone(l.accounts), l.since, err
+}
+
+// chargeEdges moves the counts that have owners to their accounts.
+func (l *ledger) chargeEdges(owners edgeOwners, counts map[network.Edge]network.Count, now time.Time) {
+	bySource := map[netip.Addr][]string{}
+	for uid, ends := range owners {
+		for ip := range ends.sources {
+			bySource[ip] = append(bySource[ip], uid)
+		}
+	}
+	for e, count := range counts {
+		for _, uid := range bySource[e.From] {
+			if owners[uid].targets[serviceKey{netip.AddrPortFrom(e.To, e.Port), e.Proto}] {
+				l.accounts[uid] = l.accounts[uid].Add(api.Traffic{Packets: count.Packets, Bytes: count.Bytes, LastUsed: now})
+				delete(counts, e)
+			}
+		}
+	}
+}
+
+// evictAccounts drops the least recently used. It advances since, so that they are
+// not reported as unused for a time in which they were used.
+func (l *ledger) evictAccounts() {
+	excess := len(l.accounts) - maxAccounts
+	if excess <= 0 {
+		return
+	}
+	uids := slices.SortedFunc(maps.Keys(l.accounts), func(a, b string) int { return l.accounts[a].LastUsed.Compare(l.accounts[b].LastUsed) })
+	for _, uid := range uids[:excess] {
+		l.since = l.accounts[uid].LastUsed
+		delete(l.accounts, uid)
+	}
+}
+
+// watchTraffic keeps the ledger current until ctx ends.
+func (a *agent) watchTraffic(ctx context.Context) error {
+	for sleep(ctx, collectPeriod); ctx.Err() == nil; sleep(ctx, collectPeriod) {
+		if _, _, err := a.ledger.collect(time.Now()); err != nil {
+			a.log.Warn("collect traffic", "error", err.Error())
+		}
+	}
+	return ctx.Err()
+}

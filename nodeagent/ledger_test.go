@@ -1,0 +1,58 @@
+package nodeagent
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/network"
+)
+
+func TestLedgerAttributesRemovedEdges(t *testing.T) {
+	local, remote, server := netip.MustParseAddr("10.64.0.2"), netip.MustParseAddr("10.64.1.2"), netip.MustParseAddr("10.64.0.3")
+	l := &ledger{
+		owners: edgeOwners{}, accounts: map[string]api.Traffic{}, readExternal: func() map[string]api.Traffic { return nil },
+		readEdges: func() (map[network.Edge]network.Count, error) {
+			return map[network.Edge]network.Count{
+				{From: local, To: server, Proto: network.TCP, Port: 80}:  {Bytes: 1},
+				{From: local, To: server, Proto: network.TCP, Port: 81}:  {Bytes: 10},
+				{From: remote, To: server, Proto: network.TCP, Port: 80}: {Bytes: 100},
+			}, nil
+		},
+	}
+	grants := []*api.Grant{{Spec: api.GrantSpec{
+		Dependency: "default/d", DependencyUID: "d", From: []api.GrantSource{{IP: local.String(), PodUID: "web"}, {IP: remote.String()}},
+		Ports: []api.GrantPort{{Endpoints: []api.GrantEndpoint{{IP: server.String(), Port: 80}}}},
+	}}}
+	for _, step := range []struct {
+		name     string
+		programs [][]*api.Grant
+		want     uint64
+	}{
+		{"granted", [][]*api.Grant{grants}, 1},
+		{"unchanged", nil, 2},
+		{"just removed", [][]*api.Grant{nil}, 3},
+		{"removed earlier", nil, 3},
+		{"granted and removed between collections", [][]*api.Grant{grants, nil}, 4},
+	} {
+		for _, p := range step.programs {
+			l.beginProgram(p, tenants{local: {uid: "web"}})
+			l.finishProgram()
+		}
+		if got, _, err := l.collect(time.Now()); got["d"].Bytes != step.want {
+			t.Errorf("%s: got %v, %v; want %d bytes", step.name, got, err, step.want)
+		}
+	}
+}
+
+func TestLedgerEvictionShortensThePeriod(t *testing.T) {
+	l := &ledger{accounts: map[string]api.Traffic{}}
+	for i := range int64(maxAccounts + 2) {
+		l.accounts[fmt.Sprint(i)] = api.Traffic{LastUsed: time.Unix(i, 0)}
+	}
+	if l.evictAccounts(); len(l.accounts) != maxAccounts || l.since.Unix() != 1 {
+		t.Errorf("%d accounts since %d, want %d since 1", len(l.accounts), l.since.Unix(), maxAccounts)
+	}
+}
