@@ -171,7 +171,7 @@ func TestDeclaredWorksUndeclaredIsRefused(t *testing.T) {
 	}
 }
 
-// Case 34: the first packet of the first container finds the rules in place,
+// The first packet of the first container finds the rules in place,
 // and no container starts before.
 func TestStartGate(t *testing.T) {
 	c := newCluster(t)
@@ -196,7 +196,7 @@ func TestStartGate(t *testing.T) {
 	})
 }
 
-// Cases 39, 44, 51: revocation reaches the node, also when the watch was lost.
+// Revocation reaches the node.
 func TestRevocation(t *testing.T) {
 	c := newCluster(t)
 	store, web := c.run(app("store", "serve")), c.bind(app("web", "serve"))
@@ -273,7 +273,7 @@ func TestNetworkPolicyCloses(t *testing.T) {
 	})
 }
 
-// Case 12: an address in a grant counts only for the pod it was written for.
+// An address in a grant counts only for the pod it was written for.
 func TestGrantOfAnotherPodsAddress(t *testing.T) {
 	c := newCluster(t)
 	store, web := c.run(app("store", "serve")), c.bind(app("web", "serve"))
