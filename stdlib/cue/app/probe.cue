@@ -87,7 +87,6 @@ _#Known: {
 	if (port & int) != _|_ {out: port}
 	if (port & string) != _|_ {
 		let P = "\(port)"
-
 		// Not ports[P] != _|_, which does not hold either when the port itself is wrong.
 		if list.Contains(Names, P) {out: P}
 		if !list.Contains(Names, P) {out: error("\(at): no port is named \(P); use a number, or one of ports: \(strings.Join(Names, ", "))")}
