@@ -213,6 +213,7 @@ func run(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) {
 func dependencies(documents []checked) []Finding {
 	var found []Finding
 	state := stateOf(documents)
+	definesClasses := slices.ContainsFunc(documents, func(g checked) bool { return api.ServiceClassKind.Is(g.object) })
 	for _, g := range documents {
 		if !g.good {
 			continue
@@ -225,6 +226,9 @@ func dependencies(documents []checked) []Finding {
 			continue
 		}
 		for _, p := range access.Check(state, g.object) {
+			if p.Code == api.CodeNotFound && !definesClasses {
+				continue // classes usually belong to another project
+			}
 			f := finding(Error, g.object.Key(), g.origin, p)
 			if p.Code == api.CodeConsumer || p.Code == api.CodeNotFound {
 				// The consumer or the class may be in the cluster already.
