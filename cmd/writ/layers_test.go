@@ -108,12 +108,13 @@ apply/git/gittest:
 apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume
 apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership
-apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission
+apply/review: apply apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access
 apply/gitsync: apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/record: cluster/api cluster/object
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
+apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
 nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup
@@ -137,18 +138,19 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
-cmd/writ/internal/undeclared: cluster/api
+cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
 cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal
 cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project
+cmd/writ/internal/graph: apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project
 cmd/writ/internal/hello:
-cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal
+cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access
 cmd/writ/internal/identity: cluster/auth cluster/client cluster/jointoken
 cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl

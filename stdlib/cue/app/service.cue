@@ -90,7 +90,7 @@ import (
 	// visibility has entries "//namespace:workload", "//namespace:*" or "public".
 	visibility?: [...string]
 	// approval is "auto" (the default), or "manual" if each consumer also needs
-	// writ offer approve.
+	// the owner to approve it.
 	approval?: "auto" | "manual" | error("approval must be \"auto\" or \"manual\"")
 }
 
