@@ -73,7 +73,7 @@ func TestHTTP(t *testing.T) {
 		{"redirect elsewhere", "", corev1.HTTPGetAction{Path: "/away"}},
 		{"redirect", "", corev1.HTTPGetAction{Path: "/home"}},
 		{"redirect to failure", "HTTP status 503", corev1.HTTPGetAction{Path: "/lost"}},
-		{"other host", "only the pod itself", corev1.HTTPGetAction{Path: "/ok", Host: "169.254.169.254"}},
+		{"other host", "only the pod itself", corev1.HTTPGetAction{Path: "/ok", Host: "127.0.0.2"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.get.Port == (intstr.IntOrString{}) {
