@@ -805,6 +805,8 @@ func TestLibraryAppsHaveNoFalseDiff(t *testing.T) {
 	for name, inputs := range map[string]map[string]string{"small": nil, "many": nil, "full": {"image_web": "web:1"}} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
+			// One app depends on another namespace, which takes rights there.
+			w.user = w.registry.As(registry.User{Name: "alice", Groups: []string{"system:masters"}})
 			w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop"}}`)
 			b, err := render.Render(t.Context(), render.Options{FS: root.FS(), Entry: name + "/app.cue", Inputs: inputs})
 			if err != nil {

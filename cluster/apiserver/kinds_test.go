@@ -39,6 +39,8 @@ func TestKubectlKinds(t *testing.T) {
 		"StatefulSet":                      `spec: {selector: {matchLabels: {app: a}}, serviceName: a, template: ` + template + `}`,
 		"ReplicationController":            `spec: {template: ` + template + `}`,
 		"CronJob":                          fmt.Sprintf(`spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: %q}]}}}}}`, image),
+		"Offer":                            `spec: {backend: {workload: {kind: Deployment, name: a}}}`,
+		"Blueprint":                        `spec: {objects: [{apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}, {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}]}`,
 		"Dependency":                       `spec: {consumer: {kind: Deployment, name: a}, target: {service: {name: a, ports: ["80"]}}}`,
 		"Release":                          `spec: {revision: 1, digest: "sha256:0"}`,
 		"Source":                           `{spec: {repo: "https://git.example.com/a.git", interval: 5m}}`,

@@ -91,4 +91,3 @@ func TestDialFromNode(t *testing.T) {
 		}
 	}
 }
-

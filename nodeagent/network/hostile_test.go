@@ -131,4 +131,3 @@ func checkForgedPackets(t *testing.T, s *scene) {
 		}
 	}
 }
-
