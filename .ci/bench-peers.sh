@@ -27,7 +27,7 @@ memory() { awk '/VmRSS/{sum += $2} END {print sum / 1024}' $(printf '/proc/%s/st
 
 # until_ready URL CURL-OPTION… waits for an answer of ok.
 until_ready() {
-	until curl -sk --max-time 2 "$@" | grep -q ok; do
+	until curl -skf --max-time 2 "$@" | grep -q ok; do
 		kill -0 "${running[-1]}"
 		sleep 0.01
 	done

@@ -63,6 +63,7 @@ measure_kubernetes() {
 	# First with a single kube-apiserver, which is not highly available.
 	local members=http://127.0.0.1:23700,http://127.0.0.1:23701,http://127.0.0.1:23702
 	start_apiserver $members 23720
+	sleep 8 # until its default namespace exists and start-up work has ended
 	measure_creates single 23720
 	start_apiserver $members 23721
 	start_apiserver $members 23722

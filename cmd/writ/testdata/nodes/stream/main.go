@@ -10,6 +10,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 )
@@ -53,9 +54,14 @@ func holdConnection(w http.ResponseWriter, r *http.Request) {
 	_, err = fmt.Fscanln(c, &source)
 	fmt.Fprintln(w, "connected", source)
 	w.(http.Flusher).Flush()
-	for b := []byte{0}; err == nil; time.Sleep(time.Millisecond) {
-		if _, err = c.Write(b); err == nil {
-			_, err = c.Read(b)
+	// The next byte does not wait for an echo: after a refused reply, the client
+	// would learn of the cut only from its retransmission, 200 ms later.
+	for b := make([]byte, 4096); err == nil; time.Sleep(time.Millisecond) {
+		if _, err = c.Write(b[:1]); err == nil {
+			_ = c.SetReadDeadline(time.Now().Add(time.Millisecond))
+			if _, err = c.Read(b); os.IsTimeout(err) {
+				err = nil
+			}
 		}
 	}
 	broken.Store(err, true)
