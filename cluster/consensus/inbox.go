@@ -13,16 +13,41 @@ type inbox struct {
 	*transport
 	node     *Node
 	requests chan raft.RPC
+	// answered holds a heartbeat that Raft has yet to see.
+	answered chan raft.RPC
 }
 
 // Consumer implements raft.Transport.
 func (b *inbox) Consumer() <-chan raft.RPC { return b.requests }
 
+// answerHeartbeat answers the current term's leader without waiting for Raft's main
+// loop, which waits for the disk: one slow sync would otherwise depose the leader.
+// It changes no state. Raft raises its term before it votes, so the answer still
+// proves that this server has not elected another leader.
+func (b *inbox) answerHeartbeat(rpc raft.RPC) {
+	request := rpc.Command.(*raft.AppendEntriesRequest)
+	if b.node.Err() != nil {
+		return
+	}
+	if request.Term != b.node.raft.CurrentTerm() {
+		b.deliver(rpc)
+		return
+	}
+	rpc.Respond(&raft.AppendEntriesResponse{Term: request.Term, Success: true}, nil)
+	select {
+	case b.answered <- raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}:
+	default:
+	}
+}
+
 func (b *inbox) relayRequests() {
+	b.NetworkTransport.SetHeartbeatHandler(b.answerHeartbeat)
 	for {
 		select {
 		case <-b.node.ended:
 			return
+		case rpc := <-b.answered:
+			b.deliver(rpc)
 		case rpc := <-b.transport.Consumer():
 			switch request := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:

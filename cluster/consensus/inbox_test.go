@@ -132,3 +132,28 @@ func TestFollowerDropsALogThatConflictsWithItsSnapshot(t *testing.T) {
 		t.Errorf("the log ends at %d, want 2", last)
 	}
 }
+
+// A snapshot that arrives slowly occupies Raft's main loop, as a slow disk does.
+func TestBusyFollowerAnswersHeartbeats(t *testing.T) {
+	l := newScriptedLeader(t)
+	sendHeartbeat := func(term uint64) (response raft.AppendEntriesResponse) {
+		l.check(l.network.AppendEntries("", l.follower.Self().encode(), &raft.AppendEntriesRequest{RPCHeader: l.header, Term: term}, &response))
+		return response
+	}
+	l.term = 2
+	sendHeartbeat(2)
+	if got := sendHeartbeat(1); got.Success || got.Term != 2 {
+		t.Errorf("a former leader was answered %+v", got)
+	}
+	r, w := io.Pipe()
+	defer w.Close()
+	go func() { r.CloseWithError(l.sendSnapshot(10, r, 1<<30)) }()
+	for range 3 {
+		if _, err := w.Write(make([]byte, 2<<20)); err != nil {
+			t.Fatalf("the heartbeat waited until the snapshot was abandoned: %v", err)
+		}
+		if got := sendHeartbeat(2); !got.Success || got.Term != 2 {
+			t.Errorf("the leader was answered %+v", got)
+		}
+	}
+}

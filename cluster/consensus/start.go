@@ -58,7 +58,7 @@ func (n *Node) start() error {
 	config.HeartbeatTimeout++
 	config.ElectionTimeout++
 	f := &fsm{store: n.options.Store, fail: n.fail, applied: n.countApplied}
-	requests := &inbox{n.transport, n, make(chan raft.RPC)}
+	requests := &inbox{n.transport, n, make(chan raft.RPC), make(chan raft.RPC, 1)}
 	var starting sync.WaitGroup // the log may end the goroutine
 	starting.Go(func() {
 		defer recoverDamage(&err)

@@ -68,8 +68,8 @@ func (t *transport) Close() error {
 	return errors.Join(t.heartbeats.Close(), t.NetworkTransport.Close())
 }
 
-// SetHeartbeatHandler does nothing, so that heartbeats go through Raft's main
-// loop. In raft v1.8.0 the fast path can change the term while the main loop
+// SetHeartbeatHandler does nothing, so that only Raft's main loop acts on
+// heartbeats. In raft v1.8.0 the fast path can change the term while the main loop
 // appends with the old one, and logs diverge (hashicorp/raft issue 695).
 func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
