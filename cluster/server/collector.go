@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/consensus"
 )
 
 const (
@@ -12,6 +14,8 @@ const (
 	// least, in bytes. Go's own rule is as much as is in use: with little in use,
 	// every few hundred requests would pay for one.
 	collectorRoom = 96 << 20
+	// followerRoom is the same for a follower, which allocates far less per write.
+	followerRoom = 16 << 20
 	// collectorPercent is the least room in percent of what is in use: with much in
 	// use, a little less than Go's own.
 	collectorPercent = 75
@@ -21,7 +25,7 @@ const (
 // tendCollector gives the garbage collector room in proportion to what is in use,
 // for as long as ctx lasts. An idle server does not grow into that room: Go
 // collects every two minutes in any case.
-func tendCollector(ctx context.Context) error {
+func tendCollector(ctx context.Context, node *consensus.Node) error {
 	percent := 100
 	defer debug.SetGCPercent(debug.SetGCPercent(percent))
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
@@ -34,7 +38,11 @@ func tendCollector(ctx context.Context) error {
 		case <-tick.C:
 		}
 		metrics.Read(live)
-		want := max(collectorPercent, int(collectorRoom*100/max(live[0].Value.Uint64(), 8<<20)))
+		room := uint64(followerRoom)
+		if leader, _ := node.Leader(); leader.ID == node.Self().ID {
+			room = collectorRoom
+		}
+		want := max(collectorPercent, int(room*100/max(live[0].Value.Uint64(), 8<<20)))
 		// To change it stops everything for a moment.
 		if want > percent*5/4 || want < percent*4/5 {
 			debug.SetGCPercent(want)

@@ -310,7 +310,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 			func(ctx context.Context) error { return s.runControllers(ctx, p) })
 	})
 	g.Go(func() error { return member.Run(ctx) })
-	g.Go(func() error { return tendCollector(ctx) })
+	g.Go(func() error { return tendCollector(ctx, p.node) })
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", p.creds.Renew) })
 	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })
 	if member.AwaitReady(ctx) {
