@@ -23,6 +23,31 @@ test: kubectl ## Run the tests.
 	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
 	@echo "Not part of this target: the shop on one and three nodes (make shop), server faults (make faults), Kubernetes (make kube), other tools (make tools)."
 
+# bin/writ-COMMIT is the binary of a commit.
+$(BIN)/writ-%:
+	rm -rf $@.src && mkdir -p $@.src && git archive $* | tar -x -C $@.src
+	cd $@.src && $(GO) build -o $@ ./cmd/writ && cd .. && rm -rf $@.src
+
+# The test that runs each directory of cmd/writ/testdata; % is a script's name.
+RUN.script  := TestScripts/^%$$
+RUN.apply   := ^Test(Apply|Kube)$$/^%$$
+RUN.kube    := $(RUN.apply)
+RUN.outside := TestOutside/^%$$
+RUN.runtime := TestRuntimeScripts/^%.txtar$$
+RUN.tools   := TestToolsRender/^%$$
+RUN.editors := TestToolsEditors/^%$$
+RUN.sops    := TestToolsSOPS/./^%$$
+RUN.shop    := TestShop/./^%$$
+SCRIPT_RUN   = $(subst %,$(notdir $(SCRIPT)),$(RUN.$(firstword $(subst /, ,$(SCRIPT)))))
+
+RELEASE ?= 3e4a7dc
+.PHONY: script script-released
+script: kubectl ## Run one script of cmd/writ/testdata, such as SCRIPT=apply/gate.
+	@test -f cmd/writ/testdata/$(SCRIPT).txtar || { echo "set SCRIPT to a file in cmd/writ/testdata without .txtar, such as apply/gate"; exit 2; }
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -v -run '$(SCRIPT_RUN)' ./cmd/writ
+script-released: $(BIN)/writ-$(RELEASE) ## The same against the released binary.
+	WRIT_BINARY=$< $(MAKE) script
+
 .PHONY: apidiff
 apidiff: ## Check that the exported Go API of the last release still exists.
 	cd .ci/tools && $(GO) run ./apicheck ../.. ../released-api.gz
@@ -133,15 +158,11 @@ bench-api: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Measure the API beside
 bench-servers: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Measure three servers beside kube-apiserver on three etcd members.
 	PEERS=$(KUBE) .ci/bench-servers.sh
 
-$(BIN)/writ-released:
-	rm -rf $@.src && mkdir -p $@.src && git archive fb19399 | tar -x -C $@.src
-	cd $@.src && $(GO) build -o $@ ./cmd/writ && cd .. && rm -rf $@.src
-
 SCALE ?= Scale
 .PHONY: bench-scale
-bench-scale: $(BIN)/writ-released $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver ## Measure large graphs, beside the last release and Kubernetes (needs micromamba).
+bench-scale: $(BIN)/writ-fb19399 $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver ## Measure large graphs, beside commit fb19399 and Kubernetes (needs micromamba).
 	mkdir -p $(BIN)/kube-scale && ln -sf $(PREBUILT)/bin/kube-* $(KUBE)/etcd $(BIN)/kube-scale
-	WRIT_BASELINE=$(BIN)/writ-released WRIT_KUBE=$(BIN)/kube-scale $(GO) test -timeout 60m -run '^$$' -bench '$(SCALE)' -benchtime 1x ./cmd/writ
+	WRIT_BASELINE=$(BIN)/writ-fb19399 WRIT_KUBE=$(BIN)/kube-scale $(GO) test -timeout 60m -run '^$$' -bench '$(SCALE)' -benchtime 1x ./cmd/writ
 
 .PHONY: bench-nodes
 bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,8 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// installWrit copies this binary where other users may run it.
+// installWrit copies this binary, or the one that WRIT_BINARY names, to where
+// other users may run it.
 func installWrit(dir string) error {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		return err
@@ -62,7 +64,7 @@ func installWrit(dir string) error {
 	if err != nil {
 		return err
 	}
-	in, err := os.Open(self)
+	in, err := os.Open(cmp.Or(os.Getenv("WRIT_BINARY"), self))
 	if err != nil {
 		return err
 	}
