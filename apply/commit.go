@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -72,10 +73,15 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 	if err := p.checkCluster(ctx, c, o.Server); err != nil {
 		return nil, err
 	}
+	commit := commitPlan
 	if len(p.Stages) > 0 {
-		return applyStages(ctx, c, p, o)
+		commit = applyStages
 	}
-	return commitPlan(ctx, c, p, o)
+	result, err := commit(ctx, c, p, o)
+	if result != nil {
+		err = cmp.Or(err, addWitness(context.WithoutCancel(ctx), c, p))
+	}
+	return result, err
 }
 
 // commitPlan commits the objects and the record of a plan.
@@ -186,7 +192,7 @@ type commit struct {
 // prepare compares the cluster with the plan and makes the operations.
 func (cm *commit) prepare(ctx context.Context) error {
 	var err error
-	if cm.release, err = readRelease(ctx, cm.client, Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace}); err != nil {
+	if cm.release, err = readRelease(ctx, cm.client, Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace, Target: cm.plan.Target}); err != nil {
 		return err
 	}
 	var keys []object.Key

@@ -35,6 +35,13 @@ type Options struct {
 	By, Source string
 	// Rollback is the revision that the bundle was, when it is brought back.
 	Rollback int64
+	// Restores is that revision as it was read. If it is zero, Compute reads it again.
+	Restores Revision
+	// Undoes is the plan whose failure causes the rollback, if any.
+	Undoes *Plan
+	// TrustHistory lets a rollback make changes that the writer of its revision is
+	// not known to have had the right to.
+	TrustHistory bool
 	// Adopt takes over objects that exist already, be they nobody's or another
 	// release's. Without it they are refused. It also takes their fields from
 	// kubectl and Helm.
@@ -98,12 +105,16 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err != nil {
 		return nil, err
 	}
+	var restored string
+	if o.Rollback > 0 && o.Target == Kube {
+		restored = digestRevision(slices.Collect(documentsOf(b)))
+	}
 	kinds := newKinds(c, documentsOf(b))
 	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
 		return nil, err
 	}
 	p := newPlanner(c, kinds, b, o)
-	p.release = r
+	p.release, p.restored, p.warnings = r, restored, r.warnings
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
@@ -148,6 +159,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err := p.planStages(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.verifyRollback(ctx); err != nil {
+		return nil, err
+	}
 	return p.finish(ctx)
 }
 
@@ -171,6 +185,8 @@ type planner struct {
 	warnings []string
 	revision uint64
 	cluster  string
+	// restored is the digestRevision of a rollback's documents on Kubernetes.
+	restored string
 	// others are the releases that objects are taken over from.
 	others    map[object.Key]*handover
 	conflicts []Conflict
@@ -208,6 +224,8 @@ type item struct {
 	isRecord bool
 	// added are the hand-added fields to remove.
 	added []fieldpath.Path
+	// mark is the api.AnnotationRelease to apply, if the object needs one.
+	mark string
 }
 
 // keys are all objects that the plan is about.
@@ -242,7 +260,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Digest: p.bundle.Digest, Source: p.options.Source, Rollback: p.options.Rollback,
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
-		Stages: p.stages, Finished: p.finished,
+		Stages: p.stages, Finished: p.finished, pruned: map[object.Key]object.Object{},
 	}
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err
@@ -250,6 +268,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	plan.Objects = slices.Grow(plan.Objects, len(p.items))
 	for _, it := range p.items {
 		plan.Objects = append(plan.Objects, it.ObjectPlan)
+		if it.Action == Delete && p.needsMark(it.Key) {
+			plan.pruned[it.Key] = it.live
+		}
 	}
 	plan.Rollouts, plan.Capacity = p.rollouts()
 	p.readers()

@@ -49,7 +49,7 @@ func (p *planner) planDocuments(ctx context.Context) error {
 
 // checkDocument returns why a document cannot be part of the release, if it cannot.
 func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
-	holder := p.release.others[it.Key]
+	holder := p.release.findHolder(it.Key, it.live)
 	switch {
 	case it.kind.Kind == "" || it.kind.APIVersion() != it.doc.APIVersion() || p.live.unserved[it.Key]:
 		hint = "add its CustomResourceDefinition to the documents"
@@ -59,7 +59,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return "APPLY001", fmt.Sprintf("kind %s of %s is not served by this cluster", it.Key.Kind, it.doc.APIVersion()), hint
 	case isRecord(it.kind) || record.IsChunk(it.Key):
 		return "APPLY006", "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
-	case holder != nil && !p.options.Adopt:
+	case holder != nil && !p.options.Adopt && !p.release.outranks(holder, it.live):
 		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other"
 	case it.live.IsZero():
 	case it.live.Meta().DeletionTimestamp != "":
@@ -79,7 +79,7 @@ func (p *planner) findPrevious(ctx context.Context, it *item) error {
 		return nil
 	}
 	it.Why = "already exists; the release adopts it"
-	holder := p.release.others[it.Key]
+	holder := p.release.findHolder(it.Key, it.live)
 	if holder == nil {
 		return nil
 	}
@@ -107,19 +107,23 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 	if err := p.planIgnoredFields(ctx, it); err != nil {
 		return err
 	}
-	if it.live.IsZero() {
+	if it.mark = p.buildMark(it); it.live.IsZero() {
 		it.Action = Create
-		return nil
+		it.Object, err = addMark(it.Object, it.mark)
+		return err
 	}
 	p.reportDrift(it)
 	if err := p.findAddedFields(it); err != nil {
 		return err
 	}
-	if p.isUnchanged(it) {
+	if p.isUnchanged(it) && !p.isMarkDue(it) {
 		it.Action, it.Object, it.result = Unchanged, object.Object{}, it.live
 		return nil
 	}
 	it.Action = Update
+	if it.Object, err = addMark(it.Object, it.mark); err != nil {
+		return err
+	}
 	return p.planTransfer(ctx, it)
 }
 

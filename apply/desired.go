@@ -34,7 +34,7 @@ var serverOwned = []string{
 	"deletionGracePeriodSeconds", "managedFields", "selfLink",
 }
 
-// own returns a copy of a tree without what the server alone writes.
+// own returns a copy of a tree without what the server alone writes, and without its mark.
 func own(k api.Kind, tree map[string]any) map[string]any {
 	out := with(tree, "kind", k.Kind)
 	out["apiVersion"] = k.APIVersion()
@@ -46,6 +46,7 @@ func own(k api.Kind, tree map[string]any) map[string]any {
 		for _, name := range serverOwned {
 			delete(meta, name)
 		}
+		dropMark(meta)
 		out["metadata"] = meta
 	}
 	return out

@@ -108,7 +108,7 @@ func (p *planner) markUnchanged(it *item) {
 		it.Why = cmp.Or(it.Why, "the release adopts its fields")
 	}
 	sameFields := diff.Applied(it.live, api.ManagerApply) == diff.Applied(it.result, api.ManagerApply)
-	if it.Why == "" && (sameFields || p.bundle.Digest == p.release.spec.Digest && !p.release.isIncomplete()) {
+	if it.Why == "" && !p.isMarkDue(it) && (sameFields || p.bundle.Digest == p.release.spec.Digest && !p.release.isIncomplete()) {
 		it.Object, it.Transfer = object.Object{}, nil
 	}
 }

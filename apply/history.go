@@ -83,6 +83,9 @@ func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
 // Forget removes a release's record and history in one transaction. Its objects
 // are left alone.
 func Forget(ctx context.Context, c api.Client, namespace, name string) error {
+	if err := deleteWitness(ctx, c, namespace, name); err != nil {
+		return err
+	}
 	for range attempts {
 		live, err := get(ctx, c, api.ReleaseKind.Key(namespace, name))
 		if err != nil {

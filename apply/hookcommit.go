@@ -116,7 +116,7 @@ func (r *hookRunner) rebaseRecord(ctx context.Context) (*Record, error) {
 
 // readRevision reads the release, which must still be at a revision.
 func (r *hookRunner) readRevision(ctx context.Context, revision int64) (*release, error) {
-	current, err := readRelease(ctx, r.client, Options{Release: r.plan.Release, Namespace: r.plan.Namespace})
+	current, err := readRelease(ctx, r.client, Options{Release: r.plan.Release, Namespace: r.plan.Namespace, Target: r.plan.Target})
 	if err == nil && current.spec.Revision != revision {
 		err = diag.List{{
 			Code: "STALE", Object: r.plan.Record.Object.Key().String(), Hint: "plan again",

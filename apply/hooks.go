@@ -31,6 +31,8 @@ type hookDocument struct {
 type hookPlan struct {
 	hooks  []hookDocument
 	stages []Stage
+	// hookTrials stand for the hooks that are due in a dry run.
+	hookTrials []*item
 	// installing says that the post-install hooks have yet to succeed.
 	installing bool
 }
@@ -154,6 +156,7 @@ func (p *planner) planStages(ctx context.Context) error {
 		return nil
 	}
 	p.stages = slices.Concat(p.planPreparation(stages[PhasePre]), stages[PhasePre], []Stage{{Phase: PhaseApply}}, stages[PhasePost])
+	p.hookTrials = trials
 	return p.dryRunHooks(ctx, trials)
 }
 

@@ -106,6 +106,8 @@ type Plan struct {
 	fromFile bool
 	// bundle is what the plan was made of, when it is not from a file.
 	bundle *render.Bundle
+	// pruned are the objects to delete, with their marks, for Options.Undoes.
+	pruned map[object.Key]object.Object
 }
 
 // ObjectPlan is what happens to one object.

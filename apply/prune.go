@@ -25,7 +25,7 @@ func (p *planner) prune(ctx context.Context) error {
 	var gone []*item
 	for _, i := range slices.Concat(p.release.spec.Inventory, hooks) {
 		k := itemKey(i)
-		if held[k] || p.release.others[k] != nil {
+		if held[k] {
 			continue
 		}
 		kind, ok, err := p.kinds.of(ctx, k)
@@ -39,8 +39,14 @@ func (p *planner) prune(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		switch {
-		case live.IsZero() || live.Meta().DeletionTimestamp != "":
+		switch holder := p.release.findHolder(k, live); {
+		case live.IsZero() || live.Key() != k || live.Meta().DeletionTimestamp != "":
+			continue
+		case holder != nil:
+			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: release %s lists it too", k, holder.name()))
+			continue
+		case !p.mayPrune(live):
+			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: the release's record lists it, but its annotation %s does not name the release", k, api.AnnotationRelease))
 			continue
 		case i.UID != live.Meta().UID:
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: it was recreated outside this release (UID %s, not %s)", k, live.Meta().UID, i.UID))

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -70,8 +71,11 @@ type release struct {
 	handover
 	// uids are those of the inventory.
 	uids map[object.Key]string
-	// others has, by object, the other release that holds it.
-	others map[object.Key]*handover
+	// others has, by object, the other releases that list it. See findHolder.
+	others map[object.Key][]*handover
+	target Target
+	// warnings name the other releases that cannot be read.
+	warnings []string
 	// revision is the cluster's when this was read.
 	revision uint64
 }
@@ -88,20 +92,30 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 	}
 	r := &release{
 		uids:   map[object.Key]string{},
-		others: map[object.Key]*handover{}, revision: list.Revision,
+		others: map[object.Key][]*handover{}, revision: list.Revision, target: o.Target,
 	}
 	for _, item := range list.Items {
+		isOwn, annotations := item.Name() == o.Release && item.Namespace() == o.Namespace, item.Meta().Annotations
+		switch damage := annotations[record.AnnotationDamaged]; {
+		case isOwn && (damage != "" || annotations[api.AnnotationIncomplete] != ""):
+			// On Kubernetes, only Get fails for the one and finds the UIDs of the other.
+			if item, err = c.Get(ctx, item.Key()); err != nil {
+				return nil, fmt.Errorf("read releases: %w", err)
+			}
+		case damage != "":
+			r.warnings = append(r.warnings, fmt.Sprintf("release %s/%s is ignored: %s", item.Namespace(), item.Name(), damage))
+		}
 		decoded, err := api.Decode[api.Release](item)
 		if err != nil {
 			return nil, err
 		}
-		if item.Name() == o.Release && item.Namespace() == o.Namespace {
+		if isOwn {
 			r.object, r.spec = item, decoded.Spec
 			continue
 		}
 		h := &handover{object: item, spec: decoded.Spec}
 		for _, i := range decoded.Spec.Inventory {
-			r.others[itemKey(i)] = h
+			r.others[itemKey(i)] = append(r.others[itemKey(i)], h)
 		}
 	}
 	for _, i := range r.spec.Inventory {
@@ -114,6 +128,9 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 // one, and not one of the same name.
 func (r *release) holds(live object.Object) bool {
 	uid, ok := r.uids[live.Key()]
+	if ok && uid == "" && r.target == Kube && r.isIncomplete() {
+		return record.PredatesMarks(live) // an earlier version created it and stopped
+	}
 	return ok && uid == live.Meta().UID
 }
 

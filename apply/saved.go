@@ -37,10 +37,13 @@ func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Obje
 	if err != nil {
 		return err
 	}
-	if it.Object, err = prepareDocument(it.kind, doc); err != nil || !merged {
+	if doc, err = prepareDocument(it.kind, doc); err != nil {
 		return err
 	}
-	holder := cmp.Or(cm.release.others[it.Key], &cm.release.handover)
+	if it.Object, err = addMark(doc, it.Object.Meta().Annotations[api.AnnotationRelease]); err != nil || !merged {
+		return err
+	}
+	holder := cmp.Or(cm.release.findHolder(it.Key, it.live), &cm.release.handover)
 	if err := holder.loadPrevious(ctx, cm.client); err != nil {
 		return err
 	}

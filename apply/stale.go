@@ -113,7 +113,7 @@ func (cm *commit) author(live object.Object, path string) string {
 	if r.holds(live) {
 		return r.text()
 	}
-	if h := r.others[live.Key()]; h != nil {
+	if h := r.findHolder(live.Key(), live); h != nil {
 		return h.text()
 	}
 	return ownerText(owner)

@@ -3,6 +3,7 @@ package nodeagent
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"strconv"
 
@@ -29,27 +30,46 @@ func withFallbacks(port int32) []int32 {
 	return []int32{port, 0}
 }
 
-// openHostPort opens the first of some ports that is available. The error is
-// that of the first port.
-func openHostPort(protocol corev1.Protocol, host string, ports []int32) (*hostPort, error) {
+// openHostPort opens the first of some ports that is available and not reserved;
+// isReserved may be nil. The error is that of the first port.
+func openHostPort(protocol corev1.Protocol, host string, ports []int32, isReserved func(int32) bool) (*hostPort, error) {
 	var first error
 	for _, port := range ports {
-		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
-		if protocol == corev1.ProtocolUDP {
-			udp, err := net.ListenPacket("udp", address)
-			if err == nil {
-				return &hostPort{udp: udp, number: int32(relay.AddrPort(udp.LocalAddr()).Port())}, nil
-			}
-			first = cmp.Or(first, err)
-			continue
+		open, err := listen(protocol, net.JoinHostPort(host, strconv.Itoa(int(port))))
+		if err == nil && isReserved != nil && isReserved(open.number) { // the kernel chooses for 0
+			open.close()
+			err = fmt.Errorf("port %d is reserved for Ingresses, node ports or the API", open.number)
 		}
-		tcp, err := net.Listen("tcp", address)
 		if err == nil {
-			return &hostPort{tcp: tcp, number: int32(relay.AddrPort(tcp.Addr()).Port())}, nil
+			return open, nil
 		}
 		first = cmp.Or(first, err)
 	}
 	return nil, first
+}
+
+func listen(protocol corev1.Protocol, address string) (*hostPort, error) {
+	if protocol == corev1.ProtocolUDP {
+		udp, err := net.ListenPacket("udp", address)
+		if err != nil {
+			return nil, err
+		}
+		return &hostPort{udp: udp, number: int32(relay.AddrPort(udp.LocalAddr()).Port())}, nil
+	}
+	tcp, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return &hostPort{tcp: tcp, number: int32(relay.AddrPort(tcp.Addr()).Port())}, nil
+}
+
+// close closes a port that was not started.
+func (p *hostPort) close() {
+	if p.udp != nil {
+		p.udp.Close()
+	} else {
+		p.tcp.Close()
+	}
 }
 
 // start runs serve, which must close the socket when its context ends.

@@ -162,6 +162,14 @@ func (p *publisher) publishServices(ctx context.Context, services []*corev1.Serv
 			delete(p.open, port)
 		}
 	}
+	// After a restart or a change of the entry node, those who had a port come first.
+	for _, s := range services {
+		for _, port := range p.listPorts(s, entry) {
+			if hadPort(s, port) {
+				p.ensurePort(ctx, s, port)
+			}
+		}
+	}
 	for _, s := range services {
 		var ports []corev1.PortStatus
 		for _, port := range p.listPorts(s, entry) {
@@ -194,10 +202,12 @@ func (p *publisher) ensurePort(ctx context.Context, s *corev1.Service, port publ
 		return open
 	}
 	numbers, reason := []int32{port.port}, "NodePortUnavailable"
+	var isReserved func(int32) bool
 	if port.loadBalancer {
 		numbers, reason = withFallbacks(port.port), "LoadBalancerUnavailable"
+		isReserved = func(number int32) bool { return p.isReserved(port, number) }
 	}
-	open, err := openHostPort(port.protocol, port.host, numbers)
+	open, err := openHostPort(port.protocol, port.host, numbers, isReserved)
 	if err != nil {
 		p.warn(referTo(api.Service, &s.ObjectMeta), reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.backend.Port.Number, err))
 		return nil

@@ -69,14 +69,11 @@ func (p *publisher) ensureIngressPort(ctx context.Context, open *hostPort, users
 	if open != nil {
 		return open
 	}
-	numbers, chosen, flag := withFallbacks(80), p.a.o.HTTPPort, "--http-port"
+	flag := "--http-port"
 	if secure {
-		numbers, chosen, flag = withFallbacks(443), p.a.o.HTTPSPort, "--https-port"
+		flag = "--https-port"
 	}
-	if chosen != 0 {
-		numbers = []int32{int32(chosen)}
-	}
-	open, err := openHostPort(corev1.ProtocolTCP, p.a.o.Publish, numbers)
+	open, err := openHostPort(corev1.ProtocolTCP, p.a.o.Publish, p.listIngressPorts(secure), nil)
 	if err != nil {
 		for _, in := range users {
 			p.warn(referTo(api.Ingress, &in.ObjectMeta), "IngressUnavailable", fmt.Sprintf("%v; choose another port with %s", err, flag))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -13,7 +14,7 @@ import (
 
 // claim makes a release that of a Source, or says which other one keeps it: two
 // would undo each other's work for ever. Whoever was there first has it.
-func (l *Loop) claim(ctx context.Context, c api.Client, s *api.Source, release string) error {
+func (l *Loop) claim(ctx context.Context, c api.Client, s *api.Source, release string, record *api.Release) error {
 	k := api.SourceKind.Key(s.Namespace, s.Name)
 	if s.Status.Release != release {
 		// It may be kept by one that this process has yet to look at.
@@ -22,7 +23,7 @@ func (l *Loop) claim(ctx context.Context, c api.Client, s *api.Source, release s
 			return err
 		}
 		for _, other := range all {
-			if other.UID != s.UID && other.Status.Release == release {
+			if other.UID != s.UID && other.Status.Release == release && isCredible(other, s, record) {
 				return taken(release, api.SourceKind.Key(other.Namespace, other.Name))
 			}
 		}
@@ -35,6 +36,13 @@ func (l *Loop) claim(ctx context.Context, c api.Client, s *api.Source, release s
 	maps.DeleteFunc(l.holders, func(_ string, holder object.Key) bool { return holder == k })
 	l.holders[release] = k
 	return nil
+}
+
+// isCredible reports whether s has to believe the status of another Source, which a
+// tenant's bot can write: if it is a neighbor of s or the release, or has applied that.
+func isCredible(other, s *api.Source, record *api.Release) bool {
+	return other.Namespace == s.Namespace || strings.HasPrefix(other.Status.Release, other.Namespace+"/") ||
+		record.Spec.AppliedBy == appliedByPrefix+other.Namespace+"/"+other.Name
 }
 
 // listVisibleSources lists all Sources or, if that is forbidden, those of a namespace.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -27,7 +28,7 @@ type ordering struct {
 // the drift of an applied commit does not wait.
 func (p *pass) checkDependencies(ctx context.Context) bool {
 	o := ordering{pass: p, visited: map[object.Key]bool{}}
-	cycle := o.visit(ctx, p.source, []string{p.source.Namespace + "/" + p.source.Name})
+	cycle := o.visit(ctx, p.source, []string{p.source.Namespace + "/" + p.source.Name}, "")
 	isNew := p.before.AppliedRevision != p.commit.String() || p.before.Digest != p.made.digest
 	switch {
 	case cycle != nil:
@@ -43,33 +44,54 @@ func (p *pass) checkDependencies(ctx context.Context) bool {
 	return p.failure == nil
 }
 
-// visit returns the first cycle below s. path leads to s and includes it.
-func (o *ordering) visit(ctx context.Context, s *api.Source, path []string) (cycle []string) {
+// visit returns the first cycle below s. path leads to s and includes it. hidden is
+// the first Source on it that the synced one may not read: of that Source and those
+// below, the status tells only whether they are all ready.
+func (o *ordering) visit(ctx context.Context, s *api.Source, path []string, hidden string) (cycle []string) {
 	for _, ref := range s.Spec.DependsOn {
 		k := api.SourceKind.Key(cmp.Or(ref.Namespace, s.Namespace), ref.Name)
-		name := k.Namespace + "/" + k.Name
-		if i := slices.Index(path, name); i >= 0 {
+		name, hidden := k.Namespace+"/"+k.Name, hidden
+		if i := slices.Index(path, name); i >= 0 && hidden == "" {
 			return append(path[i:], name)
+		} else if i >= 0 {
+			o.blocked = cmp.Or(o.blocked, describeHiddenWait(hidden))
 		}
-		if o.visited[k] {
+		if o.visited[k] || slices.Contains(path, name) {
 			continue
 		}
 		o.visited[k] = true
+		if hidden == "" && !o.pass.mayRead(ctx, k) {
+			hidden = name
+		}
 		other, err := getSource(ctx, o.pass.env.Client, k)
 		if err == nil {
-			if cycle := o.visit(ctx, other, append(path, name)); cycle != nil {
+			if cycle := o.visit(ctx, other, append(path, name), hidden); cycle != nil {
 				return cycle
 			}
 			err = o.pass.checkReady(other)
 		}
-		if err != nil && o.blocked == nil {
-			o.blocked = fmt.Errorf("waiting for Source %s: %w", name, err)
+		if err != nil && hidden != "" {
+			o.blocked = cmp.Or(o.blocked, describeHiddenWait(hidden))
+		} else if err != nil {
+			o.blocked = cmp.Or(o.blocked, fmt.Errorf("waiting for Source %s: %w", name, err))
 		}
 	}
 	return nil
 }
 
-// checkReady reveals nothing but readiness, since other may be another tenant's.
+func describeHiddenWait(source string) error {
+	return fmt.Errorf("waiting for Source %s: it is not ready, or does not exist", source)
+}
+
+// mayRead reports whether the status of the synced Source may describe another.
+func (p *pass) mayRead(ctx context.Context, k object.Key) bool {
+	if k.Namespace == p.source.Namespace {
+		return true
+	}
+	_, err := p.client.Get(ctx, k)
+	return err == nil || apierrors.IsNotFound(err)
+}
+
 func (p *pass) checkReady(other *api.Source) error {
 	if other.Status.ObservedGeneration != other.Generation || !meta.IsStatusConditionTrue(other.Status.Conditions, api.SourceReady) {
 		return errors.New("it is not ready")

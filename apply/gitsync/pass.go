@@ -130,7 +130,7 @@ func (p *pass) run(ctx context.Context) {
 	}
 	p.source.Status.Warnings = bounded(p.plan.Warnings)
 	// Claiming after the dry run keeps a Source without rights from blocking the owner.
-	if err := p.loop.claim(ctx, p.env.Client, p.source, p.made.release); err != nil {
+	if err := p.loop.claim(ctx, p.env.Client, p.source, p.made.release, p.release); err != nil {
 		p.fail(api.SourceApplied, reasonTaken, transient(err), err)
 		return
 	}

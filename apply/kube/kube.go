@@ -67,7 +67,11 @@ func (c *Cluster) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api
 		return nil, err
 	}
 	for i, item := range list.Items {
-		if list.Items[i], err = c.record(ctx, item); err != nil {
+		// Anyone with a namespace can write a record, so one release must not hide the others.
+		if list.Items[i], err = decodeRecord(item); err != nil && k.Kind == api.ReleaseKind.Kind {
+			list.Items[i], err = describeDamage(item, err)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

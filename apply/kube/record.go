@@ -11,6 +11,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -49,6 +50,8 @@ const (
 	maxRecord = 1_000_000
 	// maxSpec bounds a record when unpacked, in bytes.
 	maxSpec = 256 << 20
+	// maxExpansion bounds it by its packed size. An inventory compresses about tenfold.
+	maxExpansion = 100
 )
 
 func isRecord(group, kind string) bool {
@@ -135,9 +138,30 @@ func pack(spec map[string]any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// record reads what configMap wrote. A release that was not applied to its end
+// record is decodeRecord for one's own release. One that was not applied to its end
 // lists objects without a UID: those that are there by its applier get theirs.
 func (c *Cluster) record(ctx context.Context, o object.Object) (object.Object, error) {
+	r, err := decodeRecord(o)
+	if err != nil || r.Meta().Annotations[api.AnnotationIncomplete] == "" {
+		return r, err
+	}
+	tree := r.Tree()
+	spec, _ := tree["spec"].(map[string]any)
+	if err := c.identify(ctx, r.Key(), spec); err != nil {
+		return object.Object{}, err
+	}
+	return object.FromTree(tree)
+}
+
+// describeDamage returns an empty Release for a ConfigMap that cannot be read.
+func describeDamage(o object.Object, cause error) (object.Object, error) {
+	return api.Encode(api.ReleaseKind, &api.Release{ObjectMeta: metav1.ObjectMeta{
+		Namespace: o.Namespace(), Name: strings.TrimPrefix(o.Name(), releasePrefix), Annotations: map[string]string{record.AnnotationDamaged: cause.Error()},
+	}})
+}
+
+// decodeRecord reads what configMap wrote.
+func decodeRecord(o object.Object) (object.Object, error) {
 	tree := o.Tree()
 	marks, _ := tree["data"].(map[string]any)
 	if v, marked := marks["format"]; marked && v != format {
@@ -160,11 +184,12 @@ func (c *Cluster) record(ctx context.Context, o object.Object) (object.Object, e
 	delete(meta, "annotations")
 	if digest := marks[markIncomplete]; digest != nil {
 		meta["annotations"] = map[string]any{api.AnnotationIncomplete: digest}
-		if err := c.identify(ctx, spec); err != nil {
-			return object.Object{}, err
-		}
 	}
-	return object.FromTree(map[string]any{"apiVersion": kind.APIVersion(), "kind": kind.Kind, "metadata": meta, "spec": spec})
+	r, err := object.FromTree(map[string]any{"apiVersion": kind.APIVersion(), "kind": kind.Kind, "metadata": meta, "spec": spec})
+	if err == nil && kind.Kind == api.ReleaseKind.Kind {
+		_, err = api.Decode[api.Release](r)
+	}
+	return r, err
 }
 
 func unpack(text string) (map[string]any, error) {
@@ -176,12 +201,13 @@ func unpack(text string) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := io.ReadAll(io.LimitReader(r, maxSpec+1))
+	limit := min(maxSpec, maxRecord+maxExpansion*len(packed))
+	b, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(b) > maxSpec {
-		return nil, fmt.Errorf("more than %d bytes", maxSpec)
+	if len(b) > limit {
+		return nil, fmt.Errorf("more than %d bytes", limit)
 	}
 	v, err := object.Unmarshal(b)
 	if err != nil {
@@ -196,7 +222,8 @@ func unpack(text string) (map[string]any, error) {
 
 // identify finds the UIDs that an inventory lacks. Nobody else applies by the
 // name of this program, and the inventory named the object before it was made.
-func (c *Cluster) identify(ctx context.Context, spec map[string]any) error {
+// What the record's editors cannot change must also carry the release's mark.
+func (c *Cluster) identify(ctx context.Context, release object.Key, spec map[string]any) error {
 	inventory, _ := spec["inventory"].([]any)
 	return each(len(inventory), func(i int) error {
 		item, _ := inventory[i].(map[string]any)
@@ -207,7 +234,8 @@ func (c *Cluster) identify(ctx context.Context, spec map[string]any) error {
 		if absent(err) || apierrors.IsForbidden(err) {
 			return nil
 		}
-		if err == nil && diff.Applied(live, api.ManagerApply) != "" {
+		if err == nil && (record.IsMarkedBy(live, release.Namespace+"/"+release.Name) ||
+			record.IsEditable(live.Key(), release.Namespace) && diff.Applied(live, api.ManagerApply) != "") {
 			item["uid"] = live.Meta().UID
 		}
 		return err

@@ -37,6 +37,11 @@ func (p *problems) validateIngress(ingress *networkingv1.Ingress) {
 	if len(s.Rules) == 0 && s.DefaultBackend == nil {
 		p.add(api.CodeRequired, ".spec", "add rules or defaultBackend", "has no backend")
 	}
+	for _, namespace := range api.ListHostSharers(ingress) {
+		if namespace != "*" {
+			p.validateFormat(api.FieldPath(".metadata.annotations", api.AnnotationShareHosts), namespace, validation.IsDNS1123Label)
+		}
+	}
 	if s.IngressClassName != nil {
 		p.requireName(".spec.ingressClassName", *s.IngressClassName, validation.IsDNS1123Subdomain)
 	}

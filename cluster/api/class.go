@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -124,6 +125,11 @@ func (p ProvisionedObject) Key(namespace string) object.Key {
 // Provisions reports whether the target is made from a Blueprint.
 func (t DependencyTarget) Provisions() bool {
 	return t.Class != "" && t.Instance != InstanceExact && t.Instance != InstanceAny && t.Offer == nil
+}
+
+// IsOutdated reports whether the Dependency has ConditionOutdated.
+func (d *Dependency) IsOutdated() bool {
+	return slices.ContainsFunc(d.Status.Conditions, func(c metav1.Condition) bool { return c.Type == ConditionOutdated })
 }
 
 // TargetService returns the Service that the Dependency leads to. It is nil for an

@@ -89,6 +89,16 @@ type Operation struct {
 type Transaction struct {
 	Operations []Operation `json:"operations"`
 	DryRun     bool        `json:"dryRun,omitempty"`
+	// AsAuthorOf makes a dry run also require that the writer of a ReleaseRevision
+	// could commit the operations. Only the API server supports it.
+	AsAuthorOf *RevisionReference `json:"asAuthorOf,omitempty"`
+}
+
+// RevisionReference identifies a ReleaseRevision.
+type RevisionReference struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	UID       string `json:"uid"`
 }
 
 // TransactionResult holds the objects as committed, in the order of the

@@ -105,3 +105,6 @@ func (n Networks) FindReserved(p netip.Prefix) (ReservedRange, bool) {
 	}
 	return ReservedRange{}, false
 }
+
+// FirstNodePort and LastNodePort are the range of node ports.
+const FirstNodePort, LastNodePort = 30000, 32767

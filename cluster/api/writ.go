@@ -44,6 +44,16 @@ const (
 	// AnnotationIncomplete on a Release is the digest of the bundle that was last
 	// being applied when that ended halfway, where there are no transactions.
 	AnnotationIncomplete = "writ.dev/incomplete"
+	// AnnotationRelease is on Kubernetes objects that an editor of their release's
+	// record might not be allowed to change. It names the release as NAMESPACE/NAME,
+	// followed by digests of the documents that were last applied.
+	AnnotationRelease = "writ.dev/release"
+	// AnnotationAuthor on a ReleaseRevision is its writer, as a SourceUser in JSON.
+	// The server sets it, unless the writer is in system:masters.
+	AnnotationAuthor = "writ.dev/author"
+	// ConditionOutdated on a Dependency says why its instance lacks the latest
+	// change of its class.
+	ConditionOutdated = "Outdated"
 	// ConditionGranted on a Pod says that every grant naming the pod was
 	// committed no later than this condition. A node agent starts no container
 	// before it.

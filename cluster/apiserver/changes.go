@@ -3,6 +3,7 @@ package apiserver
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,12 @@ func decidedByObject(i *requestInfo) bool {
 // changes compares the cluster at two moments. What the user may not list is
 // counted, and not shown.
 func (s *Server) changes(w http.ResponseWriter, r *http.Request, c *call) error {
+	// Even the count would tell a stranger what happens in a namespace.
+	if namespace := c.info.namespace; namespace != "" && !slices.ContainsFunc(api.Kinds, func(k api.Kind) bool { return k.Namespaced && s.mayList(c, k, namespace) }) {
+		if err := s.allowed(c.user, c.info.attributes(), c.record); err != nil {
+			return err
+		}
+	}
 	q := c.info.query
 	list, err := s.client(c).Changes(q.Get("from"), q.Get("to"), c.info.namespace)
 	if err != nil {
@@ -30,7 +37,6 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request, c *call) error 
 	}
 	type scope struct{ group, kind, namespace string }
 	known := map[scope]bool{}
-	facts := s.facts()
 	seen := list.Items[:0]
 	for _, ch := range list.Items {
 		o := ch.Object()
@@ -38,7 +44,7 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request, c *call) error 
 		may, ok := known[at]
 		if !ok {
 			if k, served := s.o.Registry.Lookup(at.group, at.kind); served {
-				may = auth.Authorize(c.user, auth.Attributes{Verb: "list", Group: k.Group, Resource: k.Resource, Namespace: at.namespace}, facts).Allowed
+				may = s.mayList(c, k, at.namespace)
 			}
 			known[at] = may
 		}
@@ -55,6 +61,10 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request, c *call) error 
 	}
 	s.sendValue(w, r, http.StatusOK, list)
 	return nil
+}
+
+func (s *Server) mayList(c *call, k api.Kind, namespace string) bool {
+	return auth.Authorize(c.user, auth.Attributes{Verb: "list", Group: k.Group, Resource: k.Resource, Namespace: namespace}, s.facts()).Allowed
 }
 
 // changesTable is what `kubectl get changes` shows: what has changed, who wrote

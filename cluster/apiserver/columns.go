@@ -326,5 +326,9 @@ func dependencyCells(v *api.Dependency, o object.Object, now time.Time) []any {
 			ports = strings.Join(names, ",")
 		}
 	}
-	return []any{v.Name, v.Spec.Consumer.Kind + "/" + v.Spec.Consumer.Name, target, ports, v.Status.Phase, age(o, now)}
+	phase := v.Status.Phase
+	if v.IsOutdated() {
+		phase = strings.TrimPrefix(phase+","+api.ConditionOutdated, ",")
+	}
+	return []any{v.Name, v.Spec.Consumer.Kind + "/" + v.Spec.Consumer.Name, target, ports, phase, age(o, now)}
 }

@@ -10,13 +10,11 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// TestKubectlKinds applies, reads, explains and deletes one object of each kind
-// served; those that only the cluster writes are refused by name.
-func TestKubectlKinds(t *testing.T) {
-	k := start(t).kubectl(t)
+// sampleBodies has the fields of a valid object, by kind.
+func sampleBodies() map[string]string {
 	const image = "registry.example/a@sha256:0000000000000000000000000000000000000000000000000000000000000000"
 	template := fmt.Sprintf(`{metadata: {labels: {app: a}}, spec: {containers: [{name: a, image: %q}]}}`, image)
-	bodies := map[string]string{
+	return map[string]string{
 		"Node":                             `spec: {unschedulable: true}`,
 		"Pod":                              fmt.Sprintf(`spec: {containers: [{name: a, image: %q}]}`, image),
 		"Service":                          `spec: {selector: {app: a}, ports: [{port: 80}]}`,
@@ -58,6 +56,12 @@ func TestKubectlKinds(t *testing.T) {
 		"Namespace":                        ``,
 		"ServiceAccount":                   ``,
 	}
+}
+
+// TestKubectlKinds applies, reads, explains and deletes one object of each kind
+// served; those that only the cluster writes are refused by name.
+func TestKubectlKinds(t *testing.T) {
+	k, bodies := start(t).kubectl(t), sampleBodies()
 	for _, kind := range api.Kinds {
 		if kind.Kind == api.DependencyKind.Kind {
 			continue // last: it needs a consumer

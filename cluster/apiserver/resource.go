@@ -260,6 +260,8 @@ func (s *Server) patch(w http.ResponseWriter, r *http.Request, c *call, k api.Ki
 		if warnings, err = s.readApply(&p, c, k, o); err != nil {
 			return err
 		}
+		// Not audited, since the object may exist.
+		p.CreateRefusal = s.authorizeObject(&call{user: c.user}, "create", k, "", k.Key(c.info.namespace, c.info.name))
 	}
 	out, err := s.client(c).PatchWith(r.Context(), k.Key(c.info.namespace, c.info.name), p, o)
 	if err != nil {

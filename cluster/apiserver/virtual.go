@@ -97,7 +97,14 @@ func (s *Server) transact(w http.ResponseWriter, r *http.Request, c *call) error
 	} else if dry {
 		t.DryRun = true
 	}
+	author := t.AsAuthorOf
+	if t.DryRun {
+		t.AsAuthorOf = nil
+	}
 	res, warnings, err := s.client(c).TransactWith(r.Context(), t)
+	if err == nil && author != nil {
+		err = s.dryRunAsAuthor(r.Context(), c, *author, t.Operations)
+	}
 	if err != nil {
 		return err
 	}

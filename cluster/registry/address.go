@@ -34,7 +34,7 @@ const (
 	poolNodePort  = "node-ports"
 	poolPodCIDR   = "pod-cidrs"
 
-	firstNodePort, lastNodePort = 30000, 32767
+	firstNodePort, lastNodePort = api.FirstNodePort, api.LastNodePort
 	// The first addresses of the Service range are kept for the cluster itself.
 	firstClusterIP = 16
 	// Of a node's /24, .0 and .255 are no host addresses and .1 is the node's.

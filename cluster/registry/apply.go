@@ -89,6 +89,9 @@ func (t *tx) apply(k api.Kind, key object.Key, p Patch, w WriteOptions) (outcome
 	if !exists && p.Sub != "" {
 		return outcome{}, notFound(k, key.Name)
 	}
+	if !exists && p.CreateRefusal != nil {
+		return outcome{}, p.CreateRefusal
+	}
 	if rv, _ := metadataOrNil(wanted)["resourceVersion"].(string); !exists && rv != "" && rv != "0" {
 		return outcome{}, conflict(k, key.Name, "the object has been deleted; please apply your changes to the latest version and try again")
 	}

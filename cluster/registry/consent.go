@@ -10,7 +10,7 @@ import (
 )
 
 func (t *tx) mayUpdate(k api.Kind, key object.Key) bool {
-	return t.u.system() || slices.Contains(t.u.Groups, masters) || t.may("update", k, key.Namespace, key.Name)
+	return t.u.isAdmin() || t.may("update", k, key.Namespace, key.Name)
 }
 
 // recordConsent starts the consent record of each Dependency that has a new

@@ -59,7 +59,9 @@ func findHooks(group, kind string) hooks {
 	case is(&api.SourceKind):
 		return hooks{allocate: (*tx).recordSourceAuthor}
 	case is(&api.Ingress):
-		return hooks{prepare: (*tx).setDefaultIngressClass}
+		return hooks{prepare: (*tx).setDefaultIngressClass, carry: carryAnnotation(api.AnnotationDeniedHosts)}
+	case is(&api.RevisionKind):
+		return hooks{allocate: (*tx).recordRevisionAuthor, carry: carryAnnotation(api.AnnotationAuthor)}
 	}
 	return hooks{}
 }
@@ -70,6 +72,17 @@ func carrySpecFields(tree, was map[string]any, names ...string) {
 	for _, name := range names {
 		if spec[name] == nil {
 			copyField(spec, child(was, "spec"), name)
+		}
+	}
+}
+
+// carryAnnotation returns a hook that keeps an annotation which an update omits.
+func carryAnnotation(name string) func(t *tx, tree, was map[string]any) {
+	return func(_ *tx, tree, was map[string]any) {
+		if old, _ := metadata(was)["annotations"].(map[string]any); old[name] != nil {
+			if annotations := child(metadata(tree), "annotations"); annotations[name] == nil {
+				annotations[name] = old[name]
+			}
 		}
 	}
 }

@@ -41,6 +41,8 @@ type Patch struct {
 	Of *Alias
 	// Force takes fields from other managers in a server-side apply.
 	Force bool
+	// CreateRefusal, if set, is the error of a server-side apply to an absent object.
+	CreateRefusal error
 
 	// manager and transfer are those of an apply in a transaction.
 	manager  string

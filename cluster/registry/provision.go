@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -27,18 +28,28 @@ var provisioner = User{Name: "system:writ:provisioner", Manager: "writ-provision
 const labelInstance, labelClass = "app.kubernetes.io/instance", "app.kubernetes.io/component"
 
 // provisionAll stages the closures of changed Dependencies, and those that use a
-// changed Blueprint or ServiceClass.
+// changed Blueprint or ServiceClass. Any write of an outdated Dependency retries its update.
 func (t *tx) provisionAll(outs []outcome, errs []error) {
 	changedClass := -1
 	for i, o := range outs {
-		if !t.asks(o, api.BlueprintKind).IsZero() || !t.asks(o, api.ServiceClassKind).IsZero() {
-			changedClass = i
+		for _, k := range []*api.Kind{&api.BlueprintKind, &api.ServiceClassKind} {
+			if written := t.asks(o, *k); !written.IsZero() {
+				changedClass, errs[i] = i, t.authorizeBlueprint(*k, written)
+			}
 		}
 		if o.key.Kind != api.DependencyKind.Kind || o.key.Group != api.Group {
 			continue
 		}
-		if d := access.Find[api.Dependency](view{t}, o.key); d != nil && d.Spec.Target.Provisions() && !t.asks(o, api.DependencyKind).IsZero() {
+		switch d := access.Find[api.Dependency](view{t}, o.key); {
+		case d == nil:
+		case !d.Spec.Target.Provisions() && d.IsOutdated():
+			stored, _ := t.get(o.key)
+			errs[i] = t.stageStatus(stored, clearOutdated(d.Status))
+		case !d.Spec.Target.Provisions():
+		case !t.asks(o, api.DependencyKind).IsZero():
 			errs[i] = t.provisionClosure(d)
+		case d.IsOutdated():
+			_, errs[i] = t.updateInstance(d)
 		}
 	}
 	if changedClass >= 0 && cmp.Or(errs...) == nil {
@@ -46,34 +57,9 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 	}
 }
 
-// updateInstances provisions again what depends on the staged classes, and says so
-// in the warnings of the cause.
-func (t *tx) updateInstances(cause *outcome) error {
-	unrelated := len(t.order)
-	for _, d := range access.ListDependencies(view{t}, "") {
-		if !d.Spec.Target.Provisions() || len(access.BuildChain(view{t}, d)) > 1 || t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) != nil {
-			continue
-		}
-		before, _ := access.ExpandClosure(t.snap, d, func(_, label string) string { return label })
-		if !t.isClassStaged(d.Spec.Target.Class) && !slices.ContainsFunc(before, func(p access.Provision) bool { return t.isClassStaged(p.Dependency.Spec.Target.Class) }) {
-			continue
-		}
-		if err := t.provisionClosure(d); err != nil {
-			return err
-		}
-	}
-	for _, key := range t.order[unrelated:] {
-		if s := t.staged[key]; key.Group != recordGroup && (s.live.IsZero() || s.next.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) {
-			cause.warnings = append(cause.warnings, "also writes the provisioned "+key.String())
-		}
-	}
-	return nil
-}
-
-func (t *tx) isClassStaged(name string) bool {
-	key := api.ServiceClassKind.Key("", name)
-	class := access.Find[api.ServiceClass](view{t}, key)
-	return class != nil && (t.staged[key] != nil || t.staged[api.BlueprintKind.Key("", class.Spec.Blueprint)] != nil)
+func clearOutdated(status api.DependencyStatus) api.DependencyStatus {
+	status.Conditions = slices.DeleteFunc(slices.Clone(status.Conditions), func(c metav1.Condition) bool { return c.Type == api.ConditionOutdated })
+	return status
 }
 
 func (t *tx) provisionClosure(d *api.Dependency) error {
@@ -88,7 +74,7 @@ func (t *tx) provisionClosure(d *api.Dependency) error {
 	defer func(writer User) { t.u = writer }(t.u)
 	t.u = provisioner
 	var made []outcome
-	status := d.Status
+	status := clearOutdated(d.Status)
 	status.Provisioned = nil
 	for _, p := range provisions {
 		more, err := t.provisionInstance(p)

@@ -104,6 +104,17 @@ func (t *tx) quotas(outs []outcome, errs []error) {
 	}
 }
 
+// chargeNamespace charges everything staged to the quotas of one namespace.
+func (t *tx) chargeNamespace(namespace string) error {
+	exceeded := make([]error, 1)
+	for _, o := range slices.Collect(t.each(api.ResourceQuota.Group, api.ResourceQuota.Kind, namespace)) {
+		if err := t.charge(o, nil, exceeded); err != nil {
+			return err
+		}
+	}
+	return exceeded[0]
+}
+
 // charge charges one quota and stages its status.
 func (t *tx) charge(o object.Object, index map[object.Key]int, errs []error) error {
 	q, err := api.Decode[corev1.ResourceQuota](o)

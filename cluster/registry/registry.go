@@ -12,8 +12,10 @@
 //
 // The registry answers with the error values of apimachinery. It authorizes
 // nothing but what depends on a write's outcome or what no permission may
-// allow: handing out more by a role than one holds, writing kinds that only the
-// cluster writes, and forging the ownership by which pods get their identity.
+// allow: handing out more by a role than one holds, storing what others would act
+// on with rights that the writer lacks, taking another namespace's host, writing
+// kinds that only the cluster writes, and forging the ownership by which pods get
+// their identity.
 package registry
 
 import (
@@ -21,6 +23,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -52,6 +55,9 @@ type User struct {
 var System = User{Name: "system:writ"}
 
 func (u User) system() bool { return u.Name == System.Name }
+
+// isAdmin reports whether the user has every right, whatever the roles say.
+func (u User) isAdmin() bool { return u.system() || slices.Contains(u.Groups, masters) }
 
 // Options configure a Registry. Store and Proposer are required.
 type Options struct {

@@ -31,7 +31,7 @@ func (r *Registry) Roles() *rbac.Index { return r.rolesOf(r.o.Store.View()) }
 // hold. What is held is judged before the transaction: nobody gives a right to
 // themselves first. Run it when everything is staged.
 func (t *tx) escalation(o outcome) error {
-	if o.key.Group != rbacv1.GroupName || o.removed || o.object.IsZero() || t.u.system() || slices.Contains(t.u.Groups, masters) {
+	if o.key.Group != rbacv1.GroupName || o.removed || o.object.IsZero() || t.u.isAdmin() {
 		return nil
 	}
 	s, ok := t.staged[o.key]
@@ -134,6 +134,14 @@ func bindingOf(o object.Object) (rbacv1.RoleRef, []rbacv1.Subject, error) {
 
 func (t *tx) may(verb string, k api.Kind, namespace, name string) bool {
 	return t.r.rolesOf(t.snap).Decide(rbac.User{Name: t.u.Name, Groups: t.u.Groups}, rbac.Request{Verb: verb, Group: k.Group, Resource: k.Resource, Namespace: namespace, Name: name}).Allowed
+}
+
+// mayUpdateSubresource reports whether the user may update any of the subresources
+// of a cluster-scoped object.
+func (t *tx) mayUpdateSubresource(k api.Kind, name string, subresources ...string) bool {
+	return slices.ContainsFunc(subresources, func(sub string) bool {
+		return t.r.rolesOf(t.snap).Decide(rbac.User{Name: t.u.Name, Groups: t.u.Groups}, rbac.Request{Verb: "update", Group: k.Group, Resource: k.Resource, Subresource: sub, Name: name}).Allowed
+	})
 }
 
 func (t *tx) held(namespace string) []rbacv1.PolicyRule {

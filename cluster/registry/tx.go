@@ -48,6 +48,9 @@ type tx struct {
 	// outlook is made when it is first asked, with everything staged.
 	outlook *access.Outlook
 	dryRun  bool
+	// attempts counts the open savepoints, and overwrites is their undo log.
+	attempts   int
+	overwrites []overwrite
 }
 
 type groupKind struct{ group, kind string }
@@ -117,6 +120,9 @@ func (t *tx) stage(k object.Key, next object.Object) {
 		kind := groupKind{k.Group, k.Kind}
 		t.orderByKind[kind] = append(t.orderByKind[kind], k)
 	}
+	if t.attempts > 0 {
+		t.overwrites = append(t.overwrites, overwrite{s, s.next})
+	}
 	s.next = next
 	if isDefinition(k.Group, k.Kind) {
 		t.stagedCRD = true
@@ -158,10 +164,12 @@ func (t *tx) command() store.Command {
 
 // outcome is what one operation came to.
 type outcome struct {
-	key      object.Key
-	object   object.Object // last state when removed
-	removed  bool
-	created  bool
+	key     object.Key
+	object  object.Object // last state when removed
+	removed bool
+	created bool
+	// updated is set if the user wrote an existing object, other than by a subresource.
+	updated  bool
 	warnings []string
 }
 
@@ -236,6 +244,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 	}
 	if !refused {
 		t.provisionAll(outs, errs)
+		t.claimHosts(outs, errs)
 	}
 	if err := t.recordConsent(outs); err != nil {
 		errs[0] = err
@@ -259,8 +268,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		return nil, errs
 	}
 	for i := range outs {
-		if err := t.completeInventory(&outs[i]); err != nil {
-			errs[i] = apierrors.NewInternalError(err)
+		if errs[i] = t.completeInventory(&outs[i], outs); errs[i] != nil {
 			return nil, errs
 		}
 	}

@@ -80,6 +80,9 @@ func (t *tx) updateManaged(o object.Object, p preconditions, validation, sub str
 	if err != nil {
 		return outcome{}, err
 	}
+	if err := t.authorizeOwners(k, next, live); err != nil {
+		return outcome{}, err
+	}
 	if next, err = t.allocate(k, next, live); err != nil {
 		return outcome{}, err
 	}
@@ -95,7 +98,9 @@ func (t *tx) updateManaged(o object.Object, p preconditions, validation, sub str
 	if err := t.judge(k, sub, next, live); err != nil {
 		return outcome{}, err
 	}
-	return t.settle(k, next), nil
+	out := t.settle(k, next)
+	out.updated = sub == ""
+	return out, nil
 }
 
 // newGeneration says whether an update changes what an author has written.

@@ -60,13 +60,7 @@ func (t *tx) prepareVolume(tree map[string]any) error {
 
 func (t *tx) carryVolume(tree, was map[string]any) {
 	ensureFinalizer(tree, volume.Finalizer)
-	old, _ := metadata(was)["annotations"].(map[string]any)
-	if old[volume.StateAnnotation] == nil {
-		return
-	}
-	if annotations := child(metadata(tree), "annotations"); annotations[volume.StateAnnotation] == nil {
-		copyField(annotations, old, volume.StateAnnotation)
-	}
+	carryAnnotation(volume.StateAnnotation)(t, tree, was)
 }
 
 // isUnusedStorage reports whether o is a claim or volume that only its protection

@@ -128,6 +128,9 @@ func (c *Client) TransactWith(ctx context.Context, t api.Transaction) (*api.Tran
 	if len(t.Operations) > maxOperations {
 		return nil, nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("a transaction may have at most %d operations, got %d; split the release", maxOperations, len(t.Operations)))
 	}
+	if t.AsAuthorOf != nil {
+		return nil, nil, apierrors.NewBadRequest("asAuthorOf requires a dry run through the API server")
+	}
 	ops := make([]op, len(t.Operations))
 	for i, o := range t.Operations {
 		ops[i] = operation(o)

@@ -122,7 +122,7 @@ apply/review: apply apply/secret render cluster/diff cluster/api cluster/object 
 apply/gitsync: apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
-apply/internal/record: cluster/api cluster/object
+apply/internal/record: cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
 apply/internal/lower: cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object
@@ -138,7 +138,7 @@ nodeagent/runtime/internal/registrytest: nodeagent/image nodeagent/runtime
 nodeagent/runtime/internal/setup: cluster/podsecurity nodeagent/image nodeagent/runtime
 nodeagent/image:
 nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
-nodeagent/internal/ingress:
+nodeagent/internal/ingress: cluster/api
 nodeagent/internal/relay:
 nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume
 nodeagent/network: cluster/api

@@ -132,6 +132,7 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			"nothing":    nothing,
 			"capture":    capture,
 			"fetch":      fetch,
+			"forge":      forge,
 		},
 	}
 }

@@ -1,4 +1,5 @@
-// Package record names the ConfigMaps that hold the history of releases.
+// Package record names the ConfigMaps that hold the history of releases, and reads
+// the marks that tie objects to a release where its record cannot be trusted.
 package record
 
 import (
@@ -17,7 +18,11 @@ const (
 	ReleasePrefix  = "writ-release-"
 	RevisionPrefix = "writ-revision-"
 	ChunkPrefix    = "writ-documents-"
+	WitnessPrefix  = "writ-witness-"
 )
+
+// AnnotationDamaged on a listed Release without a spec says why its ConfigMap cannot be read.
+const AnnotationDamaged = "writ.dev/damaged"
 
 // IsChunk reports whether a key is that of a chunk.
 func IsChunk(k object.Key) bool {

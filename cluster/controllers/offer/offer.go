@@ -1,11 +1,13 @@
 // Package offer lists an Offer's consumers in its status, for a provider who
-// cannot read their namespaces, and removes provisioned instances that are no
-// longer used. Who may use an Offer is decided in cluster/access.
+// cannot read their namespaces, retries the updates of outdated instances, and removes
+// those that are no longer used. Who may use an Offer is decided in cluster/access.
 package offer
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -21,6 +23,9 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
 			if err := updateConsumers(ctx, env.Client, k); err != nil {
 				return controller.Result{}, err
+			}
+			if outdated, err := retryUpdate(ctx, env.Client, k); outdated || err != nil {
+				return controller.Result{RequeueAfter: updateRetry}, err
 			}
 			return tearDown(ctx, env.Client, k)
 		}),
@@ -42,11 +47,33 @@ func findOffers(_ context.Context, c controller.Change) (keys []object.Key) {
 	if old != nil && old.Spec.Target.Provisions() {
 		keys = append(keys, api.OfferKind.Key(old.Namespace, old.TargetService().Name))
 	}
-	_, after := readConsents(c.New)
+	next, after := readConsents(c.New)
+	if next != nil && next.IsOutdated() && next.Spec.Target.Provisions() {
+		keys = append(keys, api.OfferKind.Key(next.Namespace, next.TargetService().Name))
+	}
 	for _, consent := range slices.Concat(before, after) {
 		keys = append(keys, api.OfferKind.Key(consent.Namespace, consent.Name))
 	}
 	return keys
+}
+
+// updateRetry is how often the update of an outdated instance is tried.
+const updateRetry = 10 * time.Second
+
+// retryUpdate writes an instance's outdated Dependencies back unchanged, which makes
+// the registry provision them again.
+func retryUpdate(ctx context.Context, c api.Client, k object.Key) (outdated bool, err error) {
+	dependencies, err := c.List(ctx, api.DependencyKind, api.ListOptions{Namespace: k.Namespace})
+	if err != nil {
+		return false, err
+	}
+	for _, o := range dependencies.Items {
+		if d, _ := readConsents(o); d != nil && d.IsOutdated() && d.Spec.Target.Provisions() && d.TargetService().Name == k.Name {
+			_, failure := c.Update(ctx, o)
+			outdated, err = true, errors.Join(err, failure)
+		}
+	}
+	return outdated, err
 }
 
 func updateConsumers(ctx context.Context, c api.Client, k object.Key) error {

@@ -45,7 +45,7 @@ type Index struct {
 	claims  map[types.NamespacedName]*corev1.PersistentVolumeClaim
 	volumes map[string]*corev1.PersistentVolume
 	classes map[string]*storagev1.StorageClass
-	// candidates are the volumes that no claim names.
+	// candidates are the volumes that no claim can have by naming them.
 	candidates []*corev1.PersistentVolume
 }
 
@@ -56,10 +56,10 @@ func NewIndex(o Objects) *Index {
 		volumes: map[string]*corev1.PersistentVolume{},
 		classes: map[string]*storagev1.StorageClass{},
 	}
-	named := map[string]bool{}
+	named := map[string][]*corev1.PersistentVolumeClaim{}
 	for _, c := range o.Claims {
 		x.claims[types.NamespacedName{Namespace: c.Namespace, Name: c.Name}] = c
-		named[c.Spec.VolumeName] = true
+		named[c.Spec.VolumeName] = append(named[c.Spec.VolumeName], c)
 	}
 	for _, v := range o.Volumes {
 		if v.Spec.ClaimRef == nil && v.Status.Phase != corev1.VolumeAvailable {
@@ -68,7 +68,10 @@ func NewIndex(o Objects) *Index {
 			v.Status.Phase = corev1.VolumeAvailable
 		}
 		x.volumes[v.Name] = v
-		if !named[v.Name] {
+		// A claim that cannot have the volume must not keep it from one that can.
+		if !slices.ContainsFunc(named[v.Name], func(c *corev1.PersistentVolumeClaim) bool {
+			return volume.IsBound(v, c) || validateNamedVolume(v, c) == nil
+		}) {
 			x.candidates = append(x.candidates, v)
 		}
 	}
@@ -154,6 +157,8 @@ func validateNamedVolume(v *corev1.PersistentVolume, c *corev1.PersistentVolumeC
 		return fmt.Errorf("PersistentVolume %q not found; create it, or recreate the claim without volumeName", c.Spec.VolumeName)
 	}
 	switch ref, class := v.Spec.ClaimRef, storagehelpers.GetPersistentVolumeClass(v); {
+	case ref != nil && ref.Namespace != c.Namespace:
+		return fmt.Errorf("PersistentVolume %q belongs to another claim; an administrator can set its spec.claimRef to this one", v.Name)
 	case v.DeletionTimestamp != nil:
 		return fmt.Errorf("PersistentVolume %q is being deleted; use another volume", v.Name)
 	case ref != nil && !storagehelpers.IsVolumeBoundToClaim(v, c):

@@ -23,6 +23,22 @@ func merge[T any](t *testing.T, docs ...string) *T {
 	return v
 }
 
+// A claim that names another namespace's volume neither learns whose it is nor keeps it from them.
+func TestNamingAReservedVolume(t *testing.T) {
+	const claim = "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}"
+	owner := merge[corev1.PersistentVolumeClaim](t, claim, "metadata: {namespace: green, name: private, uid: a}")
+	stranger := merge[corev1.PersistentVolumeClaim](t, claim, "{metadata: {namespace: blue, name: c, uid: b}, spec: {volumeName: data}}")
+	x := NewIndex(Objects{Claims: []*corev1.PersistentVolumeClaim{owner, stranger}, Volumes: []*corev1.PersistentVolume{
+		merge[corev1.PersistentVolume](t, "{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, claimRef: {namespace: green, name: private}}}"),
+	}})
+	if _, err := x.Find(stranger, "", nil); err == nil || strings.Contains(err.Error(), "green") || strings.Contains(err.Error(), "private") {
+		t.Errorf("the stranger gets %v", err)
+	}
+	if b, err := x.Find(owner, "", nil); err != nil || b.Volume.Name != "data" {
+		t.Errorf("the owner gets %v", err)
+	}
+}
+
 func TestFind(t *testing.T) {
 	const released = "claimRef: {namespace: ns, name: c, uid: old}"
 	// The volumes are on n1. want is a volume name or the start of the error.

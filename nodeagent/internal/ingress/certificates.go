@@ -1,21 +1,29 @@
 package ingress
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/client-go/util/cert"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // SecretGetter reads a Secret.
 type SecretGetter func(namespace, name string) (*corev1.Secret, error)
 
-// loadCertificates returns the certificates by host; "" is any host. On a
-// conflict the first Ingress wins.
-func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[string]*tls.Certificate, []Warning) {
-	byHost := map[string]*tls.Certificate{}
+// certificate is a key pair and the namespace that it is from.
+type certificate struct {
+	pair      *tls.Certificate
+	namespace string
+}
+
+// loadCertificates returns the certificates by host pattern, in the order of list.
+func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[string][]certificate, []Warning) {
+	byHost := map[string][]certificate{}
 	var warnings []Warning
 	for _, in := range list {
 		for _, t := range in.Spec.TLS {
@@ -35,11 +43,11 @@ func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[strin
 			}
 			hosts := t.Hosts
 			if len(hosts) == 0 {
-				hosts = []string{""}
+				hosts = []string{api.AnyHost}
 			}
 			for _, host := range hosts {
-				if byHost[host] == nil {
-					byHost[host] = &pair
+				if !isDenied(in, host) {
+					byHost[host] = append(byHost[host], certificate{&pair, in.Namespace})
 				}
 			}
 		}
@@ -56,12 +64,21 @@ func generateFallbackCertificate() (*tls.Certificate, error) {
 	return &pair, err
 }
 
+// selectCertificate prefers the namespaces that may serve the host. Another's
+// wildcard certificate is better than none, and gives it no requests.
 func (p *Proxy) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	certificates := p.config.Load().certificates
-	for _, pattern := range hostPatterns(hello.ServerName) {
-		if c := certificates[pattern]; c != nil {
-			return c, nil
+	config, patterns := p.config.Load(), hostPatterns(hello.ServerName)
+	var foreign *tls.Certificate
+	for _, pattern := range patterns {
+		for _, c := range config.certificates[pattern] {
+			if config.routes.users.mayServe(patterns, c.namespace) {
+				return c.pair, nil
+			}
+			foreign = cmp.Or(foreign, c.pair)
 		}
+	}
+	if foreign != nil {
+		return foreign, nil
 	}
 	return p.fallbackCertificate()
 }

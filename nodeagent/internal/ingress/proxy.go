@@ -42,7 +42,7 @@ type Proxy struct {
 
 type config struct {
 	routes       routeTable
-	certificates map[string]*tls.Certificate
+	certificates map[string][]certificate
 }
 
 // New returns a Proxy without routes.

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Controller is the spec.controller of an IngressClass that Writ serves.
@@ -52,16 +54,19 @@ type route struct {
 	owner    *networkingv1.Ingress
 }
 
-// routeTable holds each host's routes in order of precedence; "" is any host.
-type routeTable map[string][]route
+// routeTable holds the routes of each host pattern in order of precedence.
+type routeTable struct {
+	routes map[string][]route
+	users  hostUsers
+}
 
 // buildRoutes merges Ingresses. On a conflict the first one wins.
 func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
-	table := routeTable{}
-	var warnings []Warning
+	table := map[string][]route{}
+	users, warnings := findHostUsers(list)
 	for _, in := range list {
 		add := func(host string, r route, b *networkingv1.IngressBackend) {
-			if b == nil || b.Service == nil {
+			if b == nil || b.Service == nil || isDenied(in, host) {
 				return
 			}
 			r.owner, r.backend = in, Backend{in.Namespace, b.Service.Name, b.Service.Port}
@@ -69,12 +74,16 @@ func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
 			if i < 0 {
 				table[host] = append(table[host], r)
 			} else if other := table[host][i]; other.backend != r.backend {
-				warnings = append(warnings, Warning{in, "RouteConflict", fmt.Sprintf("%s%s is already routed by Ingress %s/%s; change the host or the path",
-					cmp.Or(host, "*"), cmp.Or(r.path, "/"), other.owner.Namespace, other.owner.Name)})
+				warnings = append(warnings, Warning{in, "RouteConflict", describeConflict(host, r, other)})
 			}
 		}
-		add("", route{fallback: true}, in.Spec.DefaultBackend)
+		if len(in.Spec.Rules) == 0 {
+			add(api.AnyHost, route{fallback: true}, in.Spec.DefaultBackend)
+		} else {
+			add(unmatched, route{fallback: true}, in.Spec.DefaultBackend)
+		}
 		for _, rule := range in.Spec.Rules {
+			rule.Host = cmp.Or(rule.Host, api.AnyHost)
 			add(rule.Host, route{fallback: true}, in.Spec.DefaultBackend)
 			if rule.HTTP == nil {
 				continue
@@ -92,7 +101,18 @@ func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
 	for _, routes := range table {
 		slices.SortStableFunc(routes, func(a, b route) int { return b.precedence() - a.precedence() })
 	}
-	return table, warnings
+	return routeTable{table, users}, warnings
+}
+
+func describeConflict(host string, r, winner route) string {
+	by := "Ingress " + winner.owner.Namespace + "/" + winner.owner.Name
+	if winner.owner.Namespace != r.owner.Namespace {
+		by = "an Ingress of another namespace"
+	}
+	if host == unmatched {
+		return "the default backend serves only this Ingress's hosts, because all others go to that of " + by
+	}
+	return fmt.Sprintf("%s%s is already routed by %s; change the host or the path", host, cmp.Or(r.path, "/"), by)
 }
 
 // ListBackends returns the Service ports that Ingresses name.
@@ -100,7 +120,7 @@ func ListBackends(list []*networkingv1.Ingress) []Backend {
 	var backends []Backend
 	for i := range list {
 		table, _ := buildRoutes(list[i : i+1])
-		for _, routes := range table {
+		for _, routes := range table.routes {
 			for _, r := range routes {
 				backends = append(backends, r.backend)
 			}
@@ -127,18 +147,14 @@ func checkAnnotations(in *networkingv1.Ingress) []Warning {
 	return []Warning{{in, "UnsupportedAnnotation", "these annotations belong to another ingress controller and have no effect: " + strings.Join(foreign, ", ")}}
 }
 
-// hostPatterns lists the rule hosts that match a host, the most specific first.
-// A wildcard covers exactly one label.
-func hostPatterns(host string) []string {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	_, parent, _ := strings.Cut(host, ".")
-	return []string{host, "*." + parent, ""}
-}
-
 func (t routeTable) findBackend(host, path string) (Backend, bool) {
 	var fallback Backend
-	for _, pattern := range hostPatterns(host) {
-		for _, r := range t[pattern] {
+	patterns := hostPatterns(host)
+	for _, pattern := range patterns {
+		for _, r := range t.routes[pattern] {
+			if !t.users.mayServe(patterns, r.backend.Namespace) {
+				continue
+			}
 			if r.fallback {
 				fallback = cmp.Or(fallback, r.backend)
 			} else if path == r.path || !r.exact && strings.HasPrefix(path, r.path+"/") {

@@ -57,6 +57,7 @@ values, so they are left unchanged. Deleted Secrets are skipped and listed in th
 	a.envFlag(cmd)
 	f := cmd.Flags()
 	f.StringVar(&out, "out", "", "save the plan to this file without applying it")
+	f.BoolVar(&o.TrustHistory, "trust-history", false, "allow changes that the revision's writer is not known to have had the right to make")
 	registerCommitFlags(cmd, &o)
 	return cmd
 }

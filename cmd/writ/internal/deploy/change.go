@@ -299,7 +299,7 @@ func (c *Cluster) PlanRollback(ctx context.Context, number int64, o apply.Option
 	if err != nil {
 		return nil, err
 	}
-	o.Source, o.Rollback = r.Spec.Source, r.Spec.Revision
+	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
 	return c.computePlan(ctx, nil, b, o)
 }
 

@@ -113,6 +113,7 @@ func (c *Change) findPreviousRevision() (revision int64, why string) {
 
 func (c *Change) rollBack(ctx context.Context, revision int64, o Options) error {
 	o.Release, o.Namespace, o.Yes, o.RollbackOnFailure = c.Plan.Release, c.Plan.Namespace, true, false
+	o.Undoes = c.Plan
 	// It may delete all that the apply created, but nothing that existed before.
 	o.MaxDeletes = new(c.Plan.Count(apply.Create) + c.Plan.Count(apply.Replace) + len(c.Plan.ListHooks(apply.PhasePre)) + len(c.Plan.ListHooks(apply.PhasePost)))
 	back, err := c.PlanRollback(ctx, revision, o.Options)

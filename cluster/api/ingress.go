@@ -1,0 +1,65 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	networkingv1 "k8s.io/api/networking/v1"
+)
+
+const (
+	// AnnotationShareHosts on an Ingress lists the namespaces that may also route its
+	// hosts, separated by commas; "*" is all of them.
+	AnnotationShareHosts = "writ.dev/share-hosts"
+	// AnnotationDeniedHosts is set by the server on an Ingress. It lists the hosts that
+	// are no longer shared with its namespace, and so are not served.
+	AnnotationDeniedHosts = "writ.dev/denied-hosts"
+	// AnyHost stands for the host of a rule that names none.
+	AnyHost = "*"
+)
+
+// ListIngressHosts returns the sorted hosts of an Ingress's rules and certificates.
+// An Ingress without rules is for AnyHost.
+func ListIngressHosts(in *networkingv1.Ingress) []string {
+	var hosts []string
+	for _, rule := range in.Spec.Rules {
+		hosts = append(hosts, rule.Host)
+	}
+	if len(hosts) == 0 || slices.Contains(hosts, "") {
+		hosts = append(hosts, AnyHost)
+	}
+	for _, t := range in.Spec.TLS {
+		hosts = append(hosts, t.Hosts...)
+	}
+	slices.Sort(hosts)
+	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" })
+}
+
+// FindWildcardHost returns the wildcard that covers a host, which is exactly one label.
+func FindWildcardHost(host string) string {
+	_, parent, _ := strings.Cut(host, ".")
+	return "*." + parent
+}
+
+// Namespaces is a list of names, in which "*" stands for all.
+type Namespaces []string
+
+// Contains reports whether the list covers a namespace.
+func (n Namespaces) Contains(namespace string) bool {
+	return slices.Contains(n, namespace) || slices.Contains(n, "*")
+}
+
+// ListHostSharers returns the value of AnnotationShareHosts.
+func ListHostSharers(in *networkingv1.Ingress) Namespaces {
+	return splitList(in.Annotations[AnnotationShareHosts])
+}
+
+// ListDeniedHosts returns the value of AnnotationDeniedHosts.
+func ListDeniedHosts(in *networkingv1.Ingress) []string {
+	return splitList(in.Annotations[AnnotationDeniedHosts])
+}
+
+func splitList(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}

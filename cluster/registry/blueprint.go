@@ -1,0 +1,151 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/admission"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// A changed Blueprint or ServiceClass is applied to each of its instances
+// separately, so that nothing in one namespace keeps it from the others.
+
+// authorizeBlueprint requires that the writer of a Blueprint, or of a class that
+// names it, may create its objects wherever it can be provisioned.
+func (t *tx) authorizeBlueprint(k api.Kind, written object.Object) error {
+	name := written.Name()
+	if k.Kind == api.ServiceClassKind.Kind {
+		name = access.Find[api.ServiceClass](view{t}, written.Key()).Spec.Blueprint
+	}
+	b := access.Find[api.Blueprint](view{t}, api.BlueprintKind.Key("", name))
+	if b == nil || t.u.isAdmin() {
+		return nil
+	}
+	for _, raw := range b.Spec.Objects {
+		var head metav1.TypeMeta
+		_ = object.Decode(raw.Raw, &head) // admission has expanded it
+		if kind, _ := api.Lookup(head.GroupVersionKind().Group, head.Kind); !t.may("create", kind, "", "") {
+			return apierrors.NewForbidden(resourceOf(k), written.Name(), fmt.Errorf("user %q cannot create %s in all namespaces, as Blueprint %s does", t.u.Name, kind.Resource, name))
+		}
+	}
+	return nil
+}
+
+// updateInstances provisions again what depends on the staged classes, and says in
+// the warnings of the cause what that writes and which instances stay behind.
+func (t *tx) updateInstances(cause *outcome) error {
+	unrelated := len(t.order)
+	outdated := map[object.Key]bool{}
+	for _, d := range access.ListDependencies(view{t}, "") {
+		if !d.Spec.Target.Provisions() || len(access.BuildChain(view{t}, d)) > 1 || t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) != nil {
+			continue
+		}
+		before, _ := access.ExpandClosure(t.snap, d, generateSample)
+		if !t.isClassStaged(d.Spec.Target.Class) && !slices.ContainsFunc(before, func(p access.Provision) bool { return t.isClassStaged(p.Dependency.Spec.Target.Class) }) {
+			continue
+		}
+		failure, err := t.updateInstance(d)
+		if failure != "" {
+			err = cmp.Or(err, t.findClassFault(d.Spec.Target.Class, cause.key))
+			outdated[api.DependencyKind.Key(d.Namespace, d.Name)] = true
+			cause.warnings = append(cause.warnings, fmt.Sprintf("the instance of Dependency %s/%s is not updated: %s", d.Namespace, d.Name, failure))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, key := range t.order[unrelated:] {
+		if s := t.staged[key]; key.Group != recordGroup && !outdated[key] && (s.live.IsZero() || s.next.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) {
+			cause.warnings = append(cause.warnings, "also writes the provisioned "+key.String())
+		}
+	}
+	return nil
+}
+
+func generateSample(_, label string) string { return label }
+
+func (t *tx) isClassStaged(name string) bool {
+	key := api.ServiceClassKind.Key("", name)
+	class := access.Find[api.ServiceClass](view{t}, key)
+	return class != nil && (t.staged[key] != nil || t.staged[api.BlueprintKind.Key("", class.Spec.Blueprint)] != nil)
+}
+
+// updateInstance brings a Dependency's closure up to date. If it cannot, the closure
+// stays as it is, and failure is the message of the Dependency's new condition.
+func (t *tx) updateInstance(d *api.Dependency) (failure string, err error) {
+	err = t.try(func() error {
+		if err := t.provisionClosure(d); err != nil {
+			return err
+		}
+		return t.probe(func() error { return t.chargeNamespace(d.Namespace) })
+	})
+	if err == nil {
+		return "", nil
+	}
+	failure = err.Error()
+	if e, ok := err.(apierrors.APIStatus); ok && e.Status().Details != nil && len(e.Status().Details.Causes) > 0 {
+		failure = e.Status().Details.Causes[0].Message
+	}
+	status := d.Status
+	status.Conditions = slices.Clone(status.Conditions)
+	meta.SetStatusCondition(&status.Conditions, metav1.Condition{
+		Type: api.ConditionOutdated, Status: metav1.ConditionTrue, Reason: "UpdateFailed", Message: failure, LastTransitionTime: metav1.NewTime(t.now),
+	})
+	stored, _ := t.get(api.DependencyKind.Key(d.Namespace, d.Name))
+	return failure, t.stageStatus(stored, status)
+}
+
+// findClassFault returns an error if the transaction breaks an instance with default
+// parameters in an empty namespace, which no tenant can bring about.
+func (t *tx) findClassFault(class string, cause object.Key) error {
+	problems := t.validateDefaultInstance(view{t}, class)
+	if len(problems) == 0 || problems[0].Code == api.CodePort || len(t.validateDefaultInstance(t.snap, class)) > 0 {
+		return nil
+	}
+	k, _ := api.Lookup(cause.Group, cause.Kind)
+	return invalid(k, cause.Name, problems)
+}
+
+func (t *tx) validateDefaultInstance(s access.State, class string) []api.Problem {
+	var classes []object.Object
+	for _, k := range []api.Kind{api.ServiceClassKind, api.BlueprintKind} {
+		classes = slices.AppendSeq(classes, s.List(k.Group, k.Kind, ""))
+	}
+	d := &api.Dependency{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: class}}
+	d.Spec.Target.Class = class
+	if c := access.Find[api.ServiceClass](s, api.ServiceClassKind.Key("", class)); c != nil && len(c.Spec.Tenancy) > 0 {
+		d.Spec.Target.Instance = c.Spec.Tenancy[0]
+	}
+	provisions, problems := access.ExpandClosure(access.NewObjects(classes), d, generateSample)
+	for _, p := range provisions {
+		for _, o := range p.Objects {
+			k, _ := api.Lookup(o.Group(), o.Kind())
+			for _, found := range validateDocument(k, o) {
+				problems = append(problems, problem(api.CodeClosure, ".spec", "an instance of class %s would have an invalid %s: %s", class, k.Kind, found)...)
+			}
+		}
+	}
+	return problems
+}
+
+// validateDocument applies the rules for a new object that need no other.
+func validateDocument(k api.Kind, o object.Object) []api.Problem {
+	if problems := admission.Strict(k, o); len(problems) > 0 {
+		return problems
+	}
+	tree := o.Tree()
+	admission.DefaultTree(k, tree)
+	o, err := object.FromTree(tree)
+	if err != nil {
+		return problem(api.CodeInvalid, "", "%v", err)
+	}
+	return admission.ValidateForWrit(k, o, tree, object.Object{}).Problems
+}

@@ -1,0 +1,55 @@
+package ingress
+
+import (
+	"crypto/tls"
+	"strings"
+	"testing"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+func TestOtherNamespacesDoNotGetAHost(t *testing.T) {
+	for name, c := range map[string]struct{ rule, share, denied, want, warnings string }{
+		"a wildcard":               {rule: "*.example|Prefix|/|blue"},
+		"a rule without a host":    {rule: "|Prefix|/|blue"},
+		"a default backend":        {rule: "blue.example|Prefix|/|blue"},
+		"a wildcard, shared":       {rule: "*.example|Prefix|/|blue", share: "blue", want: "blue"},
+		"the host, shared":         {rule: "shop.example|Prefix|/login|blue", share: "*", want: "blue"},
+		"the host, as once stored": {rule: "shop.example|Prefix|/login|blue", want: "blue", warnings: "SharedHost SharedHost"},
+		"the host, denied":         {rule: "shop.example|Prefix|/login|blue", denied: "shop.example", warnings: "HostDenied"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			blue, green := newIngress("older", c.rule), newIngress("shop", "shop.example|Prefix|/cart|green")
+			blue.Namespace, blue.Annotations, blue.Spec.DefaultBackend = "blue", map[string]string{api.AnnotationDeniedHosts: c.denied}, toService("default")
+			green.Annotations = map[string]string{api.AnnotationShareHosts: c.share}
+			table, warnings := buildRoutes([]*networkingv1.Ingress{blue, green})
+			if got, _ := table.findBackend("shop.example", "/login"); got.Service != c.want {
+				t.Errorf("/login goes to %q, want %q", got.Service, c.want)
+			}
+			if got, _ := table.findBackend("shop.example", "/cart"); got.Service != "green" {
+				t.Errorf("/cart goes to %q", got.Service)
+			}
+			var reasons []string
+			for _, w := range warnings {
+				reasons = append(reasons, w.Reason)
+			}
+			if got := strings.Join(reasons, " "); got != c.warnings {
+				t.Errorf("warnings %q, want %q", got, c.warnings)
+			}
+		})
+	}
+}
+
+func TestOwnCertificateWins(t *testing.T) {
+	own, foreign := new(tls.Certificate), new(tls.Certificate)
+	routes, _ := buildRoutes([]*networkingv1.Ingress{newIngress("shop", "shop.example|Prefix|/|web")})
+	p := New(Options{})
+	p.config.Store(&config{routes, map[string][]certificate{"*.example": {{foreign, "blue"}}, api.AnyHost: {{foreign, "blue"}, {own, "d"}}}})
+	for host, want := range map[string]*tls.Certificate{"shop.example": own, "other.example": foreign} {
+		if got, err := p.selectCertificate(&tls.ClientHelloInfo{ServerName: host}); got != want {
+			t.Errorf("%s gets the wrong certificate, %v", host, err)
+		}
+	}
+}
