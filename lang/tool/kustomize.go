@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -156,11 +157,12 @@ var remote = regexp.MustCompile(`(?i)^([a-z][a-z0-9+.-]*://|https?:|git::|gh:|gi
 // copyReference copies what the kustomization from calls ref. It returns either a
 // directory, or the text of a file or inline document.
 func (b *builder) copyReference(ctx context.Context, from, ref string) (dir string, text []byte, err error) {
-	name := path.Join(path.Dir(from), strings.ReplaceAll(ref, `\`, "/"))
+	slashed := filepath.ToSlash(ref) // as for kustomize, a backslash is a separator only on Windows
+	name := path.Join(path.Dir(from), slashed)
 	switch {
 	case remote.MatchString(ref):
 		return "", nil, newError(codeExternal, from, fmt.Sprintf("%q is remote, and kustomizations are built offline", ref), "run 'kustomize localize "+path.Dir(from)+" DIR' in the module root, and commit the result")
-	case path.IsAbs(ref) || !fs.ValidPath(name):
+	case path.IsAbs(slashed) || filepath.VolumeName(ref) != "" || !fs.ValidPath(name):
 		problems := lang.Failure(diag.Position{File: from}, ref, lang.ErrOutside)
 		problems[0].Hint = "use a relative path, and put a writ.yaml in a directory above both to make it the module root"
 		return "", nil, problems
