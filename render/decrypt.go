@@ -20,8 +20,8 @@ type DecryptOptions struct {
 	// FS and Overlay are those that the bundle was rendered from.
 	FS      fs.FS
 	Overlay map[string][]byte
-	// AgeKeys, unless nil, are the only private keys that sops can use. With nil,
-	// it has the user's environment and key files.
+	// AgeKeys, unless nil, are the only private keys that sops can use, and it is
+	// confined (see package confine). With nil, it has the user's environment and key files.
 	AgeKeys []string
 }
 

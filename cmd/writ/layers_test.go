@@ -22,11 +22,12 @@ lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
 lang/jsonnet/internal/tracer: lang lang/diag lang/jsonnet/internal/syntax
 lang/yaml: lang lang/diag
-lang/worker: lang lang/diag lang/internal/command
+lang/worker: lang lang/diag lang/internal/command lang/confine
 lang/langtest: lang lang/diag
-lang/internal/command:
+lang/confine:
+lang/internal/command: lang/confine
 lang/tanka: lang lang/diag
-lang/tool: lang lang/diag lang/internal/command lang/yaml
+lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine
 stdlib:
 cluster/object:
 cluster/api: cluster/object
@@ -109,7 +110,7 @@ render/internal/junit:
 render/internal/lifecycle:
 render/internal/lifecycle/gen:
 render/internal/unread: lang lang/diag lang/yaml render
-render/internal/sops: lang lang/diag lang/yaml
+render/internal/sops: lang lang/diag lang/yaml lang/confine
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project
 render/editor: cluster/builtin lang lang/diag render stdlib
 apply/converge: cluster/object cluster/api
@@ -158,13 +159,13 @@ cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
 cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal
-cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check
+cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache
 cmd/writ/internal/graph: apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project
 cmd/writ/internal/hello:
 cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access
 cmd/writ/internal/identity: cluster/auth cluster/client cluster/jointoken
-cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate
+cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine
 cmd/writ/internal/watch:
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply

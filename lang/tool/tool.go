@@ -3,8 +3,10 @@
 //
 // A tool never sees the module. It runs on a private copy of the files that were
 // read through a lang.Reader, so the read set is complete and no symlink leads
-// out. References to anything else are refused before the tool starts. The tool
-// itself is recorded in the read set, and inherits the limits of this process.
+// out. Package confine keeps the tool inside that copy. References to anything else
+// are also refused before the tool starts, which gives better messages and is the only
+// protection on systems without confinement. The tool itself is recorded in the read
+// set, and inherits the limits of this process.
 package tool
 
 import (
@@ -21,15 +23,17 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )
 
 const (
-	codeMissing  = "TOOL001"
-	codeFailed   = "TOOL002"
-	codeExternal = "TOOL003"
-	codeUnstable = "TOOL004"
+	codeMissing    = "TOOL001"
+	codeFailed     = "TOOL002"
+	codeExternal   = "TOOL003"
+	codeUnstable   = "TOOL004"
+	codeUnconfined = "TOOL005"
 
 	moduleDir  = "module" // the copy, in the private directory
 	maxMessage = 4000
@@ -47,11 +51,14 @@ type workspace struct {
 
 func openWorkspace(ctx context.Context, r *lang.Reader, name, file string) (*workspace, error) {
 	c, err := command.Open(ctx, name)
+	refusal, refused := errors.AsType[*confine.Error](err)
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, newError(codeMissing, file, name+" is not installed, or not in PATH", fmt.Sprintf("run 'brew install %s' or 'go install %s@latest'", name, goPackages[name]))
 	case err != nil && ctx.Err() != nil:
 		return nil, ctx.Err()
+	case refused:
+		return nil, newError(codeUnconfined, file, "cannot run "+name+": "+refusal.Error(), refusal.Hint)
 	case err != nil:
 		return nil, newError(codeMissing, file, "cannot run "+name+": "+err.Error(), "put the executable itself in PATH, not a version manager's shim, and make TMPDIR writable")
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )
@@ -90,7 +91,7 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 			debug.SetMaxStack(r.Stack * stackPerCall)
 		}
 		stop := limitCPUTime(r.Time)
-		a, err := s.answer(command.WithMemoryLimit(ctx, r.Memory), r, &at)
+		a, err := s.answer(command.WithMemoryLimit(confine.WithPolicy(ctx, r.Confinement), r.Memory), r, &at)
 		stop()
 		if err != nil {
 			a.Diagnostics = diag.From(err)

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -204,6 +204,7 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 		return nil, ctx.Err()
 	}
 	r.Root, r.Time, r.Memory, r.Stack, r.Still = p.o.Root, p.o.Timeout, p.o.Memory, cmp.Or(program.Stack, p.o.Stack), p.o.Still
+	r.Confinement = confine.GetPolicy(ctx)
 	r.Entry, r.Inputs, r.Offers, r.Overlay, r.Settings = program.Entry, program.Inputs, program.Offers, program.Overlay, program.Settings
 	r.Tests, r.Cover, r.Explain, r.Expression = program.Tests, program.Cover, program.Explain, program.Expression
 	for {
@@ -373,7 +374,12 @@ func size(n int64) string {
 // fileOf is the file of the program that an entry is, where it has only one: what
 // was stopped cannot tell where it was.
 func (p *Pool) fileOf(entry string) string {
-	files, err := os.ReadDir(filepath.Join(p.o.Root, filepath.FromSlash(entry)))
+	root, err := os.OpenRoot(p.o.Root)
+	if err != nil {
+		return entry
+	}
+	defer root.Close()
+	files, err := lang.ReadDir(root.FS(), entry)
 	if err != nil {
 		return entry // a file, most often
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )
@@ -36,6 +37,8 @@ type request struct {
 	Memory   int64             `json:"memory"`
 	Stack    int               `json:"stack"`
 	Still    bool              `json:"still,omitempty"`
+	// Confinement is the policy of the caller's context.
+	Confinement confine.Policy `json:"confinement,omitempty"`
 	// Lint asks for what the language's linter finds, and for no evaluation.
 	Lint     bool          `json:"lint,omitempty"`
 	Tests    bool          `json:"tests,omitempty"`

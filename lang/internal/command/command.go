@@ -1,5 +1,5 @@
 // Package command runs a program from PATH in a private directory, without the
-// user's environment and, where the system allows it, without a network.
+// user's environment and confined to that directory by package confine.
 package command
 
 import (
@@ -11,9 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
+
+	"github.com/writ-dev/writ/lang/confine"
 )
 
 const (
@@ -42,12 +43,12 @@ type Command struct {
 	// Identity changes when the program's version or executable does.
 	Identity string
 
-	path     string
-	isolated bool
+	path    string
+	sandbox confine.Sandbox
 }
 
 // Open finds a program and asks for its version. If it is not installed, the
-// error is exec.ErrNotFound.
+// error is exec.ErrNotFound. If it must be confined and cannot be, it is a *confine.Error.
 func Open(ctx context.Context, name string) (*Command, error) {
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -66,12 +67,13 @@ func Open(ctx context.Context, name string) (*Command, error) {
 	}
 	ctx, cancel := context.WithTimeout(WithMemoryLimit(ctx, 0), versionTimeout)
 	defer cancel()
-	c := &Command{Dir: dir, path: path, isolated: true}
-	version, err := c.Run(ctx, "UTC", "version")
-	if err != nil { // many containers have no user namespaces
-		c.isolated = false
+	c := &Command{Dir: dir, path: path}
+	var version []byte
+	c.sandbox, err = confine.Select(ctx, func(s confine.Sandbox) (err error) {
+		c.sandbox = s
 		version, err = c.Run(ctx, "UTC", "version")
-	}
+		return err
+	})
 	if err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%s version: %w", path, err)
@@ -95,7 +97,7 @@ func RemoveDirs(pid int) {
 
 // Environ returns the variables that a child process needs to call Open.
 func Environ() []string {
-	return []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir(), "TMP=" + os.TempDir()}
+	return append(confine.Environ(), "PATH="+os.Getenv("PATH"), "TMPDIR="+os.TempDir(), "TMP="+os.TempDir())
 }
 
 // Run returns the program's standard output. An error holds its standard error.
@@ -107,15 +109,13 @@ func (c *Command) Run(ctx context.Context, timeZone string, args ...string) ([]b
 	}
 	var stdout, stderr limitedBuffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.Dir, &stdout, &stderr, 10*time.Second
-	cmd.SysProcAttr = newAttributes(c.isolated)
-	runtime.LockOSThread() // the parent-death signal follows the thread
-	defer runtime.UnlockOSThread()
-	if err := cmd.Start(); err != nil {
+	wait, err := c.sandbox.Start(cmd)
+	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
 	limit, _ := ctx.Value(memoryLimitKey{}).(int64)
 	stop := watchMemory(cmd.Process, limit)
-	err := cmd.Wait()
+	err = wait()
 	exceeded := stop(cmd.ProcessState)
 	switch message := strings.TrimSpace(stderr.buffer.String()); {
 	case ctx.Err() != nil:

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package command
-
-import "syscall"
-
-func newAttributes(bool) *syscall.SysProcAttr { return nil }
