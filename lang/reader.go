@@ -153,6 +153,10 @@ func outside(err error) error {
 	return err
 }
 
+// WrapOutside makes the error of an os.Root for a path that leaves it match ErrOutside.
+// It returns other errors unchanged.
+func WrapOutside(err error) error { return outside(err) }
+
 // ReadDir lists a directory, sorted by name.
 func (r *Reader) ReadDir(name string) ([]fs.DirEntry, error) {
 	r.mu.Lock()
@@ -342,7 +346,7 @@ func Failure(at diag.Position, name string, err error) diag.List {
 	}
 	d := diag.Diagnostic{Code: "LANG001", Pos: at}
 	subject := name + " "
-	if !at.IsValid() {
+	if !at.IsValid() && fs.ValidPath(name) { // callers look up the file of a position on disk
 		d.Pos, subject = diag.Position{File: name}, ""
 	}
 	switch {

@@ -141,9 +141,26 @@ var projectName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // LoadProject reads writ.yaml in dir. Errors are diag.List with positions.
 func LoadProject(dir string) (*Project, error) {
-	data, err := lang.ReadSource(os.DirFS(dir), ProjectFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		info, err := os.Stat(dir)
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	return FindBoundary(abs).LoadProject(dir)
+}
+
+// LoadProject reads writ.yaml in dir, which may be relative to the working directory.
+func (b Boundary) LoadProject(dir string) (*Project, error) {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	data, err := b.ReadSource(filepath.Join(abs, ProjectFile))
+	if errors.Is(err, lang.ErrOutside) {
+		problems := lang.Failure(diag.Position{}, ProjectFile, err)
+		problems[0].Hint = "keep the project's directory and its " + ProjectFile + " in the repository, and use only relative symlinks"
+		return nil, problems
+	} else if errors.Is(err, fs.ErrNotExist) {
+		info, err := b.Stat(abs)
 		if _, link := os.Readlink(dir); err != nil && link == nil {
 			return nil, diag.List{{Code: "RENDER001", Message: "is a broken symlink: " + dir}}
 		} else if err != nil {
@@ -170,8 +187,23 @@ func LoadProject(dir string) (*Project, error) {
 // below a project that has one finds packages and definitions where that finds them,
 // within its limits.
 func LoadProjectIn(module, dir string) (*Project, error) {
-	p, err := LoadProject(dir)
-	home, _ := ProjectRoot(dir)
+	var err error
+	for _, name := range []*string{&module, &dir} {
+		if *name, err = filepath.Abs(*name); err != nil {
+			return nil, err
+		}
+	}
+	b := FindBoundary(dir)
+	if within(module, string(b)) {
+		b = Boundary(module)
+	}
+	return b.LoadProjectIn(module, dir)
+}
+
+// LoadProjectIn is the function of that name within the boundary.
+func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
+	p, err := b.LoadProject(dir)
+	home, _ := b.FindProjectRoot(dir)
 	if err != nil || home == dir {
 		return p, err
 	}
@@ -183,7 +215,7 @@ func LoadProjectIn(module, dir string) (*Project, error) {
 		return nil, fmt.Errorf("find the parent project: %w", err)
 	}
 	up = filepath.ToSlash(up)
-	above, err := LoadProject(home)
+	above, err := b.LoadProject(home)
 	if err != nil {
 		problems := slices.Clone(diag.From(err))
 		for i := range problems {

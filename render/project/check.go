@@ -151,12 +151,18 @@ func (modules policyModules) close() {
 // loadPolicies returns policies that are usable until modules is closed.
 func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
 	var sources []policy.Source
-	for _, name := range append(p.resolvePaths(p.File.Policies), p.Policies...) {
+	for i, name := range append(p.resolvePaths(p.File.Policies), p.Policies...) {
 		file, err := filepath.Abs(name)
 		if err != nil {
 			return nil, err
 		}
-		if info, err := os.Stat(file); err != nil {
+		stat := os.Stat // for a path that the user gave
+		if i < len(p.File.Policies) {
+			stat = p.boundary.Stat
+		}
+		if info, err := stat(file); errors.Is(err, lang.ErrOutside) {
+			return nil, lang.Failure(diag.Position{}, relativePath(p.Root, file), err)
+		} else if err != nil {
 			return nil, diag.List{{Code: "POLICY", Message: "no such policy file: " + name}}
 		} else if info.IsDir() {
 			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "specify the policy files in it"}}
@@ -189,8 +195,15 @@ func relativePath(base, file string) string {
 
 func (l *loader) loadCRDs(ctx context.Context) error {
 	crds := append([]render.Document{}, l.Check.Definitions...)
-	for _, path := range append(l.resolvePaths(l.File.Schemas), l.CRDs...) {
-		documents, err := l.renderSchemaPath(ctx, path)
+	for i, path := range append(l.resolvePaths(l.File.Schemas), l.CRDs...) {
+		var boundary render.Boundary // a path that the user gave has its own
+		if i < len(l.File.Schemas) {
+			boundary = l.boundary
+			if _, err := boundary.Stat(path); errors.Is(err, lang.ErrOutside) {
+				return l.Locate(lang.Failure(diag.Position{}, relativePath(l.Root, path), err))
+			}
+		}
+		documents, err := l.renderSchemaPath(ctx, path, boundary)
 		if err != nil {
 			return err
 		}
@@ -209,7 +222,7 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 }
 
 // renderSchemaPath renders path as a project of its own, and records what it read.
-func (l *loader) renderSchemaPath(ctx context.Context, path string) ([]render.Document, error) {
+func (l *loader) renderSchemaPath(ctx context.Context, path string, boundary render.Boundary) ([]render.Document, error) {
 	if l.Render != nil { // it is bound to this module
 		b, err := l.Render(ctx, render.Target{Entry: relativePath(l.Dir, path)}.Options(l.root.FS(), l.subdir, nil))
 		if err != nil {
@@ -217,7 +230,7 @@ func (l *loader) renderSchemaPath(ctx context.Context, path string) ([]render.Do
 		}
 		return b.Documents, nil
 	}
-	p, err := Open(Config{Path: path, Boundary: l.Boundary, Runtime: l.Runtime})
+	p, err := openWithin(Config{Path: path, Boundary: l.Boundary, Runtime: l.Runtime}, boundary)
 	if err != nil {
 		return nil, err
 	}

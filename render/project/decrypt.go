@@ -2,8 +2,6 @@ package project
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"path"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -16,9 +14,9 @@ func (p *Project) Decrypt(ctx context.Context, b *render.Bundle, ageKeys []strin
 	if b.CheckDecrypted() == nil {
 		return b, nil
 	}
-	root, err := os.OpenRoot(p.Root)
+	root, err := p.openRoot()
 	if err != nil {
-		return nil, fmt.Errorf("open the module root: %w", err)
+		return nil, err
 	}
 	defer root.Close()
 	o := render.DecryptOptions{FS: root.FS(), AgeKeys: ageKeys}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path"
 	"slices"
@@ -79,9 +78,9 @@ type loader struct {
 }
 
 func (p *Project) newLoader() (*loader, error) {
-	root, err := os.OpenRoot(p.Root)
+	root, err := p.openRoot()
 	if err != nil {
-		return nil, fmt.Errorf("open the module root: %w", err)
+		return nil, err
 	}
 	l := &loader{Project: p, root: root}
 	if p.OpenCache != nil && !p.Prove {

@@ -41,7 +41,7 @@ type Config struct {
 	// for a CUE package, or "-" for standard input.
 	Path string
 	// Boundary, if set, is the highest directory that can be the module root, and
-	// the root when no file marks one.
+	// the root when no file marks one. Nothing outside of it is read for the project.
 	Boundary string
 	Selection
 	Settings
@@ -95,6 +95,7 @@ type Project struct {
 	// Dir is the project directory and Root its module root. Both are absolute.
 	Dir, Root string
 
+	boundary render.Boundary
 	subdir   string // Dir relative to Root, with slashes
 	stdin    []byte
 	files    []string // those of the subject, if it has any
@@ -104,17 +105,19 @@ type Project struct {
 }
 
 // Open finds the project and reads its writ.yaml. It evaluates nothing.
-func Open(c Config) (*Project, error) {
-	p := &Project{Config: c}
+func Open(c Config) (*Project, error) { return openWithin(c, "") }
+
+// openWithin is Open inside the boundary of another project, unless that is empty.
+func openWithin(c Config, boundary render.Boundary) (*Project, error) {
+	p := &Project{Config: c, boundary: boundary}
 	err := p.resolvePath()
 	if err != nil {
 		return nil, err
 	}
-	marked := false
-	if p.Root, marked = render.ModuleRoot(p.Dir); c.Boundary != "" && (!marked || !locate.Within(c.Boundary, p.Root)) {
-		p.Root = c.Boundary
+	if err := p.findRoot(); err != nil {
+		return nil, err
 	}
-	if p.File, err = render.LoadProjectIn(p.Root, p.Dir); err != nil {
+	if p.File, err = p.boundary.LoadProjectIn(p.Root, p.Dir); err != nil {
 		return nil, p.locateInDir(err)
 	}
 	if p.Entry != "" {
@@ -134,7 +137,40 @@ func Open(c Config) (*Project, error) {
 	}
 	p.Root, err = c.Override(p.File, p.Root, p.Dir)
 	p.subdir = relativePath(p.Root, p.Dir)
+	p.capLimits()
 	return p, err
+}
+
+// findRoot sets the boundary and the module root.
+func (p *Project) findRoot() (err error) {
+	if p.Boundary != "" {
+		if p.Boundary, err = filepath.Abs(p.Boundary); err != nil {
+			return err
+		}
+		p.boundary = render.Boundary(p.Boundary)
+	} else if p.boundary == "" {
+		p.boundary = render.FindBoundary(p.Dir)
+		p.Root, _ = render.ModuleRoot(p.Dir)
+		return nil
+	}
+	var marked bool
+	if p.Root, marked = p.boundary.FindModuleRoot(p.Dir); !marked {
+		p.Root = string(p.boundary)
+	}
+	return nil
+}
+
+// openRoot opens the module root, which a search directory can put above the boundary.
+func (p *Project) openRoot() (*os.Root, error) {
+	b := p.boundary
+	if !locate.Within(string(b), p.Root) {
+		b = render.Boundary(p.Root)
+	}
+	root, err := b.OpenDir(p.Root)
+	if err != nil {
+		return nil, fmt.Errorf("open the module root: %w", err)
+	}
+	return root, nil
 }
 
 func (p *Project) resolvePath() error {

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,9 @@ type Runtime struct {
 	// Workers evaluates in child processes of this executable, which must call
 	// ServeWorker. Limits and Trace need it.
 	Workers bool
+	// MaxLimits cap the limits in writ.yaml and Settings, and the default ones. A zero
+	// field caps nothing.
+	MaxLimits render.Limits
 	// Background, if set, lets workers exit asynchronously. The caller waits for it.
 	Background *sync.WaitGroup
 	// OpenCache opens the evaluation cache. If it fails, nothing is cached.
@@ -51,6 +55,21 @@ func ServeWorker(ctx context.Context) error {
 		s.Evaluators[string(l)] = e
 	}
 	return worker.Main(ctx, os.Stdin, os.Stdout, s)
+}
+
+// capLimits lowers the project's limits to MaxLimits.
+func (p *Project) capLimits() {
+	l, most := &p.File.Limits, p.MaxLimits
+	l.Time = capLimit(l.Time, worker.DefaultTimeout, most.Time)
+	l.Memory = capLimit(l.Memory, worker.DefaultMemory, most.Memory)
+	l.Stack = capLimit(l.Stack, lang.DefaultStack, most.Stack)
+}
+
+func capLimit[T ~int | ~int64](limit, byDefault, most T) T {
+	if most > 0 && cmp.Or(limit, byDefault) > most {
+		return most
+	}
+	return limit
 }
 
 func newWorkerOptions(root string, l render.Limits) worker.Options {

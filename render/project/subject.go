@@ -72,7 +72,7 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 		if isInAuxiliary(name) {
 			return
 		}
-		data, err := lang.ReadSource(os.DirFS(filepath.Dir(file)), filepath.Base(file))
+		data, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
 		if err != nil || !isData || !unread.IsManifest(file, data) {
 			return
 		}

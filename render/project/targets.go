@@ -22,9 +22,9 @@ import (
 
 // ListTargets lists the selected programs without evaluating them.
 func (p *Project) ListTargets() ([]render.Target, error) {
-	root, err := os.OpenRoot(p.Root)
+	root, err := p.openRoot()
 	if err != nil {
-		return nil, fmt.Errorf("open the module root: %w", err)
+		return nil, err
 	}
 	defer root.Close()
 	return (&loader{Project: p, root: root}).listTargets()
@@ -61,15 +61,20 @@ func (p *Project) suggestParentProject() string {
 	if len(p.Environments) == 0 || len(p.File.Environments) > 0 || slices.Contains(p.Environments, "all") {
 		return ""
 	}
-	dir, _ := render.ProjectRoot(p.Dir)
-	parent, err := render.LoadProject(dir)
+	dir, _ := p.boundary.FindProjectRoot(p.Dir)
+	parent, err := p.boundary.LoadProject(dir)
 	if err != nil || dir == p.Dir || len(parent.Environments) == 0 {
 		return ""
 	}
 	file := locate.From(dir)(diag.Position{File: render.ProjectFile}).File
 	below, _ := filepath.Rel(dir, p.Dir) // dir is a parent
 	here := filepath.ToSlash(below)
-	targets, _ := parent.Targets(os.DirFS(dir), render.Select{Environments: []string{"all"}})
+	root, err := p.boundary.OpenDir(dir)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
+	targets, _ := parent.Targets(root.FS(), render.Select{Environments: []string{"all"}})
 	for _, t := range targets {
 		if t.Unit != "" && (t.Entry == here || path.Dir(t.Entry) == here) {
 			return fmt.Sprintf("%s has environments; give its directory instead, and this unit: %s --unit %s", file, filepath.Dir(file), t.Unit)

@@ -83,8 +83,8 @@ func (p *Project) dropIgnored(found diag.List) diag.List {
 	if len(found) == 0 {
 		return nil
 	}
-	home, _ := render.ProjectRoot(p.Dir)
-	file, err := render.LoadProject(home)
+	home, _ := p.boundary.FindProjectRoot(p.Dir)
+	file, err := p.boundary.LoadProject(home)
 	if err != nil {
 		return found
 	}
