@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -167,7 +166,7 @@ func (r *runner) environments(c *Coverage) []projectTarget {
 // add takes in the coverage of a file.
 func (c *Coverage) add(r *runner, root string, f lang.FileCoverage) error {
 	file := filepath.Join(root, filepath.FromSlash(f.File))
-	source, err := os.ReadFile(file)
+	source, err := render.Boundary(root).ReadSource(file)
 	if err != nil {
 		return fmt.Errorf("read the source to show its coverage: %w", err)
 	}
@@ -194,7 +193,7 @@ func (c *Coverage) count(points []lang.Point) {
 // pointsOf is what would count of a file that was not evaluated: nothing of one
 // that is no program.
 func pointsOf(file string) []lang.Point {
-	source, err := os.ReadFile(file)
+	source, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
 	if err != nil {
 		return nil
 	}

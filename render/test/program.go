@@ -36,7 +36,11 @@ func (r *runner) projectOf(dir string) (*testProject, error) {
 		if !ok && locate.Within(r.top, home) {
 			root = r.top
 		}
-		opened, err := project.Open(project.Config{Path: home, Boundary: root, Mode: project.SkipPolicies, Check: r.Check, RawErrors: true})
+		c := project.Config{Path: home, Mode: project.SkipPolicies, Check: r.Check, RawErrors: true}
+		if !ok {
+			c.Boundary = root
+		}
+		opened, err := project.Open(c)
 		if err != nil {
 			return nil, diagnosed{r.relocate(diag.From(err), home)}
 		}

@@ -24,7 +24,8 @@ func (c *testCase) golden() string {
 func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 	file := c.golden()
 	got := b.YAML()
-	want, err := os.ReadFile(file)
+	boundary := render.FindBoundary(c.suite.project.module.dir)
+	want, err := boundary.ReadFile(file)
 	missing := errors.Is(err, fs.ErrNotExist)
 	pos := r.place(c.spec.fields["snapshot"].Pos, c.suite.project.module.dir)
 	switch {
@@ -33,7 +34,7 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 	case !missing && bytes.Equal(got, want):
 		return nil
 	case r.Update:
-		if err := writeFile(file, got); err != nil {
+		if err := boundary.WriteFile(file, got); err != nil {
 			return c.problem("TEST005", pos, "", "write the snapshot: %s", err)
 		}
 		r.mu.Lock()
@@ -46,13 +47,6 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 	p := c.problem("TEST005", pos, "if the change is intended, accept it with 'writ test --update'", "the documents do not match %s", r.show(file))
 	note(&p[0], lines("snapshot", string(want), "now", string(got)))
 	return p
-}
-
-func writeFile(file string, data []byte) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
-		return err
-	}
-	return os.WriteFile(file, data, 0o666)
 }
 
 // tidySnapshots reports, or removes, the snapshots that no test has. Where it
@@ -81,24 +75,43 @@ func (r *runner) tidySnapshots(report *Report, suites []*suite, dirs []string) e
 		if unknown[strings.TrimSuffix(dir, lang.SnapshotsSuffix)] {
 			continue
 		}
-		entries, err := os.ReadDir(dir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := r.tidySnapshotDir(report, dir, inUse); err != nil {
 			return err
 		}
-		for _, e := range entries {
-			file := filepath.Join(dir, e.Name())
-			if inUse[file] || e.IsDir() || filepath.Ext(file) != ".yaml" {
-				continue
-			}
-			if !r.Update {
-				report.Obsolete = append(report.Obsolete, r.show(file))
-				continue
-			}
-			report.Removed = append(report.Removed, r.show(file))
-			if err := os.Remove(file); err != nil {
-				return fmt.Errorf("remove an obsolete snapshot: %w", err)
-			}
-			_ = os.Remove(dir) // when that was the last one
+	}
+	return nil
+}
+
+func (r *runner) tidySnapshotDir(report *Report, dir string, inUse map[string]bool) error {
+	root, err := render.FindBoundary(filepath.Dir(dir)).OpenDir(dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, lang.ErrOutside) {
+		return nil // a test that needs the directory has failed
+	} else if err != nil {
+		return err
+	}
+	removed := false
+	defer func() {
+		root.Close()
+		if removed {
+			_ = os.Remove(dir) // succeeds if it is empty now
+		}
+	}()
+	entries, err := lang.ReadDir(root.FS(), ".")
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		file := filepath.Join(dir, e.Name())
+		if inUse[file] || e.IsDir() || filepath.Ext(file) != ".yaml" {
+			continue
+		}
+		if !r.Update {
+			report.Obsolete = append(report.Obsolete, r.show(file))
+			continue
+		}
+		report.Removed, removed = append(report.Removed, r.show(file)), true
+		if err := root.Remove(e.Name()); err != nil {
+			return fmt.Errorf("remove an obsolete snapshot: %w", err)
 		}
 	}
 	return nil
