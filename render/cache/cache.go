@@ -59,6 +59,14 @@ func Open(dir, build string) (*Cache, error) {
 	return &Cache{dir: dir, build: build, max: MaxSize}, nil
 }
 
+// Partition returns a view of the cache that shares no results with it, or with a
+// partition of another name. Parties that do not trust each other need their own.
+func (c *Cache) Partition(name string) *Cache {
+	part := *c
+	part.build += strconv.Quote(name)
+	return &part
+}
+
 // Dir is where the cache is.
 func (c *Cache) Dir() string { return c.dir }
 
