@@ -26,6 +26,7 @@ func (a *app) serverCmd() *cobra.Command {
 		o                      server.Options
 		auditMaxSize           int64
 		syncSources, syncFiles bool
+		restrictions           gitops.Restrictions
 		snapshotKiB            uint32
 		verbose                bool
 	)
@@ -83,7 +84,7 @@ authorized clients at /metrics.`,
 				o.JoinToken = cmp.Or(o.JoinToken, os.Getenv("WRIT_TOKEN"))
 			}
 			if syncSources {
-				if err := gitops.AddToServer(&o, syncFiles); err != nil {
+				if err := gitops.AddToServer(&o, syncFiles, restrictions); err != nil {
 					return err
 				}
 			}
@@ -131,6 +132,8 @@ authorized clients at /metrics.`,
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	f.BoolVar(&syncSources, "sync", true, "run GitOps sync for Sources")
 	f.BoolVar(&syncFiles, "sync-files", false, "allow Sources to use local repositories (file:///PATH)")
+	f.BoolVar(&restrictions.AllowUnconfined, "sync-unconfined-tools", false, unconfinedUsage)
+	registerCapFlags(f, "sync-", &restrictions.MaxLimits)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
 }

@@ -49,6 +49,7 @@ Kubernetes 1.30 or later, as the release writ-sync. Writ's own cluster has sync 
 	f.StringArrayVar(&i.ServerAliases, "server-alias", nil, "URL by which environments in writ.yaml pin this cluster (repeatable; default: the kubeconfig's, except with --dry-run)")
 	f.BoolVar(&noController, "no-controller", false, "install only what 'writ sync run --once' needs")
 	f.BoolVar(&dryRun, "dry-run", false, "print the manifests without contacting a cluster")
+	registerRestrictionFlags(f, &i.Restrictions)
 	registerPlanFlags(cmd, &o.Options)
 	registerCommitFlags(cmd, &o)
 	a.outputFlag(cmd, &o.Output)

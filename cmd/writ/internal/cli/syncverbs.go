@@ -184,6 +184,7 @@ With --follow, keep syncing all namespaces until interrupted.`,
 	flags.BoolVar(&once, "once", false, "sync each Source once, in dependency order, and exit (the default)")
 	flags.DurationVar(&f.timeout, "timeout", 0, "with --once, how long to wait for objects and dependencies to become ready")
 	flags.BoolVar(&options.AllowFile, "allow-files", true, "allow Sources to use repositories on this machine")
+	registerRestrictionFlags(flags, &options.Restrictions)
 	flags.StringArrayVar(&options.ServerAliases, "server-alias", nil, "another URL by which environments in writ.yaml pin this cluster (repeatable)")
 	flags.BoolVar(&controller.LeaderElect, "leader-elect", false, "sync only while holding the Lease writ-sync in --namespace")
 	flags.StringVar(&controller.Listen, "listen", "", "serve /healthz, /readyz, /metrics and /hooks/ over HTTP at this address")

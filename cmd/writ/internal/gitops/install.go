@@ -34,7 +34,8 @@ type Installation struct {
 	Image    string `json:"image"`
 	Replicas uint16 `json:"replicas"`
 	// ServerAliases are as in LoopOptions.
-	ServerAliases []string `json:"serverAliases,omitempty"`
+	ServerAliases []string     `json:"serverAliases,omitempty"`
+	Restrictions  Restrictions `json:"-"`
 }
 
 // Load renders and validates the manifests. It needs no cluster.
@@ -45,7 +46,8 @@ func (i Installation) Load(ctx context.Context) (*project.Result, error) {
 	settings, err := json.Marshal(struct {
 		Installation
 		Schema *crdSchema `json:"schema"`
-	}{i, buildSchema(reflect.TypeFor[api.Source]())})
+		Flags  []string   `json:"flags,omitempty"`
+	}{i, buildSchema(reflect.TypeFor[api.Source]()), i.Restrictions.formatFlags()})
 	if err != nil {
 		return nil, err
 	}

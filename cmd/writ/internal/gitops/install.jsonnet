@@ -1,5 +1,5 @@
 // The manifests of 'writ sync install'. install.go generates the settings.
-local settings = { serverAliases: [] } + import 'settings.libsonnet';
+local settings = { serverAliases: [], flags: [] } + import 'settings.libsonnet';
 
 local name = 'writ-sync';
 local labels = { 'app.kubernetes.io/name': name };
@@ -91,7 +91,7 @@ local container = {
   name: 'sync',
   image: settings.image,
   args: ['sync', 'run', '--follow', '--target=kube', '--leader-elect', '--allow-files=false', '--listen=:8080', '--namespace=' + settings.namespace]
-        + ['--server-alias=' + url for url in settings.serverAliases],
+        + ['--server-alias=' + url for url in settings.serverAliases] + settings.flags,
   env: [{ name: 'WRIT_CACHE', value: '/tmp/cache' }],
   ports: [{ name: 'http', containerPort: 8080 }],
   livenessProbe: { httpGet: { path: '/healthz', port: 'http' }, timeoutSeconds: 5 },

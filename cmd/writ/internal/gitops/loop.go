@@ -27,11 +27,11 @@ import (
 
 // AddToServer adds the sync loop to a server's options. allowFile permits file://
 // repositories.
-func AddToServer(o *server.Options, allowFile bool) error {
+func AddToServer(o *server.Options, allowFile bool, r Restrictions) error {
 	self := &loopback{kubeconfig: filepath.Join(o.Data, "admin.kubeconfig")}
 	loop, err := gitsync.New(gitsync.Options{
 		Dir: filepath.Join(o.Data, "sync"), AllowFile: allowFile, Impersonate: self.impersonate,
-		Render: sourceRenderer{destination.Syncer{Data: o.Data}}.renderSource,
+		Render: sourceRenderer{destination.Syncer{Data: o.Data}, r}.renderSource,
 	})
 	if err != nil {
 		return err
@@ -74,6 +74,7 @@ type LoopOptions struct {
 	AllowFile bool
 	// ServerAliases are other URLs of the cluster, for environments that pin a server.
 	ServerAliases []string
+	Restrictions  Restrictions
 }
 
 // NewLoop returns a sync loop that runs as a client, with its own cache for each cluster.
@@ -101,7 +102,7 @@ func NewLoop(ctx context.Context, c *client.Client, o LoopOptions) (*gitsync.Loo
 		syncer.Target = check.Kubernetes
 	}
 	return gitsync.New(gitsync.Options{
-		Dir: filepath.Join(base, "sync", id), AllowFile: o.AllowFile, Target: target, Render: sourceRenderer{syncer}.renderSource,
+		Dir: filepath.Join(base, "sync", id), AllowFile: o.AllowFile, Target: target, Render: sourceRenderer{syncer, o.Restrictions}.renderSource,
 		Impersonate: func(_ context.Context, u api.SourceUser) (api.Client, error) {
 			as := c
 			if u.Username != self {

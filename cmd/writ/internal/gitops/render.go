@@ -5,7 +5,6 @@ package gitops
 import (
 	"context"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -13,19 +12,22 @@ import (
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
-	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/cache"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 
-type sourceRenderer struct{ cluster destination.Syncer }
+type sourceRenderer struct {
+	cluster      destination.Syncer
+	restrictions Restrictions
+}
 
 func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, error) {
-	result, err := s.loadProject(ctx, r)
+	result, err := s.loadProject(s.restrictions.confineTools(ctx), r)
 	if err != nil {
-		return nil, relocateToRepository(err, r.Tree)
+		return nil, relocateToRepository(s.restrictions.explainCaps(err), r.Tree)
 	}
 	p, all := result.Project, result.Environments
 	var out []*gitsync.Rendering
@@ -39,7 +41,7 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 		}
 		one := &gitsync.Rendering{Bundle: all[i].Bundle, Locate: func(err error) error { return relocateToRepository(p.Locate(err), r.Tree) }}
 		one.DecryptSecrets = func(ctx context.Context, ageKeys []string) (*render.Bundle, error) {
-			b, err := p.Decrypt(ctx, all[i].Bundle, ageKeys)
+			b, err := p.Decrypt(s.restrictions.confineTools(ctx), all[i].Bundle, ageKeys)
 			return b, relocateToRepository(err, r.Tree)
 		}
 		one.Release, one.Namespace = p.Release(all[i].Spec)
@@ -50,11 +52,12 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 
 func (s sourceRenderer) loadProject(ctx context.Context, r gitsync.Request) (*project.Result, error) {
 	dir := filepath.Join(r.Tree, filepath.FromSlash(r.Path))
-	if _, err := os.Stat(dir); err != nil {
+	if _, err := render.Boundary(r.Tree).Stat(dir); err != nil {
 		return nil, diag.List{{Code: "SYNC", Message: "the repository has no directory " + path.Clean(r.Path), Hint: "correct .spec.path"}}
 	}
 	c := project.Config{Path: dir, Boundary: r.Tree, ClassifyInputs: true}
-	c.Inputs, c.Workers, c.OpenCache = r.Inputs, true, host.OpenCache
+	c.Inputs, c.Workers, c.MaxLimits = r.Inputs, true, s.restrictions.resolveLimits()
+	c.OpenCache = func() (*cache.Cache, error) { return s.restrictions.openCache(r.Tree) }
 	c.Check.Target, c.FallbackNamespace = s.cluster.Target, r.FallbackNamespace
 	p, err := project.Open(c)
 	if err != nil {

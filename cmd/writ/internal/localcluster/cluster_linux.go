@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/identity"
+	"github.com/writ-dev/writ/lang/confine"
 )
 
 // cluster is one server and one node agent in this process.
@@ -40,7 +41,8 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 		return nil, err
 	}
 	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
-	if err := gitops.AddToServer(&options, true); err != nil {
+	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived()}
+	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
 		return nil, err
 	}
 	s, err := server.New(options)

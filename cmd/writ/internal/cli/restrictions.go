@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
+	"github.com/writ-dev/writ/render"
+)
+
+const unconfinedUsage = "run helm, kustomize and sops for Sources even if the kernel cannot confine them"
+
+// registerCapFlags adds the flags that cap the limits of a Source's writ.yaml.
+func registerCapFlags(f *pflag.FlagSet, prefix string, l *render.Limits) {
+	f.Func(prefix+"max-time", fmt.Sprintf("cap on the CPU `time` limit of Sources (default: %s)", gitops.DefaultMaxTime), func(text string) (err error) {
+		l.Time, err = render.ParseTime(text)
+		return err
+	})
+	f.Func(prefix+"max-memory", fmt.Sprintf("cap on the memory limit of Sources, as a `size` (default: %dGiB)", gitops.DefaultMaxMemory>>30), func(text string) (err error) {
+		l.Memory, err = render.ParseSize(text)
+		return err
+	})
+	f.Func(prefix+"max-stack", fmt.Sprintf("cap on the stack `depth` limit of Sources (default: %d)", gitops.DefaultMaxStack), func(text string) (err error) {
+		l.Stack, err = render.ParseStack(text)
+		return err
+	})
+}
+
+// registerRestrictionFlags adds the flags that sync install passes on to sync run.
+func registerRestrictionFlags(f *pflag.FlagSet, r *gitops.Restrictions) {
+	f.BoolVar(&r.AllowUnconfined, "allow-unconfined-tools", false, unconfinedUsage)
+	registerCapFlags(f, "", &r.MaxLimits)
+}
