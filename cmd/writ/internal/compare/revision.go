@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -92,10 +93,10 @@ func (t *checkout) copyPackages(modules string) error {
 	}
 	for _, home := range homes {
 		from, to := filepath.Join(t.WorkTree, home, bundler.VendorDir), filepath.Join(t.Root, home, bundler.VendorDir)
-		if _, err := os.Lstat(to); err == nil || !isDir(from) {
+		if _, err := os.Lstat(to); err == nil || !t.canCopy(from, to) {
 			continue
 		}
-		if _, err := bundler.Verify(vendorOverlay{os.DirFS(filepath.Dir(to)), os.DirFS(filepath.Dir(from))}); err != nil {
+		if err := t.verifyVendor(home); err != nil {
 			t.staleVendor = true
 			continue
 		}
@@ -103,18 +104,46 @@ func (t *checkout) copyPackages(modules string) error {
 			return err
 		}
 	}
-	if project, err := render.LoadProject(t.Dir); err == nil && modules == "" && project.Modules != "" {
+	if project, err := render.Boundary(t.Root).LoadProject(t.Dir); err == nil && modules == "" && project.Modules != "" {
 		modules = filepath.Join(t.Dir, filepath.FromSlash(project.Modules))
 	}
 	cache, err := filepath.Rel(t.Root, modules)
 	if err != nil || modules == "" {
 		return nil
 	}
-	if from := filepath.Join(t.WorkTree, cache); isDir(from) {
+	if from := filepath.Join(t.WorkTree, cache); t.canCopy(from, modules) {
 		t.modCache = from
-		return copyMissingModules(from, modules)
+		return t.copyMissingModules(from, modules)
 	}
 	return nil
+}
+
+// canCopy reports whether from is a directory in the working tree, and to is in the
+// revision. Either tree can have symlinks that lead elsewhere.
+func (t *checkout) canCopy(from, to string) bool {
+	source, err := render.Boundary(t.WorkTree).Stat(from)
+	if err != nil || !source.IsDir() {
+		return false
+	}
+	_, err = render.Boundary(t.Root).Stat(to)
+	return !errors.Is(err, lang.ErrOutside)
+}
+
+// verifyVendor checks the working tree's packages in home against the revision's lock.
+func (t *checkout) verifyVendor(home string) error {
+	var trees [2]fs.FS
+	for i, top := range []string{t.Root, t.WorkTree} {
+		root, err := os.OpenRoot(top)
+		if err != nil {
+			return err
+		}
+		defer root.Close()
+		if trees[i], err = fs.Sub(root.FS(), filepath.ToSlash(home)); err != nil {
+			return err
+		}
+	}
+	_, err := bundler.Verify(vendorOverlay{trees[0], trees[1]})
+	return err
 }
 
 // vendorOverlay is a revision's module with the working tree's vendor directory.
@@ -160,7 +189,7 @@ func (t *checkout) findBundlerHomes() ([]string, error) {
 }
 
 // copyMissingModules relies on module versions being immutable.
-func copyMissingModules(from, to string) error {
+func (t *checkout) copyMissingModules(from, to string) error {
 	extracted := filepath.Join("mod", "extract")
 	return filepath.WalkDir(filepath.Join(from, extracted), func(name string, d fs.DirEntry, err error) error {
 		if os.IsNotExist(err) {
@@ -173,8 +202,8 @@ func copyMissingModules(from, to string) error {
 		if err != nil {
 			return err
 		}
-		if !isDir(filepath.Join(to, rel)) {
-			err = copyTree(name, filepath.Join(to, rel))
+		if target := filepath.Join(to, rel); t.canCopy(name, target) && !isDir(target) {
+			err = copyTree(name, target)
 		}
 		if err != nil {
 			return err
