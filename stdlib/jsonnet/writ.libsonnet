@@ -280,8 +280,8 @@ local task(s, template) = {
            service.get(s, 'dependencies', {}),
          )),
 
-  // blueprint has postgres(image) and redis(image). Each returns a ServiceClass and
-  // its Blueprint, which an administrator applies once for a cluster.
+  // blueprint has postgres(image, uid) and redis(image). Each returns a ServiceClass
+  // and its Blueprint, which an administrator applies once for a cluster.
   blueprint:: import 'writ/blueprint.libsonnet',
 
   // environment selects the settings of one environment. The field all has the

@@ -1,0 +1,76 @@
+package stdlib_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"testing/fstest"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/render"
+)
+
+// renderClassPod renders a class from an expression and returns its server's pod.
+func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
+	t.Helper()
+	prefix := map[string]string{
+		"main.cue":     "import \"writ.dev/blueprint\"\n\nclass: blueprint.",
+		"main.jsonnet": "(import 'writ.libsonnet').blueprint.",
+	}[file]
+	bundle, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(prefix + expression)}}, Entry: file})
+	must(t, err)
+	for _, d := range bundle.Documents {
+		var blueprint struct {
+			Spec struct {
+				Objects []struct {
+					Kind string
+					Spec struct {
+						Template struct {
+							// Other fields of the pod contain placeholders.
+							Spec struct {
+								SecurityContext *corev1.PodSecurityContext
+								Containers      []struct{ Command []string }
+							}
+						}
+					}
+				}
+			}
+		}
+		must(t, json.Unmarshal(d.Object.JSON(), &blueprint))
+		for _, o := range blueprint.Spec.Objects {
+			if pod := o.Spec.Template.Spec; o.Kind == "StatefulSet" {
+				return corev1.PodSpec{SecurityContext: pod.SecurityContext, Containers: []corev1.Container{{Command: pod.Containers[0].Command}}}
+			}
+		}
+	}
+	t.Fatalf("%s has no StatefulSet", expression)
+	return corev1.PodSpec{}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestClassUserIDs(t *testing.T) {
+	const digest = "@sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"
+	for _, c := range []struct{ cue, jsonnet, want string }{
+		{`#Postgres`, `postgres()`, "999:999:999"},
+		{`#Postgres & {image: "postgres:17-alpine"}`, `postgres('postgres:17-alpine')`, "70:70:70"},
+		{`#Postgres & {image: "r.example:5000/postgres:alpine3.22` + digest + `"}`, `postgres('r.example:5000/postgres:alpine3.22` + digest + `')`, "70:70:70"},
+		{`#Postgres & {image: "r.example:5000/alpine/postgres:17"}`, `postgres('r.example:5000/alpine/postgres:17')`, "999:999:999"},
+		{`#Postgres & {image: "postgres` + digest + `", uid: 70}`, `postgres('postgres` + digest + `', uid=70)`, "70:70:70"},
+		{`#Redis`, `redis()`, "999:999:999"},
+		{`#Redis & {image: "redis:7-alpine"}`, `redis('redis:7-alpine')`, "999:1000:1000"},
+	} {
+		for file, expression := range map[string]string{"main.cue": c.cue, "main.jsonnet": c.jsonnet} {
+			s := renderClassPod(t, file, expression).SecurityContext
+			if got := fmt.Sprintf("%d:%d:%d", *s.RunAsUser, *s.RunAsGroup, *s.FSGroup); got != c.want {
+				t.Errorf("%s: user, group and fsGroup are %s, want %s", expression, got, c.want)
+			}
+		}
+	}
+}
