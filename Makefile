@@ -64,6 +64,12 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
 	WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
 
+# Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
+CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin)
+.PHONY: classes
+classes: ## Restart, kill and rotate the postgres and redis classes (needs Linux, PostgreSQL, Redis and BusyBox).
+	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
+
 .PHONY: faults
 faults: ## Kill, pause and partition servers for two minutes, and check the histories.
 	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults' -v ./cmd/writ

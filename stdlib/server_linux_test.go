@@ -1,0 +1,212 @@
+package stdlib_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const (
+	// serverPort is below the ephemeral range. Each server has its own loopback address.
+	serverPort = "15439"
+	// patience bounds every wait. It is long because the tests do not assert speed.
+	patience = 90 * time.Second
+	nobody   = 65534
+)
+
+var serverCount atomic.Int32
+
+// A server runs a class's script outside a container, with its paths below dir.
+type server struct {
+	t      *testing.T
+	dir    string
+	host   string
+	script string
+	path   string
+	// user is nil unless the test runs as root, which PostgreSQL refuses.
+	user *syscall.Credential
+	cmd  *exec.Cmd
+}
+
+// newServer prepares a server with the login writ_a_1, and makes the test
+// parallel. WRIT_CLASSES names directories to search for programs before PATH.
+func newServer(t *testing.T, class string) *server {
+	programs := os.Getenv("WRIT_CLASSES")
+	if programs == "" {
+		t.Skip("needs PostgreSQL, Redis and BusyBox: run 'make classes'")
+	}
+	t.Parallel()
+	// Unlike t.TempDir, this is short enough for a socket and open to another user.
+	dir, err := os.MkdirTemp("", "class")
+	must(t, err)
+	s := &server{
+		t: t, dir: dir, path: programs + ":" + os.Getenv("PATH"),
+		host:   fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()/256%250, os.Getpid()%256, 1+serverCount.Add(1)%250),
+		script: renderClassPod(t, "main.jsonnet", class+"()").Containers[0].Command[2],
+	}
+	if os.Geteuid() == 0 {
+		s.user = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	t.Cleanup(func() {
+		s.stop(syscall.SIGKILL)
+		if t.Failed() {
+			log := s.readFile("log")
+			t.Logf("the end of the server's log:\n%s", log[max(0, len(log)-3000):])
+		}
+		must(t, os.RemoveAll(dir))
+	})
+	for _, name := range []string{"data", "tmp", "users", "bin"} {
+		must(t, os.Mkdir(s.locate(name), 0o755))
+	}
+	s.addLogin("writ_a_1")
+	return s
+}
+
+// forEachShell runs a test with the host's tools, and with only BusyBox's as on Alpine.
+func forEachShell(t *testing.T, class string, test func(*testing.T, *server)) {
+	t.Parallel()
+	t.Run("host", func(t *testing.T) { test(t, newServer(t, class)) })
+	t.Run("busybox", func(t *testing.T) {
+		s := newServer(t, class)
+		busybox := s.findProgram("busybox")
+		applets, err := exec.Command(busybox, "--list").Output()
+		must(t, err)
+		for name := range strings.FieldsSeq(string(applets)) {
+			must(t, os.Symlink(busybox, s.locate("bin/"+name)))
+		}
+		for _, name := range []string{"initdb", "postgres", "psql", "redis-server", "redis-cli"} {
+			must(t, os.Symlink(s.findProgram(name), s.locate("bin/"+name)))
+		}
+		s.path = s.locate("bin")
+		test(t, s)
+	})
+}
+
+func (s *server) findProgram(name string) string {
+	for _, dir := range filepath.SplitList(s.path) {
+		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
+			return path
+		}
+	}
+	s.t.Fatalf("%s is not in %s", name, s.path)
+	return ""
+}
+
+func (s *server) locate(name string) string { return filepath.Join(s.dir, name) }
+
+// readFile returns "" for a missing file.
+func (s *server) readFile(name string) string {
+	data, _ := os.ReadFile(s.locate(name))
+	return string(data)
+}
+
+func (s *server) writeFile(name, text string) {
+	must(s.t, os.WriteFile(s.locate("next"), []byte(text), 0o644))
+	must(s.t, os.Rename(s.locate("next"), s.locate(name)))
+}
+
+func derivePassword(login string) string { return "secret-" + login }
+
+func (s *server) addLogin(login string) { s.writeFile("users/"+login, derivePassword(login)) }
+
+func (s *server) removeLogin(login string) { must(s.t, os.Remove(s.locate("users/"+login))) }
+
+// rotate changes the files as 'writ rotate --now' does.
+func (s *server) rotate() {
+	s.addLogin("writ_a_2")
+	s.removeLogin("writ_a_1")
+}
+
+// launch starts the script and does not wait.
+func (s *server) launch() {
+	script := strings.NewReplacer(
+		"/tmp", s.locate("tmp"), "/data", s.locate("data"), "/var/run/secrets/writ.dev/consumers", s.locate("users"),
+		"listen_addresses='*'", "listen_addresses="+s.host,
+		"--protected-mode no", "--protected-mode no --bind "+s.host+" --port "+serverPort+" --maxclients 50",
+	).Replace(s.script)
+	must(s.t, os.RemoveAll(s.locate("tmp/ready")))
+	log, err := os.OpenFile(s.locate("log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	must(s.t, err)
+	defer log.Close()
+	if s.user != nil {
+		must(s.t, filepath.WalkDir(s.dir, func(path string, _ fs.DirEntry, err error) error {
+			return errors.Join(err, os.Lchown(path, nobody, nobody))
+		}))
+	}
+	cmd := exec.Command(s.findProgram("sh"), "-ec", script)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, log, log
+	cmd.Env = []string{"PATH=" + s.path, "PGPORT=" + serverPort}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
+	must(s.t, cmd.Start())
+	s.cmd = cmd
+}
+
+// start starts the script and waits for its startup probe.
+func (s *server) start() {
+	s.t.Helper()
+	s.launch()
+	s.await("the startup probe", func() error {
+		_, err := os.Stat(s.locate("tmp/ready"))
+		return err
+	})
+}
+
+// stop acts like a container runtime: it signals the first process, waits for
+// it, and kills the rest.
+func (s *server) stop(signal syscall.Signal) {
+	if s.cmd == nil {
+		return
+	}
+	cmd := s.cmd
+	s.cmd = nil
+	_ = cmd.Process.Signal(signal)
+	timer := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+	err := cmd.Wait()
+	timer.Stop()
+	if err != nil && signal != syscall.SIGKILL {
+		s.t.Errorf("stop with %v: %v", signal, err)
+	}
+	// PostgreSQL's processes leave the process group, but all work below dir.
+	s.await("the end of all processes", func() (err error) {
+		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
+		for _, link := range links {
+			if cwd, _ := os.Readlink(link); strings.HasPrefix(cwd+"/", s.dir+"/") {
+				pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(link)))
+				_ = syscall.Kill(pid, syscall.SIGKILL)
+				err = fmt.Errorf("process %d is running", pid)
+			}
+		}
+		return err
+	})
+}
+
+// await retries check until it succeeds.
+func (s *server) await(what string, check func() error) {
+	s.t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatalf("wait for %s: %v", what, err)
+		}
+	}
+}
+
+// requireError succeeds if err is not nil and contains want.
+func requireError(err error, want string) error {
+	if err == nil || !strings.Contains(err.Error(), want) {
+		return fmt.Errorf("the result is %q, want an error with %q", fmt.Sprint(err), want)
+	}
+	return nil
+}
