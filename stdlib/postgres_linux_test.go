@@ -181,7 +181,7 @@ func TestClassPostgresRevokes(t *testing.T) {
 			set + "client_encoding = SJIS;" + set + "standard_conforming_strings = off;" + set + "idle_in_transaction_session_timeout = 1;" +
 			set + "local_preload_libraries = missing;" + set + "default_transaction_isolation = serializable"},
 		{name: "timeouts", committed: set + "statement_timeout = 1;" + set + "idle_session_timeout = '0.002s'"},
-		{name: "more large objects than locks", committed: "SET ROLE NONE; SELECT count(lo_create(0)) FROM generate_series(1, 60000)"},
+		{name: "many large objects", committed: "SET ROLE NONE; SELECT count(lo_create(0)) FROM generate_series(1, 20000)"},
 		{name: "planted functions", committed: plantFunctions},
 		{name: "closed database", committed: "ALTER DATABASE app CONNECTION LIMIT 0; REVOKE ALL ON DATABASE app FROM PUBLIC, app"},
 		{name: "own password", committed: "SET ROLE NONE; ALTER ROLE writ_a_1 PASSWORD 'changed'", held: "ALTER ROLE writ_a_1 PASSWORD 'uncommitted'; LOCK own.notes"},

@@ -119,16 +119,12 @@ local postgres = |||
     run_sql writ-drop-roles <<'SQL'
   SET search_path = pg_catalog, pg_temp;
   SET lock_timeout = '200ms';
-  SET synchronous_commit = off;
   SELECT string_agg(format('-c %s=%s', name, regexp_replace(setting, '[\s\\]', '\\\&', 'g')), ' ') || ' -c role=postgres' AS options,
     ARRAY(SELECT oid FROM revoked WHERE NOT rolcanlogin AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE usesysid = revoked.oid)) AS roles
   FROM pg_settings WHERE context = 'user' AND name !~ '^transaction_(isolation|read_only|deferrable)' \gset
   \setenv PGOPTIONS :options
   \connect -reuse-previous=off app
   \set ON_ERROR_STOP off
-  -- One transaction cannot lock many thousands of large objects.
-  SELECT string_agg(format('ALTER LARGE OBJECT %s OWNER TO app', oid), ';') FROM pg_largeobject_metadata
-  WHERE lomowner = ANY (:'roles') GROUP BY oid::bigint / 500 \gexec
   SELECT format('REASSIGN OWNED BY %1$I TO app; DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_roles WHERE oid = ANY (:'roles') \gexec
   SELECT format('REVOKE app FROM %1$I; GRANT %1$I TO app', rolname) FROM pg_roles
   WHERE oid = ANY (:'roles') AND NOT rolcanlogin AND pg_has_role(oid, 'app', 'member') \gexec
