@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	allowVariable = "WRIT_ALLOW_UNCONFINED_TOOLS"
-	pathsVariable = "WRIT_TOOL_PATHS"
+	policyVariable = "WRIT_CONFINE_TOOLS"
+	pathsVariable  = "WRIT_TOOL_PATHS"
 )
 
 // Policy says what happens if a program cannot be confined. Under every policy, a
@@ -28,12 +28,12 @@ const (
 type Policy int
 
 const (
-	// Preferred runs it unconfined only if the system has no confinement. With
-	// WRIT_ALLOW_UNCONFINED_TOOLS=1 in the environment, it is Optional.
-	Preferred Policy = iota
+	// Default is Optional, unless WRIT_CONFINE_TOOLS is set to anything but "optional".
+	Default Policy = iota
 	// Required never runs it unconfined.
 	Required
-	// Optional also runs it unconfined if it does not start otherwise, like some wrappers.
+	// Optional runs it unconfined if the system has no confinement, or if it does not
+	// start otherwise, like some wrappers.
 	Optional
 )
 
@@ -47,15 +47,17 @@ func WithPolicy(ctx context.Context, p Policy) context.Context {
 
 // GetPolicy returns the policy that is in effect for a context.
 func GetPolicy(ctx context.Context) Policy {
-	p, _ := ctx.Value(policyKey{}).(Policy)
-	if p == Preferred && IsWaived() {
+	if p, _ := ctx.Value(policyKey{}).(Policy); p != Default {
+		return p
+	}
+	if os.Getenv(policyVariable) == "" || IsWaived() {
 		return Optional
 	}
-	return p
+	return Required
 }
 
-// IsWaived reports whether the user has set WRIT_ALLOW_UNCONFINED_TOOLS=1.
-func IsWaived() bool { return os.Getenv(allowVariable) == "1" }
+// IsWaived reports whether the user has set WRIT_CONFINE_TOOLS=optional.
+func IsWaived() bool { return os.Getenv(policyVariable) == "optional" }
 
 // Environ returns the variables that a child process needs to confine as this one does.
 func Environ() []string { return []string{pathsVariable + "=" + os.Getenv(pathsVariable)} }
@@ -77,23 +79,19 @@ type Sandbox struct{ files, namespaces bool }
 // Select returns the strongest sandbox that the context's policy allows and in which
 // probe succeeds. It returns an *Error if the policy is what stops the program.
 func Select(ctx context.Context, probe func(Sandbox) error) (Sandbox, error) {
-	const askAdministrator = "an administrator can allow unconfined tools with 'writ server --sync-unconfined-tools' or 'writ sync run --allow-unconfined-tools'"
+	const allow = "allow unconfined tools with " + policyVariable + "=optional, and for Sources with 'writ server --sync-unconfined-tools' or 'writ sync run --allow-unconfined-tools'"
 	policy, unsupported := GetPolicy(ctx), CheckSupport()
 	if unsupported != nil && policy == Required {
-		return Sandbox{}, &Error{unsupported, "run the controller on Linux 5.13 or later with Landlock enabled; or " + askAdministrator}
+		return Sandbox{}, &Error{unsupported, "use Linux 5.13 or later with Landlock enabled; or " + allow}
 	}
 	if unsupported == nil {
 		s, err := selectNamespaces(Sandbox{files: true}, probe)
 		if err == nil || ctx.Err() != nil {
 			return s, errors.Join(err, ctx.Err())
 		}
-		err = fmt.Errorf("it does not start when confined: %w", err)
-		const hint = "put the executable itself in PATH, not a shim or wrapper, or list the paths that it needs in " + pathsVariable + "; or "
-		switch policy {
-		case Required:
-			return Sandbox{}, &Error{err, hint + askAdministrator}
-		case Preferred:
-			return Sandbox{}, &Error{err, hint + "set " + allowVariable + "=1 if you trust the project"}
+		if policy == Required {
+			const hint = "put the executable itself in PATH, not a shim or wrapper, or list the paths that it needs in " + pathsVariable + "; or "
+			return Sandbox{}, &Error{fmt.Errorf("it does not start when confined: %w", err), hint + allow}
 		}
 	}
 	return selectNamespaces(Sandbox{}, probe)

@@ -139,22 +139,23 @@ func TestSelect(t *testing.T) {
 	direct := writeScript(t, "")
 	shim := writeScript(t, "exec "+direct)
 	for _, tt := range []struct {
-		name, program string
-		policy        Policy
-		noLandlock    bool
-		allow, paths  string
-		want          string // "confined", "unconfined" or part of a hint
+		name, program   string
+		policy          Policy
+		noLandlock      bool
+		variable, paths string
+		want            string // "confined", "unconfined" or part of a hint
 	}{
 		{name: "no Landlock", program: direct, noLandlock: true, want: "unconfined"},
 		{name: "no Landlock, required", program: direct, noLandlock: true, policy: Required, want: "--sync-unconfined-tools"},
 		{name: "no Landlock, optional", program: direct, noLandlock: true, policy: Optional, want: "unconfined"},
-		{name: "shim", program: shim, want: allowVariable},
+		{name: "shim", program: shim, want: "unconfined"},
+		{name: "direct", program: direct, want: "confined"},
 		{name: "shim with paths", program: shim, policy: Required, paths: filepath.Dir(direct), want: "confined"},
-		{name: "shim allowed", program: shim, allow: "1", want: "unconfined"},
-		{name: "shim allowed, required", program: shim, policy: Required, allow: "1", want: "--sync-unconfined-tools"},
+		{name: "shim, required by the user", program: shim, variable: "required", want: policyVariable},
+		{name: "shim allowed, required", program: shim, policy: Required, variable: "optional", want: "--sync-unconfined-tools"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Setenv(allowVariable, tt.allow)
+			t.Setenv(policyVariable, tt.variable)
 			t.Setenv(pathsVariable, tt.paths)
 			var s Sandbox
 			dir, done := t.TempDir(), make(chan error)
