@@ -188,7 +188,7 @@ func callOfContext(ctx context.Context) *call {
 // client returns the registry as the request's user sees it.
 func (s *Server) client(c *call) *registry.Client {
 	u := c.user
-	return s.o.Registry.As(registry.User{Name: u.Name, Groups: u.Groups, UID: u.UID, Extra: u.Extra, Manager: c.manager, Annotate: c.record.annotate})
+	return s.o.Registry.As(registry.User{Name: u.Name, Groups: u.Groups, UID: u.UID, Extra: u.Extra, Manager: c.manager, Annotate: c.record.annotate, Remote: true})
 }
 
 // authorize checks all but what depends on the body: the name of an object to

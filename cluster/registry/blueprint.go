@@ -26,7 +26,7 @@ func (t *tx) authorizeBlueprint(k api.Kind, written object.Object) error {
 		name = access.Find[api.ServiceClass](view{t}, written.Key()).Spec.Blueprint
 	}
 	b := access.Find[api.Blueprint](view{t}, api.BlueprintKind.Key("", name))
-	if b == nil || t.u.isAdmin() {
+	if b == nil || !t.u.isRestricted() {
 		return nil
 	}
 	for _, raw := range b.Spec.Objects {

@@ -15,7 +15,7 @@ import (
 // the garbage collector: deleting an existing object, and holding up the deletion
 // of an owner outside the namespace. old is zero on create.
 func (t *tx) authorizeOwners(k api.Kind, o, old object.Object) error {
-	if t.u.isAdmin() || !o.MetaHas("ownerReferences") {
+	if !t.u.isRestricted() || !o.MetaHas("ownerReferences") {
 		return nil
 	}
 	var before []object.OwnerReference

@@ -46,6 +46,9 @@ type User struct {
 	// Annotate, where set, is told what policies say to the audit log. It may be
 	// told the same again.
 	Annotate func(key, value string)
+	// Remote says that roles limit the user's verbs, as on the API server. What they
+	// store then cannot make others use rights that they lack.
+	Remote bool
 	// unjudged says that no policy is asked: the server can always start.
 	unjudged bool
 }
@@ -58,6 +61,8 @@ func (u User) system() bool { return u.Name == System.Name }
 
 // isAdmin reports whether the user has every right, whatever the roles say.
 func (u User) isAdmin() bool { return u.system() || slices.Contains(u.Groups, masters) }
+
+func (u User) isRestricted() bool { return u.Remote && !u.isAdmin() }
 
 // Options configure a Registry. Store and Proposer are required.
 type Options struct {

@@ -18,14 +18,11 @@ import (
 // that they lack, as objects have them when all of the transaction is done. An
 // applier cannot know them before, and an inventory without them could not tell an
 // object from another one of the same name.
-func (t *tx) completeInventory(o *outcome, outs []outcome) error {
+func (t *tx) completeInventory(o *outcome) error {
 	if o.removed || o.key.Group != api.Group || o.key.Kind != api.ReleaseKind.Kind {
 		return nil
 	}
-	listed, written := listInventory(t.staged[o.key].live), map[object.Key]bool{}
-	for _, out := range outs {
-		written[out.key] = written[out.key] || out.created || out.updated
-	}
+	listed := listInventory(t.staged[o.key].live)
 	tree := o.object.Tree()
 	inventory, _ := child(tree, "spec")["inventory"].([]any)
 	missing := false
@@ -37,7 +34,7 @@ func (t *tx) completeInventory(o *outcome, outs []outcome) error {
 		if known = known && was == uid; known && uid != "" {
 			continue
 		}
-		if allowed := written[key] || t.mayChange(key); !allowed && !known {
+		if allowed := t.mayChange(key); !allowed && !known {
 			return apierrors.NewForbidden(resourceOf(api.ReleaseKind), o.key.Name, fmt.Errorf("spec.inventory[%d]: user %q cannot change %s, so the release cannot list it", n, t.u.Name, key))
 		} else if held, ok := t.get(key); ok && allowed && uid == "" {
 			item["uid"], missing = held.Meta().UID, true
@@ -69,22 +66,25 @@ func listInventory(release object.Object) map[object.Key]string {
 	return uids
 }
 
-// mayChange reports whether the user may update or delete an object. The answer
-// does not depend on whether it exists.
+// mayChange reports whether the user may update or delete an object, or creates it
+// in this transaction.
 func (t *tx) mayChange(key object.Key) bool {
-	if t.u.isAdmin() {
+	if !t.u.isRestricted() {
 		return true
 	}
 	k, served := t.lookup(key.Group, key.Kind)
 	if !served || key != k.Key(key.Namespace, key.Name) {
 		return false
 	}
+	if s := t.staged[key]; s != nil && s.live.IsZero() && t.may("create", k, key.Namespace, key.Name) {
+		return true
+	}
 	return t.may("patch", k, key.Namespace, key.Name) || t.may("update", k, key.Namespace, key.Name) || t.may("delete", k, key.Namespace, key.Name)
 }
 
 // recordRevisionAuthor annotates a new ReleaseRevision, unless its writer has all rights.
 func (t *tx) recordRevisionAuthor(_ api.Kind, _, live object.Object, tree map[string]any) error {
-	if !live.IsZero() || t.u.isAdmin() {
+	if !live.IsZero() || !t.u.isRestricted() {
 		return nil
 	}
 	author, err := json.Marshal(api.SourceUser{Username: t.u.Name, Groups: t.u.Groups})

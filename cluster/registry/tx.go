@@ -164,12 +164,10 @@ func (t *tx) command() store.Command {
 
 // outcome is what one operation came to.
 type outcome struct {
-	key     object.Key
-	object  object.Object // last state when removed
-	removed bool
-	created bool
-	// updated is set if the user wrote an existing object, other than by a subresource.
-	updated  bool
+	key      object.Key
+	object   object.Object // last state when removed
+	removed  bool
+	created  bool
 	warnings []string
 }
 
@@ -268,7 +266,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		return nil, errs
 	}
 	for i := range outs {
-		if errs[i] = t.completeInventory(&outs[i], outs); errs[i] != nil {
+		if errs[i] = t.completeInventory(&outs[i]); errs[i] != nil {
 			return nil, errs
 		}
 	}

@@ -98,9 +98,7 @@ func (t *tx) updateManaged(o object.Object, p preconditions, validation, sub str
 	if err := t.judge(k, sub, next, live); err != nil {
 		return outcome{}, err
 	}
-	out := t.settle(k, next)
-	out.updated = sub == ""
-	return out, nil
+	return t.settle(k, next), nil
 }
 
 // newGeneration says whether an update changes what an author has written.
