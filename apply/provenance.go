@@ -2,16 +2,12 @@ package apply
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -87,20 +83,21 @@ func findRevision(ctx context.Context, c api.Client, o Options) (Revision, error
 // verifyByMarks requires, for each object that needs a mark, that the release has
 // applied this document to it before. Deletions are the release's own objects.
 func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
+	mixed, err := p.mixesCredentials(ctx)
+	if err != nil {
+		return err
+	}
 	var refused diag.List
 	var unmarked []string
 	for _, it := range changes {
-		if it.Action == Delete || !p.needsMark(it.Key) {
-			continue
-		}
-		isHook, live := slices.Contains(p.hookTrials, it), it.live
+		suspect := slices.Contains(p.hookTrials, it) && p.needsMark(it.Key) || it.Action != Delete && mixed && lower.NeedsSeed(it.doc)
+		live := it.live
 		if undone := p.options.Undoes; live.IsZero() && undone != nil {
 			live = undone.pruned[it.Key]
 		}
-		release, digests := record.ReadMark(live)
 		switch {
-		case !isHook && release == p.options.Namespace+"/"+p.options.Release && slices.Contains(digests, digestDocument(it.doc)):
-		case !isHook && record.PredatesMarks(live) && (it.live.IsZero() || p.release.holds(live)):
+		case !suspect && (it.Action == Delete || !p.needsMark(it.Key) || p.hasApplied(it.doc, live)):
+		case !suspect && record.PredatesMarks(live) && (it.live.IsZero() || p.release.holds(live)):
 			unmarked = append(unmarked, it.Key.String())
 		default:
 			refused = append(refused, diag.Diagnostic{Code: "APPLY007", Object: it.Key.String(), Hint: trustHistoryHint, Message: fmt.Sprintf(
@@ -120,91 +117,30 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 	return refused.Err()
 }
 
-// A witness is a ConfigMap in kube-system with the digests of the revisions that a
-// cluster administrator applied. It vouches for objects that no longer exist.
-type witness struct {
-	key  object.Key
-	live object.Object
+// hasApplied reports whether an object's mark has a document of this release.
+func (p *planner) hasApplied(doc, live object.Object) bool {
+	release, digests := record.ReadMark(live)
+	return release == p.options.Namespace+"/"+p.options.Release && slices.Contains(digests, digestDocument(doc))
 }
 
-// witnessDigests is how many revisions a witness remembers.
-const witnessDigests = 100
-
-// readWitness returns a witness without content if it is absent or forbidden.
-func readWitness(ctx context.Context, c api.Client, namespace, release string) (w witness, err error) {
-	sum := sha256.Sum256([]byte(namespace + "/" + release))
-	w.key = api.ConfigMap.Key(metav1.NamespaceSystem, record.WitnessPrefix+hex.EncodeToString(sum[:]))
-	if w.live, err = get(ctx, c, w.key); apierrors.IsForbidden(err) {
-		return witness{}, nil
-	}
-	return w, err
-}
-
-func (w witness) listDigests() []string {
-	if !w.live.IsZero() {
-		if m, err := api.Decode[corev1.ConfigMap](w.live); err == nil {
-			return strings.Fields(m.Data["revisions"])
+// mixesCredentials reports whether a forged document could read or choose a generated
+// credential of a Secret that needs a mark. They are copied between the Secrets of a
+// revision, also from one that is skipped or stays unchanged.
+func (p *planner) mixesCredentials(ctx context.Context) (bool, error) {
+	var marked, editable bool
+	for doc := range documentsOf(p.recorded) {
+		if !lower.NeedsSeed(doc) {
+			continue
+		}
+		if !p.needsMark(doc.Key()) {
+			editable = true
+			continue
+		}
+		marked = true
+		live, err := p.live.get(ctx, doc.Key())
+		if err != nil || !live.IsZero() && !p.hasApplied(doc, live) && !(record.PredatesMarks(live) && p.release.holds(live)) {
+			return true, err
 		}
 	}
-	return nil
-}
-
-// digestRevision identifies the documents of a revision.
-func digestRevision(docs []object.Object) string {
-	sum := sha256.New()
-	for _, doc := range docs {
-		sum.Write([]byte(digestDocument(doc)))
-	}
-	return hex.EncodeToString(sum.Sum(nil))
-}
-
-// addWitness vouches for the documents of a plan on Kubernetes, if a rollback to
-// them would need that and the user may. A rollback vouches for nothing.
-func addWitness(ctx context.Context, c api.Client, p *Plan) error {
-	isForeign := func(k object.Key) bool { return !record.IsEditable(k, p.Namespace) }
-	if p.Target != Kube || p.Rollback > 0 || p.Record == nil || p.Record.Amends || len(p.Stages) == 0 && !slices.ContainsFunc(p.Keys(), isForeign) {
-		return nil
-	}
-	r, err := api.Decode[api.Release](p.Record.Object)
-	if err != nil {
-		return err
-	}
-	docs, err := unpack(r.Spec.Documents)
-	if err != nil || !slices.ContainsFunc(docs, func(doc object.Object) bool { return isForeign(doc.Key()) }) {
-		return err
-	}
-	w, err := readWitness(ctx, c, p.Namespace, p.Release)
-	if err != nil || w.key.Name == "" {
-		return err
-	}
-	digest := digestRevision(docs)
-	digests := slices.Insert(slices.DeleteFunc(w.listDigests(), func(d string) bool { return d == digest }), 0, digest)
-	m := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.key.Namespace, Name: w.key.Name},
-		Data:       map[string]string{"release": p.Namespace + "/" + p.Release, "revisions": strings.Join(digests[:min(len(digests), witnessDigests)], "\n")},
-	}
-	write := c.Create
-	if !w.live.IsZero() {
-		write = c.Update
-	}
-	o, err := api.Encode(api.ConfigMap, m)
-	if err == nil {
-		_, err = write(ctx, o)
-	}
-	if err != nil && !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) && !overtaken(err) { // a rollback then asks for --trust-history
-		return fmt.Errorf("write %s: %w", w.key, err)
-	}
-	return nil
-}
-
-// deleteWitness removes a release's witness, if there is one and the user may.
-func deleteWitness(ctx context.Context, c api.Client, namespace, release string) error {
-	w, err := readWitness(ctx, c, namespace, release)
-	if err != nil || w.live.IsZero() {
-		return err
-	}
-	if err := c.Delete(ctx, w.key, w.live.Meta().UID); !apierrors.IsForbidden(err) && !overtaken(err) {
-		return err
-	}
-	return nil
+	return marked && editable, nil
 }
