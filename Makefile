@@ -78,10 +78,15 @@ faults: ## Kill, pause and partition servers for two minutes, and check the hist
 soak: ## The same with 1,000 faults.
 	WRIT_FAULTS=1000 $(GO) test -count=1 -timeout 2h -run 'TestFaults$$' -v ./cmd/writ
 
-RACE ?= ./cluster/store/... ./cluster/consensus/... ./nodeagent
+RACE ?= ./cluster/store/... ./cluster/consensus/... ./cluster/registry ./cluster/apiserver ./cluster/controller ./cluster/controllers/... ./apply/gitsync ./nodeagent
 .PHONY: race
-race: ## Test the store, consensus and the agent with the race detector (needs gcc).
-	$(GO) test -race -timeout 20m $(RACE)
+race: kubectl ## Test the control plane, sync and the agent with the race detector (needs gcc).
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -vet=off -timeout 20m $(RACE)
+
+FUZZTIME ?= 5s
+.PHONY: fuzz
+fuzz: ## Run every fuzz target for FUZZTIME; FUZZ=REGEXP selects by file or name.
+	.ci/fuzz.sh '$(FUZZTIME)' '$(FUZZ)'
 
 .PHONY: docs
 docs: ## Regenerate the CLI and library references.
