@@ -31,6 +31,7 @@ lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine
 stdlib:
 cluster/object:
 cluster/api: cluster/object
+cluster/atomicfile:
 cluster/builtin:
 cluster/builtin/gen:
 cluster/access: cluster/api cluster/object cluster/podstate cluster/internal/blueprint cluster/internal/index
@@ -49,14 +50,14 @@ cluster/expression:
 cluster/structural: cluster/expression cluster/api
 cluster/store: cluster/object
 cluster/store/proposertest: cluster/store cluster/object
-cluster/seal:
+cluster/seal: cluster/atomicfile
 cluster/audit:
 cluster/fair:
 cluster/h2:
 cluster/metrics:
-cluster/consensus: cluster/store cluster/seal cluster/object
-cluster/auth: cluster/rbac cluster/api
-cluster/client: cluster/api cluster/object cluster/internal/watchstream
+cluster/consensus: cluster/store cluster/seal cluster/object cluster/atomicfile
+cluster/auth: cluster/rbac cluster/api cluster/atomicfile
+cluster/client: cluster/api cluster/object cluster/internal/watchstream cluster/atomicfile
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
 cluster/agents: cluster/api cluster/object cluster/auth
@@ -81,40 +82,40 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object cluster/internal/index
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/backup: cluster/auth cluster/seal cluster/store
 cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
-cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream
+cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile
 cluster/internal/watchstream:
 cluster/internal/index: cluster/api cluster/object
 cluster/jointoken: cluster/api cluster/client cluster/object
-render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops
+render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
-render/cache: lang
+render/cache: lang cluster/atomicfile
 render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api
-render/docs: lang lang/cue lang/jsonnet lang/diag
+render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/check lang lang/cue lang/jsonnet lang/yaml lang/diag
 render/locate: lang/diag lang
 render/test: render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project
 render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
-render/provenance: render render/why lang lang/diag cluster/object
+render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
 render/project: lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml
-render/rendertest: render render/check render/test lang lang/diag render/locate render/project
+render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile
 render/internal/junit:
 render/internal/lifecycle:
 render/internal/lifecycle/gen:
 render/internal/unread: lang lang/diag lang/yaml render
 render/internal/sops: lang lang/diag lang/yaml lang/confine
-render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project
-render/editor: cluster/builtin lang lang/diag render stdlib
+render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile
+render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile
 apply/converge: cluster/object cluster/api
-apply/git:
+apply/git: cluster/atomicfile
 apply/git/gittest:
 apply: render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook
 apply/secret: cluster/object
@@ -131,44 +132,45 @@ apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
 nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup
-nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup
+nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup cluster/atomicfile
 nodeagent/runtime/containerd/containerdtest: nodeagent/runtime/containerd nodeagent/runtime/internal/cgroup
 nodeagent/runtime/internal/cgroup:
 nodeagent/runtime/internal/logger: nodeagent/image nodeagent/logs nodeagent/runtime nodeagent/runtime/internal/cgroup
 nodeagent/runtime/internal/registrytest: nodeagent/image nodeagent/runtime
 nodeagent/runtime/internal/setup: cluster/podsecurity nodeagent/image nodeagent/runtime
-nodeagent/image:
+nodeagent/image: cluster/atomicfile
 nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
 nodeagent/internal/ingress: cluster/api
 nodeagent/internal/relay:
-nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume
+nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume cluster/atomicfile
 nodeagent/network: cluster/api
 nodeagent/dns:
 nodeagent/probe: nodeagent/runtime
 nodeagent/logs:
 nodeagent/console: nodeagent/runtime
 nodeagent/stream:
-nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate
+nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
 nodeagent: nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer
-cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units
+cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile
+cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
-cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync
+cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync cluster/atomicfile
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal
 cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache
 cmd/writ/internal/graph: apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
-cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project
+cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
+cmd/writ/internal/crash:
 cmd/writ/internal/hello:
 cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access
 cmd/writ/internal/identity: cluster/auth cluster/client cluster/jointoken
-cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine
+cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine cluster/atomicfile
 cmd/writ/internal/watch:
-cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl
-cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply
+cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile
+cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal

@@ -1,0 +1,31 @@
+//go:build unix
+
+package atomicfile
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+
+	"github.com/moby/sys/userns"
+)
+
+const (
+	// syncFlag opens a file for a sync.
+	syncFlag = os.O_RDONLY
+	// overflowID stands for every ID that a user namespace does not map.
+	overflowID = 65534
+)
+
+func readOwner(info fs.FileInfo) owner {
+	convert := func(id uint32) int {
+		if id == overflowID && userns.RunningInUserNS() {
+			return -1
+		}
+		return int(id)
+	}
+	stat := info.Sys().(*syscall.Stat_t)
+	return owner{convert(stat.Uid), convert(stat.Gid)}
+}
+
+func countLinks(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
