@@ -49,12 +49,15 @@ func OpenAuthority(dir string, now func() time.Time) (*Authority, error) {
 		now = time.Now
 	}
 	certPath, keyPath := filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key")
+	if err := finishPair(certPath, keyPath); err != nil {
+		return nil, fmt.Errorf("open certificate authority: %w", err)
+	}
 	pair, err := readPair(certPath, keyPath)
 	if errors.Is(err, os.ErrNotExist) {
 		if pair, err = makeAuthority(now()); err != nil {
 			return nil, err
 		}
-		err = writePair(certPath, keyPath, pair)
+		err = createPair(certPath, keyPath, pair)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open certificate authority: %w", err)

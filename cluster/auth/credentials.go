@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // The names of users and groups.
@@ -78,7 +79,7 @@ func Open(o Options) (*Credentials, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(o.Dir, credentialDir); err != nil {
 		return nil, fmt.Errorf("create credentials directory: %w", err)
 	}
 	a, err := OpenAuthority(o.Dir, o.Now)

@@ -9,7 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
+)
+
+const pendingSuffix = ".pending"
+
+var (
+	credentialFile = atomicfile.Options{Mode: 0o600, Secret: true, InheritOwner: true}
+	credentialDir  = atomicfile.Options{Mode: 0o700, InheritOwner: true}
 )
 
 func encodeKey(key *ecdsa.PrivateKey) ([]byte, error) {
@@ -58,50 +66,37 @@ func writePair(certPath, keyPath string, p Pair) error {
 	return WriteFile(certPath, p.Cert)
 }
 
-// WriteFile writes a file that only its owner can read, whole or not at all,
-// and durably.
-func WriteFile(path string, b []byte) error {
-	return ReplaceFile(path, func(f *os.File) error {
-		_, err := f.Write(b)
+// createPair is writePair for a pair that is never issued again. The certificate
+// waits under another name until the key is on disk, so that finishPair can tell an
+// interrupted creation from a lost file.
+func createPair(certPath, keyPath string, p Pair) error {
+	if err := WriteFile(certPath+pendingSuffix, p.Cert); err != nil {
 		return err
-	})
+	}
+	if err := WriteFile(keyPath, p.Key); err != nil {
+		return err
+	}
+	return atomicfile.Rename(certPath+pendingSuffix, certPath)
 }
+
+// finishPair completes a createPair that was interrupted after it wrote the key.
+func finishPair(certPath, keyPath string) error {
+	if _, err := os.Lstat(certPath); !errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if _, err := tls.LoadX509KeyPair(certPath+pendingSuffix, keyPath); err != nil {
+		return nil // readPair reports what is missing.
+	}
+	return atomicfile.Rename(certPath+pendingSuffix, certPath)
+}
+
+// WriteFile writes credentials atomically and durably. Only its owner can read a
+// new file; root creates it for the owner of the directory.
+func WriteFile(path string, b []byte) error { return atomicfile.WriteFile(path, b, credentialFile) }
 
 // ReplaceFile is WriteFile for content that fill writes to a temporary file.
-func ReplaceFile(path string, fill func(*os.File) error) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, errors.Unwrap(err)) // without the temporary name
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name())
-		}
-	}()
-	err = fill(f) // CreateTemp made it with mode 0600.
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir makes a rename durable; where directories cannot be synced the
-// system does it by itself.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	_ = d.Sync()
-	return nil
+//
+// Deprecated: Use atomicfile.Write.
+func ReplaceFile(path string, fill func(*os.File) error) error {
+	return atomicfile.Write(path, credentialFile, fill)
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 const (
@@ -43,7 +45,7 @@ func ReadShared(dir string) (s Shared, err error) {
 
 // Write prepares a credentials directory for Open.
 func (s Shared) Write(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, credentialDir); err != nil {
 		return err
 	}
 	for name, content := range s.listFiles() {

@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // serverList tracks the servers of a cluster, and which of them is in use.
@@ -146,7 +147,7 @@ func openServerCache(dir, server string, ca []byte) (known []string, save func([
 	path := filepath.Join(dir, fmt.Sprintf("%x", sha256.Sum256(append([]byte(server+"\n"), ca...))))
 	text, _ := os.ReadFile(path)
 	return splitServers(string(text)), func(servers []string) {
-		_ = os.MkdirAll(dir, 0o700)
-		_ = os.WriteFile(path, []byte(strings.Join(servers, "\n")), 0o600)
+		_ = atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o700, InheritOwner: true})
+		_ = atomicfile.WriteFile(path, []byte(strings.Join(servers, "\n")), atomicfile.Options{Mode: 0o600, InheritOwner: true})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/store"
 )
 
@@ -52,6 +53,7 @@ func openDirectory(path string) (*directory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory %s: %w", path, err)
 	}
+	atomicfile.RemoveLeftovers(path)
 	d := &directory{path: path, lock: lock}
 	if err := d.load(); err != nil {
 		return nil, errors.Join(err, d.Close())
@@ -114,31 +116,15 @@ func (d *directory) checkVersion(text string) error {
 func (d *directory) file(name string) string { return filepath.Join(d.path, name) }
 
 // write makes a small file that is complete or absent after a power cut.
-func (d *directory) write(name, content string) (err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("write %s: %w", d.file(name), err)
-		}
-	}()
-	temporary := d.file(name + ".new")
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err := f.WriteString(content); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, d.file(name)); err != nil {
-		return err
-	}
-	return syncDir(d.path)
+func (d *directory) write(name, content string) error {
+	return atomicfile.WriteFile(d.file(name), []byte(content), atomicfile.Options{Mode: 0o600, InheritOwner: true})
 }
 
-// Close releases the lock.
-func (d *directory) Close() error { return d.lock.Close() }
+// Close gives the files that Raft created as root to the directory's owner, and
+// releases the lock.
+func (d *directory) Close() error {
+	return errors.Join(atomicfile.InheritOwners(d.path), d.lock.Close())
+}
 
 // checkFree refuses when less than reserve bytes are free.
 func (d *directory) checkFree(reserve uint64) error {
@@ -163,17 +149,8 @@ func (d *directory) describeFree() string {
 
 // makeDir makes path and its parents, each durable in its own parent.
 func makeDir(path string) error {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil
-	}
-	parent := filepath.Dir(path)
-	if parent != path {
-		if err := makeDir(parent); err != nil {
-			return err
-		}
-	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := atomicfile.MkdirAll(path, atomicfile.Options{Mode: 0o700, InheritOwner: true}); err != nil {
 		return fmt.Errorf("create directory: %w", err)
 	}
-	return syncDir(parent)
+	return nil
 }

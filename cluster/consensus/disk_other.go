@@ -15,5 +15,3 @@ func lockFile(string) (*os.File, error) {
 }
 
 func freeSpace(string) (uint64, error) { return 0, errors.ErrUnsupported }
-
-func syncDir(string) error { return errors.ErrUnsupported }

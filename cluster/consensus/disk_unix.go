@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"syscall"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 var errLocked = errors.New("locked")
@@ -13,7 +15,7 @@ var errLocked = errors.New("locked")
 // lockFile takes the lock for as long as the file is open; it ends with the
 // process however that ends.
 func lockFile(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := atomicfile.OpenLockFile(path, atomicfile.Options{Mode: 0o600, InheritOwner: true})
 	if err != nil {
 		return nil, err
 	}
@@ -34,13 +36,4 @@ func freeSpace(path string) (uint64, error) {
 		return 0, err
 	}
 	return uint64(s.Bavail) * uint64(s.Bsize), nil
-}
-
-// syncDir makes a directory's entries durable.
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -23,6 +23,10 @@ func (n *Node) openStores() (snapshots raft.SnapshotStore, existing bool, err er
 	if n.log, err = openLog(n.dir, n.options.SegmentSize, n.options.Keys, logger, n.fail); err != nil {
 		return nil, false, err
 	}
+	// The file store would create it without a sync.
+	if err := makeDir(n.dir.file("snapshots")); err != nil {
+		return nil, false, err
+	}
 	if n.files, err = raft.NewFileSnapshotStoreWithLogger(n.dir.path, keptSnapshots, logger); err != nil {
 		return nil, false, fmt.Errorf("open snapshots in %s: %w", n.dir.path, err)
 	}

@@ -6,25 +6,19 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // CreateFile makes a key file with one new key. It replaces none.
 func CreateFile(path string) (ID, error) {
 	k := randomKey()
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	o := atomicfile.Options{Mode: 0o600, InheritOwner: true, Exclusive: true}
+	if err := atomicfile.WriteFile(path, encodeKeys([]key{k}), o); err != nil {
 		return ID{}, fmt.Errorf("create key file: %w", err)
 	}
-	_, err = f.Write(encodeKeys([]key{k}))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return ID{}, fmt.Errorf("create key file %s: %w", path, errors.Join(err, os.Remove(path)))
-	}
-	return k.id, syncDir(filepath.Dir(path))
+	return k.id, nil
 }
 
 // OpenOrCreateFile reads a key file, or makes it.
@@ -66,38 +60,10 @@ func randomKey() key {
 	return newKey(secret)
 }
 
-// replace writes the file whole or not at all, and durably.
-func replace(path string, keys []key) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // mode 0600
-	if err != nil {
-		return fmt.Errorf("write key file: %w", err)
+func replace(path string, keys []key) error {
+	if err := atomicfile.WriteFile(path, encodeKeys(keys), atomicfile.Options{Mode: 0o600, Secret: true}); err != nil {
+		return fmt.Errorf("replace key file: %w", err)
 	}
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("write key file %s: %w", path, errors.Join(err, os.Remove(f.Name())))
-		}
-	}()
-	if _, err = f.Write(encodeKeys(keys)); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir makes a new name durable; where directories cannot be synced the
-// system does it by itself.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	_ = d.Sync()
 	return nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/seal"
 )
@@ -45,7 +45,7 @@ func (b BackupFile) Save(stream io.Reader) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	var header backup.Header
-	err = auth.ReplaceFile(b.Path, func(f *os.File) error {
+	err = atomicfile.Write(b.Path, atomicfile.Options{Mode: 0o600, Secret: true}, func(f *os.File) error {
 		err := copyEncrypted(f, stream, keys)
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/seal"
 )
@@ -39,7 +40,7 @@ func (s *Server) openKeys() (*seal.Ring, error) {
 	if s.o.EncryptionKeyFile != "" {
 		return nil, fmt.Errorf("key file %s does not exist; create it with: writ key new %s", path, path)
 	}
-	if err := os.MkdirAll(s.o.Data, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(s.o.Data, atomicfile.Options{Mode: 0o700}); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	return seal.OpenOrCreateFile(path)

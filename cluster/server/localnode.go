@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/controller"
 )
 
@@ -39,7 +40,7 @@ func loadNodeName(path, initial string) (string, error) {
 	if name := strings.TrimSpace(string(b)); name != "" {
 		return name, nil
 	}
-	return initial, os.WriteFile(path, []byte(initial+"\n"), 0o600)
+	return initial, atomicfile.WriteFile(path, []byte(initial+"\n"), atomicfile.Options{Mode: 0o600, InheritOwner: true})
 }
 
 // resetStatuses withdraws the readiness and the addresses that a stopped node

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/backup"
@@ -60,16 +61,17 @@ func (b BackupFile) loadState() (backup.Header, *store.Store, error) {
 
 // importState fills an empty data directory, and empties it again on failure.
 func (s *Server) importState(credentials auth.Shared, state *store.Store) error {
-	if err := os.MkdirAll(s.o.Data, 0o700); err != nil {
+	dir := atomicfile.Options{Mode: 0o700, InheritOwner: true}
+	if err := atomicfile.MkdirAll(s.o.Data, dir); err != nil {
 		return err
 	}
 	marker := filepath.Join(s.o.Data, restoringMarker)
-	if err := os.Mkdir(marker, 0o700); err != nil {
+	if err := atomicfile.Mkdir(marker, dir); err != nil {
 		return err
 	}
 	// This fails if a server has begun to use the directory since it was checked.
-	if err := os.Mkdir(s.raftDir(), 0o700); err != nil {
-		return errors.Join(err, os.Remove(marker))
+	if err := atomicfile.Mkdir(s.raftDir(), dir); err != nil {
+		return errors.Join(err, atomicfile.Remove(marker))
 	}
 	keys, err := s.openKeys()
 	if err == nil {
@@ -78,12 +80,15 @@ func (s *Server) importState(credentials auth.Shared, state *store.Store) error 
 	if err == nil {
 		err = consensus.Import(consensus.Options{Dir: s.raftDir(), Store: state, Keys: keys})
 	}
+	if err == nil {
+		err = atomicfile.SyncTree(s.o.Data)
+	}
 	if err != nil {
 		if left := errors.Join(os.RemoveAll(s.raftDir()), os.RemoveAll(s.pkiDir()), os.RemoveAll(filepath.Join(s.o.Data, defaultKeyFile))); left != nil {
 			return errors.Join(err, left)
 		}
 	}
-	return errors.Join(err, os.Remove(marker))
+	return errors.Join(err, atomicfile.Remove(marker))
 }
 
 func (s *Server) checkRestoreFinished() error {

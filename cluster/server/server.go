@@ -35,6 +35,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/apiserver"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
@@ -226,6 +227,8 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	if err != nil {
 		return nil, err
 	}
+	atomicfile.RemoveLeftovers(s.o.Data)
+	atomicfile.RemoveLeftovers(s.pkiDir())
 	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, Logger: s.o.Logger}); err == nil {
 		err = s.openCredentials(p)
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/jointoken"
@@ -64,7 +65,7 @@ func (j Join) Prepare(ctx context.Context) (joining bool, err error) {
 			return false, fmt.Errorf("join %s: %w", j.Server, err)
 		}
 	}
-	if err := errors.Join(os.MkdirAll(j.Data, 0o700), auth.WriteFile(marker, []byte(address))); err != nil {
+	if err := errors.Join(atomicfile.MkdirAll(j.Data, atomicfile.Options{Mode: 0o700}), auth.WriteFile(marker, []byte(address))); err != nil {
 		return false, err
 	}
 	return true, shared.Write(j.PKIDir)
@@ -124,5 +125,5 @@ func (m *Member) completeJoin(ctx context.Context) error {
 			return nil
 		}
 	}
-	return os.Remove(marker)
+	return atomicfile.Remove(marker)
 }
