@@ -2,16 +2,20 @@ package image
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // errDamaged tells that stored bytes are not those that were stored.
@@ -182,7 +186,7 @@ func (s *Store) putBlob(h v1.Hash, content io.Reader) error {
 	if hasDigest(s.blobPath(h.Hex), h) {
 		return nil
 	}
-	return writeBlob(filepath.Join(s.dir, "tmp"), s.blobPath(h.Hex), h, content)
+	return writeBlob(s.blobPath(h.Hex), h, content)
 }
 
 func (s *Store) blobPath(hex string) string { return filepath.Join(s.dir, "blobs", "sha256", hex) }
@@ -197,23 +201,21 @@ func hasDigest(path string, h v1.Hash) bool {
 	return err == nil && have == h
 }
 
-// writeBlob streams content to a file in tmpDir, verifies it and renames it to path.
-func writeBlob(tmpDir, path string, h v1.Hash, content io.Reader) error {
-	tmp, err := os.CreateTemp(tmpDir, "blob-")
-	if err != nil {
+// writeBlob stores content at path if it has the digest h.
+func writeBlob(path string, h v1.Hash, content io.Reader) error {
+	var readErr error
+	err := atomicfile.Write(path, storeFile, func(f *os.File) error {
+		sum := sha256.New()
+		_, err := io.Copy(io.MultiWriter(f, sum), content)
+		if err == nil && hex.EncodeToString(sum.Sum(nil)) != h.Hex {
+			err = errWrongDigest
+		}
+		if !errors.As(err, new(*fs.PathError)) {
+			readErr = err // a fault of the content, which the path would not explain
+		}
 		return err
-	}
-	defer os.Remove(tmp.Name())
-	sum := sha256.New()
-	_, err = io.Copy(io.MultiWriter(tmp, sum), content)
-	err = errors.Join(err, tmp.Chmod(0o644), tmp.Sync(), tmp.Close())
-	if err != nil {
-		return err
-	}
-	if hex.EncodeToString(sum.Sum(nil)) != h.Hex {
-		return errWrongDigest
-	}
-	return os.Rename(tmp.Name(), path)
+	})
+	return cmp.Or(readErr, err)
 }
 
 // stale tells whether a temporary file can no longer be in use: no build or

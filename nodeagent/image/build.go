@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // BuildOptions says what to build.
@@ -109,7 +111,7 @@ func (b *builder) run(ctx context.Context, ref Reference) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return result, b.store.writeFile(filepath.Join(b.store.dir, "builds", key), []byte(result.Digest))
+	return result, atomicfile.WriteFile(filepath.Join(b.store.dir, "builds", key), []byte(result.Digest), storeFile)
 }
 
 // inspect compiles without linking. It returns the program's name and a key

@@ -115,7 +115,7 @@ func (p *pull) downloadBlob(ctx context.Context, blob v1.Descriptor, path string
 		return err
 	}
 	defer body.Close()
-	return writeBlob(p.staging, path, blob.Digest, &sizedReader{r: body, size: blob.Size, progress: progress})
+	return writeBlob(path, blob.Digest, &sizedReader{r: body, size: blob.Size, progress: progress})
 }
 
 // sizedReader yields exactly size bytes, or errTruncated.

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 type lockMode int
@@ -22,7 +24,7 @@ var errLocked = errors.New("locked by another process")
 // tryLock locks a file, creating it if needed. The holder of an exclusive lock
 // may delete the file. The kernel releases the lock when the process dies.
 func tryLock(path string, mode lockMode) (unlock func(), err error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := atomicfile.OpenLockFile(path, storeFile)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +111,7 @@ func (s *Store) makeTaskDir(task string) (string, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return "", err
 	}
-	return dir, os.Mkdir(dir, 0o700)
+	return dir, atomicfile.Mkdir(dir, atomicfile.Options{Mode: 0o700, InheritOwner: true, NoSync: true})
 }
 
 // HoldLayer protects one of a Rootfs's Layers as Acquire does, for a process that

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // trashPrefix marks directories in rootfs/ that are being deleted.
@@ -110,11 +112,15 @@ func (s *Store) trashTrees(index *v1.IndexManifest, claim func(hex string) bool)
 		if !current || hasImage(index, hex) || !claim(hex) {
 			continue
 		}
-		if err := os.Rename(filepath.Join(dir, e.Name()), filepath.Join(dir, trashPrefix+rand.Text())); err != nil {
+		if err := moveToTrash(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func moveToTrash(tree string) error {
+	return atomicfile.Rename(tree, filepath.Join(filepath.Dir(tree), trashPrefix+rand.Text()))
 }
 
 func (s *Store) emptyTrash() error {

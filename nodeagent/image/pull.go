@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/authn"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // PullOptions configure Pull.
@@ -194,7 +196,7 @@ func (p *pull) stageImage(ctx context.Context, img v1.Image, digest v1.Hash) err
 	if err := p.stageLayers(ctx, manifest.Layers); err != nil {
 		return err
 	}
-	return writeBlob(p.staging, filepath.Join(p.staging, digest.Hex), digest, bytes.NewReader(raw))
+	return writeBlob(filepath.Join(p.staging, digest.Hex), digest, bytes.NewReader(raw))
 }
 
 // commit moves the staged blobs into the store and names the image.
@@ -209,6 +211,7 @@ func (p *pull) commit(entry v1.Descriptor, name string, from origin) error {
 				return err
 			}
 		}
-		return nil
+		// The blobs must have their names on disk before the index refers to them.
+		return atomicfile.SyncDir(p.store.blobPath(""))
 	})
 }

@@ -33,6 +33,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // ErrNotFound is returned for a reference that the store does not hold.
@@ -47,6 +49,9 @@ const (
 	// maxLayer bounds an unpacked layer in bytes, maxEntries its number of files.
 	maxLayer, maxEntries = 16 << 30, 1 << 20
 )
+
+// storeFile keeps a store usable for its owner after root has written to it.
+var storeFile = atomicfile.Options{Mode: 0o644, InheritOwner: true}
 
 // Store is a local image store. Make one with Open; it needs no Close.
 type Store struct {
@@ -83,7 +88,7 @@ func Open(dir string) (*Store, error) {
 	}
 	s := &Store{dir: abs, retryDelay: defaultRetryDelay, stallTimeout: defaultStallTimeout}
 	for _, sub := range []string{filepath.Join("blobs", "sha256"), "rootfs", "builds", "locks", "tmp"} {
-		if err := os.MkdirAll(filepath.Join(abs, sub), 0o755); err != nil {
+		if err := atomicfile.MkdirAll(filepath.Join(abs, sub), atomicfile.Options{Mode: 0o755, InheritOwner: true}); err != nil {
 			return nil, fmt.Errorf("open image store: %w", err)
 		}
 	}
@@ -108,7 +113,7 @@ func (s *Store) checkLayout() error {
 	data, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if err := s.writeFile(path, []byte(`{"imageLayoutVersion":"`+layoutVersion+`"}`)); err != nil {
+		if err := atomicfile.WriteFile(path, []byte(`{"imageLayoutVersion":"`+layoutVersion+`"}`), storeFile); err != nil {
 			return err
 		}
 	case err != nil:
@@ -144,22 +149,7 @@ func (s *Store) writeIndex(index *v1.IndexManifest) error {
 	if err != nil {
 		return err
 	}
-	return s.writeFile(filepath.Join(s.dir, "index.json"), data)
-}
-
-// writeFile replaces a file in one step.
-func (s *Store) writeFile(path string, data []byte) error {
-	tmp, err := os.CreateTemp(filepath.Join(s.dir, "tmp"), "file-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	_, err = tmp.Write(data)
-	err = errors.Join(err, tmp.Chmod(0o644), tmp.Sync(), tmp.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), path)
+	return atomicfile.WriteFile(filepath.Join(s.dir, "index.json"), data, storeFile)
 }
 
 // withIndex reads index.json and calls use under the store's lock.
@@ -242,8 +232,9 @@ func (s *Store) List() ([]Listed, error) {
 	return list, nil
 }
 
-// sweep removes what crashed processes left in tmp/. The lock is held.
+// sweep removes what crashed processes left. The lock is held.
 func (s *Store) sweep() {
+	atomicfile.RemoveLeftovers(s.dir)
 	entries, err := os.ReadDir(filepath.Join(s.dir, "tmp"))
 	if err != nil {
 		return

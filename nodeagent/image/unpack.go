@@ -15,6 +15,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // Rootfs is an image ready to run.
@@ -42,6 +44,34 @@ type Config struct {
 // treePrefix versions the directories in rootfs/. Change it whenever the same
 // image would be unpacked differently.
 const treePrefix = "v2-"
+
+// syncedSuffix marks a tree that was synced before it got its name. Earlier releases
+// did not sync, so a power cut may have emptied files in a tree without it. They
+// still recognize these names when they adopt a container or remove an image.
+const syncedSuffix = "-synced"
+
+// unsyncedTreePath is where earlier releases unpacked an image.
+func (s *Store) unsyncedTreePath(hex string) string {
+	return filepath.Join(s.dir, "rootfs", treePrefix+hex+"-"+idMappingKey())
+}
+
+// removeUnsyncedTree frees the space of an earlier release's tree, unless a container
+// uses the image. A tree that stays is removed by a later call, or with its image.
+func (s *Store) removeUnsyncedTree(hex string) {
+	dir := s.unsyncedTreePath(hex)
+	if _, err := os.Lstat(dir); err != nil {
+		return
+	}
+	unlock, err := tryLock(s.leasePath(hex), exclusive)
+	if err != nil {
+		return
+	}
+	err = moveToTrash(dir)
+	unlock()
+	if err == nil {
+		_ = s.emptyTrash()
+	}
+}
 
 // Unpack is Acquire without protection from a later Remove or Prune.
 func (s *Store) Unpack(ctx context.Context, ref string) (Rootfs, error) {
@@ -71,6 +101,7 @@ func (s *Store) leaseEntry(ctx context.Context, ref string) (entry v1.Descriptor
 	if _, entry, err = s.findEntry(ref); err != nil {
 		return entry, nil, err
 	}
+	s.removeUnsyncedTree(entry.Digest.Hex)
 	if release, err = s.leaseImage(ctx, entry.Digest.Hex); err != nil {
 		return entry, nil, err
 	}
@@ -91,7 +122,7 @@ func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, e
 	if err != nil {
 		return Rootfs{}, err
 	}
-	dir := filepath.Join(s.dir, "rootfs", treePrefix+entry.Digest.Hex+"-"+idMappingKey())
+	dir := s.unsyncedTreePath(entry.Digest.Hex) + syncedSuffix
 	if _, err := os.Stat(dir); err != nil {
 		err := s.buildTree(ctx, dir, func(tmp string) error {
 			img, err := layout.Path(s.dir).Image(entry.Digest)
@@ -149,7 +180,7 @@ func (s *Store) buildTree(ctx context.Context, dir string, fill func(tmp string)
 	if err := fill(root); err != nil {
 		return err
 	}
-	return os.Rename(root, dir)
+	return atomicfile.RenameTree(root, dir)
 }
 
 func unpackLayer(ctx context.Context, img v1.Image, layer, diffID v1.Hash, dir string) error {

@@ -14,6 +14,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -56,8 +57,8 @@ func (w *Worker) saveExit(c container, e runtime.Exit, reason string) {
 	}
 	file := w.exitFile(c.spec.Name)
 	data, err := json.Marshal(exitRecord{c.run, c.crashes, *terminated(&c, e, reason)})
-	if err = errors.Join(err, os.MkdirAll(w.dir(), 0o700), os.WriteFile(file+".new", data, 0o600)); err == nil {
-		err = os.Rename(file+".new", file)
+	if err = errors.Join(err, atomicfile.MkdirAll(w.dir(), atomicfile.Options{Mode: 0o700})); err == nil {
+		err = atomicfile.WriteFile(file, data, atomicfile.Options{Mode: 0o600})
 	}
 	if err != nil {
 		w.log.Warn("save container exit", "container", c.spec.Name, "error", err.Error())

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // prepareDir checks a volume's directory, and creates it if the volume is new.
@@ -33,7 +35,7 @@ func prepareDir(dir string, isNew bool) error {
 
 func createDir(dir string) error {
 	parent := filepath.Dir(dir)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o700}); err != nil {
 		return err
 	}
 	if err := os.Chmod(parent, 0o700); err != nil {
@@ -42,23 +44,15 @@ func createDir(dir string) error {
 	if err := os.Chmod(dir, 0o777); err != nil {
 		return err
 	}
-	// The directory must be durable before the cluster records that it exists.
-	return errors.Join(syncDir(dir), syncDir(parent), syncDir(filepath.Dir(parent)))
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	// The mode must be durable too before the cluster records that the volume exists.
+	return errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(parent))
 }
 
 // removeDir renames before it deletes, so that an interrupted deletion never
 // leaves a partial volume that could be mounted.
 func removeDir(dir, uid string) error {
 	trash := filepath.Join(filepath.Dir(dir), ".deleting-"+uid)
-	err := os.Rename(dir, trash)
+	err := atomicfile.Rename(dir, trash)
 	if errors.Is(err, syscall.ENOSPC) {
 		return os.RemoveAll(dir) // deleting a claim must be able to free a full disk
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
@@ -70,15 +71,7 @@ func writeState[T any](file string, v T) error {
 	if old, _ := os.ReadFile(file); bytes.Equal(old, data) {
 		return nil // A restart must succeed on a full disk.
 	}
-	f, err := os.Create(file + ".new")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), file)
+	return atomicfile.WriteFile(file, data, atomicfile.Options{Mode: 0o666})
 }
 
 func (r *Runtime) lockDir() error {
@@ -86,7 +79,7 @@ func (r *Runtime) lockDir() error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(dir, stateDir, "pods"), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Join(dir, stateDir, "pods"), atomicfile.Options{Mode: 0o700}); err != nil {
 		return err
 	}
 	if dir, err = filepath.EvalSymlinks(dir); err != nil {
