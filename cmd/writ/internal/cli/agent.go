@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/crash"
 	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -30,6 +31,7 @@ adopts them.`,
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			crash.EnableAbort()
 			o.Kubeconfig, o.Logger = a.cluster.Kubeconfig, a.logger(verbose)
 			if o.Token != "" && o.TokenFile != "" || o.Kubeconfig != "" && o.Token+o.TokenFile != "" {
 				return terminal.UsageError("use only one of --token, --token-file and --kubeconfig")

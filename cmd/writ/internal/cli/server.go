@@ -15,6 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/crash"
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
@@ -59,6 +60,7 @@ authorized clients at /metrics.`,
   writ server --data data --listen 0.0.0.0:6443 --join https://10.0.0.1:6443 --token TOKEN`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			crash.EnableAbort()
 			if o.Data == "" {
 				return terminal.UsageError("--data DIR is required to store the cluster state")
 			}
