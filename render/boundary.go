@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/lang"
 )
 
@@ -56,7 +57,7 @@ func (b Boundary) WriteFile(file string, data []byte) error {
 		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 			return none, err
 		}
-		return none, root.WriteFile(name, data, 0o666)
+		return none, atomicfile.WriteFileIn(root, name, data, atomicfile.Options{Mode: 0o666})
 	})
 	return err
 }

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -78,7 +79,7 @@ func (o Output) in(dir string) Output {
 // change is not touched. Each file is complete or absent at any moment.
 func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 	of = of.in(dir)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o755}); err != nil {
 		return Written{}, fmt.Errorf("create directory: %w", err)
 	}
 	root, err := os.OpenRoot(dir)
@@ -137,6 +138,11 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 			_ = root.Remove(path.Dir(name)) // only when it is empty
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return w, fmt.Errorf("remove %s: %w", filepath.Join(dir, name), err)
+		}
+	}
+	if w.Changed+w.Removed > 0 {
+		if err := atomicfile.SyncTree(dir); err != nil {
+			return w, fmt.Errorf("sync %s: %w", dir, err)
 		}
 	}
 	return w, writeManifest(root, manifest{of, names})
@@ -309,13 +315,6 @@ func writeFile(root *os.Root, name string, data []byte) (bool, error) {
 			return false, err
 		}
 	}
-	temporary := name + ".new"
-	err := root.WriteFile(temporary, data, 0o644)
-	if err == nil {
-		err = root.Rename(temporary, name)
-	}
-	if err != nil {
-		_ = root.Remove(temporary) // what is there of it
-	}
-	return true, err
+	// WriteDir syncs the documents together.
+	return true, atomicfile.WriteFileIn(root, name, data, atomicfile.Options{Mode: 0o644, ReplaceLink: true, NoSync: name != Manifest})
 }

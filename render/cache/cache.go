@@ -24,6 +24,8 @@ import (
 	"os"
 	"slices"
 	"strconv"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // MaxSize is how many bytes a cache may grow to before what was not used for
@@ -53,7 +55,7 @@ type Cache struct {
 // Open opens the cache in dir, and makes the directory if there is none. Build
 // tells builds of Writ apart: results of one are nothing to another.
 func Open(dir, build string) (*Cache, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o700, InheritOwner: true, NoSync: true}); err != nil {
 		return nil, fmt.Errorf("open cache: %w", err)
 	}
 	return &Cache{dir: dir, build: build, max: MaxSize}, nil

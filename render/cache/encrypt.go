@@ -10,7 +10,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // minSecret is the length of a 128-bit secret in base32.
@@ -24,7 +25,8 @@ func OpenEncrypted(dir, build, keyFile string) (*Cache, error) {
 	secret, err := os.ReadFile(keyFile)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(secret) < minSecret {
 		secret = []byte(rand.Text())
-		err = writeKeyFile(keyFile, secret)
+		// Of concurrent first runs the last wins, and the others' entries are never found again.
+		err = atomicfile.WriteFile(keyFile, secret, atomicfile.Options{Mode: 0o600, Secret: true, InheritOwner: true})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open cache key: %w", err)
@@ -34,21 +36,6 @@ func OpenEncrypted(dir, build, keyFile string) (*Cache, error) {
 		c.encrypted = true
 	}
 	return c, err
-}
-
-// writeKeyFile replaces the file atomically. Of concurrent first runs the last
-// wins, and the others' entries are never found again.
-func writeKeyFile(path string, secret []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), newPrefix+"*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(secret)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }
 
 // entryCipher encrypts the entries of one question. The question, and so every

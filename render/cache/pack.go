@@ -201,7 +201,8 @@ func (w *writer) add(i id, used uint32, head []byte, answer ...[]byte) error {
 	return nil
 }
 
-// finish ends the pack and gives it its name; after an error there is none.
+// finish ends the pack and gives it its name; after an error there is none. It
+// replaces no file and needs no sync: readers verify the checksums.
 func (w *writer) finish() error {
 	slices.SortStableFunc(w.records, func(a, b record) int { return bytes.Compare(a.key[:], b.key[:]) })
 	index := make([]byte, 0, len(w.records)*recordSize)

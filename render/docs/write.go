@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -94,10 +95,10 @@ func Write(pages []lang.Page, out string) (total, changed int, err error) {
 		if have, err := os.ReadFile(full); err == nil && bytes.Equal(have, text) {
 			continue
 		}
-		if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
+		if err := atomicfile.MkdirAll(filepath.Dir(full), atomicfile.Options{Mode: 0o755}); err != nil {
 			return 0, 0, fmt.Errorf("create directory: %w", err)
 		}
-		if err := os.WriteFile(full, text, 0o644); err != nil {
+		if err := atomicfile.WriteFile(full, text, atomicfile.Options{Mode: 0o644}); err != nil {
 			return 0, 0, fmt.Errorf("write documentation: %w", err)
 		}
 		changed++

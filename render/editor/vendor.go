@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -176,17 +177,16 @@ func (t tree) listStale(module fs.FS) (stale []string) {
 
 func (t tree) update(root *os.Root, names []string) error {
 	for _, name := range names {
-		// Removing first replaces a symlink instead of its target.
-		if err := root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
 		if t.files[name] == nil {
+			if err := root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
 			continue
 		}
 		if err := root.MkdirAll(path.Dir(name), 0o755); err != nil {
 			return err
 		}
-		if err := root.WriteFile(name, t.files[name], 0o644); err != nil {
+		if err := atomicfile.WriteFileIn(root, name, t.files[name], atomicfile.Options{Mode: 0o644, ReplaceLink: true}); err != nil {
 			return err
 		}
 	}

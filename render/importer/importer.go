@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
@@ -191,10 +192,10 @@ func writeFiles(dir string, files map[string][]byte) (written []string, _ error)
 		if name == secretFile {
 			mode = 0o600
 		}
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		if err := atomicfile.MkdirAll(filepath.Dir(file), atomicfile.Options{Mode: 0o755}); err != nil {
 			return nil, err
 		}
-		if err := os.WriteFile(file, files[name], mode); err != nil {
+		if err := atomicfile.WriteFile(file, files[name], atomicfile.Options{Mode: mode, Secret: name == secretFile}); err != nil {
 			return nil, err
 		}
 		written = append(written, file)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/lang"
 )
 
@@ -65,17 +66,8 @@ func (r *Record) Write(dir string) error {
 	if err != nil {
 		return fmt.Errorf("encode the provenance: %w", err)
 	}
-	f, err := os.CreateTemp(dir, File+".*")
-	if err != nil {
-		return fmt.Errorf("write the provenance: %w", err)
-	}
-	_, err = f.Write(b)
-	err = errors.Join(err, f.Chmod(0o644), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, File))
-	}
-	if err != nil {
-		return fmt.Errorf("write the provenance: %w", errors.Join(err, os.Remove(f.Name())))
+	if err := atomicfile.WriteFile(filepath.Join(dir, File), b, atomicfile.Options{Mode: 0o644, ReplaceLink: true}); err != nil {
+		return fmt.Errorf("save the provenance: %w", err)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // Golden checks that the documents, as YAML, are the content of a file, which
@@ -19,7 +21,7 @@ func (b *Bundle) Golden(file string) {
 		if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
 			b.t.Fatalf("write the golden file: %s", err)
 		}
-		if err := os.WriteFile(file, got, 0o666); err != nil {
+		if err := atomicfile.WriteFile(file, got, atomicfile.Options{Mode: 0o666}); err != nil {
 			b.t.Fatalf("write the golden file: %s", err)
 		}
 		return

@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply/review"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/compare"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -153,7 +153,7 @@ func (a *app) show(r *review.Review, o diffOptions) error {
 }
 
 func writeReview(path string, text []byte) error {
-	if err := os.WriteFile(filepath.Clean(path), text, 0o644); err != nil {
+	if err := atomicfile.WriteOutput(filepath.Clean(path), text, 0o644); err != nil {
 		return fmt.Errorf("write the review: %w", err)
 	}
 	return nil

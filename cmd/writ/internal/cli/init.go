@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/editor"
@@ -56,7 +57,7 @@ func (a *app) scaffold(dir, language string) error {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is a file, not a directory", dir)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o755}); err != nil {
 		return err
 	}
 	for _, e := range entries {
@@ -69,7 +70,7 @@ func (a *app) scaffold(dir, language string) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, e.Name()), b, 0o644); err != nil {
+		if err := atomicfile.WriteFile(filepath.Join(dir, e.Name()), b, atomicfile.Options{Mode: 0o644, Exclusive: true}); err != nil {
 			return err
 		}
 		fmt.Fprintln(a.out, filepath.Join(dir, e.Name()))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -226,7 +227,7 @@ func copyTree(from, to string) error {
 	if err := os.CopyFS(whole, os.DirFS(from)); err != nil {
 		return fmt.Errorf("copy %s: %w", from, err)
 	}
-	if err := os.Rename(whole, to); err != nil && !isDir(to) { // another process may have been faster
+	if err := atomicfile.RenameTree(whole, to); err != nil && !isDir(to) { // another process may have been faster
 		return err
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -240,7 +241,7 @@ func WritePlan(ui *terminal.Printer, path string, p *apply.Plan) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(path, text, 0o600); err != nil {
+	if err := atomicfile.WriteOutput(path, text, 0o600); err != nil {
 		return fmt.Errorf("write the plan: %w", err)
 	}
 	ui.Step("plan", "%s  %s", path, checksum)

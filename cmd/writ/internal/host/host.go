@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/nodeagent/image"
@@ -54,7 +55,7 @@ func findWritableDir(env, belowHome, name string) (string, error) {
 }
 
 func ensureWritable(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o700, InheritOwner: true}); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(dir, ".probe-")

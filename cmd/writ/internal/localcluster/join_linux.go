@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/identity"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -30,10 +31,10 @@ func lockAgentDir(o *AgentOptions) (*os.File, error) {
 		}
 		o.Dir = filepath.Join(state, "nodes", name)
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(o.Dir, atomicfile.Options{Mode: 0o700}); err != nil {
 		return nil, fmt.Errorf("create the agent's directory: %w", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(o.Dir, "agent.lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := atomicfile.OpenLockFile(filepath.Join(o.Dir, "agent.lock"), atomicfile.Options{Mode: 0o600, InheritOwner: true})
 	if err != nil {
 		return nil, fmt.Errorf("lock the agent's directory: %w", err)
 	}

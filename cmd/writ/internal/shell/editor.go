@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -137,7 +138,7 @@ func openHistory() *history {
 	h.lines = strings.Split(strings.TrimSuffix(string(b), "\n"), "\n")
 	if more := len(h.lines) - maxHistoryLines; more > 0 {
 		h.lines = slices.Clone(h.lines[more:])
-		_ = os.WriteFile(h.file, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600)
+		_ = atomicfile.WriteFile(h.file, []byte(strings.Join(h.lines, "\n")+"\n"), atomicfile.Options{Mode: 0o600})
 	}
 	return h
 }

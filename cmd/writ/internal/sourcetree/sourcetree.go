@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
@@ -70,10 +71,6 @@ func FormatFile(ctx context.Context, file string, rewrite bool) (bool, error) {
 	if err != nil {
 		return false, lang.Failure(diag.Position{}, file, err)
 	}
-	info, err := os.Stat(name)
-	if err != nil {
-		return false, err
-	}
 	src, err := lang.ReadSource(os.DirFS(filepath.Dir(name)), filepath.Base(name))
 	if err != nil {
 		return false, lang.Failure(diag.Position{}, file, err)
@@ -85,15 +82,7 @@ func FormatFile(ctx context.Context, file string, rewrite bool) (bool, error) {
 	if !rewrite {
 		return true, nil
 	}
-	// Replace the file atomically.
-	temporary := name + ".fmt"
-	err = os.WriteFile(temporary, out, info.Mode().Perm())
-	if err == nil {
-		err = os.Rename(temporary, name)
-	}
-	if err != nil {
-		_ = os.Remove(temporary)
-	}
+	err = atomicfile.WriteFile(name, out, atomicfile.Options{Mode: 0o644})
 	return err == nil, err
 }
 
