@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // keptRevisions is how many revisions stay in the cache when they are not in use.
@@ -100,7 +102,7 @@ func writeRevision(ctx context.Context, gitDir, commit, root string) error {
 	if err := os.WriteFile(filepath.Join(files, ".git"), nil, 0o644); err != nil {
 		return err
 	}
-	if err := os.Rename(files, root); err != nil {
+	if err := atomicfile.RenameTree(files, root); err != nil {
 		if _, missing := os.Stat(root); missing != nil { // otherwise another process was faster
 			return err
 		}

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 // Checkout is what became of the tree.
@@ -55,6 +57,8 @@ type listing struct {
 	// Recursive says that the tree includes submodules, except those in Skipped.
 	Recursive bool     `json:"recursive,omitempty"`
 	Skipped   []string `json:"skipped,omitempty"`
+	// Synced is false for trees of earlier versions, which a power cut may have damaged.
+	Synced bool `json:"synced"`
 }
 
 func (m *Mirror) listingFile() string { return filepath.Join(m.o.Dir, "tree.json") }
@@ -80,6 +84,9 @@ func (m *Mirror) Checkout(ctx context.Context, commit string) (*Checkout, error)
 
 func (m *Mirror) checkout(ctx context.Context, commit string, origin *Remote) (*Checkout, error) {
 	before := m.listed()
+	if !before.Synced {
+		before = listing{}
+	}
 	if before.Commit == commit && before.Converted && before.Recursive == (origin != nil) {
 		return &Checkout{Skipped: before.Skipped}, nil
 	}
@@ -94,7 +101,7 @@ func (m *Mirror) checkout(ctx context.Context, commit string, origin *Remote) (*
 		return nil, err
 	}
 	files, result := l.files, &Checkout{Skipped: l.skipped}
-	if err := os.Remove(m.listingFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := atomicfile.Remove(m.listingFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fail(Failed, "change the tree: %w", err)
 	}
 	if before.Commit == "" {
@@ -122,15 +129,15 @@ func (m *Mirror) checkout(ctx context.Context, commit string, origin *Remote) (*
 	if err := checkLinks(root, files); err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(listing{commit, files, true, origin != nil, l.skipped})
+	b, err := json.Marshal(listing{commit, files, true, origin != nil, l.skipped, true})
 	if err != nil {
 		return nil, err
 	}
-	temporary := m.listingFile() + ".new"
-	if err := os.WriteFile(temporary, b, 0o600); err != nil {
-		return nil, fail(Failed, "list the tree: %w", err)
+	// The listing vouches for the tree, so the tree reaches the disk first.
+	if err := atomicfile.SyncTree(m.Tree()); err != nil {
+		return nil, fail(Failed, "sync the tree: %w", err)
 	}
-	if err := os.Rename(temporary, m.listingFile()); err != nil {
+	if err := atomicfile.WriteFile(m.listingFile(), b, atomicfile.Options{Mode: 0o600}); err != nil {
 		return nil, fail(Failed, "list the tree: %w", err)
 	}
 	return result, nil
