@@ -71,8 +71,8 @@ classes: ## Restart, kill and rotate the postgres and redis classes (needs Linux
 	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
 
 .PHONY: faults
-faults: ## Kill, pause and partition servers for two minutes, and check the histories.
-	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults' -v ./cmd/writ
+faults: ## Kill, pause and partition servers, cut their power (needs root), and check the histories.
+	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults|TestPowerFaults' -v ./cmd/writ
 
 .PHONY: soak
 soak: ## The same with 1,000 faults.
