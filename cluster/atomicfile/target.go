@@ -88,7 +88,7 @@ func (t *target) inspect(o Options) (err error) {
 		return nil
 	case old.Mode().Type()&^fs.ModeSymlink != 0:
 		return errNotRegular
-	case isPlanted(old, t.dirInfo):
+	case isPlanted(old, t.dirInfo) && (!old.Mode().IsRegular() || o.Mode&0o004 == 0):
 		return errors.New("another user created it in a shared directory; remove it, or choose another name")
 	}
 	t.old = old
@@ -96,7 +96,7 @@ func (t *target) inspect(o Options) (err error) {
 }
 
 // isPlanted applies the rule of Linux's protected_symlinks and protected_regular.
-// Without it, any user could redirect or receive what another writes to /tmp.
+// Without it, any user could redirect another's write to /tmp, or receive a private file.
 func isPlanted(file, dir fs.FileInfo) bool {
 	uid := readOwner(file).uid
 	return dir.Mode()&fs.ModeSticky != 0 && dir.Mode()&0o002 != 0 && uid != os.Geteuid() && uid != readOwner(dir).uid
