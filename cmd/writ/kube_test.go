@@ -147,6 +147,9 @@ func ready(t testing.TB, kubeconfig string, ended <-chan struct{}) {
 	t.Fatalf("the server does not get ready: %v", err)
 }
 
+// etcdURLFile, beside the kubeconfig of a Kubernetes control plane, holds the URL of its etcd.
+const etcdURLFile = "etcd.url"
+
 // kubernetes starts a real control plane, without controllers and nodes, and
 // returns a kubeconfig for it.
 func kubernetes(t testing.TB, bin string, flags ...string) string {
@@ -164,6 +167,7 @@ func kubernetes(t testing.TB, bin string, flags ...string) string {
 	kubeconfig := filepath.Join(dir, "kubeconfig")
 	for name, text := range map[string][]byte{
 		"accounts.pem": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}),
+		etcdURLFile:    []byte("http://" + store),
 		"tokens.csv":   []byte("test,admin,admin,system:masters\n"),
 		"kubeconfig": fmt.Appendf(nil, `{"current-context": "test",
 "clusters": [{"name": "test", "cluster": {"server": "https://%s", "certificate-authority": "certificates/apiserver.crt"}}],

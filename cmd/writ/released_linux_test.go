@@ -1,0 +1,28 @@
+package main
+
+import (
+	"net"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// TestReleasedCluster provides what the fixture has stored: the servers' ports,
+// the node's address, and /srv for the Source's repository.
+func TestReleasedCluster(t *testing.T) {
+	t.Parallel()
+	if !enterIsolatedNetwork(t) {
+		return
+	}
+	lo, err := netlink.LinkByName("lo")
+	must(t, err)
+	must(t, netlink.LinkSetUp(lo))
+	must(t, netlink.AddrAdd(lo, &netlink.Addr{IPNet: netlink.NewIPNet(net.IPv4(198, 51, 100, 1))}))
+	params := releasedScripts(t, nil, "cluster")
+	params.Cmds["mountsrv"] = func(ts *testscript.TestScript, _ bool, _ []string) {
+		ts.Check(unix.Mount(ts.Getenv("WORK"), "/srv", "", unix.MS_BIND, ""))
+	}
+	testscript.Run(t, params)
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+)
+
+// releasedScripts returns the parameters for scripts of testdata/released.
+func releasedScripts(t *testing.T, env map[string]string, names ...string) testscript.Params {
+	params := scripts(t, "", env)
+	for _, name := range names {
+		params.Files = append(params.Files, filepath.Join("testdata", "released", name+".txtar"))
+	}
+	params.Cmds["redate"] = redateCertificates
+	return params
+}
+
+func TestReleasedBackup(t *testing.T) {
+	t.Parallel()
+	testscript.Run(t, releasedScripts(t, nil, "backup"))
+}
+
+var recordScripts = []string{"record_rollback", "record_prune"}
+
+// TestReleasedRecord runs the scripts of TestKubeReleasedRecord on Writ's server.
+func TestReleasedRecord(t *testing.T) {
+	t.Parallel()
+	testscript.Run(t, releasedScripts(t, nil, recordScripts...))
+}
+
+// TestKubeReleasedRecord gives each script a control plane, as both change the release.
+func TestKubeReleasedRecord(t *testing.T) {
+	for _, name := range recordScripts {
+		kubeconfig := startKubernetes(t)
+		loadEtcd(t, filepath.Join(filepath.Dir(kubeconfig), etcdURLFile), "testdata/released/3e4a7dc-etcd.jsonl")
+		testscript.Run(t, releasedScripts(t, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": "kube"}, name))
+	}
+}
+
+// loadEtcd stores the keys and values of a dump. The API would assign new UIDs,
+// which a release's inventory would not match.
+func loadEtcd(t *testing.T, urlFile, dump string) {
+	url, err := os.ReadFile(urlFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines, err := os.ReadFile(dump)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range bytes.Lines(lines) {
+		var entry struct {
+			Key   string
+			Value json.RawMessage
+		}
+		if err := json.Unmarshal(line, &entry); err != nil {
+			t.Fatal(err)
+		}
+		body, _ := json.Marshal(map[string][]byte{"key": []byte(entry.Key), "value": entry.Value}) // bytes always encode
+		response, err := http.Post(string(url)+"/v3/kv/put", "application/json", bytes.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("put %s: %s", entry.Key, response.Status)
+		}
+	}
+}
+
+var certificatePEM = regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----`)
+
+// redateCertificates signs the certificates in some files again with their CA's
+// key, as if they had been issued an hour ago, so that a fixture never expires.
+// Keys, names, extensions and lifetimes stay. The files are PEM or JSON, and may
+// be given as patterns.
+//
+//	redate data/pki data/pki/*.crt node/identity.json
+func redateCertificates(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) < 2 || neg {
+		ts.Fatalf("usage: redate CA-DIRECTORY FILE...")
+	}
+	ca, err := tls.LoadX509KeyPair(ts.MkAbs(args[0]+"/ca.crt"), ts.MkAbs(args[0]+"/ca.key"))
+	ts.Check(err)
+	issued := time.Now().Add(-time.Hour)
+	signed := map[string]string{} // copies of a certificate must stay identical
+	redate := func(text string) string {
+		if signed[text] == "" {
+			block, _ := pem.Decode([]byte(text))
+			cert, err := x509.ParseCertificate(block.Bytes)
+			ts.Check(err)
+			cert.NotBefore, cert.NotAfter = issued, issued.Add(cert.NotAfter.Sub(cert.NotBefore))
+			cert.ExtraExtensions = cert.Extensions
+			block.Bytes, err = x509.CreateCertificate(rand.Reader, cert, ca.Leaf, cert.PublicKey, ca.PrivateKey)
+			ts.Check(err)
+			signed[text] = strings.TrimSpace(string(pem.EncodeToMemory(block)))
+		}
+		return signed[text]
+	}
+	for _, pattern := range args[1:] {
+		files, _ := filepath.Glob(ts.MkAbs(pattern))
+		if len(files) == 0 {
+			ts.Fatalf("no file matches %s", pattern)
+		}
+		for _, file := range files {
+			newline := "\n"
+			if filepath.Ext(file) == ".json" {
+				newline = `\n`
+			}
+			text := certificatePEM.ReplaceAllStringFunc(ts.ReadFile(file), func(old string) string {
+				return strings.ReplaceAll(redate(strings.ReplaceAll(old, newline, "\n")), "\n", newline)
+			})
+			ts.Check(os.WriteFile(file, []byte(text), 0o600))
+		}
+	}
+}
