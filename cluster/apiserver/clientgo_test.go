@@ -180,6 +180,7 @@ func TestInformer(t *testing.T) {
 }
 
 func TestWatchSemantics(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	cs := clientset(t, h.rest(t, false))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

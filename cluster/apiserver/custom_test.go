@@ -69,6 +69,7 @@ spec: {color: red, sizes: [s, m], parts: [{name: foot, count: 1}], extra: {free:
 `
 
 func TestKubectlCustom(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	k := h.kubectl(t)
 	contains(t, "define", k.run(t, widgets, "apply", "-f", "-"), "widgets.shop.example created")

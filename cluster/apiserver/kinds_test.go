@@ -61,6 +61,7 @@ func sampleBodies() map[string]string {
 // TestKubectlKinds applies, reads, explains and deletes one object of each kind
 // served; those that only the cluster writes are refused by name.
 func TestKubectlKinds(t *testing.T) {
+	t.Parallel()
 	k, bodies := start(t).kubectl(t), sampleBodies()
 	for _, kind := range api.Kinds {
 		if kind.Kind == api.DependencyKind.Kind {

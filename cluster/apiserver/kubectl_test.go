@@ -85,6 +85,7 @@ func contains(t *testing.T, what, got string, wants ...string) {
 }
 
 func TestKubectlApply(t *testing.T) {
+	t.Parallel()
 	k := start(t).kubectl(t)
 	out := k.run(t, shop, "apply", "-f", "-")
 	contains(t, "apply", out, "namespace/shop created", "configmap/settings created", "deployment.apps/web created", "dependency.writ.dev/web-to-web created")
@@ -106,6 +107,7 @@ func TestKubectlApply(t *testing.T) {
 }
 
 func TestKubectlGet(t *testing.T) {
+	t.Parallel()
 	k := start(t).kubectl(t)
 	k.run(t, shop, "apply", "-f", "-")
 	contains(t, "get all", k.run(t, "", "get", "all,cm,secret,sa,dep", "-n", "shop"),
@@ -141,6 +143,7 @@ func TestKubectlGet(t *testing.T) {
 }
 
 func TestKubectlWrite(t *testing.T) {
+	t.Parallel()
 	k := start(t).kubectl(t)
 	k.run(t, shop, "apply", "-f", "-")
 	ns := []string{"-n", "shop"}

@@ -113,6 +113,7 @@ spec:
 // TestKubectlDrain drains a node of an application whose budget allows one pod to
 // go; what cannot become healthy does not hold the node.
 func TestKubectlDrain(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	k, c := h.kubectl(t), h.registry.As(registry.System)
 	for _, o := range []object.Object{

@@ -44,6 +44,7 @@ func TestCreatedJustAfterList(t *testing.T) {
 // TestWatchFromDeletion: a watch from just before a deletion sees it
 // (etcd#18089), and one from the future sees nothing of before (etcd#20221).
 func TestWatchFromDeletion(t *testing.T) {
+	t.Parallel()
 	maps := clientset(t, start(t).rest(t, false)).CoreV1().ConfigMaps("default")
 	made, err := maps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "x"}}, metav1.CreateOptions{})
 	if err != nil {
@@ -116,6 +117,7 @@ func TestPortNumberChanges(t *testing.T) {
 // TestDeafWatcher: a client that never reads its watch holds up neither writers
 // nor other watches, nor the end of the server.
 func TestDeafWatcher(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	maps := clientset(t, h.rest(t, true)).CoreV1().ConfigMaps("default")
 	w, err := maps.Watch(t.Context(), metav1.ListOptions{})

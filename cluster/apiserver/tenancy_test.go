@@ -282,6 +282,7 @@ func (u *tenant) tryInventory(k api.Kind) {
 }
 
 func TestTenantsStayApart(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	createAs(t, h, registry.System, "%s", tenantWidgets)
 	endpoints := discoverEndpoints(t, h)

@@ -32,6 +32,7 @@ func TestServiceTypeChanges(t *testing.T) {
 }
 
 func TestClaimUpdates(t *testing.T) {
+	t.Parallel()
 	k := start(t).kubectl(t)
 	k.applyYAML(t, `{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}, provisioner: a.io/b}`,
 		`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: a}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}}`)

@@ -25,7 +25,10 @@ import (
 // TestAgreement and TestKubeAgreement apply the same random edits, between those
 // of a second field manager, with both targets. After each edit the plans and the
 // objects agree, nothing unlisted is gone, and the next plan is empty.
-func TestAgreement(t *testing.T) { compareTargets(t, startWritServer(t), 2) }
+func TestAgreement(t *testing.T) {
+	t.Parallel()
+	compareTargets(t, startWritServer(t), 2)
+}
 
 func TestKubeAgreement(t *testing.T) { compareTargets(t, startKubernetes(t), 6) }
 

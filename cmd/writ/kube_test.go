@@ -25,6 +25,7 @@ import (
 // scripts share the server, so each uses namespaces of its own. No sync controller runs:
 // scripts use 'writ sync run'.
 func TestApply(t *testing.T) {
+	t.Parallel()
 	runApplyScripts(t, "writ", startWritServer(t, "--sync=false"))
 }
 

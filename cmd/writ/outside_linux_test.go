@@ -20,6 +20,7 @@ import (
 
 // TestOutside runs the scripts that need hosts outside the cluster.
 func TestOutside(t *testing.T) {
+	t.Parallel()
 	if enterIsolatedNetwork(t) {
 		startOutside(t)
 		testscript.Run(t, scripts(t, "testdata/outside", nil))

@@ -78,6 +78,7 @@ func installWrit(dir string) error {
 }
 
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	testscript.Run(t, scripts(t, "testdata/script", nil))
 }
 

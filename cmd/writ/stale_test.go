@@ -135,6 +135,7 @@ var withoutTimes = regexp.MustCompile(`\d+\.\d+s`)
 // after the other, and asks again through one cache: the answer is that of a run
 // without a cache, and it is another one than before.
 func TestNothingIsStale(t *testing.T) {
+	t.Parallel()
 	p := newProject(t, staleProject)
 	p.must(os.Symlink("one", p.path("now")))
 	p.must(os.Symlink("../data", p.path("more/linked")))

@@ -33,6 +33,7 @@ type verdictCase struct {
 // TestKubeVerdicts requires the same verdict from check, plan and Writ's server,
 // and from check --target kube and, with WRIT_KUBE, a real kube-apiserver.
 func TestKubeVerdicts(t *testing.T) {
+	t.Parallel()
 	kubeconfig := startWritServer(t)
 	writ := newDryRunner(t, kubeconfig)
 	var kube func(object.Object) error
@@ -41,6 +42,7 @@ func TestKubeVerdicts(t *testing.T) {
 	}
 	for _, c := range readVerdictCases(t) {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			expect := func(who string, accept bool, word string, err error) {
 				t.Helper()
 				if accept != (err == nil) || err != nil && !strings.Contains(err.Error(), word) {
