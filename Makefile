@@ -16,12 +16,40 @@ build: ## Build bin/writ.
 up: ## Run the guestbook until Ctrl-C.
 	$(GO) run ./cmd/writ up examples/guestbook
 
+# 'make test' skips the system tests and 'make system' runs them, by one pattern.
+# A plain 'go test ./...' runs both. They are a package, whole tests, the containerd
+# half of tests that run on both runtimes, and scripts.
+SYSTEM_PACKAGE := nodeagent/runtime/containerd
+ON_CONTAINERD  := Containerd.*|RuntimeScripts|RestartsDisturbNothing|TwoHundredPodsLeaveNothing
+MULTI_NODE     := TwoNodesOnOneMachine|EnforcementInCluster
+KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
+SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
+BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams
+SYSTEM_SCRIPTS := join|server_agent|server_backup|server_failover|server_members|up_user
+SYSTEM         := ^Test($(SYSTEM_TESTS))$$|^Test($(BOTH_RUNTIMES))$$/^containerd$$|^TestScripts$$/^($(SYSTEM_SCRIPTS))$$
+
+# findPackages lists the packages that have a test whose name, without Test, matches $(1).
+findPackages = $(sort $(dir $(addprefix ./,$(shell git grep -lE --untracked '^func Test($(1))[^[:alnum:]]' -- '*_test.go'))))
+
+# Most tests wait, so even a small machine runs four packages, and four tests of each, at once.
+JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))
+# The longest packages start first, so that they do not end alone.
+ALL_BUT_SYSTEM = ./cmd/writ ./cluster/apiserver ./nodeagent $(filter-out %/$(SYSTEM_PACKAGE),$(shell $(GO) list ./...))
+# 'make lint' vets.
+GO_TEST = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -timeout 40m
+
 .PHONY: test
-test: kubectl ## Run the tests.
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -timeout 40m $(PACKAGES)
+test: kubectl ## Run the tests, except those of 'make system'.
+	@$(GO_TEST) -p $(JOBS) -parallel $(JOBS) -skip '$(SYSTEM)' $(if $(filter ./...,$(PACKAGES)),$(ALL_BUT_SYSTEM),$(PACKAGES))
+	@echo "Left out: the containerd, multi-node and kill tests (make system)."
+	@echo "Also not part of this target: the shop on one and three nodes (make shop), server faults (make faults), the postgres and redis classes (make classes), Kubernetes (make kube), other tools (make tools)."
+
+.PHONY: system
+system: kubectl ## Run the containerd, multi-node and kill tests (containerd needs root).
+	$(GO_TEST) -run '$(SYSTEM)' $(call findPackages,$(SYSTEM_TESTS)|$(BOTH_RUNTIMES)|Scripts)
+	$(GO_TEST) ./$(SYSTEM_PACKAGE)
 	@[ "$$(id -u)" = 0 ] && command -v containerd >/dev/null && command -v runc >/dev/null || \
 	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
-	@echo "Not part of this target: the shop on one and three nodes (make shop), server faults (make faults), Kubernetes (make kube), other tools (make tools)."
 
 # bin/writ-COMMIT is the binary of a commit.
 $(BIN)/writ-%:
