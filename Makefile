@@ -65,6 +65,7 @@ RUN.runtime := TestRuntimeScripts/^%.txtar$$
 RUN.tools   := TestToolsRender/^%$$
 RUN.editors := TestToolsEditors/^%$$
 RUN.sops    := TestToolsSOPS/./^%$$
+RUN.released := ^Test(Kube)?Released/^%$$
 RUN.shop    := TestShop/./^%$$
 SCRIPT_RUN   = $(subst %,$(notdir $(SCRIPT)),$(RUN.$(firstword $(subst /, ,$(SCRIPT)))))
 

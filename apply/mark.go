@@ -103,6 +103,16 @@ func (r *release) outranks(other *handover, live object.Object) bool {
 	return r.target == Kube && record.PredatesMarks(live) && r.holds(live) && !record.IsEditable(live.Key(), other.object.Namespace())
 }
 
+// findRival returns the release whose claim keeps an object from being pruned, or nil.
+// In its own namespace, a release yields only to a claim that can be verified.
+func (p *planner) findRival(k object.Key, live object.Object) *handover {
+	holder := p.release.findHolder(k, live)
+	if holder != nil && !p.needsMark(k) && p.release.outranks(holder, live) {
+		return nil
+	}
+	return holder
+}
+
 // mayPrune reports whether more than the record says that an object is the release's.
 func (p *planner) mayPrune(live object.Object) bool {
 	return !p.needsMark(live.Key()) || record.IsMarkedBy(live, p.options.Namespace+"/"+p.options.Release) ||

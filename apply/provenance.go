@@ -97,7 +97,7 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 		}
 		switch {
 		case !suspect && (it.Action == Delete || !p.needsMark(it.Key) || p.hasApplied(it.doc, live)):
-		case !suspect && record.PredatesMarks(live) && (it.live.IsZero() || p.release.holds(live)):
+		case !suspect && record.PredatesMarks(live) && (it.live.IsZero() || p.release.uids[it.Key] == live.Meta().UID):
 			unmarked = append(unmarked, it.Key.String())
 		default:
 			refused = append(refused, diag.Diagnostic{Code: "APPLY007", Object: it.Key.String(), Hint: trustHistoryHint, Message: fmt.Sprintf(
@@ -138,7 +138,7 @@ func (p *planner) mixesCredentials(ctx context.Context) (bool, error) {
 		}
 		marked = true
 		live, err := p.live.get(ctx, doc.Key())
-		if err != nil || !live.IsZero() && !p.hasApplied(doc, live) && !(record.PredatesMarks(live) && p.release.holds(live)) {
+		if err != nil || !live.IsZero() && !p.hasApplied(doc, live) && !(record.PredatesMarks(live) && p.release.uids[doc.Key()] == live.Meta().UID) {
 			return true, err
 		}
 	}

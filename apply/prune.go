@@ -39,7 +39,7 @@ func (p *planner) prune(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		switch holder := p.release.findHolder(k, live); {
+		switch holder := p.findRival(k, live); {
 		case live.IsZero() || live.Key() != k || live.Meta().DeletionTimestamp != "":
 			continue
 		case holder != nil:

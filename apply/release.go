@@ -84,8 +84,7 @@ type release struct {
 func readRelease(ctx context.Context, c api.Client, o Options) (*release, error) {
 	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{})
 	if apierrors.IsForbidden(err) {
-		// Objects of releases in other namespaces then look like those of another tool.
-		list, err = c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: o.Namespace})
+		list, err = listNearbyReleases(ctx, c, o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read releases: %w", err)
@@ -122,6 +121,36 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 		r.uids[itemKey(i)] = i.UID
 	}
 	return r, nil
+}
+
+// listNearbyReleases lists the releases in a release's namespace and, where that is
+// allowed, in those of its objects. Objects of the rest look like another tool's.
+func listNearbyReleases(ctx context.Context, c api.Client, o Options) (*api.List, error) {
+	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: o.Namespace})
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(list.Items, func(r object.Object) bool { return r.Name() == o.Release })
+	if i < 0 {
+		return list, nil
+	}
+	own, err := api.Decode[api.Release](list.Items[i])
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string]bool{"": true, o.Namespace: true}
+	for _, item := range own.Spec.Inventory {
+		if listed[item.Namespace] {
+			continue
+		}
+		listed[item.Namespace] = true
+		more, err := listVisible(ctx, c, api.ReleaseKind, item.Namespace)
+		if err != nil {
+			return nil, err
+		}
+		list.Items = append(list.Items, more...)
+	}
+	return list, nil
 }
 
 // holds reports whether a live object is in the release's inventory: this very

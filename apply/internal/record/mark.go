@@ -46,13 +46,12 @@ func IsMarkedBy(o object.Object, release string) bool {
 	return marked == release
 }
 
-// PredatesMarks reports whether Writ has applied an object without marking it. A
-// Namespace with nothing but a name has no field manager at all.
+// PredatesMarks reports whether Writ has applied an object without marking it. An
+// object with nothing but a name has no field manager at all, so it may have.
 func PredatesMarks(o object.Object) bool {
 	if o.IsZero() || !IsMarkedBy(o, "") {
 		return false
 	}
 	entries, err := ownership.ReadEntries(o)
-	return err == nil && (len(entries) == 0 && api.Namespace.Is(o) ||
-		slices.ContainsFunc(entries, func(e ownership.Entry) bool { return e.Manager == api.ManagerApply }))
+	return err == nil && (len(entries) == 0 || slices.ContainsFunc(entries, func(e ownership.Entry) bool { return e.Manager == api.ManagerApply }))
 }
