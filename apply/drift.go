@@ -42,6 +42,7 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 		}
 		d := Drift{Key: k, Path: c.Path, Applied: c.Old, Live: c.New, Class: Edited}
 		owner, ok := owners.Of(c.Path)
+		ok = ok && owner.Manager != "before-first-apply" // Kubernetes' name for fields that had no owner
 		switch {
 		case ok && owner.Manager == api.ManagerApply && c.New != nil:
 			continue // another application of Writ's

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,6 +19,14 @@ type Revision struct {
 	*api.ReleaseRevision
 	object object.Object
 	client api.Client
+}
+
+// Author returns the user whom Writ's server saw write the revision. It is empty
+// for a member of system:masters, for a revision of an earlier version, and on Kubernetes.
+func (r Revision) Author() string {
+	var author api.SourceUser
+	_ = json.Unmarshal([]byte(r.Annotations[api.AnnotationAuthor]), &author) // it may be absent
+	return author.Username
 }
 
 // History lists the applications of a release that are remembered, newest

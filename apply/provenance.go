@@ -87,10 +87,18 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 	if err != nil {
 		return err
 	}
+	planned, err := p.options.Undoes.digestDocuments()
+	if err != nil {
+		return err
+	}
 	var refused diag.List
 	var unmarked []string
 	for _, it := range changes {
-		suspect := slices.Contains(p.hookTrials, it) && p.needsMark(it.Key) || it.Action != Delete && mixed && lower.NeedsSeed(it.doc)
+		isHook := slices.Contains(p.hookTrials, it)
+		if isHook && planned[digestDocument(it.doc)] && !lower.NeedsSeed(it.doc) {
+			continue
+		}
+		suspect := isHook && p.needsMark(it.Key) || it.Action != Delete && mixed && lower.NeedsSeed(it.doc)
 		live := it.live
 		if undone := p.options.Undoes; live.IsZero() && undone != nil {
 			live = undone.pruned[it.Key]
@@ -115,6 +123,27 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 		p.warnings = append(p.warnings, fmt.Sprintf("the documents of %s cannot be verified, because an earlier version of Writ applied them; review these changes", some(unmarked)))
 	}
 	return refused.Err()
+}
+
+// digestDocuments returns the digests of the documents that a plan, which may be nil, records.
+func (p *Plan) digestDocuments() (map[string]bool, error) {
+	docs, err := p.unpackDocuments()
+	digests := map[string]bool{}
+	for _, doc := range docs {
+		digests[digestDocument(doc)] = true
+	}
+	return digests, err
+}
+
+func (p *Plan) unpackDocuments() ([]object.Object, error) {
+	if p == nil || p.Record == nil {
+		return nil, nil
+	}
+	r, err := api.Decode[api.Release](p.Record.Object)
+	if err != nil {
+		return nil, err
+	}
+	return unpack(r.Spec.Documents)
 }
 
 // hasApplied reports whether an object's mark has a document of this release.

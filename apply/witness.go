@@ -62,11 +62,7 @@ func addWitness(ctx context.Context, c api.Client, p *Plan) error {
 	if p.Target != Kube || p.Rollback > 0 || p.Record == nil || p.Record.Amends || len(p.Stages) == 0 && !slices.ContainsFunc(p.Keys(), isForeign) {
 		return nil
 	}
-	r, err := api.Decode[api.Release](p.Record.Object)
-	if err != nil {
-		return err
-	}
-	docs, err := unpack(r.Spec.Documents)
+	docs, err := p.unpackDocuments()
 	if err != nil || !slices.ContainsFunc(docs, func(doc object.Object) bool { return isForeign(doc.Key()) }) {
 		return err
 	}

@@ -204,13 +204,16 @@ func (p *publisher) ensurePort(ctx context.Context, s *corev1.Service, port publ
 	numbers, reason := []int32{port.port}, "NodePortUnavailable"
 	var isReserved func(int32) bool
 	if port.loadBalancer {
-		numbers, reason = withFallbacks(port.port), "LoadBalancerUnavailable"
+		numbers, reason = listBalancerPorts(s, port), "LoadBalancerUnavailable"
 		isReserved = func(number int32) bool { return p.isReserved(port, number) }
 	}
 	open, err := openHostPort(port.protocol, port.host, numbers, isReserved)
 	if err != nil {
 		p.warn(referTo(api.Service, &s.ObjectMeta), reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.backend.Port.Number, err))
 		return nil
+	}
+	if !slices.Contains(withFallbacks(port.port), open.number) {
+		p.warn(referTo(api.Service, &s.ObjectMeta), "LoadBalancerPortMoved", fmt.Sprintf("port %d is reserved or in use on the node, so it is published as port %d", port.port, open.number))
 	}
 	open.start(ctx, func(ctx context.Context) {
 		if open.udp != nil {

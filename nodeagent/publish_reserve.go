@@ -64,3 +64,16 @@ func hadPort(s *corev1.Service, port publishedPort) bool {
 		})
 	})
 }
+
+// listBalancerPorts returns the ports to try for a LoadBalancer. A port that the
+// kernel chose earlier comes before any other.
+func listBalancerPorts(s *corev1.Service, port publishedPort) []int32 {
+	numbers := withFallbacks(port.port)
+	i := slices.IndexFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.port && p.Protocol == port.protocol })
+	for _, in := range s.Status.LoadBalancer.Ingress {
+		if len(in.Ports) == len(s.Spec.Ports) && in.Ports[i].Port > api.LastNodePort {
+			numbers = slices.Insert(numbers, len(numbers)-1, in.Ports[i].Port)
+		}
+	}
+	return numbers
+}

@@ -95,6 +95,8 @@ func Of(o object.Object, v View) Status {
 		s, err = dependency(o)
 	case object.Key{Kind: "PersistentVolumeClaim"}:
 		s, err = evaluateClaim(o, v)
+	case object.Key{Group: api.Ingress.Group, Kind: api.Ingress.Kind}:
+		s, err = evaluateIngress(o)
 	default:
 		s, err = computeKstatus(o)
 	}
@@ -141,9 +143,22 @@ func service(o object.Object) (Status, error) {
 		if len(addresses) == 0 {
 			return Status{Moving, "NoAddress", "waiting for a load balancer address"}, nil
 		}
-		return Status{Done, "", "load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname)}, nil
+		message := "load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname)
+		for i, port := range addresses[0].Ports {
+			if i < len(s.Spec.Ports) && !slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.Port }) {
+				message += fmt.Sprintf(", port %d instead of %d", port.Port, s.Spec.Ports[i].Port)
+			}
+		}
+		return Status{Done, "", message}, nil
 	}
 	return Status{State: Done}, nil
+}
+
+func evaluateIngress(o object.Object) (Status, error) {
+	if hosts := o.Meta().Annotations[api.AnnotationDeniedHosts]; hosts != "" {
+		return Status{Stuck, "HostDenied", "the owner of " + hosts + " does not share it with this namespace"}, nil
+	}
+	return computeKstatus(o)
 }
 
 // dependency is done when its rules are in force; a target that does not

@@ -171,7 +171,7 @@ func decodeRecord(o object.Object) (object.Object, error) {
 	text, _ := binary["spec"].(string)
 	spec, err := unpack(text)
 	if err != nil {
-		return object.Object{}, fmt.Errorf("read %s: %w", o.Key(), err)
+		return object.Object{}, fmt.Errorf("read %s: the record is damaged (%w); delete this ConfigMap and, if it is the release's, apply again with --adopt", o.Key(), err)
 	}
 	meta, _ := tree["metadata"].(map[string]any)
 	kind, name := api.ReleaseKind, strings.TrimPrefix(o.Name(), releasePrefix)

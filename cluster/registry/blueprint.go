@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -44,6 +45,7 @@ func (t *tx) authorizeBlueprint(k api.Kind, written object.Object) error {
 func (t *tx) updateInstances(cause *outcome) error {
 	unrelated := len(t.order)
 	outdated := map[object.Key]bool{}
+	var failures []string
 	for _, d := range access.ListDependencies(view{t}, "") {
 		if !d.Spec.Target.Provisions() || len(access.BuildChain(view{t}, d)) > 1 || t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) != nil {
 			continue
@@ -56,17 +58,22 @@ func (t *tx) updateInstances(cause *outcome) error {
 		if failure != "" {
 			err = cmp.Or(err, t.findClassFault(d.Spec.Target.Class, cause.key))
 			outdated[api.DependencyKind.Key(d.Namespace, d.Name)] = true
-			cause.warnings = append(cause.warnings, fmt.Sprintf("the instance of Dependency %s/%s is not updated: %s", d.Namespace, d.Name, failure))
+			failures = append(failures, fmt.Sprintf("the instance of Dependency %s/%s is not updated: %s", d.Namespace, d.Name, failure))
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, key := range t.order[unrelated:] {
-		if s := t.staged[key]; key.Group != recordGroup && !outdated[key] && (s.live.IsZero() || s.next.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) {
+		switch s := t.staged[key]; {
+		case key.Group == recordGroup || outdated[key]:
+		case s.next.IsZero() || s.next.Meta().DeletionTimestamp != "":
+			cause.warnings = append(cause.warnings, "also deletes the provisioned "+key.String())
+		case s.live.IsZero() || !slices.Equal(bare(s.live), bare(s.next)):
 			cause.warnings = append(cause.warnings, "also writes the provisioned "+key.String())
 		}
 	}
+	cause.warnings = append(cause.warnings, failures...) // last, where they are seen
 	return nil
 }
 
@@ -92,7 +99,10 @@ func (t *tx) updateInstance(d *api.Dependency) (failure string, err error) {
 	}
 	failure = err.Error()
 	if e, ok := err.(apierrors.APIStatus); ok && e.Status().Details != nil && len(e.Status().Details.Causes) > 0 {
-		failure = e.Status().Details.Causes[0].Message
+		cause := e.Status().Details.Causes[0]
+		if failure = cause.Message; strings.HasPrefix(cause.Field, "spec.target.params") {
+			failure = cause.Field + ": " + failure
+		}
 	}
 	status := d.Status
 	status.Conditions = slices.Clone(status.Conditions)

@@ -60,6 +60,14 @@ func (t *tx) claimHosts(outs []outcome, errs []error) {
 	if len(changed) == 0 {
 		return
 	}
+	// Of several that name a free host together, one that shares it is its owner.
+	rank := func(i int) int {
+		if next := t.staged[outs[i].key].next; !next.IsZero() && next.Meta().Annotations[api.AnnotationShareHosts] != "" {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(changed, func(a, b int) int { return rank(a) - rank(b) })
 	h := &hostTable{
 		t: t, claims: map[string]*hostClaim{},
 		before: indexByHost(t.snap.List(api.Ingress.Group, api.Ingress.Kind, "")), after: indexByHost(t.each(api.Ingress.Group, api.Ingress.Kind, "")),

@@ -5,6 +5,7 @@ package network
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -28,7 +29,8 @@ const inUserNamespace = "WRIT_TEST_IN_USER_NAMESPACE"
 // TestMain runs the tests as they are and, if that is root, once more inside a
 // user namespace as what is outside an ordinary user.
 func TestMain(m *testing.M) {
-	if os.Getenv(inUserNamespace) != "" {
+	// The fuzz targets need no network, and another user could not read their corpus.
+	if flag.Parse(); os.Getenv(inUserNamespace) != "" || flag.Lookup("test.fuzz").Value.String() != "" {
 		os.Exit(m.Run())
 	}
 	code := 0

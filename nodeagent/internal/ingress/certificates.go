@@ -64,8 +64,8 @@ func generateFallbackCertificate() (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// selectCertificate prefers the namespaces that may serve the host. Another's
-// wildcard certificate is better than none, and gives it no requests.
+// selectCertificate prefers the namespaces that may serve the host. Another's is
+// used only if it is a wildcard certificate that is valid for the host.
 func (p *Proxy) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	config, patterns := p.config.Load(), hostPatterns(hello.ServerName)
 	var foreign *tls.Certificate
@@ -74,7 +74,9 @@ func (p *Proxy) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate,
 			if config.routes.users.mayServe(patterns, c.namespace) {
 				return c.pair, nil
 			}
-			foreign = cmp.Or(foreign, c.pair)
+			if pattern != api.AnyHost && c.pair.Leaf != nil && c.pair.Leaf.VerifyHostname(hello.ServerName) == nil {
+				foreign = cmp.Or(foreign, c.pair)
+			}
 		}
 	}
 	if foreign != nil {

@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"strings"
 	"testing"
 
@@ -42,12 +43,14 @@ func TestOtherNamespacesDoNotGetAHost(t *testing.T) {
 	}
 }
 
-func TestOwnCertificateWins(t *testing.T) {
-	own, foreign := new(tls.Certificate), new(tls.Certificate)
-	routes, _ := buildRoutes([]*networkingv1.Ingress{newIngress("shop", "shop.example|Prefix|/|web")})
+func TestCertificatesFollowHosts(t *testing.T) {
+	own, foreign := new(tls.Certificate), &tls.Certificate{Leaf: &x509.Certificate{DNSNames: []string{"*.apps.example"}}}
+	routes, _ := buildRoutes([]*networkingv1.Ingress{newIngress("shop", "shop.example|Prefix|/|web", "a.apps.example|Prefix|/|web", "a.test|Prefix|/|web", "plain.other|Prefix|/|web")})
 	p := New(Options{})
-	p.config.Store(&config{routes, map[string][]certificate{"*.example": {{foreign, "blue"}}, api.AnyHost: {{foreign, "blue"}, {own, "d"}}}})
-	for host, want := range map[string]*tls.Certificate{"shop.example": own, "other.example": foreign} {
+	fallback, _ := p.fallbackCertificate()
+	certificates := map[string][]certificate{api.AnyHost: {{foreign, "blue"}}, "*.example": {{foreign, "blue"}, {own, "d"}}, "*.apps.example": {{foreign, "blue"}}, "*.test": {{foreign, "blue"}}}
+	p.config.Store(&config{routes, certificates})
+	for host, want := range map[string]*tls.Certificate{"shop.example": own, "a.apps.example": foreign, "a.test": fallback, "plain.other": fallback, "unowned.other": foreign} {
 		if got, err := p.selectCertificate(&tls.ClientHelloInfo{ServerName: host}); got != want {
 			t.Errorf("%s gets the wrong certificate, %v", host, err)
 		}

@@ -57,6 +57,7 @@ type entry struct {
 	Revision  int64             `json:"revision"`
 	AppliedAt time.Time         `json:"appliedAt"`
 	AppliedBy string            `json:"appliedBy,omitempty"`
+	Author    string            `json:"author,omitempty"`
 	Source    string            `json:"source,omitempty"`
 	Digest    string            `json:"digest"`
 	Rollback  int64             `json:"rollback,omitempty"`
@@ -73,7 +74,7 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 		}
 		for _, r := range revisions {
 			s := r.Spec
-			entries = append(entries, entry{name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, s.Source, s.Digest, s.Rollback, r.PublicInputs(), s.Summary})
+			entries = append(entries, entry{name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, r.Author(), s.Source, s.Digest, s.Rollback, r.PublicInputs(), s.Summary})
 		}
 	}
 	if output != "" {
@@ -82,9 +83,16 @@ func (a *app) history(ctx context.Context, c api.Client, namespace string, names
 	w := tabwriter.NewWriter(a.out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, "RELEASE\tREVISION\tAPPLIED\tBY\tSOURCE\tDIGEST\tDID")
 	for _, e := range entries {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%.19s\t%s\n", e.Release, e.Revision, e.AppliedAt.Format(time.DateTime), cmp.Or(e.AppliedBy, "-"), cmp.Or(e.Source, "-"), e.Digest, e.did())
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%.19s\t%s\n", e.Release, e.Revision, e.AppliedAt.Format(time.DateTime), e.describeUser(), cmp.Or(e.Source, "-"), e.Digest, e.did())
 	}
 	return w.Flush()
+}
+
+func (e entry) describeUser() string {
+	if e.Author == "" {
+		return cmp.Or(e.AppliedBy, "-")
+	}
+	return cmp.Or(e.AppliedBy, "-") + " as " + e.Author
 }
 
 // did is what an application came to, in words.
