@@ -52,10 +52,10 @@ func TestConfiguredNetworks(t *testing.T) {
 		t.Errorf("cluster IP %s", ip)
 	}
 	create(t, c, pod(t, "p"))
-	for cidr, want := range map[string]string{"172.20.1.0/24": "reserved for pods", "10.64.1.0/24": ""} {
+	for _, tc := range []struct{ cidr, want string }{{"172.20.1.0/24", "reserved for pods"}, {"10.64.1.0/24", ""}} {
 		_, err = c.Create(t.Context(), doc(t, `{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"generateName":"d","namespace":"default"},
-			"spec":{"consumer":{"kind":"Pod","name":"p"},"target":{"external":{"cidr":%q,"ports":[80]}}}}`, cidr))
-		expectError(t, err, want)
+			"spec":{"consumer":{"kind":"Pod","name":"p"},"target":{"external":{"cidr":%q,"ports":[80]}}}}`, tc.cidr))
+		expectError(t, err, tc.want)
 	}
 	expectError(t, set("", ""), "")
 	expectError(t, set("10.64.0.0/16", ""), "this cluster has Nodes or Services in --pod-cidr 172.20.0.0/23")
