@@ -108,9 +108,11 @@ soak: ## The same with 1,000 faults.
 	WRIT_FAULTS=1000 $(GO) test -count=1 -timeout 2h -run 'TestFaults$$' -v ./cmd/writ
 
 RACE ?= ./cluster/store/... ./cluster/consensus/... ./cluster/registry ./cluster/apiserver ./cluster/controller ./cluster/controllers/... ./apply/gitsync ./nodeagent
+# These go through every kind, which takes minutes with the race detector.
+RACE_SKIP := ^Test(KubectlKinds|TenantsStayApart)$$
 .PHONY: race
 race: kubectl ## Test the control plane, sync and the agent with the race detector (needs gcc).
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -vet=off -timeout 20m $(RACE)
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -vet=off -timeout 20m -skip '$(RACE_SKIP)' $(RACE)
 
 FUZZTIME ?= 5s
 .PHONY: fuzz
