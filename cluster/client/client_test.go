@@ -57,6 +57,8 @@ func TestLoadKubeconfig(t *testing.T) {
 		"bad base64":   {"Yw==", "a", "base64"},
 		"insecure":     {"certificate-authority: ca.pem", "insecure-skip-tls-verify: true", "not supported"},
 		"exec":         {"client-certificate-data: Yw==", "exec: {command: rm}", "not supported"},
+		"as":           {"client-certificate-data: Yw==", "as: tenant", "impersonation (as, as-groups) is not supported"},
+		"as-groups":    {"client-certificate-data: Yw==", "as-groups: [tenants]", "impersonation"},
 		"no YAML":      {"kind: Config", "kind: [", "yaml"},
 		"missing file": {"", "", "no such file"},
 	} {

@@ -29,8 +29,8 @@ func LoadKubeconfig(path string) (Config, error) {
 }
 
 // ParseKubeconfig reads the current context of a kubeconfig. Files it names
-// are relative to dir. A Config cannot express exec plugins or skipped
-// verification, so they are refused; Connect supports both.
+// are relative to dir. A Config cannot express exec plugins, impersonation or
+// skipped verification, so they are refused; Connect supports them.
 func ParseKubeconfig(b []byte, dir string) (Config, error) {
 	config, err := clientcmd.Load(b)
 	if err != nil {
@@ -44,6 +44,8 @@ func ParseKubeconfig(b []byte, dir string) (Config, error) {
 		return Config{}, errors.New("insecure-skip-tls-verify is not supported")
 	case user.Exec != nil || user.AuthProvider != nil:
 		return Config{}, errors.New("exec plugins and auth providers are not supported")
+	case user.Impersonate != "" || len(user.ImpersonateGroups) > 0:
+		return Config{}, errors.New("impersonation (as, as-groups) is not supported: use that user's own credentials")
 	}
 	inline := func(field string, data []byte, file string) []byte {
 		if len(data) == 0 && err == nil {
