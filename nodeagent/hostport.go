@@ -35,17 +35,28 @@ func withFallbacks(port int32) []int32 {
 func openHostPort(protocol corev1.Protocol, host string, ports []int32, isReserved func(int32) bool) (*hostPort, error) {
 	var first error
 	for _, port := range ports {
-		open, err := listen(protocol, net.JoinHostPort(host, strconv.Itoa(int(port))))
-		if err == nil && isReserved != nil && isReserved(open.number) { // the kernel chooses for 0
-			open.close()
-			err = fmt.Errorf("port %d is reserved for Ingresses, node ports or the API", open.number)
-		}
+		open, err := listenUnreserved(protocol, host, port, isReserved)
 		if err == nil {
 			return open, nil
 		}
 		first = cmp.Or(first, err)
 	}
 	return nil, first
+}
+
+// listenUnreserved checks a port before it binds it, so that it never holds a reserved
+// one. Port 0 is checked afterwards, when the kernel has chosen a number.
+func listenUnreserved(protocol corev1.Protocol, host string, port int32, isReserved func(int32) bool) (*hostPort, error) {
+	const reserved = "port %d is reserved for Ingresses, node ports or the API"
+	if port != 0 && isReserved != nil && isReserved(port) {
+		return nil, fmt.Errorf(reserved, port)
+	}
+	open, err := listen(protocol, net.JoinHostPort(host, strconv.Itoa(int(port))))
+	if err == nil && port == 0 && isReserved != nil && isReserved(open.number) {
+		open.close()
+		return nil, fmt.Errorf(reserved, open.number)
+	}
+	return open, err
 }
 
 func listen(protocol corev1.Protocol, address string) (*hostPort, error) {
