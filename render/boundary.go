@@ -39,6 +39,31 @@ func (b Boundary) OpenDir(dir string) (*os.Root, error) {
 	return resolveIn(b, dir, (*os.Root).OpenRoot)
 }
 
+// Sub returns the files of the directory dir. Unlike those of OpenDir, they may be
+// symlinks to the rest of the boundary.
+func (b Boundary) Sub(dir string) fs.FS { return boundedDir{b, dir} }
+
+type boundedDir struct {
+	boundary Boundary
+	dir      string
+}
+
+func (d boundedDir) Open(name string) (fs.File, error) {
+	return resolveBelow(d, name, func(root *os.Root, name string) (fs.File, error) { return root.FS().Open(filepath.ToSlash(name)) })
+}
+
+func (d boundedDir) Stat(name string) (fs.FileInfo, error) {
+	return resolveBelow(d, name, (*os.Root).Stat)
+}
+
+// resolveBelow is resolveIn for a name of the file system d.
+func resolveBelow[T any](d boundedDir, name string, use func(*os.Root, string) (T, error)) (none T, _ error) {
+	if !fs.ValidPath(name) {
+		return none, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
+	}
+	return resolveIn(d.boundary, filepath.Join(d.dir, filepath.FromSlash(name)), use)
+}
+
 // ReadSource is lang.ReadSource for a file.
 func (b Boundary) ReadSource(file string) ([]byte, error) {
 	return resolveIn(b, file, func(root *os.Root, name string) ([]byte, error) {

@@ -1,12 +1,16 @@
 package project_test
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
@@ -29,6 +33,24 @@ func writeTree(t *testing.T, files map[string]string) string {
 		}
 	}
 	return top
+}
+
+func TestBoundarySub(t *testing.T) {
+	top := writeTree(t, map[string]string{
+		"repo/app/a": "a", "repo/app/dir/b": "b", "repo/shared": "shared", "private": "private",
+		"repo/links/inside": "-> ../shared", "repo/links/outside": "-> ../../private",
+	})
+	repo := render.Boundary(filepath.Join(top, "repo"))
+	if err := fstest.TestFS(repo.Sub(filepath.Join(top, "repo", "app")), "a", "dir/b"); err != nil {
+		t.Error(err)
+	}
+	links := repo.Sub(filepath.Join(top, "repo", "links"))
+	if data, err := fs.ReadFile(links, "inside"); err != nil || string(data) != "shared" {
+		t.Errorf("a symlink within the boundary: got %q, %v", data, err)
+	}
+	if data, err := fs.ReadFile(links, "outside"); !errors.Is(err, lang.ErrOutside) {
+		t.Errorf("a symlink out of the boundary: got %q, %v", data, err)
+	}
 }
 
 func TestLoadStaysInRepository(t *testing.T) {

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"errors"
 	"os"
 	"path"
 	"path/filepath"
@@ -73,7 +74,9 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 			return
 		}
 		data, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
-		if err != nil || !isData || !unread.IsManifest(file, data) {
+		// A symlink that leaves the boundary may be a manifest. Loading it reports the error.
+		mayBeManifest := errors.Is(err, lang.ErrOutside) || err == nil && unread.IsManifest(file, data)
+		if !isData || !mayBeManifest {
 			return
 		}
 	}

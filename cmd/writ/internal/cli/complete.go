@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -64,7 +65,10 @@ func projectOf(args []string) (*render.Project, fs.FS) {
 	if err != nil {
 		return nil, nil
 	}
-	return p, os.DirFS(dir)
+	if dir, err = filepath.Abs(dir); err != nil {
+		return nil, nil
+	}
+	return p, render.FindBoundary(dir).Sub(dir)
 }
 
 func environmentCandidates(p *render.Project, _ fs.FS) []string {
