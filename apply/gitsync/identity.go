@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/render"
 )
 
 // isUnrestricted reports whether a Source was stored before authors were recorded.
@@ -45,6 +48,15 @@ func findFallbackNamespace(s *api.Source) string {
 		return ""
 	}
 	return s.Namespace
+}
+
+// suggestNamespace locates the error of a plan. If a Source elsewhere may not create
+// its release in "default", it adds the likely fix.
+func suggestNamespace(s *api.Source, r *Rendering, err error) error {
+	if !apierrors.IsForbidden(err) || r.Namespace != "default" || s.Namespace == "default" || s.Status.Release != "" {
+		return r.Locate(err)
+	}
+	return fmt.Errorf(`%w; to use the Source's namespace instead, set "namespace: %s" in %s`, r.Locate(err), s.Namespace, render.ProjectFile)
 }
 
 // usesSubmodules is false for unrestricted Sources, so that an upgrade does not

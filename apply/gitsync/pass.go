@@ -267,7 +267,7 @@ func (p *pass) refused(err error) {
 	case errors.As(err, &stale), apierrors.IsConflict(err), transient(err):
 		p.fail(api.SourceApplied, reasonCluster, true, err)
 	default:
-		p.fail(api.SourceApplied, reasonRefused, false, p.rendering.Locate(err))
+		p.fail(api.SourceApplied, reasonRefused, false, suggestNamespace(p.source, p.rendering, err))
 	}
 }
 
