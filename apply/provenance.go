@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// A rollback applies stored documents with the rights of whoever runs it, and
+// A rollback applies stored documents with the rights of its caller, and
 // others may be able to write them. It must not do what their writer could not.
 
 const trustHistoryHint = "apply that revision's sources, or review the plan with 'writ rollback --trust-history'"

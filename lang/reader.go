@@ -143,19 +143,15 @@ func (r *Reader) full(name string) error {
 	return &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("the program reads more than %d files", MaxFiles)}
 }
 
-// outside names the error of os.Root for a path that leaves it, which has no
-// exported value.
-func outside(err error) error {
+// WrapOutside makes the error of an os.Root for a path that leaves it, which has no
+// exported value, match ErrOutside. It returns other errors unchanged.
+func WrapOutside(err error) error {
 	var p *fs.PathError
 	if errors.As(err, &p) && strings.Contains(p.Err.Error(), "escapes") {
 		return &fs.PathError{Op: p.Op, Path: p.Path, Err: ErrOutside}
 	}
 	return err
 }
-
-// WrapOutside makes the error of an os.Root for a path that leaves it match ErrOutside.
-// It returns other errors unchanged.
-func WrapOutside(err error) error { return outside(err) }
 
 // ReadDir lists a directory, sorted by name.
 func (r *Reader) ReadDir(name string) ([]fs.DirEntry, error) {
@@ -173,7 +169,7 @@ func (r *Reader) ReadDir(name string) ([]fs.DirEntry, error) {
 	}
 	l := r.shared.list(name, func() listing {
 		entries, err := ReadDir(fsys, inner)
-		return listing{entries, outside(err)}
+		return listing{entries, WrapOutside(err)}
 	})
 	r.dirs[name] = l
 	return l.entries, l.err
@@ -221,8 +217,8 @@ func (r *Reader) ReadNames(dir, ext string) ([]string, error) {
 		return nil, err
 	}
 	found, err := r.shared.readNames(dir, fsys, inner, ext)
-	r.names[key] = names{found, outside(err)}
-	return found, outside(err)
+	r.names[key] = names{found, WrapOutside(err)}
+	return found, WrapOutside(err)
 }
 
 // Stat describes a file or directory. It does not count as reading: whoever
@@ -237,7 +233,7 @@ func (r *Reader) Stat(name string) (fs.FileInfo, error) {
 	}
 	return r.shared.stat(name, func() (fs.FileInfo, error) {
 		info, err := fs.Stat(fsys, inner)
-		return info, outside(err)
+		return info, WrapOutside(err)
 	})
 }
 
@@ -338,7 +334,7 @@ func digestListing(entries []fs.DirEntry) string {
 // Failure makes a diagnostic of an error from reading a file. At is where the
 // file is asked for; the zero Position means that it is read for its own sake.
 func Failure(at diag.Position, name string, err error) diag.List {
-	err = outside(err)
+	err = WrapOutside(err)
 	reason := err
 	var p *fs.PathError
 	if errors.As(err, &p) {

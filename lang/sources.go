@@ -61,14 +61,14 @@ func ReadSource(fsys fs.FS, name string) ([]byte, error) {
 	// Looked at before it is opened: to open a pipe takes until somebody writes to it.
 	info, err := fs.Stat(fsys, name)
 	if err != nil {
-		return nil, outside(err)
+		return nil, WrapOutside(err)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, &fs.PathError{Op: "read", Path: name, Err: errors.New("not a regular file")}
 	}
 	f, err := fsys.Open(name)
 	if err != nil {
-		return nil, outside(err)
+		return nil, WrapOutside(err)
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, MaxFileSize+1))

@@ -11,7 +11,7 @@ import (
 )
 
 // The next apply of a release deletes what its inventory lists, and a rollback
-// applies what a revision holds, each with the rights of whoever runs it. So
+// applies what a revision holds, each with the rights of its caller. So
 // inventories are authorized when they are written, and revisions record their author.
 
 // completeInventory authorizes the new items of a Release, and gives them the UIDs
