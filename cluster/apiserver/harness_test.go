@@ -150,6 +150,7 @@ func (k *kubectl) try(t testing.TB, stdin string, args ...string) (stdout, stder
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, k.path, args...)
+	cmd.Args[0] = "kubectl" // the default field manager, whatever the file's name
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+k.config, "HOME="+k.home, "KUBECACHEDIR="+filepath.Join(k.home, "cache"))
 	cmd.Stdin = strings.NewReader(stdin)
 	var out, errOut strings.Builder

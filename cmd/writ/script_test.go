@@ -45,7 +45,7 @@ func runTests(m *testing.M) int {
 		err = installWrit(dir)
 	}
 	if kubectl := os.Getenv("WRIT_KUBECTL"); kubectl != "" && err == nil {
-		err = os.Symlink(kubectl, filepath.Join(dir, "kubectl")) // for scripts that run it through PATH
+		err = os.Symlink(kubectl, filepath.Join(dir, "kubectl")) // its name is its default field manager
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "install the command for the tests:", err)
@@ -104,7 +104,7 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			e.Setenv("GOMODCACHE", gomod)
 			e.Setenv("GOCACHE", gocache)
 			e.Setenv("GOFLAGS", "-buildvcs=false")
-			e.Setenv("KUBECTL", os.Getenv("WRIT_KUBECTL"))
+			e.Setenv("KUBECTL", filepath.Join(binDir, "kubectl"))
 			e.Setenv("NO_COLOR", "1")
 			// No script may contact a public registry: nothing listens on this port.
 			e.Setenv("WRIT_REGISTRY_MIRRORS", "*=127.0.0.1:1")
