@@ -156,7 +156,7 @@ func TestKubectlCustom(t *testing.T) {
 	contains(t, "describe", k.run(t, "", "describe", "wd", "lamp"), "Color:", "Phase:", "Made")
 	// What a widget owns goes with it.
 	uid := field("{.metadata.uid}")
-	k.run(t, `{apiVersion: v1, kind: ConfigMap, metadata: {name: owned, namespace: default, ownerReferences: [{apiVersion: shop.example/v1, kind: Widget, name: lamp, uid: `+uid+`}]}}`, "create", "-f", "-")
+	k.run(t, "---\n"+`{apiVersion: v1, kind: ConfigMap, metadata: {name: owned, namespace: default, ownerReferences: [{apiVersion: shop.example/v1, kind: Widget, name: lamp, uid: `+uid+`}]}}`, "create", "-f", "-")
 	contains(t, "delete", k.run(t, "", "delete", "wd", "lamp"), "deleted")
 	contains(t, "owned", k.fails(t, "", "get", "cm", "owned"), "not found")
 	// A finalizer holds an object, its definition and its namespace.
