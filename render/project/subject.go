@@ -70,13 +70,13 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 	}
 	isData := yaml.HasExtension(strings.ToLower(file))
 	if r.changed {
-		if isInAuxiliary(name) {
+		if !isData || isInAuxiliary(name) {
 			return
 		}
 		data, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
 		// A symlink that leaves the boundary may be a manifest. Loading it reports the error.
 		mayBeManifest := errors.Is(err, lang.ErrOutside) || err == nil && unread.IsManifest(file, data)
-		if !isData || !mayBeManifest {
+		if !mayBeManifest {
 			return
 		}
 	}
