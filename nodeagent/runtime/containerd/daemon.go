@@ -29,6 +29,8 @@ const (
 	retryPause     = 100 * time.Millisecond
 	// runcRoot is where the shim keeps runc's state, by namespace.
 	runcRoot = "/run/containerd/runc"
+	// startMethod starts a container's first process or an additional one.
+	startMethod = "/containerd.services.tasks.v1.Tasks/Start"
 )
 
 // daemon is a client whose calls wait for a containerd that is restarting.
@@ -86,10 +88,13 @@ func connect(ctx context.Context, socket, dir string) (*daemon, error) {
 
 // retryUnavailable repeats a call until the daemon answers. A call may thus take
 // effect twice, so callers expect AlreadyExists and NotFound.
+//
+// It never repeats a start. The shim kills runc when the daemon dies, so the process
+// may run without the shim's knowledge. A second start then hangs or runs it twice.
 func retryUnavailable(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	for {
 		err := invoke(ctx, method, request, reply, conn, options...)
-		if grpcstatus.Code(err) != codes.Unavailable || !pause(ctx) {
+		if grpcstatus.Code(err) != codes.Unavailable || method == startMethod || !pause(ctx) {
 			return err
 		}
 	}
@@ -112,16 +117,17 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// watchOutage returns a function, to be called once, that reports whether the
-// daemon has been unreachable at any time since.
-func (d *daemon) watchOutage() func() bool {
+// watchOutage returns a function that reports whether the daemon has been unreachable
+// at any time since. Call it once, with the result of the calls in between: a call
+// can fail before the connection changes its state.
+func (d *daemon) watchOutage() func(error) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	conn := d.Conn().(*grpc.ClientConn)
 	changed := make(chan bool, 1)
 	go func() { changed <- conn.WaitForStateChange(ctx, connectivity.Ready) }()
-	return func() bool {
+	return func(err error) bool {
 		cancel()
-		return <-changed
+		return <-changed || grpcstatus.Code(err) == codes.Unavailable
 	}
 }
 
@@ -142,6 +148,18 @@ func (d *daemon) waitProcess(ctx context.Context, p processID) (*tasks.WaitRespo
 func (d *daemon) readStatus(ctx context.Context, id string) (tasktypes.Status, error) {
 	task, err := d.TaskService().Get(ctx, &tasks.GetRequest{ContainerID: id})
 	return task.GetProcess().GetStatus(), ignoreNotFound(err)
+}
+
+// hasStarted reports whether an interrupted start of a container was completed.
+func (d *daemon) hasStarted(ctx context.Context, id string) bool {
+	status, _ := d.readStatus(ctx, id)
+	if status == tasktypes.Status_STOPPED {
+		// runc deletes this FIFO last. If it is killed earlier, the container can end
+		// without having run its command.
+		_, err := os.Lstat(filepath.Join(runcRoot, d.DefaultNamespace(), id, "exec.fifo"))
+		return err != nil
+	}
+	return status == tasktypes.Status_RUNNING
 }
 
 // deleteContainer kills and deletes whatever exists of a container.

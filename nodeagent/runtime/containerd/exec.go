@@ -36,7 +36,7 @@ func (r *Runtime) Exec(ctx context.Context, id string, e runtime.ExecConfig) (in
 	}
 	hadOutage := r.daemon.watchOutage()
 	code, err := r.daemon.execProcess(ctx, c, e)
-	switch outage := hadOutage(); {
+	switch outage := hadOutage(err); {
 	case err == nil:
 		return code, nil
 	case outage:

@@ -31,6 +31,8 @@ type pod struct {
 	// mu serializes changes: the shared shim starts with the first task and ends
 	// with the last.
 	mu sync.Mutex
+	// failed is the container of a failed start, until it has been deleted.
+	failed *container
 }
 
 func (r *Runtime) newPod(id string) *pod {
@@ -172,6 +174,7 @@ func (r *Runtime) RemoveSandbox(ctx context.Context, id string) error {
 		return nil
 	}
 	defer p.mu.Unlock()
+	err = r.deleteFailed(ctx, p)
 	for _, c := range r.sortedContainers() {
 		if c.pod == p {
 			err = errors.Join(err, r.removeContainer(ctx, c))

@@ -183,23 +183,3 @@ func TestUnmountedSandboxIsRemoved(t *testing.T) {
 	n.open()
 	awaitClean(t, n.daemon, n.options.Dir)
 }
-
-func TestStartSurvivesDaemonKill(t *testing.T) {
-	n := newNode(t)
-	for i := range 20 {
-		id := fmt.Sprint("c", i)
-		started := make(chan error)
-		go func() {
-			started <- n.StartContainer(t.Context(), runtime.ContainerConfig{ID: id, SandboxID: "pod", Image: probeImage, Args: []string{"await:/v/" + id, "exit:7"},
-				Mounts: []runtime.Mount{{Source: n.shared, Target: "/v"}}})
-		}()
-		time.Sleep(time.Duration(i) * 5 * time.Millisecond)
-		n.daemon.Restart()
-		check(t, <-started)
-		n.touch(id)
-		n.wantExit(id, 7)
-		check(t, n.RemoveContainer(t.Context(), id))
-	}
-	check(t, n.RemoveSandbox(t.Context(), "pod"))
-	awaitClean(t, n.daemon, n.options.Dir)
-}

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/containerd/containerd/api/services/tasks/v1"
-	tasktypes "github.com/containerd/containerd/api/types/task"
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/plugins"
 	"github.com/containerd/typeurl/v2"
@@ -51,9 +50,12 @@ func (r *Runtime) startContainer(ctx context.Context, config runtime.ContainerCo
 		if _, err := r.daemon.Version(ctx); err != nil {
 			return err
 		}
+		if err := r.deleteFailed(ctx, p); err != nil {
+			return err
+		}
 		hadOutage := r.daemon.watchOutage()
 		err := r.attemptStart(ctx, p, config)
-		if outage := hadOutage(); err == nil || attempt == maxStartAttempts || !outage && !isShimLost(err) {
+		if outage := hadOutage(err); err == nil || attempt == maxStartAttempts || !outage && !isShimLost(err) {
 			return err
 		}
 		pause(ctx)
@@ -80,11 +82,29 @@ func (r *Runtime) attemptStart(ctx context.Context, p *pod, config runtime.Conta
 	}
 	if err != nil {
 		defer c.release()
-		return errors.Join(explainStartError(err), r.daemon.deleteContainer(ctx, c.id), os.RemoveAll(c.dir))
+		p.failed = c
+		// The start may have failed because ctx expired.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
+		defer cancel()
+		return errors.Join(explainStartError(err), r.deleteFailed(ctx, p))
 	}
 	c.setStreams(config.Streams)
 	r.monitor(c)
 	return nil
+}
+
+// deleteFailed deletes what the pod's last failed start left, which may be running.
+// It is called with the pod's mu held.
+func (r *Runtime) deleteFailed(ctx context.Context, p *pod) error {
+	c := p.failed
+	if c == nil {
+		return nil
+	}
+	if err := r.daemon.deleteContainer(ctx, c.id); err != nil {
+		return fmt.Errorf("clean up after a failed start of %s: %w", c.ID, err)
+	}
+	p.failed = nil
+	return os.RemoveAll(c.dir)
 }
 
 func (r *Runtime) runTask(ctx context.Context, c *container, spec *specs.Spec, stdin bool) error {
@@ -96,11 +116,8 @@ func (r *Runtime) runTask(ctx context.Context, c *container, spec *specs.Spec, s
 	}
 	hadOutage := r.daemon.watchOutage()
 	_, err := r.daemon.TaskService().Start(ctx, &tasks.StartRequest{ContainerID: c.id})
-	if hadOutage() && err != nil {
-		// The first attempt may have succeeded.
-		if status, _ := r.daemon.readStatus(ctx, c.id); status == tasktypes.Status_RUNNING || status == tasktypes.Status_STOPPED {
-			return nil
-		}
+	if hadOutage(err) && err != nil && r.daemon.hasStarted(ctx, c.id) {
+		return nil
 	}
 	return err
 }

@@ -61,15 +61,21 @@ func Check() error {
 	return nil
 }
 
-// Start starts a daemon. If Check fails it skips the test, or fails it if CI is
-// set. After the test it removes all pods, so agents must have ended by then.
-func Start(t testing.TB) *Daemon {
+// Require skips the test if Check fails, or fails it if CI is set.
+func Require(t testing.TB) {
 	t.Helper()
 	if err := Check(); err != nil && os.Getenv("CI") != "" {
 		t.Fatal(err)
 	} else if err != nil {
 		t.Skip(err)
 	}
+}
+
+// Start calls Require and starts a daemon. After the test it removes all pods, so
+// agents must have ended by then.
+func Start(t testing.TB) *Daemon {
+	t.Helper()
+	Require(t)
 	dir, err := os.MkdirTemp("", "writ-ctr-") // t.TempDir may be too long for a socket
 	// The relative parent keeps pods inside the test's own cgroups.
 	d := &Daemon{t: t, Dir: dir, Socket: filepath.Join(dir, "containerd.sock"), CgroupParent: filepath.Base(dir)}
