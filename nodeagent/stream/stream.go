@@ -207,22 +207,19 @@ func openWebSocket(w http.ResponseWriter, r *http.Request, want wanted) (*connec
 	if err != nil {
 		return nil, err
 	}
-	conn.SetWriteDeadline(writeTime)
 	c := &connection{status: streams[errorChannel], gone: gone, close: func() { _ = conn.Close() }}
-	write := func(i int) io.Writer { return deadline{conn, streams[i]} }
 	if want.stdin {
 		c.session.Stdin = streams[stdinChannel]
 	}
 	if want.stdout {
-		c.session.Stdout = write(stdoutChannel)
+		c.session.Stdout = streams[stdoutChannel]
 	}
 	if want.stderr {
-		c.session.Stderr = write(stderrChannel)
+		c.session.Stderr = streams[stderrChannel]
 	}
 	if want.tty {
 		c.resize = streams[resizeChannel]
 	}
-	c.status = write(errorChannel)
 	return c, nil
 }
 
@@ -239,7 +236,8 @@ func (w *watched) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return &watchedConn{Conn: c, closed: w.closed}, b, nil
+	conn := &watchedConn{Conn: c, closed: w.closed}
+	return conn, bufio.NewReadWriter(b.Reader, bufio.NewWriter(conn)), nil
 }
 
 type watchedConn struct {
@@ -252,15 +250,12 @@ func (c *watchedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// deadline gives every write its time.
-type deadline struct {
-	conn *wsstream.Conn
-	w    io.Writer
-}
-
-func (d deadline) Write(b []byte) (int, error) {
-	d.conn.SetWriteDeadline(writeTime)
-	return d.w.Write(b)
+// Write renews the deadline, also for the library's own answers to pings.
+func (c *watchedConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
 }
 
 func openSPDY(w http.ResponseWriter, r *http.Request, want wanted) (*connection, error) {
