@@ -1,7 +1,6 @@
 package project
 
 import (
-	"errors"
 	"os"
 	"path"
 	"path/filepath"
@@ -51,8 +50,8 @@ func resolveSubjects(c Config, paths []string, changed bool) []subject {
 		switch {
 		case absErr != nil || name == "-":
 			r.addSubject(subject{path: name})
-		case err == nil && info.Mode().IsRegular(), changed && os.IsNotExist(err):
-			r.addFile(name, file, err == nil)
+		case err == nil && info.Mode().IsRegular(), changed && (os.IsNotExist(err) || isBrokenLink(file)):
+			r.addFile(name, file, err == nil && info.Mode().IsRegular())
 		case !changed || !isInAuxiliary(name) && detectLanguage(file) != "": // Git lists submodules too
 			r.addSubject(subject{path: name})
 		}
@@ -74,8 +73,8 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 			return
 		}
 		data, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
-		// A symlink that leaves the boundary may be a manifest. Loading it reports the error.
-		mayBeManifest := errors.Is(err, lang.ErrOutside) || err == nil && unread.IsManifest(file, data)
+		// A broken symlink may be a manifest. Loading it reports the error.
+		mayBeManifest := err == nil && unread.IsManifest(file, data) || err != nil && isBrokenLink(file)
 		if !mayBeManifest {
 			return
 		}
@@ -85,6 +84,16 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 	} else {
 		r.addSubject(subject{path: name})
 	}
+}
+
+// isBrokenLink reports whether an absolute path exists, but leads nowhere or out of
+// its boundary.
+func isBrokenLink(file string) bool {
+	if _, err := os.Lstat(file); err != nil {
+		return false
+	}
+	_, err := render.FindBoundary(filepath.Dir(file)).Stat(file)
+	return err != nil
 }
 
 // isInAuxiliary reports whether a path is in a hidden, vendor or test data directory.
