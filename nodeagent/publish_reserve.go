@@ -66,7 +66,7 @@ func hadPort(s *corev1.Service, port publishedPort) bool {
 }
 
 // listBalancerPorts returns the ports to try for a LoadBalancer. A port that the
-// kernel chose earlier comes before any other.
+// kernel chose earlier comes before a new one.
 func listBalancerPorts(s *corev1.Service, port publishedPort) []int32 {
 	numbers := withFallbacks(port.port)
 	i := slices.IndexFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.port && p.Protocol == port.protocol })
