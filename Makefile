@@ -137,8 +137,12 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 dist: ## Build archives and checksums for PLATFORMS into bin/dist.
 	.ci/dist.sh $(BIN)/dist $(PLATFORMS)
 
+.PHONY: typecheck
+typecheck: ## Check that writ compiles for PLATFORMS, without building it.
+	cd .ci/tools && $(GO) run ./typecheck ../../cmd/writ $(PLATFORMS)
+
 .PHONY: test-install
-test-install: PLATFORMS = linux/$(shell $(GO) env GOARCH) darwin/arm64 windows/amd64
+test-install: PLATFORMS = linux/$(shell $(GO) env GOARCH)
 test-install: dist ## Install from an archive and with go install, and run a new project.
 	.ci/test-install.sh $(BIN)/dist
 
