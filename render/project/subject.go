@@ -86,8 +86,8 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 	}
 }
 
-// isBrokenLink reports whether an absolute path exists, but leads nowhere or out of
-// its boundary.
+// isBrokenLink reports whether an absolute path exists but cannot be resolved within its
+// boundary, such as a dangling or circular symlink, or one whose target is outside.
 func isBrokenLink(file string) bool {
 	if _, err := os.Lstat(file); err != nil {
 		return false
