@@ -30,10 +30,6 @@ const (
 	chunkComponent    = "release-documents"
 )
 
-// maxInline is how many bytes of packed documents a record holds itself. On
-// Kubernetes they share one ConfigMap with the inventory.
-var maxInline = map[Target]int{Writ: 3 << 20, Kube: 256 << 10}
-
 // chunkIndex stands in a record in place of the packed documents. A reader that
 // does not know it fails, rather than seeing a release without documents.
 type chunkIndex struct {
@@ -58,7 +54,7 @@ func (x chunkIndex) formatName(release string, i int) string {
 // splitDocuments returns what a release's record stores for its packed documents,
 // and the chunks that go with it.
 func splitDocuments(r *api.Release, target Target) (stored []byte, chunks []object.Object, err error) {
-	if len(r.Spec.Documents) <= maxInline[target] {
+	if len(r.Spec.Documents) <= target.backend().getInlineLimit() {
 		return r.Spec.Documents, nil, nil
 	}
 	index := chunkIndex{Digest: shortDigest(r.Spec.Documents)}

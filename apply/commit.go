@@ -103,30 +103,28 @@ func commitPlan(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*R
 		if err := cm.inhabited(ctx); err != nil {
 			return nil, err
 		}
-		// Whoever interrupts a commit gets its answer: without, nobody would know.
-		// What is done in steps ends with one of them.
-		commitCtx := context.WithoutCancel(ctx)
-		if p.Target == Kube {
-			commitCtx = ctx
+		result, conflict, err := p.Target.backend().send(ctx, cm)
+		if !conflict {
+			return result, err
 		}
-		res, err := c.Transact(commitCtx, api.Transaction{Operations: cm.tx.ops})
-		var partial *api.PartialError
-		switch {
-		case err == nil:
-			return cm.done(res)
-		case errors.As(err, &partial):
-			return nil, cm.stopped(partial)
-		case p.Target == Kube && unanswered(err):
-			return nil, refusal(err, cm.tx.items)
-		case unanswered(err), p.Target != Kube && apierrors.IsInternalError(err):
-			return cm.findOut(ctx, err)
-		case !overtaken(err):
-			return nil, refusal(err, cm.tx.items)
-		}
-		// Somebody was faster: look again at what they did.
-		last = err
+		last = err // the next attempt finds out what has changed
 	}
 	return nil, refusal(last, cm.tx.items)
+}
+
+// readResponse interprets the response to a commit, for backend.send.
+func (cm *commit) readResponse(res *api.TransactionResult, err error) (result *Result, conflict bool, _ error) {
+	var partial *api.PartialError
+	switch {
+	case err == nil:
+		result, err = cm.done(res)
+		return result, false, err
+	case errors.As(err, &partial):
+		return nil, false, cm.stopped(partial)
+	case overtaken(err):
+		return nil, true, err
+	}
+	return nil, false, refusal(err, cm.tx.items)
 }
 
 // prepare reads the cluster and makes the operations. What has moved is read

@@ -105,23 +105,18 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err != nil {
 		return nil, err
 	}
-	var restored string
-	if o.Rollback > 0 && o.Target == Kube {
-		restored = digestRevision(slices.Collect(documentsOf(b)))
-	}
+	given := b
 	kinds := newKinds(c, documentsOf(b))
 	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
 		return nil, err
 	}
 	p := newPlanner(c, kinds, b, o)
-	p.release, p.restored, p.warnings = r, restored, r.warnings
+	p.release, p.given, p.warnings = r, given, r.warnings
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
-	if o.Target == Kube {
-		if err := p.lowerDocuments(ctx); err != nil {
-			return nil, err
-		}
+	if err := p.backend.compileBundle(ctx, p); err != nil {
+		return nil, err
 	}
 	p.recorded = p.bundle
 	p.pack = sync.OnceValues(func() ([]byte, error) { return pack(p.recorded) })
@@ -150,9 +145,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err := p.prune(ctx); err != nil {
 		return nil, err
 	}
-	if o.Target != Kube { // which has stages instead
-		moveClassesFirst(p.items)
-	}
+	p.backend.orderItems(p.items)
 	if err := p.dryRun(ctx); err != nil {
 		return nil, err
 	}
@@ -167,7 +160,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 
 func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
 	return &planner{
-		client: c, kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
+		client: c, backend: o.Target.backend(), kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
 		others: map[object.Key]*handover{}, skipped: map[object.Key]bool{}, scaleTargets: map[string]map[string]bool{},
 	}
 }
@@ -175,6 +168,7 @@ func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
 // planner is one computation of a plan.
 type planner struct {
 	client   api.Client
+	backend  backend
 	kinds    *kinds
 	live     *reader
 	bundle   *render.Bundle
@@ -185,8 +179,8 @@ type planner struct {
 	warnings []string
 	revision uint64
 	cluster  string
-	// restored is the digestRevision of a rollback's documents on Kubernetes.
-	restored string
+	// given is the bundle as Compute received it.
+	given *render.Bundle
 	// others are the releases that objects are taken over from.
 	others    map[object.Key]*handover
 	conflicts []Conflict
@@ -278,7 +272,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if plan.Opened, plan.Closed, err = p.impact(ctx); err != nil {
+	if plan.Opened, plan.Closed, err = p.backend.compareAccess(ctx, p); err != nil {
 		return nil, err
 	}
 	if plan.Record, err = p.buildRecord(plan); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
-	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -129,9 +128,8 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 
 // describeCollision explains that a document names an object outside the release.
 func (p *planner) describeCollision(live object.Object) (message, hint string) {
-	if p.options.Target != Kube && admission.IsBuiltInStorageClass(live) {
-		return "has the name of Writ's built-in StorageClass",
-			"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
+	if message, hint = p.backend.explainCollision(live); message != "" {
+		return message, hint
 	}
 	return "already exists and is not part of this release" + madeBy(live), "pass --adopt to take it over, or rename or delete it"
 }

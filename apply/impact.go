@@ -23,10 +23,6 @@ import (
 // connection that another Dependency declares as well is neither opened nor
 // closed.
 func (p *planner) impact(ctx context.Context) (opened, closed []Access, err error) {
-	if p.options.Target != Writ {
-		opened, closed = p.compareGrants()
-		return opened, closed, nil
-	}
 	touched := map[object.Key]*item{}
 	declares, decides := false, false
 	for _, it := range p.items {

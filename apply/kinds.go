@@ -10,7 +10,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -175,10 +174,8 @@ func (s *kinds) place(ctx context.Context, b *render.Bundle, namespace string, t
 		}
 	}
 	for i, d := range out.Documents {
-		if target != Kube {
-			if out.Documents[i].Object, err = admission.ToStorageVersion(d.Object); err != nil {
-				return nil, err
-			}
+		if out.Documents[i].Object, err = target.backend().convertDocument(d.Object); err != nil {
+			return nil, err
 		}
 		placed := out.Documents[i].Object
 		s.versions[placed.Key()] = path.Base(placed.APIVersion())

@@ -28,7 +28,7 @@ func digestDocument(doc object.Object) string {
 }
 
 func (p *planner) needsMark(k object.Key) bool {
-	return p.options.Target == Kube && !record.IsEditable(k, p.options.Namespace)
+	return !p.backend.trustsRecord(k, p.options.Namespace)
 }
 
 // buildMark returns the mark that an item has after the apply, or "".
@@ -84,7 +84,7 @@ func dropMark(meta map[string]any) {
 // if the object does not exist.
 func (r *release) findHolder(k object.Key, live object.Object) *handover {
 	for _, h := range r.others[k] {
-		if r.target != Kube || record.IsEditable(k, h.object.Namespace()) || record.IsMarkedBy(live, h.name()) {
+		if r.backend.trustsRecord(k, h.object.Namespace()) || record.IsMarkedBy(live, h.name()) {
 			return h
 		}
 	}
@@ -100,7 +100,7 @@ func (r *release) findHolder(k object.Key, live object.Object) *handover {
 // outranks reports whether the release keeps an object from before marks that another
 // one lists too. Neither claim can be verified, and the other must not block this one.
 func (r *release) outranks(other *handover, live object.Object) bool {
-	return r.target == Kube && record.PredatesMarks(live) && r.holds(live) && !record.IsEditable(live.Key(), other.object.Namespace())
+	return record.PredatesMarks(live) && r.holds(live) && !r.backend.trustsRecord(live.Key(), other.object.Namespace())
 }
 
 // findRival returns the release whose claim keeps an object from being pruned, or nil.

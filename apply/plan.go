@@ -36,16 +36,6 @@ const (
 	Unchanged Action = "unchanged"
 )
 
-// Target says by which rules a plan is applied.
-type Target string
-
-// The targets: Writ's own clusters, by one transaction, and those of Kubernetes,
-// by server-side applies one after another, see package kube.
-const (
-	Writ Target = ""
-	Kube Target = "kube"
-)
-
 // Plan is what an apply would do, computed against one state of the cluster.
 // It is a value: JSON in, JSON out.
 type Plan struct {

@@ -47,8 +47,8 @@ func (cm *commit) prove(ctx context.Context) error {
 			}
 		}
 	}
-	p := &planner{client: cm.client, items: cm.proof, options: Options{Target: cm.plan.Target}}
-	opened, closed, err := p.impact(ctx)
+	p := &planner{client: cm.client, backend: cm.plan.Target.backend(), items: cm.proof}
+	opened, closed, err := p.backend.compareAccess(ctx, p)
 	if err != nil {
 		return err
 	}

@@ -28,10 +28,7 @@ func (p *planner) verifyRollback(ctx context.Context) error {
 	changes := slices.DeleteFunc(slices.Concat(p.items, p.hookTrials), func(it *item) bool {
 		return it.Action == Unchanged || it.Object.IsZero() && (it.Action != Delete || p.options.Undoes.creates(it.Key))
 	})
-	if p.options.Target == Kube {
-		return p.verifyByMarks(ctx, changes)
-	}
-	return p.verifyByAuthor(ctx, changes)
+	return p.backend.verifyRollback(ctx, p, changes)
 }
 
 // creates reports whether a plan, which may be nil, creates an object.
@@ -116,7 +113,7 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 		return nil
 	}
 	witness, err := readWitness(ctx, p.client, p.options.Namespace, p.options.Release)
-	if err != nil || slices.Contains(witness.listDigests(), p.restored) {
+	if err != nil || slices.Contains(witness.listDigests(), digestRevision(slices.Collect(documentsOf(p.given)))) {
 		return err
 	}
 	if len(unmarked) > 0 {

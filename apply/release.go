@@ -72,8 +72,8 @@ type release struct {
 	// uids are those of the inventory.
 	uids map[object.Key]string
 	// others has, by object, the other releases that list it. See findHolder.
-	others map[object.Key][]*handover
-	target Target
+	others  map[object.Key][]*handover
+	backend backend
 	// warnings name the other releases that cannot be read.
 	warnings []string
 	// revision is the cluster's when this was read.
@@ -91,7 +91,7 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 	}
 	r := &release{
 		uids:   map[object.Key]string{},
-		others: map[object.Key][]*handover{}, revision: list.Revision, target: o.Target,
+		others: map[object.Key][]*handover{}, revision: list.Revision, backend: o.Target.backend(),
 	}
 	for _, item := range list.Items {
 		isOwn, annotations := item.Name() == o.Release && item.Namespace() == o.Namespace, item.Meta().Annotations
@@ -157,7 +157,7 @@ func listNearbyReleases(ctx context.Context, c api.Client, o Options) (*api.List
 // one, and not one of the same name.
 func (r *release) holds(live object.Object) bool {
 	uid, ok := r.uids[live.Key()]
-	if ok && uid == "" && r.target == Kube && r.isIncomplete() {
+	if ok && uid == "" && !r.backend.isTransactional() && r.isIncomplete() {
 		return record.PredatesMarks(live) // an earlier version created it and stopped
 	}
 	return ok && uid == live.Meta().UID

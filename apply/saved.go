@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -17,11 +16,11 @@ import (
 // values, and a plan without ServerSideApply has merged objects in place of
 // documents. prove then checks that the result is what the plan shows.
 func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Object) (err error) {
-	merged := !cm.plan.ServerSideApply && cm.plan.Target == Writ && it.Action == Update
+	form := cm.plan.Target.backend().findSavedForm(cm.plan, it)
 	switch {
-	case !it.Sealed && !merged:
+	case !it.Sealed && !form.merged:
 		return nil
-	case !it.Sealed || cm.plan.Rollback > 0 || cm.plan.Target == Kube && lower.HasTemplate(it.Object):
+	case !it.Sealed || cm.plan.Rollback > 0 || form.generated:
 		if doc, err = cm.findRecordedDocument(ctx, it.Key); err == nil && it.Sealed {
 			doc, err = fillSecret(doc, it.live)
 		}
@@ -40,7 +39,7 @@ func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Obje
 	if doc, err = prepareDocument(it.kind, doc); err != nil {
 		return err
 	}
-	if it.Object, err = addMark(doc, it.Object.Meta().Annotations[api.AnnotationRelease]); err != nil || !merged {
+	if it.Object, err = addMark(doc, it.Object.Meta().Annotations[api.AnnotationRelease]); err != nil || !form.merged {
 		return err
 	}
 	holder := cmp.Or(cm.release.findHolder(it.Key, it.live), &cm.release.handover)

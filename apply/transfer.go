@@ -57,9 +57,8 @@ func (p *planner) planTransfer(ctx context.Context, it *item) error {
 		}
 	}
 	// Package kube merges by itself when there is a transfer, even an empty one.
-	emptied := p.options.Target == Kube && ownership.EmptiesContainer(ownership.FindApplied(entries, api.ManagerApply), t.sent)
-	version := p.findNewVersion(it, entries)
-	if t.take.Empty() && t.release.Empty() && !emptied && version == "" {
+	merges, version := p.backend.planMerge(p, it, t)
+	if t.take.Empty() && t.release.Empty() && !merges {
 		return nil
 	}
 	slices.Sort(t.from)
@@ -76,7 +75,7 @@ func (p *planner) planTransfer(ctx context.Context, it *item) error {
 // version's schema, which fails on new fields and is skipped once that is gone.
 func (p *planner) findNewVersion(it *item, entries []ownership.Entry) string {
 	crd := p.kinds.findCRD(it.Key)
-	if p.options.Target != Kube || crd == nil || crd.Spec.Conversion != nil && crd.Spec.Conversion.Strategy == "Webhook" {
+	if crd == nil || crd.Spec.Conversion != nil && crd.Spec.Conversion.Strategy == "Webhook" {
 		return ""
 	}
 	for _, e := range entries {

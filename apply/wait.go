@@ -89,12 +89,7 @@ const earlierEventDelay = 10 * time.Second
 // Goal returns what the cluster has to come to when p is applied.
 func (p *Plan) Goal() Goal {
 	var g Goal
-	if p.Target != Kube {
-		g.Since = p.Revision
-	} else {
-		// A saved plan may be days old. Events have whole seconds.
-		g.NotBefore = time.Now().Add(-min(time.Since(p.Created), time.Minute)).Truncate(time.Second)
-	}
+	p.Target.backend().limitEvents(p, &g)
 	for _, o := range p.Objects {
 		switch o.Action {
 		case Delete:

@@ -58,8 +58,9 @@ func digestRevision(docs []object.Object) string {
 // addWitness vouches for the documents of a plan on Kubernetes, if a rollback to
 // them would need that and the user may. A rollback vouches for nothing.
 func addWitness(ctx context.Context, c api.Client, p *Plan) error {
-	isForeign := func(k object.Key) bool { return !record.IsEditable(k, p.Namespace) }
-	if p.Target != Kube || p.Rollback > 0 || p.Record == nil || p.Record.Amends || len(p.Stages) == 0 && !slices.ContainsFunc(p.Keys(), isForeign) {
+	isForeign := func(k object.Key) bool { return !p.Target.backend().trustsRecord(k, p.Namespace) }
+	// The record's documents include hooks, which Keys lacks.
+	if p.Target.ServesWritKinds() || p.Rollback > 0 || p.Record == nil || p.Record.Amends || len(p.Stages) == 0 && !slices.ContainsFunc(p.Keys(), isForeign) {
 		return nil
 	}
 	docs, err := p.unpackDocuments()

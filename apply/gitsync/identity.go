@@ -9,7 +9,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
 )
@@ -30,7 +29,7 @@ func (l *Loop) connectAs(ctx context.Context, own api.Client, s *api.Source) (ap
 			return nil, fmt.Errorf(".spec.serviceAccountName: %w", err)
 		}
 		user = &api.SourceUser{Username: "system:serviceaccount:" + s.Namespace + ":" + account}
-	case l.o.Target == apply.Kube: // nothing protects status.author there
+	case !l.o.Target.ServesWritKinds(): // nothing protects status.author there
 		return nil, errors.New(".spec.serviceAccountName is required on Kubernetes")
 	case user == nil, slices.Contains(user.Groups, "system:masters"):
 		return own, nil

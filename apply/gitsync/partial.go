@@ -22,7 +22,7 @@ import (
 // beforehand that the commit may be partly applied, in case this process dies.
 func (p *pass) applyPlan(ctx context.Context) bool {
 	var err error
-	staged := p.loop.o.Target == apply.Kube
+	staged := !p.loop.o.Target.IsTransactional()
 	if staged && !p.plan.Empty() {
 		status := *p.before
 		status.Conditions = slices.Clone(status.Conditions)

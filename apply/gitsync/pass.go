@@ -152,7 +152,7 @@ func (p *pass) run(ctx context.Context) {
 
 // admit validates the Source and connects with its identity.
 func (p *pass) admit(ctx context.Context) bool {
-	if p.loop.o.Target == apply.Kube { // the CRD checks little more than types
+	if !p.loop.o.Target.ServesWritKinds() { // the CRD checks little more than types
 		for _, problem := range admission.ValidateForWrit(api.SourceKind, p.object, p.object.Tree(), object.Object{}).Problems {
 			if strings.HasPrefix(problem.Path, ".spec") {
 				p.fail(api.SourceFetched, reasonSpec, false, errors.New(problem.String()))

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -41,7 +40,7 @@ func (p *pass) writeStatus(ctx context.Context, status api.SourceStatus) error {
 	if err != nil || !changed {
 		return err
 	}
-	if p.loop.o.Target != apply.Kube {
+	if p.loop.o.Target.IsTransactional() {
 		_, err = p.env.Client.Transact(ctx, api.Transaction{Operations: []api.Operation{op}})
 		return err
 	}
@@ -79,7 +78,7 @@ func (p *pass) judge(s *api.SourceStatus) {
 	s.SyncHandled = p.source.Annotations[api.AnnotationSync]
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceReconciling)
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceStalled)
-	if isUnrestricted(p.source) && p.loop.o.Target != apply.Kube {
+	if isUnrestricted(p.source) && p.loop.o.Target.ServesWritKinds() {
 		p.set(s, api.SourceUnrestricted, metav1.ConditionTrue, "AuthorUnknown", "this Source applies with the controller's rights; set .spec.serviceAccountName")
 	} else {
 		meta.RemoveStatusCondition(&s.Conditions, api.SourceUnrestricted)

@@ -207,7 +207,7 @@ func (c *Change) reportReadiness(ctx context.Context, timeout time.Duration, rev
 }
 
 func describeCommit(p *apply.Plan) string {
-	if p.Target == apply.Kube {
+	if !p.Target.IsTransactional() {
 		return ", object by object"
 	}
 	return " in one transaction"

@@ -77,7 +77,7 @@ func (i Installation) Apply(ctx context.Context, f deploy.Connector, o deploy.Op
 	defer c.Close()
 	if target, err := detectTarget(ctx, c.Direct); err != nil {
 		return err
-	} else if target != apply.Kube {
+	} else if target.ServesWritKinds() {
 		return diag.List{{Code: "SYNC", Message: "this is a Writ cluster, which has sync built in", Hint: "run 'writ sync add', or select a Kubernetes cluster with --context"}}
 	}
 	if len(i.ServerAliases) == 0 {

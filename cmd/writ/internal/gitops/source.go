@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -76,7 +75,7 @@ func requestSync(s *api.Source) {
 
 // CreateSource creates a Source and requests its first sync.
 func CreateSource(ctx context.Context, c *client.Client, s *api.Source) error {
-	if target, err := detectTarget(ctx, c); err == nil && target == apply.Kube {
+	if target, err := detectTarget(ctx, c); err == nil && !target.ServesWritKinds() {
 		if _, err := ListSources(ctx, c, s.Namespace); err != nil && !apierrors.IsForbidden(err) {
 			return err
 		}

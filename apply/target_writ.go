@@ -1,0 +1,59 @@
+package apply
+
+import (
+	"context"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/admission"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// writBackend is the backend of Writ's own cluster.
+type writBackend struct{}
+
+func (writBackend) isTransactional() bool                         { return true }
+func (writBackend) servesWritKinds() bool                         { return true }
+func (writBackend) getInlineLimit() int                           { return 3 << 20 }
+func (writBackend) trustsRecord(object.Key, string) bool          { return true }
+func (writBackend) compileBundle(context.Context, *planner) error { return nil }
+func (writBackend) orderItems(items []*item)                      { moveClassesFirst(items) }
+func (writBackend) limitEvents(p *Plan, g *Goal)                  { g.Since = p.Revision }
+
+func (writBackend) convertDocument(doc object.Object) (object.Object, error) {
+	return admission.ToStorageVersion(doc)
+}
+
+func (writBackend) explainCollision(live object.Object) (message, hint string) {
+	if !admission.IsBuiltInStorageClass(live) {
+		return "", ""
+	}
+	return "has the name of Writ's built-in StorageClass",
+		"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
+}
+
+func (writBackend) planMerge(*planner, *item, *transfer) (bool, string) { return false, "" }
+
+func (writBackend) compareAccess(ctx context.Context, p *planner) (opened, closed []Access, err error) {
+	return p.impact(ctx)
+}
+
+func (writBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {
+	return p.verifyByAuthor(ctx, changes)
+}
+
+func (writBackend) findSavedForm(p *Plan, it *item) savedForm {
+	return savedForm{merged: !p.ServerSideApply && it.Action == Update}
+}
+
+// send ignores an interruption, because only the response tells whether the
+// transaction was committed.
+func (writBackend) send(ctx context.Context, cm *commit) (result *Result, conflict bool, err error) {
+	res, err := cm.client.Transact(context.WithoutCancel(ctx), api.Transaction{Operations: cm.tx.ops})
+	if unanswered(err) || apierrors.IsInternalError(err) {
+		result, err = cm.findOut(ctx, err)
+		return result, false, err
+	}
+	return cm.readResponse(res, err)
+}
