@@ -46,6 +46,14 @@ func readClosure(o object.Object) []api.ProvisionedObject {
 	return nil
 }
 
+// releasesData reports whether the plan deletes claims that a Dependency provisioned.
+func (p *Plan) releasesData(dependency object.Key) bool {
+	return slices.ContainsFunc(p.Closures, func(c Closure) bool {
+		return c.Dependency == dependency.Namespace+"/"+dependency.Name &&
+			slices.ContainsFunc(c.Released, func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained })
+	})
+}
+
 func (p *Plan) printClosures(out *printer) {
 	for _, c := range p.Closures {
 		out.line("", "provisioned for %s:", c.Dependency)

@@ -52,36 +52,40 @@ type Result struct {
 	Objects  []object.Object
 }
 
-// Apply commits p as one transaction. A StaleError means that the cluster has
-// moved since and nothing was written.
+// Apply commits p as one transaction, including its deferred deletions. A StaleError
+// means that the cluster has moved since and nothing was written. To wait for
+// readiness and prune afterwards, use a Run.
 //
 // A plan with hooks is applied stage by stage: see HookError. After a failure
 // that follows the commit, Apply returns both the Result and the error.
 func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result, error) {
+	hooks, post := cmp.Or(o.Hooks, &HookOptions{}), p.ListHooks(PhasePost)
+	r := NewRun(c, p, RunOptions{CommitOptions: o, Timeout: hooks.Timeout, Progress: hooks.Progress})
+	r.pruneAtOnce = true
+	if err := r.ExecuteThrough(ctx, PhaseApply); err != nil || hooks.DeferPost || len(post) == 0 {
+		return r.Result, err
+	}
+	if err := r.ExecuteThrough(ctx, PhaseWait); err != nil {
+		return r.Result, &HookError{Phase: PhasePost, Key: post[0].Key, Err: fmt.Errorf("not started, because the release is not ready: %w", err)}
+	}
+	return r.Result, r.Execute(ctx)
+}
+
+// validate rejects a plan that is not for this bundle and cluster, or lacks consent.
+func (p *Plan) validate(ctx context.Context, c api.Client, o CommitOptions) error {
 	if b := o.Bundle; b != nil && b.Digest != p.Digest {
-		return nil, diag.List{{Code: "STALE", Message: fmt.Sprintf("the plan is for bundle %s, but the bundle is %s", p.Digest, b.Digest), Hint: "plan again"}}
+		return diag.List{{Code: "STALE", Message: fmt.Sprintf("the plan is for bundle %s, but the bundle is %s", p.Digest, b.Digest), Hint: "plan again"}}
 	}
 	if b := o.Bundle; b != nil && p.fromFile && !p.sameSecrets(b) {
-		return nil, diag.List{{Code: "STALE", Message: "the Secret values differ from those that the plan was made with", Hint: "plan again"}}
+		return diag.List{{Code: "STALE", Message: "the Secret values differ from those that the plan was made with", Hint: "plan again"}}
 	}
 	if err := p.refused(); err != nil {
-		return nil, err
+		return err
 	}
 	if err := p.CheckConsent(o.mergeConsent()); err != nil {
-		return nil, err
+		return err
 	}
-	if err := p.checkCluster(ctx, c, o.Server); err != nil {
-		return nil, err
-	}
-	commit := commitPlan
-	if len(p.Stages) > 0 {
-		commit = applyStages
-	}
-	result, err := commit(ctx, c, p, o)
-	if result != nil {
-		err = cmp.Or(err, addWitness(context.WithoutCancel(ctx), c, p))
-	}
-	return result, err
+	return p.checkCluster(ctx, c, o.Server)
 }
 
 // commitPlan commits the objects and the record of a plan.
@@ -259,7 +263,7 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 		return err
 	}
 	switch {
-	case o.Base == nil && live.IsZero():
+	case o.Base == nil && live.IsZero(), o.Action == Keep && o.Finalizing:
 	case o.Base == nil:
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was created", By: cm.author(live, "")})
 		return nil

@@ -65,6 +65,22 @@ type Options struct {
 	// with kubectl or another interactive tool. Without it they are only listed
 	// as drift.
 	RevertAdditions bool
+	// Mover, if set, lets objects move between releases without Adopt.
+	Mover Mover
+
+	// keep are objects that stay in the release although the bundle lacks them.
+	keep []object.Key
+}
+
+// Mover knows the documents that other releases are about to get, so that an object
+// which moves between two releases is neither deleted nor refused.
+type Mover interface {
+	// FindSuccessor describes who is going to take over an object that has left the
+	// documents. With "", the object is pruned.
+	FindSuccessor(ctx context.Context, live object.Object) (string, error)
+	// MayTakeOver reports whether the plan may adopt an object from the release that
+	// holds it. inDocuments says whether that release's current revision has it.
+	MayTakeOver(ctx context.Context, k object.Key, holder *api.Release, inDocuments bool) (bool, error)
 }
 
 // Compute plans the application of b. It writes nothing: what the server would
@@ -158,6 +174,20 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	return p.finish(ctx)
 }
 
+// ListKeys returns the objects that applying b would give a release, including
+// those that are generated for the target.
+func ListKeys(ctx context.Context, c api.Client, b *render.Bundle, o Options) (map[object.Key]bool, error) {
+	b, err := newKinds(c, documentsOf(b)).place(ctx, b, o.Namespace, o.Target)
+	if err != nil {
+		return nil, err
+	}
+	keys := map[object.Key]bool{}
+	for _, d := range slices.Concat(b.Documents, o.Target.backend().listGenerated(b, o.Release)) {
+		keys[d.Object.Key()] = true
+	}
+	return keys, nil
+}
+
 func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
 	return &planner{
 		client: c, backend: o.Target.backend(), kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
@@ -195,6 +225,8 @@ type planner struct {
 	scaleTargets map[string]map[string]bool
 	// finished are the Jobs that their TTL has removed, and expiring the others with a TTL.
 	finished, expiring []object.Key
+	// provisioned are the workloads that the dry run wrote for instances.
+	provisioned []object.Object
 	hookPlan
 }
 
@@ -214,6 +246,8 @@ type item struct {
 	rejection diag.List
 	// contents caches readContents.
 	contents *contents
+	// moved says that Options.Mover lets the release adopt the object.
+	moved bool
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.
@@ -268,8 +302,12 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	}
 	plan.Rollouts, plan.Capacity = p.rollouts()
 	p.readers()
+	p.warnAboutPredecessors()
 	err := p.room(ctx, plan.Rollouts)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.planProvisioned(ctx, plan); err != nil {
 		return nil, err
 	}
 	if plan.Opened, plan.Closed, err = p.backend.compareAccess(ctx, p); err != nil {

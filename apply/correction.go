@@ -32,6 +32,8 @@ func (p *planner) repeatsRevision() bool {
 		switch {
 		case it.Action == Keep, it.Action == Unchanged && it.Why == "":
 			return false
+		case it.Action == Delete && r.previous[it.Key].IsZero():
+			return false // the revision has left it for later
 		case it.doc.IsZero() || it.From != "" || !matchesRecorded(it.doc, it.previous):
 			return true
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -23,6 +24,9 @@ func (p *planner) planDocuments(ctx context.Context) error {
 			return err
 		}
 		if it.live, err = p.live.get(ctx, it.Key); err != nil {
+			return err
+		}
+		if it.moved, err = p.mayTakeOver(ctx, it); err != nil {
 			return err
 		}
 		if code, message, hint := p.checkDocument(ctx, it); code != "" {
@@ -46,6 +50,22 @@ func (p *planner) planDocuments(ctx context.Context) error {
 	return errs.Err()
 }
 
+// mayTakeOver asks Options.Mover about an existing object of another release.
+func (p *planner) mayTakeOver(ctx context.Context, it *item) (bool, error) {
+	holder := p.release.findHolder(it.Key, it.live)
+	if p.options.Mover == nil || p.options.Adopt || holder == nil || it.live.IsZero() || p.release.holds(it.live) {
+		return false, nil
+	}
+	r, err := api.Decode[api.Release](holder.object)
+	if err == nil {
+		err = holder.loadPrevious(ctx, p.client)
+	}
+	if err != nil {
+		return false, err
+	}
+	return p.options.Mover.MayTakeOver(ctx, it.Key, r, holder.damage != nil || !holder.previous[it.Key].IsZero())
+}
+
 // checkDocument returns why a document cannot be part of the release, if it cannot.
 func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
 	holder := p.release.findHolder(it.Key, it.live)
@@ -58,12 +78,12 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return "APPLY001", fmt.Sprintf("kind %s of %s is not served by this cluster", it.Key.Kind, it.doc.APIVersion()), hint
 	case isRecord(it.kind) || record.IsChunk(it.Key):
 		return "APPLY006", "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
-	case holder != nil && !p.options.Adopt && !p.release.outranks(holder, it.live):
+	case holder != nil && !p.options.Adopt && !it.moved && !p.release.outranks(holder, it.live):
 		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other"
 	case it.live.IsZero():
 	case it.live.Meta().DeletionTimestamp != "":
 		return "APPLY003", "is being deleted", "plan again when it is gone"
-	case !p.release.holds(it.live) && !p.options.Adopt:
+	case !p.release.holds(it.live) && !p.options.Adopt && !it.moved:
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint
 	}

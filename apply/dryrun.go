@@ -29,11 +29,12 @@ func (p *planner) dryRun(ctx context.Context) error {
 		res, err := p.client.Transact(ctx, api.Transaction{Operations: t.ops, DryRun: true})
 		switch {
 		case err == nil:
-			p.revision, p.warnings = res.Revision, append(p.warnings, res.Warnings...)
+			p.revision, p.warnings, p.provisioned = res.Revision, append(p.warnings, res.Warnings...), res.Provisioned
 			if err := p.checkTransitionRules(true); err != nil {
 				return err
 			}
 			return p.readResults(res.Objects, t.items)
+		case p.moveDeletionsFirst(err, t.items):
 		case p.planReplacements(err, t.items):
 			if err := checkStorageUnused(ctx, p.client, p.items); err != nil {
 				return err

@@ -85,7 +85,8 @@ type news struct {
 	scope        *watchScope
 	first, again bool
 	events       []api.Event
-	err          error
+	// failure is why the scope is not followed at present, and err ends the feed.
+	failure, err error
 }
 
 // feed lists and watches several scopes until its context ends.
@@ -108,15 +109,16 @@ func newFeed(ctx context.Context, c api.Client, scopes []*watchScope) *feed {
 func (f *feed) wait() { f.group.Wait() }
 
 // run follows one scope. A refusal of the first list is reported; other failures
-// are retried, since a server may restart or lose its leader. Without the right
-// to list or watch, it polls.
+// are retried, since a server may restart or lose its leader. While a watch
+// fails, and without the right to list, it polls.
 func (f *feed) run(ctx context.Context, s *watchScope) {
 	listed, began := false, time.Now()
+	var watchErr error
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		items, revision, err := f.list(ctx, s)
 		switch {
 		case err == nil:
-			n := news{scope: s, first: !listed, again: listed}
+			n := news{scope: s, first: !listed, again: listed, failure: watchErr}
 			listed = true
 			for _, item := range items {
 				n.events = append(n.events, api.Event{Type: api.Added, Object: item})
@@ -126,11 +128,13 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 				return
 			}
 			if revision > 0 {
-				f.watch(ctx, s.kind, revision, api.ListOptions{Namespace: s.namespace})
+				watchErr = f.watch(ctx, s, revision)
 			}
 		case !listed && ctx.Err() == nil && (!unanswered(err) || time.Since(began) > patience):
 			f.send(ctx, news{err: err})
 			return
+		case ctx.Err() == nil:
+			f.send(ctx, news{scope: s, failure: err})
 		}
 		pause(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
 	}
@@ -161,20 +165,26 @@ func (f *feed) list(ctx context.Context, s *watchScope) (items []object.Object, 
 	return items, 0, nil
 }
 
-// watch passes changes on until the watch ends.
-func (f *feed) watch(ctx context.Context, k api.Kind, from uint64, o api.ListOptions) {
+// watch passes changes on until the watch ends. It returns an error if it failed
+// before any change arrived.
+func (f *feed) watch(ctx context.Context, s *watchScope, from uint64) error {
 	// A watch has a context of its own, so that it ends with this function.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	events, err := f.client.Watch(ctx, k, from, o)
-	if err != nil {
-		return
-	}
-	for e := range events {
-		if e.Type != api.Bookmark {
-			f.send(ctx, news{events: []api.Event{e}})
+	events, err := f.client.Watch(ctx, s.kind, from, api.ListOptions{Namespace: s.namespace, ReportFailure: true})
+	worked := false
+	if err == nil {
+		for e := range events {
+			if err = e.Err; err == nil && e.Type != api.Bookmark {
+				worked = true
+				f.send(ctx, news{scope: s, events: []api.Event{e}})
+			}
 		}
 	}
+	if err == nil || worked {
+		return nil
+	}
+	return fmt.Errorf("the watch of %s failed, so they were polled: %w", s.kind.Resource, err)
 }
 
 func (f *feed) send(ctx context.Context, n news) {

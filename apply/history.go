@@ -123,3 +123,21 @@ func Forget(ctx context.Context, c api.Client, namespace, name string) error {
 	}
 	return fmt.Errorf("forget release %s/%s: %w", namespace, name, errMoved)
 }
+
+// ComputeRollback plans an earlier revision of o.Release; 0 is the previous one.
+func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options) (*Plan, error) {
+	revisions, err := History(ctx, c, o.Namespace, o.Release)
+	if err != nil {
+		return nil, err
+	}
+	r, err := Find(revisions, number)
+	if err != nil {
+		return nil, err
+	}
+	b, err := r.LoadBundle(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
+	return Compute(ctx, c, b, o)
+}

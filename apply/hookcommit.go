@@ -2,8 +2,6 @@ package apply
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -12,70 +10,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// applyStages applies a plan that has hooks. The release's record says at every
-// point which hooks are pending, so the next plan resumes an interrupted one.
-func applyStages(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result, error) {
-	r, err := newHookRunner(c, p, o)
-	if err != nil {
-		return nil, err
-	}
-	commit := commitPlan
-	if len(r.hooks[PhasePre]) > 0 {
-		commit = r.commitAfterHooks
-	}
-	result, err := commit(ctx, c, p, o)
-	if err != nil || r.DeferPost || len(r.hooks[PhasePost]) == 0 {
-		return result, err
-	}
-	waitCtx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	if err := Wait(waitCtx, c, p.Goal(), r.Progress); err != nil {
-		return result, &HookError{Phase: PhasePost, Key: r.hooks[PhasePost][0].Key, Err: fmt.Errorf("not started, because the release is not ready: %w", err)}
-	}
-	return result, RunPostHooks(ctx, c, p, o)
-}
-
-// commitAfterHooks validates the whole plan, commits what the pre-apply hooks
-// need, runs them, and commits the rest.
-func (r *hookRunner) commitAfterHooks(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result, error) {
-	cm, err := prepare(ctx, c, p, o, rand.Text())
-	if err == nil {
-		err = cm.prove(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	rest := *p
-	rest.Objects, rest.fromFile = nil, false // it is proven
-	var early []ObjectPlan
-	for _, it := range cm.proof {
-		if it.Sealed = false; p.isPrepared(it.Key) {
-			early = append(early, it.ObjectPlan)
-		} else {
-			rest.Objects = append(rest.Objects, it.ObjectPlan)
-		}
-	}
-	prepared, err := r.amendRelease(ctx, cm.release, PhasePre, early)
-	if err != nil {
-		return nil, err
-	}
-	if rest.Record, err = r.rebaseRecord(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.runPhase(ctx, PhasePre); err != nil {
-		return nil, err
-	}
-	result, err := commitPlan(ctx, c, &rest, o)
-	if stale := new(StaleError); errors.As(err, &stale) {
-		stale.afterHooks = true
-	}
-	if err != nil {
-		return nil, err
-	}
-	result.Objects = append(prepared.Objects, result.Objects...)
-	// Only now, so that a retry of the commit finds that the hooks have succeeded.
-	return result, r.deleteSucceeded(ctx, PhasePre, r.hooks[PhasePre])
-}
+// The release's record says at every point which hooks are pending, so the next
+// plan resumes an interrupted apply.
 
 // amendRelease commits objects and the phase of the pending hooks, without a new revision.
 func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending Phase, objects []ObjectPlan) (_ *Result, err error) {
@@ -98,13 +34,17 @@ func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending
 	}, r.commit)
 }
 
-// rebaseRecord returns the plan's record as an update of what amendRelease wrote.
-func (r *hookRunner) rebaseRecord(ctx context.Context) (*Record, error) {
-	current, err := r.readRevision(ctx, r.next.Revision-1)
+// rebaseRecord returns a record as an update of what amendRelease wrote.
+func (r *hookRunner) rebaseRecord(ctx context.Context, rec *Record) (*Record, error) {
+	current, err := readRevision(ctx, r.client, r.plan, r.next.Revision-1)
 	if err != nil {
 		return nil, err
 	}
-	spec := r.next
+	next, err := api.Decode[api.Release](rec.Object)
+	if err != nil {
+		return nil, err
+	}
+	spec := next.Spec
 	spec.Inventory = slices.Clone(spec.Inventory)
 	for i, entry := range spec.Inventory {
 		if r.plan.isPrepared(itemKey(entry)) {
@@ -114,12 +54,12 @@ func (r *hookRunner) rebaseRecord(ctx context.Context) (*Record, error) {
 	return current.buildUpdate(r.plan.Namespace, r.plan.Release, spec)
 }
 
-// readRevision reads the release, which must still be at a revision.
-func (r *hookRunner) readRevision(ctx context.Context, revision int64) (*release, error) {
-	current, err := readRelease(ctx, r.client, Options{Release: r.plan.Release, Namespace: r.plan.Namespace, Target: r.plan.Target})
+// readRevision reads a plan's release, which must still be at a revision.
+func readRevision(ctx context.Context, c api.Client, p *Plan, revision int64) (*release, error) {
+	current, err := readRelease(ctx, c, Options{Release: p.Release, Namespace: p.Namespace, Target: p.Target})
 	if err == nil && current.spec.Revision != revision {
 		err = diag.List{{
-			Code: "STALE", Object: r.plan.Record.Object.Key().String(), Hint: "plan again",
+			Code: "STALE", Object: p.Record.Object.Key().String(), Hint: "plan again",
 			Message: fmt.Sprintf("is at revision %d instead of %d, so the remaining stages did not run", current.spec.Revision, revision),
 		}}
 	}
@@ -137,13 +77,13 @@ func RunPostHooks(ctx context.Context, c api.Client, p *Plan, o CommitOptions) e
 	if err != nil {
 		return err
 	}
-	if _, err := r.readRevision(ctx, r.next.Revision); err != nil {
+	if _, err := readRevision(ctx, c, p, r.next.Revision); err != nil {
 		return err
 	}
 	if err := r.runPhase(ctx, PhasePost); err != nil {
 		return err
 	}
-	current, err := r.readRevision(ctx, r.next.Revision)
+	current, err := readRevision(ctx, c, p, r.next.Revision)
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ type HookOptions struct {
 	// Progress is called when a status changes, and before a failed hook is deleted.
 	Progress func(Progress)
 	// DeferPost makes Apply return after the commit; the caller calls RunPostHooks.
+	// A Run ignores it.
 	DeferPost bool
 	// NoRetry reports a hook that has failed for the same documents instead of
 	// running it again, as long as its object exists.
@@ -91,7 +92,7 @@ func newHookRunner(c api.Client, p *Plan, o CommitOptions) (*hookRunner, error) 
 		return nil, err
 	}
 	r := &hookRunner{HookOptions: *cmp.Or(o.Hooks, &HookOptions{}), client: c, plan: p, commit: o, next: next.Spec, hooks: map[Phase][]Hook{}}
-	r.Timeout = cmp.Or(r.Timeout, 5*time.Minute)
+	r.Timeout = cmp.Or(r.Timeout, defaultTimeout)
 	if r.Progress == nil {
 		r.Progress = func(Progress) {}
 	}

@@ -102,6 +102,11 @@ func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 			}
 		}
 	}
+	for _, path := range it.listFilledPlaceholders() {
+		if !slices.Contains(p.options.ForceFields, path) {
+			it.Ignored = append(it.Ignored, path)
+		}
+	}
 	if err := p.yieldToAutoscaler(ctx, it); err != nil {
 		return err
 	}

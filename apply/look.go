@@ -13,12 +13,16 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Look returns those of the objects that are not done now, each with why. It is
-// Wait for who comes back later instead.
+// Look is the non-blocking form of Wait. It returns the objects that are not ready.
 func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, error) {
+	return Goal{Done: objects}.listUnready(ctx, c)
+}
+
+// listUnready returns the status of the objects in g.Done that are not ready.
+func (g Goal) listUnready(ctx context.Context, c api.Client) ([]Progress, error) {
 	var pending []Progress
 	lists, classes := map[object.Key][]object.Object{}, classCache{}
-	for _, k := range objects {
+	for _, k := range g.Done {
 		o, err := get(ctx, c, k)
 		if err != nil {
 			return nil, err
@@ -27,7 +31,7 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 			pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}})
 			continue
 		}
-		if converge.Of(o, converge.View{}).State == converge.Done {
+		if g.evaluate(o, converge.View{}).State == converge.Done {
 			continue
 		}
 		classes.load(ctx, c, o)
@@ -46,7 +50,7 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 			}
 			view.Objects = append(view.Objects, lists[id]...)
 		}
-		if s := converge.Of(o, view); s.State != converge.Done {
+		if s := g.evaluate(o, view); s.State != converge.Done {
 			pending = append(pending, Progress{Key: k, Status: s})
 		}
 	}

@@ -72,6 +72,9 @@ type Plan struct {
 	Closed []Access `json:"closed,omitempty"`
 	// Closures are what changed Dependencies provision.
 	Closures []Closure `json:"closures,omitempty"`
+	// Provisioned are the workloads of provisioned instances that must become ready:
+	// those of the release's Dependencies, and those that a changed class updates.
+	Provisioned []object.Key `json:"provisioned,omitempty"`
 	// Rollouts are the workloads of which pods start or stop, and Capacity what
 	// the pods ask for where that changes.
 	Rollouts []Rollout  `json:"rollouts,omitempty"`
@@ -117,6 +120,11 @@ type ObjectPlan struct {
 	DataLoss string `json:"dataLoss,omitempty"`
 	// ReplaceAllowed says that Options.AllowReplace names the object.
 	ReplaceAllowed bool `json:"replaceAllowed,omitempty"`
+	// Deferred says that a Run deletes the object only once the release is ready.
+	Deferred bool `json:"deferred,omitempty"`
+	// Finalizing says that the object has a finalizer, and must be gone before the
+	// deferred deletions. With Keep, its deletion has already started.
+	Finalizing bool `json:"finalizing,omitempty"`
 	// RetainedFor is as in api.InventoryItem.
 	RetainedFor int64 `json:"retainedFor,omitempty"`
 	// Ignored are the paths of the fields that keep their live values.

@@ -176,6 +176,8 @@ func (p *Plan) printRollouts(out *printer) {
 		}
 		text := ""
 		switch {
+		case r.Starts > 0 && r.Stops > 0 && r.Provisioned:
+			text = "the provisioned instance restarts, for " + r.Path
 		case r.Starts > 0 && r.Stops > 0:
 			text = fmt.Sprintf("%d are replaced by %d, for %s%s", r.Stops, r.Starts, r.Path, at(r.Pos))
 		case r.Starts > 0:

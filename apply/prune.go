@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -39,8 +40,9 @@ func (p *planner) prune(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		terminating := !live.IsZero() && live.Meta().DeletionTimestamp != ""
 		switch holder := p.findRival(k, live); {
-		case live.IsZero() || live.Key() != k || live.Meta().DeletionTimestamp != "":
+		case live.IsZero() || live.Key() != k || terminating && len(listOperatorFinalizers(live)) == 0:
 			continue
 		case holder != nil:
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: release %s lists it too", k, holder.name()))
@@ -57,20 +59,41 @@ func (p *planner) prune(ctx context.Context) error {
 		if it.Base, err = p.base(live, own(kind, live.Tree())); err != nil {
 			return err
 		}
-		p.exemptFromDeletion(it, i)
+		if terminating {
+			it.Action, it.Finalizing, it.Why = Keep, true, converge.DescribeDeletion(live)
+		} else if err := p.exemptFromDeletion(ctx, it, i); err != nil {
+			return err
+		}
 		gone = append(gone, it)
 	}
 	slices.Reverse(gone)
+	if err := p.deferUsed(ctx, gone); err != nil {
+		return err
+	}
 	p.items = append(p.items, gone...)
-	return p.keepInhabited(ctx)
+	if err := p.keepInhabited(ctx); err != nil {
+		return err
+	}
+	p.deferOperators()
+	return nil
 }
 
 // exemptFromDeletion changes the action of a pruned object that has to stay.
-func (p *planner) exemptFromDeletion(it *item, entry api.InventoryItem) {
-	marker, retainedFor := protect.FindKeepMarker(it.live), p.findRetention(entry, it.live)
+func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.InventoryItem) (err error) {
+	marker, retainedFor, successor := protect.FindKeepMarker(it.live), p.findRetention(entry, it.live), ""
+	if p.options.Mover != nil {
+		if successor, err = p.options.Mover.FindSuccessor(ctx, it.live); err != nil {
+			return err
+		}
+	}
 	switch {
 	case p.skipped[it.Key]:
 		it.Action, it.Why = Keep, "stays as it is, because its document is skipped"
+	case successor != "":
+		it.Action, it.Why, it.NoWait = Keep, "is kept until "+successor+" takes it over", true
+		p.warnings = append(p.warnings, it.Key.String()+" "+it.Why)
+	case slices.Contains(p.options.keep, it.Key):
+		it.Action, it.Why, it.NoWait = Keep, "is kept, because an automatic rollback deletes no data", true
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"
@@ -82,6 +105,7 @@ func (p *planner) exemptFromDeletion(it *item, entry api.InventoryItem) {
 	case it.Key == api.Namespace.Key("", p.options.Namespace) && !p.options.Forget:
 		it.Action, it.Why = Keep, "is kept until the release is deleted: it holds the release's history"
 	}
+	return nil
 }
 
 // keepInhabited keeps the Namespaces and CRDs whose deletion would take other
@@ -93,6 +117,7 @@ func (p *planner) keepInhabited(ctx context.Context) error {
 		if hasKind(it.Key, api.Definition) {
 			until, in = "while its kind is used", ""
 		}
+		it.Deferred = false
 		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would be deleted too"
 		if p.options.Forget { // then nobody looks again
 			it.Why = "stays: " + some(objects) + in + " would be deleted too; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name

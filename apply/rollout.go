@@ -26,6 +26,8 @@ type Rollout struct {
 	// Path and Pos are of the change that replaces running pods.
 	Path string        `json:"path,omitempty"`
 	Pos  diag.Position `json:"pos,omitzero"`
+	// Provisioned is set for a workload of a provisioned instance.
+	Provisioned bool `json:"provisioned,omitempty"`
 }
 
 // Capacity is what all pods of the plan's workloads ask for, before and after.
@@ -87,17 +89,7 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 		}
 		addRequests(before, was, had)
 		addRequests(after, is, has)
-		r := Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has)}
-		if it.Action == Replace {
-			r.Starts, r.Stops, r.Path, r.Pos = has, had, strings.TrimSuffix(it.Why, inPlace), it.Pos
-		}
-		for _, c := range it.Changes {
-			if it.Action == Update && replacesPods(it.kind) && strings.HasPrefix(c.Path, api.InTemplate) {
-				r.Starts, r.Stops, r.Path, r.Pos = has, had, c.Path, c.Pos
-				break
-			}
-		}
-		if it.Action != Unchanged && r.Starts+r.Stops > 0 {
+		if r := it.planRollout(); it.Action != Unchanged && r.Starts+r.Stops > 0 {
 			out = append(out, r)
 		}
 	}
@@ -117,6 +109,21 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	}
 	slices.SortFunc(capacity, func(a, b Capacity) int { return cmp.Compare(a.Resource, b.Resource) })
 	return out, capacity
+}
+
+// planRollout counts the pods of a workload that start and stop.
+func (it *item) planRollout() Rollout {
+	_, had := pods(it.live)
+	_, has := pods(it.result)
+	if it.Action == Replace {
+		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: strings.TrimSuffix(it.Why, inPlace), Pos: it.Pos}
+	}
+	for _, c := range it.Changes {
+		if it.Action == Update && replacesPods(it.kind) && strings.HasPrefix(c.Path, api.InTemplate) {
+			return Rollout{Key: it.Key, Starts: has, Stops: had, Path: c.Path, Pos: c.Pos}
+		}
+	}
+	return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has)}
 }
 
 // addRequests adds the requests of n pods, including init containers, sidecars and overhead.
@@ -161,22 +168,7 @@ func (p *planner) readers() {
 }
 
 func readsEnvironment(spec *corev1.PodSpec, k object.Key) bool {
-	return slices.ContainsFunc(slices.Concat(spec.InitContainers, spec.Containers), func(c corev1.Container) bool {
-		for _, f := range c.EnvFrom {
-			if k.Kind == api.ConfigMap.Kind && f.ConfigMapRef != nil && f.ConfigMapRef.Name == k.Name ||
-				k.Kind == api.Secret.Kind && f.SecretRef != nil && f.SecretRef.Name == k.Name {
-				return true
-			}
-		}
-		for _, e := range c.Env {
-			v := e.ValueFrom
-			if v != nil && (k.Kind == api.ConfigMap.Kind && v.ConfigMapKeyRef != nil && v.ConfigMapKeyRef.Name == k.Name ||
-				k.Kind == api.Secret.Kind && v.SecretKeyRef != nil && v.SecretKeyRef.Name == k.Name) {
-				return true
-			}
-		}
-		return false
-	})
+	return slices.ContainsFunc(api.ListPodReferences(k.Namespace, spec), func(r api.PodReference) bool { return r.Environment && r.Key == k })
 }
 
 // lost tells what is gone for good when an object is replaced.

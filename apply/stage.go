@@ -11,18 +11,22 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Phase says when a Stage runs.
+// Phase names a stage of a Run.
 type Phase string
 
 // The phases, in order.
 const (
-	PhasePrepare Phase = "prepare"
-	PhasePre     Phase = "pre-apply"
-	PhaseApply   Phase = "apply"
-	PhasePost    Phase = "post-apply"
+	PhasePrepare  Phase = "prepare"
+	PhasePre      Phase = "pre-apply"
+	PhaseApply    Phase = "apply"
+	PhaseWait     Phase = "wait"
+	PhasePost     Phase = "post-apply"
+	PhasePrune    Phase = "prune"
+	PhaseRollback Phase = "rollback"
 )
 
-// Stage is one step of a plan that has hooks.
+// Stage is one step of a plan that has hooks. Plans list only the phases that have
+// objects or hooks.
 type Stage struct {
 	Phase  Phase `json:"phase"`
 	Weight int   `json:"weight,omitempty"`

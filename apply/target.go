@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
 )
 
 // Target is a type of cluster.
@@ -33,6 +34,8 @@ type backend interface {
 	convertDocument(doc object.Object) (object.Object, error)
 	// compileBundle replaces the documents that the server cannot act on.
 	compileBundle(ctx context.Context, p *planner) error
+	// listGenerated returns what compileBundle would make of a bundle, without reading the cluster.
+	listGenerated(b *render.Bundle, release string) []render.Document
 	// explainCollision returns a specific message for a document that names an
 	// existing object, or "".
 	explainCollision(live object.Object) (message, hint string)

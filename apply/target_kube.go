@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
+	"github.com/writ-dev/writ/render"
 )
 
 // kubeBackend is the backend of Kubernetes, through package kube.
@@ -32,6 +33,11 @@ func (kubeBackend) convertDocument(doc object.Object) (object.Object, error) { r
 
 func (kubeBackend) compileBundle(ctx context.Context, p *planner) error {
 	return p.lowerDocuments(ctx)
+}
+
+func (kubeBackend) listGenerated(b *render.Bundle, release string) []render.Document {
+	documents, _, _ := compileDocuments(b, lower.Options{Release: release}) // its own plan reports errors
+	return documents
 }
 
 func (kubeBackend) planMerge(p *planner, it *item, t *transfer) (bool, string) {

@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
 )
 
 // writBackend is the backend of Writ's own cluster.
@@ -32,6 +33,8 @@ func (writBackend) explainCollision(live object.Object) (message, hint string) {
 	return "has the name of Writ's built-in StorageClass",
 		"remove this document to use the built-in class, or rename it; 'writ apply --adopt' replaces the built-in class and needs provisioner: writ.dev/local"
 }
+
+func (writBackend) listGenerated(*render.Bundle, string) []render.Document { return nil }
 
 func (writBackend) planMerge(*planner, *item, *transfer) (bool, string) { return false, "" }
 

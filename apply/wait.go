@@ -27,6 +27,8 @@ type Progress struct {
 	Event object.Object
 }
 
+func (p Progress) hasFailed() bool { return p.Status.State == converge.Failed }
+
 // ErrFailed is the cause of a WaitError when waiting on is of no use.
 var ErrFailed = errors.New("an object has failed permanently")
 
@@ -35,6 +37,8 @@ var ErrFailed = errors.New("an object has failed permanently")
 type WaitError struct {
 	Pending []Progress
 	Cause   error
+	// Unread are the lists and watches that were failing when the wait ended.
+	Unread []string
 }
 
 // Error names every pending object on a line of its own.
@@ -64,6 +68,9 @@ func (e *WaitError) Diagnostic(message string) diag.Diagnostic {
 		}
 		d.Notes = append(d.Notes, diag.Note{Text: fmt.Sprintf("%s %s: %s", p.Key, verb, p.Status.Message)})
 	}
+	for _, failure := range e.Unread {
+		d.Notes = append(d.Notes, diag.Note{Text: failure})
+	}
 	return d
 }
 
@@ -81,6 +88,8 @@ type Goal struct {
 	NotBefore time.Time
 	// Expiring are the Jobs in Done that have a TTL. One that is gone has finished.
 	Expiring []object.Key
+	// NeedsCurrentInstances makes a Dependency stuck if its instance is outdated.
+	NeedsCurrentInstances bool
 }
 
 // earlierEventDelay is how long Events up to Goal.Since are held back.
@@ -88,13 +97,13 @@ const earlierEventDelay = 10 * time.Second
 
 // Goal returns what the cluster has to come to when p is applied.
 func (p *Plan) Goal() Goal {
-	var g Goal
+	g := Goal{NeedsCurrentInstances: p.changesClass()}
 	p.Target.backend().limitEvents(p, &g)
 	for _, o := range p.Objects {
-		switch o.Action {
-		case Delete:
+		switch {
+		case o.Action == Delete, o.Finalizing:
 			g.Gone = append(g.Gone, o.Key)
-		case Orphan: // no longer ours to wait for
+		case o.Action == Orphan: // no longer ours to wait for
 		default:
 			if !o.NoWait {
 				g.Done = append(g.Done, o.Key)
@@ -104,7 +113,17 @@ func (p *Plan) Goal() Goal {
 			}
 		}
 	}
+	g.Done = append(g.Done, p.Provisioned...)
 	return g
+}
+
+// evaluate is converge.Of for an object in g.Done.
+func (g Goal) evaluate(o object.Object, v converge.View) converge.Status {
+	s := converge.Of(o, v)
+	if g.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && api.DependencyKind.Is(o) {
+		s.State = converge.Stuck
+	}
+	return s
 }
 
 // Wait watches until the goal is reached, and calls progress, from this
@@ -124,9 +143,9 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 	defer cancel()
 
 	w := &waiter{
-		objects: slices.Concat(goal.Done, goal.Gone), gone: goal.Gone, since: goal.Since, notBefore: goal.NotBefore, progress: progress,
+		goal: goal, objects: slices.Concat(goal.Done, goal.Gone), progress: progress, failures: map[*watchScope]error{},
 		last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}, unread: len(scopes),
-		classes: classCache{}, ready: map[object.Key]bool{}, expiring: goal.Expiring,
+		classes: classCache{}, ready: map[object.Key]bool{},
 	}
 	overdue := time.After(earlierEventDelay)
 	for {
@@ -161,18 +180,17 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 
 // waiter keeps what has been seen of the cluster.
 type waiter struct {
-	objects  []object.Key
-	gone     []object.Key // those of objects that must go
-	expiring []object.Key
+	goal     Goal
+	objects  []object.Key // those of the goal
 	progress func(Progress)
 	last     map[object.Key]converge.Status
 	seen     map[object.Key]object.Object
 	// events are those not told yet.
 	events []object.Object
-	// since is Goal.Since. overdue is set once earlierEventDelay has passed.
-	since     uint64
-	overdue   bool
-	notBefore time.Time
+	// overdue is set once earlierEventDelay has passed.
+	overdue bool
+	// failures has the error of each scope that is not followed at present.
+	failures map[*watchScope]error
 	// unread counts the scopes that have not been listed yet.
 	unread  int
 	classes classCache
@@ -183,11 +201,14 @@ type waiter struct {
 // isStale reports whether e is from an earlier run and k's status does not confirm it.
 func (w *waiter) isStale(e *corev1.Event, k object.Key) bool {
 	revision, err := strconv.ParseUint(e.ResourceVersion, 10, 64)
-	return err == nil && revision <= w.since && !strings.Contains(w.last[k].Message, e.Message)
+	return err == nil && revision <= w.goal.Since && !strings.Contains(w.last[k].Message, e.Message)
 }
 
 // take updates what has been seen, and returns the feed's error.
 func (w *waiter) take(n news) error {
+	if n.scope != nil {
+		w.failures[n.scope] = n.failure
+	}
 	if n.first {
 		w.unread--
 	}
@@ -204,7 +225,7 @@ func (w *waiter) take(n news) error {
 			continue
 		}
 		k := e.Object.Key()
-		if last, ok := w.seen[k]; ok && slices.Contains(w.expiring, k) && converge.Of(last, converge.View{}).State == converge.Failed {
+		if last, ok := w.seen[k]; ok && slices.Contains(w.goal.Expiring, k) && converge.Of(last, converge.View{}).State == converge.Failed {
 			continue // its removal must not hide the failure
 		}
 		delete(w.ready, k)
@@ -213,7 +234,7 @@ func (w *waiter) take(n news) error {
 			continue
 		}
 		w.seen[k] = e.Object
-		if api.EventKind.Is(e.Object) && !n.again && !(n.first && occurredBefore(e.Object, w.notBefore)) {
+		if api.EventKind.Is(e.Object) && !n.again && !(n.first && occurredBefore(e.Object, w.goal.NotBefore)) {
 			w.events = append(w.events, e.Object)
 		}
 	}
@@ -279,14 +300,14 @@ func (w *waiter) failed() bool {
 
 func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 	o, exists := w.seen[k]
-	switch goes := slices.Contains(w.gone, k); {
+	switch goes := slices.Contains(w.goal.Gone, k); {
 	case goes && exists:
-		return converge.Status{State: converge.Moving, Reason: "Deleting", Message: "is being deleted"}
+		return converge.Status{State: converge.Moving, Reason: "Deleting", Message: converge.DescribeDeletion(o)}
 	case goes:
 		return converge.Status{State: converge.Done, Message: "gone"}
 	case exists:
-		return converge.Of(o, view)
-	case slices.Contains(w.expiring, k):
+		return w.goal.evaluate(o, view)
+	case slices.Contains(w.goal.Expiring, k):
 		return converge.Status{State: converge.Done, Message: "removed after its TTL"}
 	}
 	return converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}
@@ -302,7 +323,7 @@ func (w *waiter) tell() {
 			continue
 		}
 		k, ok := w.about(e.InvolvedObject)
-		if !ok || w.last[k].State == converge.Done {
+		if !ok || w.last[k].State == converge.Done || w.isAboutStoppingPod(e) {
 			continue
 		}
 		switch stale := w.isStale(e, k); {
@@ -314,6 +335,12 @@ func (w *waiter) tell() {
 		}
 	}
 	w.events = held
+}
+
+// isAboutStoppingPod reports whether an Event is a failed probe of a pod that is being replaced.
+func (w *waiter) isAboutStoppingPod(e *corev1.Event) bool {
+	pod, ok := w.seen[api.Pod.Key(e.InvolvedObject.Namespace, e.InvolvedObject.Name)]
+	return ok && e.Reason == converge.ReasonProbeFailed && (pod.Meta().DeletionTimestamp != "" || pod.Meta().UID != string(e.InvolvedObject.UID))
 }
 
 // about finds the object waited for that a reference is to, or is below.
@@ -347,5 +374,12 @@ func (w *waiter) pending(cause error) error {
 			e.Pending = append(e.Pending, Progress{Key: k, Status: s})
 		}
 	}
+	for _, err := range w.failures {
+		if err != nil {
+			e.Unread = append(e.Unread, err.Error())
+		}
+	}
+	slices.Sort(e.Unread)
+	e.Unread = slices.Compact(e.Unread)
 	return e
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -43,8 +44,8 @@ type Status struct {
 }
 
 // View is the part of the cluster that may explain an object's state: the
-// ReplicaSets and Pods owned by it, directly or not, and for a claim its
-// StorageClass, its Events and the Pods that use it. Others do no harm.
+// ReplicaSets and Pods owned by it, directly or not, their Events, and for a claim
+// its StorageClass, its Events and the Pods that use it. Others do no harm.
 type View struct {
 	Objects []object.Object
 }
@@ -56,9 +57,9 @@ func ListViewKinds(k object.Key) []api.Kind {
 	case is(api.PersistentVolumeClaim):
 		return []api.Kind{api.Pod, api.EventKind}
 	case is(api.Deployment):
-		return []api.Kind{api.ReplicaSet, api.Pod}
+		return []api.Kind{api.ReplicaSet, api.Pod, api.EventKind}
 	case slices.ContainsFunc(api.Workloads, is):
-		return []api.Kind{api.Pod}
+		return []api.Kind{api.Pod, api.EventKind}
 	}
 	return nil
 }
@@ -66,7 +67,7 @@ func ListViewKinds(k object.Key) []api.Kind {
 // Of returns the status of o.
 func Of(o object.Object, v View) Status {
 	if o.Meta().DeletionTimestamp != "" {
-		return Status{Moving, "Terminating", "is being deleted"}
+		return Status{Moving, "Terminating", DescribeDeletion(o)}
 	}
 	var s Status
 	var err error
@@ -86,7 +87,7 @@ func Of(o object.Object, v View) Status {
 	case object.Key{Group: "batch", Kind: "CronJob"}:
 		s, err = cronJob(o)
 	case object.Key{Kind: "Pod"}:
-		s, err = podStatus(o)
+		s, err = podStatus(o, v)
 	case object.Key{Kind: "Namespace"}:
 		s, err = namespace(o)
 	case object.Key{Kind: "Service"}:
@@ -177,6 +178,9 @@ func dependency(o object.Object) (Status, error) {
 	}
 	switch d.Status.Phase {
 	case "Ready":
+		if c := meta.FindStatusCondition(d.Status.Conditions, api.ConditionOutdated); c != nil {
+			return Status{Done, api.ConditionOutdated, "granted, but its instance cannot take the class's last change: " + c.Message}, nil
+		}
 		return Status{Done, "", "granted"}, nil
 	case "Degraded", "Denied":
 		return Status{Stuck, reason, message}, nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -18,8 +19,10 @@ var hopeless = []string{
 	"FailedCreatePodSandBox",
 }
 
+const reasonOOM = "OOMKilled"
+
 // podStatus is done when the pod is ready, or has ended well.
-func podStatus(o object.Object) (Status, error) {
+func podStatus(o object.Object, v View) (Status, error) {
 	p, err := api.Decode[corev1.Pod](o)
 	if err != nil {
 		return Status{}, err
@@ -45,7 +48,35 @@ func podStatus(o object.Object) (Status, error) {
 			return Status{Stuck, c.Reason, "cannot be scheduled: " + c.Message}, nil
 		}
 	}
+	if failure := v.findProbeFailure(p); failure != "" && awaitsProbe(o) {
+		return Status{Moving, ReasonProbeFailed, failure}, nil
+	}
 	return Status{Moving, word(string(p.Status.Phase), "Pending"), phase(p)}, nil
+}
+
+// ReasonProbeFailed is the reason of a failed probe's Event, on both targets.
+const ReasonProbeFailed = "Unhealthy"
+
+// awaitsProbe reports whether a pod has a running container that is not ready.
+func awaitsProbe(o object.Object) bool {
+	p, err := api.Decode[corev1.Pod](o)
+	return err == nil && p.DeletionTimestamp == nil && slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+		return c.State.Running != nil && !c.Ready
+	})
+}
+
+// findProbeFailure returns the latest probe error of a pod, which only Events have.
+func (v View) findProbeFailure(p *corev1.Pod) (message string) {
+	var latest time.Time
+	for _, o := range v.Objects {
+		if !api.EventKind.Is(o) {
+			continue
+		}
+		if e, err := api.Decode[corev1.Event](o); err == nil && e.Reason == ReasonProbeFailed && e.InvolvedObject.UID == p.UID && !e.LastTimestamp.Time.Before(latest) {
+			message, latest = strings.TrimRight(e.Message, ": \n"), e.LastTimestamp.Time
+		}
+	}
+	return message
 }
 
 // describeSetup returns what the node reports about creating a pod's containers,
@@ -77,25 +108,32 @@ func containerTrouble(p *corev1.Pod) (Status, bool) {
 		case w != nil && slices.Contains(hopeless, w.Reason):
 			message := w.Message
 			if w.Reason == "CrashLoopBackOff" {
-				message = fmt.Sprintf("has exited %d times%s", c.RestartCount+1, ending(c.LastTerminationState.Terminated))
+				message = fmt.Sprintf("has exited %d times%s", c.RestartCount+1, ending(p, c.Name, c.LastTerminationState.Terminated))
 			}
 			return Status{Stuck, w.Reason, "container " + c.Name + ": " + word(message, w.Reason)}, true
 		case t != nil && t.ExitCode != 0 && p.Status.Phase == corev1.PodFailed && !isSidecar(p, c.Name):
-			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has terminated" + ending(t)}, true
+			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has terminated" + ending(p, c.Name, t)}, true
+		case t != nil && t.Reason == reasonOOM: // it has yet to restart
+			return Status{Stuck, "CrashLoopBackOff", fmt.Sprintf("container %s: has exited %d times%s", c.Name, c.RestartCount+1, ending(p, c.Name, t))}, true
 		}
 	}
 	return Status{}, false
 }
 
 // ending tells how a container ended, with the last line of what it said.
-func ending(t *corev1.ContainerStateTerminated) string {
+func ending(p *corev1.Pod, container string, t *corev1.ContainerStateTerminated) string {
 	if t == nil {
 		return ""
 	}
 	text := fmt.Sprintf(", last with exit code %d", t.ExitCode)
 	switch {
-	case t.Reason == "OOMKilled":
+	case t.Reason == reasonOOM:
 		text = ", last out of memory (OOMKilled)"
+		for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+			if limit := c.Resources.Limits.Memory(); c.Name == container && !limit.IsZero() {
+				text += " at its memory limit of " + limit.String()
+			}
+		}
 	case t.Signal != 0:
 		text = fmt.Sprintf(", last by signal %d", t.Signal)
 	}

@@ -40,10 +40,10 @@ func deployment(o object.Object, v View) (Status, error) {
 		case c.Type == appsv1.DeploymentReplicaFailure && c.Status == corev1.ConditionTrue:
 			return Status{Stuck, c.Reason, c.Message}, nil
 		case c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionFalse:
-			return because(Status{Stuck, c.Reason, c.Message}, newestPods(o, v)), nil
+			return v.because(Status{Stuck, c.Reason, c.Message}, newestPods(o, v)), nil
 		}
 	}
-	return because(Status{Moving, "Progressing", moving}, newestPods(o, v)), nil
+	return v.because(Status{Moving, "Progressing", moving}, newestPods(o, v)), nil
 }
 
 // newestPods are the pods of a Deployment's newest ReplicaSet: trouble of the
@@ -84,7 +84,7 @@ func replicaSet(o object.Object, v View) (Status, error) {
 		}
 	}
 	moving := Status{Moving, "Progressing", count(s.AvailableReplicas, want, "ready")}
-	return because(moving, v.below(o.Meta().UID, "", "Pod")), nil
+	return v.because(moving, v.below(o.Meta().UID, "", "Pod")), nil
 }
 
 func replicationController(o object.Object, v View) (Status, error) {
@@ -101,7 +101,7 @@ func replicationController(o object.Object, v View) (Status, error) {
 			return Status{Stuck, c.Reason, c.Message}, nil
 		}
 	}
-	return because(Status{Moving, "Progressing", count(s.AvailableReplicas, want, "ready")}, v.below(o.Meta().UID, "", "Pod")), nil
+	return v.because(Status{Moving, "Progressing", count(s.AvailableReplicas, want, "ready")}, v.below(o.Meta().UID, "", "Pod")), nil
 }
 
 func daemonSet(o object.Object, v View) (Status, error) {
@@ -121,7 +121,7 @@ func daemonSet(o object.Object, v View) (Status, error) {
 	default:
 		return Status{Done, "", count(s.NumberAvailable, want, "ready")}, nil
 	}
-	return because(Status{Moving, "Progressing", moving}, v.below(o.Meta().UID, "", "Pod")), nil
+	return v.because(Status{Moving, "Progressing", moving}, v.below(o.Meta().UID, "", "Pod")), nil
 }
 
 // statefulSet is done when all that the partition lets through is new.
@@ -151,7 +151,10 @@ func statefulSet(o object.Object, v View) (Status, error) {
 	default:
 		return Status{Done, "", count(s.AvailableReplicas, want, "ready")}, nil
 	}
-	return because(Status{Moving, "Progressing", moving}, v.below(o.Meta().UID, "", "Pod")), nil
+	if blocking := ListBlockingPods(o, v); len(blocking) > 0 {
+		return Status{Moving, ReasonOutdatedPod, fmt.Sprintf("%s; an unready pod of another version blocks the rollout: delete pod %s", moving, blocking[0].Name())}, nil
+	}
+	return v.because(Status{Moving, "Progressing", moving}, v.below(o.Meta().UID, "", "Pod")), nil
 }
 
 func orOne(n *int32) int32 {
@@ -175,25 +178,34 @@ func job(o object.Object, v View) (Status, error) {
 		case batchv1.JobComplete:
 			return Status{Done, "Complete", count(j.Status.Succeeded, want, "succeeded")}, nil
 		case batchv1.JobFailed:
-			return because(Status{Failed, c.Reason, "the job failed: " + c.Message}, v.below(o.Meta().UID, "", "Pod")), nil
+			return v.because(Status{Failed, c.Reason, "the job failed: " + c.Message}, v.below(o.Meta().UID, "", "Pod")), nil
 		case batchv1.JobSuspended:
 			return Status{Done, "Suspended", "suspended"}, nil // as its spec says
 		}
 	}
 	moving := Status{Moving, "Running", count(j.Status.Succeeded, want, "succeeded")}
-	return because(moving, v.below(o.Meta().UID, "", "Pod")), nil
+	return v.because(moving, v.below(o.Meta().UID, "", "Pod")), nil
 }
 
 // because adds the trouble of the first troubled pod to s: a workload whose
-// pod is stuck is stuck. Without trouble it adds the progress of a starting pod.
-func because(s Status, pods []object.Object) Status {
+// pod is stuck is stuck. Without trouble it adds the probe error or the progress of a starting pod.
+func (v View) because(s Status, pods []object.Object) Status {
+	// The containers of a pod that is being replaced fail because they are stopped.
+	pods = slices.DeleteFunc(pods, func(p object.Object) bool { return s.State != Failed && p.Meta().DeletionTimestamp != "" })
 	for _, p := range pods {
-		ps, err := podStatus(p)
+		ps, err := podStatus(p, View{})
 		if err == nil && ps.State.Trouble() {
 			if s.State != Failed {
 				s.State = Stuck
 			}
 			return Status{s.State, ps.Reason, fmt.Sprintf("%s; pod %s: %s", s.Message, p.Name(), ps.Message)}
+		}
+	}
+	// One pod stands for all, since each costs a pass over the Events.
+	if i := slices.IndexFunc(pods, awaitsProbe); i >= 0 {
+		if ps, err := podStatus(pods[i], v); err == nil && ps.Reason == ReasonProbeFailed {
+			s.Message += fmt.Sprintf("; pod %s: %s", pods[i].Name(), ps.Message)
+			return s
 		}
 	}
 	for _, p := range pods {

@@ -24,8 +24,7 @@ func wantsOf(s *api.Source) wants {
 // render returns what a Source is in the commit at tree, which stays as it is
 // meanwhile. Whoever is first renders for all that want the same project.
 func (r *repository) render(ctx context.Context, l *Loop, s *api.Source, tree string) (*Rendering, error) {
-	w, spec := wantsOf(s), &s.Spec
-	request := Request{Tree: tree, Path: spec.Path, Environments: []string{spec.Environment}, Inputs: spec.Inputs, FallbackNamespace: findFallbackNamespace(s)}
+	w, request := wantsOf(s), buildRequest(s, tree)
 	r.batch.Lock()
 	made, tried := r.batches[w.project]
 	if !tried {
@@ -46,6 +45,10 @@ func (r *repository) render(ctx context.Context, l *Loop, s *api.Source, tree st
 		return nil, err
 	}
 	return result[0], nil
+}
+
+func buildRequest(s *api.Source, tree string) Request {
+	return Request{Tree: tree, Path: s.Spec.Path, Environments: []string{s.Spec.Environment}, Inputs: s.Spec.Inputs, FallbackNamespace: findFallbackNamespace(s)}
 }
 
 func (l *Loop) render(ctx context.Context, r Request) ([]*Rendering, error) {

@@ -5,16 +5,23 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // hold returns what has to be approved before the plan is applied, or nil. The
 // approval is for these documents and these reasons: when either changes, it is
 // another.
 func (p *pass) hold() *api.SourcePending {
-	reasons := reasons(p.plan, p.source.Spec.Gates)
+	reasons := reasons(p.changes, p.source.Spec.Gates)
+	if retry := p.describeRetry(); retry != "" && !p.plan.Empty() {
+		reasons = slices.Insert(reasons, 0, retry)
+	}
 	if p.revertsRollback() {
 		reasons = slices.Insert(reasons, 0, "reverts "+p.describeManualChange())
 	}
@@ -24,7 +31,7 @@ func (p *pass) hold() *api.SourcePending {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q %q", p.made.release, p.plan.Digest, reasons)
 	for _, o := range p.plan.Objects {
-		if o.Action == apply.Replace { // an approval does not extend to the object's successor
+		if o.Action == apply.Replace || o.Action == apply.Delete && len(listLostData(o)) > 0 { // an approval does not extend to the object's successor
 			fmt.Fprint(sum, o.Base.UID)
 		}
 	}
@@ -53,6 +60,9 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 		if o.Action == apply.Delete || o.Action == apply.Replace {
 			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))
 		}
+		if lost := listLostData(o); o.Action == apply.Delete && gates.DeleteData != "allow" && len(lost) > 0 {
+			all = append(all, "deletes the data of "+strings.Join(bounded(lost), ", "))
+		}
 		if why := o.ExplainProtection(); why != "" {
 			all = append(all, fmt.Sprintf("deletes and recreates %s: %s", o.Key, why))
 		}
@@ -72,6 +82,19 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 		}
 	}
 	return all
+}
+
+// listLostData names the claims and volumes that go with an object, unless it allows that.
+func listLostData(o apply.ObjectPlan) (names []string) {
+	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || lower.FindDataOwner(o.Base.Object) != "" { // an instance with deletionPolicy: delete
+		return nil
+	}
+	for _, k := range append([]object.Key{o.Key}, o.Cascade...) {
+		if k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name) || k == api.PersistentVolume.Key("", k.Name) {
+			names = append(names, k.String())
+		}
+	}
+	return names
 }
 
 // maxLines is how many lines of a kind a status holds.

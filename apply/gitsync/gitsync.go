@@ -119,6 +119,8 @@ type memory struct {
 	// fetched is the fetch that was used last, and due when the next is wanted.
 	fetched, due time.Time
 	settled      *settled
+	// undone is the plan that began the current rollout, for its rollback.
+	undone *apply.Plan
 	// awaited are the dependencies of a Source that is blocked; guarded by Loop.mu.
 	awaited map[object.Key]bool
 }

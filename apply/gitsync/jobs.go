@@ -17,9 +17,6 @@ const hookTimeout = 5 * time.Second
 func (p *pass) reportHook(err *apply.HookError) {
 	switch s := &p.source.Status; {
 	case err.Phase == apply.PhasePost:
-		if s.AppliedRevision == p.commit.String() {
-			p.result = nil // an earlier pass has reported the apply
-		}
 		p.recordRevision(s)
 	case p.release.Spec.Rollback > 0:
 		s.Digest = "" // the next pass must not hold what this one has begun

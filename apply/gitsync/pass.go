@@ -37,7 +37,7 @@ type pass struct {
 	// commit is what was fetched; signer whose signature it has.
 	commit git.Commit
 	signer string
-	// siblings share the repository, and are set if this pass found a new commit.
+	// siblings are the Sources to wake: those of a new commit, and of a moved object.
 	siblings []object.Key
 	// rendering is what the commit is in the Source's environment, and made what is
 	// told of it.
@@ -48,6 +48,8 @@ type pass struct {
 	applied bool
 	plan    *apply.Plan
 	result  *apply.Result
+	// changes is plan without what earlier passes have accepted.
+	changes *apply.Plan
 	// unready are the applied objects that are not yet as they are to be, or never
 	// will.
 	unready []apply.Progress
@@ -100,6 +102,9 @@ const (
 	reasonDrifted   = "Drifted"
 	reasonStuck     = "Unhealthy"
 	reasonSucceeded = "Succeeded"
+
+	reasonRolledBack     = "RolledBack"
+	reasonRollbackFailed = "RollbackFailed"
 )
 
 func (p *pass) fail(stage, reason string, passing bool, err error) {
@@ -134,19 +139,13 @@ func (p *pass) run(ctx context.Context) {
 		p.fail(api.SourceApplied, reasonTaken, transient(err), err)
 		return
 	}
-	if p.plan.Empty() && p.plan.Record == nil {
-		p.succeed(ctx)
+	p.changes = p.omitAccepted()
+	if !p.changes.Empty() && len(p.plan.Stages) == 0 && p.same(&p.source.Status) && p.source.Spec.Drift == "report" {
+		p.applied, p.drift = true, bounded(p.changes.Differences())
 		return
 	}
-	if !p.plan.Empty() && len(p.plan.Stages) == 0 && p.same(&p.source.Status) && p.source.Spec.Drift == "report" {
-		p.applied, p.drift = true, bounded(p.plan.Differences())
-		return
-	}
-	if p.pending = p.hold(); p.pending != nil {
-		return
-	}
-	if p.applyPlan(ctx) {
-		p.succeed(ctx)
+	if p.pending = p.hold(); p.pending == nil {
+		p.runStages(ctx)
 	}
 }
 
@@ -165,19 +164,6 @@ func (p *pass) admit(ctx context.Context) bool {
 		p.fail(api.SourceApplied, reasonIdentity, true, err)
 	}
 	return err == nil
-}
-
-// succeed says that the objects are as in the documents, and looks at what has
-// become of them.
-func (p *pass) succeed(ctx context.Context) {
-	var err error
-	if p.unready, err = apply.Look(ctx, p.client, p.plan.Goal().Done); err != nil {
-		p.fail(api.SourceApplied, reasonCluster, true, err)
-		return
-	}
-	if p.applied = true; len(p.unready) == 0 {
-		p.memory.settled = settle(ctx, p)
-	}
 }
 
 // stuck says that something was applied that will not be ready without help.
@@ -245,26 +231,39 @@ func (l *Loop) wake(members []object.Key, synced object.Key) {
 	}
 }
 
-// compute plans. What others have set in the meantime is drift: it is taken over.
+// compute plans the commit.
 func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
+	o, m := p.buildPlanOptions(), &mover{pass: p, documents: map[object.Key]map[object.Key]bool{}}
+	o.Mover = m
+	plan, err := apply.Compute(ctx, p.client, p.rendering.Bundle, o)
+	if p.source.Status.Awaiting = m.awaited; m.outdated {
+		return nil, errOutdated
+	}
+	return plan, err
+}
+
+var errOutdated = errors.New("a newer commit arrived while this one was planned")
+
+// buildPlanOptions treats what others have set as drift, which is taken over.
+func (p *pass) buildPlanOptions() apply.Options {
 	spec := &p.source.Spec
 	var ignored []apply.IgnoreRule
 	for _, rule := range spec.IgnoreFields {
 		ignored = append(ignored, apply.IgnoreRule(rule))
 	}
-	return apply.Compute(ctx, p.client, p.rendering.Bundle, apply.Options{
+	return apply.Options{
 		Release: p.rendering.Release, Namespace: p.rendering.Namespace, Target: p.loop.o.Target,
 		By: appliedByPrefix + p.source.Namespace + "/" + p.source.Name, Source: "git " + p.commit.ID[:min(len(p.commit.ID), 12)],
 		Adopt: spec.Adopt, ForceFields: []string{"all"}, Orphan: !spec.PrunesRemoved(),
 		RevertAdditions: true, IgnoreFields: ignored,
-	})
+	}
 }
 
 // refused sorts what a plan or its commit failed on.
 func (p *pass) refused(err error) {
 	var stale *apply.StaleError
 	switch {
-	case errors.As(err, &stale), apierrors.IsConflict(err), transient(err):
+	case errors.As(err, &stale), apierrors.IsConflict(err), transient(err), errors.Is(err, errOutdated):
 		p.fail(api.SourceApplied, reasonCluster, true, err)
 	default:
 		p.fail(api.SourceApplied, reasonRefused, false, suggestNamespace(p.source, p.rendering, err))

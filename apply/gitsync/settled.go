@@ -21,7 +21,7 @@ type settled struct {
 
 // settle remembers the state that p.plan was computed against, or, where it was
 // applied, has led to.
-func settle(ctx context.Context, p *pass) *settled {
+func settle(ctx context.Context, p *pass, result *apply.Result) *settled {
 	s := &settled{commit: p.commit.ID, generation: p.source.Generation, made: *p.made, versions: map[object.Key]string{}}
 	for _, o := range p.plan.Objects {
 		if o.Base != nil && o.Action != apply.Delete && o.Action != apply.Orphan {
@@ -31,12 +31,12 @@ func settle(ctx context.Context, p *pass) *settled {
 		}
 	}
 	release := p.release
-	if p.result != nil {
-		for _, o := range p.result.Objects {
+	if result != nil {
+		for _, o := range result.Objects {
 			s.versions[o.Key()] = o.Meta().ResourceVersion
 		}
 		var err error
-		if release, err = getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release); err != nil || release.Spec.Revision != p.result.Release {
+		if release, err = getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release); err != nil || release.Spec.Revision != result.Release {
 			return nil
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clientretry "k8s.io/client-go/util/retry"
 
+	"github.com/writ-dev/writ/apply/internal/holding"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -84,6 +84,11 @@ func (t *trial) tryOnServer(ctx context.Context) (out object.Object, err error) 
 	if t.op.Action == api.ActionCreate && (apierrors.IsForbidden(err) || apierrors.IsNotFound(err)) && w.needsNewObject(o, err) {
 		return t.skipValidation("it refers to an object that this plan creates")
 	}
+	for i, op := range w.ops {
+		if err != nil && w.deletesFirst(i) && !op.Planned.IsZero() && holding.Explains(op.Planned, o.Key(), err.Error()) {
+			return t.skipValidation("it collides with " + op.Object.Key().String() + ", which is deleted first")
+		}
+	}
 	return out, err
 }
 
@@ -142,26 +147,12 @@ func (t *trial) tryStandIn(ctx context.Context) (object.Object, error) {
 	return setMetadata(out, map[string]string{"namespace": o.Namespace()})
 }
 
-var allocated = regexp.MustCompile(`([0-9a-f.:]+): (?:provided (?:port|IP) )?is already allocated`)
-
 // collidesWithPredecessor reports whether a creation fails only for what the
 // deletion before it frees. Anything else would lose the object.
 func (t *trial) collidesWithPredecessor(ctx context.Context, err error) bool {
 	live, readErr := t.client.GetLive(ctx, t.op.Object)
-	if readErr != nil {
-		return false
-	}
-	if m := allocated.FindStringSubmatch(err.Error()); m != nil {
-		return bytes.Contains(live.JSON(), []byte(`"`+m[1]+`"`)) || bytes.Contains(live.JSON(), []byte(`"nodePort":`+m[1]))
-	}
-	m := exceededQuota.FindStringSubmatch(err.Error())
-	// A count is freed for sure. Storage or CPU may not be enough for the new object.
-	return m != nil && !slices.ContainsFunc(strings.Split(m[1], ","), func(asked string) bool {
-		return !strings.HasSuffix(asked, "=1") || strings.Contains(asked, "cpu") || strings.Contains(asked, "storageclass")
-	})
+	return readErr == nil && holding.Explains(live, live.Key(), err.Error())
 }
-
-var exceededQuota = regexp.MustCompile(`exceeded quota: .*?, requested: (\S+), used`)
 
 // tryRecord checks that a part of the release's history can be written.
 func (t *trial) tryRecord(ctx context.Context) (err error) {

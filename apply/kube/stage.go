@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/structural"
@@ -62,6 +63,8 @@ const (
 	defineStage = iota
 	namespaceStage
 	classStage
+	// Objects that are in the way of others go before those.
+	clearStage
 	baseStage
 	workStage
 	gateStage
@@ -83,6 +86,8 @@ func (w *work) stage(i int) int {
 	o := w.ops[i].Object
 	group := o.Group()
 	switch {
+	case w.deletesFirst(i):
+		return clearStage
 	case w.ops[i].Action == api.ActionDelete && !w.replaces(i):
 		if api.Definition.Is(o) || api.Namespace.Is(o) {
 			return containerStage
@@ -108,6 +113,21 @@ func (w *work) stage(i int) int {
 // same object again.
 func (w *work) replaces(i int) bool {
 	return w.ops[i].Action == api.ActionDelete && i+1 < len(w.ops) && w.ops[i+1].Action == api.ActionCreate && w.ops[i+1].Object.Key() == w.ops[i].Object.Key()
+}
+
+// deletesFirst reports whether operation i is a deletion that the plan has put right
+// before the write of another object of the same kind.
+func (w *work) deletesFirst(i int) bool {
+	o := w.ops[i].Object
+	if w.ops[i].Action != api.ActionDelete || w.replaces(i) || w.ops[i].Planned.IsZero() {
+		return false
+	}
+	for j := i + 1; j < len(w.ops) && w.ops[j].Object.Kind() == o.Kind() && w.ops[j].Object.Group() == o.Group(); j++ {
+		if w.ops[j].Action != api.ActionDelete {
+			return !record.IsChunk(w.ops[j].Object.Key())
+		}
+	}
+	return false
 }
 
 // concurrency is how many requests are on their way at once.

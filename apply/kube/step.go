@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	clientretry "k8s.io/client-go/util/retry"
 
+	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
@@ -29,10 +30,10 @@ func (w *work) step(ctx context.Context, i int) (done int, err error) {
 		if w.replaces(i) && api.StatefulSet.Is(op.Object) {
 			remove = w.removeKeepingClaims
 		}
-		if err := remove(ctx, op); err != nil || !w.replaces(i) {
+		if err := remove(ctx, op); err != nil || !w.replaces(i) && !w.deletesFirst(i) {
 			return steps(err), err
 		}
-		if err := w.gone(ctx, op.Object.Key()); err != nil {
+		if err := w.gone(ctx, op.Object.Key()); err != nil || !w.replaces(i) {
 			return 1, err
 		}
 		w.results[i+1], err = w.create(ctx, w.ops[i+1].Object)
@@ -66,8 +67,12 @@ func (w *work) remove(ctx context.Context, op api.Operation) error {
 
 // gone waits until an object is.
 func (w *work) gone(ctx context.Context, k object.Key) error {
+	state := "is being deleted"
 	for deadline := time.Now().Add(2 * patience); time.Now().Before(deadline); {
-		_, err := w.cluster.Client.Get(ctx, k)
+		o, err := w.cluster.Client.Get(ctx, k)
+		if err == nil {
+			state = converge.DescribeDeletion(o)
+		}
 		if absent(err) {
 			return nil
 		}
@@ -76,7 +81,7 @@ func (w *work) gone(ctx context.Context, k object.Key) error {
 		}
 		pause(ctx, 100*time.Millisecond)
 	}
-	return apierrors.NewTimeoutError(fmt.Sprintf("%s is still terminating; a finalizer may be blocking it", k), 0)
+	return apierrors.NewTimeoutError(fmt.Sprintf("%s %s", k, state), 0)
 }
 
 func (w *work) create(ctx context.Context, o object.Object) (out object.Object, err error) {

@@ -55,6 +55,10 @@ func (p *problems) validateGitSource(s *api.Source) {
 	}
 	p.oneOf(".spec.drift", spec.Drift, "correct", "report")
 	p.oneOf(".spec.gates.openAccess", spec.Gates.OpenAccess, "allow", "approve")
+	p.oneOf(".spec.gates.deleteData", spec.Gates.DeleteData, "allow", "approve")
+	if d, err := time.ParseDuration(spec.RollbackAfter); spec.RollbackAfter != "" && (err != nil || d <= 0) {
+		p.invalid(".spec.rollbackAfter", "%q is not a positive duration such as 30s or 10m", spec.RollbackAfter)
+	}
 	if n := spec.Gates.MaxDeletes; n != nil {
 		p.atLeast(".spec.gates.maxDeletes", int64(*n), 0)
 	}

@@ -16,6 +16,8 @@ const (
 	Modified EventType = "MODIFIED"
 	Deleted  EventType = "DELETED"
 	Bookmark EventType = "BOOKMARK"
+	// Failed ends a watch that has ListOptions.ReportFailure.
+	Failed EventType = "ERROR"
 )
 
 // Event is one change seen by a watch. For Deleted, Object is the last state
@@ -25,6 +27,8 @@ type Event struct {
 	Type     EventType
 	Object   object.Object
 	Revision uint64
+	// Err is set for Failed, and Object is zero.
+	Err error
 }
 
 // ListOptions select objects of one kind.
@@ -38,6 +42,8 @@ type ListOptions struct {
 	// has come. A server has many of them, and each change of anything wakes those
 	// that wait for a Bookmark.
 	FewBookmarks bool
+	// ReportFailure asks for a Failed event if a watch ends with an error.
+	ReportFailure bool
 }
 
 // List is the objects of one kind at one revision, sorted by namespace and name.
@@ -108,6 +114,9 @@ type TransactionResult struct {
 	Objects  []object.Object `json:"objects"`
 	// Warnings are the server's, each prefixed with its object.
 	Warnings []string `json:"warnings,omitempty"`
+	// Provisioned, in a dry run, are the workloads that the server would create or
+	// change for provisioned instances, as far as the user may read them.
+	Provisioned []object.Object `json:"provisioned,omitempty"`
 }
 
 // PartialError is why a transaction was not done to its end, by a server that

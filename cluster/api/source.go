@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Annotations by which people talk to what applies a Source.
@@ -88,6 +90,9 @@ type SourceSpec struct {
 	IgnoreFields []SourceIgnoreRule `json:"ignoreFields,omitempty"`
 	// Decryption provides the keys for SOPS-encrypted Secrets.
 	Decryption *SourceDecryption `json:"decryption,omitempty"`
+	// RollbackAfter, such as 10m, restores the last ready revision if a commit fails
+	// or is not ready within that time. By default a failed commit stays applied.
+	RollbackAfter string `json:"rollbackAfter,omitempty"`
 }
 
 // SourceDecryption says where the keys of a Source's SOPS files are.
@@ -132,6 +137,9 @@ type SourceGates struct {
 	// OpenAccess is "allow" (default), or "approve": a plan that opens access
 	// needs approval.
 	OpenAccess string `json:"openAccess,omitempty"`
+	// DeleteData is "approve" (default), or "allow": a plan that deletes a
+	// PersistentVolumeClaim or PersistentVolume needs no approval.
+	DeleteData string `json:"deleteData,omitempty"`
 }
 
 // SourceVerify lists the trusted signers. At least one field must be set.
@@ -182,6 +190,27 @@ type SourceStatus struct {
 	SkippedSubmodules []string `json:"skippedSubmodules,omitempty"`
 	// Warnings are those of the last plan.
 	Warnings []string `json:"warnings,omitempty"`
+	// Rollout is set from an apply until its objects are ready and pruned.
+	Rollout *SourceRollout `json:"rollout,omitempty"`
+	// Awaiting are objects of the documents that another Source still has.
+	Awaiting []object.Key `json:"awaiting,omitempty"`
+}
+
+// SourceRollout describes an apply that has not completed.
+type SourceRollout struct {
+	// Digest identifies the manifests that are not ready yet, and StartedAt is when
+	// they were applied. Both are unset for a drift correction.
+	Digest    string      `json:"digest,omitempty"`
+	StartedAt metav1.Time `json:"startedAt,omitempty,omitzero"`
+	// ReadyRevision is the release's last ready revision, and ReadyCommit its commit.
+	ReadyRevision int64  `json:"readyRevision,omitempty"`
+	ReadyCommit   string `json:"readyCommit,omitempty"`
+	// Provisioned are workloads of provisioned instances that must become ready.
+	Provisioned []object.Key `json:"provisioned,omitempty"`
+	// Pruning are the objects that are deleted once the release is ready.
+	Pruning []object.Key `json:"pruning,omitempty"`
+	// Failure says why the manifests were rolled back.
+	Failure string `json:"failure,omitempty"`
 }
 
 // SourcePending describes a plan awaiting approval.

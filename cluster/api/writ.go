@@ -27,7 +27,8 @@ const (
 // Annotations, labels and conditions that Writ itself writes.
 const (
 	// AnnotationPrune with the value "keep" on an object says that it stays,
-	// as nobody's, when its release lets go of it.
+	// as nobody's, when its release lets go of it. With "allow", Git sync deletes
+	// a claim or volume without approval.
 	AnnotationPrune = "writ.dev/prune"
 	// AnnotationReplace, set to "allow" in a document, lets a plan replace the
 	// object even if that loses data.

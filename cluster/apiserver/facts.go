@@ -79,64 +79,9 @@ func podRefersTo(p *corev1.Pod, resource, name string) bool {
 	case api.PersistentVolumeClaim.Resource:
 		return slices.Contains(volume.ClaimNames(&p.Spec), name)
 	}
-	return refers(&p.Spec, resource == api.Secret.Resource, name)
-}
-
-// refers says whether a pod names a Secret, or else a ConfigMap.
-func refers(p *corev1.PodSpec, secret bool, name string) bool {
-	if secret {
-		for _, s := range p.ImagePullSecrets {
-			if s.Name == name {
-				return true
-			}
-		}
+	kind := api.ConfigMap
+	if resource == api.Secret.Resource {
+		kind = api.Secret
 	}
-	for i := range p.Volumes {
-		if volumeRefers(&p.Volumes[i], secret, name) {
-			return true
-		}
-	}
-	for _, list := range [][]corev1.Container{p.InitContainers, p.Containers} {
-		for i := range list {
-			if containerRefers(&list[i], secret, name) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func volumeRefers(v *corev1.Volume, secret bool, name string) bool {
-	if secret && v.Secret != nil && v.Secret.SecretName == name || !secret && v.ConfigMap != nil && v.ConfigMap.Name == name {
-		return true
-	}
-	if v.Projected == nil {
-		return false
-	}
-	for _, s := range v.Projected.Sources {
-		if secret && s.Secret != nil && s.Secret.Name == name || !secret && s.ConfigMap != nil && s.ConfigMap.Name == name {
-			return true
-		}
-	}
-	return false
-}
-
-func containerRefers(c *corev1.Container, secret bool, name string) bool {
-	for _, e := range c.EnvFrom {
-		if secret && e.SecretRef != nil && e.SecretRef.Name == name || !secret && e.ConfigMapRef != nil && e.ConfigMapRef.Name == name {
-			return true
-		}
-	}
-	for _, e := range c.Env {
-		if e.ValueFrom == nil {
-			continue
-		}
-		if r := e.ValueFrom.SecretKeyRef; secret && r != nil && r.Name == name {
-			return true
-		}
-		if r := e.ValueFrom.ConfigMapKeyRef; !secret && r != nil && r.Name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(api.ListPodReferences(p.Namespace, &p.Spec), func(r api.PodReference) bool { return r.Key == kind.Key(p.Namespace, name) })
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/watchstream"
@@ -41,7 +43,12 @@ func (c *Client) Watch(ctx context.Context, k api.Kind, from uint64, o api.ListO
 	go func() {
 		defer close(out)
 		defer resp.Body.Close()
-		_ = readEvents(ctx, watchstream.NewReader(resp.Body), out)
+		if err := readEvents(ctx, watchstream.NewReader(resp.Body), out); err != nil && o.ReportFailure {
+			select {
+			case out <- api.Event{Type: api.Failed, Err: err}:
+			case <-ctx.Done():
+			}
+		}
 	}()
 	return out, nil
 }
@@ -79,7 +86,9 @@ func parseEvent(line []byte) (api.Event, error) {
 	switch w.Type {
 	case api.Added, api.Modified, api.Deleted, api.Bookmark:
 	default: // ERROR, or a type of a later version: the watch is over.
-		return api.Event{}, apierrors.NewResourceExpired("watch ended: " + string(w.Object))
+		var status metav1.Status
+		_ = json.Unmarshal(w.Object, &status) // else the message is the raw object
+		return api.Event{}, apierrors.NewResourceExpired(cmp.Or(status.Message, string(w.Object)))
 	}
 	o, err := object.Parse(w.Object)
 	if err != nil {

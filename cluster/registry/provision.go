@@ -57,6 +57,26 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 	}
 }
 
+// listProvisionedWorkloads returns the workloads that the transaction writes although
+// no operation names them, if the user may read them.
+func (t *tx) listProvisionedWorkloads(outs []outcome) (workloads []object.Object) {
+	named := make(map[object.Key]bool, len(outs))
+	for _, o := range outs {
+		named[o.key] = true
+	}
+	for _, key := range t.order {
+		s := t.staged[key]
+		if named[key] || s.next.IsZero() || !api.Deployment.Is(s.next) && !api.StatefulSet.Is(s.next) || s.next.Meta().DeletionTimestamp != "" {
+			continue
+		}
+		kind, _ := api.Lookup(key.Group, key.Kind)
+		if (s.live.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) && t.may("list", kind, key.Namespace, "") {
+			workloads = append(workloads, s.next)
+		}
+	}
+	return workloads
+}
+
 func clearOutdated(status api.DependencyStatus) api.DependencyStatus {
 	status.Conditions = slices.DeleteFunc(slices.Clone(status.Conditions), func(c metav1.Condition) bool { return c.Type == api.ConditionOutdated })
 	return status

@@ -169,6 +169,8 @@ type outcome struct {
 	removed  bool
 	created  bool
 	warnings []string
+	// provisioned is api.TransactionResult.Provisioned, in the first outcome.
+	provisioned []object.Object
 }
 
 // op is one operation of a write. It may run several times, each time on a new
@@ -271,6 +273,9 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		}
 	}
 	t.markRevokedAddresses()
+	if t.dryRun && len(outs) > 0 {
+		outs[0].provisioned = t.listProvisionedWorkloads(outs)
+	}
 	return outs, nil
 }
 

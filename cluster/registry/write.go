@@ -145,7 +145,7 @@ func (c *Client) TransactWith(ctx context.Context, t api.Transaction) (*api.Tran
 	res := &api.TransactionResult{Revision: revision, Objects: make([]object.Object, len(outs))}
 	var warnings []string
 	for i, o := range outs {
-		res.Objects[i] = o.object
+		res.Objects[i], res.Provisioned = o.object, append(res.Provisioned, o.provisioned...)
 		warnings = append(warnings, o.warnings...)
 		for _, w := range o.warnings {
 			res.Warnings = append(res.Warnings, o.key.String()+": "+w)

@@ -162,11 +162,21 @@ func (w *Worker) ended(c *container, e runtime.Exit, reason string) {
 		} else if e.Code != 0 && !c.stop {
 			e.Message = w.addUserRemedy(c, e.Message)
 		}
+		if e.OOMKilled {
+			w.o.Event(corev1.EventTypeWarning, reasonOOMKilled, describeOOMKill(c.spec))
+		}
 		m.exit(c, e, reason, w.o.Now())
 		if c.reason == reasonCrashLoop && c.phase == waiting {
 			w.o.Event(corev1.EventTypeWarning, "BackOff", "Back-off restarting failed container "+c.spec.Name)
 		}
 	})
+}
+
+func describeOOMKill(c *corev1.Container) string {
+	if limit := c.Resources.Limits.Memory(); !limit.IsZero() {
+		return "container " + c.Name + " was killed at its memory limit of " + limit.String()
+	}
+	return "container " + c.Name + " was killed because the node ran out of memory; it has no memory limit"
 }
 
 // config is what the runtime needs to know.

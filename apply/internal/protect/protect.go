@@ -59,6 +59,11 @@ func AllowsReplace(doc object.Object) bool {
 	return !doc.IsZero() && doc.Meta().Annotations[api.AnnotationReplace] == "allow"
 }
 
+// AllowsPrune reports whether an object consents to the loss of its data by pruning.
+func AllowsPrune(o object.Object) bool {
+	return !o.IsZero() && o.Meta().Annotations[api.AnnotationPrune] == "allow"
+}
+
 // stateless lists, by API group, the kinds that their document fully describes.
 var stateless = map[string][]string{
 	"": {

@@ -59,20 +59,20 @@ func (f *syncFlags) waits(cmd *cobra.Command) {
 
 // sourceOptions is a Source as flags say it.
 type sourceOptions struct {
-	spec        api.SourceSpec
-	inputs      []string
-	dependsOn   []string
-	ignored     []string
-	secret      string
-	webhook     string
-	decryption  string
-	signers     string
-	pgp         string
-	keepRemoved bool
-	maxDeletes  int32
-	approve     bool
-	reportDrift bool
-	print       bool
+	spec                    api.SourceSpec
+	inputs                  []string
+	dependsOn               []string
+	ignored                 []string
+	secret                  string
+	webhook                 string
+	decryption              string
+	signers                 string
+	pgp                     string
+	keepRemoved             bool
+	maxDeletes              int32
+	approve                 bool
+	deleteData, reportDrift bool
+	print                   bool
 }
 
 func (o *sourceOptions) register(cmd *cobra.Command) {
@@ -95,6 +95,8 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.BoolVar(&o.spec.Adopt, "adopt", false, "adopt existing objects")
 	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "require approval to prune or replace more objects than this (default: all or most of the release)")
 	f.BoolVar(&o.approve, "approve-access", false, "require approval for changes that open network access")
+	f.BoolVar(&o.deleteData, "delete-claims", false, "prune claims and volumes without approval")
+	f.StringVar(&o.spec.RollbackAfter, "rollback-after", "", "restore the last ready revision if a commit fails or is not ready within this time, such as 10m")
 	f.BoolVar(&o.reportDrift, "report-drift", false, "report drift instead of correcting it")
 	f.BoolVar(&o.print, "dry-run", false, "print the Source without creating it")
 }
@@ -151,6 +153,9 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 	}
 	if o.approve {
 		s.Spec.Gates.OpenAccess = "approve"
+	}
+	if o.deleteData {
+		s.Spec.Gates.DeleteData = "allow"
 	}
 	if o.reportDrift {
 		s.Spec.Drift = "report"

@@ -14,7 +14,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
@@ -34,6 +33,15 @@ type Change struct {
 	Plan    *apply.Plan
 	bundle  *render.Bundle
 	project *project.Project // nil if nothing was rendered
+
+	// The rest is set by Commit.
+	run     *apply.Run
+	options Options
+	// announces says that the commit and readiness are printed.
+	announces bool
+	committed time.Time
+	shown     *progress
+	rollback  *apply.RollbackError
 }
 
 // Prepare plans a project. With a saved plan it uses that instead, and p may be nil.
@@ -76,12 +84,20 @@ func (c *Cluster) PlanEnvironment(ctx context.Context, p *project.Project, e pro
 }
 
 func (c *Cluster) computePlan(ctx context.Context, p *project.Project, b *render.Bundle, o apply.Options) (*Change, error) {
+	plan, err := apply.Compute(ctx, c, b, c.completeOptions(o))
+	return c.newChange(ctx, p, b, plan, err)
+}
+
+func (c *Cluster) completeOptions(o apply.Options) apply.Options {
 	o.Target, o.ClusterName, o.Server, o.By = c.kind, c.name, c.server, host.UserName()
-	plan, err := apply.Compute(ctx, c, b, o)
+	return o
+}
+
+func (c *Cluster) newChange(ctx context.Context, p *project.Project, b *render.Bundle, plan *apply.Plan, err error) (*Change, error) {
 	if err == nil {
 		gitsync.WarnIfSynced(ctx, c.Direct, c, plan)
 	}
-	return &Change{c, plan, b, p}, p.Locate(c.explainPlanError(err))
+	return &Change{Cluster: c, Plan: plan, bundle: b, project: p}, p.Locate(c.explainPlanError(err))
 }
 
 // explainPlanError adds the remedy to a failure to reach or log in to the cluster.
@@ -95,16 +111,6 @@ func (c *Cluster) explainPlanError(err error) error {
 	return err
 }
 
-// Commit applies the plan without asking or waiting, and returns the new revision.
-func (c *Change) Commit(ctx context.Context, o apply.CommitOptions) (uint64, error) {
-	o.Bundle, o.Server = c.bundle, c.server
-	result, err := apply.Apply(ctx, c.Cluster, c.Plan, o)
-	if result == nil {
-		return 0, c.project.Locate(err)
-	}
-	return result.Revision, c.project.Locate(err)
-}
-
 // Options control how a plan is made, confirmed and applied.
 type Options struct {
 	apply.Options
@@ -114,125 +120,6 @@ type Options struct {
 	Timeout     time.Duration
 	// RollbackOnFailure restores the previous revision if the apply does not become ready.
 	RollbackOnFailure bool
-}
-
-// Apply prints the plan, asks for confirmation, commits it and waits for readiness.
-func (c *Change) Apply(ctx context.Context, o Options) error {
-	if o.RollbackOnFailure {
-		out, err := c.applyOrRollBack(ctx, o)
-		if out.setError(err); o.Output != "" {
-			err = errors.Join(err, c.ui.Encode(o.Output, out))
-		}
-		return err
-	}
-	out, err := c.confirmAndCommit(ctx, o)
-	if err == nil && o.Output != "" {
-		err = c.ui.Encode(o.Output, map[string]any{"revision": out.Revision, "plan": c.Plan})
-	}
-	if err != nil {
-		return err
-	}
-	return c.finishApply(ctx, o, out.Revision)
-}
-
-func (c *Change) printPlan(o Options) {
-	if o.Output == "" {
-		c.Plan.Print(c.ui.Out, c.ui.Color)
-	}
-}
-
-// confirmAndCommit runs the stages of an apply up to and including the commit.
-func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
-	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
-	c.printPlan(o)
-	options := c.buildCommitOptions(ctx, o)
-	if err := c.Plan.CheckConsent(*options.Consent); err != nil { // before prompting
-		return out, c.project.Locate(err)
-	}
-	if c.Plan.Asks() && !o.Yes {
-		if err := c.ui.Confirm("apply this plan to " + c.name + "?"); err != nil {
-			return out, err
-		}
-	}
-	out.Revision, err = c.Commit(ctx, options)
-	switch {
-	case err != nil && out.Revision == 0:
-		out.Status = classifyCommitError(c.Plan, err)
-	case c.Plan.Empty() && c.Plan.Record == nil:
-		out.Status = statusUnchanged
-	default:
-		if out.Status = statusApplied; o.Output == "" {
-			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", out.Revision, describeCommit(c.Plan))
-		}
-	}
-	return out, err
-}
-
-func (c *Change) buildCommitOptions(ctx context.Context, o Options) apply.CommitOptions {
-	shown := newProgress(c.ui)
-	return apply.CommitOptions{
-		Bundle: c.bundle, KeepRevisions: o.KeepRevisions, Consent: &apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace},
-		Hooks: &apply.HookOptions{Timeout: o.Timeout, DeferPost: true, Progress: func(p apply.Progress) {
-			if shown.update(p); p.Status.State == converge.Failed {
-				printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
-			}
-		}},
-	}
-}
-
-// finishApply waits for readiness and runs the post-apply hooks.
-func (c *Change) finishApply(ctx context.Context, o Options, revision uint64) error {
-	if !o.NoWait {
-		if err := c.reportReadiness(ctx, o.Timeout, revision); err != nil {
-			return err
-		}
-	}
-	return c.project.Locate(apply.RunPostHooks(ctx, c.Cluster, c.Plan, c.buildCommitOptions(ctx, o)))
-}
-
-func (c *Change) reportReadiness(ctx context.Context, timeout time.Duration, revision uint64) error {
-	begin := time.Now()
-	err := c.Wait(ctx, timeout)
-	if errors.Is(err, context.Canceled) {
-		return diag.List{{
-			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", revision),
-			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s' reverts it", c.Plan.Release, c.Plan.Namespace),
-		}}
-	}
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(c.ui.Err, "all ready after %s\n", time.Since(begin).Round(time.Millisecond))
-	return nil
-}
-
-func describeCommit(p *apply.Plan) string {
-	if !p.Target.IsTransactional() {
-		return ", object by object"
-	}
-	return " in one transaction"
-}
-
-// Wait shows progress until every object of the plan is ready or deleted.
-func (c *Change) Wait(ctx context.Context, timeout time.Duration) error {
-	waitCtx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	shown := newProgress(c.ui)
-	err := apply.Wait(waitCtx, c.Cluster, c.Plan.Goal(), shown.update)
-	var pending *apply.WaitError
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case errors.As(err, &pending):
-		printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
-		if errors.Is(err, apply.ErrFailed) {
-			return pending.Diagnostic("will not be ready; the changes remain applied")
-		}
-		return pending.Diagnostic(fmt.Sprintf("not ready after %s; the changes remain applied", timeout))
-	}
-	return err
 }
 
 // WritePlan saves a plan and prints its checksum.
@@ -288,20 +175,8 @@ func (c *Cluster) PlanRollback(ctx context.Context, number int64, o apply.Option
 	if _, err := GetRelease(ctx, c, o.Namespace, o.Release); err != nil {
 		return nil, err
 	}
-	revisions, err := apply.History(ctx, c, o.Namespace, o.Release)
-	if err != nil {
-		return nil, err
-	}
-	r, err := apply.Find(revisions, number)
-	if err != nil {
-		return nil, err
-	}
-	b, err := r.LoadBundle(ctx)
-	if err != nil {
-		return nil, err
-	}
-	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
-	return c.computePlan(ctx, nil, b, o)
+	plan, err := apply.ComputeRollback(ctx, c, number, c.completeOptions(o))
+	return c.newChange(ctx, nil, nil, plan, err)
 }
 
 // DeleteRelease plans, confirms and commits the removal of o.Release, and waits for it.
@@ -321,12 +196,15 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	revision, err := change.Commit(ctx, apply.CommitOptions{AllowDeletes: -1})
+	revision, err := change.Commit(ctx, o, apply.Consent{MaxDeletes: new(-1)})
 	if err != nil {
 		return err
 	}
-	if err := change.Wait(ctx, o.Timeout); err != nil {
+	if err := change.Finish(ctx); err != nil {
 		return err
+	}
+	if kept := change.run.Unpruned; len(kept) > 0 {
+		return fmt.Errorf("release %s/%s is not removed: %s is not deleted: %s", o.Namespace, o.Release, kept[0].Key, kept[0].Status.Message)
 	}
 	// The record is deleted last, so that an interrupted deletion can resume.
 	if err := apply.Forget(ctx, c, o.Namespace, o.Release); err != nil {

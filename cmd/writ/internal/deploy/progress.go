@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,14 +23,26 @@ import (
 // progress shows readiness: redrawn in place on a terminal, otherwise one line per change.
 type progress struct {
 	*terminal.Printer
-	order  []object.Key
-	state  map[object.Key]converge.Status
-	drawn  int
-	warned map[string]bool
+	order []object.Key
+	state map[object.Key]converge.Status
+	drawn int
+	// printed has the identities of the status lines and warnings so far.
+	printed  map[string]bool
+	warnings int
+}
+
+// digits vary between the reports of one cause, as in addresses and restart counts.
+var digits = regexp.MustCompile(`\d+`)
+
+// isNew reports whether a line with this identity has yet to be printed, and records it.
+func (p *progress) isNew(k object.Key, text string) bool {
+	id := k.String() + " " + text
+	defer func() { p.printed[id] = true }()
+	return !p.printed[id]
 }
 
 func newProgress(ui *terminal.Printer) *progress {
-	return &progress{Printer: ui, state: map[object.Key]converge.Status{}, warned: map[string]bool{}}
+	return &progress{Printer: ui, state: map[object.Key]converge.Status{}, printed: map[string]bool{}}
 }
 
 // isAlwaysListed reports whether an object is shown even if it is ready at once.
@@ -39,7 +52,7 @@ func isAlwaysListed(k object.Key) bool {
 
 func (p *progress) update(change apply.Progress) {
 	if !change.Event.IsZero() {
-		p.printWarningOnce(change.Event)
+		p.printWarningOnce(change)
 		return
 	}
 	old, known := p.state[change.Key]
@@ -55,21 +68,47 @@ func (p *progress) update(change apply.Progress) {
 	p.state[change.Key] = change.Status
 	if p.Live {
 		p.redraw()
-	} else {
+	} else if p.isNew(change.Key, identifyStatus(change.Status)) {
 		fmt.Fprintln(p.Err, p.formatLine(change.Key))
 	}
 }
 
-func (p *progress) printWarningOnce(o object.Object) {
-	e, err := api.Decode[corev1.Event](o)
-	if err != nil || e.Type != corev1.EventTypeWarning || e.Reason == api.ReasonObserved {
+// podUID is in the kubelet's messages.
+var podUID = regexp.MustCompile(`\([0-9a-f-]{36}\)`)
+
+// podName is how a workload's status names the pod that explains it.
+var podName = regexp.MustCompile(`; pod \S+: `)
+
+// identifyStatus returns the same text for statuses that differ only in which pod
+// has a problem, or how often. ErrImagePull and ImagePullBackOff alternate.
+func identifyStatus(s converge.Status) string {
+	if s.Reason == "ErrImagePull" || s.Reason == "ImagePullBackOff" {
+		return "ImagePull"
+	}
+	if parts := podName.Split(s.Message, 2); len(parts) == 2 {
+		return parts[0] + digits.ReplaceAllString(parts[1], "")
+	}
+	if s.State.Trouble() {
+		return digits.ReplaceAllString(s.Message, "")
+	}
+	return s.Message
+}
+
+// printWarningOnce prints a warning Event, unless the status or another pod has said the same.
+func (p *progress) printWarningOnce(change apply.Progress) {
+	e, err := api.Decode[corev1.Event](change.Event)
+	if err != nil || e.Type != corev1.EventTypeWarning || e.Reason == api.ReasonObserved || p.warnings >= terminal.MaxWarnings {
 		return
 	}
+	normalize := func(text string) string {
+		return digits.ReplaceAllString(strings.ReplaceAll(podUID.ReplaceAllString(text, ""), e.InvolvedObject.Name, ""), "")
+	}
+	cause := normalize(strings.TrimRight(e.Message, ": \n"))
+	if !p.Live && strings.Contains(normalize(change.Status.Message), cause) || !p.isNew(change.Key, e.Reason+cause) {
+		return
+	}
+	p.warnings++
 	text := fmt.Sprintf("%s/%s: %s: %s", e.InvolvedObject.Kind, e.InvolvedObject.Name, e.Reason, e.Message)
-	if p.warned[text] || len(p.warned) >= terminal.MaxWarnings {
-		return
-	}
-	p.warned[text] = true
 	if p.Live && p.drawn > 0 {
 		fmt.Fprintf(p.Err, "\x1b[%dA\r\x1b[J", p.drawn)
 		p.drawn = 0

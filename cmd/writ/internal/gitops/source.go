@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
@@ -149,34 +151,27 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 	waitCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last *api.Source
-	printed := ""
-	for waitCtx.Err() == nil {
-		events, err := c.Watch(waitCtx, api.SourceKind, 0, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=" + name})
-		if err != nil {
+	var failure error
+	printed := map[string]bool{}
+	for s, err := range followSource(waitCtx, c, namespace, name) {
+		switch {
+		case apierrors.IsNotFound(err):
+			return nil, errors.New("the source was deleted during the sync")
+		case apierrors.IsUnauthorized(err):
 			return nil, err
+		case err != nil:
+			failure = err
+			continue
+		// A later request, such as a webhook, includes this one.
+		case s.Status.SyncHandled != s.Annotations[api.AnnotationSync] || s.Status.ObservedGeneration != s.Generation:
+			continue
 		}
-		for e := range events {
-			if e.Object.IsZero() {
-				continue
-			}
-			s, err := api.Decode[api.Source](e.Object)
-			switch {
-			case err != nil:
-				return nil, err
-			case e.Type == api.Deleted:
-				return nil, errors.New("the source was deleted during the sync")
-			// A later request, such as a webhook, includes this one.
-			case s.Status.SyncHandled != s.Annotations[api.AnnotationSync] || s.Status.ObservedGeneration != s.Generation:
-				continue
-			}
-			ready := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady)
-			if last = s; !isProgressing(s) {
-				return s, nil
-			}
-			if ready.Message != printed {
-				printed = ready.Message
-				fmt.Fprintf(ui.Err, "waiting   %s\n", indentLines(printed))
-			}
+		if last = s; !isProgressing(s) {
+			return s, nil
+		}
+		if message := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady).Message; !printed[message] {
+			printed[message] = true
+			fmt.Fprintf(ui.Err, "waiting   %s\n", indentLines(message))
 		}
 	}
 	switch {
@@ -188,10 +183,51 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 		ui.Step("note", "no controller has confirmed the suspension; a sync that is already running will finish")
 		return requested, nil
 	}
-	return nil, diag.List{{
+	d := diag.Diagnostic{
 		Code: "SYNC", Message: fmt.Sprintf("nothing has synced source %s/%s within %s", namespace, name, timeout),
 		Hint: "start 'writ server' without --sync=false, run 'writ sync install' on Kubernetes, or run 'writ sync run'",
-	}}
+	}
+	if failure != nil {
+		d.Notes = []diag.Note{{Text: failure.Error()}}
+	}
+	return nil, diag.List{d}
+}
+
+// relistInterval is how often a Source is read while it cannot be watched.
+const relistInterval = 500 * time.Millisecond
+
+// followSource yields a Source and its changes until ctx ends. After a failed read
+// or watch, it yields the error and reads the Source again.
+func followSource(ctx context.Context, c *client.Client, namespace, name string) iter.Seq2[*api.Source, error] {
+	return func(yield func(*api.Source, error) bool) {
+		key := api.SourceKind.Key(namespace, name)
+		follow := func(ctx context.Context) (more bool) {
+			o, err := c.Get(ctx, key)
+			if err != nil {
+				return ctx.Err() == nil && yield(nil, fmt.Errorf("read the source: %w", err))
+			}
+			if !yield(api.Decode[api.Source](o)) {
+				return false
+			}
+			events, err := c.Watch(ctx, api.SourceKind, 0, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=" + name, ReportFailure: true})
+			if err == nil {
+				for e := range events {
+					if err = e.Err; e.Type == api.Deleted {
+						return true // the next read reports it
+					}
+					if !e.Object.IsZero() && !yield(api.Decode[api.Source](e.Object)) {
+						return false
+					}
+				}
+			}
+			return err == nil || ctx.Err() == nil && yield(nil, fmt.Errorf("the watch failed, so the source was polled: %w", err))
+		}
+		_ = wait.PollUntilContextCancel(ctx, relistInterval, true, func(ctx context.Context) (bool, error) {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			return !follow(ctx), nil
+		})
+	}
 }
 
 // PrintStatus prints the status of a Source as text.

@@ -76,7 +76,7 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 		return findFailure(ctx)
 	}
 	if err == nil {
-		err = change.Wait(ctx, o.Timeout)
+		err = change.Finish(ctx)
 	}
 	if err != nil {
 		return cmp.Or(findFailure(ctx), err)
@@ -179,7 +179,7 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	if claims := change.Plan.DeletedClaims(); len(claims) > 0 && !o.DeleteClaims {
 		return nil, fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
 	}
-	revision, err := change.Commit(ctx, apply.CommitOptions{Consent: &consent})
+	revision, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent)
 	if err != nil {
 		return nil, err
 	}

@@ -110,7 +110,7 @@ func (w *watcher) waitForSave(ctx context.Context, change *deploy.Change, b *ren
 }
 
 func (w *watcher) reportReadiness(ctx context.Context, change *deploy.Change, b *render.Bundle) error {
-	if err := change.Wait(ctx, w.options.Timeout); err != nil {
+	if err := change.Finish(ctx); err != nil {
 		return err
 	}
 	w.ui.Step("ready", "all objects are ready")

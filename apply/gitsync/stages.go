@@ -18,46 +18,70 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// applyPlan commits the plan. Kubernetes has no transactions, so the status says
-// beforehand that the commit may be partly applied, in case this process dies.
-func (p *pass) applyPlan(ctx context.Context) bool {
-	var err error
+// runStages runs the plan as far as it gets without waiting long. Kubernetes has no
+// transactions, so the status says beforehand that the commit may be partly applied,
+// in case this process dies.
+func (p *pass) runStages(ctx context.Context) {
+	earlier := p.source.Status.Rollout
+	p.beginRollout()
 	staged := !p.loop.o.Target.IsTransactional()
-	if staged && !p.plan.Empty() {
+	if staged && !p.changes.Empty() {
 		status := *p.before
-		status.Conditions = slices.Clone(status.Conditions)
+		status.Conditions, status.Rollout = slices.Clone(status.Conditions), p.source.Status.Rollout
 		status.FetchedRevision, status.PartialRevision = p.commit.String(), p.commit.String()
 		p.set(&status, api.SourceReady, metav1.ConditionFalse, Progressing, fmt.Sprintf("applying %s: %s", p.commit, p.plan.Counts()))
-		if err = p.writeStatus(ctx, status); err != nil {
+		if err := p.writeStatus(ctx, status); err != nil {
 			p.fail(api.SourceApplied, reasonCluster, true, fmt.Errorf("write status: %w", err))
-			return false
+			return
 		}
 	}
-	p.result, err = apply.Apply(ctx, p.client, p.plan, apply.CommitOptions{
-		Bundle: p.rendering.Bundle, Consent: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true},
-	})
+	run := apply.NewRun(p.client, p.plan, p.buildRunOptions(ctx))
+	err := run.Execute(ctx)
+	// A pass that only resumes later stages has applied nothing new.
+	if resumes := p.plan.Record != nil && p.plan.Record.Amends && !slices.ContainsFunc(p.changes.Objects, isWrite); !resumes {
+		p.result = run.Result
+	}
 	var hook *apply.HookError
+	var waiting *apply.WaitError
+	var rollback *apply.RollbackError
 	switch {
 	case err == nil:
-		return true
+		p.applied = true
+		if p.endRollout(run); len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept) {
+			p.memory.settled = settle(ctx, p, run.Result)
+		}
+	case errors.As(err, &rollback):
+		p.reportRollback(rollback)
 	case errors.As(err, &hook):
 		p.reportHook(hook)
+	case errors.As(err, &waiting):
+		p.applied, p.unready = true, waiting.Pending
 	case slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" }):
 		p.source.Status.PartialRevision = p.commit.String()
 		p.fail(api.SourceApplied, reasonPartial, true, fmt.Errorf("%s\n%s", describe(p.rendering.Locate(err)), p.describeProgress(ctx)))
+	case run.Result != nil || p.plan.Empty():
+		p.recordRevision(&p.source.Status)
+		p.fail(api.SourceApplied, reasonCluster, true, p.rendering.Locate(err))
 	default:
+		p.source.Status.Rollout = earlier
 		p.refused(err)
 		// The lock that a killed apply left on the release expires within seconds.
 		p.failure.passing = p.failure.passing || staged
 	}
-	return false
 }
+
+func isWrite(o apply.ObjectPlan) bool {
+	return slices.Contains([]apply.Action{apply.Create, apply.Update, apply.Replace, apply.Delete}, o.Action)
+}
+
+// isKept reports whether a later plan may delete the object without a new commit.
+func isKept(o apply.ObjectPlan) bool { return o.Action == apply.Keep && o.RetainedFor == 0 }
 
 // describeProgress lists which changes of a stopped apply are in the cluster.
 func (p *pass) describeProgress(ctx context.Context) string {
 	groups := map[string][]string{}
 	for _, o := range p.plan.Objects {
-		if !slices.Contains([]apply.Action{apply.Create, apply.Update, apply.Replace, apply.Delete}, o.Action) {
+		if !isWrite(o) {
 			continue
 		}
 		state := "not applied"

@@ -1,0 +1,96 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/holding"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// The order of deletions. Most go with the commit, some before it, and some only
+// once the release is ready.
+
+// deferUsed defers the deletion of objects that the pods of the previous version use,
+// and keeps those that other pods still need.
+func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
+	if p.options.Forget {
+		return nil // no workload of the release stays
+	}
+	uses, err := findUses(ctx, p.client, doomed, p.items)
+	for _, it := range doomed {
+		switch u := uses[it.Key]; {
+		case it.Action != Delete:
+		case u.ending:
+			it.Deferred, it.Why = true, it.Why+"; deleted after the rollout of "+u.user.String()
+		case u.required:
+			it.Action, it.Why = Keep, "is kept while "+u.user.String()+" uses it"
+		}
+	}
+	return err
+}
+
+// builtInFinalizers are removed by Kubernetes itself.
+var builtInFinalizers = []string{
+	"kubernetes.io/pvc-protection", "kubernetes.io/pv-protection", "foregroundDeletion", "orphan",
+	"customresourcecleanup.apiextensions.k8s.io", "batch.kubernetes.io/job-tracking", "service.kubernetes.io/load-balancer-cleanup",
+}
+
+// listOperatorFinalizers returns the finalizers that may need a workload to remove them.
+// Those of claims and volumes are left out, since they wait for pods instead.
+func listOperatorFinalizers(o object.Object) []string {
+	if api.Namespace.Is(o) || api.Definition.Is(o) || api.PersistentVolumeClaim.Is(o) || api.PersistentVolume.Is(o) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(o.Meta().Finalizers), func(f string) bool {
+		return slices.Contains(builtInFinalizers, f) || strings.HasPrefix(f, api.Group+"/")
+	})
+}
+
+// deferOperators makes objects with finalizers go first, if the plan also deletes a
+// workload. That may be their operator, which needs its rights and configuration too.
+func (p *planner) deferOperators() {
+	var first []string
+	deletesWorkload := false
+	for _, it := range p.items {
+		if it.Finalizing || it.Action == Delete && !it.Deferred && len(listOperatorFinalizers(it.live)) > 0 {
+			first = append(first, it.Key.String())
+		} else if it.Action == Delete && replacesPods(it.kind) {
+			deletesWorkload = true
+		}
+	}
+	if len(first) == 0 || !deletesWorkload {
+		return
+	}
+	for _, it := range p.items {
+		switch {
+		case it.Action != Delete || it.Deferred:
+		case len(listOperatorFinalizers(it.live)) > 0:
+			it.Finalizing = true
+		default:
+			it.Deferred, it.Why = true, it.Why+"; deleted after "+some(first)
+		}
+	}
+}
+
+// moveDeletionsFirst handles the rejections in err that are about something which a
+// pruned object holds, such as a node port. It reports whether it moved any deletion.
+func (p *planner) moveDeletionsFirst(err error, items []*item) (moved bool) {
+	for _, c := range causesOf(err) {
+		if c.operation < 0 || c.operation >= len(items) || items[c.operation].Object.IsZero() {
+			continue
+		}
+		rejected := items[c.operation]
+		at := slices.Index(p.items, rejected)
+		for i := at + 1; at >= 0 && i < len(p.items); i++ {
+			if it := p.items[i]; it.Action == Delete && (!it.Deferred || !isUsable(it.Key)) && holding.Explains(it.live, rejected.Key, c.message) {
+				it.Deferred, it.Why = false, "no longer in the bundle; deleted first, to make way for "+rejected.Key.String()
+				p.items, moved = slices.Insert(slices.Delete(p.items, i, i+1), at, it), true
+				break
+			}
+		}
+	}
+	return moved
+}

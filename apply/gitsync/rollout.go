@@ -1,0 +1,139 @@
+package gitsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// A rollout takes several passes. Each runs the stages of a new plan, and the status
+// has what that plan cannot know: see api.SourceRollout.
+
+// maxRollbackWait bounds how long a pass waits for a rollback to become ready.
+const maxRollbackWait = 3 * time.Minute
+
+// omitAccepted returns the plan without the deletions that an earlier pass accepted
+// and deferred. Those need no second approval, and are not drift.
+func (p *pass) omitAccepted() *apply.Plan {
+	rollout := p.before.Rollout
+	if rollout == nil || len(rollout.Pruning) == 0 {
+		return p.plan
+	}
+	rest := *p.plan
+	rest.Objects = slices.DeleteFunc(slices.Clone(rest.Objects), func(o apply.ObjectPlan) bool {
+		return o.Action == apply.Delete && slices.Contains(rollout.Pruning, o.Key)
+	})
+	return &rest
+}
+
+// beginRollout records a plan that is about to be applied.
+func (p *pass) beginRollout() {
+	s := &p.source.Status
+	next := api.SourceRollout{}
+	if s.Rollout != nil && s.Rollout.Failure == "" {
+		next = *s.Rollout
+	} else if p.before.Release == p.made.release {
+		next.ReadyRevision, next.ReadyCommit = p.release.Spec.Revision, s.AppliedRevision
+	}
+	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && (next.Digest != p.made.digest || p.memory.undone == nil && s.PartialRevision == "" && len(p.plan.Stages) == 0) {
+		next.Digest, next.StartedAt = p.made.digest, metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
+		p.memory.undone = p.plan
+	}
+	next.Pruning = p.plan.ListDeferred()
+	if !p.changes.Empty() {
+		next.Provisioned = slices.Concat(slices.DeleteFunc(slices.Clone(next.Provisioned), func(k object.Key) bool { return slices.Contains(p.plan.Provisioned, k) }), p.plan.Provisioned)
+	}
+	s.Rollout = &next
+}
+
+// buildRunOptions returns how this pass runs the stages.
+func (p *pass) buildRunOptions(ctx context.Context) apply.RunOptions {
+	rollout := p.source.Status.Rollout
+	o := apply.RunOptions{
+		Poll: true, Timeout: hookTimeout,
+		CommitOptions: apply.CommitOptions{Bundle: p.rendering.Bundle, Consent: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true}},
+	}
+	for _, k := range rollout.Provisioned {
+		// Its owner may have removed the instance since.
+		if _, err := p.client.Get(ctx, k); err == nil && !slices.Contains(p.plan.Provisioned, k) {
+			o.Await = append(o.Await, k)
+		}
+	}
+	limit, _ := time.ParseDuration(p.source.Spec.RollbackAfter) // admission has validated it
+	if limit > 0 && rollout.Digest == p.made.digest && rollout.ReadyRevision > 0 {
+		o.Rollback = &apply.RollbackOptions{
+			Options: p.buildPlanOptions(), Revision: rollout.ReadyRevision, KeepData: true,
+			NotBefore: rollout.StartedAt.Add(limit), Timeout: min(limit, maxRollbackWait),
+		}
+		o.Rollback.Undoes = p.memory.undone
+	}
+	return o
+}
+
+// endRollout records a Run that has completed all its stages.
+func (p *pass) endRollout(run *apply.Run) {
+	p.source.Status.Rollout, p.memory.undone = nil, nil
+	if len(run.Unpruned) == 0 {
+		return
+	}
+	// The commit is ready, so what is left has no deadline.
+	rollout := &api.SourceRollout{ReadyRevision: p.release.Spec.Revision, ReadyCommit: p.commit.String()}
+	if run.Result != nil {
+		rollout.ReadyRevision = max(rollout.ReadyRevision, run.Result.Release)
+	}
+	for _, kept := range run.Unpruned {
+		rollout.Pruning = append(rollout.Pruning, kept.Key)
+		p.source.Status.Warnings = append(p.source.Status.Warnings, fmt.Sprintf("%s is not deleted yet: %s", kept.Key, kept.Status.Message))
+	}
+	p.source.Status.Rollout, p.source.Status.Warnings = rollout, bounded(p.source.Status.Warnings)
+}
+
+// reportRollback records a rollout that has failed. Once it is rolled back, its
+// documents are applied again only with an approval.
+func (p *pass) reportRollback(e *apply.RollbackError) {
+	s, cause := &p.source.Status, describeFailure(e.Cause)
+	message := fmt.Sprintf("%s\n%s", e.Describe(), cause)
+	if e.Err != nil {
+		message += "\nthe rollback: " + describeFailure(e.Err)
+	}
+	p.result = nil
+	if !e.Committed {
+		p.fail(api.SourceApplied, reasonRollbackFailed, true, errors.New(message))
+		return
+	}
+	rollout := *s.Rollout
+	rollout.Failure, rollout.Pruning, rollout.Provisioned = strings.Join(bounded(strings.Split(cause, "\n")), "; "), nil, nil
+	s.Rollout, s.AppliedRevision, s.Digest, s.PartialRevision, p.memory.undone = &rollout, rollout.ReadyCommit, "", "", nil
+	p.fail(api.SourceApplied, reasonRolledBack, true, errors.New(message))
+}
+
+func describeFailure(err error) string {
+	var pending *apply.WaitError
+	if !errors.As(err, &pending) {
+		return describe(err)
+	}
+	var lines []string
+	for _, note := range pending.Diagnostic("").Notes {
+		lines = append(lines, note.Text)
+	}
+	return cmp.Or(strings.Join(lines, "\n"), err.Error())
+}
+
+// describeRetry returns a reason for approval if the plan repeats a failed rollout.
+func (p *pass) describeRetry() string {
+	rollout := p.before.Rollout
+	if rollout == nil || rollout.Failure == "" || rollout.Digest != p.made.digest {
+		return ""
+	}
+	return fmt.Sprintf("retries what revision %d rolled back: %s", p.release.Spec.Revision, rollout.Failure)
+}

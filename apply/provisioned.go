@@ -1,0 +1,86 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// planProvisioned adds the workloads of provisioned instances to a plan: those that
+// it restarts, and those that it waits for. On Kubernetes they are documents.
+func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
+	own := p.listOwnInstances()
+	live, listed := map[object.Key]object.Object{}, map[object.Key]bool{}
+	read := func(k object.Key) (object.Object, error) {
+		kind, _ := api.Lookup(k.Group, k.Kind)
+		if scope := kind.Key(k.Namespace, ""); !listed[scope] {
+			listed[scope] = true
+			objects, err := listVisible(ctx, p.client, kind, k.Namespace)
+			if err != nil {
+				return object.Object{}, err
+			}
+			for _, o := range objects {
+				live[o.Key()] = o
+			}
+		}
+		return live[k], nil
+	}
+	for _, k := range own {
+		o, err := read(k)
+		if err != nil {
+			return err
+		}
+		if !o.IsZero() {
+			plan.Provisioned = append(plan.Provisioned, k)
+		}
+	}
+	for _, result := range p.provisioned {
+		it := &item{result: result, ObjectPlan: ObjectPlan{Key: result.Key(), Action: Create}}
+		it.kind, _ = api.Lookup(it.Key.Group, it.Key.Kind)
+		var err error
+		if it.live, err = read(it.Key); err != nil {
+			return err
+		}
+		if !it.live.IsZero() {
+			it.Action, it.Changes = Update, p.changes(it, it.becomes())
+		}
+		if r := it.planRollout(); r.Starts+r.Stops > 0 {
+			r.Provisioned = true
+			plan.Rollouts = append(plan.Rollouts, r)
+		}
+		// An instance of another release that is down already must not fail this one.
+		if !it.live.IsZero() && !slices.Contains(own, it.Key) && converge.Of(it.live, converge.View{}).State != converge.Done {
+			p.warnings = append(p.warnings, "the provisioned "+it.Key.String()+" is not ready now, so the apply does not wait for it")
+			continue
+		}
+		plan.Provisioned = append(plan.Provisioned, it.Key)
+	}
+	slices.SortFunc(plan.Provisioned, compareKeys)
+	plan.Provisioned = slices.Compact(plan.Provisioned)
+	return nil
+}
+
+// listOwnInstances returns the workloads that the release's Dependencies provision.
+func (p *planner) listOwnInstances() (keys []object.Key) {
+	for _, it := range p.items {
+		if !hasKind(it.Key, api.DependencyKind) {
+			continue
+		}
+		for _, o := range readClosure(it.result) {
+			if k := o.Key(it.Key.Namespace); hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) {
+				keys = append(keys, k)
+			}
+		}
+	}
+	return keys
+}
+
+// changesClass reports whether the plan updates a ServiceClass or a Blueprint.
+func (p *Plan) changesClass() bool {
+	return slices.ContainsFunc(p.Objects, func(o ObjectPlan) bool {
+		return o.Action == Update && (hasKind(o.Key, api.ServiceClassKind) || hasKind(o.Key, api.BlueprintKind))
+	})
+}

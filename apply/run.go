@@ -1,0 +1,203 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// stages is the order of every apply. A failure skips the remaining stages, and
+// PhaseRollback follows it.
+var stages = []struct {
+	phase Phase
+	run   func(*Run, context.Context) error
+}{
+	{PhasePrepare, (*Run).prepare},
+	{PhasePre, (*Run).runPreHooks},
+	{PhaseApply, (*Run).commit},
+	{PhaseWait, (*Run).wait},
+	{PhasePost, (*Run).runPostHooks},
+	{PhasePrune, (*Run).prune},
+}
+
+const defaultTimeout = 5 * time.Minute
+
+// RunOptions control a Run.
+type RunOptions struct {
+	CommitOptions
+	// Timeout bounds each wait for the release; 5 minutes when 0.
+	Timeout time.Duration
+	// NoWait skips PhaseWait and PhasePrune. A later apply prunes what is left.
+	NoWait bool
+	// Poll is for a controller, which runs the same documents again until they are
+	// ready. Readiness is then checked only once, unless a later stage depends on it.
+	Poll bool
+	// Await are objects that must become ready besides those of the plan.
+	Await []object.Key
+	// Progress is called for status changes and Events while the Run waits.
+	Progress func(Progress)
+	// Report is called after each stage, and with PhaseRollback once a rollback is
+	// planned. For the stages of a rollback, r is the rollback's Run.
+	Report func(ctx context.Context, r *Run, phase Phase, err error)
+	// Rollback, if set, restores an earlier revision after a failure.
+	Rollback *RollbackOptions
+}
+
+// Run takes a plan through its stages: prepare, pre-apply hooks, apply, wait,
+// post-apply hooks, prune and, after a failure, roll back.
+type Run struct {
+	Plan *Plan
+	// Result is set once the plan is committed.
+	Result *Result
+	// Unpruned are the objects whose deferred deletion has not happened, and why.
+	Unpruned []Progress
+
+	client  api.Client
+	options RunOptions
+	hooks   *hookRunner // nil if the plan has no hooks
+	// rest is what PhaseApply commits, and prepared what PhasePrepare did.
+	rest     *Plan
+	prepared []object.Object
+	// next is the index of the next stage.
+	next int
+	// pruneAtOnce commits deferred deletions with the rest.
+	pruneAtOnce bool
+}
+
+// NewRun returns a Run that has not started.
+func NewRun(c api.Client, p *Plan, o RunOptions) *Run {
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
+	if o.Progress == nil {
+		o.Progress = func(Progress) {}
+	}
+	if o.Report == nil {
+		o.Report = func(context.Context, *Run, Phase, error) {}
+	}
+	return &Run{Plan: p, client: c, options: o, rest: p}
+}
+
+// Execute runs all remaining stages. A release that is not ready gives a WaitError,
+// and a hook that has not succeeded a HookError. If RunOptions.Rollback applies to
+// the failure, the error is a RollbackError.
+func (r *Run) Execute(ctx context.Context) error { return r.ExecuteThrough(ctx, PhasePrune) }
+
+// ExecuteThrough is Execute that pauses after a stage.
+func (r *Run) ExecuteThrough(ctx context.Context, last Phase) error {
+	for r.next < len(stages) && (r.next == 0 || stages[r.next-1].phase != last) {
+		s := stages[r.next]
+		err := s.run(r, ctx)
+		if r.options.Report(ctx, r, s.phase, err); err != nil {
+			return r.rollBack(ctx, s.phase, err)
+		}
+		r.next++
+	}
+	return nil
+}
+
+// prepare validates the whole plan, splits off what happens before and after its
+// commit, and commits what the pre-apply hooks need.
+func (r *Run) prepare(ctx context.Context) (err error) {
+	p, o := r.Plan, r.options.CommitOptions
+	if r.isIdle() {
+		return nil
+	}
+	if err := p.validate(ctx, r.client, o); err != nil {
+		return err
+	}
+	if len(p.Stages) > 0 {
+		if r.hooks, err = newHookRunner(r.client, p, o); err != nil {
+			return err
+		}
+	}
+	if len(p.ListHooks(PhasePre)) == 0 && !r.defersDeletions() {
+		return nil
+	}
+	current, early, err := r.splitPlan(ctx)
+	if err != nil || len(p.ListHooks(PhasePre)) == 0 {
+		return err
+	}
+	prepared, err := r.hooks.amendRelease(ctx, current, PhasePre, early)
+	if err != nil {
+		return err
+	}
+	r.prepared = prepared.Objects
+	r.rest.Record, err = r.hooks.rebaseRecord(ctx, r.rest.Record)
+	return err
+}
+
+// isIdle reports whether a controller has nothing to commit.
+func (r *Run) isIdle() bool { return r.options.Poll && r.Plan.Empty() && r.Plan.Record == nil }
+
+func (r *Run) runPreHooks(ctx context.Context) error {
+	if r.hooks == nil {
+		return nil
+	}
+	return r.hooks.runPhase(ctx, PhasePre)
+}
+
+func (r *Run) commit(ctx context.Context) error {
+	if r.isIdle() {
+		return nil
+	}
+	result, err := commitPlan(ctx, r.client, r.rest, r.options.CommitOptions)
+	if stale := new(StaleError); errors.As(err, &stale) {
+		stale.afterHooks = len(r.Plan.ListHooks(PhasePre)) > 0
+	}
+	if err != nil {
+		return err
+	}
+	result.Objects, r.Result = append(r.prepared, result.Objects...), result
+	if r.hooks != nil { // only now, so that a retry of the commit finds that they have succeeded
+		err = r.hooks.deleteSucceeded(ctx, PhasePre, r.hooks.hooks[PhasePre])
+	}
+	return cmp.Or(err, addWitness(context.WithoutCancel(ctx), r.client, r.Plan))
+}
+
+func (r *Run) wait(ctx context.Context) error {
+	if r.options.NoWait {
+		return nil
+	}
+	goal := r.Plan.Goal()
+	goal.Done = append(goal.Done, r.options.Await...)
+	if r.defersDeletions() {
+		deferred := r.Plan.ListDeferred()
+		goal.Gone = slices.DeleteFunc(goal.Gone, func(k object.Key) bool { return slices.Contains(deferred, k) })
+	}
+	unblock := newUnblocker(r)
+	if !r.options.Poll || r.defersDeletions() || len(r.Plan.ListHooks(PhasePost)) > 0 {
+		return r.waitFor(ctx, goal, func(p Progress) {
+			r.options.Progress(p)
+			unblock.observe(ctx, p)
+		})
+	}
+	pending, err := goal.listUnready(ctx, r.client)
+	if err != nil || len(pending) == 0 {
+		return err
+	}
+	cause := context.DeadlineExceeded
+	for _, p := range pending {
+		if unblock.observe(ctx, p); p.hasFailed() {
+			cause = ErrFailed
+		}
+	}
+	return &WaitError{Pending: pending, Cause: cause}
+}
+
+func (r *Run) waitFor(ctx context.Context, goal Goal, progress func(Progress)) error {
+	waitCtx, cancel := context.WithTimeout(ctx, r.options.Timeout)
+	defer cancel()
+	err := Wait(waitCtx, r.client, goal, progress)
+	if err != nil && ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (r *Run) runPostHooks(ctx context.Context) error {
+	return RunPostHooks(ctx, r.client, r.Plan, r.options.CommitOptions)
+}

@@ -1,0 +1,181 @@
+package apply
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// A deferred deletion happens in a commit of its own, once the release is ready. Until
+// then the object stays in the inventory, so every later plan deletes it too.
+
+// ListDeferred returns the objects that a Run deletes only once the release is ready.
+func (p *Plan) ListDeferred() (keys []object.Key) {
+	for _, o := range p.Objects {
+		if o.Action == Delete && o.Deferred {
+			keys = append(keys, o.Key)
+		}
+	}
+	return keys
+}
+
+func (r *Run) defersDeletions() bool { return !r.pruneAtOnce && len(r.Plan.ListDeferred()) > 0 }
+
+// splitPlan verifies the whole plan against the cluster, and sets r.rest to what
+// PhaseApply commits. It returns the release, and the objects of PhasePrepare.
+func (r *Run) splitPlan(ctx context.Context) (current *release, early []ObjectPlan, err error) {
+	cm, err := prepare(ctx, r.client, r.Plan, r.options.CommitOptions, rand.Text())
+	if err == nil {
+		err = cm.prove(ctx)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	rest := *r.Plan
+	rest.Objects, rest.fromFile, r.rest = nil, false, &rest // it is verified
+	defers, retained := r.defersDeletions(), map[object.Key]bool{}
+	for _, it := range cm.proof {
+		o := it.ObjectPlan
+		o.Sealed = false
+		switch {
+		case r.Plan.isPrepared(o.Key):
+			early = append(early, o)
+			continue
+		case defers && o.Action == Delete && o.Deferred:
+			retained[o.Key] = true
+			continue
+		case defers && o.Action == Delete && o.Finalizing:
+			retained[o.Key] = true // a plan that resumes this one must wait for it too
+		}
+		rest.Objects = append(rest.Objects, o)
+	}
+	if defers {
+		err = retainInInventory(&rest, cm.release, retained)
+	}
+	return cm.release, early, err
+}
+
+// retainInInventory makes a plan's record keep objects of the current inventory.
+// It removes a record that then has no news.
+func retainInInventory(p *Plan, current *release, retained map[object.Key]bool) error {
+	if p.Record == nil {
+		return lie("", "", "the plan has deletions but no record")
+	}
+	next, err := api.Decode[api.Release](p.Record.Object)
+	if err != nil {
+		return err
+	}
+	spec := next.Spec
+	spec.Inventory = slices.Clone(spec.Inventory)
+	for _, entry := range current.spec.Inventory {
+		if retained[itemKey(entry)] {
+			spec.Inventory = append(spec.Inventory, entry)
+		}
+	}
+	if p.Record.Amends && !p.Asks() && !current.isIncomplete() && current.tells(spec, p.Finished) {
+		p.Record = nil
+		return nil
+	}
+	p.Record, err = current.buildUpdate(p.Namespace, p.Release, spec)
+	return err
+}
+
+// prune commits the deferred deletions, and waits until those objects are gone.
+func (r *Run) prune(ctx context.Context) (err error) {
+	if !r.defersDeletions() {
+		return nil
+	}
+	if r.options.NoWait {
+		for _, k := range r.Plan.ListDeferred() {
+			r.keep(k, "the apply did not wait for the release")
+		}
+		return nil
+	}
+	var p *Plan
+	for range attempts {
+		if p, err = r.planPrune(ctx); err != nil || p.Record == nil {
+			return err
+		}
+		if _, err = commitPlan(ctx, r.client, p, r.options.CommitOptions); !errors.As(err, new(*StaleError)) {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return r.waitFor(ctx, p.Goal(), r.options.Progress)
+}
+
+func (r *Run) keep(k object.Key, why string) {
+	r.Unpruned = append(r.Unpruned, Progress{Key: k, Status: converge.Status{State: converge.Moving, Reason: "NotPruned", Message: why}})
+}
+
+// planPrune plans the deferred deletions that are safe now, as an amendment of the
+// release's revision. It sets r.Unpruned to the others.
+func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
+	current, err := readRevision(ctx, r.client, r.Plan, r.Plan.findRevision())
+	if err != nil {
+		return nil, err
+	}
+	var candidates []*item
+	for _, o := range r.Plan.Objects {
+		if o.Action != Delete || !o.Deferred {
+			continue
+		}
+		live, err := get(ctx, r.client, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		// Another release may have adopted it since. A removed hook is in no inventory.
+		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
+		if isOwn && live.Meta().DeletionTimestamp == "" {
+			candidates = append(candidates, &item{ObjectPlan: o, live: live})
+		}
+	}
+	blocked, err := findUses(ctx, r.client, candidates, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.Unpruned = nil
+	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.revision}
+	for _, it := range candidates {
+		if use := blocked[it.Key]; use.required && len(r.Plan.Keys()) > 0 { // else the release is being deleted
+			r.keep(it.Key, use.user.String()+" still uses it")
+		} else if marker := protect.FindKeepMarker(it.live); marker != "" {
+			r.keep(it.Key, "it is now marked "+marker)
+		} else {
+			it.Base, it.Deferred = &Base{UID: it.Base.UID, ResourceVersion: it.live.Meta().ResourceVersion, Object: it.live}, false
+			p.Objects = append(p.Objects, it.ObjectPlan)
+		}
+	}
+	settled := map[object.Key]bool{}
+	for _, o := range r.Plan.Objects {
+		settled[o.Key] = o.Action == Delete || o.Finalizing
+	}
+	for _, kept := range r.Unpruned {
+		settled[kept.Key] = false
+	}
+	spec := current.spec
+	if spec.Inventory = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[itemKey(i)] }); len(p.Objects) > 0 || len(spec.Inventory) < len(current.spec.Inventory) {
+		p.Record, err = current.buildUpdate(p.Namespace, p.Release, spec)
+	}
+	return p, err
+}
+
+// findRevision returns the revision that the plan's record has, or 0 if it has none.
+func (p *Plan) findRevision() int64 {
+	if p.Record == nil {
+		return 0
+	}
+	r, err := api.Decode[api.Release](p.Record.Object)
+	if err != nil {
+		return 0
+	}
+	return r.Spec.Revision
+}

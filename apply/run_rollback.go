@@ -1,0 +1,142 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// RollbackOptions say when and how a Run undoes a failed apply.
+type RollbackOptions struct {
+	// Options are for the rollback's plan. The Run sets the release and the revision.
+	Options
+	// Revision is what is restored. With 0 it is the one that the plan replaces.
+	Revision int64
+	// NotBefore is when a failure that may pass by itself starts to count.
+	NotBefore time.Time
+	// Timeout replaces RunOptions.Timeout, unless it is 0.
+	Timeout time.Duration
+	// KeepData leaves in the release what may hold data or existed before the failed
+	// apply. Without it the rollback deletes new claims, and orphans adopted objects.
+	KeepData bool
+}
+
+// RollbackError is the failure of a Run that has RollbackOptions.
+type RollbackError struct {
+	// Cause is why the apply failed.
+	Cause error
+	// Revision is what was to be restored. If it is 0, Skipped says why there was none.
+	Revision int64
+	Skipped  string
+	// Committed says that the rollback was applied. Err is why it failed, or is not ready.
+	Committed bool
+	Err       error
+}
+
+// Error gives the cause and the result of the rollback.
+func (e *RollbackError) Error() string {
+	return errors.Join(e.Cause, errors.New(e.Describe()), e.Err).Error()
+}
+
+// Describe says what became of the rollback.
+func (e *RollbackError) Describe() string {
+	switch {
+	case e.Revision == 0:
+		return "not rolled back: " + e.Skipped
+	case e.Err != nil:
+		return fmt.Sprintf("the rollback to revision %d failed too", e.Revision)
+	}
+	return fmt.Sprintf("the apply failed and was rolled back to revision %d", e.Revision)
+}
+
+// IsPartial reports whether an error of the plan's Run, before its commit completed,
+// has left some of its objects applied.
+func (p *Plan) IsPartial(err error) bool {
+	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool {
+		return d.Code == "PARTIAL" || d.Code == "HOOK" && len(p.Stages) > 0 && p.Stages[0].Phase == PhasePrepare
+	})
+}
+
+// rollBack is PhaseRollback. It returns cause unchanged if that calls for no rollback.
+func (r *Run) rollBack(ctx context.Context, failed Phase, cause error) error {
+	o := r.options.Rollback
+	applied := r.Result != nil || failed == PhaseWait || r.Plan.IsPartial(cause)
+	permanent := errors.Is(cause, ErrFailed) || errors.As(cause, new(*HookError)) && !errors.Is(cause, context.DeadlineExceeded)
+	// When pruning fails, the new revision is ready and the old one may be incomplete.
+	if o == nil || ctx.Err() != nil || !applied || failed == PhasePrune || !permanent && time.Now().Before(o.NotBefore) {
+		return cause
+	}
+	e := &RollbackError{Cause: cause, Revision: o.Revision}
+	if e.Revision == 0 {
+		if e.Revision, e.Skipped = r.Plan.findPreviousRevision(); e.Revision == 0 {
+			return e
+		}
+	}
+	plan, err := r.planRollback(ctx, e.Revision)
+	if err != nil {
+		e.Err = err
+		return e
+	}
+	options := r.options
+	options.Bundle, options.Rollback, options.Poll, options.Await = plan.bundle, nil, false, nil
+	options.Timeout, options.AllowDeletes = cmp.Or(o.Timeout, options.Timeout), -1
+	options.Consent = &Consent{Replace: o.AllowReplace}
+	if hooks := options.Hooks; hooks != nil {
+		options.Hooks = &HookOptions{Timeout: cmp.Or(o.Timeout, hooks.Timeout), Progress: hooks.Progress}
+	}
+	back := NewRun(r.client, plan, options)
+	r.options.Report(ctx, back, PhaseRollback, nil)
+	e.Err = back.Execute(ctx)
+	e.Committed = back.Result != nil
+	return e
+}
+
+// findPreviousRevision returns the revision that the plan replaces, or why there is none.
+func (p *Plan) findPreviousRevision() (revision int64, why string) {
+	if p.Record == nil || p.Record.Amends {
+		return 0, "this apply added no revision; see 'writ rollback'"
+	}
+	return p.findRevision() - 1, "the release has no earlier revision; 'writ delete' removes it"
+}
+
+// planRollback plans a rollback that deletes only what the failed apply created or
+// was about to delete.
+func (r *Run) planRollback(ctx context.Context, revision int64) (*Plan, error) {
+	o := r.options.Rollback.Options
+	o.Release, o.Namespace, o.Target, o.Undoes = r.Plan.Release, r.Plan.Namespace, r.Plan.Target, cmp.Or(o.Undoes, r.Plan)
+	back, err := ComputeRollback(ctx, r.client, revision, o)
+	if err != nil {
+		return nil, err
+	}
+	existed := map[object.Key]bool{}
+	for _, undone := range o.Undoes.Objects {
+		existed[undone.Key] = undone.Base != nil && undone.Action != Delete
+	}
+	keepData, replan := r.options.Rollback.KeepData, false
+	for _, x := range back.Objects {
+		switch {
+		case x.Action != Delete:
+		case keepData && (existed[x.Key] || x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && back.releasesData(x.Key)):
+			o.keep, replan = append(o.keep, x.Key), true
+		case existed[x.Key]:
+			o.Orphan, replan = true, true
+		}
+	}
+	if replan {
+		if back, err = ComputeRollback(ctx, r.client, revision, o); err != nil {
+			return nil, err
+		}
+	}
+	// The plan is stale if another apply follows this check.
+	if failed := r.Plan.findRevision(); failed > 0 && back.findRevision() > failed+1 {
+		return nil, errors.New("the release has been applied again in the meantime")
+	}
+	return back, nil
+}

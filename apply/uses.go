@@ -1,0 +1,174 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// use says that a pod, or a workload that creates pods, refers to an object.
+type use struct {
+	user object.Key
+	// required is set if the pod cannot start without the object.
+	required bool
+	// ending is set if the plan gives the user a template that does not need the object.
+	ending bool
+}
+
+// outranks reports whether u is a stronger reason to keep an object than other.
+func (u use) outranks(other use) bool {
+	rank := func(u use) int {
+		switch {
+		case u.required && !u.ending:
+			return 3
+		case u.required:
+			return 2
+		case u.ending:
+			return 1
+		}
+		return 0
+	}
+	return rank(u) > rank(other)
+}
+
+// isUsable reports whether a pod spec can name an object.
+func isUsable(k object.Key) bool {
+	return hasKind(k, api.ConfigMap) || hasKind(k, api.Secret) || hasKind(k, api.PersistentVolumeClaim) || hasKind(k, api.ServiceAccount) ||
+		k.Kind == "PriorityClass" || k.Kind == "RuntimeClass"
+}
+
+// findUses returns the strongest use of each object that is about to be deleted.
+// planned are all items of the plan. Workloads that go too are no users.
+func findUses(ctx context.Context, c api.Client, doomed, planned []*item) (map[object.Key]use, error) {
+	uses, namespaces := map[object.Key]use{}, map[string]bool{}
+	byUID := map[string]*item{}
+	var users []object.Object
+	for _, it := range slices.Concat(planned, doomed) {
+		if it.Action == Delete && isUsable(it.Key) {
+			uses[it.Key], namespaces[it.Key.Namespace] = use{}, true
+		}
+	}
+	if len(uses) == 0 {
+		return uses, nil
+	}
+	everywhere := namespaces[""]
+	for _, it := range slices.Concat(planned, doomed) {
+		if spec, n := pods(it.live); spec != nil {
+			byUID[it.live.Meta().UID], namespaces[it.Key.Namespace] = it, namespaces[it.Key.Namespace] || everywhere
+			if n > 0 && it.Action == Update && replacesPods(it.kind) { // this needs no right to list pods
+				users = append(users, it.live)
+			}
+		}
+	}
+	owners := map[string]string{} // UIDs of controllers, by UID
+	for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
+		for _, kind := range []api.Kind{api.ReplicaSet, api.Job, api.Pod} {
+			if namespace == "" || !namespaces[namespace] {
+				continue
+			}
+			objects, err := listVisible(ctx, c, kind, namespace)
+			if err != nil {
+				return nil, err
+			}
+			for _, o := range objects {
+				if owner := o.Controller(); owner != nil {
+					owners[o.Meta().UID] = owner.UID
+				}
+				if isServing(o) {
+					users = append(users, o)
+				}
+			}
+		}
+	}
+	for _, user := range users {
+		var workload *item
+		for uid, depth := user.Meta().UID, 0; workload == nil && depth < 3; uid, depth = owners[uid], depth+1 {
+			workload = byUID[uid]
+		}
+		recordUses(uses, user, workload)
+	}
+	spreadUses(uses, doomed)
+	return uses, nil
+}
+
+// isServing reports whether o is a pod that has not ended, or a ReplicaSet that wants pods.
+func isServing(o object.Object) bool {
+	switch {
+	case o.Meta().DeletionTimestamp != "":
+	case api.Pod.Is(o):
+		p, err := api.Decode[corev1.Pod](o)
+		return err == nil && p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
+	case api.ReplicaSet.Is(o):
+		r, err := api.Decode[appsv1.ReplicaSet](o)
+		return err == nil && (r.Spec.Replicas == nil || *r.Spec.Replicas > 0)
+	}
+	return false
+}
+
+// recordUses notes what user refers to. workload is the item that it belongs to, if any.
+func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
+	spec, _ := pods(user)
+	if spec == nil || workload != nil && (workload.Action == Delete || workload.Action == Replace) {
+		return
+	}
+	var next []api.PodReference
+	u := use{user: user.Key()}
+	if workload != nil {
+		u.user = workload.Key
+		if spec, _ := pods(workload.doc); spec != nil {
+			next = api.ListPodReferences(workload.Key.Namespace, spec)
+		}
+	}
+	for _, ref := range api.ListPodReferences(user.Namespace(), spec) {
+		u.required = !ref.Optional
+		u.ending = workload != nil && !workload.doc.IsZero() && !slices.ContainsFunc(next, func(r api.PodReference) bool { return r.Key == ref.Key && (!r.Optional || ref.Optional) })
+		if known, doomed := uses[ref.Key]; doomed && u.outranks(known) {
+			uses[ref.Key] = u
+		}
+	}
+}
+
+// spreadUses extends a use to what the used object needs: its namespace, a claim's
+// volume, and a ServiceAccount's bindings with their roles.
+func spreadUses(uses map[object.Key]use, doomed []*item) {
+	extend := func(to, from object.Key) {
+		if uses[from].outranks(uses[to]) {
+			uses[to] = uses[from]
+		}
+	}
+	for _, it := range doomed {
+		switch {
+		case api.PersistentVolume.Is(it.live):
+			if v, err := api.Decode[corev1.PersistentVolume](it.live); err == nil && v.Spec.ClaimRef != nil {
+				extend(it.Key, api.PersistentVolumeClaim.Key(v.Spec.ClaimRef.Namespace, v.Spec.ClaimRef.Name))
+			}
+		case api.RoleBinding.Is(it.live) || api.ClusterRoleBinding.Is(it.live):
+			var b rbacv1.RoleBinding // the two have the same fields
+			if object.Decode(it.live.JSON(), &b) != nil {
+				continue
+			}
+			for _, s := range b.Subjects {
+				// Rights end at once unless their account is merely being replaced.
+				if account := api.ServiceAccount.Key(cmp.Or(s.Namespace, b.Namespace), s.Name); s.Kind == account.Kind && uses[account].ending {
+					extend(it.Key, account)
+				}
+			}
+			if b.RoleRef.Kind == api.Role.Kind {
+				extend(api.Role.Key(b.Namespace, b.RoleRef.Name), it.Key)
+			} else {
+				extend(api.ClusterRole.Key("", b.RoleRef.Name), it.Key)
+			}
+		}
+	}
+	for _, it := range doomed {
+		extend(api.Namespace.Key("", it.Key.Namespace), it.Key)
+	}
+}

@@ -1,0 +1,181 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Apply prints the plan, asks for confirmation, and runs its stages.
+func (c *Change) Apply(ctx context.Context, o Options) error {
+	if o.RollbackOnFailure {
+		out, err := c.applyOrRollBack(ctx, o)
+		if out.setError(err); o.Output != "" {
+			err = errors.Join(err, c.ui.Encode(o.Output, out))
+		}
+		return err
+	}
+	out, err := c.confirmAndCommit(ctx, o)
+	if err == nil && o.Output != "" {
+		err = c.ui.Encode(o.Output, map[string]any{"revision": out.Revision, "plan": c.Plan})
+	}
+	if err != nil {
+		return err
+	}
+	return c.Finish(ctx)
+}
+
+// applyOrRollBack is Apply with a result for each way in which it can end.
+func (c *Change) applyOrRollBack(ctx context.Context, o Options) (outcome, error) {
+	out, err := c.confirmAndCommit(ctx, o)
+	if err == nil {
+		if err = c.Finish(ctx); err != nil {
+			out.Status = statusUnhealthy
+		}
+	}
+	switch back := c.rollback; {
+	case back == nil || back.Revision == 0:
+	case back.Err != nil:
+		out.Status = statusRollbackFailed
+	default:
+		out.Status, out.RolledBackTo = statusRolledBack, back.Revision
+	}
+	return out, err
+}
+
+func (c *Change) printPlan(o Options) {
+	if o.Output == "" {
+		c.Plan.Print(c.ui.Out, c.ui.Color)
+	}
+}
+
+func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
+	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
+	c.printPlan(o)
+	consent := apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace}
+	if err := c.Plan.CheckConsent(consent); err != nil { // before prompting
+		return out, c.project.Locate(err)
+	}
+	if c.Plan.Asks() && !o.Yes {
+		if err := c.ui.Confirm("apply this plan to " + c.name + "?"); err != nil {
+			return out, err
+		}
+	}
+	c.announces = true
+	out.Revision, err = c.Commit(ctx, o, consent)
+	switch {
+	case c.run.Result == nil:
+		out.Status = classifyCommitError(c.Plan, err)
+	case isUnchanged(c.Plan):
+		out.Status = statusUnchanged
+	default:
+		out.Status = statusApplied
+	}
+	return out, err
+}
+
+func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
+
+// Commit runs the stages up to the commit without asking, and returns the cluster's
+// new revision. Finish runs the others.
+func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
+	c.options, c.shown = o, newProgress(c.ui)
+	options := apply.RunOptions{
+		Timeout: o.Timeout, NoWait: o.NoWait, Progress: func(p apply.Progress) { c.shown.update(p) },
+		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},
+		Report:        c.reportStage,
+	}
+	options.Hooks = &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {
+		if c.shown.update(p); p.Status.State == converge.Failed {
+			printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
+		}
+	}}
+	if o.RollbackOnFailure {
+		options.Rollback = &apply.RollbackOptions{Options: c.completeOptions(o.Options)}
+	}
+	c.run = apply.NewRun(c.Cluster, c.Plan, options)
+	err := c.explainRunError(c.run.ExecuteThrough(ctx, apply.PhaseApply))
+	if c.run.Result == nil {
+		return 0, err
+	}
+	return c.run.Result.Revision, err
+}
+
+// Finish waits for readiness, runs the post-apply hooks and prunes. It follows Commit.
+func (c *Change) Finish(ctx context.Context) error {
+	err := c.run.Execute(ctx)
+	if c.announces && errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)) {
+		return diag.List{{
+			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.run.Result.Revision),
+			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s' reverts it", c.Plan.Release, c.Plan.Namespace),
+		}}
+	}
+	return c.explainRunError(err)
+}
+
+// reportStage prints the end of a stage, of the apply or of its rollback.
+func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phase, err error) {
+	c.shown = newProgress(c.ui)
+	prints := c.announces && c.options.Output == ""
+	if pending := new(apply.WaitError); errors.As(err, &pending) {
+		printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
+	}
+	switch {
+	case err != nil:
+	case phase == apply.PhaseRollback:
+		c.ui.Step("rollback", "the apply failed; restoring revision %d", r.Plan.Rollback)
+		if prints {
+			r.Plan.Print(c.ui.Out, c.ui.Color)
+		}
+	case phase == apply.PhaseApply:
+		if c.committed = time.Now(); prints && !isUnchanged(r.Plan) {
+			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", r.Result.Revision, describeCommit(r.Plan))
+		}
+	case phase == apply.PhaseWait && c.announces && !c.options.NoWait:
+		fmt.Fprintf(c.ui.Err, "all ready after %s\n", time.Since(c.committed).Round(time.Millisecond))
+	case phase == apply.PhasePrune:
+		for _, p := range r.Unpruned {
+			c.ui.Step("warning", "%s is not deleted yet: %s; apply again to prune it", p.Key, p.Status.Message)
+		}
+	}
+}
+
+func describeCommit(p *apply.Plan) string {
+	if !p.Target.IsTransactional() {
+		return ", object by object"
+	}
+	return " in one transaction"
+}
+
+const remainsApplied = "; the changes remain applied"
+
+// explainRunError turns the error of a Run into diagnostics.
+func (c *Change) explainRunError(err error) error {
+	var pending *apply.WaitError
+	switch {
+	case errors.As(err, &c.rollback):
+		back := c.rollback
+		causes := diag.From(c.explainRunError(back.Cause))
+		if back.Revision > 0 && back.Err == nil {
+			causes = slices.DeleteFunc(causes, func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" })
+			for i := range causes {
+				causes[i].Message = strings.TrimSuffix(causes[i].Message, remainsApplied)
+			}
+		}
+		return slices.Concat(causes, diag.List{{Code: "ROLLBACK", Message: back.Describe()}}, diag.From(c.explainRunError(back.Err)))
+	case errors.As(err, &pending) && errors.Is(err, apply.ErrFailed):
+		return pending.Diagnostic("will not be ready" + remainsApplied)
+	case pending != nil:
+		return pending.Diagnostic(fmt.Sprintf("not ready after %s%s", c.options.Timeout, remainsApplied))
+	case err == nil || errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)):
+		return err
+	}
+	return c.project.Locate(err)
+}
