@@ -60,6 +60,7 @@ $(BIN)/writ-%:
 RUN.script  := TestScripts/^%$$
 RUN.apply   := ^Test(Apply|Kube)$$/^%$$
 RUN.kube    := $(RUN.apply)
+RUN.kubenode := TestKubeNode/^%$$
 RUN.outside := TestOutside/^%$$
 RUN.runtime := TestRuntimeScripts/^%.txtar$$
 RUN.tools   := TestToolsRender/^%$$
@@ -175,6 +176,28 @@ $(PREBUILT)/bin/kube-apiserver:
 .PHONY: kube-prebuilt
 kube-prebuilt: kubectl $(PREBUILT)/bin/kube-apiserver ## The same against conda-forge's binaries (needs micromamba).
 	WRIT_KUBE=$(PREBUILT)/bin $(TEST_KUBE) -run TestKube
+
+NODE := $(BIN)/kube-node
+$(NODE)/bin/coredns:
+	micromamba create -y -q -p $(NODE) -c conda-forge coredns
+# micromamba refuses a directory that exists, so the other parts wait for it.
+$(NODE)/bin/netpol: $(wildcard .ci/kube/netpol/*) | $(NODE)/bin/coredns
+	cd .ci/kube/netpol && $(GO) build -o $@ . && touch $@
+$(NODE)/busybox.tar: .ci/kube/busybox.sh | $(NODE)/bin/coredns
+	$< $@
+# The test replaces this image's /usr/bin/writ with the binary under test.
+$(NODE)/sync.tar: .ci/image.sh | $(NODE)/bin/coredns
+	$< /bin/false writ:base $@
+
+NODE_TARGETS := kube-node $(if $(filter kubenode/%,$(SCRIPT)),script)
+$(NODE_TARGETS): $(PREBUILT)/bin/kube-apiserver $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
+$(NODE_TARGETS): export WRIT_KUBE := $(PREBUILT)/bin
+$(NODE_TARGETS): export WRIT_KUBE_NODE := $(NODE)
+$(NODE_TARGETS): export WRIT_SHOP := $(BIN)/shop
+
+.PHONY: kube-node
+kube-node: kubectl ## Test with pods on a confined Kubernetes node (needs root, Debian, cgroup v1 and micromamba).
+	$(TEST_KUBE) -run TestKubeNode
 
 TOOLS := $(BIN)/tools/bin
 $(TOOLS)/netpolicy: .ci/netpol/go.mod

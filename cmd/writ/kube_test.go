@@ -69,10 +69,15 @@ func startKubernetes(t testing.TB) string {
 		t.Skip("WRIT_KUBE is not set: run 'make kube-prebuilt'")
 	}
 	kubeconfig := kubernetes(t, bin)
-	serve(t, filepath.Dir(kubeconfig), filepath.Join(bin, "kube-controller-manager"), "--kubeconfig", kubeconfig,
-		"--secure-port", "0", "--leader-elect=false", "--kube-api-qps", "500", "--kube-api-burst", "500",
-		"--service-account-private-key-file", "accounts.pem", "--flex-volume-plugin-dir", "plugins")
+	startControllerManager(t, bin, kubeconfig)
 	return kubeconfig
+}
+
+// startControllerManager starts the controllers of a control plane from startAPIServer.
+func startControllerManager(t testing.TB, bin, kubeconfig string, flags ...string) {
+	serve(t, filepath.Dir(kubeconfig), filepath.Join(bin, "kube-controller-manager"), append([]string{"--kubeconfig", kubeconfig,
+		"--secure-port", "0", "--leader-elect=false", "--kube-api-qps", "500", "--kube-api-burst", "500",
+		"--service-account-private-key-file", "accounts.pem", "--flex-volume-plugin-dir", "plugins"}, flags...)...)
 }
 
 // startWritServer starts Writ's server and returns a kubeconfig for it.
@@ -154,6 +159,16 @@ const etcdURLFile = "etcd.url"
 // kubernetes starts a real control plane, without controllers and nodes, and
 // returns a kubeconfig for it.
 func kubernetes(t testing.TB, bin string, flags ...string) string {
+	return startAPIServer(t, bin, "127.0.0.1", append([]string{"--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none",
+		// An APIService then has no address to dial, as there are no pods.
+		"--enable-aggregator-routing",
+		// No controller gives accounts to namespaces.
+		"--disable-admission-plugins", "ServiceAccount"}, flags...)...)
+}
+
+// startAPIServer starts etcd, and kube-apiserver on the address host. It returns an
+// administrator's kubeconfig.
+func startAPIServer(t testing.TB, bin, host string, flags ...string) string {
 	dir := t.TempDir()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -173,7 +188,7 @@ func kubernetes(t testing.TB, bin string, flags ...string) string {
 		"kubeconfig": fmt.Appendf(nil, `{"current-context": "test",
 "clusters": [{"name": "test", "cluster": {"server": "https://%s", "certificate-authority": "certificates/apiserver.crt"}}],
 "users": [{"name": "admin", "user": {"token": "test"}}],
-"contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}`, port),
+"contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}`, net.JoinHostPort(host, secure)),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
 			t.Fatal(err)
@@ -183,15 +198,11 @@ func kubernetes(t testing.TB, bin string, flags ...string) string {
 		"--listen-client-urls", "http://"+store, "--advertise-client-urls", "http://"+store,
 		"--listen-peer-urls", "http://"+peer, "--initial-advertise-peer-urls", "http://"+peer, "--initial-cluster", "default=http://"+peer)
 	ended := serve(t, dir, filepath.Join(bin, "kube-apiserver"), append([]string{"--etcd-servers", "http://" + store,
-		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--secure-port", secure, "--cert-dir", "certificates",
-		"--token-auth-file", "tokens.csv", "--authorization-mode", "RBAC", "--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none",
+		"--bind-address", host, "--advertise-address", host, "--secure-port", secure, "--cert-dir", "certificates",
+		"--token-auth-file", "tokens.csv", "--authorization-mode", "RBAC",
 		"--service-account-issuer", "https://test", "--service-account-key-file", "accounts.pem", "--service-account-signing-key-file", "accounts.pem",
 		// The watch cache needs progress notifications, which etcd 3.4 lacks.
-		"--watch-cache=false", "--allow-privileged",
-		// An APIService then has no address to dial, as there are no pods.
-		"--enable-aggregator-routing",
-		// No controller gives accounts to namespaces.
-		"--disable-admission-plugins", "ServiceAccount"}, flags...)...)
+		"--watch-cache=false", "--allow-privileged"}, flags...)...)
 	ready(t, kubeconfig, ended)
 	return kubeconfig
 }

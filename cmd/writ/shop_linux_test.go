@@ -103,16 +103,27 @@ func startRegistry(t *testing.T, parts string) {
 	}
 }
 
-// pushStandIn publishes a file system behind an index, like a public image.
+// pushStandIn publishes a file system from testdata/shop/images/build.sh.
 func pushStandIn(t *testing.T, archive, tag, stopSignal string) {
+	pushImage(t, tag, buildImage(t, archive, v1.Config{
+		Entrypoint: []string{"/docker-entrypoint.sh"}, Env: []string{"PATH=/usr/sbin:/usr/bin"}, StopSignal: stopSignal,
+	}))
+}
+
+// buildImage returns an image whose only layer is a tar file.
+func buildImage(t *testing.T, archive string, config v1.Config) v1.Image {
 	layer, err := tarball.LayerFromFile(archive, tarball.WithCompressedCaching)
 	must(t, err)
-	config := &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: v1.Config{
-		Entrypoint: []string{"/docker-entrypoint.sh"}, Env: []string{"PATH=/usr/sbin:/usr/bin"}, StopSignal: stopSignal,
-	}}
-	image, err := mutate.ConfigFile(empty.Image, config)
+	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: config})
 	must(t, err)
 	image, err = mutate.AppendLayers(image, layer)
+	must(t, err)
+	return image
+}
+
+// pushImage publishes an image behind an index, like a public one.
+func pushImage(t *testing.T, tag string, image v1.Image) {
+	config, err := image.ConfigFile()
 	must(t, err)
 	ref, err := name.NewTag(mirror + "/library/" + tag)
 	must(t, err)
