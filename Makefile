@@ -188,9 +188,13 @@ $(NODE)/busybox.tar: .ci/kube/busybox.sh | $(NODE)/bin/coredns
 # The test replaces this image's /usr/bin/writ with the binary under test.
 $(NODE)/sync.tar: .ci/image.sh | $(NODE)/bin/coredns
 	$< /bin/false writ:base $@
+# The test builds the shop's API without a network.
+.PHONY: shop-modules
+shop-modules:
+	@$(GO) list -deps ./examples/shop/api >/dev/null
 
 NODE_TARGETS := kube-node $(if $(filter kubenode/%,$(SCRIPT)),script)
-$(NODE_TARGETS): $(PREBUILT)/bin/kube-apiserver $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
+$(NODE_TARGETS): shop-modules $(PREBUILT)/bin/kube-apiserver $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
 $(NODE_TARGETS): export WRIT_KUBE := $(PREBUILT)/bin
 $(NODE_TARGETS): export WRIT_KUBE_NODE := $(NODE)
 $(NODE_TARGETS): export WRIT_SHOP := $(BIN)/shop
