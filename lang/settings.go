@@ -8,6 +8,9 @@ import (
 // Settings are what a language is told about a program besides its files and
 // inputs. Directories are slash-separated and relative to Program.FS.
 type Settings struct {
+	// Language selects one of several programs in a directory, such as "helm" for a
+	// chart beside a CUE package. Empty means the detected one.
+	Language string `json:"language,omitempty"`
 	// Search is where Jsonnet looks for an import that is not beside the
 	// importing file, before lib and vendor of the module root. Of several
 	// directories that have the file the last one counts, as with jsonnet -J.

@@ -33,6 +33,14 @@ func Detect(fsys fs.FS, entry string) (Language, error) {
 	return detect(lang.NewReader(lang.Program{FS: fsys}), entry)
 }
 
+// selectLanguage returns the language that the settings name, or else the detected one.
+func (o Options) selectLanguage(r *lang.Reader) (Language, error) {
+	if o.Settings.Language != "" {
+		return Language(o.Settings.Language), nil
+	}
+	return detect(r, o.Entry)
+}
+
 func detect(r *lang.Reader, entry string) (Language, error) {
 	entry, packageName := lang.SplitEntry(entry)
 	info, err := r.Stat(entry)

@@ -18,7 +18,7 @@ type Outliner struct {
 
 // Outline outlines a program. A file of tests is one here.
 func (x *Outliner) Outline(o Options) (lang.Outline, error) {
-	language, err := Detect(o.FS, o.Entry)
+	language, err := o.selectLanguage(lang.NewReader(lang.Program{FS: o.FS}))
 	if err != nil {
 		return lang.Outline{}, err
 	}

@@ -91,6 +91,8 @@ type Unit struct {
 	Pos      diag.Position
 	// Helm is nil if the unit has no such section.
 	Helm *lang.HelmSettings
+	// Language is as in lang.Settings. A project file cannot set it.
+	Language Language
 	// group is the name in the project file of what it was expanded from, if it was.
 	group string
 	// optional says that it need not have documents: it was found below a
@@ -269,6 +271,15 @@ func (p *Project) SetEntry(entry string) {
 	p.Entry, p.Units = path.Clean(entry), nil
 	if strings.ContainsAny(p.Entry, "*?") || isTree(p.Entry) {
 		p.Entry, p.Units = ".", []Unit{{Name: p.Entry, Entry: p.Entry}}
+	}
+}
+
+// SetPrograms replaces the units with the programs that a DIR/... entry stands for.
+// Their entries are taken literally, and they need not have documents.
+func (p *Project) SetPrograms(entry string, programs []Unit) {
+	p.Entry, p.Units = ".", slices.Clone(programs)
+	for i := range p.Units {
+		p.Units[i].group, p.Units[i].optional = path.Clean(entry), true
 	}
 }
 

@@ -152,7 +152,7 @@ func evaluate(ctx context.Context, o Options, p lang.Program) (*lang.Result, Lan
 		o.Entry = "."
 	}
 	reader := lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay, Still: o.Still, Shared: o.Shared})
-	language, err := detect(reader, o.Entry)
+	language, err := o.selectLanguage(reader)
 	if err != nil {
 		return nil, "", err
 	}

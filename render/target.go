@@ -157,7 +157,7 @@ func (p *Project) Settings(e Environment, u Unit, s Select) lang.Settings {
 		}
 	}
 	maps.DeleteFunc(code, func(_ string, is bool) bool { return !is })
-	return lang.Settings{Search: p.Search, Code: slices.Sorted(maps.Keys(code)), Modules: p.Modules}
+	return lang.Settings{Search: p.Search, Code: slices.Sorted(maps.Keys(code)), Modules: p.Modules, Language: string(u.Language)}
 }
 
 func (p *Project) target(e Environment, u Unit) Target {
@@ -226,6 +226,10 @@ func (p *Project) units(dir fs.FS) ([]Unit, error) {
 	}
 	var units []Unit
 	for _, u := range written {
+		if u.group != "" { // SetPrograms has expanded it
+			units = append(units, u)
+			continue
+		}
 		if len(p.Units) == 0 || !strings.ContainsAny(u.Entry, "*?[") && !isTree(u.Entry) {
 			// To open a pipe, as if it were a directory, takes until somebody writes to it.
 			if info, err := fs.Stat(dir, u.Entry); err == nil && !info.IsDir() {

@@ -76,7 +76,7 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 // that they use to result.
 func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (values [][]byte, _ error) {
 	o := Options{FS: p.FS, Offers: p.Given(), Settings: p.Settings, Still: p.Still, Shared: p.Shared, Stack: p.Stack, Trace: p.Trace}
-	o.Settings.Helm = lang.HelmSettings{}
+	o.Settings.Helm, o.Settings.Language = lang.HelmSettings{}, ""
 	for _, o.Entry = range p.Settings.Helm.Values {
 		r, language, err := evaluate(ctx, o, lang.Program{})
 		if err != nil {
@@ -125,7 +125,7 @@ func (x *Outliner) outlineChart(o Options) (all lang.Outline, _ error) {
 		return err
 	})
 	values := o.Settings.Helm.Values
-	o.Settings.Helm = lang.HelmSettings{}
+	o.Settings.Helm, o.Settings.Language = lang.HelmSettings{}, ""
 	for _, o.Entry = range values {
 		one, err := x.Outline(o)
 		if err != nil {

@@ -127,7 +127,8 @@ func (l *linter) wholes(ctx context.Context) error {
 			return err
 		}
 	}
-	return l.besidePrograms(ctx)
+	l.findUnread()
+	return ctx.Err()
 }
 
 // linter is one run.

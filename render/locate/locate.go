@@ -69,7 +69,7 @@ func From(root string) func(diag.Position) diag.Position {
 
 func resolveFile(file, root, wd string) string {
 	full := filepath.Join(root, filepath.FromSlash(file))
-	if _, err := os.Stat(full); err != nil {
+	if _, err := os.Lstat(full); err != nil {
 		return file
 	}
 	if rel, err := filepath.Rel(wd, full); err == nil && !strings.HasPrefix(rel, filepath.Join("..", "..")) {

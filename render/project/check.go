@@ -38,7 +38,8 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 	}
 	var warnings []diag.List
 	seen := map[string]bool{}
-	for _, e := range r.Environments {
+	unchecked := map[string]bool{} // of one environment
+	for i, e := range r.Environments {
 		verdict, err := check.Bundle(ctx, e.Bundle, o)
 		if verdict != nil {
 			r.Unchecked = append(r.Unchecked, verdict.Unchecked...)
@@ -51,10 +52,17 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 			seen[w.Error()] = true
 			return duplicate
 		}))
-		if n := len(verdict.Unchecked); n > 0 {
-			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
-			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: list their CRDs under schemas: in %s", n, len(e.Documents), what, render.ProjectFile)}})
+		for _, name := range verdict.Unchecked {
+			unchecked[name] = true
 		}
+		if i+1 < len(r.Environments) && r.Environments[i+1].Spec.Name == e.Spec.Name {
+			continue
+		}
+		if n := len(unchecked); n > 0 {
+			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
+			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: list their CRDs under schemas: in %s", n, r.countObjects(e.Spec.Name), what, render.ProjectFile)}})
+		}
+		clear(unchecked)
 	}
 	for _, w := range warnings {
 		l.warn(w)
@@ -68,7 +76,7 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), once bool) (*check.Report, error) {
 	report, failures := &check.Report{}, &check.Report{}
 	defer func(saved Config) { p.Config = saved }(p.Config)
-	p.ClassifyInputs = true
+	p.ClassifyInputs, p.Discover = true, true
 	p.OnError = func(environment string, errs diag.List) { failures.Fail(errs, strings.Fields(environment)...) }
 	l, err := p.newLoader()
 	if err != nil {
@@ -92,6 +100,7 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 	} else if err != nil {
 		return nil, err
 	}
+	seen := map[check.Document]bool{}
 	for _, e := range r.Environments {
 		if target, err := targetOf(e.Spec); err != nil {
 			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
@@ -100,6 +109,8 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 			if err != nil {
 				return nil, err
 			}
+			dropSeen(found, seen)
+			r.dropBaseReferences(found)
 			report.Add(found)
 		}
 	}
@@ -111,7 +122,7 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 	addWarnings(report, editor.CheckLibrary(l.root.FS()))
 	addWarnings(report, l.findUnreadSettings())
 	if len(failures.Findings) == 0 { // what a failed program would read is unknown
-		addWarnings(report, l.findUnreadManifests(r))
+		addWarnings(report, l.findUnreadFiles(r))
 	}
 	report.Relocate(locate.From(p.Root))
 	report.Add(failures)

@@ -3,7 +3,6 @@ package project
 import (
 	"context"
 	"errors"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,7 +79,7 @@ func (l *loader) discoverEnvironments(ctx context.Context) error {
 	var targets []render.Target
 	var shared []string
 	for _, t := range all {
-		if language, _ := render.Detect(l.root.FS(), path.Join(l.subdir, t.Entry)); language == render.Jsonnet {
+		if l.detectTarget(t) == render.Jsonnet {
 			targets = append(targets, t)
 		} else {
 			shared = append(shared, t.Unit)

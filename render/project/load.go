@@ -26,12 +26,17 @@ import (
 type Result struct {
 	Project *Project
 	// Programs has one entry for each unit in each environment.
-	Programs     []why.Rendering
+	Programs []why.Rendering
+	// Environments has one entry for each environment, or several if units overlap.
 	Environments []Environment
+	// Overlapping names the discovered units that are alternatives to others, such as
+	// a base and its overlays. No entry of Environments has two that overlap.
+	Overlapping []string
 	// Unchecked names the documents whose kinds are unknown.
 	Unchecked []string
 
 	validated check.Judgements
+	bases     map[string]bool // the kustomization files that another one includes
 }
 
 // Environment holds the merged documents of one environment. Spec is zero if the
@@ -60,7 +65,11 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 	}
 	defer l.close()
 	l.warnOfSetup()
-	return l.load(ctx, p.Mode)
+	r, err := l.load(ctx, p.Mode)
+	if err == nil && l.isDiscovering() && l.Warn != nil {
+		l.warn(diag.From(l.Locate(l.findUnreadFiles(r).Err())))
+	}
+	return r, err
 }
 
 // loader holds the resources of one pass over a project.
@@ -73,6 +82,8 @@ type loader struct {
 	reads    []lang.Read
 	warnings []diag.List
 	traced   atomic.Bool
+	// discovery is set by resolveUnits.
+	discovery *discovery
 	// onUnchosen is optional; see interceptUnchosen.
 	onUnchosen func() error
 }
@@ -117,6 +128,9 @@ func (p *Project) handleError(environment string, err error) error {
 
 func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	targets, err := l.listTargets()
+	if err == nil {
+		targets, err = l.dropEmbedded(ctx, targets)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +154,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 			return nil, err
 		}
 	}
-	r := &Result{Project: l.Project, validated: validated}
+	r := &Result{Project: l.Project, validated: validated, bases: map[string]bool{}}
 	for i, b := range bundles {
 		if b != nil {
 			r.Programs = append(r.Programs, why.Rendering{Target: targets[i], Bundle: b})
@@ -148,7 +162,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	}
 	for i, t := range targets {
 		if mode < SkipMerge && (i == 0 || t.Environment != targets[i-1].Environment) {
-			if err := l.handleError(t.Environment, l.Locate(r.mergeEnvironment(t.Environment))); err != nil {
+			if err := l.mergeEnvironment(r, t.Environment); err != nil {
 				return nil, err
 			}
 		}
@@ -196,8 +210,21 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 	return bundles, r.Judgements(), l.Locate(err)
 }
 
-func (r *Result) mergeEnvironment(name string) (err error) {
-	e := Environment{Bundle: render.FromObjects(nil)}
+func (l *loader) mergeEnvironment(r *Result, name string) error {
+	programs := slices.DeleteFunc(slices.Clone(r.Programs), func(p why.Rendering) bool { return p.Target.Environment != name })
+	for _, set := range l.groupPrograms(r, programs) {
+		e, err := r.mergePrograms(name, set)
+		r.Environments = append(r.Environments, e)
+		if err := l.handleError(name, l.Locate(err)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mergePrograms merges programs of the named environment.
+func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environment, err error) {
+	e = Environment{Bundle: render.FromObjects(nil), Programs: programs}
 	for _, spec := range r.Project.File.Environments {
 		if spec.Name == name {
 			e.Spec = spec
@@ -205,10 +232,8 @@ func (r *Result) mergeEnvironment(name string) (err error) {
 	}
 	var targets []render.Target
 	var bundles []*render.Bundle
-	for _, p := range r.Programs {
-		if p.Target.Environment == name {
-			e.Programs, targets, bundles = append(e.Programs, p), append(targets, p.Target), append(bundles, p.Bundle)
-		}
+	for _, p := range programs {
+		targets, bundles = append(targets, p.Target), append(bundles, p.Bundle)
 	}
 	if len(targets) > 0 {
 		e.Bundle, err = render.Merge(targets, bundles, r.Project.crds...)
@@ -217,8 +242,7 @@ func (r *Result) mergeEnvironment(name string) (err error) {
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 		e.Kubernetes = settings
 	}
-	r.Environments = append(r.Environments, e)
-	return err
+	return e, err
 }
 
 // Encode loads the project and returns encode's output. The output is cached under
@@ -237,7 +261,7 @@ func (p *Project) Encode(ctx context.Context, format string, encode func(*Result
 		return nil, err
 	}
 	start := sync.OnceFunc(l.prestartWorkers)
-	cacheable := l.session != nil && p.OnError == nil && p.Render == nil && p.Check.Definitions == nil && p.Check.Policies == nil
+	cacheable := l.session != nil && !p.Discover && p.OnError == nil && p.Render == nil && p.Check.Definitions == nil && p.Check.Policies == nil
 	if cacheable {
 		l.session.Changed = start
 		entry, _, ok := l.session.Recall(string(key))

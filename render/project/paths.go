@@ -3,12 +3,14 @@ package project
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/unread"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // ReportOptions configure [ReportPaths].
@@ -37,7 +39,12 @@ func ReportPaths(ctx context.Context, c Config, o ReportOptions) (*check.Report,
 	}
 	merged := &check.Report{}
 	seen := map[check.Document]bool{}
-	for _, s := range resolveSubjects(c, o.Paths, o.Changed) {
+	// coveredBy has the subject that renders a file, or is a directory such as a nested module.
+	coveredBy := map[string]int{}
+	subjects, skipped := resolveSubjects(c, o.Paths, o.Changed)
+	addWarnings(merged, skipped)
+	reports := make([]check.Report, len(subjects))
+	for i, s := range subjects {
 		report, err := reportSubject(ctx, c, s, o)
 		if errs, ok := errors.AsType[diag.List](err); ok {
 			merged.Fail(errs)
@@ -45,21 +52,33 @@ func ReportPaths(ctx context.Context, c Config, o ReportOptions) (*check.Report,
 		} else if err != nil {
 			return nil, err
 		}
-		report.Documents = slices.DeleteFunc(report.Documents, func(d check.Document) bool { return seen[d] })
-		for _, d := range report.Documents {
-			seen[d] = true
+		if dir, _, err := SplitPath(s.path); err == nil && len(s.files) == 0 {
+			abs, _ := filepath.Abs(dir) // Open has succeeded
+			coveredBy[locate.From(abs)(diag.Position{File: "."}).File] = i
 		}
-		merged.Add(report)
+		for _, d := range report.Documents {
+			coveredBy[d.Pos.File] = i
+		}
+		dropSeen(report, seen)
+		reports[i] = *report
 	}
-	rendered := map[string]bool{}
-	for d := range seen {
-		rendered[d.Pos.File] = true
+	for i, report := range reports {
+		report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+			// One path may render what another leaves out. In a commit, it is still not deployed.
+			by, isCovered := coveredBy[f.Pos.File]
+			return !o.Changed && f.Code == unread.Code && isCovered && by != i
+		})
+		merged.Add(&report)
 	}
-	merged.Findings = slices.DeleteFunc(merged.Findings, func(f check.Finding) bool {
-		// One path may render what another leaves out. In a commit, it is still not deployed.
-		return !o.Changed && f.Code == unread.Code && rendered[f.Pos.File]
-	})
 	return merged, nil
+}
+
+// dropSeen removes the documents that are in seen from a report, and adds the others to seen.
+func dropSeen(report *check.Report, seen map[check.Document]bool) {
+	report.Documents = slices.DeleteFunc(report.Documents, func(d check.Document) bool { return seen[d] })
+	for _, d := range report.Documents {
+		seen[d] = true
+	}
 }
 
 func reportSubject(ctx context.Context, c Config, s subject, o ReportOptions) (*check.Report, error) {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang"
@@ -72,6 +73,10 @@ type Selection struct {
 	DefaultToAll bool
 	// Entry replaces the entry in writ.yaml.
 	Entry string
+	// Discover makes an Entry of DIR/... stand for every program and manifest below
+	// DIR, including alternatives such as a base and its overlays. The result is for
+	// checks and reviews, and must not be applied. Project.Report always sets it.
+	Discover bool
 	// Targets, if set, are rendered instead of the programs in writ.yaml.
 	Targets []render.Target
 	// FallbackNamespace applies when the project sets no namespace.
@@ -98,8 +103,9 @@ type Project struct {
 	boundary render.Boundary
 	subdir   string // Dir relative to Root, with slashes
 	stdin    []byte
-	files    []string // those of the subject, if it has any
-	optional bool     // programs need not have documents
+	files    []string      // those of the subject, if it has any
+	optional bool          // programs need not have documents
+	charts   []render.Unit // the units with Helm settings that Entry has replaced
 	redactor render.Redactor
 	crds     []render.Document // nil until loaded
 }
@@ -121,6 +127,7 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 		return nil, p.locateInDir(err)
 	}
 	if p.Entry != "" {
+		p.charts = slices.DeleteFunc(p.File.Units, func(u render.Unit) bool { return u.Helm == nil })
 		p.File.SetEntry(filepath.ToSlash(p.Entry))
 		if len(c.Units) > 0 && len(p.File.Units) == 0 {
 			return nil, ConfigError("--entry cannot be combined with --unit")

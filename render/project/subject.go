@@ -1,6 +1,7 @@
 package project
 
 import (
+	"errors"
 	"os"
 	"path"
 	"path/filepath"
@@ -29,6 +30,8 @@ type subjectResolver struct {
 	config   Config
 	changed  bool
 	subjects []subject
+	// skipped has warnings about the paths that cannot be followed.
+	skipped diag.List
 	// sources caches listSources by its argument.
 	sources map[string][]programSources
 }
@@ -41,8 +44,9 @@ type programSources struct {
 	broken bool
 }
 
-// resolveSubjects returns the distinct subjects of paths, in their order.
-func resolveSubjects(c Config, paths []string, changed bool) []subject {
+// resolveSubjects returns the distinct subjects of paths, in their order, and warnings
+// about the paths that cannot be followed.
+func resolveSubjects(c Config, paths []string, changed bool) ([]subject, diag.List) {
 	r := &subjectResolver{config: c, changed: changed, sources: map[string][]programSources{}}
 	for _, name := range paths {
 		info, err := os.Stat(name)
@@ -56,25 +60,28 @@ func resolveSubjects(c Config, paths []string, changed bool) []subject {
 			r.addSubject(subject{path: name})
 		}
 	}
-	return r.subjects
+	return r.subjects, r.skipped
 }
 
 // addFile adds the subjects of a file, whose absolute path is file.
 func (r *subjectResolver) addFile(name, file string, exists bool) {
+	isData := yaml.HasExtension(strings.ToLower(file))
+	if !exists && !isData && !isInAuxiliary(name) {
+		r.addOutsideLink(file)
+	}
 	if owners := r.findOwners(file, exists); len(owners) > 0 {
 		for _, s := range owners {
 			r.addSubject(s)
 		}
 		return
 	}
-	isData := yaml.HasExtension(strings.ToLower(file))
 	if r.changed {
 		if !isData || isInAuxiliary(name) {
 			return
 		}
 		data, err := render.FindBoundary(filepath.Dir(file)).ReadSource(file)
-		// A broken symlink may be a manifest. Loading it reports the error.
-		mayBeManifest := err == nil && unread.IsManifest(file, data) || err != nil && isBrokenLink(file)
+		// A broken symlink or an unreadable file may be a manifest. Loading it reports the error.
+		mayBeManifest := err == nil && unread.IsManifest(file, data) || err != nil && (exists || isBrokenLink(file))
 		if !mayBeManifest {
 			return
 		}
@@ -84,6 +91,21 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 	} else {
 		r.addSubject(subject{path: name})
 	}
+}
+
+// addOutsideLink records a symlink that leaves the repository, if it may lead to sources.
+func (r *subjectResolver) addOutsideLink(file string) {
+	_, err := render.FindBoundary(filepath.Dir(file)).Stat(file)
+	if !errors.Is(err, lang.ErrOutside) || !isBrokenLink(file) || !unread.MayBeSource(filepath.ToSlash(file)) {
+		return
+	}
+	p, openErr := Open(Config{Path: filepath.Dir(file), Boundary: r.config.Boundary})
+	if openErr != nil {
+		r.skipped = append(r.skipped, unread.DescribeUnreadable(file, err))
+		return
+	}
+	warnings := p.dropIgnored(diag.List{unread.DescribeUnreadable(relativePath(p.Root, file), err)})
+	r.skipped = append(r.skipped, diag.From(p.Locate(warnings.Err()))...)
 }
 
 // isBrokenLink reports whether an absolute path exists but cannot be resolved within its
@@ -168,7 +190,7 @@ func (r *subjectResolver) listSources(name string) (all []programSources) {
 	}
 	defer func() { r.sources[name] = all }()
 	unloadable := []programSources{{entry: name, broken: true}}
-	p, err := Open(Config{Path: name, Boundary: r.config.Boundary, Settings: r.config.Settings})
+	p, err := Open(Config{Path: name, Boundary: r.config.Boundary, Settings: r.config.Settings, Selection: Selection{Discover: true}})
 	if err != nil {
 		return unloadable
 	}

@@ -38,7 +38,12 @@ func (l *loader) listTargets() ([]render.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	targets, err := l.File.Targets(recordingFS{dir, l.subdir, &l.reads}, l.Select)
+	var targets []render.Target
+	recorded := recordingFS{dir, l.subdir, &l.reads}
+	file, err := l.resolveUnits(recorded)
+	if err == nil {
+		targets, err = file.Targets(recorded, l.Select)
+	}
 	if err != nil {
 		hint := l.suggestParentProject()
 		return nil, l.locateInDir(locate.MapDiagnostics(err, func(d *diag.Diagnostic) { d.Hint = cmp.Or(hint, d.Hint) }))

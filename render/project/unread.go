@@ -18,13 +18,27 @@ func (l *loader) findUnreadSettings() diag.List {
 	return l.dropIgnored(unread.FindSettings(l.root.FS(), l.subdir))
 }
 
-// findUnreadManifests warns of the manifests that the selected programs leave out.
-func (l *loader) findUnreadManifests(r *Result) diag.List {
-	s := unread.Scope{FS: l.root.FS(), Reads: l.collectReads(r.Programs), Settings: l.resolveSettings(), Exclude: l.listSupportPaths()}
+// newScope returns a search of the project's DIR/... entries.
+func (l *loader) newScope() unread.Scope {
+	s := unread.Scope{FS: l.root.FS(), Settings: l.resolveSettings()}
+	s.Exclude = slices.Concat(l.listSupportPaths(), s.Settings.Search, []string{s.Settings.Modules, "lib"})
+	for _, u := range l.charts {
+		s.Exclude = append(s.Exclude, lang.Settings{Helm: *u.Helm}.Below(l.subdir).Helm.Values...)
+	}
+	for _, u := range l.File.Units {
+		if path.Base(u.Entry) == "..." && (l.Entry != "" || len(l.Units) == 0) {
+			s.Trees = append(s.Trees, path.Join(l.subdir, path.Dir(u.Entry)))
+		}
+	}
+	return s
+}
+
+// findUnreadFiles warns of the manifests and programs that the selected ones leave out.
+func (l *loader) findUnreadFiles(r *Result) diag.List {
+	s := l.newScope()
+	s.Reads = l.collectReads(r.Programs)
 	if l.Entry == "" && len(l.Units) == 0 && len(l.files) == 0 {
 		s.Dirs = []string{l.subdir}
-	} else if path.Base(l.Entry) == "..." {
-		s.Dirs = []string{path.Join(l.subdir, path.Dir(l.Entry))}
 	}
 	for _, program := range r.Programs {
 		entry, _ := lang.SplitEntry(path.Join(l.subdir, program.Target.Entry))
@@ -32,12 +46,11 @@ func (l *loader) findUnreadManifests(r *Result) diag.List {
 			s.Dirs = append(s.Dirs, entry)
 		}
 	}
-	if len(s.Dirs) == 0 {
+	if len(s.Dirs)+len(s.Trees) == 0 {
 		return nil
 	}
 	s.Programs = l.listAllPrograms()
-	s.Exclude = slices.Concat(s.Exclude, s.Settings.Search, []string{s.Settings.Modules, "lib"})
-	return l.dropIgnored(unread.FindManifests(s))
+	return l.dropIgnored(append(unread.FindFiles(s), l.findStrays(r)...))
 }
 
 func (p *Project) resolveSettings() lang.Settings {
@@ -61,13 +74,17 @@ func (l *loader) listAllPrograms() (programs []render.Options) {
 		return nil
 	}
 	all := render.Select{Environments: []string{"all"}, Inputs: l.Inputs, Code: l.Code}
-	targets, _ := l.File.Targets(dir, all) // loading the project reports the error
-	everywhere := *l.File
+	file, err := l.resolveUnits(dir)
+	if err != nil {
+		return nil
+	}
+	targets, _ := file.Targets(dir, all) // loading the project reports the error
+	everywhere := *file
 	everywhere.Environments = nil // a unit may be in none
 	unselected, _ := everywhere.Targets(dir, all)
 	seen := map[string]bool{}
 	for _, t := range append(targets, unselected...) {
-		key := append([]string{t.Entry}, t.Settings.Helm.Values...)
+		key := append([]string{t.Entry, t.Settings.Language}, t.Settings.Helm.Values...)
 		for _, name := range t.Settings.Code { // expressions may import files
 			key = append(key, t.Inputs[name], t.Offers[name])
 		}
@@ -83,13 +100,17 @@ func (p *Project) dropIgnored(found diag.List) diag.List {
 	if len(found) == 0 {
 		return nil
 	}
+	isIgnored := p.loadIgnores()
+	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return isIgnored(d.Pos.File) })
+}
+
+// loadIgnores returns a function that reports whether the nearest writ.yaml ignores
+// UnreadFile for a file of the module.
+func (p *Project) loadIgnores() func(name string) bool {
 	home, _ := p.boundary.FindProjectRoot(p.Dir)
 	file, err := p.boundary.LoadProject(home)
-	if err != nil {
-		return found
+	return func(name string) bool {
+		name = relativePath(home, filepath.Join(p.Root, filepath.FromSlash(name)))
+		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == unread.Code && i.Covers(name) })
 	}
-	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool {
-		name := relativePath(home, filepath.Join(p.Root, filepath.FromSlash(d.Pos.File)))
-		return slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == unread.Code && i.Covers(name) })
-	})
 }

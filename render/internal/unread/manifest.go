@@ -24,15 +24,16 @@ func hasManifestName(name string) bool {
 // toolGroups are the API groups of files that configure other tools, not clusters.
 var toolGroups = []string{"kustomize.config.k8s.io", "tanka.dev", "skaffold", "backstage.io", "kind.x-k8s.io", "k3d.io", "eksctl.io", "kpt.dev"}
 
+// typeKeys matches apiVersion and kind at the start of lines, or in JSON or flow style.
 var typeKeys = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?ms)^apiVersion:.*^kind:|^kind:.*^apiVersion:`)
+	return regexp.MustCompile(`(?ms)^apiVersion\b.*^\s*kind\b|^kind:.*^\s*apiVersion\b|\A\s*\{.*(apiVersion"?:.*kind"?:|kind"?:.*apiVersion"?:)`)
 })
 
 // IsManifest reports whether a file holds an API object, or would without its
-// syntax errors. A template does not.
+// syntax errors or a missing field. A template does not.
 func IsManifest(name string, data []byte) bool {
 	data = lang.DecodeText(data)
-	if !bytes.Contains(data, []byte("apiVersion")) {
+	if !bytes.Contains(data, []byte("apiVersion")) && !bytes.Contains(data, []byte("metadata")) {
 		return false
 	}
 	documents, err := yaml.Parse(name, data)
@@ -42,14 +43,28 @@ func IsManifest(name string, data []byte) bool {
 	return slices.ContainsFunc(documents, holdsObject)
 }
 
+// isMalformed reports whether a file mentions apiVersion, but cannot be parsed.
+func isMalformed(name string, data []byte) bool {
+	if !bytes.Contains(lang.DecodeText(data), []byte("apiVersion")) {
+		return false
+	}
+	_, err := yaml.Parse(name, data)
+	return err != nil
+}
+
 func holdsObject(v lang.Value) bool {
 	if v.Kind == lang.List {
 		return slices.ContainsFunc(v.Items, holdsObject)
 	}
 	apiVersion, hasVersion := v.Field("apiVersion")
 	_, hasKind := v.Field("kind")
-	_, hasMetadata := v.Field("metadata")
-	_, hasItems := v.Field("items")
+	metadata, _ := v.Field("metadata")
+	_, hasName := metadata.Field("name")
+	// Files that configure a kubelet or kubectl have a type too, but other fields.
+	hasBody := len(v.Fields) == 2 || slices.ContainsFunc(v.Fields, func(f lang.Field) bool {
+		_, isNamed := f.Value.Field("name")
+		return isNamed || slices.Contains([]string{"metadata", "items", "spec", "data"}, f.Name)
+	})
 	group, _, _ := strings.Cut(apiVersion.Text, "/")
-	return hasVersion && hasKind && (hasMetadata || hasItems) && !slices.Contains(toolGroups, group)
+	return (hasVersion && hasKind && hasBody || (hasVersion || hasKind) && hasName) && !slices.Contains(toolGroups, group)
 }

@@ -1,8 +1,9 @@
-// Package unread finds the files of a project that look like manifests or settings,
-// but that nothing reads. It never evaluates a program or changes what is rendered.
+// Package unread finds the programs, manifests and settings of a project that nothing
+// reads. It never evaluates a program or changes what is rendered.
 package unread
 
 import (
+	"errors"
 	"io/fs"
 	"path"
 	"slices"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -23,6 +23,11 @@ type Scope struct {
 	FS fs.FS
 	// Dirs are searched recursively, except for other projects and programs.
 	Dirs []string
+	// Trees are the directories of DIR/... entries. In them, other projects and
+	// programs are searched too.
+	Trees []string
+	// EnterModules searches the nested modules of Trees instead of reporting them.
+	EnterModules bool
 	// Programs are all those of the project, selected or not.
 	Programs []render.Options
 	// Reads are the files that evaluation has read.
@@ -33,40 +38,56 @@ type Scope struct {
 	Settings lang.Settings
 }
 
-// FindManifests returns a warning for each manifest that no program or test reads.
-func FindManifests(s Scope) diag.List {
-	w := &walker{Scope: s, read: map[string]bool{}, digests: map[string]bool{}, entries: map[string]bool{}, visited: map[string]bool{}}
+// Inventory is what a search finds besides Scope.Programs.
+type Inventory struct {
+	// Programs are those in Scope.Trees.
+	Programs []Program
+	// Manifests are the files with API objects that no program or test reads.
+	Manifests []string
+	// Skipped has a warning for each file or directory that could not be searched.
+	Skipped diag.List
+}
+
+// Search takes the inventory of a scope.
+func Search(s Scope) Inventory {
+	w := &walker{Scope: s, read: map[string]bool{}, digests: map[string]bool{}, entries: map[string][]render.Language{}, visited: map[string]bool{}, followed: map[string]bool{}}
 	for _, r := range s.Reads {
 		w.read[r.File], w.digests[r.SHA256] = true, true
 	}
 	for _, o := range s.Programs {
 		name, _ := lang.SplitEntry(o.Entry)
-		w.entries[name] = true
+		w.entries[name] = append(w.entries[name], render.Language(o.Settings.Language))
 	}
-	for _, dir := range s.Dirs {
+	for _, dir := range slices.Concat(s.Trees, s.Dirs) {
 		w.walkDir(dir, true)
 	}
-	if len(w.candidates) == 0 {
-		return nil
+	found := w.found
+	if len(found.Programs)+len(found.Manifests)+len(found.Skipped) == 0 {
+		return found
 	}
 	w.outlinePrograms()
-	var found diag.List
-	for _, name := range w.candidates {
-		if !w.read[name] && !w.isExcluded(name) {
-			found = append(found, w.describeManifest(name))
-		}
+	for i, p := range found.Programs {
+		found.Programs[i].Included = w.read[p.File]
 	}
+	found.Programs = slices.DeleteFunc(found.Programs, func(p Program) bool { return isBelowAny(w.Exclude, p.File) })
+	isAccounted := func(name string) bool { return w.read[name] || isBelowAny(w.Exclude, name) }
+	found.Manifests = slices.DeleteFunc(found.Manifests, func(name string) bool { return isAccounted(name) || isBelowAny(w.broken, name) })
+	found.Skipped = slices.DeleteFunc(found.Skipped, func(d diag.Diagnostic) bool { return isAccounted(d.Pos.File) })
 	return found
 }
 
 // walker is the state of one search.
 type walker struct {
 	Scope
-	read, digests    map[string]bool // the names and contents of files that are read
-	entries, visited map[string]bool
+	read, digests map[string]bool // the names and contents of files that are read
+	// entries are those of Programs, with their languages; "" is the detected one.
+	entries           map[string][]render.Language
+	visited, followed map[string]bool // directories, and the targets of symlinks
 	// others are the tests and programs that are not in Programs.
-	others     []render.Options
-	candidates []string
+	others []Program
+	// broken are the entries that cannot be outlined, so what they read is unknown.
+	broken []string
+	found  Inventory
 }
 
 // auxiliaryDirs hold dependencies or test data.
@@ -77,75 +98,160 @@ func IsAuxiliary(name string) bool {
 	return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || strings.HasSuffix(name, lang.SnapshotsSuffix) || slices.Contains(auxiliaryDirs, name)
 }
 
-// projectMarkers make a directory another project, or the output of one.
-var projectMarkers = []string{render.ProjectFile, render.Manifest, "cue.mod", "jsonnetfile.json", "Kustomization", ".git"}
+func hasAny(entries []fs.DirEntry, names ...string) bool {
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return slices.Contains(names, e.Name()) })
+}
+
+// isBelowAny reports whether name is one of the paths, or below one.
+func isBelowAny(paths []string, name string) bool {
+	return slices.ContainsFunc(paths, func(x string) bool { return name == x || strings.HasPrefix(name, x+"/") })
+}
+
+func (w *walker) isInTree(name string) bool {
+	return slices.Contains(w.Trees, ".") || isBelowAny(w.Trees, name)
+}
 
 func (w *walker) walkDir(dir string, top bool) {
-	if w.visited[dir] || !top && (IsAuxiliary(path.Base(dir)) || w.isExcluded(dir)) {
+	if w.visited[dir] || !top && (IsAuxiliary(path.Base(dir)) || isBelowAny(w.Exclude, dir)) {
 		return
 	}
 	entries, err := lang.ReadDir(w.FS, dir)
-	if err != nil || !top && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return slices.Contains(projectMarkers, e.Name()) }) {
+	if err != nil {
+		w.found.Skipped = append(w.found.Skipped, DescribeUnreadable(dir, err))
 		return
 	}
-	switch language, _ := render.Detect(w.FS, dir); {
-	case language == render.Helm || language == render.Kustomize:
-		return
-	case !top && !w.entries[dir] && (language == render.CUE || language == render.Jsonnet):
-		w.others = append(w.others, render.Options{FS: w.FS, Entry: dir, Settings: w.Settings})
+	tools := listTools(w.FS, dir, entries)
+	if !top && !w.mayEnter(dir, entries) || !w.addPrograms(dir, tools, top) {
 		return
 	}
 	w.visited[dir] = true
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
+		case hasLanguage(tools, render.Helm) && slices.Contains(chartDirs, e.Name()):
+		case slices.ContainsFunc(tools, func(p Program) bool { return p.File == name }):
 		case e.IsDir():
 			w.walkDir(name, false)
-		case lang.IsTest(name):
-			w.others = append(w.others, render.Options{FS: w.FS, Entry: name, Settings: w.Settings})
-		case !w.read[name] && hasManifestName(e.Name()):
-			// The content may have been read under another name, through a symlink.
-			if data, err := lang.ReadSource(w.FS, name); err == nil && !w.digests[lang.Digest(data)] && IsManifest(name, data) {
-				w.candidates = append(w.candidates, name)
-			}
+		case e.Type()&fs.ModeSymlink != 0:
+			w.followLink(name)
+		default:
+			w.addFile(name)
 		}
 	}
 }
 
-func (w *walker) isExcluded(name string) bool {
-	return slices.ContainsFunc(w.Exclude, func(x string) bool { return name == x || strings.HasPrefix(name, x+"/") })
+// mayEnter reports whether a subdirectory belongs to the search.
+func (w *walker) mayEnter(dir string, entries []fs.DirEntry) bool {
+	isModule := hasAny(entries, "cue.mod", "jsonnetfile.json")
+	switch {
+	case hasAny(entries, render.Manifest): // the output of writ render
+		return false
+	case !w.isInTree(dir):
+		return !isModule && !hasAny(entries, render.ProjectFile, ".git")
+	case isModule && !w.EnterModules:
+		w.found.Skipped = append(w.found.Skipped, newWarning(dir, "is a separate module, so its programs are not rendered", "pass it as a path of its own, with /... appended"))
+		return false
+	}
+	return true
+}
+
+// addPrograms records the programs of dir, and reports whether to search its files.
+func (w *walker) addPrograms(dir string, tools []Program, top bool) bool {
+	detected, _ := render.Detect(w.FS, dir)
+	isEntry := func(language render.Language) bool {
+		return slices.Contains(w.entries[dir], language) || language == detected && slices.Contains(w.entries[dir], "")
+	}
+	programs := tools
+	if detected == render.CUE || detected == render.Jsonnet {
+		programs = append([]Program{{Entry: dir, File: dir, Language: detected}}, tools...)
+	}
+	if w.isInTree(dir) {
+		for _, p := range programs {
+			if !isEntry(p.Language) {
+				w.others, w.found.Programs = append(w.others, p), append(w.found.Programs, p)
+			}
+		}
+		return true
+	}
+	if len(programs) == 0 || programs[0].Language != render.Helm && (top || isEntry(detected)) {
+		return true
+	}
+	w.others = append(w.others, programs[0])
+	return false
+}
+
+// followLink searches what a symlink points to, unless the search gets there anyway.
+func (w *walker) followLink(name string) {
+	info, err := fs.Stat(w.FS, name)
+	switch err = lang.WrapOutside(err); {
+	case errors.Is(err, lang.ErrOutside) && MayBeSource(name):
+		w.found.Skipped = append(w.found.Skipped, DescribeUnreadable(name, err))
+	case err != nil || !info.IsDir():
+		w.addFile(name)
+	case w.isInTree(name):
+		link, _ := fs.ReadLink(w.FS, name) // it was just resolved
+		target := path.Join(path.Dir(name), link)
+		isCycle := target == "." || isBelowAny([]string{target}, name)
+		isSearched := w.isInTree(target) && !slices.ContainsFunc(strings.Split(target, "/"), IsAuxiliary)
+		if !isCycle && !isSearched && !w.followed[target] {
+			w.followed[target] = true
+			w.walkDir(name, false)
+		}
+	}
+}
+
+// MayBeSource reports whether a symlink that cannot be followed may, by its name, lead
+// to a manifest, a program or a directory of them.
+func MayBeSource(name string) bool {
+	base := path.Base(name)
+	isText := slices.Contains([]string{".md", ".txt", ".sh"}, path.Ext(base)) || slices.Contains([]string{"LICENSE", "Makefile"}, base)
+	return hasManifestName(base) || !isText && !IsAuxiliary(base)
+}
+
+func (w *walker) addFile(name string) {
+	switch base := path.Base(name); {
+	case lang.IsTest(name):
+		w.others = append(w.others, Program{Entry: name, File: name})
+	case path.Ext(base) == ".jsonnet":
+		if w.isInTree(name) && base != render.JsonnetMain && !IsAuxiliary(base) && w.entries[name] == nil {
+			p := Program{Entry: name, File: name, Language: render.Jsonnet}
+			w.others, w.found.Programs = append(w.others, p), append(w.found.Programs, p)
+		}
+	case !w.read[name] && hasManifestName(base):
+		switch data, err := lang.ReadSource(w.FS, name); {
+		case err != nil:
+			w.found.Skipped = append(w.found.Skipped, DescribeUnreadable(name, err))
+		case w.digests[lang.Digest(data)]: // it was read under another name, through a symlink
+		case IsManifest(name, data):
+			w.found.Manifests = append(w.found.Manifests, name)
+		case w.isInTree(name) && isMalformed(name, data):
+			w.found.Skipped = append(w.found.Skipped, newWarning(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))
+		}
+	}
 }
 
 // outlinePrograms adds the files that are read only in another environment, by an
-// unselected unit or by a test.
+// unselected unit, by another program or by a test.
 func (w *walker) outlinePrograms() {
 	var outliner render.Outliner
-	for _, o := range slices.Concat(w.Programs, w.others) {
+	add := func(o render.Options, self string) {
 		outline, err := outliner.Outline(o)
-		if name, _ := lang.SplitEntry(o.Entry); err != nil {
-			w.Exclude = append(slices.Clip(w.Exclude), name) // what it reads is unknown
+		entry, _ := lang.SplitEntry(o.Entry)
+		if err != nil {
+			w.broken = append(w.broken, entry)
 		}
+		// Helm loads all files of a chart, but renders only those in chartDirs.
+		isChart := slices.Contains(outline.Files, path.Join(entry, "Chart.yaml")) && slices.Contains(outline.Files, entry)
 		for _, name := range outline.Files {
-			w.read[name] = true
+			isLoaded := isChart && (entry == "." || isBelowAny([]string{entry}, name)) && !slices.Contains(o.Settings.Helm.Values, name)
+			w.read[name] = w.read[name] || name != self && !isLoaded
 		}
 	}
-}
-
-// describeManifest says why a manifest is not rendered.
-func (w *walker) describeManifest(name string) diag.Diagnostic {
-	base, dir := path.Base(name), path.Dir(name)
-	var reason, hint string
-	switch language, _ := render.Detect(w.FS, dir); {
-	case language == render.CUE || language == render.Jsonnet:
-		reason, hint = "the program in its directory does not import it", "import it, or list it under units in "+render.ProjectFile
-	case base[0] == '.':
-		reason, hint = "it is hidden", "remove the leading dot from its name"
-	case !yaml.HasExtension(base):
-		reason, hint = "its extension is not .yaml, .yml or .json in lower case", "rename it"
-	default:
-		reason, hint = "no entry point includes it", "list its directory under units in "+render.ProjectFile+", or pass DIR/... to include the subdirectories of a YAML project"
+	for _, o := range w.Programs {
+		add(o, "")
 	}
-	return diag.Diagnostic{
-		Code: Code, Pos: diag.Position{File: name}, Message: "looks like a manifest, but is not rendered: " + reason,
-		Hint: hint + "; to leave it out, ignore " + Code + " under lint.ignore",
+	for _, p := range w.others {
+		o := render.Options{FS: w.FS, Entry: p.Entry, Settings: w.Settings}
+		o.Settings.Language = string(p.Language)
+		add(o, p.File)
 	}
 }

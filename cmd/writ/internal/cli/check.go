@@ -39,8 +39,9 @@ Kubernetes or CRD schema, the validation rules of its kind, and policies. Also r
 invalid dependencies, dangling references and, unless the target is kube, anything that
 a Writ cluster would reject.
 
-With several paths or --changed, a file stands for the project or program that reads it,
-which is checked once. All results form one report.
+DIR/... checks every program and manifest under DIR. A base and its overlays are checked
+separately. With several paths or --changed, a file stands for the project or program that
+reads it, which is checked once. All results form one report.
 
 All environments are checked unless --env is set. Images are not built. Documents of
 unknown kinds are counted as unchecked, and manifests that nothing reads are warnings.

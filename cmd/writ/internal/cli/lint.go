@@ -22,7 +22,7 @@ func (a *app) lintCmd() *cobra.Command {
 		limits   limitFlags
 	)
 	cmd := &cobra.Command{
-		Use:   "lint [DIR|FILE]",
+		Use:   "lint [DIR|DIR/...|FILE]",
 		Short: "Find likely mistakes in source files by static analysis",
 		Long: `Check the CUE, Jsonnet, YAML and JSON files under DIR (default: the current directory) for
 likely mistakes: unused or shadowed names, ambiguous YAML, and invalid calls. Vendored

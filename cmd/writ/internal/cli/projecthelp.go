@@ -56,7 +56,9 @@ An entry is one of:
   FILE      only that file
   DIR       its CUE package or main.jsonnet; otherwise its chart or kustomization;
             otherwise all its Jsonnet and YAML files
-  DIR/...   every program under DIR, except nested modules (cue.mod or jsonnetfile.json)
+  DIR/...   every CUE package and main.jsonnet under DIR, except nested modules (cue.mod
+            or jsonnetfile.json); without any, all other programs and YAML. As an argument
+            of check, diff or units: every program and manifest, however they are mixed
 
 In a CUE module (a directory with cue.mod/module.cue), a package also includes its files
 in parent directories.

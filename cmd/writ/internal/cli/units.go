@@ -55,7 +55,7 @@ policies and schemas do not affect a unit's output.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			f.src.DefaultToAll, f.src.ClassifyInputs = true, f.output != ""
+			f.src.DefaultToAll, f.src.Discover, f.src.ClassifyInputs = true, true, f.output != ""
 			r, err := a.loadPrograms(cmd.Context(), &f.src, cmd.Flags().Arg(0))
 			if err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,32 +28,32 @@ import (
 // bundles are rendered documents by environment.
 type bundles map[string]*render.Bundle
 
-func loadBundles(ctx context.Context, c project.Config) (bundles, error) {
+func loadProject(ctx context.Context, c project.Config) (*project.Result, error) {
 	c.DefaultToAll = true
-	r, err := project.Load(ctx, c)
-	if err != nil {
-		return nil, err
-	}
+	return project.Load(ctx, c)
+}
+
+func listBundles(r *project.Result) bundles {
 	all := bundles{}
-	for _, e := range r.Environments {
-		all[e.Spec.Name] = e.Bundle
+	for part, b := range r.Split(nil) {
+		all[part.Environment] = b
 	}
-	return all, nil
+	return all
 }
 
 // loadRevision returns nil if the revision does not have the project.
-func loadRevision(ctx context.Context, revision string, c project.Config) (bundles, error) {
+func loadRevision(ctx context.Context, revision string, c project.Config) (*project.Result, error) {
 	t, err := checkOut(ctx, revision, c)
 	if err != nil || !t.exists {
 		return nil, err
 	}
-	all, err := loadBundles(ctx, t.config)
+	all, err := loadProject(ctx, t.config)
 	return all, t.locateError(err)
 }
 
 // loadBase renders as much of a revision as it can. failures are by environment, with
 // "" for all. err is set only if the revision or its packages are unavailable.
-func loadBase(ctx context.Context, revision string, c project.Config) (all bundles, failures map[string]diag.List, err error) {
+func loadBase(ctx context.Context, revision string, c project.Config) (all *project.Result, failures map[string]diag.List, err error) {
 	t, err := checkOut(ctx, revision, c)
 	if err != nil || !t.exists {
 		return nil, nil, err
@@ -66,7 +67,8 @@ func loadBase(ctx context.Context, revision string, c project.Config) (all bundl
 			failures[environment] = append(failures[environment], diag.From(t.locateError(errs))...)
 		}
 	}
-	if all, err = loadBundles(ctx, t.config); err != nil {
+	if all, err = loadProject(ctx, t.config); err != nil {
+		all = nil
 		t.config.OnError("", diag.From(err))
 	}
 	return all, failures, cmp.Or(ctx.Err(), missingPackages)
@@ -79,14 +81,15 @@ func listEnvironments(first, second bundles) []string {
 // ReviewSources compares two Git revisions of a project. An empty head is the working
 // tree.
 func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, base, head string) (*review.Review, error) {
+	c.Discover = true
 	old, failures, err := loadBase(ctx, base, c)
 	if err != nil {
 		return nil, fmt.Errorf("render %s: %w", base, err)
 	}
-	var next bundles
+	var next *project.Result
 	if head == "" {
 		head = "working tree"
-		next, err = loadBundles(ctx, c)
+		next, err = loadProject(ctx, c)
 	} else if next, err = loadRevision(ctx, head, c); err != nil {
 		err = fmt.Errorf("render %s: %w", head, err)
 	}
@@ -101,19 +104,42 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 		return nil, err
 	}
 	ui.Warn(baseErrors)
-	names := listEnvironments(next, old)
-	if len(names) == 0 && len(baseErrors) > 0 {
-		names = []string{""}
+	pairs := pairResults(old, next, failures)
+	if len(pairs) == 0 && len(baseErrors) > 0 {
+		pairs = []review.Pair{{BaseError: failures[""].Err()}}
 	}
-	if len(names) == 0 {
+	if len(pairs) == 0 {
 		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, base, head)
-	}
-	var pairs []review.Pair
-	for _, name := range names {
-		pairs = append(pairs, review.Pair{Environment: name, Old: old[name], New: next[name], BaseError: slices.Concat(failures[""], failures[name]).Err()})
 	}
 	return review.Compare(base, head, pairs)
 }
+
+// pairResults pairs the environments of two revisions, either of which may be nil. A
+// unit that overlaps another one in either revision gets a pair of its own.
+func pairResults(old, next *project.Result, failures map[string]diag.List) (pairs []review.Pair) {
+	var separate []string
+	for _, r := range []*project.Result{old, next} {
+		if r != nil {
+			separate = append(separate, r.Overlapping...)
+		}
+	}
+	before, after := old.Split(separate), next.Split(separate)
+	byName := func(a, b project.Part) int {
+		return cmp.Or(strings.Compare(a.Environment, b.Environment), strings.Compare(a.Unit, b.Unit))
+	}
+	for _, part := range appendUnique(slices.SortedFunc(maps.Keys(after), byName), slices.SortedFunc(maps.Keys(before), byName)...) {
+		p := review.Pair{Environment: path.Join(part.Environment, part.Unit), Old: before[part], New: after[part]}
+		if part.Unit == "" || p.Old == nil {
+			p.BaseError = slices.Concat(failures[""], failures[part.Environment]).Err()
+		}
+		if len(separate) == 0 || part.Unit != "" || p.BaseError != nil || hasDocuments(p.Old) || hasDocuments(p.New) {
+			pairs = append(pairs, p)
+		}
+	}
+	return pairs
+}
+
+func hasDocuments(b *render.Bundle) bool { return b != nil && len(b.Documents) > 0 }
 
 // Difference is the first difference in one document.
 type Difference struct {
@@ -129,12 +155,12 @@ type Refactoring struct {
 
 // CheckRefactoring compares a project with base, which is a directory or a Git revision.
 func CheckRefactoring(ctx context.Context, c project.Config, base string) (r Refactoring, err error) {
-	var old bundles
+	var before *project.Result
 	if other := c; isDir(filepath.Clean(strings.TrimSuffix(base, "..."))) {
 		other.Path = base
-		old, err = loadBundles(ctx, other)
+		before, err = loadProject(ctx, other)
 	} else {
-		old, err = loadRevision(ctx, base, c)
+		before, err = loadRevision(ctx, base, c)
 		if _, ok := errors.AsType[diag.List](err); err != nil && !ok {
 			return r, fmt.Errorf("%s is neither a directory nor a Git revision: %w", base, err)
 		}
@@ -142,10 +168,11 @@ func CheckRefactoring(ctx context.Context, c project.Config, base string) (r Ref
 	if err != nil {
 		return r, fmt.Errorf("render %s: %w", base, err)
 	}
-	next, err := loadBundles(ctx, c)
+	after, err := loadProject(ctx, c)
 	if err != nil {
 		return r, err
 	}
+	old, next := listBundles(before), listBundles(after)
 	if len(old) == 0 {
 		return r, fmt.Errorf("%s is not in %s", c.Path, base)
 	}

@@ -155,6 +155,15 @@ func (m *Impact) AddRevision(ctx context.Context, revision string) error {
 		m.Reasons[i] = appendUnique(m.Reasons[i], before.Changes(program)...)
 	}
 	m.Removed = before.Gone(m.Programs)
+	if p.Discover && len(m.Removed) > 0 { // a chart that another program renders is listed, but not evaluated
+		listed, err := p.ListTargets()
+		if err != nil {
+			return err
+		}
+		m.Removed = slices.DeleteFunc(m.Removed, func(old render.Target) bool {
+			return slices.ContainsFunc(listed, func(t render.Target) bool { return t.Unit == old.Unit && t.Environment == old.Environment })
+		})
+	}
 	if len(p.File.Images) == 0 || ignores.err != nil {
 		return ignores.err
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
@@ -157,9 +158,9 @@ func CheckDocs(pages []lang.Page, name, out string) error {
 	return problems.Err()
 }
 
-// Lint lints a file or directory. It may return a partial report with an error.
+// Lint lints a file, or a directory given as DIR or DIR/.... It may return a partial report with an error.
 func Lint(ctx context.Context, name string, settings project.Settings) (*check.Report, error) {
-	s, err := openSources(name, settings)
+	s, err := openSources(filepath.Clean(strings.TrimSuffix(name, "...")), settings)
 	if err != nil {
 		return nil, err
 	}

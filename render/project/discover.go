@@ -1,0 +1,194 @@
+package project
+
+import (
+	"context"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/yaml"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/unread"
+)
+
+// discovery holds every program of a DIR/... entry.
+type discovery struct {
+	// file is the project file, with a unit for each program.
+	file  *render.Project
+	units []render.Unit
+	names map[string]bool
+	// added has the units that the entry does not include without Discover, by
+	// name, each with the module's file that identifies it.
+	added map[string]string
+}
+
+func (p *Project) isDiscovering() bool {
+	return p.Discover && p.Targets == nil && path.Base(p.Entry) == "..."
+}
+
+// resolveUnits returns the project file, with the discovered units if there are any.
+func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
+	if !l.isDiscovering() {
+		return l.File, nil
+	}
+	if l.discovery == nil {
+		d, err := l.discoverUnits(dir)
+		if err != nil {
+			return nil, err
+		}
+		l.discovery = d
+	}
+	l.discovery.file.Environments = l.File.Environments // inline ones are found later
+	return l.discovery.file, nil
+}
+
+// discoverUnits starts with the units that would be applied, and adds one for each
+// program and manifest that they leave out.
+func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
+	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}}
+	d.file.Environments = nil
+	applied, err := d.file.Targets(dir, render.Select{})
+	if err != nil {
+		return nil, err
+	}
+	s := l.newScope()
+	for _, t := range applied {
+		if l.isStandalone(path.Join(l.subdir, t.Entry)) {
+			d.units, d.names[t.Unit] = append(d.units, render.Unit{Name: t.Unit, Entry: t.Entry}), true
+			s.Programs = append(s.Programs, t.Options(s.FS, l.subdir, nil))
+		}
+	}
+	found, isIgnored := unread.Search(s), l.loadIgnores()
+	for _, p := range found.Programs {
+		if !p.Partial && !isIgnored(p.File) && (!p.Included || p.Language == render.Kustomize) {
+			d.addUnit(l.subdir, p)
+		}
+	}
+	manifests := slices.DeleteFunc(found.Manifests, func(name string) bool { return !yaml.Holds(path.Base(name)) || isIgnored(name) })
+	for _, p := range groupManifests(s.FS, manifests) {
+		d.addUnit(l.subdir, p)
+	}
+	l.configureCharts(d)
+	if len(d.units) > 0 {
+		d.file.SetPrograms(l.Entry, d.units)
+	}
+	return d, nil
+}
+
+// isStandalone reports whether an entry can be rendered by itself. A component cannot,
+// and YAML below a kustomization may be patches.
+func (l *loader) isStandalone(entry string) bool {
+	language, _ := render.Detect(l.root.FS(), entry)
+	if language == render.CUE || language == render.Jsonnet {
+		return true
+	}
+	for dir := entry; ; dir = path.Dir(dir) {
+		if tools := unread.ListTools(l.root.FS(), dir); len(tools) > 0 {
+			return dir == entry && tools[0].Language == language && !tools[0].Partial
+		}
+		if dir == l.subdir || dir == "." {
+			return true
+		}
+	}
+}
+
+// groupManifests returns a program for each directory that holds only such manifests,
+// and one for each other manifest.
+func groupManifests(fsys fs.FS, manifests []string) (programs []unread.Program) {
+	byDir := map[string][]string{}
+	for _, name := range manifests {
+		byDir[path.Dir(name)] = append(byDir[path.Dir(name)], name)
+	}
+	for _, name := range manifests {
+		dir := path.Dir(name)
+		if name != byDir[dir][0] {
+			continue
+		}
+		outline, _ := yaml.Outline(lang.Program{FS: fsys, Entry: dir}) // without it, each file is a unit
+		if len(outline.Files) == len(byDir[dir]) && unread.FindOwner(fsys, dir) == "" {
+			programs = append(programs, unread.Program{Entry: dir, File: name})
+			continue
+		}
+		for _, file := range byDir[dir] {
+			programs = append(programs, unread.Program{Entry: file, File: file})
+		}
+	}
+	return programs
+}
+
+// addUnit names a unit after its entry or, if that name is taken, after its file.
+func (d *discovery) addUnit(subdir string, p unread.Program) {
+	u := render.Unit{Entry: relativePath(subdir, p.Entry), Language: p.Language}
+	if u.Name = u.Entry; d.names[u.Name] {
+		u.Name = relativePath(subdir, p.File)
+	}
+	d.units, d.names[u.Name], d.added[u.Name] = append(d.units, u), true, p.File
+}
+
+// configureCharts gives each chart the settings of its first unit in writ.yaml.
+func (l *loader) configureCharts(d *discovery) {
+	for i, u := range d.units {
+		at := slices.IndexFunc(l.charts, func(chart render.Unit) bool { return chart.Entry == u.Entry })
+		if at >= 0 && (u.Language == "" || u.Language == render.Helm) {
+			d.units[i] = l.charts[at]
+			d.units[i].Name, d.units[i].Language = u.Name, u.Language
+		}
+	}
+}
+
+// dropEmbedded removes the added units that a CUE or Jsonnet program renders itself,
+// such as a chart with computed values. Only evaluation reveals them.
+func (l *loader) dropEmbedded(ctx context.Context, targets []render.Target) ([]render.Target, error) {
+	if l.discovery == nil || len(l.discovery.added) == 0 {
+		return targets, nil
+	}
+	hosts := slices.DeleteFunc(slices.Clone(targets), func(t render.Target) bool {
+		language := l.detectTarget(t)
+		return language != render.CUE && language != render.Jsonnet
+	})
+	if len(hosts) == 0 {
+		return targets, nil
+	}
+	p := *l.Project
+	p.Warn, p.Trace, p.Progress, p.Prove, p.ClassifyInputs = nil, nil, nil, false, false
+	p.OnError = func(string, diag.List) {} // the main pass reports them
+	probe := &loader{Project: &p, root: l.root, session: l.session}
+	bundles, _, _ := probe.evaluateTargets(ctx, hosts)
+	embedded := map[string]bool{}
+	for i, b := range bundles {
+		if b == nil {
+			continue
+		}
+		for _, r := range b.Reads {
+			embedded[r.File] = embedded[r.File] || r.File != l.discovery.added[hosts[i].Unit]
+		}
+	}
+	return slices.DeleteFunc(targets, func(t render.Target) bool { return embedded[l.discovery.added[t.Unit]] }), ctx.Err()
+}
+
+// detectTarget returns the language of a target, or "" if it has none.
+func (l *loader) detectTarget(t render.Target) render.Language {
+	if t.Settings.Language != "" {
+		return render.Language(t.Settings.Language)
+	}
+	language, _ := render.Detect(l.root.FS(), path.Join(l.subdir, t.Entry))
+	return language
+}
+
+// findStrays warns of the manifests that are checked as units of their own, although
+// the program in their directory leaves them out.
+func (l *loader) findStrays(r *Result) (warnings diag.List) {
+	if l.discovery == nil {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, p := range r.Programs {
+		file := l.discovery.added[p.Target.Unit]
+		if !seen[file] && file == path.Join(l.subdir, p.Target.Entry) && yaml.HasExtension(file) && unread.FindOwner(l.root.FS(), path.Dir(file)) != "" {
+			seen[file], warnings = true, append(warnings, unread.DescribeManifest(l.root.FS(), file))
+		}
+	}
+	return warnings
+}

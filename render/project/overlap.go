@@ -1,0 +1,159 @@
+package project
+
+import (
+	"bytes"
+	"path"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/unread"
+	"github.com/writ-dev/writ/render/why"
+)
+
+// overlaps is a symmetric relation between the units that are not deployed together,
+// such as a base and its overlays.
+type overlaps map[string]map[string]bool
+
+func (o overlaps) add(a, b string) {
+	for _, pair := range [][2]string{{a, b}, {b, a}} {
+		if o[pair[0]] == nil {
+			o[pair[0]] = map[string]bool{}
+		}
+		o[pair[0]][pair[1]] = true
+	}
+}
+
+// findOverlaps relates the discovered units that build on the same kustomization, and
+// those that define an object differently if one of them may be an alternative.
+func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
+	type definition struct {
+		unit          string
+		json          []byte
+		isAlternative bool
+	}
+	found, definitions, builders := overlaps{}, map[object.Key][]definition{}, map[string][]string{}
+	for _, p := range programs {
+		unit, language := p.Target.Unit, l.detectTarget(p.Target)
+		isAlternative := language == render.Kustomize || language == render.Helm || l.discovery.added[unit] != "" || slices.ContainsFunc(p.Bundle.Documents, isFluxKustomization)
+		for _, d := range p.Bundle.Documents {
+			key, this := d.Object.Key(), definition{unit, d.Object.JSON(), isAlternative}
+			for _, other := range definitions[key] {
+				if (isAlternative || other.isAlternative) && !bytes.Equal(this.json, other.json) {
+					found.add(unit, other.unit)
+				}
+			}
+			definitions[key] = append(definitions[key], this)
+		}
+		if language != render.Kustomize {
+			continue
+		}
+		for _, file := range l.listKustomizations(p.Bundle.Reads) {
+			for _, other := range builders[file] {
+				found.add(unit, other)
+			}
+			builders[file] = append(builders[file], unit)
+			r.bases[file] = r.bases[file] || path.Dir(file) != path.Join(l.subdir, p.Target.Entry)
+		}
+	}
+	return found
+}
+
+// isFluxKustomization reports whether a document is an entry point of a Flux cluster.
+func isFluxKustomization(d render.Document) bool {
+	return d.Object.Group() == "kustomize.toolkit.fluxcd.io"
+}
+
+// listKustomizations returns the kustomization files among reads, without components,
+// which unrelated applications share.
+func (l *loader) listKustomizations(reads []lang.Read) (files []string) {
+	for _, read := range reads {
+		if unread.IsKustomizationName(path.Base(read.File)) && slices.ContainsFunc(unread.ListTools(l.root.FS(), path.Dir(read.File)), func(p unread.Program) bool { return p.File == read.File && !p.Partial }) {
+			files = append(files, read.File)
+		}
+	}
+	return files
+}
+
+// groupPrograms returns sets of programs without overlaps that together cover all of
+// them. Each set is maximal, so that references and CRDs resolve across units.
+func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]why.Rendering) {
+	if l.discovery == nil || len(programs) == 0 {
+		return [][]why.Rendering{programs}
+	}
+	overlapping := l.findOverlaps(r, programs)
+	for unit := range overlapping {
+		r.Overlapping = append(r.Overlapping, unit)
+	}
+	r.Overlapping = slices.Compact(slices.Sorted(slices.Values(r.Overlapping)))
+	covered := map[string]bool{}
+	for len(covered) < len(programs) {
+		chosen, excluded := map[string]bool{}, map[string]bool{}
+		for _, reuse := range []bool{false, true} {
+			for _, p := range programs {
+				if unit := p.Target.Unit; covered[unit] == reuse && !excluded[unit] {
+					chosen[unit], covered[unit] = true, true
+					for other := range overlapping[unit] {
+						excluded[other] = true
+					}
+				}
+			}
+		}
+		sets = append(sets, slices.DeleteFunc(slices.Clone(programs), func(p why.Rendering) bool { return !chosen[p.Target.Unit] }))
+	}
+	return sets
+}
+
+// dropBaseReferences removes the dangling references of bases, which their overlays
+// may resolve.
+func (r *Result) dropBaseReferences(report *check.Report) {
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool { return f.Code == check.CodeReference && r.bases[f.Pos.File] })
+}
+
+// countObjects counts the distinct objects in all sets of an environment.
+func (r *Result) countObjects(environment string) int {
+	keys := map[object.Key]bool{}
+	for _, e := range r.Environments {
+		if e.Spec.Name != environment {
+			continue
+		}
+		for _, d := range e.Documents {
+			keys[d.Object.Key()] = true
+		}
+	}
+	return len(keys)
+}
+
+// Part identifies the documents of an environment or, if Unit is set, of one unit in it.
+type Part struct{ Environment, Unit string }
+
+// Split returns a bundle for each of the separate units, and one for the other units
+// of each environment. separate must include Overlapping. A nil Result has no parts.
+func (r *Result) Split(separate []string) map[Part]*render.Bundle {
+	if r == nil {
+		return nil
+	}
+	parts := map[Part]*render.Bundle{}
+	programs := map[Part][]why.Rendering{}
+	for _, e := range r.Environments {
+		parts[Part{Environment: e.Spec.Name}] = e.Bundle
+		programs[Part{Environment: e.Spec.Name}] = nil
+	}
+	if len(separate) == 0 {
+		return parts
+	}
+	for _, p := range r.Programs {
+		part := Part{Environment: p.Target.Environment}
+		if slices.Contains(separate, p.Target.Unit) {
+			part.Unit = p.Target.Unit
+		}
+		programs[part] = append(programs[part], p)
+	}
+	for part, some := range programs {
+		e, _ := r.mergePrograms(part.Environment, some) // loading has reported the conflicts
+		parts[part] = e.Bundle
+	}
+	return parts
+}
