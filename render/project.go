@@ -98,6 +98,8 @@ type Unit struct {
 	// optional says that it need not have documents: it was found below a
 	// directory, among all that is there.
 	optional bool
+	// everywhere says that it is in every environment, whatever units they list.
+	everywhere bool
 }
 
 // Environment is a set of inputs with a name, such as "prod".
@@ -275,11 +277,14 @@ func (p *Project) SetEntry(entry string) {
 }
 
 // SetPrograms replaces the units with the programs that a DIR/... entry stands for.
-// Their entries are taken literally, and they need not have documents.
+// Their entries are taken literally, and they need not have documents. One that no
+// environment lists is in all of them.
 func (p *Project) SetPrograms(entry string, programs []Unit) {
 	p.Entry, p.Units = ".", slices.Clone(programs)
 	for i := range p.Units {
-		p.Units[i].group, p.Units[i].optional = path.Clean(entry), true
+		u := &p.Units[i]
+		u.group, u.optional = path.Clean(entry), true
+		u.everywhere = len(p.Environments) > 0 && !slices.ContainsFunc(p.Environments, func(e Environment) bool { return u.in(e.Units) })
 	}
 }
 

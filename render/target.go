@@ -104,7 +104,7 @@ func (p *Project) Targets(dir fs.FS, s Select) ([]Target, error) {
 	var targets []Target
 	for _, e := range environments {
 		for _, u := range units {
-			if !u.in(s.Units) || !u.in(e.Units) {
+			if !u.in(s.Units) || !u.everywhere && !u.in(e.Units) {
 				continue
 			}
 			if u.group == "" && u.Name != "" {

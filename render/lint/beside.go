@@ -2,7 +2,6 @@ package lint
 
 import (
 	"io/fs"
-	"path"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
@@ -25,8 +24,8 @@ func (l *linter) findUnread() {
 		}
 	}
 	for _, name := range found.Manifests {
-		if _, isSource := l.files[name]; isSource && l.projectOf(name) == nil && unread.FindOwner(l.o.FS, path.Dir(name)) != "" {
-			l.found = append(l.found, unread.DescribeManifest(l.o.FS, name))
+		if _, isSource := l.files[name]; isSource && l.projectOf(name) == nil {
+			l.found = append(l.found, unread.FindStray(l.o.FS, name)...)
 		}
 	}
 }

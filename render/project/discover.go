@@ -71,6 +71,7 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 		d.addUnit(l.subdir, p)
 	}
 	l.configureCharts(d)
+	d.file.Environments = l.File.Environments
 	if len(d.units) > 0 {
 		d.file.SetPrograms(l.Entry, d.units)
 	}
@@ -186,8 +187,8 @@ func (l *loader) findStrays(r *Result) (warnings diag.List) {
 	seen := map[string]bool{}
 	for _, p := range r.Programs {
 		file := l.discovery.added[p.Target.Unit]
-		if !seen[file] && file == path.Join(l.subdir, p.Target.Entry) && yaml.HasExtension(file) && unread.FindOwner(l.root.FS(), path.Dir(file)) != "" {
-			seen[file], warnings = true, append(warnings, unread.DescribeManifest(l.root.FS(), file))
+		if !seen[file] && file == path.Join(l.subdir, p.Target.Entry) && yaml.HasExtension(file) {
+			seen[file], warnings = true, append(warnings, unread.FindStray(l.root.FS(), file)...)
 		}
 	}
 	return warnings

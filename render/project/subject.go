@@ -2,6 +2,7 @@ package project
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -30,7 +31,7 @@ type subjectResolver struct {
 	config   Config
 	changed  bool
 	subjects []subject
-	// skipped has warnings about the paths that cannot be followed.
+	// skipped has warnings about the paths that nothing reads.
 	skipped diag.List
 	// sources caches listSources by its argument.
 	sources map[string][]programSources
@@ -45,7 +46,7 @@ type programSources struct {
 }
 
 // resolveSubjects returns the distinct subjects of paths, in their order, and warnings
-// about the paths that cannot be followed.
+// about the paths that nothing reads.
 func resolveSubjects(c Config, paths []string, changed bool) ([]subject, diag.List) {
 	r := &subjectResolver{config: c, changed: changed, sources: map[string][]programSources{}}
 	for _, name := range paths {
@@ -85,6 +86,7 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 		if !mayBeManifest {
 			return
 		}
+		r.addWarning(file, unread.FindStray)
 	}
 	if isData && !strings.ContainsAny(filepath.Base(file), "*?[") { // a unit's entry would be a pattern
 		r.addSubject(subject{path: filepath.Dir(file), files: []string{filepath.Base(file)}})
@@ -99,12 +101,17 @@ func (r *subjectResolver) addOutsideLink(file string) {
 	if !errors.Is(err, lang.ErrOutside) || !isBrokenLink(file) || !unread.MayBeSource(filepath.ToSlash(file)) {
 		return
 	}
-	p, openErr := Open(Config{Path: filepath.Dir(file), Boundary: r.config.Boundary})
-	if openErr != nil {
-		r.skipped = append(r.skipped, unread.DescribeUnreadable(file, err))
+	r.addWarning(file, func(_ fs.FS, name string) diag.List { return diag.List{unread.DescribeUnreadable(name, err)} })
+}
+
+// addWarning records what describe says of a file in its module, unless lint.ignore covers it.
+func (r *subjectResolver) addWarning(file string, describe func(module fs.FS, name string) diag.List) {
+	p, err := Open(Config{Path: filepath.Dir(file), Boundary: r.config.Boundary})
+	if err != nil {
+		r.skipped = append(r.skipped, diag.From(err)...)
 		return
 	}
-	warnings := p.dropIgnored(diag.List{unread.DescribeUnreadable(relativePath(p.Root, file), err)})
+	warnings := p.dropIgnored(describe(p.boundary.Sub(p.Root), relativePath(p.Root, file)))
 	r.skipped = append(r.skipped, diag.From(p.Locate(warnings.Err()))...)
 }
 

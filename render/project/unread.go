@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/bundler"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/unread"
 )
@@ -21,7 +22,7 @@ func (l *loader) findUnreadSettings() diag.List {
 // newScope returns a search of the project's DIR/... entries.
 func (l *loader) newScope() unread.Scope {
 	s := unread.Scope{FS: l.root.FS(), Settings: l.resolveSettings()}
-	s.Exclude = slices.Concat(l.listSupportPaths(), s.Settings.Search, []string{s.Settings.Modules, "lib"})
+	s.Exclude = slices.Concat(l.listSupportPaths(), s.Settings.Search, []string{s.Settings.Modules})
 	for _, u := range l.charts {
 		s.Exclude = append(s.Exclude, lang.Settings{Helm: *u.Helm}.Below(l.subdir).Helm.Values...)
 	}
@@ -29,6 +30,9 @@ func (l *loader) newScope() unread.Scope {
 		if path.Base(u.Entry) == "..." && (l.Entry != "" || len(l.Units) == 0) {
 			s.Trees = append(s.Trees, path.Join(l.subdir, path.Dir(u.Entry)))
 		}
+	}
+	if _, err := fs.Stat(s.FS, bundler.FileName); err == nil || len(s.Trees) == 0 {
+		s.Exclude = append(s.Exclude, "lib") // Jsonnet's default import path
 	}
 	return s
 }

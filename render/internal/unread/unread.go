@@ -6,8 +6,10 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -44,7 +46,8 @@ type Inventory struct {
 	Programs []Program
 	// Manifests are the files with API objects that no program or test reads.
 	Manifests []string
-	// Skipped has a warning for each file or directory that could not be searched.
+	// Skipped has a warning for each file or directory that could not be searched,
+	// or that its package leaves out.
 	Skipped diag.List
 }
 
@@ -63,7 +66,7 @@ func Search(s Scope) Inventory {
 	}
 	found := w.found
 	if len(found.Programs)+len(found.Manifests)+len(found.Skipped) == 0 {
-		return found
+		return Inventory{Skipped: w.anonymous}
 	}
 	w.outlinePrograms()
 	for i, p := range found.Programs {
@@ -73,6 +76,7 @@ func Search(s Scope) Inventory {
 	isAccounted := func(name string) bool { return w.read[name] || isBelowAny(w.Exclude, name) }
 	found.Manifests = slices.DeleteFunc(found.Manifests, func(name string) bool { return isAccounted(name) || isBelowAny(w.broken, name) })
 	found.Skipped = slices.DeleteFunc(found.Skipped, func(d diag.Diagnostic) bool { return isAccounted(d.Pos.File) })
+	found.Skipped = append(found.Skipped, w.anonymous...)
 	return found
 }
 
@@ -87,7 +91,9 @@ type walker struct {
 	others []Program
 	// broken are the entries that cannot be outlined, so what they read is unknown.
 	broken []string
-	found  Inventory
+	// anonymous is about files that count as read, because CUE reads their headers.
+	anonymous diag.List
+	found     Inventory
 }
 
 // auxiliaryDirs hold dependencies or test data.
@@ -125,6 +131,9 @@ func (w *walker) walkDir(dir string, top bool) {
 		return
 	}
 	w.visited[dir] = true
+	if w.isInTree(dir) {
+		w.addAnonymousFiles(dir, entries)
+	}
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
 		case hasLanguage(tools, render.Helm) && slices.Contains(chartDirs, e.Name()):
@@ -177,6 +186,30 @@ func (w *walker) addPrograms(dir string, tools []Program, top bool) bool {
 	}
 	w.others = append(w.others, programs[0])
 	return false
+}
+
+var packageClause = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^\s*package\s+\S`) })
+
+// addAnonymousFiles records the CUE files that the package of dir leaves out.
+func (w *walker) addAnonymousFiles(dir string, entries []fs.DirEntry) {
+	files := slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool {
+		return e.IsDir() || path.Ext(e.Name()) != ".cue" || IsAuxiliary(e.Name()) || lang.IsTest(e.Name())
+	})
+	if len(files) < 2 {
+		return
+	}
+	var anonymous []string
+	for _, e := range files {
+		name := path.Join(dir, e.Name())
+		if data, err := lang.ReadSource(w.FS, name); err == nil && !packageClause().Match(lang.DecodeText(data)) {
+			anonymous = append(anonymous, name)
+		}
+	}
+	for _, name := range anonymous {
+		if len(anonymous) < len(files) && w.entries[name] == nil && !isBelowAny(w.Exclude, name) {
+			w.anonymous = append(w.anonymous, newWarning(name, "has no package clause, so the package in its directory leaves it out", "add the package clause of the other files"))
+		}
+	}
 }
 
 // followLink searches what a symlink points to, unless the search gets there anyway.

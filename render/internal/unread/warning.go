@@ -23,7 +23,7 @@ func FindFiles(s Scope) diag.List {
 		}
 	}
 	for _, name := range found.Manifests {
-		warnings = append(warnings, DescribeManifest(s.FS, name))
+		warnings = append(warnings, describeManifest(s.FS, name))
 	}
 	return warnings
 }
@@ -57,8 +57,16 @@ func DescribeProgram(p Program) diag.Diagnostic {
 	return newWarning(p.File, "is a "+string(p.Language)+" program, but no entry point includes it", "list it under units in "+render.ProjectFile)
 }
 
-// DescribeManifest says why a manifest is not rendered.
-func DescribeManifest(fsys fs.FS, name string) diag.Diagnostic {
+// FindStray returns a warning for an unread manifest if its directory has a program.
+func FindStray(fsys fs.FS, name string) diag.List {
+	if FindOwner(fsys, path.Dir(name)) == "" {
+		return nil
+	}
+	return diag.List{describeManifest(fsys, name)}
+}
+
+// describeManifest says why a manifest is not rendered.
+func describeManifest(fsys fs.FS, name string) diag.Diagnostic {
 	base := path.Base(name)
 	var reason, hint string
 	switch owner := FindOwner(fsys, path.Dir(name)); {
