@@ -19,7 +19,8 @@ func (l *linter) findUnread() {
 		}
 	}
 	for _, p := range found.Programs {
-		if p.Partial && !p.Included && p.Language == render.Kustomize && l.projectOf(p.File) == nil {
+		isUnused := p.Partial && !p.Included && p.Entry != l.o.Name // its users would be outside of the search
+		if isUnused && p.Language == render.Kustomize && l.projectOf(p.File) == nil {
 			l.found = append(l.found, unread.DescribeProgram(p))
 		}
 	}
