@@ -46,7 +46,8 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 		switch {
 		case ok && owner.Manager == api.ManagerApply && c.New != nil:
 			continue // another application of Writ's
-		case ok && owner.Manager == api.ManagerSystem, ok && c.Old == nil && isController(owner.Manager):
+		case ok && owner.Manager == api.ManagerSystem, ok && c.Old == nil && isController(owner.Manager),
+			ok && c.Old != nil && mayFill(owner.Manager) && isFilled(c.Old, c.New, owner.Manager):
 			d.Class, d.By = Controlled, new(owner)
 		case ok && c.New != nil:
 			d.By = new(owner)

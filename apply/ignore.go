@@ -102,10 +102,8 @@ func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 			}
 		}
 	}
-	for _, path := range it.listFilledPlaceholders() {
-		if !slices.Contains(p.options.ForceFields, path) {
-			it.Ignored = append(it.Ignored, path)
-		}
+	if err := p.omitFilledPlaceholders(it); err != nil {
+		return err
 	}
 	if err := p.yieldToAutoscaler(ctx, it); err != nil {
 		return err

@@ -18,14 +18,24 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 	return Goal{Done: objects}.listUnready(ctx, c)
 }
 
-// listUnready returns the status of the objects in g.Done that are not ready.
+// listUnready returns the status of the objects that have not reached the goal.
 func (g Goal) listUnready(ctx context.Context, c api.Client) ([]Progress, error) {
 	var pending []Progress
+	for _, k := range g.Gone {
+		if o, err := get(ctx, c, k); err != nil {
+			return nil, err
+		} else if !o.IsZero() {
+			pending = append(pending, Progress{Key: k, Status: describeDeleting(o)})
+		}
+	}
 	lists, classes := map[object.Key][]object.Object{}, classCache{}
 	for _, k := range g.Done {
 		o, err := get(ctx, c, k)
 		if err != nil {
 			return nil, err
+		}
+		if o.IsZero() && slices.Contains(g.Expiring, k) {
+			continue
 		}
 		if o.IsZero() {
 			pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}})

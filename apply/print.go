@@ -179,7 +179,7 @@ func (p *Plan) printRollouts(out *printer) {
 		case r.Starts > 0 && r.Stops > 0 && r.Provisioned:
 			text = "the provisioned instance restarts, for " + r.Path
 		case r.Starts > 0 && r.Stops > 0:
-			text = fmt.Sprintf("%d are replaced by %d, for %s%s", r.Stops, r.Starts, r.Path, at(r.Pos))
+			text = fmt.Sprintf("%d replaced by %d, for %s%s", r.Stops, r.Starts, r.Path, at(r.Pos))
 		case r.Starts > 0:
 			text = fmt.Sprintf("%d start", r.Starts)
 		default:

@@ -44,7 +44,7 @@ func TestRollouts(t *testing.T) {
 	if err := p.Print(&out, true); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"Deployment.apps default/web: 2 are replaced by 2, for .spec.template.spec.containers[name=main].image", "Deployment.apps default/old: 2 stop", "cpu requests: 2 -> 2500m"} {
+	for _, line := range []string{"Deployment.apps default/web: 2 replaced by 2, for .spec.template.spec.containers[name=main].image", "Deployment.apps default/old: 2 stop", "cpu requests: 2 -> 2500m"} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("printed plan lacks %q:\n%s", line, &out)
 		}

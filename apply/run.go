@@ -35,7 +35,7 @@ type RunOptions struct {
 	// NoWait skips PhaseWait and PhasePrune. A later apply prunes what is left.
 	NoWait bool
 	// Poll is for a controller, which runs the same documents again until they are
-	// ready. Readiness is then checked only once, unless a later stage depends on it.
+	// ready. Readiness is then checked only once, unless post-apply hooks follow.
 	Poll bool
 	// Await are objects that must become ready besides those of the plan.
 	Await []object.Key
@@ -167,9 +167,11 @@ func (r *Run) wait(ctx context.Context) error {
 	if r.defersDeletions() {
 		deferred := r.Plan.ListDeferred()
 		goal.Gone = slices.DeleteFunc(goal.Gone, func(k object.Key) bool { return slices.Contains(deferred, k) })
+	} else if r.options.Poll {
+		goal.Gone = nil // the next plan no longer knows them
 	}
 	unblock := newUnblocker(r)
-	if !r.options.Poll || r.defersDeletions() || len(r.Plan.ListHooks(PhasePost)) > 0 {
+	if !r.options.Poll || len(r.Plan.ListHooks(PhasePost)) > 0 {
 		return r.waitFor(ctx, goal, func(p Progress) {
 			r.options.Progress(p)
 			unblock.observe(ctx, p)

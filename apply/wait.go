@@ -302,7 +302,7 @@ func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 	o, exists := w.seen[k]
 	switch goes := slices.Contains(w.goal.Gone, k); {
 	case goes && exists:
-		return converge.Status{State: converge.Moving, Reason: "Deleting", Message: converge.DescribeDeletion(o)}
+		return describeDeleting(o)
 	case goes:
 		return converge.Status{State: converge.Done, Message: "gone"}
 	case exists:
@@ -311,6 +311,10 @@ func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 		return converge.Status{State: converge.Done, Message: "removed after its TTL"}
 	}
 	return converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}
+}
+
+func describeDeleting(o object.Object) converge.Status {
+	return converge.Status{State: converge.Moving, Reason: "Deleting", Message: converge.DescribeDeletion(o)}
 }
 
 // tell passes events on that are about an object waited for that is not done,

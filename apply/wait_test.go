@@ -10,6 +10,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
@@ -260,6 +261,64 @@ func TestReadinessWithNamespacedRights(t *testing.T) {
 		expectPending(0)
 		if err := <-done; err != nil {
 			t.Fatal(err)
+		}
+	})
+}
+
+// unwatchable fails every watch.
+type unwatchable struct{ api.Client }
+
+func (unwatchable) Watch(context.Context, api.Kind, uint64, api.ListOptions) (<-chan api.Event, error) {
+	return nil, apierrors.NewTimeoutError("Too large resource version", 0)
+}
+
+func TestWaitPollsAndNamesFailedWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		goal := w.apply(bundle(t, deployment("web", "web:1", ""))).Goal()
+		wait := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return apply.Wait(ctx, unwatchable{w.user}, goal, func(apply.Progress) {})
+		}
+		if err := wait(); strings.Count(fmt.Sprint(err), "the watch of deployments failed") != 1 {
+			t.Errorf("got %v", err)
+		}
+		time.AfterFunc(10*time.Second, func() {
+			w.status(goal.Done[0], `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2,"readyReplicas":2}`)
+		})
+		if err := wait(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// outdating lists every Dependency as ready, with an outdated instance.
+type outdating struct{ api.Client }
+
+func (c outdating) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
+	list, err := c.Client.List(ctx, k, o)
+	for i := 0; err == nil && k.Kind == api.DependencyKind.Kind && i < len(list.Items); i++ {
+		tree := list.Items[i].Tree()
+		tree["status"] = api.DependencyStatus{Phase: "Ready", Conditions: []metav1.Condition{{Type: api.ConditionOutdated, Status: metav1.ConditionTrue, Message: "exceeded quota"}}}
+		list.Items[i], err = object.FromTree(tree)
+	}
+	return list, err
+}
+
+// An outdated instance fails only the apply that was meant to update it.
+func TestWaitForOutdatedInstance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.apply(bundle(t, deployment("web", "web:1", ""), service("db"), dependency("web-db", "web", "db", "80")))
+		k := api.DependencyKind.Key("default", "web-db")
+		for _, changesClass := range []bool{false, true} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			var last converge.Status
+			err := apply.Wait(ctx, outdating{w.user}, apply.Goal{Done: []object.Key{k}, NeedsCurrentInstances: changesClass}, func(p apply.Progress) { last = p.Status })
+			if cancel(); (err != nil) != changesClass || !strings.Contains(last.Message, "exceeded quota") {
+				t.Errorf("class changed: %t; got %v, %+v", changesClass, err, last)
+			}
 		}
 	})
 }

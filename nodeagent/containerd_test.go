@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
@@ -53,6 +55,15 @@ restartPolicy: Never
 containers: [{name: app, args: [do, allocate 200], resources: {limits: {cpu: 1, memory: 32Mi}}}]`)
 	idle := c.launch("idle", `containers: [{name: app, args: [do, cat /proc/self/oom_score_adj, wait]}]`)
 	c.awaitStatus(hog, "Phase:Failed", "OOMKilled", "ExitCode:137", "Guaranteed")
+	c.eventually("an Event names the limit", func() error {
+		events, err := c.client().List(t.Context(), api.EventKind, api.ListOptions{})
+		if err == nil && !slices.ContainsFunc(events.Items, func(e object.Object) bool {
+			return strings.Contains(string(e.JSON()), "killed at its memory limit of 32Mi")
+		}) {
+			err = errors.New("there is none")
+		}
+		return err
+	})
 	c.awaitStatus(idle, "BestEffort")
 	c.awaitLog(idle, "oom_score_adj=1000")
 }

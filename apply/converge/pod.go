@@ -111,10 +111,8 @@ func containerTrouble(p *corev1.Pod) (Status, bool) {
 				message = fmt.Sprintf("has exited %d times%s", c.RestartCount+1, ending(p, c.Name, c.LastTerminationState.Terminated))
 			}
 			return Status{Stuck, w.Reason, "container " + c.Name + ": " + word(message, w.Reason)}, true
-		case t != nil && t.ExitCode != 0 && p.Status.Phase == corev1.PodFailed && !isSidecar(p, c.Name):
+		case t != nil && t.ExitCode != 0 && (p.Status.Phase == corev1.PodFailed || t.Reason == reasonOOM) && !isSidecar(p, c.Name):
 			return Status{Stuck, word(t.Reason, "Error"), "container " + c.Name + " has terminated" + ending(p, c.Name, t)}, true
-		case t != nil && t.Reason == reasonOOM: // it has yet to restart
-			return Status{Stuck, "CrashLoopBackOff", fmt.Sprintf("container %s: has exited %d times%s", c.Name, c.RestartCount+1, ending(p, c.Name, t))}, true
 		}
 	}
 	return Status{}, false

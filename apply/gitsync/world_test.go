@@ -27,6 +27,7 @@ import (
 type world struct {
 	t       testing.TB
 	client  *registry.Client
+	system  *registry.Client
 	repo    *gittest.Repository
 	hooks   *gitsync.Loop
 	marks   int
@@ -47,7 +48,7 @@ func newWorldWith(t testing.TB, files bool) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, client: r.As(registry.User{Name: "ann", Groups: []string{"system:masters"}, Manager: "kubectl"}), repo: gittest.New(t, "shop")}
+	w := &world{t: t, client: r.As(registry.User{Name: "ann", Groups: []string{"system:masters"}, Manager: "kubectl"}), system: r.As(registry.System), repo: gittest.New(t, "shop")}
 	w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"default"}}`)
 	loop, err := gitsync.New(gitsync.Options{Dir: t.TempDir(), AllowFile: files, Render: renderHere})
 	if err != nil {

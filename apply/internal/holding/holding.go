@@ -24,8 +24,8 @@ func Explains(holder object.Object, rejected object.Key, message string) bool {
 		return false
 	}
 	if m := allocated.FindStringSubmatch(message); m != nil {
-		value := regexp.QuoteMeta(strings.TrimSuffix(m[1], ":"))
-		return bytes.Contains(holder.JSON(), []byte(`"`+m[1]+`"`)) || regexp.MustCompile(`[nN]odePort":`+value+`\b`).Match(holder.JSON())
+		value := strings.TrimSuffix(m[1], ":")
+		return bytes.Contains(holder.JSON(), []byte(`"`+value+`"`)) || regexp.MustCompile(`[nN]odePort":`+regexp.QuoteMeta(value)+`\b`).Match(holder.JSON())
 	}
 	if m := exceededQuota.FindStringSubmatch(message); m != nil {
 		// A count is freed for sure. Storage or CPU may not be enough for the new object.

@@ -85,11 +85,11 @@ func identifyStatus(s converge.Status) string {
 	if s.Reason == "ErrImagePull" || s.Reason == "ImagePullBackOff" {
 		return "ImagePull"
 	}
-	if parts := podName.Split(s.Message, 2); len(parts) == 2 {
-		return parts[0] + digits.ReplaceAllString(parts[1], "")
+	if _, ending, ok := strings.Cut(s.Message, ", last "); ok {
+		return ending // how a container ended
 	}
-	if s.State.Trouble() {
-		return digits.ReplaceAllString(s.Message, "")
+	if parts := podName.Split(s.Message, 2); len(parts) == 2 || s.State.Trouble() {
+		return digits.ReplaceAllString(parts[len(parts)-1], "")
 	}
 	return s.Message
 }

@@ -51,3 +51,22 @@ func TestFailingContainersNeedOnlyNamespaceAccess(t *testing.T) {
 		t.Errorf("got %q, want the log once", &out)
 	}
 }
+
+func TestProgressNamesEachCauseOnce(t *testing.T) {
+	var out strings.Builder
+	shown := newProgress(&terminal.Printer{Err: &out})
+	for _, s := range []converge.Status{
+		{State: converge.Moving, Message: "0 of 2 pods ready"},
+		{State: converge.Stuck, Message: "0 of 2 pods ready; pod web-a: container c: has exited 2 times, last with exit code 3"},
+		{State: converge.Moving, Message: "0 of 2 pods ready"},
+		{State: converge.Stuck, Message: "0 of 2 pods ready; pod web-b: container c: has exited 3 times, last with exit code 3"},
+		{State: converge.Stuck, Message: "1 of 2 pods ready; pod web-b: container c has terminated, last with exit code 3"},
+		{State: converge.Stuck, Message: "1 of 2 pods ready; pod web-b: cannot be scheduled"},
+		{State: converge.Done, Message: "2 of 2 pods ready"},
+	} {
+		shown.update(apply.Progress{Key: api.Deployment.Key("default", "web"), Status: s})
+	}
+	if got := out.String(); strings.Count(got, "\n") != 4 || strings.Count(got, "exit code 3") != 1 || !strings.Contains(got, "cannot be scheduled") {
+		t.Errorf("got:\n%s", got)
+	}
+}

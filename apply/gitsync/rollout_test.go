@@ -1,0 +1,155 @@
+package gitsync_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+var web = api.Deployment.Key("default", "web")
+
+// webWith is a Deployment that reads a ConfigMap of the given name.
+func webWith(config string) string {
+	return configMap(config, "red") + `---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: c, image: "web:1", envFrom: [{configMapRef: {name: ` + config + `}}]}]}
+`
+}
+
+// completeRollout does what the Deployment controller would. It also leaves one
+// pod, of the current template.
+func (w *world) completeRollout() {
+	w.t.Helper()
+	live := w.get(web)
+	tree := live.Tree()
+	tree["status"] = map[string]any{"observedGeneration": live.Meta().Generation, "replicas": 1, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1}
+	o, err := object.FromTree(tree)
+	if err == nil {
+		_, err = w.system.UpdateStatus(w.t.Context(), o)
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if old, err := w.system.Get(w.t.Context(), api.Pod.Key("default", "web")); err == nil {
+		if err := w.system.Delete(w.t.Context(), old.Key(), old.Meta().UID); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	template, _ := api.PodTemplate(live)
+	pod, err := object.Parse(fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Pod","metadata":{"namespace":"default","name":"web",
+		"ownerReferences":[{"apiVersion":"apps/v1","kind":"Deployment","name":"web","uid":%q,"controller":true}]},
+		"spec":{"containers":[{"name":"c","image":"web:1","envFrom":[{"configMapRef":{"name":%q}}]}]}}`, live.Meta().UID, template.Spec.Containers[0].EnvFrom[0].ConfigMapRef.Name))
+	if err == nil {
+		_, err = w.system.Create(w.t.Context(), pod)
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) awaitReason(reason string) *api.Source {
+	w.t.Helper()
+	return w.until("shop", reason, func(s *api.Source) bool {
+		return meta.FindStatusCondition(s.Status.Conditions, api.SourceReady).Reason == reason
+	})
+}
+
+func isRolledBack(s *api.Source) bool {
+	return s.Status.Rollout != nil && s.Status.Rollout.Failure != ""
+}
+
+func approve(s *api.Source) { s.Annotations[api.AnnotationApprove] = s.Status.Pending.Approval }
+
+func (w *world) getRevision() int64 {
+	w.t.Helper()
+	r, err := api.Decode[api.Release](w.get(api.ReleaseKind.Key("default", "shop")))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return r.Spec.Revision
+}
+
+// One approval covers a deletion that happens several passes later, which is no drift.
+func TestPruneFollowsRollout(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.commit(webWith("one") + configMap("unused", "red"))
+	w.source("shop", func(s *api.SourceSpec) { s.Gates.MaxDeletes, s.Drift = new(int32), "report" })
+	w.completeRollout()
+	w.awaitReason("Succeeded")
+
+	w.commit(webWith("two"))
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "ApprovalNeeded", "deletes ConfigMap default/one")
+	s := w.sync("shop", approve)
+	wantReady(t, s, false, "Progressing", "default/web")
+	if w.color("one") == "" || w.color("unused") != "" {
+		t.Fatalf("during the rollout, the used ConfigMap has %q and the unused one %q", w.color("one"), w.color("unused"))
+	}
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Progressing", "default/web")
+
+	w.completeRollout()
+	s = w.awaitReason("Succeeded")
+	if w.color("one") != "" || s.Status.Rollout != nil || w.getRevision() != 2 {
+		t.Errorf("after the rollout: ConfigMap %q, rollout %+v, revision %d", w.color("one"), s.Status.Rollout, w.getRevision())
+	}
+}
+
+func TestRollbackAfter(t *testing.T) {
+	t.Parallel()
+	const claim = "---\napiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}\nspec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}\n"
+	w := newWorld(t)
+	good := w.commit(webWith("one"))
+	w.source("shop", func(s *api.SourceSpec) { s.RollbackAfter = "1s" })
+	w.completeRollout()
+	w.awaitReason("Succeeded")
+
+	w.commit(webWith("two") + claim)
+	w.sync("shop", func(*api.Source) {})
+	w.until("shop", "rolled back", isRolledBack)
+	s := w.sync("shop", func(*api.Source) {})
+	wantReady(t, s, false, "ApprovalNeeded", "retries what revision 3 rolled back: Deployment.apps default/web is not ready")
+	if !strings.HasSuffix(s.Status.AppliedRevision, good) || !strings.Contains(string(w.get(web).JSON()), `"one"`) || w.color("one") == "" {
+		t.Errorf("%s is applied, with %s", s.Status.AppliedRevision, w.get(web).JSON())
+	}
+	if o := w.get(api.PersistentVolumeClaim.Key("default", "data")); o.Meta().DeletionTimestamp != "" {
+		t.Error("the rollback deleted a claim")
+	}
+
+	// An approval is for one more attempt.
+	w.sync("shop", approve)
+	w.until("shop", "rolled back again", isRolledBack)
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "ApprovalNeeded", "retries what revision 5 rolled back")
+
+	// A commit that was ready is not rolled back when it fails later.
+	w.commit(webWith("three"))
+	w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter, s.Spec.Gates.DeleteData = "1h", "allow" })
+	w.completeRollout()
+	w.change(api.PersistentVolumeClaim.Key("default", "data"), func(o object.Object) object.Object {
+		tree := o.Tree()
+		delete(tree["metadata"].(map[string]any), "finalizers")
+		o, _ = object.FromTree(tree)
+		return o
+	})
+	w.awaitReason("Succeeded")
+	w.change(web, func(o object.Object) object.Object {
+		tree := o.Tree()
+		tree["spec"].(map[string]any)["minReadySeconds"] = 5
+		o, _ = object.FromTree(tree)
+		return o
+	})
+	wantReady(t, w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter = "1ns" }), false, "Progressing", "default/web")
+	if got := w.getRevision(); got != 6 {
+		t.Errorf("revision %d, want 6", got)
+	}
+}
