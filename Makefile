@@ -111,9 +111,11 @@ soak: ## The same with 1,000 faults.
 RACE ?= ./cluster/store/... ./cluster/consensus/... ./cluster/registry ./cluster/apiserver ./cluster/controller ./cluster/controllers/... ./apply/gitsync ./nodeagent
 # These go through every kind, which takes minutes with the race detector.
 RACE_SKIP := ^Test(KubectlKinds|TenantsStayApart)$$
-.PHONY: race
+.PHONY: race race-build
 race: kubectl ## Test the control plane, sync and the agent with the race detector (needs gcc).
 	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -vet=off -timeout 20m -skip '$(RACE_SKIP)' $(RACE)
+race-build:
+	$(GO) test -race -vet=off -exec true $(RACE) >/dev/null
 
 FUZZTIME ?= 5s
 .PHONY: fuzz
@@ -146,6 +148,13 @@ typecheck: ## Check that writ compiles for PLATFORMS, without building it.
 test-install: PLATFORMS = linux/$(shell $(GO) env GOARCH)
 test-install: dist ## Install from an archive and with go install, and run a new project.
 	.ci/test-install.sh $(BIN)/dist
+
+.PHONY: templates
+templates: ## Run the CI templates on a new project, with the version that they install.
+	@mkdir -p $(BIN)/pinned; version=$$(awk '$$1 == "WRIT_VERSION:" {print $$2}' examples/review/github.yaml); \
+	  if git cat-file -e $$version; then git archive $$version go.mod go.sum | tar -x -C $(BIN)/pinned && cd $(BIN)/pinned && $(GO) mod download && $(GO) mod graph >/dev/null; \
+	  else echo "Skipped: the CI templates. This shallow clone lacks the commit that they install."; fi
+	WRIT_TEMPLATES=1 $(GO) test -count=1 -timeout 20m -run TestTemplate ./cmd/writ
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
 # else one built from its module.
@@ -233,9 +242,9 @@ bench-servers: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver ## Measure three serv
 
 SCALE ?= Scale
 .PHONY: bench-scale
-bench-scale: $(BIN)/writ-fb19399 $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver ## Measure large graphs, beside commit fb19399 and Kubernetes (needs micromamba).
+bench-scale: $(BIN)/writ-$(RELEASE) $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver ## Measure large graphs, beside the last release and Kubernetes (needs micromamba).
 	mkdir -p $(BIN)/kube-scale && ln -sf $(PREBUILT)/bin/kube-* $(KUBE)/etcd $(BIN)/kube-scale
-	WRIT_BASELINE=$(BIN)/writ-fb19399 WRIT_KUBE=$(BIN)/kube-scale $(GO) test -timeout 60m -run '^$$' -bench '$(SCALE)' -benchtime 1x ./cmd/writ
+	WRIT_BASELINE=$(BIN)/writ-$(RELEASE) WRIT_KUBE=$(BIN)/kube-scale $(GO) test -timeout 60m -run '^$$' -bench '$(SCALE)' -benchtime 1x ./cmd/writ
 
 .PHONY: bench-nodes
 bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).

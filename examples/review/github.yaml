@@ -8,7 +8,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: fb193993a14693032857a505864cbcbce2e13831
+  WRIT_VERSION: 3e4a7dc99837ba9c2a7b0ac785c80d39dc95cd7f
 # Two runs for one pull request could both create a comment.
 concurrency:
   group: ${{ github.workflow }}-${{ github.event.pull_request.number }}
@@ -18,23 +18,26 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/checkout@v4
-      with: {fetch-depth: 0}
+      with: {fetch-depth: 2}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26"}
-    - run: go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
-    - run: writ check "$CONFIG" -o github
-    # The render cache is portable, so share it between runners.
+      with: {go-version: "1.26", cache: false}
+    # The render cache is encrypted with cache.key. Leave that out if you pass secret inputs.
     - uses: actions/cache@v4
       with:
-        path: ~/.cache/writ
-        key: writ-${{ github.sha }}
-        restore-keys: writ-
-    - env:
-        BASE: ${{ github.event.pull_request.base.sha }}
-      run: |
-        base=$(git merge-base "$BASE" HEAD)
-        writ diff --base "$base" --head HEAD "$CONFIG" -o markdown --out comment.md --attachment review.md
-        writ diff --base "$base" --head HEAD "$CONFIG" -o html --out review.html
+        path: |
+          ~/go/bin/writ
+          ~/.cache/writ
+          ~/.local/state/writ/cache.key
+        key: writ-${{ env.WRIT_VERSION }}-${{ github.sha }}
+        restore-keys: writ-${{ env.WRIT_VERSION }}-
+    - run: |
+        [ -x ~/go/bin/writ ] || go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
+        touch -d @0 ~/go/bin/writ # the binary's modification time is part of every cache key
+    - run: writ check "$CONFIG" -o github
+    # HEAD merges the pull request into its base branch, which is the first parent.
+    - run: |
+        writ diff --base HEAD^1 --head HEAD "$CONFIG" -o markdown --out comment.md --attachment review.md
+        writ diff --base HEAD^1 --head HEAD "$CONFIG" -o html --out review.html
     - uses: actions/upload-artifact@v4
       with:
         name: writ-review
