@@ -46,12 +46,15 @@ func (m *mover) listOthers(ctx context.Context) (_ []*api.Source, err error) {
 func (m *mover) FindSuccessor(ctx context.Context, live object.Object) (string, error) {
 	others, err := m.listOthers(ctx)
 	for _, s := range others {
-		wants := slices.Contains(s.Status.Awaiting, live.Key())
+		awaits := slices.Contains(s.Status.Awaiting, live.Key())
+		wants := awaits
 		if has, known := m.findDocument(ctx, s, live.Key()); known {
 			wants = has
 		}
 		if wants && m.isEntitled(ctx, s, live) {
-			m.pass.siblings = append(m.pass.siblings, keyOf(s))
+			if awaits {
+				m.pass.siblings = append(m.pass.siblings, keyOf(s))
+			}
 			return "Source " + s.Namespace + "/" + s.Name, nil
 		}
 	}
