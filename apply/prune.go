@@ -81,7 +81,7 @@ func (p *planner) prune(ctx context.Context) error {
 // exemptFromDeletion changes the action of a pruned object that has to stay.
 func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.InventoryItem) (err error) {
 	marker, retainedFor, successor := protect.FindKeepMarker(it.live), p.findRetention(entry, it.live), ""
-	if p.options.Mover != nil {
+	if p.options.Mover != nil && retainedFor == 0 {
 		if successor, err = p.options.Mover.FindSuccessor(ctx, it.live); err != nil {
 			return err
 		}

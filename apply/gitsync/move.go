@@ -1,7 +1,9 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,8 +29,8 @@ type mover struct {
 	documents map[object.Key]map[object.Key]bool
 	// awaited are the objects that another Source has yet to give up.
 	awaited []object.Key
-	// outdated is set if a newer commit kept a Source from being rendered.
-	outdated bool
+	// failure is a transient error that kept a Source from being rendered.
+	failure error
 }
 
 func keyOf(s *api.Source) object.Key { return api.SourceKind.Key(s.Namespace, s.Name) }
@@ -97,33 +99,47 @@ func (m *mover) findDocument(ctx context.Context, s *api.Source, k object.Key) (
 	if strings.TrimSuffix(s.Spec.Repo, ".git") != strings.TrimSuffix(own.Repo, ".git") || s.Spec.Ref != own.Ref {
 		return false, false
 	}
-	keys, rendered := m.documents[keyOf(s)]
-	if !rendered {
-		keys, _ = m.render(ctx, s) // that Source reports its own errors
+	keys, listed := m.documents[keyOf(s)]
+	if !listed {
+		keys = m.listKeys(ctx, s)
 		m.documents[keyOf(s)] = keys
 	}
 	return keys[k], keys != nil
 }
 
-func (m *mover) render(ctx context.Context, s *api.Source) (map[object.Key]bool, error) {
+// listKeys returns the objects of a Source, or nil if it does not render, which it
+// reports itself. All passes of a commit share the result.
+func (m *mover) listKeys(ctx context.Context, s *api.Source) map[object.Key]bool {
 	p := m.pass
+	r := p.loop.join(p.source, p.memory)
 	remote, err := p.remote(ctx)
 	if err != nil {
-		return nil, err
+		m.failure = err
+		return nil
 	}
-	tree, _, err := p.loop.join(p.source, p.memory).open(ctx, p.loop.o, remote, git.Signers{}, time.Time{})
+	tree, _, err := r.open(ctx, p.loop.o, remote, git.Signers{}, time.Time{})
 	defer tree.close()
-	if err != nil {
-		return nil, err
+	if err != nil || tree.ID != p.commit.ID {
+		m.failure = cmp.Or(err, errors.New("a newer commit has arrived"))
+		return nil
 	}
-	if tree.ID != p.commit.ID {
-		m.outdated = true
-		return nil, fmt.Errorf("the repository has moved to %s", tree.Commit)
+	request := buildRequest(s, tree.tree)
+	id := fmt.Sprintf("%q", request)
+	r.listing.Lock()
+	defer r.listing.Unlock()
+	if keys, ok := r.keys[id]; ok {
+		return keys
 	}
-	renderings, err := p.loop.render(ctx, buildRequest(s, tree.tree))
-	if err != nil {
-		return nil, err
+	var keys map[object.Key]bool
+	if renderings, err := p.loop.render(ctx, request); err == nil {
+		one := renderings[0]
+		keys, err = apply.ListKeys(ctx, p.client, one.Bundle, apply.Options{Release: one.Release, Namespace: one.Namespace, Target: p.loop.o.Target})
+		if transient(err) {
+			m.failure = err
+		}
 	}
-	r := renderings[0]
-	return apply.ListKeys(ctx, p.client, r.Bundle, apply.Options{Release: r.Release, Namespace: r.Namespace, Target: p.loop.o.Target})
+	if m.failure = cmp.Or(m.failure, ctx.Err()); m.failure == nil {
+		r.keys[id] = keys
+	}
+	return keys
 }

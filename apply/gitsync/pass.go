@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -236,13 +237,13 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 	o, m := p.buildPlanOptions(), &mover{pass: p, documents: map[object.Key]map[object.Key]bool{}}
 	o.Mover = m
 	plan, err := apply.Compute(ctx, p.client, p.rendering.Bundle, o)
-	if p.source.Status.Awaiting = m.awaited; m.outdated {
-		return nil, errOutdated
+	if p.source.Status.Awaiting = m.awaited; m.failure != nil {
+		return nil, fmt.Errorf("%w: %w", errMovesUnknown, m.failure)
 	}
 	return plan, err
 }
 
-var errOutdated = errors.New("a newer commit arrived while this one was planned")
+var errMovesUnknown = errors.New("find the objects that move between Sources")
 
 // buildPlanOptions treats what others have set as drift, which is taken over.
 func (p *pass) buildPlanOptions() apply.Options {
@@ -263,7 +264,7 @@ func (p *pass) buildPlanOptions() apply.Options {
 func (p *pass) refused(err error) {
 	var stale *apply.StaleError
 	switch {
-	case errors.As(err, &stale), apierrors.IsConflict(err), transient(err), errors.Is(err, errOutdated):
+	case errors.As(err, &stale), apierrors.IsConflict(err), transient(err), errors.Is(err, errMovesUnknown):
 		p.fail(api.SourceApplied, reasonCluster, true, err)
 	default:
 		p.fail(api.SourceApplied, reasonRefused, false, suggestNamespace(p.source, p.rendering, err))

@@ -40,6 +40,10 @@ type repository struct {
 	// batches are renderings of the commit that were made together, by environment,
 	// until their Sources take them.
 	batches map[string]map[string]*Rendering
+
+	listing sync.Mutex // guards keys
+	// keys has the objects of the commit, by render request.
+	keys map[string]map[object.Key]bool
 }
 
 // signature is whose signature the commit has.
@@ -221,7 +225,7 @@ func (r *repository) fetch(ctx context.Context, o Options, remote git.Remote) {
 	}
 	if commit.ID != r.commit.ID || r.signers == nil {
 		r.signers = map[git.Signers]signature{{}: {}}
-		r.batches = map[string]map[string]*Rendering{}
+		r.batches, r.keys = map[string]map[string]*Rendering{}, map[string]map[object.Key]bool{}
 	}
 	r.commit, r.skipped, r.changed = commit, tree.Skipped, tree.Changed
 }

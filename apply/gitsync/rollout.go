@@ -45,7 +45,7 @@ func (p *pass) beginRollout() {
 	} else if p.before.Release == p.made.release {
 		next.ReadyRevision, next.ReadyCommit = p.release.Spec.Revision, s.AppliedRevision
 	}
-	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && (next.Digest != p.made.digest || p.memory.undone == nil && s.PartialRevision == "" && len(p.plan.Stages) == 0) {
+	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && next.Digest != p.made.digest {
 		next.Digest, next.StartedAt = p.made.digest, metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
 		p.memory.undone = p.plan
 	}

@@ -88,7 +88,7 @@ func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
 func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
 	c.options, c.shown = o, newProgress(c.ui)
 	options := apply.RunOptions{
-		Timeout: o.Timeout, NoWait: o.NoWait, Progress: func(p apply.Progress) { c.shown.update(p) },
+		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Progress: func(p apply.Progress) { c.shown.update(p) },
 		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},
 		Report:        c.reportStage,
 	}
