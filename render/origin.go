@@ -80,6 +80,17 @@ func own(near, pos diag.Position) diag.Position {
 	return near
 }
 
+// SplitPath returns the steps of a path that is written as for Origin.Field, such as
+// ".spec" and "[name=web]".
+func SplitPath(path string) (steps []string) {
+	for path != "" {
+		var step string
+		step, path = nextStep(path)
+		steps = append(steps, step)
+	}
+	return steps
+}
+
 // nextStep cuts the first step off a path: ".name" or "[...]".
 func nextStep(path string) (step, rest string) {
 	if path[0] == '[' {

@@ -101,12 +101,14 @@ render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluste
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag
 render/locate: lang/diag lang
-render/test: render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project
+render/test: render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project render/internal/catalog
 render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
 render/project: cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml
-render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile
+render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
+render/internal/typo: cluster/api
+render/internal/catalog: cluster/api cluster/structural lang render render/schema render/internal/typo
 render/internal/junit:
 render/internal/lifecycle:
 render/internal/lifecycle/gen:

@@ -204,6 +204,18 @@ func relativePath(base, file string) string {
 	return filepath.ToSlash(cmp.Or(rel, file))
 }
 
+// LoadCRDs returns the CustomResourceDefinitions under schemas in the project file,
+// and those of the Config.
+func (p *Project) LoadCRDs(ctx context.Context) ([]render.Document, error) {
+	l, err := p.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	err = l.loadCRDs(ctx)
+	return l.crds, err
+}
+
 func (l *loader) loadCRDs(ctx context.Context) error {
 	crds := append([]render.Document{}, l.Check.Definitions...)
 	for i, path := range append(l.resolvePaths(l.File.Schemas), l.CRDs...) {

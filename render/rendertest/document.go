@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/catalog"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/test"
 )
@@ -15,8 +16,8 @@ import (
 // Document is one document of a Bundle.
 type Document struct {
 	render.Document
-	t    testing.TB
-	root string
+	t      testing.TB
+	bundle *Bundle
 }
 
 // Match checks that the document has what want has. Want is anything that
@@ -26,6 +27,17 @@ type Document struct {
 func (d *Document) Match(want any) {
 	d.t.Helper()
 	d.compare("", d.tree(), want, true)
+	for _, path := range catalog.ListNulls(d.encode(want)) {
+		d.checkPath(path)
+	}
+}
+
+// checkPath fails the test if the document could never have a field at path.
+func (d *Document) checkPath(path string) {
+	d.t.Helper()
+	if p := d.bundle.loadAbsence().CheckPath(d.Document, path); p != nil {
+		d.t.Errorf("%s: %s; %s", d.Object.Key(), p.Message, p.Hint)
+	}
 }
 
 // Equal checks that the document is want, which is anything that encodes to
@@ -40,12 +52,11 @@ func (d *Document) Equal(want any) {
 // want of nil means that there is none.
 func (d *Document) Field(path string, want any) {
 	d.t.Helper()
-	if path != "" && path[0] != '.' && path[0] != '[' {
-		path = "." + path
-	}
+	path = lang.WrittenPath(path)
 	got, ok := render.Lookup(d.tree(), path)
 	switch {
 	case !ok && want == nil:
+		d.checkPath(path)
 	case !ok:
 		d.fail(path, fmt.Sprintf("is missing, want %s", d.encode(want).AppendJSON(nil)), "")
 	case want == nil:
@@ -106,7 +117,7 @@ func (d *Document) fail(path, text, lines string) {
 		text += "\n" + lines
 	}
 	if at := d.Origin.Field(path); at.IsValid() {
-		text += fmt.Sprintf("\n\t%s: written here", locate.From(d.root)(at))
+		text += fmt.Sprintf("\n\t%s: written here", locate.From(d.bundle.root)(at))
 	}
 	d.t.Errorf("%s: %s %s", d.Object.Key(), path, text)
 }

@@ -21,16 +21,20 @@ package rendertest
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/catalog"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
+	"github.com/writ-dev/writ/render/test"
 )
 
 // updateVariable is the environment variable that makes Golden write.
@@ -55,30 +59,33 @@ type Options struct {
 // Bundle is the documents of a directory.
 type Bundle struct {
 	*render.Bundle
-	t    testing.TB
-	root string
+	t       testing.TB
+	root    string
+	project *project.Project
 }
 
 // Render renders and checks the directory dir, relative to the test's working
 // directory. Any error, including a policy violation, ends the test.
 func Render(t testing.TB, dir string, o Options) *Bundle {
 	t.Helper()
-	root, b, err := loadProject(t.Context(), dir, o)
+	p, _ := openProject(t, dir, o)
+	b, err := loadBundle(t.Context(), p)
 	if err != nil {
-		t.Fatalf("render %s:\n%s", dir, formatError(err, root))
+		t.Fatalf("render %s:\n%s", dir, formatError(err, p.Root))
 	}
-	return &Bundle{Bundle: b, t: t, root: root}
+	return &Bundle{Bundle: b, t: t, root: p.Root, project: p}
 }
 
 // Fails checks that rendering or checking the directory dir fails with a
-// message that matches the regular expression, and returns what is wrong.
+// message that matches the regular expression, and returns what is wrong. A
+// directory, entry, environment, unit or input that does not exist ends the test.
 func Fails(t testing.TB, dir string, o Options, message string) diag.List {
 	t.Helper()
 	re, err := regexp.Compile(message)
 	if err != nil {
 		t.Fatalf("rendertest.Fails: %s", err)
 	}
-	root, _, err := loadProject(t.Context(), dir, o)
+	root, err := findFailure(t, dir, o)
 	if err == nil {
 		t.Errorf("%s rendered successfully, want an error matching %q", dir, message)
 		return nil
@@ -93,20 +100,53 @@ func Fails(t testing.TB, dir string, o Options, message string) diag.List {
 	return problems
 }
 
-func loadProject(ctx context.Context, dir string, o Options) (root string, b *render.Bundle, err error) {
+// findFailure returns the error that a test can expect of a directory, or nil.
+func findFailure(t testing.TB, dir string, o Options) (root string, err error) {
+	t.Helper()
+	if _, err := project.Open(newConfig(dir, o)); slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "PROJECT" }) {
+		root, _ = filepath.Abs(dir)
+		return root, err
+	}
+	p, targets := openProject(t, dir, o)
+	if _, err = loadBundle(t.Context(), p); err != nil {
+		below, _ := filepath.Rel(p.Root, p.Dir) // both are absolute
+		if setup := test.FindSetupErrors(err, os.DirFS(p.Root), filepath.ToSlash(below), targets, o.Inputs); len(setup) > 0 {
+			t.Fatalf("render %s:\n%s", dir, formatError(setup, p.Root))
+		}
+	}
+	return p.Root, err
+}
+
+func newConfig(dir string, o Options) project.Config {
 	c := project.Config{Path: dir, Check: check.Options{Anywhere: true}, RawErrors: true}
 	c.Entry, c.Select = o.Entry, render.Select{Environments: strings.Fields(o.Env), Units: o.Units, Inputs: o.Inputs}
 	if o.Unchecked {
 		c.Mode = project.SkipChecks
 	}
-	p, err := project.Open(c)
-	if err != nil {
-		root, _ = filepath.Abs(dir)
-		return root, nil, err
+	return c
+}
+
+// openProject ends the test if the options select something that does not exist.
+func openProject(t testing.TB, dir string, o Options) (p *project.Project, targets []render.Target) {
+	t.Helper()
+	p, err := project.Open(newConfig(dir, o))
+	if err == nil {
+		err = p.DiscoverEnvironments(t.Context())
 	}
+	if err == nil {
+		targets, err = p.ListTargets()
+	}
+	if err != nil {
+		root, _ := filepath.Abs(dir)
+		t.Fatalf("render %s:\n%s", dir, formatError(err, root))
+	}
+	return p, targets
+}
+
+func loadBundle(ctx context.Context, p *project.Project) (b *render.Bundle, err error) {
 	r, err := p.Load(ctx)
 	if err != nil {
-		return p.Root, nil, err
+		return nil, err
 	}
 	b = r.Environments[0].Bundle
 	if len(r.Environments) > 1 { // Env is "all"
@@ -117,7 +157,7 @@ func loadProject(ctx context.Context, dir string, o Options) (root string, b *re
 		}
 		b, err = render.Merge(targets, bundles)
 	}
-	return p.Root, b, err
+	return b, err
 }
 
 func formatError(err error, root string) string {
@@ -156,16 +196,41 @@ func (b *Bundle) one(what string, is func(render.Document) bool) *Document {
 	return nil
 }
 
-// Kind returns the documents of a kind.
+// Kind returns the documents of a kind. A kind that does not exist fails the test.
 func (b *Bundle) Kind(kind string) []*Document {
-	return b.all(func(d render.Document) bool { return d.Object.Kind() == kind })
+	b.t.Helper()
+	found := b.all(func(d render.Document) bool { return d.Object.Kind() == kind })
+	if len(found) == 0 {
+		b.checkSelector(catalog.Selector{Kind: kind})
+	}
+	return found
+}
+
+// checkSelector fails the test if a selector that matches nothing never could.
+func (b *Bundle) checkSelector(s catalog.Selector) {
+	b.t.Helper()
+	if s.Kind == "" {
+		b.t.Errorf("the kind is empty")
+	} else if p := b.loadAbsence().CheckSelector(s); p != nil {
+		b.t.Errorf("%s; %s", p.Message, p.Hint)
+	}
+}
+
+func (b *Bundle) loadAbsence() catalog.Absence {
+	b.t.Helper()
+	opened := *b.project // parallel subtests may share the bundle
+	crds, err := opened.LoadCRDs(b.t.Context())
+	if err != nil {
+		b.t.Fatalf("load CRDs:\n%s", formatError(err, b.root))
+	}
+	return catalog.Absence{Catalog: catalog.New(b.Documents, crds), Bundle: b.Bundle, FS: os.DirFS(b.root)}
 }
 
 func (b *Bundle) all(is func(render.Document) bool) []*Document {
 	var found []*Document
 	for _, d := range b.Documents {
 		if is(d) {
-			found = append(found, &Document{Document: d, t: b.t, root: b.root})
+			found = append(found, &Document{Document: d, t: b.t, bundle: b})
 		}
 	}
 	return found
@@ -199,5 +264,7 @@ func (b *Bundle) Absent(kind, name string) {
 	found := b.all(func(d render.Document) bool { return d.Object.Kind() == kind && d.Object.Name() == name })
 	if len(found) > 0 {
 		b.t.Errorf("found unexpected %s %s:\n%s", kind, name, b.list(found))
+		return
 	}
+	b.checkSelector(catalog.Selector{Kind: kind, Name: name})
 }

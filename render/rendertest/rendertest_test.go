@@ -178,8 +178,8 @@ func TestFailures(t *testing.T) {
 			`rendered successfully, want an error matching "x"`,
 		},
 		"fails otherwise": {
-			func(t testing.TB) { rendertest.Fails(t, dir, rendertest.Options{Env: "no"}, "other words") },
-			`(?s)fails, but no message matches "other words":\nerror: .*no environment "no"`,
+			func(t testing.TB) { rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Entry: "bad.yaml"}, "other words") },
+			`(?s)fails, but no message matches "other words":\nerror: .*no field "replica"`,
 		},
 		"bad expression": {
 			func(t testing.TB) { rendertest.Fails(t, dir, prod, "(") },
@@ -220,4 +220,33 @@ func TestPoliciesAreEnforced(t *testing.T) {
 	rendertest.Fails(t, dir, rendertest.Options{Env: "dev"}, "a team is required")
 	rendertest.Render(t, dir, rendertest.Options{Env: "dev", Unchecked: true}).Count("ConfigMap", 1)
 	rendertest.Render(t, dir, rendertest.Options{Env: "prod"}).Count("ConfigMap", 1)
+}
+
+func TestUnknownNamesFail(t *testing.T) {
+	dir := project(t)
+	dev := rendertest.Options{Env: "dev"}
+	for want, do := range map[string]func(testing.TB){
+		`"size"`: func(t testing.TB) {
+			rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Inputs: map[string]string{"size": "huge"}}, "size")
+		},
+		`"prd"`: func(t testing.TB) { rendertest.Fails(t, dir, rendertest.Options{Env: "prd"}, "prd") },
+		"missing.yaml": func(t testing.TB) {
+			rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Entry: "missing.yaml"}, ".")
+		},
+		"nowhere": func(t testing.TB) { rendertest.Fails(t, filepath.Join(dir, "nowhere"), dev, ".") },
+		`"c"`: func(t testing.TB) {
+			rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Units: []string{"c"}}, ".")
+		},
+		"unknown kind Secrt":     func(t testing.TB) { rendertest.Render(t, dir, dev).Absent("Secrt", "a") },
+		"unknown kind Services":  func(t testing.TB) { rendertest.Render(t, dir, dev).Count("Services", 0) },
+		"unknown kind configmap": func(t testing.TB) { rendertest.Render(t, dir, dev).Kind("configmap") },
+		"unknown field .dta":     func(t testing.TB) { rendertest.Render(t, dir, dev).Get("ConfigMap", "a").Field(".dta.x", nil) },
+		"unknown field .imutable": func(t testing.TB) {
+			rendertest.Render(t, dir, dev).Get("ConfigMap", "a").Match(map[string]any{"imutable": nil})
+		},
+	} {
+		if got := failuresOf(t, do); !strings.Contains(got, want) || strings.Contains(got, "no message matches") {
+			t.Errorf("got failures %q, want %s", got, want)
+		}
+	}
 }

@@ -81,6 +81,11 @@ func Kinds() []Kind {
 	return slices.DeleteFunc(slices.Clone(load().list), func(k Kind) bool { return k.Removed != "" })
 }
 
+// IsRemoved reports whether Kubernetes has removed some version of a kind.
+func IsRemoved(kind string) bool {
+	return slices.ContainsFunc(load().list, func(k Kind) bool { return k.Kind == kind && k.Removed != "" })
+}
+
 // Builtin reports whether all kinds of an API group are Kubernetes' own.
 func Builtin(group string) bool {
 	return slices.ContainsFunc(load().list, func(k Kind) bool { return k.Group() == group })

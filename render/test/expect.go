@@ -125,10 +125,7 @@ func (c *testCase) document(d render.Document, e expectation) diag.List {
 		problems = append(problems, c.more(compared, e.match.Pos)...)
 	}
 	for _, f := range e.fields {
-		path := f.Name
-		if path != "" && path[0] != '.' && path[0] != '[' {
-			path = "." + path
-		}
+		path := lang.WrittenPath(f.Name)
 		got, ok := render.Lookup(tree, path)
 		switch {
 		case !ok && f.Value.Kind == lang.Null:

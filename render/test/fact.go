@@ -102,6 +102,9 @@ func (c *testCase) failure(found diag.List, value lang.Value) diag.List {
 		v, _ := value.Field("value")
 		return c.problem("TEST006", pos, "", "evaluates to %s, want an error matching %q", short(v), c.spec.fail)
 	}
+	if undefined := c.findUndefined(found); len(undefined) > 0 {
+		return undefined
+	}
 	return c.matches(found)
 }
 

@@ -274,7 +274,9 @@ func (r *runner) rendering(ctx context.Context, c *testCase) diag.List {
 	var problems diag.List
 	switch {
 	case c.spec.fail != nil && err != nil:
-		problems = c.matches(diag.From(err))
+		if problems = c.placed(FindSetupErrors(err, p.module.fs, p.below, targets, c.spec.inputs).Err()); len(problems) == 0 {
+			problems = c.matches(diag.From(err))
+		}
 	case c.spec.fail != nil:
 		pos := c.spec.fields["fail"].Value.Pos
 		what := r.show(filepath.Join(p.dir, filepath.FromSlash(targets[0].Entry)))
@@ -282,7 +284,7 @@ func (r *runner) rendering(ctx context.Context, c *testCase) diag.List {
 	case err != nil:
 		problems = c.placed(err)
 	default:
-		problems = c.unusedInputs(b)
+		problems = append(c.unusedInputs(b), c.checkAbsences(ctx, b)...)
 		for _, e := range c.spec.expect {
 			problems = append(problems, c.expect(b, e)...)
 		}

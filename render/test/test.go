@@ -39,6 +39,9 @@
 //	                                       more, lists are as long, null is absent
 //	   fields: {".spec.x[name=a].y": V}}   the same by path
 //
+// A test that names an input, entry, kind or field that does not exist is an error,
+// also where it expects a failure or an absence.
+//
 // All other fields are errors. A rendering that only has inputs or an env says
 // that the program renders. Programs are evaluated once for each set of inputs,
 // however many tests look at the result, and so is each test file.
