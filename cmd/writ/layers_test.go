@@ -97,7 +97,7 @@ render/schema: cluster/builtin cluster/structural cluster/api cluster/object clu
 render/cache: lang cluster/atomicfile
 render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle
 render/units: lang lang/diag render render/cache render/check
-render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api
+render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag
 render/locate: lang/diag lang
@@ -108,7 +108,7 @@ render/provenance: render render/why lang lang/diag cluster/object cluster/atomi
 render/project: cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml
 render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
 render/internal/typo: cluster/api
-render/internal/catalog: cluster/api cluster/structural lang render render/schema render/internal/typo
+render/internal/catalog: cluster/api cluster/structural lang render render/schema render/internal/typo cluster/expression
 render/internal/junit:
 render/internal/lifecycle:
 render/internal/lifecycle/gen:

@@ -2,6 +2,7 @@ package cue
 
 import (
 	"io/fs"
+	"slices"
 	"strings"
 
 	"cuelang.org/go/cue/ast"
@@ -16,6 +17,18 @@ type Definition struct {
 	Name       string
 	Pos        diag.Position
 	Attributes map[string]string
+	// IsReferenced means that the file uses the definition elsewhere.
+	IsReferenced bool
+	// Fields are the regular fields that it declares, including those of the file's
+	// definitions that it uses.
+	Fields []FieldPath
+}
+
+// FieldPath is a field of a Definition. The step "[]" is any item of a list, or a
+// pattern constraint.
+type FieldPath struct {
+	Path []string
+	Pos  diag.Position
 }
 
 // Definitions lists the definitions at the top of a source file and tells its
@@ -25,6 +38,14 @@ func Definitions(fsys fs.FS, name string) (pkg string, list []Definition, err er
 	if err != nil {
 		return "", nil, err
 	}
+	values, uses := map[string][]ast.Expr{}, map[string]int{}
+	ast.Walk(f, func(n ast.Node) bool {
+		if ident, ok := n.(*ast.Ident); ok {
+			uses[ident.Name]++
+		}
+		return true
+	}, nil)
+	var fields []*ast.Field
 	for _, d := range f.Decls {
 		field, ok := d.(*ast.Field)
 		if !ok {
@@ -35,8 +56,70 @@ func Definitions(fsys fs.FS, name string) (pkg string, list []Definition, err er
 			continue
 		}
 		list = append(list, Definition{Name: label, Pos: position(field.Pos()), Attributes: policyAttribute(field)})
+		fields, values[label] = append(fields, field), append(values[label], field.Value)
+	}
+	for i := range list {
+		lister := fieldLister{definitions: values, open: map[string]bool{list[i].Name: true}}
+		lister.visit(fields[i].Value, nil)
+		list[i].Fields, list[i].IsReferenced = lister.found, uses[list[i].Name] > len(values[list[i].Name])
 	}
 	return packageName(f), list, nil
+}
+
+// maxFieldVisits bounds a fieldLister: definitions that use others can grow exponentially.
+const maxFieldVisits = 100_000
+
+type fieldLister struct {
+	definitions map[string][]ast.Expr
+	open        map[string]bool // the definitions being visited
+	visits      int
+	found       []FieldPath
+}
+
+func (l *fieldLister) visit(n ast.Node, path []string) {
+	if l.visits++; l.visits > maxFieldVisits {
+		return
+	}
+	path = slices.Clip(path)
+	switch n := n.(type) {
+	case *ast.StructLit:
+		for _, d := range n.Elts {
+			l.visit(d, path)
+		}
+	case *ast.Field:
+		name, isIdent, err := ast.LabelName(n.Label)
+		if _, isPattern := n.Label.(*ast.ListLit); isPattern {
+			l.visit(n.Value, append(path, "[]"))
+		} else if err == nil && !(isIdent && strings.ContainsAny(name[:1], "#_")) {
+			path = append(path, name)
+			l.found = append(l.found, FieldPath{path, position(n.Pos())})
+			l.visit(n.Value, path)
+		}
+	case *ast.ListLit:
+		for _, item := range n.Elts {
+			if rest, ok := item.(*ast.Ellipsis); ok {
+				item = rest.Type
+			}
+			l.visit(item, append(path, "[]"))
+		}
+	case *ast.Ident:
+		if !l.open[n.Name] {
+			l.open[n.Name] = true
+			for _, value := range l.definitions[n.Name] {
+				l.visit(value, path)
+			}
+			delete(l.open, n.Name)
+		}
+	case *ast.BinaryExpr:
+		l.visit(n.X, path)
+		l.visit(n.Y, path)
+	case *ast.ParenExpr:
+		l.visit(n.X, path)
+	case *ast.EmbedDecl:
+		l.visit(n.Expr, path)
+	case *ast.Comprehension:
+		l.visit(n.Value, path)
+	}
 }
 
 // policyAttribute is the attribute @policy of a field or of the struct that is

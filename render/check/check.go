@@ -94,12 +94,13 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 			c.findings(atOdds(all))
 		}
 		c.findings(room(all, pods))
-		found, broken, err := obey(ctx, o.Policies, b.Documents, all, pods)
+		result, err := obey(ctx, o.Policies, b.Documents, all, pods)
 		if err != nil {
 			return c.verdict, err
 		}
-		c.errs = append(c.errs, broken...)
-		c.findings(found)
+		c.errs = append(c.errs, result.broken...)
+		c.findings(result.found)
+		c.findings(findUnknownNames(o.Policies, b.Documents, o.Definitions, false))
 	}
 	return c.verdict, c.errs.Err()
 }

@@ -22,9 +22,10 @@ const (
 // The codes of findings that no other package has. Those of policies are
 // PolicyPrefix and the policy's name.
 const (
-	CodeNotServed = "NotServed"
-	CodeReference = "Reference"
-	PolicyPrefix  = "policy:"
+	CodeNotServed       = "NotServed"
+	CodeReference       = "Reference"
+	CodeUnmatchedPolicy = "UnmatchedPolicy"
+	PolicyPrefix        = "policy:"
 )
 
 // Finding is one thing that a check found, where, and what to do about it.
@@ -57,6 +58,8 @@ type Report struct {
 	// unchecked documents.
 	Of     string `json:"-"`
 	Strict bool   `json:"-"`
+
+	matchedPolicies []diag.Position
 }
 
 // uncheckedText says why a document is unchecked.
@@ -112,6 +115,11 @@ func (r *Report) Failed(strict bool) bool {
 func (r *Report) Add(other *Report) {
 	r.Documents = append(r.Documents, other.Documents...)
 	r.Findings = append(r.Findings, other.Findings...)
+	// Projects may share a policy, which has to match in only one of them.
+	r.matchedPolicies = append(r.matchedPolicies, other.matchedPolicies...)
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+		return f.Code == CodeUnmatchedPolicy && slices.Contains(r.matchedPolicies, f.Pos)
+	})
 	r.tidy()
 }
 
@@ -129,6 +137,9 @@ func (r *Report) Fail(l diag.List, environments ...string) {
 
 // Relocate changes every position, such as to where a user stands.
 func (r *Report) Relocate(to func(diag.Position) diag.Position) {
+	for i, pos := range r.matchedPolicies {
+		r.matchedPolicies[i] = to(pos)
+	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		f.Pos = to(f.Pos)

@@ -7,20 +7,24 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check/policy"
-	"github.com/writ-dev/writ/render/schema"
 )
 
+// policyResult is the outcome of obey.
+type policyResult struct {
+	found   []Finding
+	broken  diag.List       // what is wrong with the policies themselves
+	matched []diag.Position // of the policies that apply to something
+}
+
 // obey applies policies, which may be nil, to documents and to the accesses
-// that those of Writ's kinds, served, declare. Broken is what is wrong with the
-// policies themselves.
-func obey(ctx context.Context, set *policy.Set, documents []render.Document, served []checked, pods pods) (found []Finding, broken diag.List, err error) {
+// that those of Writ's kinds, served, declare.
+func obey(ctx context.Context, set *policy.Set, documents []render.Document, served []checked, pods pods) (r policyResult, err error) {
 	if set == nil {
-		return nil, nil, nil
+		return r, nil
 	}
 	objects := make([]object.Object, len(documents))
 	index := map[object.Key]int{}
@@ -28,50 +32,60 @@ func obey(ctx context.Context, set *policy.Set, documents []render.Document, ser
 		objects[i] = d.Object
 		index[d.Object.Key()] = i
 	}
-	violations, err := set.Check(ctx, objects, edges(served, pods, index))
-	if err != nil && !errors.As(err, &broken) {
-		return nil, nil, fmt.Errorf("check policies: %w", err)
+	declared := edges(served, pods, index)
+	r.matched = set.ListMatched(objects, declared)
+	violations, err := set.Check(ctx, objects, declared)
+	if err != nil && !errors.As(err, &r.broken) {
+		return r, fmt.Errorf("check policies: %w", err)
 	}
 	for _, v := range violations {
-		d := diag.Diagnostic{Code: PolicyPrefix + strings.TrimPrefix(v.Policy, "#"), Pos: v.Pos, Path: v.Path, Message: v.Message, Hint: v.Hint}
+		d := newPolicyFinding(v)
 		if v.Document >= 0 {
 			doc := documents[v.Document]
 			d.Object, d.Pos = doc.Object.Key().String(), doc.Origin.Field(v.Path)
 			d.Notes = []diag.Note{{Pos: v.Pos, Text: "the policy"}}
 		}
-		found = append(found, Finding{Diagnostic: d, Severity: Severity(v.Severity)})
+		r.found = append(r.found, d)
 	}
-	return found, broken, nil
+	return r, nil
 }
 
-// misspelt finds policies that name a kind which there is not, and probably mean
-// another: such a policy is about nothing.
-func (c *checker) misspelt(documents []render.Document) []Finding {
-	if c.subject.Policies == nil {
+// findUnknownNames warns of the kinds and fields in policies that do not exist.
+func findUnknownNames(set *policy.Set, documents, definitions []render.Document, isComplete bool) (found []Finding) {
+	if set == nil {
 		return nil
 	}
-	var known []string
-	for _, k := range schema.Kinds() {
-		known = append(known, k.Kind)
-	}
-	for _, k := range api.Kinds {
-		known = append(known, k.Kind)
-	}
-	for name := range c.custom.kinds {
-		kind, _, _ := strings.Cut(name, ".")
-		known = append(known, kind)
-	}
-	for _, d := range documents {
-		known = append(known, d.Object.Kind())
-	}
-	var found []Finding
-	for _, k := range c.subject.Policies.Kinds() {
-		if near := api.Nearest(k.Kind, known); near != "" && !slices.Contains(known, k.Kind) {
-			found = append(found, Finding{Severity: Warning, Diagnostic: diag.Diagnostic{
-				Code: PolicyPrefix + k.Policy, Pos: k.Pos, Message: fmt.Sprintf("the policy matches unknown kind %s", k.Kind),
-				Hint: api.DidYouMean(near),
-			}})
-		}
+	for _, v := range set.FindUnknownNames(documents, definitions, isComplete) {
+		found = append(found, newPolicyFinding(v))
 	}
 	return found
+}
+
+func newPolicyFinding(v policy.Violation) Finding {
+	return Finding{Severity: Severity(v.Severity), Diagnostic: diag.Diagnostic{
+		Code: PolicyPrefix + strings.TrimPrefix(v.Policy, "#"), Pos: v.Pos, Path: v.Path, Message: v.Message, Hint: v.Hint,
+	}}
+}
+
+// AuditPolicies adds the warnings about policies that only a whole project can justify,
+// such as a policy that matches nothing. The report must have the results of Run for
+// every environment, and documents their documents.
+func (r *Report) AuditPolicies(set *policy.Set, documents, definitions []render.Document) {
+	if set == nil {
+		return
+	}
+	for _, f := range findUnknownNames(set, documents, definitions, true) {
+		if !slices.ContainsFunc(r.Findings, func(o Finding) bool { return o.Pos == f.Pos && o.Message == f.Message }) {
+			r.Findings = append(r.Findings, f)
+		}
+	}
+	for _, v := range set.ListUnmatched(r.matchedPolicies) {
+		f := newPolicyFinding(v)
+		// An unknown kind explains it already.
+		if !slices.ContainsFunc(r.Findings, func(o Finding) bool { return o.Pos == f.Pos && o.Code == f.Code }) {
+			f.Code = CodeUnmatchedPolicy
+			r.Findings = append(r.Findings, f)
+		}
+	}
+	r.tidy()
 }

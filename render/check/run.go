@@ -66,12 +66,13 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 		}
 	}
 	c.references(b.Documents)
-	found, broken, err := obey(ctx, s.Policies, b.Documents, c.served, c.pods)
+	result, err := obey(ctx, s.Policies, b.Documents, c.served, c.pods)
 	if err != nil {
 		return nil, err
 	}
-	c.report.Fail(broken)
-	for _, f := range append(found, c.misspelt(b.Documents)...) {
+	c.report.Fail(result.broken)
+	c.report.matchedPolicies = result.matched
+	for _, f := range append(result.found, findUnknownNames(s.Policies, b.Documents, s.Definitions, false)...) {
 		c.add(f)
 	}
 	c.protectInputs(b)

@@ -210,7 +210,7 @@ func TestPolicies(t *testing.T) {
 		})
 	}
 	// A policy that cannot be evaluated is a finding, not the end.
-	r, err := check.Run(t.Context(), bundle(t, docs...), check.Subject{Policies: policies(t, map[string]string{"p.cue": "package p\n#Service: {x: nothing, ...}\n"})})
+	r, err := check.Run(t.Context(), bundle(t, docs...), check.Subject{Policies: policies(t, map[string]string{"p.cue": "package p\n#Service: {spec: nothing, ...}\n"})})
 	if err != nil || r.Count(check.Error) != 1 || !strings.Contains(r.Findings[0].Message, "nothing") || r.Findings[0].Pos.File != "p.cue" {
 		t.Errorf("got %v, %v", lines(r), err)
 	}

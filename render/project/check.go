@@ -114,6 +114,13 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 			report.Add(found)
 		}
 	}
+	if len(failures.Findings) == 0 && policies != nil && l.isComplete(r) {
+		var documents []render.Document
+		for _, e := range r.Environments {
+			documents = append(documents, e.Documents...)
+		}
+		report.AuditPolicies(policies, documents, p.crds)
+	}
 	if len(report.Findings) > 0 {
 		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, once) }); err != nil {
 			return nil, err
@@ -127,6 +134,17 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 	report.Relocate(locate.From(p.Root))
 	report.Add(failures)
 	return report, nil
+}
+
+// isComplete reports whether a result has every unit and environment of the project.
+func (l *loader) isComplete(r *Result) bool {
+	isEntryOfProject := l.Entry != "" && l.Entry != "..." && len(l.File.Policies) > 0
+	if isEntryOfProject || len(l.Units) > 0 || len(l.files) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(l.File.Environments, func(spec render.Environment) bool {
+		return !slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Spec.Name == spec.Name })
+	})
 }
 
 // warnOfSetup reports a stale library or a misnamed project file. It bypasses l.warn,

@@ -178,7 +178,9 @@ func TestFailures(t *testing.T) {
 			`rendered successfully, want an error matching "x"`,
 		},
 		"fails otherwise": {
-			func(t testing.TB) { rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Entry: "bad.yaml"}, "other words") },
+			func(t testing.TB) {
+				rendertest.Fails(t, dir, rendertest.Options{Env: "dev", Entry: "bad.yaml"}, "other words")
+			},
 			`(?s)fails, but no message matches "other words":\nerror: .*no field "replica"`,
 		},
 		"bad expression": {

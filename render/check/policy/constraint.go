@@ -29,6 +29,9 @@ type definition struct {
 	name, kind, hint string
 	severity         Severity
 	pos              diag.Position
+	// isPart means that it exists for other definitions to use.
+	optional, isPart bool
+	fields           []cue.FieldPath
 }
 
 // everyDocument is the definition that applies to documents of any kind.
@@ -71,7 +74,7 @@ func (c *constraint) known(d cue.Definition) bool {
 
 // attributes takes a definition's attribute apart.
 func attributes(d cue.Definition) (definition, diag.List) {
-	out := definition{name: d.Name, kind: strings.TrimPrefix(d.Name, "#"), severity: Error, pos: d.Pos}
+	out := definition{name: d.Name, kind: strings.TrimPrefix(d.Name, "#"), severity: Error, pos: d.Pos, fields: d.Fields, isPart: d.IsReferenced && d.Attributes == nil}
 	if d.Name == everyDocument {
 		out.kind = ""
 	}
@@ -92,8 +95,12 @@ func attributes(d cue.Definition) (definition, diag.List) {
 			}
 		case "hint":
 			out.hint = value
+		case "optional":
+			if out.optional = value == "true"; !out.optional && value != "false" {
+				fail("invalid value %q for optional", "use true or false", value)
+			}
 		default:
-			fail("@policy has no argument %q", "valid arguments: kind, severity, hint", key)
+			fail("@policy has no argument %q", "valid arguments: kind, severity, hint, optional", key)
 		}
 	}
 	return out, errs

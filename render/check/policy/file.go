@@ -59,6 +59,9 @@ func (s *Set) loadRules(src Source) error {
 	}
 	for _, p := range r.rules {
 		p.pos.File = src.file(p.pos.File)
+		for i := range p.references {
+			p.references[i].pos.File = p.pos.File
+		}
 	}
 	s.rules = append(s.rules, r.rules...)
 	return r.errs.Err()
@@ -91,7 +94,7 @@ var (
 	})
 )
 
-var policyFields = []string{"name", "match", "rule", "message", "messageExpression", "severity", "path", "hint"}
+var policyFields = []string{"name", "match", "rule", "message", "messageExpression", "severity", "path", "hint", "optional"}
 
 func (r *reader) policy(n *yaml.Node, at string) {
 	p := &rule{severity: Error, pos: r.pos(n)}
@@ -122,6 +125,10 @@ func (r *reader) policy(n *yaml.Node, at string) {
 			}
 		case "hint":
 			p.hint = r.text(v, here)
+		case "optional":
+			if err := v.Decode(&p.optional); err != nil {
+				r.fail(v, here, "", "must be true or false")
+			}
 		}
 	})
 	if len(r.errs) > before {
@@ -160,6 +167,13 @@ func (r *reader) compile(p *rule, text, computed *yaml.Node, at string) {
 	if p.program, ok = r.program(text, at+".rule", only, expression.BoolType); !ok {
 		r.errs[len(r.errs)-1].Hint = fmt.Sprintf("a rule about %s cannot use other variables", p.about)
 		return
+	}
+	references, _ := expression.ListReferences(text.Value, string(p.about)) // it has compiled
+	for _, ref := range references {
+		p.references = append(p.references, reference{ref, r.inside(text, ref.Line, ref.Column)})
+	}
+	if p.about == aboutObject {
+		p.references = append(p.references, reference{expression.Reference{Path: parseFieldPath(p.path)}, p.pos})
 	}
 	if computed != nil {
 		p.computed, _ = r.program(computed, at+".messageExpression", only, expression.StringType)

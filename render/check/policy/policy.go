@@ -20,9 +20,12 @@
 // of them (edges); see Edge for what an access looks like. A rule that gives
 // false, or that cannot be evaluated, is a violation.
 //
+// Checks warn of a policy that names an unknown kind, group or field, and of one that
+// matches nothing in the whole project, unless it has optional: true.
+//
 // In a CUE file the definition #Deployment applies to documents of kind
 // Deployment and #Document to all; the attribute
-// @policy(kind=..., severity=..., hint="...") says otherwise. As everywhere in
+// @policy(kind=..., severity=..., hint="...", optional=true) says otherwise. As everywhere in
 // CUE a definition is closed: write "..." to allow more fields. A document must
 // unify with the definition and the result be concrete, as for
 // `cue vet -c -d '#Deployment'`.

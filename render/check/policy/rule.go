@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/expression"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -32,6 +34,9 @@ type rule struct {
 	severity Severity
 	path     string
 	hint     string
+	// optional means that the rule need not match anything.
+	optional   bool
+	references []reference
 }
 
 // Edge is one declared access, as rules see it:
@@ -158,6 +163,9 @@ func subjectOfEdge(e Edge) subject {
 	from, _ := e.Facts["from"].(map[string]any)
 	text := func(key string) string { s, _ := from[key].(string); return s }
 	s := subject{kind: text("kind"), namespace: text("namespace"), name: text("name"), labels: map[string]string{}}
+	if i := slices.IndexFunc(api.Kinds, func(k api.Kind) bool { return k.Kind == s.kind }); i >= 0 {
+		s.group = api.Kinds[i].Group
+	}
 	if l, ok := from["labels"].(map[string]any); ok {
 		for k, v := range l {
 			s.labels[k], _ = v.(string)

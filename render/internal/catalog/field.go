@@ -9,13 +9,14 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/expression"
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/schema"
 )
 
 // Each is the step of a field path that selects any item of a list or value of a map.
-const Each = "[]"
+const Each = expression.Each
 
 // CheckField returns a problem if no kind has a field at path.
 func (c Catalog) CheckField(path []string) *api.Problem {
@@ -25,11 +26,19 @@ func (c Catalog) CheckField(path []string) *api.Problem {
 		if p == nil {
 			return nil
 		}
-		if deepest == nil || len(p.Path) > len(deepest.Path) {
+		if deepest == nil || rank(p) > rank(deepest) {
 			deepest = p
 		}
 	}
 	return deepest
+}
+
+// rank prefers the problem that is deepest in a path, then one with a suggestion.
+func rank(p *api.Problem) int {
+	if strings.HasPrefix(p.Hint, "did you mean") {
+		return 2*len(p.Path) + 1
+	}
+	return 2 * len(p.Path)
 }
 
 // CheckField returns a problem if a schema has no field at path. The problem's Path
@@ -39,6 +48,12 @@ func CheckField(s *structural.Schema, path []string) *api.Problem {
 	for _, step := range path {
 		if s == nil || s.Embedded || s.Type == "" && s.Properties == nil && !s.IntOrString {
 			return nil
+		}
+		if step == expression.Member {
+			if s.Type != structural.Object {
+				return nil
+			}
+			continue
 		}
 		parent := at
 		if step == Each {
