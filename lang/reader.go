@@ -43,6 +43,8 @@ type Reader struct {
 	dirs  map[string]listing
 	names map[string]names // by directory and "*" and extension
 	total int
+
+	warnings diag.List
 }
 
 type file struct {

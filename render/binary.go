@@ -26,6 +26,12 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+	var warnings []byte
+	if len(b.Warnings) > 0 {
+		if warnings, err = json.Marshal(b.Warnings); err != nil {
+			return nil, err
+		}
+	}
 	size := 0
 	for _, d := range b.Documents {
 		size += 3 * len(d.Object.JSON()) // with the value and where all of it was written
@@ -34,6 +40,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	out = appendBytes(out, b.Digest)
 	out = appendBytes(out, inputs)
 	out = appendBytes(out, pins)
+	out = appendBytes(out, warnings)
 	out = binary.AppendUvarint(out, uint64(len(b.TankaEnvironments)))
 	for _, name := range b.TankaEnvironments {
 		out = appendBytes(out, name)
@@ -71,6 +78,9 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 		}
 	}
 	if pins := d.bytes(); len(pins) > 0 && json.Unmarshal(pins, &out.Pins) != nil {
+		return nil, nil, errBinary
+	}
+	if warnings := d.bytes(); len(warnings) > 0 && json.Unmarshal(warnings, &out.Warnings) != nil {
 		return nil, nil, errBinary
 	}
 	for n := d.count(); n > 0 && !d.bad; n-- {

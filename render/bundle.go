@@ -45,7 +45,8 @@ type Bundle struct {
 	// SecretInputs name the Inputs that may reach a Secret: all those of a program
 	// that has one, unless AllOptions.ClassifyInputs has cleared them.
 	SecretInputs []string
-	// Warnings name the fields outside Secrets that SecretInputs reach.
+	// Warnings name dropped and unused values, and the fields outside Secrets that
+	// SecretInputs reach.
 	Warnings diag.List
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	codeCiphertext = "SOPS004"
-	encryptCommand = "sops encrypt --in-place --encrypted-regex '^(data|stringData)$'"
+	codeCiphertext    = "SOPS004"
+	codeEncryptedFile = "SOPS006"
+	encryptCommand    = "sops encrypt --in-place --encrypted-regex '^(data|stringData)$'"
 )
 
 // replaceCiphertext turns the encrypted values of a Secret into placeholders, which
@@ -122,4 +123,22 @@ func (c *collector) rejectCiphertext(v lang.Value, text []byte, origin Origin, k
 		return true
 	}
 	return false
+}
+
+// findEncryptedFiles warns of Secret values that are whole SOPS files. Flux decrypts
+// the files of a secretGenerator, and Writ leaves them to the application.
+func findEncryptedFiles(docs []Document) (found diag.List) {
+	for _, d := range docs {
+		data, _ := d.Origin.Value().Field("data")
+		for _, f := range data.Fields {
+			if api.Secret.Is(d.Object) && sops.IsFile(decodeBase64(f.Value.Text)) {
+				found = append(found, diag.Diagnostic{
+					Code: codeEncryptedFile, Pos: d.Origin.Pos, Object: d.Object.Key().String(), Path: lang.JoinField(".data", f.Name),
+					Message: "is a whole SOPS file, which is applied without being decrypted",
+					Hint:    "put the content in a Secret manifest and encrypt that; if the application decrypts it, ignore " + codeEncryptedFile + " under lint.ignore",
+				})
+			}
+		}
+	}
+	return found
 }

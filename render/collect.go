@@ -28,6 +28,8 @@ type collector struct {
 	docs      []Document
 	pins      []ClusterPin
 	errs      diag.List
+	warnings  diag.List
+	paths     []string // of the documents and lists of them, including duplicates
 	env       tankaState
 }
 
@@ -63,6 +65,9 @@ func (c *collector) collect(v lang.Value, language Language, o Options) ([]Docum
 			Code: codeNothing, Pos: cmp.Or(v.Pos, diag.Position{File: o.Entry}),
 			Message: "the program produces no documents: its result is " + describe(v), Hint: hint,
 		}}
+	}
+	if (language == CUE || language == Jsonnet) && len(c.errs) == 0 {
+		c.warnings = append(c.warnings, findUnused(v, c.docs, c.paths)...)
 	}
 	c.unplace(nil)
 	c.unite()
@@ -148,6 +153,7 @@ func (c *collector) walk(v lang.Value, path string, near diag.Position) (found b
 		}
 	case lang.Object:
 		if c.document(v, path, near) {
+			c.paths = append(c.paths, path)
 			return true
 		}
 		for _, f := range v.Fields {
@@ -274,6 +280,29 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 		return
 	}
 	c.docs = append(c.docs, Document{Object: o, Origin: origin, Unplaced: unplaced})
+	c.warnOfDropped(o, origin, isCustom(group))
+}
+
+// warnOfDropped reports the values of a document that never reach the cluster.
+func (c *collector) warnOfDropped(o object.Object, origin Origin, keepsNulls bool) {
+	written := origin.Value()
+	found := slices.DeleteFunc(lang.FindNullEntries(written), func(d diag.Diagnostic) bool {
+		return keepsNulls && !strings.HasPrefix(d.Path, ".metadata.")
+	})
+	data, _ := written.Field("data")
+	stringData, _ := written.Field("stringData")
+	for _, f := range stringData.Fields {
+		if v, _ := data.Field(f.Name); api.Secret.Is(o) && v.Text != "" && f.Value.Kind != lang.Null && decodeBase64(v.Text) != f.Value.Text {
+			found = append(found, diag.Diagnostic{
+				Code: lang.CodeDropped, Path: lang.JoinField(".data", f.Name),
+				Message: "is overwritten by the same key in stringData", Hint: "keep one of the two",
+			})
+		}
+	}
+	for _, d := range found {
+		d.Pos, d.Object = origin.Field(d.Path), o.Key().String()
+		c.warnings = append(c.warnings, d)
+	}
 }
 
 // place makes metadata name the namespace that an object of its kind is in: one

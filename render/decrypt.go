@@ -70,11 +70,10 @@ func (b *Bundle) Decrypt(ctx context.Context, o DecryptOptions) (*Bundle, error)
 		fail := func(message, hint string) error {
 			return diag.List{{Code: codeCiphertext, Pos: d.Origin.Pos, Object: d.Object.Key().String(), Message: fmt.Sprintf("key %q %s", v.key, message), Hint: hint}}
 		}
-		i := slices.IndexFunc(files, func(f *sops.File) bool { return f.Has(v.Ciphertext) })
-		if i < 0 {
-			return "", fail("is encrypted, but no SOPS file that the project reads has its value", "use the .yaml or .json file that sops wrote, not a copy of the value or rendered output")
+		file := findSource(files, v)
+		if file == nil {
+			return "", diag.List{b.describeMissingSource(d, v, o)}
 		}
-		file := files[i]
 		if decrypted[file] == nil {
 			if decrypted[file], err = file.Decrypt(ctx, o.AgeKeys); err != nil {
 				return "", err
@@ -93,6 +92,48 @@ func (b *Bundle) Decrypt(ctx context.Context, o DecryptOptions) (*Bundle, error)
 		}
 		return base64.StdEncoding.EncodeToString(data), nil
 	})
+}
+
+// CheckDecryptable returns an error for each Secret that Decrypt would reject whatever
+// the keys are. It needs no keys, and does not run sops.
+func (b *Bundle) CheckDecryptable(o DecryptOptions) error {
+	if b.CheckDecrypted() == nil {
+		return nil
+	}
+	files := findSOPSFiles(b.Reads, o)
+	var problems diag.List
+	for _, d := range b.Documents {
+		values := listEncrypted(d)
+		if i := slices.IndexFunc(values, func(v encryptedValue) bool { return findSource(files, v) == nil }); i >= 0 {
+			problems = append(problems, b.describeMissingSource(d, values[i], o))
+		}
+	}
+	return problems.Err()
+}
+
+func findSource(files []*sops.File, v encryptedValue) *sops.File {
+	if i := slices.IndexFunc(files, func(f *sops.File) bool { return f.Has(v.Ciphertext) }); i >= 0 {
+		return files[i]
+	}
+	return nil
+}
+
+// describeMissingSource explains a value that is in no file which Decrypt can read.
+func (b *Bundle) describeMissingSource(d Document, v encryptedValue, o DecryptOptions) diag.Diagnostic {
+	out := diag.Diagnostic{
+		Code: codeCiphertext, Pos: d.Origin.Pos, Object: d.Object.Key().String(),
+		Message: fmt.Sprintf("key %q is encrypted, but no SOPS file that the project reads has its value", v.key),
+		Hint:    "use the .yaml or .json file that sops wrote, not a copy of the value or rendered output",
+	}
+	for _, name := range lang.FilesOf(b.Reads) {
+		data, _ := lang.ReadSource(o.FS, name) // an unreadable file is not the source
+		if sops.DetectFormat(name) == "" && bytes.Contains(data, []byte(v.Ciphertext)) && sops.IsFile(string(data)) {
+			out.Pos = diag.Position{File: name}
+			out.Message = fmt.Sprintf("key %q cannot be decrypted: only .yaml, .yml and .json files of SOPS are supported", v.key)
+			out.Hint = "put the values in a Secret manifest, and run: " + encryptCommand
+		}
+	}
+	return out
 }
 
 // ExportCiphertext returns a copy for other tools to apply. Encrypted values are under

@@ -73,8 +73,12 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		Inputs:    result.Inputs,
 		Reads:     union(result.Reads, reader.Reads()),
 		Pins:      c.pins,
+		Warnings:  slices.Concat(result.Warnings, c.warnings),
 
 		TankaEnvironments: c.env.names,
+	}
+	if language == Kustomize {
+		b.Warnings = append(b.Warnings, findEncryptedFiles(docs)...)
 	}
 	b.presumeSecretInputs()
 	return b, err

@@ -65,7 +65,7 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 	if err != nil {
 		return nil, err
 	}
-	result.Reads = union(reader.Reads(), result.Reads)
+	result.Reads, result.Warnings = union(reader.Reads(), result.Reads), reader.Warnings()
 	for _, at := range p.Explain {
 		result.Explained = append(result.Explained, e.explainField(result.Value, at))
 	}

@@ -223,7 +223,7 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 			return nil, err
 		}
 	}
-	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Explained: e.describeProgram().Explain(value, e.program.Explain)}, nil
+	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Warnings: e.reader.Warnings(), Explained: e.describeProgram().Explain(value, e.program.Explain)}, nil
 }
 
 // evaluate is the value of the program, without positions. When that is one of

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	source "github.com/writ-dev/writ/lang/yaml"
 )
 
 // Chart is a request to render a vendored chart.
@@ -50,6 +51,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 		return out, err
 	}
 	zone := "UTC"
+	var duplicates diag.List
 	for i := range out {
 		if i > 0 && files.usesClock {
 			zone = advanceClock()
@@ -58,9 +60,14 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 		if err != nil {
 			return out, cmp.Or(ctx.Err(), files.diagnoseChart(err))
 		}
-		if out[i], err = parseOutput(text, files.locateDocument); err != nil {
+		if out[i], duplicates, err = parseOutput(text, files.locateDocument); err != nil {
 			return out, err
 		}
+	}
+	r.Warn(duplicates...)
+	if name := path.Join(c.Path, "values.yaml"); files.copied[name] {
+		values, _ := r.ReadFile(name) // it was read for the copy
+		r.Warn(source.FindDuplicates(name, values)...)
 	}
 	return out, nil
 }
@@ -138,11 +145,9 @@ func (r Renderings) Verify() error {
 		if i < len(second) {
 			other = second[i]
 		}
-		kind, _ := document.Field("kind")
-		name, _ := document.At(".metadata.name")
 		for _, field := range listDifferences("", document, other) {
 			problems = append(problems, diag.Diagnostic{
-				Code: codeUnstable, Pos: document.Pos, Object: strings.TrimSpace(kind.Text + " " + name.Text), Path: field,
+				Code: codeUnstable, Pos: document.Pos, Object: nameDocument(document), Path: field,
 				Message: "the chart renders this differently each time",
 				Hint:    "set it in the chart's values, or name an existing Secret there; random, certificate and time functions are not reproducible",
 			})

@@ -35,6 +35,7 @@ type kustomization struct {
 // fileFields are the references of a patch, a generator or a built-in plugin.
 type fileFields struct {
 	Path, Env, TargetFilePath string
+	Patch                     string // inline
 	Paths, Files, Envs        []string
 	Replacements              []fileFields
 }
@@ -61,12 +62,44 @@ func BuildKustomization(ctx context.Context, r *lang.Reader, dir string) ([]lang
 		return nil, err
 	}
 	defer w.Close()
-	return (&builder{w, map[string]bool{}}).buildDir(ctx, dir)
+	b := builder{workspace: w, done: map[string]bool{}}
+	documents, err := b.buildDir(ctx, dir)
+	if err == nil {
+		b.warnOfNulls(documents)
+	}
+	return documents, err
+}
+
+// warnOfNulls reports the nulls in the resources' string maps that no patch has
+// replaced. kustomize drops some of them, and turns others into the string "null".
+func (b *builder) warnOfNulls(output []lang.Value) {
+	for _, resource := range b.resources {
+		kind, _ := resource.Field("kind")
+		name, _ := resource.At(".metadata.name")
+		for _, d := range lang.FindNullEntries(resource) {
+			for _, built := range output {
+				builtKind, _ := built.Field("kind")
+				builtName, _ := built.At(".metadata.name")
+				if builtKind.Text != kind.Text || !strings.Contains(builtName.Text, name.Text) { // it may have a prefix and suffix
+					continue
+				}
+				v, isKept := built.At(d.Path)
+				if v.Text == "null" {
+					d.Message = `is null, which kustomize turns into the string "null"`
+				}
+				if !isKept || v.Text == "null" { // a null in the output is reported there
+					d.Object = nameDocument(resource)
+					b.reader.Warn(d)
+					break
+				}
+			}
+		}
+	}
 }
 
 // OutlineKustomization lists the files of a kustomization without running kustomize.
 func OutlineKustomization(r *lang.Reader, dir string) (lang.Outline, error) {
-	b := builder{&workspace{reader: r, copied: map[string]bool{}}, map[string]bool{}}
+	b := builder{workspace: &workspace{reader: r, copied: map[string]bool{}}, done: map[string]bool{}}
 	_, err := b.copyDir(context.Background(), dir)
 	return lang.Outline{Files: slices.Sorted(maps.Keys(b.copied))}, err
 }
@@ -75,6 +108,8 @@ func OutlineKustomization(r *lang.Reader, dir string) (lang.Outline, error) {
 type builder struct {
 	*workspace
 	done map[string]bool // by directory; false while its references are copied
+	// resources are the documents of the files listed under resources.
+	resources []lang.Value
 }
 
 func findKustomization(r *lang.Reader, dir string) (string, error) {
@@ -103,7 +138,8 @@ func (b *builder) buildDir(ctx context.Context, dir string) ([]lang.Value, error
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), b.diagnoseFailure(file, err).Err())
 	}
-	return parseOutput(out, func(string) string { return file })
+	documents, _, err := parseOutput(out, func(string) string { return file }) // kustomize prints each key once
+	return documents, err
 }
 
 // copyDir copies a kustomization with its references, and returns its file.
@@ -143,12 +179,39 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 		if ref == "" {
 			continue
 		}
-		if _, _, err := b.copyReference(ctx, file, ref); err != nil {
+		_, text, err := b.copyReference(ctx, file, ref)
+		if err != nil {
 			return "", err
 		}
+		b.inspectReference(k, file, ref, text)
+	}
+	for _, p := range k.Patches {
+		b.warnOfInlineDuplicates(file, p.Patch)
 	}
 	b.done[dir] = true
 	return file, nil
+}
+
+// inspectReference keeps a resource for warnOfNulls, and warns of duplicate keys in a patch.
+func (b *builder) inspectReference(k kustomization, from, ref string, text []byte) {
+	name := path.Join(path.Dir(from), filepath.ToSlash(ref))
+	switch {
+	case b.Command == nil:
+	case slices.Contains(k.Resources, ref):
+		documents, _ := source.Parse(name, text) // kustomize reports invalid YAML
+		b.resources = append(b.resources, documents...)
+	case !b.copied[name] && slices.Contains(k.PatchesStrategicMerge, ref):
+		b.warnOfInlineDuplicates(from, ref)
+	case slices.Contains(k.PatchesStrategicMerge, ref), slices.ContainsFunc(k.Patches, func(p fileFields) bool { return p.Path == ref }):
+		b.reader.Warn(source.FindDuplicates(name, text)...)
+	}
+}
+
+func (b *builder) warnOfInlineDuplicates(file, patch string) {
+	for _, d := range source.FindDuplicates(file, []byte(patch)) {
+		d.Pos = diag.Position{File: file}
+		b.reader.Warn(d)
+	}
 }
 
 // remote matches what kustomize would download or clone.

@@ -26,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
+	source "github.com/writ-dev/writ/lang/yaml"
 )
 
 const (
@@ -121,9 +122,9 @@ func (w *workspace) diagnoseFailure(file string, err error) diag.List {
 var separator = regexp.MustCompile(`(?m)^---[ \t\r]*(#.*)?$`)
 
 // parseOutput reads a tool's output as Helm and kubectl would: unlike in a source
-// file, a repeated key is accepted. locate names the file behind a document.
-func parseOutput(out []byte, locate func(document string) string) ([]lang.Value, error) {
-	documents := []lang.Value{}
+// file, a repeated key is only a warning. locate names the file behind a document.
+func parseOutput(out []byte, locate func(document string) string) (documents []lang.Value, duplicates diag.List, _ error) {
+	documents = []lang.Value{}
 	for _, text := range separator.Split(string(out), -1) {
 		file := locate(text)
 		var v lang.Value
@@ -132,14 +133,24 @@ func parseOutput(out []byte, locate func(document string) string) ([]lang.Value,
 			v, err = lang.ParseJSON("", data)
 		}
 		if err != nil {
-			return nil, newError(codeFailed, file, "the output is not valid YAML: "+err.Error(), "")
+			return nil, nil, newError(codeFailed, file, "the output is not valid YAML: "+err.Error(), "")
 		}
 		if v.Kind != lang.Null && (v.Kind != lang.Object || len(v.Fields) > 0) {
 			setPositions(&v, diag.Position{File: file})
 			documents = append(documents, v)
 		}
+		for _, d := range source.FindDuplicates(file, []byte(text)) {
+			d.Pos, d.Object = diag.Position{File: file}, nameDocument(v) // the lines are those of the output
+			duplicates = append(duplicates, d)
+		}
 	}
-	return documents, nil
+	return documents, duplicates, nil
+}
+
+func nameDocument(v lang.Value) string {
+	kind, _ := v.Field("kind")
+	name, _ := v.At(".metadata.name")
+	return strings.TrimSpace(kind.Text + " " + name.Text)
 }
 
 func setPositions(v *lang.Value, pos diag.Position) {

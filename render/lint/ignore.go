@@ -7,6 +7,8 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 )
 
 // comment matches what has a finding ignored: what is before it on the line, and
@@ -95,6 +97,8 @@ func (l *linter) wrongIgnores(p *project, used map[diag.Position]bool) (wrong di
 		i.Pos.File = p.file()
 		d := diag.Diagnostic{Code: badIgnore.Code, Pos: i.Pos, Hint: "'writ lint --list' shows the rules"}
 		switch {
+		case render.IsIgnorable(i.Rule) || i.Rule == check.CodeUnmatchedPolicy: // only rendering finds them
+			continue
 		case Describe(i.Rule) == "":
 			d.Message = "unknown rule " + i.Rule
 		case i.Rule == badIgnore.Code || i.Rule == unusedIgnore.Code:

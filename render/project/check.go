@@ -109,6 +109,7 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 			if err != nil {
 				return nil, err
 			}
+			found.Fail(diag.From(e.CheckDecryptable(p.newDecryptOptions(l.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
 			dropSeen(found, seen)
 			r.dropBaseReferences(found)
 			report.Add(found)
@@ -120,6 +121,10 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 			documents = append(documents, e.Documents...)
 		}
 		report.AuditPolicies(policies, documents, p.crds)
+		isIgnored := p.loadIgnores()
+		report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+			return f.Code == check.CodeUnmatchedPolicy && isIgnored(f.Code, f.Pos.File)
+		})
 	}
 	if len(report.Findings) > 0 {
 		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, once) }); err != nil {

@@ -2,6 +2,7 @@ package project
 
 import (
 	"context"
+	"io/fs"
 	"path"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -19,12 +20,16 @@ func (p *Project) Decrypt(ctx context.Context, b *render.Bundle, ageKeys []strin
 		return nil, err
 	}
 	defer root.Close()
-	o := render.DecryptOptions{FS: root.FS(), AgeKeys: ageKeys}
+	b, err = b.Decrypt(ctx, p.newDecryptOptions(root.FS(), ageKeys))
+	return b, p.Locate(err)
+}
+
+func (p *Project) newDecryptOptions(root fs.FS, ageKeys []string) render.DecryptOptions {
+	o := render.DecryptOptions{FS: root, AgeKeys: ageKeys}
 	if p.stdin != nil {
 		o.Overlay = map[string][]byte{path.Join(p.subdir, p.Entry): p.stdin}
 	}
-	b, err = b.Decrypt(ctx, o)
-	return b, p.Locate(err)
+	return o
 }
 
 // ListEncrypted returns a warning for each Secret that would be printed with ciphertext.

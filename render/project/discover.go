@@ -62,11 +62,11 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 	}
 	found, isIgnored := unread.Search(s), l.loadIgnores()
 	for _, p := range found.Programs {
-		if !p.Partial && !isIgnored(p.File) && (!p.Included || p.Language == render.Kustomize) {
+		if !p.Partial && !isIgnored(unread.Code, p.File) && (!p.Included || p.Language == render.Kustomize) {
 			d.addUnit(l.subdir, p)
 		}
 	}
-	manifests := slices.DeleteFunc(found.Manifests, func(name string) bool { return !yaml.Holds(path.Base(name)) || isIgnored(name) })
+	manifests := slices.DeleteFunc(found.Manifests, func(name string) bool { return !yaml.Holds(path.Base(name)) || isIgnored(unread.Code, name) })
 	for _, p := range groupManifests(s.FS, manifests) {
 		d.addUnit(l.subdir, p)
 	}

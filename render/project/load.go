@@ -201,8 +201,12 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 		defer l.Progress(0, 0)
 	}
 	bundles, err := render.All(ctx, targets, o)
-	for _, b := range bundles {
+	for i, b := range bundles {
 		l.redactor.Add(b)
+		if b != nil && len(b.Warnings) > 0 {
+			bundles[i] = new(*b) // Config.Render may share it
+			bundles[i].Warnings = l.dropIgnored(slices.Clone(b.Warnings))
+		}
 	}
 	if err == nil && l.Prove && !slices.Contains(bundles, nil) {
 		err = l.proveReproducible(ctx, targets, bundles)

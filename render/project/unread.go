@@ -105,16 +105,18 @@ func (p *Project) dropIgnored(found diag.List) diag.List {
 		return nil
 	}
 	isIgnored := p.loadIgnores()
-	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return isIgnored(d.Pos.File) })
+	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool {
+		return (d.Code == unread.Code || render.IsIgnorable(d.Code)) && isIgnored(d.Code, d.Pos.File)
+	})
 }
 
 // loadIgnores returns a function that reports whether the nearest writ.yaml ignores
-// UnreadFile for a file of the module.
-func (p *Project) loadIgnores() func(name string) bool {
+// a rule for a file of the module.
+func (p *Project) loadIgnores() func(rule, name string) bool {
 	home, _ := p.boundary.FindProjectRoot(p.Dir)
 	file, err := p.boundary.LoadProject(home)
-	return func(name string) bool {
+	return func(rule, name string) bool {
 		name = relativePath(home, filepath.Join(p.Root, filepath.FromSlash(name)))
-		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == unread.Code && i.Covers(name) })
+		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == rule && i.Covers(name) })
 	}
 }

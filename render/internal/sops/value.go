@@ -32,6 +32,11 @@ func Contains(text string) bool {
 	return strings.Contains(text, Prefix) && !strings.Contains(text, "lastmodified") && ciphertext.MatchString(text)
 }
 
+// IsFile reports whether text is a complete SOPS file, in any format.
+func IsFile(text string) bool {
+	return strings.Contains(text, "lastmodified") && ciphertext.MatchString(text)
+}
+
 // measurePlaintext returns the length of the plaintext, which AES-GCM preserves.
 func measurePlaintext(text string) int {
 	data, _ := base64.StdEncoding.DecodeString(ciphertext.FindStringSubmatch(text)[1])
