@@ -43,7 +43,7 @@ func (l *loader) diagnoseIn(err error, v cue.Value) diag.List {
 			list = append(list, d)
 		}
 	}
-	list = l.blameInputs(withoutInner(withoutEchoes(joinAlternatives(list))), v)
+	list = l.blameInputs(withoutInner(withoutEchoes(withoutConsequences(joinAlternatives(list)))), v)
 	l.blameFile(list)
 	l.blameScope(list)
 	if len(list) == 0 {
@@ -198,6 +198,7 @@ func (l *loader) diagnostic(e cueerrors.Error, v cue.Value) diag.Diagnostic {
 	if !d.Pos.IsValid() {
 		d.Pos = diag.Position{File: l.program.Entry}
 	}
+	l.blameLibraryCall(&d, e, v)
 	d.Code, d.Hint = classify(d.Message)
 	if known := siblings(v, e.Path()); d.Code == notAllowed && known != "" {
 		d.Hint = "remove the field, or use one of " + known

@@ -42,6 +42,9 @@ type loader struct {
 	failed diag.List
 	// unexplained is which of the paths to explain the evaluator failed at.
 	unexplained []int
+	// reparsed and declared are filled when an error of the library is diagnosed.
+	reparsed map[string]*ast.File
+	declared map[string]diag.Position
 }
 
 func newLoader(p lang.Program, k *kept) *loader {

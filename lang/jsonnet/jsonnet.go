@@ -203,6 +203,7 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 		}
 		if ctx.Err() == nil {
 			e.blame(&l[0], err)
+			e.blameArgument(&l[0], err)
 		}
 		if l[0].Code == stackCode {
 			e.importCycle(&l[0], err)

@@ -56,6 +56,7 @@ type resolver struct {
 	known   map[thunk][]thunk
 	objects map[thunk]*env
 	names   map[thunk]*names
+	calls   *[]libraryCall // recorded unless nil
 }
 
 func newResolver(vm *jsonnet.VM) *resolver {
@@ -215,7 +216,9 @@ func (r *resolver) apply(n *ast.Apply, t thunk, depth int) []thunk {
 	var found []thunk
 	for _, target := range r.follow(thunk{n.Target, t.env}, depth) {
 		if f, ok := target.node.(*ast.Function); ok {
-			found = append(found, r.follow(thunk{f.Body, arguments(f, target.env, n.Arguments, t.env)}, depth)...)
+			scope := arguments(f, target.env, n.Arguments, t.env)
+			r.recordCall(n, f, scope)
+			found = append(found, r.follow(thunk{f.Body, scope}, depth)...)
 		}
 	}
 	if found == nil {

@@ -33,7 +33,7 @@ import (
 
 	// value has the resulting settings.
 	value: {
-		if of[name] == _|_ {error("there is no environment \(name); there are: \(strings.Join(Known, ", "))")}
+		if of[name] == _|_ {error("name: there is no environment \(name); there are: \(strings.Join(Known, ", "))")}
 		for e, settings in of for k, _ in settings if all[k] == _|_ {
 			error("of.\(e).\(k) has no default in all: \(strings.Join(list.SortStrings([for k, _ in all {k}]), ", "))")
 		}

@@ -62,6 +62,7 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
 
 {
   fail:: fail,
+  show:: show,
   isWhole:: isWhole,
   isPortName:: isPortName,
 

@@ -12,7 +12,7 @@ local sources = { secret: keyRef, configMap: keyRef, field: c.string };
 local envVar(at, v) =
   if std.isString(v) then v
   else if !std.isObject(v) then
-    c.fail(at, 'a value of env is a string, or one of {secret: {name, key}}, {configMap: {name, key}} and {field: path}; put numbers in quotes')
+    c.fail(at, 'a value of env is a string, or one of {secret: {name, key}}, {configMap: {name, key}} and {field: path}, not %s; put numbers in quotes' % c.show(v))
   else c.oneWay(c.record(sources), std.objectFields(sources))(at, v);
 
 local envFrom = c.oneWay(c.record({
