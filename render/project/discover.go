@@ -24,9 +24,10 @@ type discovery struct {
 	added map[string]string
 }
 
-func (p *Project) isDiscovering() bool {
-	return p.Discover && p.Targets == nil && path.Base(p.Entry) == "..."
-}
+// isTree reports whether the project was opened as DIR/....
+func (p *Project) isTree() bool { return p.Targets == nil && path.Base(p.Entry) == "..." }
+
+func (p *Project) isDiscovering() bool { return p.Discover && p.isTree() }
 
 // resolveUnits returns the project file, with the discovered units if there are any.
 func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {

@@ -66,7 +66,7 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 	defer l.close()
 	l.warnOfSetup()
 	r, err := l.load(ctx, p.Mode)
-	if err == nil && l.isDiscovering() && l.Warn != nil {
+	if err == nil && l.isTree() && l.Warn != nil {
 		l.warn(diag.From(l.Locate(l.findUnreadFiles(r).Err())))
 	}
 	return r, err
