@@ -22,7 +22,8 @@ func TestDefinitions(t *testing.T) {
 		t.Fatalf("package %q, %v", pkg, err)
 	}
 	want := []cue.Definition{
-		{Name: "#A", Pos: diag.Position{File: "p/a.cue", Line: 4, Column: 1}, Attributes: map[string]string{"severity": "warning", "hint": "do this, then that"}},
+		{Name: "#A", Pos: diag.Position{File: "p/a.cue", Line: 4, Column: 1}, Attributes: map[string]string{"severity": "warning", "hint": "do this, then that"},
+			Fields: []cue.FieldPath{{Path: []string{"a"}, Pos: diag.Position{File: "p/a.cue", Line: 4, Column: 6}}}},
 		{Name: "#B", Pos: diag.Position{File: "p/a.cue", Line: 5, Column: 1}, Attributes: map[string]string{"kind": "Deployment"}},
 		{Name: "#C", Pos: diag.Position{File: "p/a.cue", Line: 9, Column: 1}},
 	}

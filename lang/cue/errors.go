@@ -43,7 +43,7 @@ func (l *loader) diagnoseIn(err error, v cue.Value) diag.List {
 			list = append(list, d)
 		}
 	}
-	list = l.blameInputs(withoutInner(withoutEchoes(withoutConsequences(joinAlternatives(list)))), v)
+	list = l.blameInputs(withoutInner(withoutEchoes(l.withoutConsequences(joinAlternatives(list)))), v)
 	l.blameFile(list)
 	l.blameScope(list)
 	if len(list) == 0 {

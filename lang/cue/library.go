@@ -80,7 +80,11 @@ func (l *loader) blameLibraryCall(d *diag.Diagnostic, e cueerrors.Error, v cue.V
 	}
 	message := interpolation.ReplaceAllString(d.Message, "")
 	if isAlternative { // the value fits no other alternative
-		if value := l.describeRejected(v, e.Path(), d.Pos); value != "" && message == d.Message {
+		value, isComputed := l.describeRejected(v, e.Path(), d.Pos)
+		if value == "" && isComputed {
+			l.uncomputed = append(l.uncomputed, d.Pos)
+		}
+		if value != "" && message == d.Message && len(value) <= maxRejected && !strings.Contains(value, "\n") {
 			head, advice, hasAdvice := strings.Cut(message, "; ")
 			if d.Message = head + ", not " + value; hasAdvice {
 				d.Message += "; " + advice
@@ -109,15 +113,21 @@ func (l *loader) blameLibraryCall(d *diag.Diagnostic, e cueerrors.Error, v cue.V
 const usedHere = "the result is used here"
 
 // describeRejected returns the scalar that the user wrote at a path, or "".
-func (l *loader) describeRejected(v cue.Value, path []string, pos diag.Position) (text string) {
+// isComputed means that pos has a reference or an operation, which may have failed.
+func (l *loader) describeRejected(v cue.Value, path []string, pos diag.Position) (text string, isComputed bool) {
 	if !foreign(pos.File) {
 		ast.Walk(l.loadSyntax(pos.File), func(n ast.Node) bool {
 			if position(n.Pos()) != pos || text != "" {
 				return true
 			}
 			switch n := n.(type) {
-			case *ast.BinaryExpr:
-				return false // the literal is only an operand
+			case *ast.BinaryExpr, *ast.Interpolation, *ast.SelectorExpr, *ast.IndexExpr, *ast.CallExpr, *ast.Ident:
+				isComputed = true
+				return false // a literal in it is only an operand
+			case *ast.Field:
+				if position(n.Label.Pos()) == pos {
+					return false
+				}
 			case *ast.BasicLit:
 				text = n.Value
 			case *ast.UnaryExpr:
@@ -139,10 +149,7 @@ func (l *loader) describeRejected(v cue.Value, path []string, pos diag.Position)
 			}
 		}
 	}
-	if len(text) > maxRejected || strings.Contains(text, "\n") {
-		return ""
-	}
-	return text
+	return text, isComputed
 }
 
 // maxRejected bounds a value in a message, in bytes.
@@ -198,7 +205,7 @@ func indexFields(root ast.Node, path string, declared map[string]diag.Position) 
 
 // withoutConsequences leaves out what the library reports only because of another
 // error: a value that could not be computed, and the library's own hidden fields.
-func withoutConsequences(list diag.List) diag.List {
+func (l *loader) withoutConsequences(list diag.List) diag.List {
 	isFromLibrary := func(d diag.Diagnostic) bool {
 		return slices.ContainsFunc(d.Notes, func(n diag.Note) bool { return lang.IsLibrary(n.Pos.File) })
 	}
@@ -213,6 +220,9 @@ func withoutConsequences(list diag.List) diag.List {
 		return isHidden && owner != "" && strings.HasPrefix(cause.Path, owner+".") && !strings.Contains(cause.Path, "._") && !isInterpolated(d)
 	}
 	kept := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool {
+		if slices.Contains(l.uncomputed, d.Pos) && (d.Code == "CUE011" || isFromLibrary(d) && !isInterpolated(d)) {
+			return true
+		}
 		return isFromLibrary(d) && slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return causes(cause, d) })
 	})
 	if len(kept) == 0 {

@@ -45,6 +45,8 @@ type loader struct {
 	// reparsed and declared are filled when an error of the library is diagnosed.
 	reparsed map[string]*ast.File
 	declared map[string]diag.Position
+	// uncomputed are the expressions that the library rejects because they have no value.
+	uncomputed []diag.Position
 }
 
 func newLoader(p lang.Program, k *kept) *loader {
