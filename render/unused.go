@@ -100,8 +100,14 @@ func hasField(v lang.Value, name string) bool {
 	return ok
 }
 
+// mentionsAppField reports whether v has a field, at any depth, that resembles one of appFields.
+func mentionsAppField(v lang.Value) bool {
+	return slices.ContainsFunc(v.Fields, func(f lang.Field) bool { return api.Nearest(f.Name, appFields) != "" || mentionsAppField(f.Value) })
+}
+
 func findResembling(name string, rendered []string) string {
-	if i := slices.IndexFunc(rendered, func(other string) bool { return other != name+"s" && typo.Resembles(name, other) }); i >= 0 {
+	// A plural, such as apps beside app, often holds the settings of the other.
+	if i := slices.IndexFunc(rendered, func(other string) bool { return other != name+"s" && name != other+"s" && typo.Resembles(name, other) }); i >= 0 {
 		return rendered[i]
 	}
 	return ""
@@ -116,7 +122,8 @@ func (f *unusedFinder) report(v lang.Value, path string, pos diag.Position, rese
 			known++
 		}
 	}
-	if known == 0 || 2*known < len(v.Fields) || hasField(v, "enabled") || lang.IsLibrary(pos.File) {
+	isMisspelt := resembling != "" && mentionsAppField(v)
+	if !isMisspelt && (known == 0 || 2*known < len(v.Fields)) || hasField(v, "enabled") || lang.IsLibrary(pos.File) {
 		return false
 	}
 	name, hasName := stringField(v, "name")
@@ -125,7 +132,7 @@ func (f *unusedFinder) report(v lang.Value, path string, pos diag.Position, rese
 	documentName, hasDocumentName := stringField(metadata, "name")
 	d := diag.Diagnostic{Code: codeUnused, Pos: pos, Path: path}
 	switch {
-	case resembling != "" && !f.isUsed(v):
+	case isMisspelt && !f.isUsed(v):
 		d.Message, d.Hint = fmt.Sprintf("yields no document, and its name resembles %s", resembling), api.DidYouMean(resembling)
 	case hasImage && hasName && !f.hasText(name), hasImage && known > 1 && len(f.docs) > 0 && !f.hasText(image) && !f.isUsed(v):
 		d.Message = "looks like an app, but yields no document"

@@ -97,7 +97,7 @@ render/schema: cluster/builtin cluster/structural cluster/api cluster/object clu
 render/cache: lang cluster/atomicfile
 render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle
 render/units: lang lang/diag render render/cache render/check
-render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog
+render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag
 render/locate: lang/diag lang

@@ -59,7 +59,8 @@ type Report struct {
 	Of     string `json:"-"`
 	Strict bool   `json:"-"`
 
-	matchedPolicies []diag.Position
+	// MatchedPolicies are the positions of the policies that apply to something.
+	MatchedPolicies []diag.Position `json:"-"`
 }
 
 // uncheckedText says why a document is unchecked.
@@ -116,9 +117,9 @@ func (r *Report) Add(other *Report) {
 	r.Documents = append(r.Documents, other.Documents...)
 	r.Findings = append(r.Findings, other.Findings...)
 	// Projects may share a policy, which has to match in only one of them.
-	r.matchedPolicies = append(r.matchedPolicies, other.matchedPolicies...)
+	r.MatchedPolicies = append(r.MatchedPolicies, other.MatchedPolicies...)
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
-		return f.Code == CodeUnmatchedPolicy && slices.Contains(r.matchedPolicies, f.Pos)
+		return f.Code == CodeUnmatchedPolicy && slices.Contains(r.MatchedPolicies, f.Pos)
 	})
 	r.tidy()
 }
@@ -137,8 +138,8 @@ func (r *Report) Fail(l diag.List, environments ...string) {
 
 // Relocate changes every position, such as to where a user stands.
 func (r *Report) Relocate(to func(diag.Position) diag.Position) {
-	for i, pos := range r.matchedPolicies {
-		r.matchedPolicies[i] = to(pos)
+	for i, pos := range r.MatchedPolicies {
+		r.MatchedPolicies[i] = to(pos)
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]

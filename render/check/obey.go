@@ -79,7 +79,7 @@ func (r *Report) AuditPolicies(set *policy.Set, documents, definitions []render.
 			r.Findings = append(r.Findings, f)
 		}
 	}
-	for _, v := range set.ListUnmatched(r.matchedPolicies) {
+	for _, v := range set.ListUnmatched(r.MatchedPolicies) {
 		f := newPolicyFinding(v)
 		// An unknown kind explains it already.
 		if !slices.ContainsFunc(r.Findings, func(o Finding) bool { return o.Pos == f.Pos && o.Code == f.Code }) {

@@ -71,7 +71,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 		return nil, err
 	}
 	c.report.Fail(result.broken)
-	c.report.matchedPolicies = result.matched
+	c.report.MatchedPolicies = result.matched
 	for _, f := range append(result.found, findUnknownNames(s.Policies, b.Documents, s.Definitions, false)...) {
 		c.add(f)
 	}

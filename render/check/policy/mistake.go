@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/catalog"
+	"github.com/writ-dev/writ/render/schema"
 )
 
 // reference is a field that a policy names.
@@ -122,6 +123,9 @@ func checkKindPattern(kinds catalog.Catalog, pattern string) *api.Problem {
 	}
 	group, kind := path.Split(pattern)
 	group, _, hasVersion := strings.Cut(strings.TrimSuffix(group, "/"), "/")
+	if _, wasServed := schema.Lookup(group+"/v1beta1", kind); wasServed && !hasVersion { // such as extensions/Ingress
+		return nil
+	}
 	near := kinds.SuggestKind(kind)
 	p := &api.Problem{Message: "unknown kind " + pattern, Hint: "write KIND or GROUP/KIND, without a version"}
 	switch {

@@ -7,6 +7,7 @@
 package catalog
 
 import (
+	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -71,9 +72,21 @@ func listDefined(documents []render.Document) (c Catalog) {
 		if d.Object.Kind() != api.Definition.Kind || d.Object.APIVersion() != api.Definition.APIVersion() {
 			continue
 		}
-		crd, _ := structural.ParseDefinition(d.Object.Tree()) // checks report its problems
-		for _, v := range crd.Versions {
-			c = append(c, Kind{crd.Group, v.Name, crd.Kind, func() *structural.Schema { return wrapCustom(v.Schema) }})
+		var head struct {
+			Spec struct {
+				Group    string
+				Names    struct{ Kind string }
+				Versions []struct{ Name string }
+			}
+		}
+		_ = json.Unmarshal(d.Object.JSON(), &head) // checks report an invalid CRD
+		for _, version := range head.Spec.Versions {
+			// Schemas are large, and most are never needed.
+			c = append(c, Kind{head.Spec.Group, version.Name, head.Spec.Names.Kind, sync.OnceValue(func() *structural.Schema {
+				crd, _ := structural.ParseDefinition(d.Object.Tree())
+				v, _ := crd.Version(version.Name)
+				return wrapCustom(v.Schema)
+			})})
 		}
 	}
 	return c
