@@ -29,7 +29,8 @@ const testHelp = `Run the tests in the *_test.cue and *_test.jsonnet files under
 
 Jsonnet tests have the same structure. A CUE test file is part of the package it declares;
 a Jsonnet test file imports what it needs. Tests with the same program and inputs share
-one evaluation.
+one evaluation. A test that names an input, kind or field that does not exist is an error,
+even if it expects a failure or an absence.
 
 --cover reports which fields, branches, alternatives, comprehensions and functions are used
 by the tests and by the environments in writ.yaml. Files that are never read count as
