@@ -216,6 +216,9 @@ func (l *loader) withoutConsequences(list diag.List) diag.List {
 		if isInterpolated(cause) && !isInterpolated(d) {
 			return cause.Pos == d.Pos || slices.ContainsFunc(cause.Notes, func(n diag.Note) bool { return n.Pos == d.Pos })
 		}
+		if d.Code == "CUE011" && cause.Code == "CUE002" && cause.Path == d.Path { // the user's own values conflict
+			return !isFromLibrary(cause)
+		}
 		owner, _, isHidden := strings.Cut(d.Path, "._")
 		return isHidden && owner != "" && strings.HasPrefix(cause.Path, owner+".") && !strings.Contains(cause.Path, "._") && !isInterpolated(d)
 	}
