@@ -89,7 +89,9 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 		return
 	}
 	for _, m := range members {
-		if _, holds := f.holders[m.path]; holds || !isApp && !f.report(m.Value, m.path, own(m.Value.Pos, m.Pos), findResembling(m.Name, rendered)) {
+		// Jsonnet programs mark settings as in _config, and may forget to hide them.
+		isSetting := isApp || strings.HasPrefix(m.Name, "_")
+		if _, holds := f.holders[m.path]; holds || !isSetting && !f.report(m.Value, m.path, own(m.Value.Pos, m.Pos), findResembling(m.Name, rendered)) {
 			f.visit(m.Value, m.path)
 		}
 	}
