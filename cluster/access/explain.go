@@ -89,29 +89,36 @@ func Explain(s State, namespace string, consumer api.WorkloadReference, target a
 		target.Namespace = namespace
 	}
 	name := consumer.Kind + "/" + consumer.Name
+	service, outlook := api.Service.Key(target.Namespace, target.Name), NewOutlook(s)
 	var lacking []string
 	denial := ""
-	for _, e := range Resolve(s, namespace).Edges {
-		g := e.Spec
-		if g.Consumer == name && g.Denied == target.Namespace+"/"+target.Name {
-			denial = e.Message
+	for _, e := range ResolveConsumer(s, namespace, consumer).Edges {
+		connections := slices.DeleteFunc(outlook.ListConnections(e), func(c Connection) bool {
+			return c.Service != service && e.Spec.Alias != target.Namespace+"/"+target.Name
+		})
+		if len(connections) == 0 {
+			continue
 		}
-		if g.Consumer != name || g.ServiceNamespace != target.Namespace || g.ServiceName != target.Name {
+		if e.Spec.Denied != "" {
+			denial = e.Message
 			continue
 		}
 		lacking = lacking[:0]
+		by := findClosure(connections)
 		for _, w := range target.Ports {
-			if !slices.ContainsFunc(g.Ports, func(p api.GrantPort) bool {
-				return p.Name != "" && p.Name == string(w) || fmt.Sprint(p.Port) == string(w)
-			}) {
+			port := slices.DeleteFunc(slices.Clone(connections), func(c Connection) bool { return c.Port == 0 || !c.HasPort(w) })
+			if by = cmp.Or(by, findClosure(port)); len(port) == 0 {
 				lacking = append(lacking, string(w))
 			}
 		}
 		if len(lacking) > 0 {
 			continue
 		}
-		if e.Reason == ReasonClosed {
-			return Decision{Reason: e.Message}
+		if by != "" {
+			if denial = e.Message; e.Reason != ReasonClosed {
+				denial = fmt.Sprintf("NetworkPolicy %s blocks Service %s/%s for %s", by, target.Namespace, target.Name, name)
+			}
+			continue
 		}
 		reason := e.why()
 		if e.Phase != Ready {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // ReasonExternal is why a Dependency on something outside the pod network is
@@ -35,14 +36,18 @@ func externalName(service *corev1.Service) string {
 // followAlias retargets a grant whose Service is an ExternalName for another
 // Service of this cluster. It follows one step only.
 func (r *resolver) followAlias(g *api.GrantSpec) {
-	host := externalName(getService(r.s, g.ServiceNamespace, g.ServiceName))
-	if !api.IsClusterName(host) {
-		return
-	}
-	if parts := strings.Split(strings.TrimSuffix(host, ".cluster.local"), "."); len(parts) == 3 {
+	if k, ok := ParseServiceHost(externalName(getService(r.s, g.ServiceNamespace, g.ServiceName))); ok {
 		g.Alias = g.ServiceNamespace + "/" + g.ServiceName
-		g.ServiceName, g.ServiceNamespace = parts[0], parts[1]
+		g.ServiceName, g.ServiceNamespace = k.Name, k.Namespace
 	}
+}
+
+// ParseServiceHost returns the Service that a host name of this cluster stands for.
+func ParseServiceHost(host string) (object.Key, bool) {
+	if parts := strings.Split(strings.TrimSuffix(host, ".cluster.local"), "."); api.IsClusterName(host) && len(parts) == 3 {
+		return api.Service.Key(parts[1], parts[0]), true
+	}
+	return object.Key{}, false
 }
 
 // ExternalTargets returns the hosts and ranges that a Dependency declares,
@@ -96,19 +101,12 @@ func offeredPorts(service *corev1.Service, want []api.PortName) []corev1.Service
 // Only the node knows the addresses behind a host name, so it gets the ranges.
 func (r *resolver) limitEgress(g *api.GrantSpec) {
 	for _, f := range g.From {
-		var names []string
-		var allow []api.EgressRange
-		for _, p := range r.restricting(egress, g.ConsumerNamespace, []string{f.PodUID}) {
-			names = append(names, p.name)
-			for _, a := range p.rules[egress] {
-				allow = append(allow, a.externalRanges()...)
-			}
-		}
-		by := strings.Join(names, ", ")
-		if i := slices.IndexFunc(g.Limits, func(l api.EgressLimit) bool { return l.By == by }); i >= 0 {
+		limit := findEgressLimit(r.party(g.ConsumerNamespace, f.PodUID))
+		if i := slices.IndexFunc(g.Limits, func(l api.EgressLimit) bool { return l.By == limit.By }); i >= 0 {
 			g.Limits[i].From = append(g.Limits[i].From, f.PodUID)
-		} else if by != "" {
-			g.Limits = append(g.Limits, api.EgressLimit{From: []string{f.PodUID}, By: by, Allow: allow})
+		} else if limit.By != "" {
+			limit.From = []string{f.PodUID}
+			g.Limits = append(g.Limits, limit)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -142,5 +143,38 @@ func MarkInstance(o object.Object, d *api.Dependency) (object.Object, error) {
 	}
 	offer := *shared
 	offer.Spec.Class, offer.Status.Instance = d.Spec.Target.Class, new(api.Instance)
+	if pin := d.Status.Offer; pin != nil { // a dry run has provisioned it
+		offer.UID = types.UID(pin.UID)
+	}
 	return api.Encode(api.OfferKind, &offer)
+}
+
+// ExpansionFailure is why the instance of a Dependency cannot be predicted.
+type ExpansionFailure struct {
+	Dependency object.Key
+	api.Problem
+}
+
+// ExpandInstances predicts the objects that the Dependencies of s provision from the
+// classes in s. Generated secrets are placeholders.
+func ExpandInstances(s State) (objects []object.Object, failures []ExpansionFailure) {
+	for _, d := range ListDependencies(s, "") {
+		if !d.Spec.Target.Provisions() {
+			continue
+		}
+		provisions, problems := ExpandClosure(s, d, func(_, label string) string { return label })
+		for _, p := range provisions {
+			for _, o := range p.Objects {
+				if o, err := MarkInstance(o, p.Dependency); err != nil {
+					problems = append(problems, api.Problem{Message: err.Error()})
+				} else {
+					objects = append(objects, o)
+				}
+			}
+		}
+		for _, p := range problems {
+			failures = append(failures, ExpansionFailure{api.DependencyKind.Key(d.Namespace, d.Name), p})
+		}
+	}
+	return objects, failures
 }

@@ -33,12 +33,34 @@ func (r *resolver) newParty(namespace string, m metav1.ObjectMeta, spec *corev1.
 	for _, c := range podstate.LongRunningContainers(spec) {
 		p.ports = append(p.ports, c.Ports...)
 	}
-	for _, x := range r.restrictions(namespace) {
-		if x.pods.Matches(p.labels) {
-			p.policies = append(p.policies, x)
+	r.restrictions(namespace)
+	candidates := slices.Clone(r.selecting[policyTerm{namespace: namespace}])
+	for name, value := range p.labels {
+		candidates = append(candidates, r.selecting[policyTerm{namespace, label{name, value}}]...)
+	}
+	p.policies = slices.DeleteFunc(candidates, func(x *restriction) bool { return !x.pods.Matches(p.labels) })
+	slices.SortFunc(p.policies, func(a, b *restriction) int { return strings.Compare(a.name, b.name) })
+	return p
+}
+
+// policyTerm is a label that a policy requires of its pods, or none.
+type policyTerm struct {
+	namespace string
+	label
+}
+
+// indexPolicy files a policy under the least used of the labels that it requires.
+func (r *resolver) indexPolicy(p *networkingv1.NetworkPolicy, x *restriction) {
+	best := policyTerm{namespace: p.Namespace}
+	for name, value := range p.Spec.PodSelector.MatchLabels {
+		if t := (policyTerm{p.Namespace, label{name, value}}); best.name == "" || len(r.selecting[t]) < len(r.selecting[best]) {
+			best = t
 		}
 	}
-	return p
+	if r.selecting == nil {
+		r.selecting = map[policyTerm][]*restriction{}
+	}
+	r.selecting[best] = append(r.selecting[best], x)
 }
 
 // party returns a live pod.
@@ -101,6 +123,7 @@ func (r *resolver) restrictions(namespace string) []*restriction {
 	for o := range r.s.List(k.Group, k.Kind, namespace) {
 		if p, err := api.Decode[networkingv1.NetworkPolicy](o); err == nil {
 			list = append(list, restrictionOf(p))
+			r.indexPolicy(p, list[len(list)-1])
 		}
 	}
 	r.policies[namespace] = list

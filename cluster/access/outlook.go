@@ -7,31 +7,26 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Outlook says what the NetworkPolicies of a state do to what is declared in it,
-// judged by the pods that workloads are going to make: it needs none to exist, so
-// it serves bundles and plans. What it cannot know it takes for open.
+// Outlook resolves the edges of a state to connections, and keeps the indexes for that.
+// It needs no pods, so it serves bundles and plans.
 type Outlook struct {
-	r *resolver
-	// makers are the workloads of a namespace that no other made, uses the
-	// Services that each declares.
-	makers map[string][]maker
-	uses   map[node][]*corev1.Service
-}
-
-// maker is a workload with what its pods will be.
-type maker struct {
-	node
-	pods *party
+	r         *resolver
+	workloads map[string]*workloadIndex // by namespace
+	// uses has the pairs of consumer and backend that a Dependency connects.
+	uses map[[2]object.Key]bool
+	// isHidden is as in ListConnections.
+	isHidden func(service object.Key) bool
 }
 
 // NewOutlook makes the Outlook of s, which must not change.
-func NewOutlook(s State) *Outlook { return &Outlook{r: newResolver(s), makers: map[string][]maker{}} }
+func NewOutlook(s State) *Outlook {
+	return &Outlook{r: newResolver(s), workloads: map[string]*workloadIndex{}}
+}
 
 // DeclaredPort is a port of a Service that a Dependency declares.
 type DeclaredPort struct {
@@ -46,49 +41,30 @@ func (o *Outlook) Ports(namespace string, d *api.Dependency) []DeclaredPort {
 	if t == nil {
 		return nil
 	}
-	target := cmp.Or(t.Namespace, namespace)
-	found, ok := o.r.s.Get(api.Service.Key(target, t.Name))
-	if !ok {
+	to := Destination{Key: targetKey(namespace, d)}
+	if to.Service = Find[corev1.Service](o.r.s, to.Key); to.Service == nil {
 		return nil
 	}
-	service, err := api.Decode[corev1.Service](found)
-	if err != nil {
-		return nil
-	}
-	var consumer *party
-	var behind []*party
-	if len(o.r.restrictions(namespace)) > 0 || len(o.r.restrictions(target)) > 0 {
-		for _, m := range o.of(namespace) {
-			if m.ref == d.Spec.Consumer {
-				consumer = m.pods
-			}
-		}
-		behind = o.behind(target, service.Spec.Selector)
-	}
+	// Admission calls this for each Dependency, and must not read workloads needlessly.
+	isRestricted := len(o.r.restrictions(namespace))+len(o.r.restrictions(to.Key.Namespace)) > 0
 	var out []DeclaredPort
-	for _, p := range service.Spec.Ports {
-		if isWanted(p, t.Ports) {
-			out = append(out, DeclaredPort{Port: p, ClosedBy: o.closedBy(consumer, behind, p)})
+	for _, p := range SelectPorts(to.Service, t.Ports) {
+		port := DeclaredPort{Port: p}
+		if to.Ports = []corev1.ServicePort{p}; isRestricted {
+			port.ClosedBy = findClosure(o.Connect(Connection{Namespace: namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name}, nil, to))
 		}
+		out = append(out, port)
 	}
 	return out
 }
 
-// closedBy names the policies that close a Service's port, if they close it at all
-// that is behind it.
-func (o *Outlook) closedBy(consumer *party, behind []*party, p corev1.ServicePort) string {
-	by := ""
-	for _, b := range behind {
-		protocol := cmp.Or(p.Protocol, corev1.ProtocolTCP)
-		port, ok := targetOf(p, protocol, b)
-		if !ok || consumer == nil {
-			continue
-		}
-		closed := o.r.closedBy(consumer, destination{party: b, protocol: protocol, port: port})
-		if closed == "" {
+// findClosure names NetworkPolicies that deny some of the connections, if none is allowed.
+func findClosure(connections []Connection) (by string) {
+	for _, c := range connections {
+		if c.Verdict != Deny {
 			return ""
 		}
-		by = cmp.Or(by, closed)
+		by = cmp.Or(by, c.ClosedBy)
 	}
 	return by
 }
@@ -105,38 +81,6 @@ func targetOf(p corev1.ServicePort, protocol corev1.Protocol, to *party) (int32,
 		return to.ports[i].ContainerPort, true
 	}
 	return cmp.Or(p.TargetPort.IntVal, p.Port), true
-}
-
-func (o *Outlook) behind(namespace string, selector map[string]string) []*party {
-	if len(selector) == 0 {
-		return nil
-	}
-	var out []*party
-	s := labels.SelectorFromSet(selector)
-	for _, m := range o.of(namespace) {
-		if s.Matches(m.pods.labels) {
-			out = append(out, m.pods)
-		}
-	}
-	return out
-}
-
-// of returns the workloads of a namespace.
-func (o *Outlook) of(namespace string) []maker {
-	if list, ok := o.makers[namespace]; ok {
-		return list
-	}
-	var list []maker
-	for _, k := range api.Workloads {
-		for w := range o.r.s.List(k.Group, k.Kind, namespace) {
-			if t, _ := api.PodTemplate(w); t != nil && w.Controller() == nil {
-				ref := api.WorkloadReference{Kind: k.Kind, Name: w.Name()}
-				list = append(list, maker{node{namespace, ref}, o.r.newParty(namespace, t.ObjectMeta, &t.Spec, "")})
-			}
-		}
-	}
-	o.makers[namespace] = list
-	return list
 }
 
 // Warnings tells where declarations and NetworkPolicies are at odds: of a
@@ -190,7 +134,7 @@ func (o *Outlook) undeclared(r *restriction, namespace string) (from, to api.Wor
 	if r.pods.Empty() {
 		return from, to, false
 	}
-	all := o.of(namespace)
+	all := o.indexWorkloads(namespace).all
 	for _, subject := range all {
 		if !r.pods.Matches(subject.pods.labels) {
 			continue
@@ -211,7 +155,7 @@ func (o *Outlook) undeclared(r *restriction, namespace string) (from, to api.Wor
 }
 
 // isNamed reports whether a policy allows a workload by labels of its pods.
-func (o *Outlook) isNamed(r *restriction, d direction, other maker) bool {
+func (o *Outlook) isNamed(r *restriction, d direction, other *maker) bool {
 	return r.restricts[d] && slices.ContainsFunc(r.rules[d], func(a allowance) bool {
 		return slices.ContainsFunc(a.peers, func(p peer) bool {
 			return !p.block.IsValid() && !p.pods.Empty() && o.r.isPeer(p, other.pods)
@@ -221,23 +165,14 @@ func (o *Outlook) isNamed(r *restriction, d direction, other maker) bool {
 
 // declares reports whether a Dependency lets a workload use a Service that
 // another is behind.
-func (o *Outlook) declares(from, to maker) bool {
+func (o *Outlook) declares(from, to *maker) bool {
 	if o.uses == nil {
-		o.uses = map[node][]*corev1.Service{}
-		for x := range o.r.s.List(api.Group, api.DependencyKind.Kind, "") {
-			d, err := api.Decode[api.Dependency](x)
-			if err != nil || d.TargetService() == nil {
-				continue
-			}
-			if found, ok := o.r.s.Get(targetKey(x.Namespace(), d)); ok {
-				if service, err := api.Decode[corev1.Service](found); err == nil && len(service.Spec.Selector) > 0 {
-					consumer := node{x.Namespace(), d.Spec.Consumer}
-					o.uses[consumer] = append(o.uses[consumer], service)
-				}
+		o.uses = map[[2]object.Key]bool{}
+		for _, d := range ListDependencies(o.r.s, "") {
+			for _, backend := range o.ListBackends(FindDestination(o.r.s, d).Key) {
+				o.uses[[2]object.Key{ConsumerKey(d), backend}] = true
 			}
 		}
 	}
-	return slices.ContainsFunc(o.uses[from.node], func(s *corev1.Service) bool {
-		return s.Namespace == to.namespace && labels.SelectorFromSet(s.Spec.Selector).Matches(to.pods.labels)
-	})
+	return o.uses[[2]object.Key{from.key, to.key}]
 }

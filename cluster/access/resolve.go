@@ -96,6 +96,8 @@ type resolver struct {
 	pods     map[podID]backend
 	policies map[string][]*restriction // by namespace
 	parties  map[string]*party         // by UID
+	// selecting indexes policies.
+	selecting map[policyTerm][]*restriction
 }
 
 func newResolver(s State) *resolver {

@@ -29,28 +29,16 @@ func ReadDocuments(documents []render.Document) (*Model, error) {
 		}
 		objects = append(objects, o)
 	}
-	m, state := new(Model), access.NewObjects(objects)
-	for _, d := range access.ListDependencies(state, "") {
-		if !d.Spec.Target.Provisions() {
-			continue
+	m := new(Model)
+	instances, failures := access.ExpandInstances(access.NewObjects(objects))
+	for _, f := range failures {
+		d := f.Dependency
+		if f.Code != api.CodeNotFound {
+			return nil, fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, f.Problem)
 		}
-		provisions, problems := access.ExpandClosure(state, d, func(_, label string) string { return label })
-		for _, p := range problems {
-			if p.Code != api.CodeNotFound {
-				return nil, fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, p)
-			}
-			m.notes = append(m.notes, fmt.Sprintf("Dependency %s/%s is not expanded: %s in these documents", d.Namespace, d.Name, p.Message))
-		}
-		for _, p := range provisions {
-			for _, o := range p.Objects {
-				if o, err = access.MarkInstance(o, p.Dependency); err != nil {
-					return nil, fmt.Errorf("expand Dependency %s/%s: %w", d.Namespace, d.Name, err)
-				}
-				objects = append(objects, o)
-			}
-		}
+		m.notes = append(m.notes, fmt.Sprintf("Dependency %s/%s is not expanded: %s in these documents", d.Namespace, d.Name, f.Message))
 	}
-	m.build(objects)
+	m.build(append(objects, instances...))
 	return m, nil
 }
 

@@ -52,7 +52,7 @@ func (m *Model) expandDependency(r access.Edge) []Edge {
 	if e.Phase == access.Pending || r.Reason == access.ReasonPortMissing {
 		e.Reason += "; " + r.Message
 	}
-	return m.expandGrant(e, &r.Spec)
+	return m.addConnections(e, m.outlook.ListConnections(r))
 }
 
 // canResolve reports whether everything that decides about a Dependency was readable.
@@ -101,7 +101,8 @@ func (m *Model) expandDeclared(e Edge, d *api.Dependency) (edges []Edge) {
 	t := d.TargetService()
 	switch {
 	case d.Spec.Target.External != nil:
-		return m.expandExternal(e, *d.Spec.Target.External)
+		to := access.Destination{External: []api.ExternalTarget{*d.Spec.Target.External}}
+		return m.addConnections(e, m.outlook.Connect(access.Connection{Namespace: d.Namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name}, nil, to))
 	case t == nil:
 		e.To = m.addNode(newNode("", api.ServiceClassKind.Kind, d.Spec.Target.Class))
 		return []Edge{e}
@@ -125,39 +126,36 @@ func (m *Model) expandDeclared(e Edge, d *api.Dependency) (edges []Edge) {
 	return edges
 }
 
-func (m *Model) expandGrant(base Edge, g *api.GrantSpec) (edges []Edge) {
-	if g.ServiceName != "" {
-		base.Service = g.ServiceNamespace + "/" + g.ServiceName
-	}
-	for _, t := range g.External {
-		edges = append(edges, m.expandExternal(base, t)...)
-	}
-	for _, backend := range m.listBackends(base.Service, g.Ports...) {
-		for _, p := range g.Ports {
-			e := base
-			e.To, e.Port = m.addNode(backend), Port{p.Name, p.Port, p.Protocol}
-			if by := m.findClosingPolicy(e, g.From, &p); by != "" {
-				e.block(by)
-			}
+// addConnections returns an edge for each connection to a port that exists. A
+// connection can only lower the verdict of base.
+func (m *Model) addConnections(base Edge, connections []access.Connection) (edges []Edge) {
+	for _, c := range connections {
+		if c.Protocol == "" {
+			continue
+		}
+		e, to := base, newNode(c.Service.Namespace, api.Service.Kind, c.Service.Name)
+		if c.Service.Name != "" {
+			e.Service = c.Service.Namespace + "/" + c.Service.Name
+		}
+		switch {
+		case c.IsAPI():
+			to = newNode(api.APIServiceNamespace, api.Service.Kind, api.APIServiceName)
+		case c.External != "":
+			to = newNode("", kindExternal, c.External)
+		case c.Backend.Name != "":
+			to = newNode(c.Backend.Namespace, c.Backend.Kind, c.Backend.Name)
+		}
+		e.To, e.Port = m.addNode(to), Port{c.PortName, c.Port, c.Protocol}
+		switch {
+		case c.Verdict == Denied && e.Verdict != Denied:
+			e.Verdict, e.Reason = Denied, e.Reason+"; but "+c.Reason
+		case c.Verdict == Unknown && e.Verdict == Allowed:
+			e.Verdict, e.Reason = Unknown, e.Reason+"; "+c.Reason
+		}
+		// During a rollout, a named port can have two numbers at one backend.
+		if last := len(edges) - 1; last < 0 || edges[last] != e {
 			edges = append(edges, e)
 		}
-	}
-	return edges
-}
-
-func (m *Model) expandExternal(base Edge, t api.ExternalTarget) (edges []Edge) {
-	to := newNode("", kindExternal, t.Host+t.CIDR)
-	if t.CIDR == api.APIServiceIP+"/32" {
-		to = newNode(api.APIServiceNamespace, api.Service.Kind, api.APIServiceName)
-	}
-	if len(t.Ports) == 0 {
-		t.Ports = []int32{0}
-	}
-	for _, number := range t.Ports {
-		e := base
-		e.To, e.Port = m.addNode(to), Port{Number: number, Protocol: cmp.Or(t.Protocol, "TCP")}
-		m.limitEgress(&e, t.CIDR)
-		edges = append(edges, e)
 	}
 	return edges
 }

@@ -90,7 +90,8 @@ func (m *Model) listImplicit(from Node) (edges []Edge) {
 		if r.Spec.Observed {
 			e.Reason = "namespace " + from.Namespace + " is in observe mode"
 		}
-		edges = append(edges, filter(m.expandGrant(e, &r.Spec), func(e Edge) bool { return r.Spec.Observed || e.To == from.ID })...)
+		r.Spec.Consumer = from.Kind + "/" + from.Name
+		edges = append(edges, filter(m.addConnections(e, m.outlook.ListConnections(r)), func(e Edge) bool { return r.Spec.Observed || e.To == from.ID })...)
 	}
 	return edges
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -49,13 +50,13 @@ func newWorkload(namespace, workload string) Node {
 }
 
 // Verdict says whether a connection is permitted.
-type Verdict string
+type Verdict = access.Verdict
 
 // The verdicts.
 const (
-	Allowed Verdict = "allowed"
-	Denied  Verdict = "denied"
-	Unknown Verdict = "unknown"
+	Allowed = access.Allow
+	Denied  = access.Deny
+	Unknown = access.Unknown
 )
 
 // Edge is one port of a Dependency at one backend, or the denied attempts at an undeclared target.

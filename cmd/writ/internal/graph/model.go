@@ -4,9 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
-
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -86,45 +83,20 @@ func (m *Model) addOffer(offer *api.Offer) {
 	}
 }
 
-func (m *Model) findService(service string) *corev1.Service {
+// listBackends returns the workloads behind a Service, or the Service if none is known.
+func (m *Model) listBackends(service string) (backends []Node) {
 	namespace, name, _ := strings.Cut(service, "/")
-	return access.Find[corev1.Service](m.state, api.Service.Key(namespace, name))
-}
-
-// listSelected returns the workloads whose pod templates a Service selects.
-func (m *Model) listSelected(service string) (selected []object.Object) {
-	s := m.findService(service)
-	if s == nil || len(s.Spec.Selector) == 0 {
-		return nil
-	}
-	selector := labels.SelectorFromSet(s.Spec.Selector)
-	for _, w := range m.workloads[s.Namespace] {
-		if t, _ := api.PodTemplate(w); t != nil && selector.Matches(labels.Set(t.Labels)) {
-			selected = append(selected, w)
-		}
-	}
-	return selected
-}
-
-// listBackends returns the workloads behind a Service, including those of the
-// ports' endpoints. If there are none, it returns the Service.
-func (m *Model) listBackends(service string, ports ...api.GrantPort) (backends []Node) {
-	namespace, name, _ := strings.Cut(service, "/")
-	offer := access.FindOffer(m.state, namespace, name)
-	for _, w := range m.listSelected(service) {
-		if m.cluster.canList(api.OfferKind, namespace) && access.IsBackend(m.state, offer, w) {
-			backends = append(backends, newNode(namespace, w.Kind(), w.Name()))
-		}
-	}
-	for _, p := range ports {
-		for _, end := range slices.Concat(p.Endpoints, p.NotReady) {
-			if n, ok := m.owners[end.PodUID]; ok && !slices.Contains(backends, n) {
-				backends = append(backends, n)
-			}
+	if m.cluster.canList(api.OfferKind, namespace) {
+		for _, k := range m.outlook.ListBackends(api.Service.Key(namespace, name)) {
+			backends = append(backends, newNode(namespace, k.Kind, k.Name))
 		}
 	}
 	if len(backends) == 0 {
 		return []Node{newNode(namespace, api.Service.Kind, name)}
 	}
 	return backends
+}
+
+func isWorkload(kind string) bool {
+	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == kind })
 }

@@ -1,0 +1,112 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Snapshot is a state with its connections.
+type Snapshot struct {
+	State       State
+	Connections []Connection
+}
+
+// Difference is a connection that only one of two snapshots permits.
+type Difference struct {
+	Connection
+	// Indirect says that the other snapshot declares it too, with consent.
+	Indirect bool
+	// Partial says that its declaration also has connections that are denied.
+	Partial bool
+	// BlockedBy names the NetworkPolicies that deny it in the other snapshot.
+	BlockedBy string
+}
+
+// route is a consumer's use of a Service, a host or a class.
+type route struct {
+	namespace, consumer string
+	service, backend    object.Key
+	external, class     string
+}
+
+func (c Connection) findRoute() route {
+	r := route{namespace: c.Namespace, consumer: c.Consumer, external: c.External, class: c.Class}
+	if c.External == "" {
+		r.service = c.Service
+	}
+	return r
+}
+
+// identity is equal for connections that permit the same packets, however they are declared.
+type identity struct {
+	route
+	port     int32
+	protocol string
+	declared string
+}
+
+func (c Connection) identify() identity {
+	switch {
+	case c.Backend.Name != "":
+		return identity{route: route{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend}, port: c.TargetPort, protocol: c.Protocol}
+	case c.Port != 0 || c.External != "":
+		return identity{route: c.findRoute(), port: c.Port, protocol: c.Protocol}
+	}
+	return identity{route: c.findRoute(), declared: string(c.Declared)}
+}
+
+// covers reports whether c declares the port of another connection on its route.
+func (c Connection) covers(other Connection) bool {
+	if c.External != "" {
+		return c.identify() == other.identify()
+	}
+	sameProtocol := c.Protocol == other.Protocol || c.Protocol == "" || other.Protocol == ""
+	return c.Declared == "" || c.Declared == other.Declared || sameProtocol && (other.HasPort(c.Declared) || c.HasPort(other.Declared))
+}
+
+// Subtract returns the connections that s permits and other does not. An unknown
+// verdict counts as permitted. Connections are the same if they have the same consumer,
+// backend and target port, whichever Service or Dependency they go through.
+//
+// A connection without a known backend is returned only if other does not declare it.
+// Its backends are differences of their own when they appear.
+func (s Snapshot) Subtract(other Snapshot) (differences []Difference) {
+	permitted, blocked, routes := map[identity]bool{}, map[identity]string{}, map[route][]Connection{}
+	for _, c := range other.Connections {
+		id := c.identify()
+		// A declaration may wait for its consumer, and takes effect when that appears.
+		permitted[id] = permitted[id] || c.Verdict != Deny && (c.Backend.Name == "" && c.External == "" || !other.lacksConsumer(c, s))
+		if c.ClosedBy != "" {
+			blocked[id] = c.ClosedBy
+		}
+		if !c.Refused {
+			routes[c.findRoute()] = append(routes[c.findRoute()], c)
+		}
+	}
+	partial := map[object.Key]bool{}
+	for _, c := range s.Connections {
+		partial[c.Source] = partial[c.Source] || c.Verdict == Deny
+	}
+	for _, c := range s.Connections {
+		id := c.identify()
+		if c.Verdict == Deny || permitted[id] {
+			continue
+		}
+		indirect := slices.ContainsFunc(routes[c.findRoute()], func(x Connection) bool { return x.covers(c) })
+		if indirect && c.Backend.Name == "" && c.External == "" || s.lacksConsumer(c, other) {
+			continue
+		}
+		permitted[id] = true
+		differences = append(differences, Difference{c, indirect, partial[c.Source], blocked[id]})
+	}
+	return differences
+}
+
+// lacksConsumer reports whether only other has the consumer of c. One that neither has
+// may be a hook, or in documents that are not being compared.
+func (s Snapshot) lacksConsumer(c Connection, other Snapshot) bool {
+	_, here := s.State.Get(c.FindConsumer())
+	_, there := other.State.Get(c.FindConsumer())
+	return !here && there
+}
