@@ -603,7 +603,7 @@ func TestImpactOfNetworkPolicies(t *testing.T) {
 		{"the same", append(base, policy("web")), nil, nil},
 		{"no policy", base, nil, nil},
 		{"closed", append(base, policy("none")), nil, []string{db}},
-		{"nothing declared", append(base[:3:3], policy("none")), nil, []string{"default/store"}},
+		{"nothing declared", append(base[:3:3], policy("none")), nil, []string{"default/store", "default/store"}}, // one for each port
 	} {
 		p := w.plan(bundle(t, c.docs...))
 		if c.name == "the same" && !p.Empty() {

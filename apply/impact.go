@@ -1,280 +1,182 @@
 package apply
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
 )
 
-// impact compares the connections that the cluster allows before and after: a
-// connection that another Dependency declares as well is neither opened nor
-// closed.
-func (p *planner) impact(ctx context.Context) (opened, closed []Access, err error) {
-	touched := map[object.Key]*item{}
-	declares, decides := false, false
-	for _, it := range p.items {
-		if it.Action != Unchanged {
-			touched[it.Key] = it
-			declares = declares || it.kind.GVK() == api.DependencyKind.GVK() || it.kind.GVK() == api.Service.GVK() || it.kind.GVK() == api.OfferKind.GVK()
-			decides = decides || slices.ContainsFunc(narrowing, func(k api.Kind) bool { return k.GVK() == it.kind.GVK() })
-		}
+// accessKinds decide about connections, together with the workloads.
+var accessKinds = []api.Kind{api.DependencyKind, api.OfferKind, api.Service, api.NetworkPolicy, api.Namespace, api.ServiceClassKind, api.BlueprintKind}
+
+// mayChangeAccess reports whether an item can open or close a connection.
+func (it *item) mayChangeAccess() bool {
+	is := func(k api.Kind) bool { return hasKind(it.Key, k) }
+	switch {
+	case it.Action == Unchanged || it.Action == Keep || it.Action == Orphan:
+		return false
+	case !slices.ContainsFunc(api.Workloads, is):
+		return slices.ContainsFunc(accessKinds, is) || lower.IsPolicy(it.live) || lower.IsPolicy(it.result)
+	case it.Action != Update:
+		return true
 	}
-	if !declares && !decides {
-		return nil, nil, nil
-	}
-	live, err := p.list(ctx, api.NetworkPolicy)
-	if err != nil {
-		return nil, nil, err
-	}
-	kinds := []api.Kind{api.DependencyKind, api.OfferKind, api.Service} // an ExternalName decides where a Dependency leads
-	if len(live) > 0 || slices.ContainsFunc(p.items, func(it *item) bool { return it.kind.GVK() == api.NetworkPolicy.GVK() }) {
-		kinds = slices.Concat(kinds, narrowing[2:])
-	} else if !declares {
-		return nil, nil, nil
-	}
-	for _, k := range kinds {
-		more, err := p.list(ctx, k)
-		if err != nil {
-			return nil, nil, err
-		}
-		live = append(live, more...)
-	}
-	var before, after []render.Document
-	for _, o := range live {
-		d := render.Document{Object: o}
-		before = append(before, d)
-		if touched[o.Key()] == nil {
-			after = append(after, d)
-		}
-	}
-	for _, it := range p.items {
-		if touched[it.Key] != nil && !it.result.IsZero() {
-			after = append(after, render.Document{Object: it.result, Origin: it.origin})
-		}
-	}
-	return CompareAccess(before, after)
+	was, _ := api.PodTemplate(it.live)
+	next, _ := api.PodTemplate(it.result)
+	return was == nil || next == nil || !maps.Equal(was.Labels, next.Labels) ||
+		!slices.EqualFunc(slices.Concat(was.Spec.InitContainers, was.Spec.Containers), slices.Concat(next.Spec.InitContainers, next.Spec.Containers),
+			func(a, b corev1.Container) bool { return slices.Equal(a.Ports, b.Ports) })
 }
 
-// narrowing are the kinds that decide what NetworkPolicies close, these first.
-var narrowing = append([]api.Kind{api.NetworkPolicy, api.Service, api.Namespace}, api.Workloads...)
-
-// list reads the objects of a kind: all, or those that one may read in the
-// namespaces of the plan.
-func (p *planner) list(ctx context.Context, k api.Kind) ([]object.Object, error) {
-	l, err := p.client.List(ctx, k, api.ListOptions{})
-	if err == nil {
-		return l.Items, nil
-	}
-	if !apierrors.IsForbidden(err) {
-		return nil, fmt.Errorf("read %s: %w", k.Resource, err)
-	}
-	if !k.Namespaced {
-		return nil, nil
-	}
-	namespaces := map[string]bool{}
+// compareDeclaredAccess compares the connections that Writ's cluster allows before
+// and after the plan. It reads only what the user may read.
+func (p *planner) compareDeclaredAccess(ctx context.Context) (opened, closed []Access, err error) {
+	touched, changesClass := map[string]bool{}, false
 	for _, it := range p.items {
-		namespaces[it.Key.Namespace] = it.Key.Namespace != ""
-	}
-	var out []object.Object
-	for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
-		if !namespaces[namespace] {
-			continue
-		}
-		l, err := p.client.List(ctx, k, api.ListOptions{Namespace: namespace})
-		if err != nil && !apierrors.IsForbidden(err) {
-			return nil, fmt.Errorf("read %s: %w", k.Resource, err)
-		}
-		if err == nil {
-			out = append(out, l.Items...)
+		switch {
+		case !it.mayChangeAccess():
+		case hasKind(it.Key, api.Namespace):
+			touched[it.Key.Name] = true
+		default:
+			touched[it.Key.Namespace], changesClass = true, changesClass || it.Key.Namespace == ""
 		}
 	}
-	return out, nil
+	if len(touched) == 0 {
+		return nil, nil, nil
+	}
+	r := &accessReader{client: p.client, listed: map[object.Key]bool{}}
+	if err := r.read(ctx, true, p.listNamespaces(), api.DependencyKind, api.Service, api.Namespace, api.ServiceClassKind, api.BlueprintKind); err != nil {
+		return nil, nil, err
+	}
+	ends := p.buildComparison(r.objects).listEnds(func(namespace string) bool { return changesClass || touched[namespace] })
+	if err := r.read(ctx, len(ends) > maxScopedLists, ends, slices.Concat([]api.Kind{api.Service, api.OfferKind, api.NetworkPolicy}, api.Workloads)...); err != nil {
+		return nil, nil, err
+	}
+	return p.buildComparison(r.objects).compareDeclared(func(service object.Key) bool { return !r.canList(api.OfferKind, service.Namespace) })
 }
 
-// CompareAccess lists the connections that only one of two states of a cluster
-// allows: what Dependencies declare, but not what NetworkPolicies or Offers close of it.
-func CompareAccess(before, after []render.Document) (opened, closed []Access, err error) {
-	before, after = dropRefused(before, before), dropRefused(after, before)
-	var was, is *access.Outlook
-	split := map[object.Key]bool{}
-	if slices.ContainsFunc(before, restricts) || slices.ContainsFunc(after, restricts) {
-		was, is = access.NewOutlook(stateOf(before)), access.NewOutlook(stateOf(after))
-		if err := errors.Join(narrowed(split, before, was), narrowed(split, after, is)); err != nil {
-			return nil, nil, err
+// maxScopedLists is how many namespaces are listed one by one.
+const maxScopedLists = 4
+
+// listEnds returns the namespaces of the Dependencies that have an end in a touched
+// one. No other Dependency can change.
+func (c *accessComparison) listEnds(isTouched func(namespace string) bool) (ends []string) {
+	for _, state := range []access.State{buildState(c.before), buildState(c.after)} {
+		for _, d := range access.ListDependencies(state, "") {
+			namespaces := []string{d.Namespace}
+			for _, k := range access.ListForeignServices(state, d) {
+				namespaces = append(namespaces, k.Namespace)
+			}
+			if slices.ContainsFunc(namespaces, isTouched) {
+				ends = append(ends, namespaces...)
+			}
 		}
 	}
-	a, _, err := connections(before, was, split)
-	if err != nil {
-		return nil, nil, err
+	slices.Sort(ends)
+	return slices.Compact(ends)
+}
+
+// compareCompiledAccess does the same on Kubernetes, for the release's generated policies.
+func (p *planner) compareCompiledAccess(ctx context.Context) (opened, closed []Access, err error) {
+	if !slices.ContainsFunc(p.items, (*item).mayChangeAccess) {
+		return nil, nil, nil
 	}
-	b, shut, err := connections(after, is, split)
-	if err != nil {
-		return nil, nil, err
-	}
-	opened, closed = without(b, a), without(a, b)
-	for i, c := range closed {
-		c.Pos = diag.Position{}
-		if pos, ok := shut[c]; ok {
-			closed[i].Pos = pos
+	ends := map[string]bool{}
+	for _, it := range p.items {
+		for _, o := range []object.Object{it.live, it.result} {
+			if lower.IsPolicy(o) {
+				ends[lower.FindBackendNamespace(o)] = true
+			}
 		}
 	}
+	delete(ends, "")
+	r := &accessReader{client: p.client, listed: map[object.Key]bool{}}
+	if err := r.read(ctx, len(ends) > maxScopedLists, slices.Sorted(maps.Keys(ends)), append([]api.Kind{api.Service}, api.Workloads...)...); err != nil {
+		return nil, nil, err
+	}
+	opened, closed = p.buildComparison(r.objects).compareCompiled()
 	return opened, closed, nil
 }
 
-// dropRefused removes the Dependencies that an Offer refuses, or whose Offer has
-// been deleted since before. An Offer that is in neither state may be hidden
-// from the reader, so its Dependencies stay.
-func dropRefused(documents, before []render.Document) []render.Document {
-	isOffer := func(d render.Document) bool { return api.OfferKind.Is(d.Object) }
-	if !slices.ContainsFunc(documents, isOffer) && !slices.ContainsFunc(before, isOffer) {
-		return documents
+func (p *planner) listNamespaces() []string {
+	namespaces := map[string]bool{}
+	for _, it := range p.items {
+		namespaces[it.Key.Namespace] = true
 	}
-	state, earlier := stateOf(documents), stateOf(before)
-	return slices.DeleteFunc(slices.Clone(documents), func(doc render.Document) bool {
-		d, _ := dependency(doc.Object) // connections reports the error
-		if d == nil {
-			return false
-		}
-		if _, existed := earlier.Get(doc.Object.Key()); existed && d.Status.Consent == nil {
-			d = d.DeepCopy()
-			d.Status.Consent, _ = access.DecideConsent(earlier, d)
-		}
-		_, r := access.DecideConsent(state, d)
-		return r != nil && cmp.Or(access.FindOffer(state, r.Service.Namespace, r.Service.Name), access.FindOffer(earlier, r.Service.Namespace, r.Service.Name)) != nil
-	})
+	delete(namespaces, "")
+	return slices.Sorted(maps.Keys(namespaces))
 }
 
-func restricts(d render.Document) bool { return api.NetworkPolicy.Is(d.Object) }
-
-func stateOf(documents []render.Document) access.State {
-	objects := make([]object.Object, len(documents))
-	for i, d := range documents {
-		objects[i] = d.Object
+// buildComparison lays the plan's items over live objects.
+func (p *planner) buildComparison(live []object.Object) *accessComparison {
+	c := newAccessComparison(nil, nil)
+	for _, o := range live {
+		c.before[o.Key()], c.after[o.Key()] = o, o
 	}
-	return access.NewObjects(objects)
+	for _, it := range p.items {
+		if !it.live.IsZero() {
+			c.before[it.Key], c.after[it.Key] = it.live, it.live
+		}
+		if it.Action == Delete {
+			delete(c.after, it.Key)
+		} else if it.Action != Unchanged && !it.result.IsZero() {
+			c.after[it.Key], c.origins[it.Key] = it.result, it.origin
+		}
+	}
+	return c
 }
 
-// narrowed adds the Dependencies of which something is closed. They are told port
-// by port, in both states.
-func narrowed(into map[object.Key]bool, documents []render.Document, o *access.Outlook) error {
-	for _, doc := range documents {
-		d, err := dependency(doc.Object)
-		if err != nil {
-			return err
+// accessReader collects the objects that decide about access, as far as the user may list them.
+type accessReader struct {
+	client  api.Client
+	objects []object.Object
+	// listed says, by kind and namespace, whether a list was permitted. "" is all namespaces.
+	listed map[object.Key]bool
+}
+
+func (r *accessReader) canList(k api.Kind, namespace string) bool {
+	return r.listed[k.Key("", "")] || r.listed[k.Key(namespace, "")]
+}
+
+// read lists kinds in some namespaces. If everywhere is set, it first tries all namespaces at once.
+func (r *accessReader) read(ctx context.Context, everywhere bool, namespaces []string, kinds ...api.Kind) error {
+	for _, k := range kinds {
+		scopes := namespaces
+		if !k.Namespaced {
+			scopes = []string{""}
+		} else if everywhere {
+			scopes = append([]string{""}, namespaces...)
 		}
-		if d != nil && slices.ContainsFunc(o.Ports(d.Namespace, d), func(p access.DeclaredPort) bool { return p.ClosedBy != "" }) {
-			into[doc.Object.Key()] = true
+		for _, namespace := range scopes {
+			if _, tried := r.listed[k.Key(namespace, "")]; tried || r.canList(k, namespace) {
+				continue
+			}
+			list, err := r.client.List(ctx, k, api.ListOptions{Namespace: namespace})
+			if r.listed[k.Key(namespace, "")] = err == nil; err == nil {
+				r.objects = append(r.objects, slices.DeleteFunc(slices.Clone(list.Items), isTransient)...)
+			} else if !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
+				return fmt.Errorf("read %s: %w", k.Resource, err)
+			}
 		}
 	}
 	return nil
 }
 
-// connections lists what is declared and open, with where, and what is closed,
-// with where the policy is written that does it.
-func connections(documents []render.Document, o *access.Outlook, split map[object.Key]bool) (open, shut map[Access]diag.Position, err error) {
-	open, shut = map[Access]diag.Position{}, map[Access]diag.Position{}
-	state := stateOf(documents)
-	for _, doc := range documents {
-		d, err := dependency(doc.Object)
-		if err != nil {
-			return nil, nil, err
-		}
-		if d == nil {
-			continue
-		}
-		a := Access{Namespace: d.Namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name}
-		pos := doc.Origin.Field(".spec.target")
-		external := access.ExternalTargets(state, d)
-		for _, e := range external {
-			for _, a.Target = range e.Destinations() {
-				open[a] = pos
-			}
-		}
-		t := d.TargetService()
-		if t == nil && d.Spec.Target.Class != "" {
-			a.Target = "any " + d.Spec.Target.Class
-			open[a] = pos
-		}
-		if t == nil || len(external) > 0 {
-			continue
-		}
-		service := cmp.Or(t.Namespace, d.Namespace) + "/" + t.Name
-		a.Target = service
-		closed := map[string]string{}
-		ports := t.Ports
-		if split[doc.Object.Key()] {
-			for _, p := range o.Ports(d.Namespace, d) {
-				number := strconv.Itoa(int(p.Port.Port))
-				for _, port := range []string{number, p.Port.Name} {
-					// One number may stand for two protocols: one that is open will do.
-					if by, ok := closed[port]; !ok || by != "" {
-						closed[port] = p.ClosedBy
-					}
-				}
-				if len(t.Ports) == 0 {
-					ports = append(ports, api.PortName(number))
-				}
-			}
-		}
-		if len(ports) == 0 {
-			open[a] = pos
-		}
-		for _, port := range ports {
-			a.Target = service + ":" + string(port)
-			if by := closed[string(port)]; by != "" {
-				shut[a] = written(documents, by)
-			} else {
-				open[a] = pos
-			}
-		}
+// isTransient reports whether o is a hook or is made from a workload's template. These
+// come and go between a plan and its apply, and templates predict the pods.
+func isTransient(o object.Object) bool {
+	if !slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Is(o) }) {
+		return false
 	}
-	return open, shut, nil
-}
-
-// dependency decodes a Dependency; nil for an object of another kind.
-func dependency(o object.Object) (*api.Dependency, error) {
-	if !api.DependencyKind.Is(o) {
-		return nil, nil
-	}
-	return api.Decode[api.Dependency](o)
-}
-
-// written finds where the first of some policies is written.
-func written(documents []render.Document, policies string) diag.Position {
-	first, _, _ := strings.Cut(policies, ", ")
-	namespace, name, _ := strings.Cut(first, "/")
-	for _, d := range documents {
-		if d.Object.Key() == api.NetworkPolicy.Key(namespace, name) {
-			return d.Origin.Pos
-		}
-	}
-	return diag.Position{}
-}
-
-// without lists what a has and b has not, sorted.
-func without(a, b map[Access]diag.Position) []Access {
-	var out []Access
-	for access, pos := range a {
-		if _, ok := b[access]; !ok {
-			access.Pos = pos
-			out = append(out, access)
-		}
-	}
-	slices.SortFunc(out, func(x, y Access) int {
-		return cmp.Or(strings.Compare(x.Namespace, y.Namespace), strings.Compare(x.Consumer, y.Consumer), strings.Compare(x.Target, y.Target))
-	})
-	return out
+	spec, _ := hook.Parse(o)
+	return !access.IsWorkload(o) || spec.Runs()
 }

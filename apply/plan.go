@@ -164,10 +164,19 @@ type Base struct {
 // Access is one connection: Consumer "Deployment/web" in Namespace may reach
 // Target "default/store:6379"; a target without a port means all ports.
 type Access struct {
-	Namespace string        `json:"namespace"`
-	Consumer  string        `json:"consumer"`
-	Target    string        `json:"target"`
-	Pos       diag.Position `json:"pos,omitzero"`
+	Namespace string `json:"namespace"`
+	Consumer  string `json:"consumer"`
+	Target    string `json:"target"`
+	// Backend is the workload behind a Service, as "Kind/name" in the Service's
+	// namespace, and Port is the port of its pods. Both are zero if none is known.
+	Backend string `json:"backend,omitempty"`
+	Port    int32  `json:"port,omitempty"`
+	// Protocol is set if it is not TCP and Target does not name it.
+	Protocol string `json:"protocol,omitempty"`
+	// Indirect says that the cause is not a declaration that comes or goes, but
+	// another change, such as that of a selector, a port or a NetworkPolicy.
+	Indirect bool          `json:"indirect,omitempty"`
+	Pos      diag.Position `json:"pos,omitzero"`
 }
 
 // Record is the Release object to write; Base is the present one's identity.

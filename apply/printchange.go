@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -28,8 +29,9 @@ func (o ObjectPlan) alignChanges() []FieldChange {
 	var out []FieldChange
 	for _, c := range display.AlignLists(o.baseObject(), changes) {
 		shown := o.Changes[c.Source]
-		shown.Change = c.Change
-		out = append(out, shown)
+		for _, shown.Change = range lower.ExplainChange(c.Change) {
+			out = append(out, shown)
+		}
 	}
 	return out
 }
@@ -107,13 +109,18 @@ func (c Conflict) formatValues() (live, wanted string) {
 // printAccess shows new RBAC rights, and the network access that opens or closes.
 func (p *Plan) printAccess(out *printer) {
 	rights, opened := p.listRisks(risk.DescribeNewRights), p.listRisks(risk.DescribeOpenedAccess)
+	var generated lower.PolicySummary
+	for o, next := range p.listOutcomes {
+		generated.Add(o.baseObject(), next)
+	}
+	summary := generated.String()
 	if len(rights) > 0 {
 		out.line("", "new RBAC rights:")
 	}
 	for _, text := range rights {
 		out.line(yellow, "  ! %s", text)
 	}
-	if len(opened)+len(p.Opened)+len(p.Closed) > 0 {
+	if len(opened)+len(p.Opened)+len(p.Closed) > 0 || summary != "" {
 		out.line("", "access:")
 	}
 	for _, text := range opened {
@@ -125,10 +132,13 @@ func (p *Plan) printAccess(out *printer) {
 	for _, a := range p.Closed {
 		out.access(red, "-", a, "may no longer reach")
 	}
+	if summary != "" {
+		out.line("", "    %s", summary)
+	}
 }
 
-func (p *Plan) listRisks(describe func(old, new object.Object) []string) []string {
-	var lines []string
+// listOutcomes yields the objects that the plan writes or deletes, with what they become.
+func (p *Plan) listOutcomes(yield func(ObjectPlan, object.Object) bool) {
 	for _, o := range p.Objects {
 		var next object.Object
 		switch o.Action {
@@ -136,6 +146,18 @@ func (p *Plan) listRisks(describe func(old, new object.Object) []string) []strin
 			next = o.Object
 		case Delete:
 		default:
+			continue
+		}
+		if !yield(o, next) {
+			return
+		}
+	}
+}
+
+func (p *Plan) listRisks(describe func(old, new object.Object) []string) []string {
+	var lines []string
+	for o, next := range p.listOutcomes {
+		if lower.IsGenerated(o.baseObject(), next) {
 			continue
 		}
 		for _, text := range describe(o.baseObject(), next) {

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -52,7 +54,7 @@ func (cm *commit) prove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed) {
+	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsDeclaredAccess(opened) {
 		return lie("", "", "the plan's access changes differ from those that it lists")
 	}
 	return cm.proveRecord()
@@ -99,9 +101,31 @@ func sameJSON(a, b any) bool {
 }
 
 func sameAccess(a, b []Access) bool {
-	return slices.EqualFunc(a, b, func(x, y Access) bool {
-		return x.Namespace == y.Namespace && x.Consumer == y.Consumer && x.Target == y.Target
-	})
+	return slices.EqualFunc(a, b, func(x, y Access) bool { return compareAccesses(x, y) == 0 })
+}
+
+// listsDeclaredAccess is the proof for the plan files of versions that compared
+// declarations and knew no backends. Each target that a new declaration opens must
+// be listed for its consumer.
+func (p *Plan) listsDeclaredAccess(opened []Access) bool {
+	if slices.ContainsFunc(slices.Concat(p.Opened, p.Closed), func(a Access) bool { return a.Backend != "" || a.Indirect }) {
+		return false
+	}
+	listed := map[Access]bool{}
+	for _, a := range p.Opened {
+		listed[findAddress(a)] = true
+	}
+	return !slices.ContainsFunc(opened, func(a Access) bool { return !a.Indirect && !listed[findAddress(a)] })
+}
+
+// findAddress reduces an Access to what all versions spell alike: its consumer, and
+// its Service or host without a port.
+func findAddress(a Access) Access {
+	address, _, _ := strings.Cut(a.Target, ":")
+	if service, ok := access.ParseServiceHost(address); ok {
+		address = service.Namespace + "/" + service.Name
+	}
+	return Access{Namespace: a.Namespace, Consumer: a.Consumer, Target: address}
 }
 
 // proveRecord holds the Release to be written against the plan: an inventory

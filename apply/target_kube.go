@@ -45,9 +45,8 @@ func (kubeBackend) planMerge(p *planner, it *item, t *transfer) (bool, string) {
 	return version != "" || ownership.EmptiesContainer(ownership.FindApplied(t.entries, api.ManagerApply), t.sent), version
 }
 
-func (kubeBackend) compareAccess(_ context.Context, p *planner) (opened, closed []Access, err error) {
-	opened, closed = p.compareGrants()
-	return opened, closed, nil
+func (kubeBackend) compareAccess(ctx context.Context, p *planner) (opened, closed []Access, err error) {
+	return p.compareCompiledAccess(ctx)
 }
 
 func (kubeBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {

@@ -39,7 +39,7 @@ func (writBackend) listGenerated(*render.Bundle, string) []render.Document { ret
 func (writBackend) planMerge(*planner, *item, *transfer) (bool, string) { return false, "" }
 
 func (writBackend) compareAccess(ctx context.Context, p *planner) (opened, closed []Access, err error) {
-	return p.impact(ctx)
+	return p.compareDeclaredAccess(ctx)
 }
 
 func (writBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/admission"
@@ -64,6 +65,8 @@ type Environment struct {
 	Only string `json:"only,omitempty"`
 	// BaseError says where the base failed to render, if it did.
 	BaseError string `json:"baseError,omitempty"`
+	// GeneratedPolicies summarizes the changes to the policies that Writ generates.
+	GeneratedPolicies string `json:"generatedPolicies,omitempty"`
 }
 
 // Access is a connection in one environment.
@@ -150,6 +153,9 @@ type comparison struct {
 	sealer secret.Sealer
 	// immutable is for the current environment.
 	immutable risk.ImmutableFields
+	// compiled says that the current environment was compiled for Kubernetes.
+	compiled  bool
+	generated lower.PolicySummary
 }
 
 func documents(b *render.Bundle) []render.Document {
@@ -184,6 +190,7 @@ func (c *comparison) environment(p Pair) error {
 	case p.New == nil:
 		e.Only = "base"
 	}
+	c.compiled, c.generated = lower.IsCompiled(slices.Concat(documents(p.Old), documents(p.New))), lower.PolicySummary{}
 	was := map[object.Key]render.Document{}
 	for _, d := range documents(p.Old) {
 		was[d.Object.Key()] = d
@@ -209,6 +216,7 @@ func (c *comparison) environment(p Pair) error {
 			c.whole(Removed, p.Environment, d)
 		}
 	}
+	e.GeneratedPolicies = c.generated.String()
 	c.review.Environments = append(c.review.Environments, e)
 	c.review.Closures = append(c.review.Closures, compareClosures(p)...)
 	if e.Added+e.Changed+e.Removed > 0 {

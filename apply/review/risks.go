@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/cluster/api"
@@ -75,6 +76,10 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 			c.review.Risks = append(c.review.Risks, Risk{category, o, text, gate})
 			g.Risky = true
 		}
+	}
+	if c.compiled && lower.IsGenerated(old, new) {
+		c.generated.Add(old, new)
+		return
 	}
 	switch keep := protect.FindKeepMarker(old); {
 	case new.IsZero() && keep != "":

@@ -71,13 +71,18 @@ func (r *Review) accessLines() []string {
 		if a.Environment != "" {
 			environment = a.Environment + ": "
 		}
-		return fmt.Sprintf("%s %s%s/%s %s %s", mark, environment, a.Namespace, a.Consumer, verb, a.Target)
+		return fmt.Sprintf("%s %s%s/%s %s %s", mark, environment, a.Namespace, a.Consumer, verb, a.FormatTarget())
 	}
 	for _, a := range r.Opened {
 		out = append(out, line("+", "may now reach", a))
 	}
 	for _, a := range r.Closed {
 		out = append(out, line("-", "may no longer reach", a))
+	}
+	for _, e := range r.Environments {
+		if e.GeneratedPolicies != "" {
+			out = append(out, "  "+strings.TrimPrefix(e.Name+": ", ": ")+e.GeneratedPolicies)
+		}
 	}
 	return out
 }

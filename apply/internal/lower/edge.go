@@ -113,7 +113,7 @@ func (c *compiler) loadService(user, k object.Key) bool {
 // loadOffer reads the Offer that another release has published on its Service.
 func (c *compiler) loadOffer(user object.Key, service object.Object) {
 	annotations := service.Meta().Annotations
-	if text := annotations[annotationOffer]; text == "null" {
+	if text := annotations[annotationOffer]; text == noOffer {
 		c.warn("%s is in another release, which admits other releases only through an Offer, and it has none", service.Key())
 	} else if text != "" {
 		offer := &api.Offer{ObjectMeta: metav1.ObjectMeta{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}}

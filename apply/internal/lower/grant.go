@@ -3,7 +3,14 @@ package lower
 import (
 	"cmp"
 	"encoding/json"
+	"net/netip"
+	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -14,19 +21,114 @@ import (
 // and deletions can list access without the Dependencies.
 const annotationGrants = "writ.dev/access"
 
-// Grant is one line of a plan's access changes.
-type Grant struct {
+// grant is one declaration that a policy was compiled from. Target is spelled as in a plan.
+type grant struct {
 	Namespace string `json:"namespace"`
 	Consumer  string `json:"consumer"`
 	Target    string `json:"target"`
 }
 
-// ReadGrants returns what a generated policy allows, and nothing for another object.
-func ReadGrants(o object.Object) (grants []Grant) {
+// ListConnections returns what a generated policy allows, and nothing for another
+// object. The policy's own selector and ports decide, since Kubernetes enforces them
+// whatever has become of the Service. s has the workloads of outlook, and Services.
+func ListConnections(s access.State, outlook *access.Outlook, o object.Object) (all []access.Connection) {
+	var grants []grant
 	if IsPolicy(o) {
 		_ = json.Unmarshal([]byte(o.Meta().Annotations[annotationGrants]), &grants) // if it is damaged, the plan lists its access as new
 	}
-	return grants
+	// An egress policy has a grant for each port, and an Offer's one for each consumer.
+	for len(grants) > 0 {
+		base := access.Connection{Namespace: grants[0].Namespace, Consumer: grants[0].Consumer, Source: o.Key()}
+		var to access.Destination
+		var declared []api.PortName
+		for ; len(grants) > 0 && grants[0].Namespace == base.Namespace && grants[0].Consumer == base.Consumer; grants = grants[1:] {
+			declared = append(declared, parseTarget(grants[0].Target, &to)...)
+		}
+		if to.Key.Name != "" {
+			rebuildService(&to, o, access.Find[corev1.Service](s, to.Key), declared)
+		}
+		all = append(all, outlook.Connect(base, declared, to)...)
+	}
+	return all
+}
+
+// parseTarget adds a grant's target to a destination, and returns the port of a Service.
+func parseTarget(target string, to *access.Destination) []api.PortName {
+	target, isUDP := strings.CutSuffix(target, "/UDP")
+	address, port, _ := strings.Cut(target, ":")
+	namespace, name, hasSlash := strings.Cut(address, "/")
+	_, err := netip.ParsePrefix(address)
+	switch service, isAlias := access.ParseServiceHost(address); {
+	case isAlias:
+		to.Key = service
+	case hasSlash && err != nil:
+		to.Key = api.Service.Key(namespace, name)
+	default:
+		t := api.ExternalTarget{Host: address}
+		if hasSlash {
+			t = api.ExternalTarget{CIDR: address}
+		}
+		if number := intstr.Parse(port).IntVal; number != 0 {
+			t.Ports = []int32{number}
+		}
+		if isUDP {
+			t.Protocol = "UDP"
+		}
+		to.External = append(to.External, t)
+		return nil
+	}
+	if port == "" {
+		return nil
+	}
+	return []api.PortName{api.PortName(port)}
+}
+
+// readRule returns the pods and the ports that a generated NetworkPolicy opens.
+func readRule(o object.Object) (namespace string, pods map[string]string, ports []port) {
+	p, err := api.Decode[networkingv1.NetworkPolicy](o)
+	switch {
+	case err != nil || !api.NetworkPolicy.Is(o) || o.Meta().Annotations[annotationGrants] == "":
+	case len(p.Spec.Egress) == 0 && len(p.Spec.Ingress) > 0:
+		return p.Namespace, p.Spec.PodSelector.MatchLabels, p.Spec.Ingress[0].Ports
+	case len(p.Spec.Egress) > 0 && len(p.Spec.Egress[0].To) > 0:
+		if to := p.Spec.Egress[0].To[0]; to.PodSelector != nil && to.NamespaceSelector != nil {
+			return to.NamespaceSelector.MatchLabels[corev1.LabelMetadataName], to.PodSelector.MatchLabels, p.Spec.Egress[0].Ports
+		}
+	}
+	return "", nil, nil
+}
+
+// FindBackendNamespace returns the namespace of the pods that a generated policy opens, or "".
+func FindBackendNamespace(policy object.Object) string {
+	namespace, _, _ := readRule(policy)
+	return namespace
+}
+
+// rebuildService gives a destination the Service that a policy was compiled from.
+// known is its present version, or nil, and only supplies the names of the ports.
+func rebuildService(to *access.Destination, policy object.Object, known *corev1.Service, declared []api.PortName) {
+	namespace, pods, targets := readRule(policy)
+	if len(pods) == 0 {
+		return
+	}
+	to.Service = &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: to.Key.Name}, Spec: corev1.ServiceSpec{Selector: pods}}
+	for _, t := range targets {
+		if t.Port == nil || t.Protocol == nil {
+			continue
+		}
+		p := corev1.ServicePort{TargetPort: *t.Port, Protocol: *t.Protocol}
+		if len(declared) == 1 {
+			p.Name = string(declared[0])
+		}
+		if known != nil {
+			for _, candidate := range slices.Backward(access.SelectPorts(known, declared)) {
+				if own := listTargetPorts([]corev1.ServicePort{candidate})[0]; *own.Port == *t.Port && *own.Protocol == *t.Protocol {
+					p = candidate
+				}
+			}
+		}
+		to.Ports = append(to.Ports, p)
+	}
 }
 
 // IsPolicy reports whether o is a generated policy.
@@ -39,7 +141,7 @@ func IsDefaultPolicy(o object.Object) bool {
 	return IsPolicy(o) && strings.HasPrefix(o.Name(), defaultPolicy)
 }
 
-func (c *compiler) listGrants(d *api.Dependency) (grants []Grant) {
+func (c *compiler) listGrants(d *api.Dependency) (grants []grant) {
 	var targets []string
 	for _, e := range access.ExternalTargets(c.state, d) {
 		targets = append(targets, e.Destinations()...)
@@ -54,7 +156,13 @@ func (c *compiler) listGrants(d *api.Dependency) (grants []Grant) {
 		}
 	}
 	for _, target := range targets {
-		grants = append(grants, Grant{d.Namespace, d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name, target})
+		grants = append(grants, grant{d.Namespace, d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name, target})
 	}
 	return grants
+}
+
+// Isolates reports whether a default policy applies to the pods of o.
+func Isolates(policy, o object.Object) bool {
+	t, _ := api.PodTemplate(o)
+	return t != nil && o.Namespace() == policy.Namespace() && t.Labels[labelRelease] == policy.Meta().Labels[labelRelease]
 }

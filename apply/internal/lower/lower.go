@@ -30,8 +30,9 @@ const (
 	// AnnotationConsumer is the "namespace/Kind/name" of the workload that needs a
 	// generated object.
 	AnnotationConsumer = "writ.dev/consumer"
-	// annotationOffer on a Service is its Offer's spec, or "null", for other releases.
+	// annotationOffer on a Service is its Offer's spec, or noOffer, for other releases.
 	annotationOffer = "writ.dev/offer"
+	noOffer         = "null"
 	// annotationApproved on an Offer lists the workloads with manual approval.
 	annotationApproved = "writ.dev/approved"
 

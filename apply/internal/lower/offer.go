@@ -45,7 +45,7 @@ func (c *compiler) allowOffer(k object.Key, service *corev1.Service) {
 func (c *compiler) publishOffer(service object.Key, offer *api.Offer) {
 	c.edit(service, func(tree map[string]any) {
 		annotations := descend(tree, "metadata.annotations")
-		if annotations[annotationOffer] = "null"; offer == nil {
+		if annotations[annotationOffer] = noOffer; offer == nil {
 			return
 		}
 		text, _ := json.Marshal(offer.Spec) // it was decoded from JSON
@@ -57,14 +57,14 @@ func (c *compiler) publishOffer(service object.Key, offer *api.Offer) {
 }
 
 // listAdmitted returns the consumers that an Offer admits from other namespaces.
-func (c *compiler) listAdmitted(k object.Key, offer *api.Offer) (admitted []Grant) {
+func (c *compiler) listAdmitted(k object.Key, offer *api.Offer) (admitted []grant) {
 	if offer.Spec.Approval != api.ApprovalManual {
 		for _, v := range offer.Spec.Visibility {
 			namespace, name, _ := strings.Cut(strings.TrimPrefix(v, "//"), ":")
 			if v == "public" {
 				namespace, name = "*", "*"
 			}
-			admitted = append(admitted, Grant{Namespace: namespace, Consumer: name})
+			admitted = append(admitted, grant{Namespace: namespace, Consumer: name})
 		}
 		return admitted
 	}
@@ -72,7 +72,7 @@ func (c *compiler) listAdmitted(k object.Key, offer *api.Offer) (admitted []Gran
 		if parts := strings.Split(approved, "/"); len(parts) != 3 || strings.Contains(approved, "*") {
 			c.reject(k, "write NAMESPACE/KIND/NAME, separated by commas", "%q in the annotation %s is not a workload", approved, annotationApproved)
 		} else if access.IsVisible(offer, parts[0], parts[2]) {
-			admitted = append(admitted, Grant{Namespace: parts[0], Consumer: parts[1] + "/" + parts[2]})
+			admitted = append(admitted, grant{Namespace: parts[0], Consumer: parts[1] + "/" + parts[2]})
 		} else {
 			c.warn("%s approves %s, but its visibility does not admit it", k, approved)
 		}

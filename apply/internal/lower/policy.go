@@ -33,7 +33,7 @@ type policy struct {
 	ingress         []ingressRule
 	egress          []egressRule
 	consumer        string
-	grants          []Grant
+	grants          []grant
 }
 
 func (c *compiler) buildPolicies() {

@@ -1,0 +1,258 @@
+package apply
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+)
+
+// FormatTarget returns the target with the workload and the port behind it.
+func (a Access) FormatTarget() string {
+	text := a.Target
+	if a.Backend != "" {
+		text += fmt.Sprintf(" at %s:%d", a.Backend, a.Port)
+	}
+	return strings.TrimSuffix(text+"/"+a.Protocol, "/")
+}
+
+// CompareAccess lists the connections that only one of two sets of documents allows.
+// The documents have Dependencies, or the policies that those were compiled to.
+func CompareAccess(before, after []render.Document) (opened, closed []Access, err error) {
+	c := newAccessComparison(before, after)
+	if lower.IsCompiled(slices.Concat(before, after)) {
+		opened, closed = c.compareCompiled()
+		return opened, closed, nil
+	}
+	return c.compareDeclared(func(service object.Key) bool {
+		k := api.OfferKind.Key(service.Namespace, service.Name)
+		return c.before[k].IsZero() && c.after[k].IsZero()
+	})
+}
+
+// accessComparison has the objects before and after a change.
+type accessComparison struct {
+	before, after map[object.Key]object.Object
+	origins       map[object.Key]render.Origin
+	// provisioned are the objects that were predicted from classes.
+	provisioned map[object.Key]bool
+}
+
+func newAccessComparison(before, after []render.Document) *accessComparison {
+	c := &accessComparison{
+		before: map[object.Key]object.Object{}, after: map[object.Key]object.Object{},
+		origins: map[object.Key]render.Origin{}, provisioned: map[object.Key]bool{},
+	}
+	for _, d := range before {
+		c.before[d.Object.Key()] = d.Object
+	}
+	for _, d := range after {
+		c.after[d.Object.Key()], c.origins[d.Object.Key()] = d.Object, d.Origin
+	}
+	return c
+}
+
+func buildState(objects map[object.Key]object.Object) access.State {
+	return access.NewObjects(slices.Collect(maps.Values(objects)))
+}
+
+// compareDeclared compares what Dependencies allow. isHidden is as in access.ListConnections.
+func (c *accessComparison) compareDeclared(isHidden func(object.Key) bool) (opened, closed []Access, err error) {
+	c.addInstances()
+	earlier := buildState(c.before)
+	if err := c.carryConsent(earlier); err != nil {
+		return nil, nil, err
+	}
+	later := buildState(c.after)
+	opened, closed = c.compare(
+		access.Snapshot{State: earlier, Connections: access.ListConnections(earlier, isHidden)},
+		access.Snapshot{State: later, Connections: access.ListConnections(later, isHidden)})
+	for k, o := range c.after {
+		if !hasKind(k, api.Namespace) {
+			continue
+		}
+		switch was, is := (access.Options{}).Observes(c.before[k]), (access.Options{}).Observes(o); {
+		case is && !was:
+			opened = append(opened, describeUndeclared(k.Name, true))
+		case was && !is:
+			closed = append(closed, describeUndeclared(k.Name, true))
+		}
+	}
+	return sortAccesses(opened), sortAccesses(closed), nil
+}
+
+// addInstances replaces the provisioned objects on both sides by what the classes
+// of each side make of them. An existing Offer stays, because consent refers to it.
+func (c *accessComparison) addInstances() {
+	live := maps.Clone(c.before)
+	for _, side := range []map[object.Key]object.Object{c.before, c.after} {
+		for k := range c.provisioned {
+			if side[k] == live[k] {
+				delete(side, k)
+			}
+		}
+		instances, _ := access.ExpandInstances(buildState(side)) // the rest has no known backend
+		for _, o := range instances {
+			if c.provisioned[o.Key()] = true; api.OfferKind.Is(o) && !live[o.Key()].IsZero() {
+				o = live[o.Key()]
+			}
+			side[o.Key()] = o
+		}
+	}
+}
+
+// carryConsent gives documents the record of consent that the server would keep for
+// them, so that deleting an Offer ends the access that it gave.
+func (c *accessComparison) carryConsent(earlier access.State) error {
+	for k, o := range c.after {
+		d, err := dependency(o)
+		if err != nil {
+			return err
+		}
+		if d == nil || d.Status.Consent != nil || c.before[k].IsZero() || len(access.ListForeignServices(earlier, d)) == 0 {
+			continue
+		}
+		d = d.DeepCopy()
+		d.Status.Consent, _ = access.DecideConsent(earlier, d)
+		if c.after[k], err = api.Encode(api.DependencyKind, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dependency decodes a Dependency; nil for an object of another kind.
+func dependency(o object.Object) (*api.Dependency, error) {
+	if !api.DependencyKind.Is(o) {
+		return nil, nil
+	}
+	return api.Decode[api.Dependency](o)
+}
+
+// compareCompiled compares what the generated policies allow on Kubernetes.
+func (c *accessComparison) compareCompiled() (opened, closed []Access) {
+	opened, closed = c.compare(resolveCompiled(c.before), resolveCompiled(c.after))
+	// Pods that lose or gain their default policy gain or lose everything else.
+	for _, namespace := range listIsolated(c.after, c.before) {
+		closed = append(closed, describeUndeclared(namespace, false))
+	}
+	for _, namespace := range listIsolated(c.before, c.after) {
+		opened, closed = append(opened, describeUndeclared(namespace, false)), nil
+	}
+	return sortAccesses(opened), sortAccesses(closed)
+}
+
+func resolveCompiled(objects map[object.Key]object.Object) access.Snapshot {
+	// On Kubernetes a NetworkPolicy never narrows what another one allows.
+	var policies, others []object.Object
+	for k, o := range objects {
+		if lower.IsPolicy(o) {
+			policies = append(policies, o)
+		} else if !hasKind(k, api.NetworkPolicy) {
+			others = append(others, o)
+		}
+	}
+	slices.SortFunc(policies, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+	s := access.Snapshot{State: access.NewObjects(others)}
+	outlook := access.NewOutlook(s.State)
+	for _, o := range policies {
+		s.Connections = append(s.Connections, lower.ListConnections(s.State, outlook, o)...)
+	}
+	return s
+}
+
+// listIsolated returns the namespaces in which only side has a default policy for
+// workloads that both sides have.
+func listIsolated(side, other map[object.Key]object.Object) (namespaces []string) {
+	for k, policy := range side {
+		if !lower.IsDefaultPolicy(policy) || !other[k].IsZero() {
+			continue
+		}
+		for w, o := range side {
+			if !other[w].IsZero() && lower.Isolates(policy, o) {
+				namespaces = append(namespaces, k.Namespace)
+				break
+			}
+		}
+	}
+	return namespaces
+}
+
+func describeUndeclared(namespace string, indirect bool) Access {
+	return Access{Namespace: namespace, Consumer: "*", Target: "everything undeclared", Indirect: indirect}
+}
+
+func (c *accessComparison) compare(before, after access.Snapshot) (opened, closed []Access) {
+	for _, d := range after.Subtract(before) {
+		a := c.describe(d)
+		if !a.Pos.IsValid() {
+			a.Pos = c.origins[d.Source].Field(".spec.target")
+		}
+		opened = append(opened, a)
+	}
+	for _, d := range before.Subtract(after) {
+		a := c.describe(d)
+		policy, _, _ := strings.Cut(d.BlockedBy, ", ")
+		if namespace, name, ok := strings.Cut(policy, "/"); ok {
+			a.Pos = cmp.Or(c.findChange(api.NetworkPolicy.Key(namespace, name)), a.Pos)
+		}
+		closed = append(closed, a)
+	}
+	return opened, closed
+}
+
+func (c *accessComparison) describe(d access.Difference) Access {
+	a := Access{Namespace: d.Namespace, Consumer: d.Consumer, Indirect: d.Indirect || c.provisioned[d.Source]}
+	port := string(d.Declared)
+	if port == "" && d.Port != 0 && (d.Indirect || d.Partial) {
+		port = strconv.Itoa(int(d.Port)) // not all ports change
+	}
+	switch {
+	case d.Class != "":
+		a.Target = "any " + d.Class
+	case d.External != "" && !d.IsAPI():
+		if a.Target = d.External; d.Port != 0 {
+			a.Target = api.FormatDestination(d.External, d.Port, d.Protocol)
+		}
+	default:
+		a.Target = strings.TrimSuffix(d.Service.Namespace+"/"+d.Service.Name+":"+port, ":")
+		if d.Protocol != "TCP" {
+			a.Protocol = d.Protocol
+		}
+	}
+	if d.Backend.Name != "" {
+		a.Backend, a.Port = d.Backend.Kind+"/"+d.Backend.Name, d.TargetPort
+	}
+	if d.Indirect {
+		a.Pos = cmp.Or(c.findChange(d.Service), c.findChange(d.Backend))
+	}
+	return a
+}
+
+// findChange returns the position of an object, if it changes.
+func (c *accessComparison) findChange(k object.Key) diag.Position {
+	if was, is := c.before[k], c.after[k]; is.IsZero() || !was.IsZero() && bytes.Equal(was.JSON(), is.JSON()) {
+		return diag.Position{}
+	}
+	return c.origins[k].Pos
+}
+
+func sortAccesses(list []Access) []Access {
+	slices.SortStableFunc(list, compareAccesses)
+	return slices.CompactFunc(list, func(a, b Access) bool { return compareAccesses(a, b) == 0 })
+}
+
+func compareAccesses(a, b Access) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Consumer, b.Consumer), cmp.Compare(a.Target, b.Target),
+		cmp.Compare(a.Backend, b.Backend), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Protocol, b.Protocol))
+}
