@@ -50,10 +50,10 @@ type policyTerm struct {
 }
 
 // indexPolicy files a policy under the least used of the labels that it requires.
-func (r *resolver) indexPolicy(p *networkingv1.NetworkPolicy, x *restriction) {
-	best := policyTerm{namespace: p.Namespace}
+func (r *resolver) indexPolicy(namespace string, p *networkingv1.NetworkPolicy, x *restriction) {
+	best := policyTerm{namespace: namespace}
 	for name, value := range p.Spec.PodSelector.MatchLabels {
-		if t := (policyTerm{p.Namespace, label{name, value}}); best.name == "" || len(r.selecting[t]) < len(r.selecting[best]) {
+		if t := (policyTerm{namespace, label{name, value}}); best.name == "" || len(r.selecting[t]) < len(r.selecting[best]) {
 			best = t
 		}
 	}
@@ -123,7 +123,7 @@ func (r *resolver) restrictions(namespace string) []*restriction {
 	for o := range r.s.List(k.Group, k.Kind, namespace) {
 		if p, err := api.Decode[networkingv1.NetworkPolicy](o); err == nil {
 			list = append(list, restrictionOf(p))
-			r.indexPolicy(p, list[len(list)-1])
+			r.indexPolicy(namespace, p, list[len(list)-1])
 		}
 	}
 	r.policies[namespace] = list
