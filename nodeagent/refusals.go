@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/dns"
 	"github.com/writ-dev/writ/nodeagent/network"
 )
 
@@ -40,11 +41,36 @@ func (a *agent) watchRefusals(ctx context.Context) error {
 		a.reportObservations()
 		for _, r := range a.names.Refused() {
 			if p := a.pods.at(r.From); p != nil {
-				target, name := a.services.named(r.Name, p.Namespace), r.Name
-				a.reportUndeclared(p, target, fmt.Sprintf("looked up %q", name), r.Attempts)
+				a.reportLookup(p, r)
 			}
 		}
 	}
+}
+
+// reportLookup reports a refused name, unless it is a declared host or ExternalName.
+// When the lookup of one fails, resolvers try it below each search domain and are
+// refused there. The gateway has reported the cause of the failure.
+func (a *agent) reportLookup(p *corev1.Pod, r dns.Refusal) {
+	target := a.services.named(r.Name, p.Namespace)
+	namespace, service := splitServiceName(r.Name, p.Namespace)
+	for _, grant := range a.grants.all() {
+		g := &grant.Spec
+		isAlias := g.ServiceNamespace == namespace && g.ServiceName == service
+		declared := slices.ContainsFunc(g.External, func(t api.ExternalTarget) bool { return isAlias || target == r.Name && t.MatchesHost(r.Name) })
+		if declared && g.Dependency != "" && grantedTo(g, r.From, string(p.UID)) {
+			return
+		}
+	}
+	a.reportUndeclared(p, target, fmt.Sprintf("looked up %q", r.Name), r.Attempts)
+}
+
+// splitServiceName returns the Service that a pod in a namespace may mean by a DNS name.
+func splitServiceName(name, own string) (namespace, service string) {
+	service, namespace, ok := strings.Cut(strings.TrimSuffix(strings.TrimSuffix(name, ".cluster.local"), ".svc"), ".")
+	if !ok {
+		namespace = own
+	}
+	return namespace, service
 }
 
 // reportPackets reports refused packets, unless a grant allows the access and
@@ -139,11 +165,7 @@ func (t *serviceTable) addressed(r network.Refusal) string {
 // named names the Service port that a pod in namespace means by a DNS name;
 // the name itself if there is no such Service.
 func (t *serviceTable) named(name, namespace string) string {
-	short := strings.TrimSuffix(strings.TrimSuffix(name, ".cluster.local"), ".svc")
-	service, ns, ok := strings.Cut(short, ".")
-	if !ok {
-		ns = namespace
-	}
+	ns, service := splitServiceName(name, namespace)
 	for _, s := range t.services.all() {
 		if s.Namespace != ns || s.Name != service {
 			continue

@@ -33,20 +33,29 @@ type answer struct {
 
 // Authorize implements dns.External.
 func (g *Gateway) Authorize(from netip.Addr, name dns.ExternalName) bool {
+	declared, admitted := g.admitName(from, name)
+	if declared && !admitted {
+		g.o.Report(Report{From: from, Reason: ReasonUnreachable, Target: "further names below a wildcard", Detail: fmt.Sprintf("the pod is at its limit of %d names within an hour", maxWildcardNames)})
+	}
+	return admitted
+}
+
+// admitName records a lookup, if the name is declared and the pod is within its limit.
+func (g *Gateway) admitName(from netip.Addr, name dns.ExternalName) (declared, admitted bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p := g.pods[from]
 	if p == nil || !p.mayResolve(name) {
-		return false
+		return false, false
 	}
 	if p.answers[name] == nil {
 		if len(p.answers) >= maxWildcardNames && !p.declaresHost(name.Host) {
-			return false
+			return true, false
 		}
 		p.answers[name] = &answer{addresses: map[netip.Addr]time.Time{}}
 	}
 	p.answers[name].asked = time.Now()
-	return true
+	return true, true
 }
 
 // LookupHost implements dns.External.
