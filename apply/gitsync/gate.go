@@ -78,7 +78,7 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 	}
 	if gates.OpenAccess == "approve" {
 		for _, a := range plan.Opened {
-			all = append(all, fmt.Sprintf("opens access: %s/%s may reach %s", a.Namespace, a.Consumer, a.Target))
+			all = append(all, fmt.Sprintf("opens access: %s/%s may reach %s", a.Namespace, a.Consumer, a.FormatTarget()))
 		}
 	}
 	return all
