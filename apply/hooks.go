@@ -19,12 +19,13 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 // hookDocument is a document that is run instead of being applied.
 type hookDocument struct {
 	render.Document
-	hook.Spec
+	annotation.Hook
 }
 
 // hookPlan is the planner's state for hooks.
@@ -94,7 +95,7 @@ func (p *planner) skipDocuments(explain func(object.Object) string) {
 }
 
 // chooseHookPhases returns the phases whose hooks are due, and for which event.
-func (p *planner) chooseHookPhases() ([]Phase, hook.Event) {
+func (p *planner) chooseHookPhases() ([]Phase, annotation.Event) {
 	r := p.release
 	phases, revision, rollback := []Phase{PhasePre, PhasePost}, r.spec.Revision+1, p.options.Rollback
 	changed := slices.ContainsFunc(p.items, func(it *item) bool { return it.Action != Unchanged && it.Action != Keep }) ||
@@ -107,11 +108,11 @@ func (p *planner) chooseHookPhases() ([]Phase, hook.Event) {
 	}
 	switch {
 	case rollback > 0:
-		return phases, hook.Rollback
+		return phases, annotation.Rollback
 	case revision == 1 && !slices.ContainsFunc(p.items, isFromHelm):
-		return phases, hook.Install
+		return phases, annotation.Install
 	}
-	return phases, hook.Upgrade
+	return phases, annotation.Upgrade
 }
 
 // isFromHelm reports whether Helm installed an object, and so ran the install hooks.
@@ -125,13 +126,13 @@ func (p *planner) planStages(ctx context.Context) error {
 		return nil
 	}
 	phases, event := p.chooseHookPhases()
-	p.installing = event == hook.Install || p.release.spec.Installing
+	p.installing = event == annotation.Install || p.release.spec.Installing
 	stages := map[Phase][]Stage{}
 	var trials []*item
 	for _, d := range p.hooks {
 		runs := map[Phase]bool{
 			PhasePre:  slices.Contains(d.Before, event),
-			PhasePost: slices.Contains(d.After, event) || p.installing && slices.Contains(d.After, hook.Install),
+			PhasePost: slices.Contains(d.After, event) || p.installing && slices.Contains(d.After, annotation.Install),
 		}
 		due := slices.DeleteFunc(slices.Clone(phases), func(phase Phase) bool { return !runs[phase] })
 		if len(due) == 0 {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 // IgnoreRule leaves fields to others: the documents give only their initial values.
@@ -27,37 +27,6 @@ type IgnoreRule struct {
 func (r IgnoreRule) matches(k object.Key) bool {
 	match := func(want, got string) bool { return want == "" || strings.EqualFold(want, got) }
 	return match(r.Group, k.Group) && match(r.Kind, k.Kind) && match(r.Namespace, k.Namespace) && match(r.Name, k.Name)
-}
-
-var (
-	pathStep = regexp.MustCompile(`\.[\w$-]+|\["[^"\\]+"\]|\[(?:\*|\d+|\w+=[^\]]+)\]`)
-	// pathWord is one entry of a list of paths. Brackets may contain separators.
-	pathWord = regexp.MustCompile(`(?:\[[^\]]*\]|[^\s,])+`)
-)
-
-// parseFieldPath splits a path into steps, spelled as package diff spells them.
-func parseFieldPath(path string) ([]string, error) {
-	dotted := "." + strings.TrimPrefix(path, ".")
-	steps := pathStep.FindAllString(dotted, -1)
-	if strings.Join(steps, "") != dotted {
-		return nil, fmt.Errorf("invalid field path %q", path)
-	}
-	for i, step := range steps {
-		if name, ok := parseMember(step); ok {
-			steps[i] = api.FieldPath("", name)
-		}
-	}
-	if slices.Contains([]string{".apiVersion", ".kind", ".metadata", ".metadata.name", ".metadata.namespace"}, strings.Join(steps, "")) {
-		return nil, fmt.Errorf("%s identifies the object and cannot be ignored", path)
-	}
-	return steps, nil
-}
-
-func parseMember(step string) (name string, ok bool) {
-	if strings.HasPrefix(step, `["`) {
-		return step[2 : len(step)-2], true
-	}
-	return strings.CutPrefix(step, ".")
 }
 
 // expandPath returns the paths that steps name in a tree.
@@ -78,18 +47,18 @@ func expandPath(k api.Kind, tree map[string]any, prefix string, steps []string) 
 
 // planIgnoredFields sets it.Ignored, and gives those fields their live values.
 func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
-	patterns := pathWord.FindAllString(it.doc.Meta().Annotations[api.AnnotationIgnoreFields], -1)
+	patterns := annotation.ListIgnoredPaths(it.doc)
 	for _, rule := range p.options.IgnoreFields {
 		if rule.matches(it.Key) {
 			patterns = append(patterns, rule.Paths...)
 		}
 	}
 	for _, pattern := range patterns {
-		steps, err := parseFieldPath(pattern)
+		steps, err := annotation.ParseFieldPath(pattern)
 		if err != nil {
 			return diag.List{{
 				Code: "IGNORE", Pos: it.Pos, Object: it.Key.String(), Message: "ignored fields: " + err.Error(),
-				Hint: `write paths as plans print them: .spec.replicas, .metadata.labels["example.com/team"], .spec.containers[name=web].image`,
+				Hint: annotation.FieldPathHint,
 			}}
 		}
 		if api.Secret.Is(it.doc) && steps[0] == ".stringData" {
@@ -122,7 +91,7 @@ func (it *item) needsInitialValue(path string) bool {
 	if has(live, path) || !has(it.Object.Tree(), path) {
 		return false
 	}
-	parent, _ := cutLastStep(path)
+	parent, _ := annotation.CutLastStep(path)
 	return !has(treeOf(it.previous), path) || strings.HasSuffix(parent, "]") && !has(live, parent)
 }
 
@@ -172,14 +141,14 @@ func (it *item) copyIgnoredValues() (err error) {
 // replaceValue replaces the value at a path, if there is one. nil removes it.
 func replaceValue(k api.Kind, tree map[string]any, path string, v any) {
 	old, ok := diff.Get(k, tree, path)
-	parent, step := cutLastStep(path)
+	parent, step := annotation.CutLastStep(path)
 	if !ok || step == "" {
 		return
 	}
 	container, _ := diff.Get(k, tree, parent)
 	switch c := container.(type) {
 	case map[string]any:
-		name, _ := parseMember(step)
+		name, _ := annotation.ParseMember(step)
 		if c[name] = v; v == nil {
 			delete(c, name)
 		}
@@ -195,11 +164,4 @@ func replaceValue(k api.Kind, tree map[string]any, path string, v any) {
 			replaceValue(k, tree, parent, slices.Delete(c, i, i+1))
 		}
 	}
-}
-
-func cutLastStep(path string) (parent, step string) {
-	if steps := pathStep.FindAllString(path, -1); len(steps) > 0 && strings.HasSuffix(path, steps[len(steps)-1]) {
-		step = steps[len(steps)-1]
-	}
-	return strings.TrimSuffix(path, step), step
 }

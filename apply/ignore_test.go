@@ -5,6 +5,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 func FuzzFieldPath(f *testing.F) {
@@ -12,7 +13,7 @@ func FuzzFieldPath(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		steps, err := parseFieldPath(text)
+		steps, err := annotation.ParseFieldPath(text)
 		if err != nil {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 // Hook is a hook that runs when the reviewed change is applied.
@@ -19,9 +20,9 @@ type Hook struct {
 
 // listHooks returns the hooks of a changed environment by phase and weight.
 func listHooks(p Pair) []Hook {
-	event := hook.Upgrade
+	event := annotation.Upgrade
 	if p.Old == nil {
-		event = hook.Install
+		event = annotation.Install
 	}
 	var pre, post []Hook
 	for _, d := range documents(p.New) {

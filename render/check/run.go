@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/annotation"
 	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
 	"github.com/writ-dev/writ/render/schema"
@@ -173,8 +174,9 @@ func (c *checker) document(d render.Document, l looked) error {
 	}
 	c.report.Documents = append(c.report.Documents, Document{Object: o.Key().String(), Pos: d.Origin.Pos, Environment: c.subject.Environment, Checked: known})
 	c.cluster(d, known, &found, l.admitted)
-	c.problems(d, Error, found.Problems)
-	c.problems(d, Warning, found.Warnings)
+	problems, warnings := annotation.Validate(o)
+	c.problems(d, Error, slices.Concat(found.Problems, problems))
+	c.problems(d, Warning, slices.Concat(found.Warnings, warnings))
 	return nil
 }
 

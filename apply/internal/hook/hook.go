@@ -1,123 +1,25 @@
-// Package hook reads the hook annotations of Helm and Argo CD. It is pure.
+// Package hook decides which hooks can run. It is pure.
 package hook
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
-	"unicode"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render/annotation"
 )
-
-const (
-	helm = "helm.sh/hook"
-	argo = "argocd.argoproj.io/hook"
-)
-
-// Event is the kind of apply, by Helm's name for it.
-type Event string
-
-// The events.
-const (
-	Install  Event = "install"
-	Upgrade  Event = "upgrade"
-	Rollback Event = "rollback"
-)
-
-// Spec is what a document's annotations ask for. The zero Spec is an ordinary object.
-type Spec struct {
-	// Before and After are the events for which the hook runs.
-	Before, After                    []Event
-	Weight                           int
-	DeleteOnSuccess, DeleteOnFailure bool
-	// Prerequisite marks an ordinary object that is applied before any hook runs.
-	Prerequisite bool
-	// Unsupported says which part of the annotation has no effect, and why.
-	Unsupported string
-}
-
-// Runs reports whether the document is a hook that runs for any event.
-func (s Spec) Runs() bool { return len(s.Before)+len(s.After) > 0 }
-
-// prerequisites run nothing, and recreating them could lose data.
-var prerequisites = []api.Kind{api.Definition, api.Namespace, api.ConfigMap, api.Secret, api.ServiceAccount, api.PersistentVolumeClaim}
 
 // IsDisposable reports whether an object may be deleted and recreated for each run.
 func IsDisposable(o object.Object) bool {
 	return !api.Namespace.Is(o) && !api.Definition.Is(o) && protect.DescribeDataLoss(o.Key()) == ""
 }
 
-// Parse reads a document's annotations. Argo CD's take precedence over Helm's.
-func Parse(doc object.Object) (Spec, error) {
-	annotations := doc.Meta().Annotations
-	name, phases := readList(annotations, argo, helm)
-	if len(phases) == 0 || slices.Contains(phases, "sync") {
-		return Spec{}, nil
+// Parse is annotation.ParseHook, but a hook that may hold data does not run.
+func Parse(doc object.Object) (annotation.Hook, error) {
+	h, err := annotation.ParseHook(doc)
+	if h.Runs() && !IsDisposable(doc) {
+		return annotation.Hook{Unsupported: fmt.Sprintf("a hook is recreated for each run, and a %s may hold data (%s)", doc.Kind(), h.Written)}, nil
 	}
-	var s Spec
-	var others []string
-	for _, phase := range phases {
-		_, event, _ := strings.Cut(phase, "-")
-		switch phase {
-		case "presync":
-			s.Before = []Event{Install, Upgrade, Rollback}
-		case "postsync":
-			s.After = []Event{Install, Upgrade, Rollback}
-		case "pre-install", "crd-install", "pre-upgrade", "pre-rollback":
-			s.Before = append(s.Before, Event(event))
-		case "post-install", "post-upgrade", "post-rollback":
-			s.After = append(s.After, Event(event))
-		default:
-			others = append(others, phase)
-		}
-	}
-	if len(others) > 0 {
-		s.Unsupported = fmt.Sprintf("Writ does not run %s hooks (%s: %s)", strings.Join(others, " or "), name, annotations[name])
-	}
-	if !s.Runs() {
-		return s, nil
-	}
-	err := s.readSettings(annotations)
-	switch {
-	case slices.Contains(s.Before, Install) && !s.DeleteOnSuccess && slices.ContainsFunc(prerequisites, func(k api.Kind) bool { return k.Is(doc) }):
-		return Spec{Prerequisite: true}, nil
-	case !IsDisposable(doc):
-		return Spec{Unsupported: fmt.Sprintf("a hook is recreated for each run, and a %s may hold data (%s: %s)", doc.Kind(), name, annotations[name])}, nil
-	}
-	return s, err
-}
-
-func (s *Spec) readSettings(annotations map[string]string) (err error) {
-	name, policies := readList(annotations, argo+"-delete-policy", helm+"-delete-policy")
-	for _, policy := range policies {
-		switch strings.ReplaceAll(policy, "-", "") {
-		case "hooksucceeded":
-			s.DeleteOnSuccess = true
-		case "hookfailed":
-			s.DeleteOnFailure = true
-		case "beforehookcreation": // always done
-		default:
-			return fmt.Errorf("annotation %s: unknown policy %q, expected before-hook-creation, hook-succeeded or hook-failed", name, policy)
-		}
-	}
-	if name, weight := readList(annotations, "argocd.argoproj.io/sync-wave", helm+"-weight"); len(weight) > 0 {
-		if s.Weight, err = strconv.Atoi(strings.TrimSpace(annotations[name])); err != nil {
-			return fmt.Errorf("annotation %s: expected an integer, got %q", name, annotations[name])
-		}
-	}
-	return nil
-}
-
-// readList returns the first of the named annotations that is set, as lower-case words.
-func readList(annotations map[string]string, names ...string) (name string, words []string) {
-	for _, name := range names {
-		if words := strings.FieldsFunc(strings.ToLower(annotations[name]), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }); len(words) > 0 {
-			return name, words
-		}
-	}
-	return "", nil
+	return h, err
 }
