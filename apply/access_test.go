@@ -104,7 +104,8 @@ func TestSavedAccess(t *testing.T) {
 		"unedited":           {moved, func(map[string]any) {}, true},
 		"another backend":    {moved, func(p map[string]any) { p["opened"].([]any)[0].(map[string]any)["backend"] = "Deployment/db" }, false},
 		"backend left out":   {moved, func(p map[string]any) { delete(p, "opened") }, false},
-		"older, selector":    {moved, func(p map[string]any) { delete(p, "opened"); delete(p, "closed") }, true},
+		"older, selector":    {moved, func(p map[string]any) { delete(p, "opened"); delete(p, "closed") }, false},
+		"older, no closing":  {added, func(p map[string]any) { p["opened"], p["closed"] = old("a.example:443"), nil }, false},
 		"older, declaration": {added, func(p map[string]any) { p["opened"], p["closed"] = old("a.example:443"), old("default/store:sql") }, true},
 		"older, other host":  {added, func(p map[string]any) { p["opened"], p["closed"] = old("b.example:443"), old("default/store:sql") }, false},
 	} {

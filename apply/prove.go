@@ -54,7 +54,7 @@ func (cm *commit) prove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsDeclaredAccess(opened) {
+	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsAddresses(opened, closed, p.listClosures()) {
 		return lie("", "", "the plan's access changes differ from those that it lists")
 	}
 	return cm.proveRecord()
@@ -104,18 +104,29 @@ func sameAccess(a, b []Access) bool {
 	return slices.EqualFunc(a, b, func(x, y Access) bool { return compareAccesses(x, y) == 0 })
 }
 
-// listsDeclaredAccess is the proof for the plan files of versions that compared
-// declarations and knew no backends. Each target that a new declaration opens must
-// be listed for its consumer.
-func (p *Plan) listsDeclaredAccess(opened []Access) bool {
+// listsAddresses is the proof for the plan files of versions that knew no backends.
+// They must list the address of each connection that opens, except inside a new
+// instance, and of each declaration that ends.
+func (p *Plan) listsAddresses(opened, closed []Access, closures []Closure) bool {
 	if slices.ContainsFunc(slices.Concat(p.Opened, p.Closed), func(a Access) bool { return a.Backend != "" || a.Indirect }) {
 		return false
 	}
-	listed := map[Access]bool{}
-	for _, a := range p.Opened {
-		listed[findAddress(a)] = true
+	provisioned := map[string]bool{}
+	for _, c := range closures {
+		namespace, _, _ := strings.Cut(c.Dependency, "/")
+		for _, o := range c.Added {
+			provisioned[namespace+"/"+o.Kind+"/"+o.Name] = true
+		}
 	}
-	return !slices.ContainsFunc(opened, func(a Access) bool { return !a.Indirect && !listed[findAddress(a)] })
+	lists := func(listed, actual []Access, isExempt func(Access) bool) bool {
+		addresses := map[Access]bool{}
+		for _, a := range listed {
+			addresses[findAddress(a)] = true
+		}
+		return !slices.ContainsFunc(actual, func(a Access) bool { return !isExempt(a) && !addresses[findAddress(a)] })
+	}
+	return lists(p.Opened, opened, func(a Access) bool { return provisioned[a.Namespace+"/"+a.Consumer] }) &&
+		lists(p.Closed, closed, func(a Access) bool { return a.Indirect })
 }
 
 // findAddress reduces an Access to what all versions spell alike: its consumer, and
