@@ -70,7 +70,7 @@ func (p *planner) readContents(ctx context.Context, it *item) (*contents, error)
 func (p *planner) findBystanders(ctx context.Context) (map[*item][]string, error) {
 	deleted := map[object.Key]bool{}
 	for _, it := range p.items {
-		deleted[it.Key] = it.Action == Delete
+		deleted[it.Key] = it.Action == Delete || it.Finalizing
 	}
 	bystanders := map[*item][]string{}
 	for _, it := range p.items {
@@ -130,6 +130,9 @@ func (p *planner) findCascades(ctx context.Context) error {
 		if it.Action == Delete || it.Action == Replace {
 			destroyed, causes[it.live.Meta().UID], namespaces[it.Key.Namespace] = append(destroyed, it), it, true
 			it.DataLoss = describeLoss(it.live, it.Object)
+		}
+		if claims := it.listScaledAwayClaims(); len(claims) > 0 {
+			it.Cascade, it.DataLoss = append(it.Cascade, claims...), "the claims of the removed pods are deleted, and the data on their volumes is lost"
 		}
 	}
 	var errs diag.List

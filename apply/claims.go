@@ -1,25 +1,74 @@
 package apply
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
 // DeletedClaims returns the PersistentVolumeClaims that the plan deletes,
-// directly or together with their owner or namespace.
+// directly, together with their owner or namespace, or by scaling down.
 func (p *Plan) DeletedClaims() []object.Key {
 	var claims []object.Key
 	for _, o := range p.Objects {
-		if o.Action != Delete {
-			continue
-		}
-		for _, k := range append([]object.Key{o.Key}, o.Cascade...) {
+		for _, k := range o.ListDeleted() {
 			if k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name) && !slices.Contains(claims, k) {
 				claims = append(claims, k)
 			}
 		}
 	}
 	return claims
+}
+
+// ListDeleted returns the objects that go for good with this step. A replacement has
+// its own rules, and lists none.
+func (o ObjectPlan) ListDeleted() []object.Key {
+	switch o.Action {
+	case Delete:
+		return append([]object.Key{o.Key}, o.Cascade...)
+	case Update:
+		return o.Cascade
+	}
+	return nil
+}
+
+// listScaledAwayClaims returns the claims that a StatefulSet with the retention
+// policy whenScaled: Delete gives up in an update.
+func (it *item) listScaledAwayClaims() (claims []object.Key) {
+	if it.Action != Update || !api.StatefulSet.Is(it.live) {
+		return nil
+	}
+	was, errWas := api.Decode[appsv1.StatefulSet](it.live)
+	next, errNext := api.Decode[appsv1.StatefulSet](it.result)
+	if errWas != nil || errNext != nil {
+		return nil
+	}
+	if policy := next.Spec.PersistentVolumeClaimRetentionPolicy; policy == nil || policy.WhenScaled != appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
+		return nil
+	}
+	first, end := findOrdinals(was)
+	keptFirst, keptEnd := findOrdinals(next)
+	for n := first; n < min(end, first+maxListedOrdinals); n++ {
+		for _, template := range was.Spec.VolumeClaimTemplates {
+			if n < keptFirst || n >= keptEnd {
+				claims = append(claims, api.PersistentVolumeClaim.Key(was.Namespace, fmt.Sprintf("%s-%s-%d", template.Name, was.Name, n)))
+			}
+		}
+	}
+	return claims
+}
+
+// maxListedOrdinals is more than the pods that a cluster can have.
+const maxListedOrdinals = 200_000
+
+func findOrdinals(s *appsv1.StatefulSet) (first, end int) {
+	if s.Spec.Ordinals != nil {
+		first = int(s.Spec.Ordinals.Start)
+	}
+	return first, first + int(*cmp.Or(s.Spec.Replicas, new(int32(1))))
 }

@@ -79,7 +79,8 @@ type Mover interface {
 	// documents. With "", the object is pruned.
 	FindSuccessor(ctx context.Context, live object.Object) (string, error)
 	// MayTakeOver reports whether the plan may adopt an object from the release that
-	// holds it. inDocuments says whether that release's current revision has it.
+	// holds it, which is nil if none is known. inDocuments says whether that release's
+	// current revision has the object.
 	MayTakeOver(ctx context.Context, k object.Key, holder *api.Release, inDocuments bool) (bool, error)
 }
 
@@ -117,7 +118,13 @@ const attempts = 8
 var errMoved = errors.New("objects keep changing while the plan is computed")
 
 func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Plan, error) {
-	r, err := readRelease(ctx, c, o)
+	var namespaces []string
+	if o.Mover != nil { // to find the release that an object comes from
+		for doc := range documentsOf(b) {
+			namespaces = append(namespaces, doc.Namespace())
+		}
+	}
+	r, err := readRelease(ctx, c, o, namespaces...)
 	if err != nil {
 		return nil, err
 	}
@@ -225,6 +232,10 @@ type planner struct {
 	scaleTargets map[string]map[string]bool
 	// finished are the Jobs that their TTL has removed, and expiring the others with a TTL.
 	finished, expiring []object.Key
+	// awaited is api.ReleaseSpec.Awaiting.
+	awaited []object.Key
+	// dropsLeftovers says that an object which was left for later is gone.
+	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.
 	provisioned []object.Object
 	hookPlan
@@ -246,6 +257,8 @@ type item struct {
 	rejection diag.List
 	// contents caches readContents.
 	contents *contents
+	// retainedFor is that of a pruned object's inventory entry.
+	retainedFor int64
 	// moved says that Options.Mover lets the release adopt the object.
 	moved bool
 	// isRecord marks a part of the release's history.

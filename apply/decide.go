@@ -50,11 +50,16 @@ func (p *planner) planDocuments(ctx context.Context) error {
 	return errs.Err()
 }
 
-// mayTakeOver asks Options.Mover about an existing object of another release.
+// mayTakeOver asks Options.Mover about an existing object of another release. After a
+// move that stopped halfway, both releases list the object.
 func (p *planner) mayTakeOver(ctx context.Context, it *item) (bool, error) {
 	holder := p.release.findHolder(it.Key, it.live)
-	if p.options.Mover == nil || p.options.Adopt || holder == nil || it.live.IsZero() || p.release.holds(it.live) {
+	if p.options.Mover == nil || p.options.Adopt || it.live.IsZero() || holder == nil && p.release.holds(it.live) {
 		return false, nil
+	}
+	if holder == nil {
+		_, err := p.options.Mover.MayTakeOver(ctx, it.Key, nil, true)
+		return false, err
 	}
 	r, err := api.Decode[api.Release](holder.object)
 	if err == nil {
@@ -93,7 +98,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 // findPrevious finds the document that was last applied to an object, by this
 // release or by the one that it is adopted from.
 func (p *planner) findPrevious(ctx context.Context, it *item) error {
-	if it.live.IsZero() || p.release.holds(it.live) {
+	if it.live.IsZero() || p.release.holds(it.live) && !it.moved {
 		it.previous = p.release.previous[it.Key]
 		return nil
 	}

@@ -13,23 +13,40 @@ import (
 // The order of deletions. Most go with the commit, some before it, and some only
 // once the release is ready.
 
-// deferUsed defers the deletion of objects that the pods of the previous version use,
-// and keeps those that other pods still need.
+// deferUsed defers the deletion of what the previous version needs until the new one is
+// ready, and keeps the objects that other pods still need.
 func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 	if p.options.Forget {
 		return nil // no workload of the release stays
 	}
-	uses, err := findUses(ctx, p.client, doomed, p.items)
-	for _, it := range doomed {
+	uses, err := findUses(ctx, p.client, doomed, p.items, nil)
+	rollsOut := p.release.isIncomplete() || slices.ContainsFunc(p.items, func(it *item) bool {
+		return it.Action != Unchanged && slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return hasKind(it.Key, k) })
+	})
+	holdsDeferred := map[object.Key]bool{}
+	for _, it := range doomed { // namespaces come after their contents
+		// A rollback cannot bring data back, even if no pod uses it now.
+		isData := hasKind(it.Key, api.PersistentVolumeClaim) || hasKind(it.Key, api.PersistentVolume)
 		switch u := uses[it.Key]; {
 		case it.Action != Delete:
 		case u.ending:
 			it.Deferred, it.Why = true, it.Why+"; deleted after the rollout of "+u.user.String()
 		case u.required:
 			it.Action, it.Why = Keep, "is kept while "+u.user.String()+" uses it"
+		case isData && rollsOut, holdsDeferred[it.Key], p.isLeftOver(it.Key) && it.retainedFor == 0 && len(listOperatorFinalizers(it.live)) == 0:
+			it.Deferred, it.Why = true, it.Why+"; deleted once the release is ready"
+		}
+		if it.Deferred {
+			holdsDeferred[api.Namespace.Key("", it.Key.Namespace)] = true
 		}
 	}
 	return err
+}
+
+// isLeftOver reports whether an earlier apply has left an object of the inventory for later.
+func (p *planner) isLeftOver(k object.Key) bool {
+	r := p.release
+	return r.previous != nil && r.previous[k].IsZero() && r.damage == nil && !r.isIncomplete()
 }
 
 // builtInFinalizers are removed by Kubernetes itself.
@@ -49,29 +66,32 @@ func listOperatorFinalizers(o object.Object) []string {
 	})
 }
 
-// deferOperators makes objects with finalizers go first, if the plan also deletes a
-// workload. That may be their operator, which needs its rights and configuration too.
+// deferOperators makes objects with finalizers go before their namespace and CRD. If the
+// plan also deletes a workload, they go before everything: that may be their operator,
+// which needs its rights and configuration too.
 func (p *planner) deferOperators() {
 	var first []string
 	deletesWorkload := false
 	for _, it := range p.items {
-		if it.Finalizing || it.Action == Delete && !it.Deferred && len(listOperatorFinalizers(it.live)) > 0 {
+		if it.Finalizing = it.Finalizing || it.Action == Delete && !it.Deferred && len(listOperatorFinalizers(it.live)) > 0; it.Finalizing {
 			first = append(first, it.Key.String())
 		} else if it.Action == Delete && replacesPods(it.kind) {
 			deletesWorkload = true
 		}
 	}
-	if len(first) == 0 || !deletesWorkload {
+	if len(first) == 0 {
 		return
 	}
+	waits := p.options.Forget || p.recorded.Digest == p.release.spec.Digest
 	for _, it := range p.items {
-		switch {
-		case it.Action != Delete || it.Deferred:
-		case len(listOperatorFinalizers(it.live)) > 0:
-			it.Finalizing = true
-		default:
-			it.Deferred, it.Why = true, it.Why+"; deleted after "+some(first)
+		if it.Action == Delete && !it.Finalizing && (deletesWorkload || hasKind(it.Key, api.Namespace) || hasKind(it.Key, api.Definition)) {
+			if waits = true; !it.Deferred {
+				it.Deferred, it.Why = true, it.Why+"; deleted after "+some(first)
+			}
 		}
+	}
+	for _, it := range p.items { // an earlier deletion that is stuck does not fail unrelated changes
+		it.NoWait = it.NoWait || it.Finalizing && it.Action == Keep && !waits
 	}
 }
 

@@ -135,7 +135,7 @@ func (it *item) becomes() []diff.Change {
 
 // restarts tells when a change replaces a workload's pods.
 func restarts(it *item) string {
-	if !replacesPods(it.kind) {
+	if !it.rollsPods() {
 		return ""
 	}
 	for _, c := range it.Changes {
@@ -144,6 +144,15 @@ func restarts(it *item) string {
 		}
 	}
 	return ""
+}
+
+// rollsPods reports whether a workload replaces its pods by itself after an update.
+func (it *item) rollsPods() bool {
+	if !replacesPods(it.kind) {
+		return false
+	}
+	strategy, _ := diff.Get(it.kind, it.result.Tree(), ".spec.updateStrategy.type")
+	return strategy != "OnDelete"
 }
 
 // replacesPods says whether a workload of that kind replaces its pods when their

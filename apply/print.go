@@ -146,7 +146,7 @@ func (p *Plan) printObjects(out *printer) {
 // likeness is equal for objects that change alike, and empty for one that is
 // shown by itself.
 func (o ObjectPlan) likeness() string {
-	if o.Action != Update || len(o.Changes) == 0 || o.From != "" {
+	if o.Action != Update || len(o.Changes) == 0 || o.From != "" || o.DataLoss != "" {
 		return ""
 	}
 	alike := []any{o.Key.Group, o.Key.Kind, o.Why}
@@ -239,7 +239,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		out.line(red, "      also deletes: %s", cascadeText(o.Cascade))
 	}
 	// Derived again, because the plan may come from a file.
-	if o.Base != nil && (o.Action == Delete || o.Action == Replace) {
+	if o.Base != nil && (o.Action == Delete || o.Action == Replace || o.DataLoss != "") {
 		if loss := cmp.Or(o.DataLoss, describeLoss(o.Base.Object, o.Object)); loss != "" {
 			out.line(red, "      DATA LOSS: %s", loss)
 		}

@@ -15,8 +15,8 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 	own := p.listOwnInstances()
 	live, listed := map[object.Key]object.Object{}, map[object.Key]bool{}
 	read := func(k object.Key) (object.Object, error) {
-		kind, _ := api.Lookup(k.Group, k.Kind)
-		if scope := kind.Key(k.Namespace, ""); !listed[scope] {
+		kind, known := api.Lookup(k.Group, k.Kind)
+		if scope := kind.Key(k.Namespace, ""); known && !listed[scope] {
 			listed[scope] = true
 			objects, err := listVisible(ctx, p.client, kind, k.Namespace)
 			if err != nil {
@@ -28,7 +28,12 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 		}
 		return live[k], nil
 	}
-	for _, k := range own {
+	// A retry and a rollback still answer for the instances that the last apply updated.
+	var pending []object.Key
+	if p.options.Rollback > 0 || p.recorded.Digest == p.release.spec.Digest {
+		pending = p.release.spec.Awaiting
+	}
+	for _, k := range slices.Concat(own, pending) {
 		o, err := read(k)
 		if err != nil {
 			return err
@@ -52,7 +57,7 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 			plan.Rollouts = append(plan.Rollouts, r)
 		}
 		// An instance of another release that is down already must not fail this one.
-		if !it.live.IsZero() && !slices.Contains(own, it.Key) && converge.Of(it.live, converge.View{}).State != converge.Done {
+		if !it.live.IsZero() && !slices.Contains(plan.Provisioned, it.Key) && converge.Of(it.live, converge.View{}).State != converge.Done {
 			p.warnings = append(p.warnings, "the provisioned "+it.Key.String()+" is not ready now, so the apply does not wait for it")
 			continue
 		}
@@ -60,6 +65,7 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 	}
 	slices.SortFunc(plan.Provisioned, compareKeys)
 	plan.Provisioned = slices.Compact(plan.Provisioned)
+	p.awaited = slices.DeleteFunc(slices.Clone(plan.Provisioned), func(k object.Key) bool { return slices.Contains(own, k) })
 	return nil
 }
 

@@ -43,6 +43,7 @@ func (p *planner) prune(ctx context.Context) error {
 		terminating := !live.IsZero() && live.Meta().DeletionTimestamp != ""
 		switch holder := p.findRival(k, live); {
 		case live.IsZero() || live.Key() != k || terminating && len(listOperatorFinalizers(live)) == 0:
+			p.dropsLeftovers = p.dropsLeftovers || p.isLeftOver(k)
 			continue
 		case holder != nil:
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: release %s lists it too", k, holder.name()))
@@ -54,7 +55,7 @@ func (p *planner) prune(ctx context.Context) error {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: it was recreated outside this release (UID %s, not %s)", k, live.Meta().UID, i.UID))
 			continue
 		}
-		it := &item{kind: kind, live: live}
+		it := &item{kind: kind, live: live, retainedFor: i.RetainedFor}
 		it.Key, it.Action, it.Why = k, Delete, "no longer in the bundle"
 		if it.Base, err = p.base(live, own(kind, live.Tree())); err != nil {
 			return err
@@ -93,7 +94,7 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		it.Action, it.Why, it.NoWait = Keep, "is kept until "+successor+" takes it over", true
 		p.warnings = append(p.warnings, it.Key.String()+" "+it.Why)
 	case slices.Contains(p.options.keep, it.Key):
-		it.Action, it.Why, it.NoWait = Keep, "is kept, because an automatic rollback deletes no data", true
+		it.Action, it.Why, it.NoWait = Keep, "is kept, because it may hold data or existed before", true
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"

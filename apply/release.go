@@ -80,11 +80,11 @@ type release struct {
 	revision uint64
 }
 
-// readRelease reads all releases and picks the named one.
-func readRelease(ctx context.Context, c api.Client, o Options) (*release, error) {
+// readRelease reads all releases and picks the named one. For namespaces, see listNearbyReleases.
+func readRelease(ctx context.Context, c api.Client, o Options, namespaces ...string) (*release, error) {
 	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{})
 	if apierrors.IsForbidden(err) {
-		list, err = listNearbyReleases(ctx, c, o)
+		list, err = listNearbyReleases(ctx, c, o, namespaces)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read releases: %w", err)
@@ -124,27 +124,29 @@ func readRelease(ctx context.Context, c api.Client, o Options) (*release, error)
 }
 
 // listNearbyReleases lists the releases in a release's namespace and, where that is
-// allowed, in those of its objects. Objects of the rest look like another tool's.
-func listNearbyReleases(ctx context.Context, c api.Client, o Options) (*api.List, error) {
+// allowed, in those of its objects and in the given ones. Objects of the rest look like
+// another tool's.
+func listNearbyReleases(ctx context.Context, c api.Client, o Options, namespaces []string) (*api.List, error) {
 	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: o.Namespace})
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(list.Items, func(r object.Object) bool { return r.Name() == o.Release })
-	if i < 0 {
-		return list, nil
-	}
-	own, err := api.Decode[api.Release](list.Items[i])
-	if err != nil {
-		return nil, err
+	if i := slices.IndexFunc(list.Items, func(r object.Object) bool { return r.Name() == o.Release }); i >= 0 {
+		own, err := api.Decode[api.Release](list.Items[i])
+		if err != nil {
+			return nil, err
+		}
+		for _, item := range own.Spec.Inventory {
+			namespaces = append(namespaces, item.Namespace)
+		}
 	}
 	listed := map[string]bool{"": true, o.Namespace: true}
-	for _, item := range own.Spec.Inventory {
-		if listed[item.Namespace] {
+	for _, namespace := range namespaces {
+		if listed[namespace] {
 			continue
 		}
-		listed[item.Namespace] = true
-		more, err := listVisible(ctx, c, api.ReleaseKind, item.Namespace)
+		listed[namespace] = true
+		more, err := listVisible(ctx, c, api.ReleaseKind, namespace)
 		if err != nil {
 			return nil, err
 		}
@@ -201,7 +203,8 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	if !r.object.IsZero() && !plan.Asks() && !r.isIncomplete() && r.damage == nil && r.tells(spec, p.finished) {
 		return nil, nil
 	}
-	if !plan.Empty() && p.repeatsRevision() {
+	spec.Awaiting = p.awaited
+	if (!plan.Empty() || p.dropsLeftovers) && p.repeatsRevision() {
 		spec.Application = r.spec.Application
 	}
 	if spec.Documents, err = p.pack(); err != nil {

@@ -119,7 +119,7 @@ func (it *item) planRollout() Rollout {
 		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: strings.TrimSuffix(it.Why, inPlace), Pos: it.Pos}
 	}
 	for _, c := range it.Changes {
-		if it.Action == Update && replacesPods(it.kind) && strings.HasPrefix(c.Path, api.InTemplate) {
+		if it.Action == Update && strings.HasPrefix(c.Path, api.InTemplate) && it.rollsPods() {
 			return Rollout{Key: it.Key, Starts: has, Stops: had, Path: c.Path, Pos: c.Pos}
 		}
 	}

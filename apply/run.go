@@ -32,13 +32,12 @@ type RunOptions struct {
 	CommitOptions
 	// Timeout bounds each wait for the release; 5 minutes when 0.
 	Timeout time.Duration
-	// NoWait skips PhaseWait and PhasePrune. A later apply prunes what is left.
+	// NoWait skips PhaseWait, and PhasePrune unless the release is ready at once. A later
+	// apply prunes what is left.
 	NoWait bool
 	// Poll is for a controller, which runs the same documents again until they are
 	// ready. Readiness is then checked only once, unless post-apply hooks follow.
 	Poll bool
-	// Await are objects that must become ready besides those of the plan.
-	Await []object.Key
 	// Progress is called for status changes and Events while the Run waits.
 	Progress func(Progress)
 	// Report is called after each stage, and with PhaseRollback once a rollback is
@@ -162,14 +161,7 @@ func (r *Run) wait(ctx context.Context) error {
 	if r.options.NoWait {
 		return nil
 	}
-	goal := r.Plan.Goal()
-	goal.Done = append(goal.Done, r.options.Await...)
-	if r.defersDeletions() {
-		deferred := r.Plan.ListDeferred()
-		goal.Gone = slices.DeleteFunc(goal.Gone, func(k object.Key) bool { return slices.Contains(deferred, k) })
-	} else if r.options.Poll {
-		goal.Gone = nil // the next plan no longer knows them
-	}
+	goal := r.buildGoal()
 	unblock := newUnblocker(r)
 	if !r.options.Poll || len(r.Plan.ListHooks(PhasePost)) > 0 {
 		return r.waitFor(ctx, goal, func(p Progress) {
@@ -188,6 +180,17 @@ func (r *Run) wait(ctx context.Context) error {
 		}
 	}
 	return &WaitError{Pending: pending, Cause: cause}
+}
+
+// buildGoal returns what PhaseWait waits for.
+func (r *Run) buildGoal() Goal {
+	goal, skipped := r.Plan.Goal(), map[object.Key]bool{}
+	for _, o := range r.Plan.Objects {
+		// Without blocking, only the deletions that the next plan remembers can be waited for.
+		skipped[o.Key] = o.Deferred && !r.pruneAtOnce || (r.options.Poll || r.options.NoWait) && !o.Finalizing
+	}
+	goal.Gone = slices.DeleteFunc(goal.Gone, func(k object.Key) bool { return skipped[k] })
+	return goal
 }
 
 func (r *Run) waitFor(ctx context.Context, goal Goal, progress func(Progress)) error {

@@ -25,7 +25,10 @@ func (p *Plan) ListDeferred() (keys []object.Key) {
 	return keys
 }
 
-func (r *Run) defersDeletions() bool { return !r.pruneAtOnce && len(r.Plan.ListDeferred()) > 0 }
+// defersDeletions reports whether some deleted objects stay in the inventory until PhasePrune.
+func (r *Run) defersDeletions() bool {
+	return !r.pruneAtOnce && slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Action == Delete && (o.Deferred || o.Finalizing) })
+}
 
 // splitPlan verifies the whole plan against the cluster, and sets r.rest to what
 // PhaseApply commits. It returns the release, and the objects of PhasePrepare.
@@ -86,16 +89,19 @@ func retainInInventory(p *Plan, current *release, retained map[object.Key]bool) 
 	return err
 }
 
-// prune commits the deferred deletions, and waits until those objects are gone.
+// prune commits the deferred deletions, and waits until those objects are gone. It also
+// records that the provisioned instances are ready.
 func (r *Run) prune(ctx context.Context) (err error) {
-	if !r.defersDeletions() {
+	if !r.defersDeletions() && (r.pruneAtOnce || len(r.Plan.Provisioned) == 0) {
 		return nil
 	}
 	if r.options.NoWait {
-		for _, k := range r.Plan.ListDeferred() {
-			r.keep(k, "the apply did not wait for the release")
+		if pending, err := r.buildGoal().listUnready(ctx, r.client); err != nil || len(pending) > 0 {
+			for _, k := range r.Plan.ListDeferred() {
+				r.keep(k, "the release is not ready")
+			}
+			return nil // an apply that does not wait needs no right to read the status
 		}
-		return nil
 	}
 	var p *Plan
 	for range attempts {
@@ -106,7 +112,7 @@ func (r *Run) prune(ctx context.Context) (err error) {
 			break
 		}
 	}
-	if err != nil {
+	if err != nil || r.options.NoWait {
 		return err
 	}
 	return r.waitFor(ctx, p.Goal(), r.options.Progress)
@@ -119,30 +125,21 @@ func (r *Run) keep(k object.Key, why string) {
 // planPrune plans the deferred deletions that are safe now, as an amendment of the
 // release's revision. It sets r.Unpruned to the others.
 func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
-	current, err := readRevision(ctx, r.client, r.Plan, r.Plan.findRevision())
-	if err != nil {
-		return nil, err
-	}
-	var candidates []*item
-	for _, o := range r.Plan.Objects {
-		if o.Action != Delete || !o.Deferred {
-			continue
-		}
-		live, err := get(ctx, r.client, o.Key)
-		if err != nil {
-			return nil, err
-		}
-		// Another release may have adopted it since. A removed hook is in no inventory.
-		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
-		if isOwn && live.Meta().DeletionTimestamp == "" {
-			candidates = append(candidates, &item{ObjectPlan: o, live: live})
-		}
-	}
-	blocked, err := findUses(ctx, r.client, candidates, nil)
-	if err != nil {
-		return nil, err
-	}
 	r.Unpruned = nil
+	current, err := readRelease(ctx, r.client, Options{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target})
+	if err != nil {
+		return nil, err
+	}
+	if revision := r.Plan.findRevision(); current.spec.Digest != r.Plan.Digest || revision != 0 && revision != current.spec.Revision {
+		for _, k := range r.Plan.ListDeferred() {
+			r.keep(k, "the release has been applied again")
+		}
+		return &Plan{}, nil
+	}
+	candidates, blocked, err := r.readDeferred(ctx, current)
+	if err != nil {
+		return nil, err
+	}
 	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.revision}
 	for _, it := range candidates {
 		if use := blocked[it.Key]; use.required && len(r.Plan.Keys()) > 0 { // else the release is being deleted
@@ -156,16 +153,41 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 	}
 	settled := map[object.Key]bool{}
 	for _, o := range r.Plan.Objects {
-		settled[o.Key] = o.Action == Delete || o.Finalizing
+		settled[o.Key] = o.Action == Delete || o.Finalizing && !o.NoWait
 	}
 	for _, kept := range r.Unpruned {
 		settled[kept.Key] = false
 	}
 	spec := current.spec
-	if spec.Inventory = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[itemKey(i)] }); len(p.Objects) > 0 || len(spec.Inventory) < len(current.spec.Inventory) {
+	spec.Inventory, spec.Awaiting = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[itemKey(i)] }), nil
+	if len(p.Objects)+len(current.spec.Awaiting) > 0 || len(spec.Inventory) < len(current.spec.Inventory) {
 		p.Record, err = current.buildUpdate(p.Namespace, p.Release, spec)
 	}
 	return p, err
+}
+
+// readDeferred returns the deferred deletions that are still due, and who uses them.
+func (r *Run) readDeferred(ctx context.Context, current *release) (candidates []*item, uses map[object.Key]use, err error) {
+	collected := map[object.Key]bool{}
+	for _, o := range r.Plan.Objects {
+		for _, k := range o.ListDeleted() {
+			collected[k] = true
+		}
+		if o.Action != Delete || !o.Deferred {
+			continue
+		}
+		live, err := get(ctx, r.client, o.Key)
+		if err != nil {
+			return nil, nil, err
+		}
+		// Another release may have adopted it since. A removed hook is in no inventory.
+		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
+		if isOwn && live.Meta().DeletionTimestamp == "" {
+			candidates = append(candidates, &item{ObjectPlan: o, live: live})
+		}
+	}
+	uses, err = findUses(ctx, r.client, candidates, nil, collected)
+	return candidates, uses, err
 }
 
 // findRevision returns the revision that the plan's record has, or 0 if it has none.

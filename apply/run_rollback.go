@@ -38,6 +38,8 @@ type RollbackError struct {
 	// Committed says that the rollback was applied. Err is why it failed, or is not ready.
 	Committed bool
 	Err       error
+	// Kept are the objects that RollbackOptions.KeepData left as they are.
+	Kept []object.Key
 }
 
 // Error gives the cause and the result of the rollback.
@@ -53,7 +55,11 @@ func (e *RollbackError) Describe() string {
 	case e.Err != nil:
 		return fmt.Sprintf("the rollback to revision %d failed too", e.Revision)
 	}
-	return fmt.Sprintf("the apply failed and was rolled back to revision %d", e.Revision)
+	text := fmt.Sprintf("the apply failed and was rolled back to revision %d", e.Revision)
+	if len(e.Kept) > 0 {
+		text += ", except for " + cascadeText(e.Kept)
+	}
+	return text
 }
 
 // IsPartial reports whether an error of the plan's Run, before its commit completed,
@@ -69,8 +75,10 @@ func (r *Run) rollBack(ctx context.Context, failed Phase, cause error) error {
 	o := r.options.Rollback
 	applied := r.Result != nil || failed == PhaseWait || r.Plan.IsPartial(cause)
 	permanent := errors.Is(cause, ErrFailed) || errors.As(cause, new(*HookError)) && !errors.Is(cause, context.DeadlineExceeded)
-	// When pruning fails, the new revision is ready and the old one may be incomplete.
-	if o == nil || ctx.Err() != nil || !applied || failed == PhasePrune || !permanent && time.Now().Before(o.NotBefore) {
+	// If only deletions have failed, the new revision is ready and the old one is incomplete.
+	var waiting *WaitError
+	onlyDeletions := failed == PhasePrune || errors.As(cause, &waiting) && !slices.ContainsFunc(waiting.Pending, func(p Progress) bool { return p.Status.Reason != reasonDeleting })
+	if o == nil || ctx.Err() != nil || !applied || onlyDeletions || !permanent && time.Now().Before(o.NotBefore) {
 		return cause
 	}
 	e := &RollbackError{Cause: cause, Revision: o.Revision}
@@ -79,13 +87,13 @@ func (r *Run) rollBack(ctx context.Context, failed Phase, cause error) error {
 			return e
 		}
 	}
-	plan, err := r.planRollback(ctx, e.Revision)
+	plan, err := r.planRollback(ctx, e)
 	if err != nil {
 		e.Err = err
 		return e
 	}
 	options := r.options
-	options.Bundle, options.Rollback, options.Poll, options.Await = plan.bundle, nil, false, nil
+	options.Bundle, options.Rollback, options.Poll = plan.bundle, nil, false
 	options.Timeout, options.AllowDeletes = cmp.Or(o.Timeout, options.Timeout), -1
 	options.Consent = &Consent{Replace: o.AllowReplace}
 	if hooks := options.Hooks; hooks != nil {
@@ -108,8 +116,8 @@ func (p *Plan) findPreviousRevision() (revision int64, why string) {
 
 // planRollback plans a rollback that deletes only what the failed apply created or
 // was about to delete.
-func (r *Run) planRollback(ctx context.Context, revision int64) (*Plan, error) {
-	o := r.options.Rollback.Options
+func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error) {
+	o, revision := r.options.Rollback.Options, e.Revision
 	o.Release, o.Namespace, o.Target, o.Undoes = r.Plan.Release, r.Plan.Namespace, r.Plan.Target, cmp.Or(o.Undoes, r.Plan)
 	back, err := ComputeRollback(ctx, r.client, revision, o)
 	if err != nil {
@@ -129,7 +137,7 @@ func (r *Run) planRollback(ctx context.Context, revision int64) (*Plan, error) {
 			o.Orphan, replan = true, true
 		}
 	}
-	if replan {
+	if e.Kept = o.keep; replan {
 		if back, err = ComputeRollback(ctx, r.client, revision, o); err != nil {
 			return nil, err
 		}

@@ -46,8 +46,9 @@ func isUsable(k object.Key) bool {
 }
 
 // findUses returns the strongest use of each object that is about to be deleted.
-// planned are all items of the plan. Workloads that go too are no users.
-func findUses(ctx context.Context, c api.Client, doomed, planned []*item) (map[object.Key]use, error) {
+// planned are all items of the plan. Workloads that go too are no users, nor are
+// the objects in collected, which the garbage collector is about to delete.
+func findUses(ctx context.Context, c api.Client, doomed, planned []*item, collected map[object.Key]bool) (map[object.Key]use, error) {
 	uses, namespaces := map[object.Key]use{}, map[string]bool{}
 	byUID := map[string]*item{}
 	var users []object.Object
@@ -82,7 +83,7 @@ func findUses(ctx context.Context, c api.Client, doomed, planned []*item) (map[o
 				if owner := o.Controller(); owner != nil {
 					owners[o.Meta().UID] = owner.UID
 				}
-				if isServing(o) {
+				if isServing(o) && !collected[o.Key()] {
 					users = append(users, o)
 				}
 			}

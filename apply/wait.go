@@ -101,7 +101,7 @@ func (p *Plan) Goal() Goal {
 	p.Target.backend().limitEvents(p, &g)
 	for _, o := range p.Objects {
 		switch {
-		case o.Action == Delete, o.Finalizing:
+		case o.Action == Delete, o.Finalizing && !o.NoWait:
 			g.Gone = append(g.Gone, o.Key)
 		case o.Action == Orphan: // no longer ours to wait for
 		default:
@@ -313,8 +313,10 @@ func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 	return converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}
 }
 
+const reasonDeleting = "Deleting"
+
 func describeDeleting(o object.Object) converge.Status {
-	return converge.Status{State: converge.Moving, Reason: "Deleting", Message: converge.DescribeDeletion(o)}
+	return converge.Status{State: converge.Moving, Reason: reasonDeleting, Message: converge.DescribeDeletion(o)}
 }
 
 // tell passes events on that are about an object waited for that is not done,

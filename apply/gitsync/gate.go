@@ -11,7 +11,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // hold returns what has to be approved before the plan is applied, or nil. The
@@ -19,7 +18,7 @@ import (
 // another.
 func (p *pass) hold() *api.SourcePending {
 	reasons := reasons(p.changes, p.source.Spec.Gates)
-	if retry := p.describeRetry(); retry != "" && !p.plan.Empty() {
+	if retry := p.describeRetry(); retry != "" {
 		reasons = slices.Insert(reasons, 0, retry)
 	}
 	if p.revertsRollback() {
@@ -31,7 +30,7 @@ func (p *pass) hold() *api.SourcePending {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q %q", p.made.release, p.plan.Digest, reasons)
 	for _, o := range p.plan.Objects {
-		if o.Action == apply.Replace || o.Action == apply.Delete && len(listLostData(o)) > 0 { // an approval does not extend to the object's successor
+		if o.Action == apply.Replace || len(listLostData(o)) > 0 { // an approval does not extend to the object's successor
 			fmt.Fprint(sum, o.Base.UID)
 		}
 	}
@@ -60,7 +59,7 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 		if o.Action == apply.Delete || o.Action == apply.Replace {
 			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))
 		}
-		if lost := listLostData(o); o.Action == apply.Delete && gates.DeleteData != "allow" && len(lost) > 0 {
+		if lost := listLostData(o); gates.DeleteData != "allow" && len(lost) > 0 {
 			all = append(all, "deletes the data of "+strings.Join(bounded(lost), ", "))
 		}
 		if why := o.ExplainProtection(); why != "" {
@@ -86,10 +85,10 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 
 // listLostData names the claims and volumes that go with an object, unless it allows that.
 func listLostData(o apply.ObjectPlan) (names []string) {
-	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || lower.FindDataOwner(o.Base.Object) != "" { // an instance with deletionPolicy: delete
+	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || protect.AllowsPrune(o.Object) || lower.FindDataOwner(o.Base.Object) != "" { // an instance with deletionPolicy: delete
 		return nil
 	}
-	for _, k := range append([]object.Key{o.Key}, o.Cascade...) {
+	for _, k := range o.ListDeleted() {
 		if k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name) || k == api.PersistentVolume.Key("", k.Name) {
 			names = append(names, k.String())
 		}

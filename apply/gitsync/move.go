@@ -33,6 +33,9 @@ type mover struct {
 	failure error
 }
 
+// maxAwaited bounds the size of a status.
+const maxAwaited = 2000
+
 func keyOf(s *api.Source) object.Key { return api.SourceKind.Key(s.Namespace, s.Name) }
 
 func (m *mover) listOthers(ctx context.Context) (_ []*api.Source, err error) {
@@ -75,6 +78,10 @@ func (m *mover) isEntitled(ctx context.Context, s *api.Source, live object.Objec
 
 // MayTakeOver allows it if the holder is synced by a Source that no longer has the object.
 func (m *mover) MayTakeOver(ctx context.Context, k object.Key, holder *api.Release, inDocuments bool) (bool, error) {
+	if holder == nil { // a Source whose release this one may not read must not delete it either
+		m.awaited = append(m.awaited, k)
+		return false, nil
+	}
 	others, err := m.listOthers(ctx)
 	i := slices.IndexFunc(others, func(s *api.Source) bool { return holder.Spec.AppliedBy == appliedByPrefix+s.Namespace+"/"+s.Name })
 	if i < 0 {

@@ -142,8 +142,10 @@ func (p *pass) run(ctx context.Context) {
 	}
 	p.changes = p.omitAccepted()
 	if !p.changes.Empty() && len(p.plan.Stages) == 0 && p.same(&p.source.Status) && p.source.Spec.Drift == "report" {
-		p.applied, p.drift = true, bounded(p.changes.Differences())
-		return
+		if p.drift = bounded(p.changes.Differences()); p.before.Rollout == nil || !p.omitCorrections() {
+			p.applied = true
+			return
+		}
 	}
 	if p.pending = p.hold(); p.pending == nil {
 		p.runStages(ctx)
@@ -237,7 +239,7 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 	o, m := p.buildPlanOptions(), &mover{pass: p, documents: map[object.Key]map[object.Key]bool{}}
 	o.Mover = m
 	plan, err := apply.Compute(ctx, p.client, p.rendering.Bundle, o)
-	if p.source.Status.Awaiting = m.awaited; m.failure != nil {
+	if p.source.Status.Awaiting = m.awaited[:min(len(m.awaited), maxAwaited)]; m.failure != nil {
 		return nil, fmt.Errorf("%w: %w", errMovesUnknown, m.failure)
 	}
 	return plan, err

@@ -2,7 +2,6 @@ package gitsync
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // A rollout takes several passes. Each runs the stages of a new plan, and the status
@@ -36,6 +34,24 @@ func (p *pass) omitAccepted() *apply.Plan {
 	return &rest
 }
 
+// omitCorrections turns the updates of the plan into no change, so that a rollout can
+// complete while drift is only reported. It reports whether that leaves no correction.
+func (p *pass) omitCorrections() bool {
+	if slices.ContainsFunc(p.changes.Objects, func(o apply.ObjectPlan) bool { return isWrite(o) && o.Action != apply.Update }) {
+		return false
+	}
+	rest := *p.plan
+	rest.Objects = slices.Clone(rest.Objects)
+	for i, o := range rest.Objects {
+		if o.Action == apply.Update {
+			rest.Objects[i] = apply.ObjectPlan{Key: o.Key, Action: apply.Unchanged, Base: o.Base, NoWait: o.NoWait}
+		}
+	}
+	p.plan = &rest
+	p.changes = p.omitAccepted()
+	return true
+}
+
 // beginRollout records a plan that is about to be applied.
 func (p *pass) beginRollout() {
 	s := &p.source.Status
@@ -50,24 +66,15 @@ func (p *pass) beginRollout() {
 		p.memory.undone = p.plan
 	}
 	next.Pruning = p.plan.ListDeferred()
-	if !p.changes.Empty() {
-		next.Provisioned = slices.Concat(slices.DeleteFunc(slices.Clone(next.Provisioned), func(k object.Key) bool { return slices.Contains(p.plan.Provisioned, k) }), p.plan.Provisioned)
-	}
 	s.Rollout = &next
 }
 
 // buildRunOptions returns how this pass runs the stages.
-func (p *pass) buildRunOptions(ctx context.Context) apply.RunOptions {
+func (p *pass) buildRunOptions() apply.RunOptions {
 	rollout := p.source.Status.Rollout
 	o := apply.RunOptions{
 		Poll: true, Timeout: hookTimeout,
 		CommitOptions: apply.CommitOptions{Bundle: p.rendering.Bundle, Consent: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true}},
-	}
-	for _, k := range rollout.Provisioned {
-		// Its owner may have removed the instance since.
-		if _, err := p.client.Get(ctx, k); err == nil && !slices.Contains(p.plan.Provisioned, k) {
-			o.Await = append(o.Await, k)
-		}
 	}
 	limit, _ := time.ParseDuration(p.source.Spec.RollbackAfter) // admission has validated it
 	if limit > 0 && rollout.Digest == p.made.digest && rollout.ReadyRevision > 0 {
@@ -112,7 +119,10 @@ func (p *pass) reportRollback(e *apply.RollbackError) {
 		return
 	}
 	rollout := *s.Rollout
-	rollout.Failure, rollout.Pruning, rollout.Provisioned = strings.Join(bounded(strings.Split(cause, "\n")), "; "), nil, nil
+	rollout.Failure, rollout.Pruning = strings.Join(bounded(strings.Split(cause, "\n")), "; "), nil
+	if len(e.Kept) > 0 {
+		rollout.Failure += "; " + e.Describe()
+	}
 	s.Rollout, s.AppliedRevision, s.Digest, s.PartialRevision, p.memory.undone = &rollout, rollout.ReadyCommit, "", "", nil
 	p.fail(api.SourceApplied, reasonRolledBack, true, errors.New(message))
 }

@@ -98,9 +98,11 @@ func TestPruneFollowsRollout(t *testing.T) {
 	}
 	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Progressing", "default/web")
 
+	// Drift that is only reported does not hold it up.
+	w.paint("two", "blue")
 	w.completeRollout()
-	s = w.awaitReason("Succeeded")
-	if w.color("one") != "" || s.Status.Rollout != nil || w.getRevision() != 2 {
+	s = w.awaitReason("Drifted")
+	if w.color("one") != "" || w.color("two") != "blue" || s.Status.Rollout != nil || w.getRevision() != 2 {
 		t.Errorf("after the rollout: ConfigMap %q, rollout %+v, revision %d", w.color("one"), s.Status.Rollout, w.getRevision())
 	}
 }
@@ -152,4 +154,55 @@ func TestRollbackAfter(t *testing.T) {
 	if got := w.getRevision(); got != 6 {
 		t.Errorf("revision %d, want 6", got)
 	}
+}
+
+// A moved object cannot be restored, but its commit is still not applied again unasked.
+func TestRollbackOfMove(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.repo.Commit(map[string]string{"a/stays.yaml": configMap("a", "red"), "a/web.yaml": webWith("one"), "shop/stays.yaml": configMap("b", "red")})
+	w.source("a", func(s *api.SourceSpec) { s.Path = "a" })
+	w.source("shop", func(s *api.SourceSpec) { s.Path, s.RollbackAfter = "shop", "1s" })
+	w.repo.Commit(map[string]string{"a/web.yaml": "-", "shop/web.yaml": strings.Replace(webWith("one"), "web:1", "web:2", 1)})
+	w.sync("shop", func(*api.Source) {})
+	w.until("shop", "rolled back", isRolledBack)
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "ApprovalNeeded", "except for Deployment.apps default/web")
+}
+
+// On Kubernetes a move can stop after the new release's record was written.
+func TestMoveResumes(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.repo.Commit(map[string]string{"a/stays.yaml": configMap("a", "red"), "a/moved.yaml": configMap("moved", "red"), "shop/stays.yaml": configMap("b", "red")})
+	w.source("a", func(s *api.SourceSpec) { s.Path = "a" })
+	w.source("shop", func(s *api.SourceSpec) { s.Path = "shop" })
+	old := api.ReleaseKind.Key("default", "a")
+	inventory := w.get(old).Tree()["spec"].(map[string]any)["inventory"]
+	w.repo.Commit(map[string]string{"a/moved.yaml": "-", "shop/moved.yaml": configMap("moved", "red")})
+	w.sync("shop", func(*api.Source) {})
+	w.sync("a", func(*api.Source) {})
+	w.change(old, func(o object.Object) object.Object {
+		tree := o.Tree()
+		tree["spec"].(map[string]any)["inventory"] = inventory
+		o, _ = object.FromTree(tree)
+		return o
+	})
+	w.paint("moved", "blue")
+	wantReady(t, w.sync("shop", func(*api.Source) {}), true, "Succeeded", "")
+	if strings.Contains(string(w.get(old).JSON()), `"name":"moved"`) || w.color("moved") != "red" {
+		t.Errorf("the ConfigMap is %q, and the old release is %s", w.color("moved"), w.get(old).JSON())
+	}
+}
+
+func TestScalingDownNeedsApproval(t *testing.T) {
+	t.Parallel()
+	const set = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {replicas: %d, serviceName: db,
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}, selector: {matchLabels: {app: db}},
+  template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: "db:1"}]}},
+  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}]}}`
+	w := newWorld(t)
+	w.commit(fmt.Sprintf(set, 2))
+	w.source("shop", func(*api.SourceSpec) {})
+	w.commit(fmt.Sprintf(set, 1))
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "ApprovalNeeded", "deletes the data of PersistentVolumeClaim default/data-db-1")
 }

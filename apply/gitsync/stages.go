@@ -35,7 +35,7 @@ func (p *pass) runStages(ctx context.Context) {
 			return
 		}
 	}
-	run := apply.NewRun(p.client, p.plan, p.buildRunOptions(ctx))
+	run := apply.NewRun(p.client, p.plan, p.buildRunOptions())
 	err := run.Execute(ctx)
 	// A pass that only resumes later stages has applied nothing new.
 	if resumes := p.plan.Record != nil && p.plan.Record.Amends && !slices.ContainsFunc(p.changes.Objects, isWrite); !resumes {
@@ -47,7 +47,7 @@ func (p *pass) runStages(ctx context.Context) {
 	switch {
 	case err == nil:
 		p.applied = true
-		if p.endRollout(run); len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept) {
+		if p.endRollout(run); len(p.drift)+len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept) {
 			p.memory.settled = settle(ctx, p, run.Result)
 		}
 	case errors.As(err, &rollback):

@@ -148,7 +148,7 @@ func (p *pass) praise(s *api.SourceStatus) {
 	p.recordRevision(s)
 	message := s.AppliedRevision + " is applied"
 	p.set(s, api.SourceApplied, metav1.ConditionTrue, reasonSucceeded, message)
-	if len(p.drift) > 0 {
+	if len(p.drift) > 0 && len(p.unready) == 0 {
 		p.set(s, api.SourceReady, metav1.ConditionTrue, reasonDrifted, message+", and has drifted: "+strings.Join(p.drift, "; "))
 		return
 	}

@@ -192,7 +192,7 @@ type SourceStatus struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Rollout is set from an apply until its objects are ready and pruned.
 	Rollout *SourceRollout `json:"rollout,omitempty"`
-	// Awaiting are objects of the documents that another Source still has.
+	// Awaiting are objects of the documents that exist and belong to someone else.
 	Awaiting []object.Key `json:"awaiting,omitempty"`
 }
 
@@ -205,8 +205,6 @@ type SourceRollout struct {
 	// ReadyRevision is the release's last ready revision, and ReadyCommit its commit.
 	ReadyRevision int64  `json:"readyRevision,omitempty"`
 	ReadyCommit   string `json:"readyCommit,omitempty"`
-	// Provisioned are workloads of provisioned instances that must become ready.
-	Provisioned []object.Key `json:"provisioned,omitempty"`
 	// Pruning are the objects that are deleted once the release is ready.
 	Pruning []object.Key `json:"pruning,omitempty"`
 	// Failure says why the manifests were rolled back.

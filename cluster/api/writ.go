@@ -8,6 +8,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Group and Version of Writ's own kinds.
@@ -326,6 +328,9 @@ type ReleaseSpec struct {
 	PendingHooks string `json:"pendingHooks,omitempty"`
 	// Installing says that post-install hooks are among those that are pending.
 	Installing bool `json:"installing,omitempty"`
+	// Awaiting are the workloads of other releases' instances that this revision has
+	// updated, until they have been seen ready.
+	Awaiting []object.Key `json:"awaiting,omitempty"`
 }
 
 // Application records one apply of a release.

@@ -114,7 +114,7 @@ func (c *Change) Finish(ctx context.Context) error {
 	if c.announces && errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)) {
 		return diag.List{{
 			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.run.Result.Revision),
-			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s' reverts it", c.Plan.Release, c.Plan.Namespace),
+			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, formatTargetFlag(c.Plan.Target)),
 		}}
 	}
 	return c.explainRunError(err)
@@ -145,6 +145,13 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 			c.ui.Step("warning", "%s is not deleted yet: %s; apply again to prune it", p.Key, p.Status.Message)
 		}
 	}
+}
+
+func formatTargetFlag(t apply.Target) string {
+	if t == "" {
+		return ""
+	}
+	return " --target " + string(t)
 }
 
 func describeCommit(p *apply.Plan) string {

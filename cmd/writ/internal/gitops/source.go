@@ -275,6 +275,11 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 		line("waits", "%s", strings.Join(p.Reasons, "\n"))
 		line("approve", "writ sync approve %s%s", s.Name, FormatNamespaceFlag(s.Namespace))
 	}
+	if r := s.Status.Rollout; r != nil {
+		for _, k := range r.Pruning {
+			line("pruning", "%s, once the release is ready", k)
+		}
+	}
 	for _, d := range s.Status.Drift {
 		line("drift", "%s", d)
 	}
