@@ -14,9 +14,9 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service or Ingress
-// admits and did not before. Each text continues a sentence that starts with the
-// object's name.
+// DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service, Ingress or
+// workload admits and did not before. Each text continues a sentence that starts
+// with the object's name.
 func DescribeOpenedAccess(old, new object.Object) []string {
 	is := func(k api.Kind) bool { return !old.IsZero() && k.Is(old) || !new.IsZero() && k.Is(new) }
 	switch {
@@ -26,8 +26,32 @@ func DescribeOpenedAccess(old, new object.Object) []string {
 		return compareAs(old, new, compareServices)
 	case is(api.Ingress):
 		return compareAs(old, new, compareIngresses)
+	case slices.ContainsFunc(api.Workloads, is):
+		return findAdded(listHostPorts(old), listHostPorts(new))
 	}
 	return nil
+}
+
+func listHostPorts(workload object.Object) (out []string) {
+	if workload.IsZero() {
+		return nil
+	}
+	t, _ := api.PodTemplate(workload)
+	if t == nil {
+		return nil
+	}
+	if t.Spec.HostNetwork {
+		return []string{"exposes every port outside the cluster (hostNetwork)"}
+	}
+	for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
+		for _, p := range c.Ports {
+			if p.HostPort != 0 {
+				out = append(out, fmt.Sprintf("exposes port %d/%s outside the cluster (hostPort %s)",
+					p.ContainerPort, cmp.Or(p.Protocol, corev1.ProtocolTCP), strings.TrimPrefix(fmt.Sprintf("%s:%d", p.HostIP, p.HostPort), ":")))
+			}
+		}
+	}
+	return out
 }
 
 func compareServices(old, new *corev1.Service) []string {

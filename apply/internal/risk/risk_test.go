@@ -35,6 +35,7 @@ func TestRisks(t *testing.T) {
 		service = "v1 Service|spec: {ports: [{port: 80}], $}"
 		ingress = "networking.k8s.io/v1 Ingress|spec: {rules: [{host: $, http: {paths: [{path: /, backend: {service: {name: s, port: {number: 80}}}}]}}]}"
 		claim   = "v1 PersistentVolumeClaim|spec: {accessModes: [ReadWriteOnce], $}"
+		pod     = "v1 Pod|spec: {containers: [{name: c, image: i, ports: [{containerPort: 80, $}]}]}"
 		custom  = "x.dev/v1 DB|spec: {$}"
 	)
 	fields := ImmutableFields{CRDs: []object.Object{parse(t, "apiextensions.k8s.io/v1 CustomResourceDefinition", `spec: {group: x.dev, scope: Namespaced,
@@ -57,6 +58,9 @@ func TestRisks(t *testing.T) {
 		{service, "", "type: NodePort", "exposes port 80/TCP outside the cluster (NodePort)"},
 		{service, "type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]", "type: LoadBalancer", "accepts clients from anywhere"},
 		{service, "", "clusterIP: None", ".spec.clusterIP"},
+		{pod, "-", "hostPort: 8080", "exposes port 80/TCP outside the cluster (hostPort 8080)"},
+		{pod, "-", "name: http", ""},
+		{pod, "hostPort: 8080", "-", ""},
 		{ingress, "a.test", "b.test", "exposes Service s:80 at b.test/"},
 		{claim, "storageClassName: a", "storageClassName: b", ".spec.storageClassName"},
 		{claim, "resources: {requests: {storage: 1Gi}}", "resources: {requests: {storage: 2Gi}}", ""},
