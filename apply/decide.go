@@ -71,6 +71,12 @@ func (p *planner) mayTakeOver(ctx context.Context, it *item) (bool, error) {
 	return p.options.Mover.MayTakeOver(ctx, it.Key, r, holder.damage != nil || !holder.previous[it.Key].IsZero())
 }
 
+const (
+	codeRecord      = "APPLY006"
+	reservedMessage = "has a name that is reserved for Writ's release records"
+	reservedHint    = "rename it"
+)
+
 // checkDocument returns why a document cannot be part of the release, if it cannot.
 func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
 	holder := p.release.findHolder(it.Key, it.live)
@@ -82,7 +88,9 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		}
 		return "APPLY001", fmt.Sprintf("kind %s of %s is not served by this cluster", it.Key.Kind, it.doc.APIVersion()), hint
 	case isRecord(it.kind) || record.IsChunk(it.Key):
-		return "APPLY006", "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
+		return codeRecord, "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
+	case record.IsReserved(it.Key) && !p.backend.servesWritKinds():
+		return codeRecord, reservedMessage, reservedHint
 	case holder != nil && !p.options.Adopt && !it.moved && !p.release.outranks(holder, it.live):
 		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other"
 	case it.live.IsZero():

@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -27,6 +28,13 @@ const AnnotationDamaged = "writ.dev/damaged"
 // IsChunk reports whether a key is that of a chunk.
 func IsChunk(k object.Key) bool {
 	return k == api.ConfigMap.Key(k.Namespace, k.Name) && strings.HasPrefix(k.Name, ChunkPrefix)
+}
+
+// IsReserved reports whether a key can be that of a record on Kubernetes.
+func IsReserved(k object.Key) bool {
+	has := func(prefix string) bool { return strings.HasPrefix(k.Name, prefix) }
+	return k == api.ConfigMap.Key(k.Namespace, k.Name) &&
+		(has(ReleasePrefix) || has(RevisionPrefix) || has(ChunkPrefix) || has(WitnessPrefix) && k.Namespace == metav1.NamespaceSystem)
 }
 
 // FindRelease returns the name of the release whose history o is part of, or "".
