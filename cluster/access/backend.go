@@ -18,6 +18,8 @@ type maker struct {
 	node
 	key  object.Key
 	pods *party
+	// hostNetwork says that its pods share their node's address.
+	hostNetwork bool
 }
 
 type label struct{ name, value string }
@@ -45,7 +47,7 @@ func (o *Outlook) indexWorkloads(namespace string) *workloadIndex {
 				continue
 			}
 			if t, _ := api.PodTemplate(w); t != nil {
-				m := &maker{node{namespace, api.WorkloadReference{Kind: k.Kind, Name: w.Name()}}, w.Key(), o.r.newParty(namespace, t.ObjectMeta, &t.Spec, "")}
+				m := &maker{node{namespace, api.WorkloadReference{Kind: k.Kind, Name: w.Name()}}, w.Key(), o.r.newParty(namespace, t.ObjectMeta, &t.Spec, ""), t.Spec.HostNetwork}
 				x.all, x.byName[k.Kind+"/"+w.Name()] = append(x.all, m), m
 				for name, value := range t.Labels {
 					x.byLabel[label{name, value}] = append(x.byLabel[label{name, value}], m)

@@ -45,6 +45,8 @@ type Connection struct {
 	Port, TargetPort int32
 	PortName         string
 	Protocol         string
+	// EndPort ends a range of target ports. See OpenedBy.
+	EndPort int32
 
 	Verdict Verdict
 	// Reason explains a verdict other than Allow.
@@ -53,6 +55,15 @@ type Connection struct {
 	ClosedBy string
 	// Refused says that the provider has not consented.
 	Refused bool
+
+	// OpenedBy names the custom NetworkPolicy that opens it on Kubernetes. It then has no
+	// Service, and a zero TargetPort or Protocol means all of them.
+	OpenedBy string
+	// Admitted marks the provider's half of a connection, which an Offer opens on
+	// Kubernetes. Namespace and Consumer may be "*", and Consumer may lack a kind.
+	Admitted bool
+	// Presumed says that the consumer's Dependency is not readable. See ListOffered.
+	Presumed bool
 }
 
 // ListConnections resolves every Dependency of s to the workloads and ports that it

@@ -1,8 +1,11 @@
 package access
 
 import (
+	"net/netip"
 	"slices"
+	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -44,12 +47,20 @@ type identity struct {
 	port     int32
 	protocol string
 	declared string
+	endPort  int32
+	// uncertain keeps what a custom policy may allow apart from what is allowed.
+	uncertain bool
 }
 
 func (c Connection) identify() identity {
 	switch {
+	case c.Presumed:
+		r := c.findRoute()
+		r.backend = c.Backend
+		return identity{route: r, port: c.TargetPort, protocol: c.Protocol, declared: string(c.Declared)}
 	case c.Backend.Name != "":
-		return identity{route: route{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend}, port: c.TargetPort, protocol: c.Protocol}
+		return identity{route: route{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend}, port: c.TargetPort, protocol: c.Protocol,
+			endPort: c.findTargetPorts().last, uncertain: c.OpenedBy != "" && c.Verdict == Unknown}
 	case c.Port != 0 || c.External != "":
 		return identity{route: c.findRoute(), port: c.Port, protocol: c.Protocol}
 	}
@@ -65,22 +76,48 @@ func (c Connection) covers(other Connection) bool {
 	return c.Declared == "" || c.Declared == other.Declared || sameProtocol && (other.HasPort(c.Declared) || c.HasPort(other.Declared))
 }
 
+// findScope returns a key that a connection shares with all that may contain it.
+func (c Connection) findScope() route {
+	if c.Admitted {
+		return route{backend: c.Backend}
+	}
+	return route{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend}
+}
+
+// contains reports whether c permits every packet of another connection in its scope.
+func (c Connection) contains(other Connection) bool {
+	if c.External != "" && other.External != "" {
+		outer, _ := netip.ParsePrefix(c.External)
+		inner, _ := netip.ParsePrefix(other.External)
+		hasAddresses := c.External == other.External || !other.IsAPI() && outer.Contains(inner.Addr()) && outer.Bits() <= inner.Bits()
+		return hasAddresses && c.Protocol == other.Protocol && (c.Port == 0 || c.Port == other.Port)
+	}
+	_, name, _ := strings.Cut(other.Consumer, "/")
+	return c.Backend.Name != "" && (c.Namespace == "*" || c.Namespace == other.Namespace) &&
+		(c.Consumer == "*" || c.Consumer == other.Consumer || c.Consumer == name) && c.findTargetPorts().contains(other.findTargetPorts())
+}
+
 // Subtract returns the connections that s permits and other does not. An unknown
 // verdict counts as permitted. Connections are the same if they have the same consumer,
-// backend and target port, whichever Service or Dependency they go through.
+// backend and target port, whichever Service or Dependency they go through. One that lies
+// within a wider range of addresses, ports or consumers in other is permitted there.
 //
 // A connection without a known backend is returned only if other does not declare it.
 // Its backends are differences of their own when they appear.
 func (s Snapshot) Subtract(other Snapshot) (differences []Difference) {
 	permitted, blocked, routes := map[identity]bool{}, map[identity]string{}, map[route][]Connection{}
+	wide := map[route][]Connection{}
 	for _, c := range other.Connections {
 		id := c.identify()
+		if c.Verdict == Allow && (c.Admitted || c.OpenedBy != "" || c.External != "") && !other.lacksConsumer(c, s) {
+			wide[c.findScope()] = append(wide[c.findScope()], c)
+		}
 		// A declaration may wait for its consumer, and takes effect when that appears.
 		permitted[id] = permitted[id] || c.Verdict != Deny && (c.Backend.Name == "" && c.External == "" || !other.lacksConsumer(c, s))
 		if c.ClosedBy != "" {
 			blocked[id] = c.ClosedBy
 		}
-		if !c.Refused {
+		if !c.Refused && c.OpenedBy == "" {
 			routes[c.findRoute()] = append(routes[c.findRoute()], c)
 		}
 	}
@@ -90,14 +127,18 @@ func (s Snapshot) Subtract(other Snapshot) (differences []Difference) {
 	}
 	for _, c := range s.Connections {
 		id := c.identify()
-		if c.Verdict == Deny || permitted[id] {
+		if c.Verdict == Deny || permitted[id] || slices.ContainsFunc(wide[c.findScope()], func(x Connection) bool { return x.contains(c) }) {
 			continue
 		}
-		indirect := slices.ContainsFunc(routes[c.findRoute()], func(x Connection) bool { return x.covers(c) })
+		indirect := c.OpenedBy != "" || c.Presumed || slices.ContainsFunc(routes[c.findRoute()], func(x Connection) bool { return x.covers(c) })
 		if indirect && c.Backend.Name == "" && c.External == "" || s.lacksConsumer(c, other) {
 			continue
 		}
 		permitted[id] = true
+		if byName := c; c.Presumed { // the port's number stands for its name
+			byName.Declared = api.PortName(c.PortName)
+			permitted[byName.identify()] = true
+		}
 		differences = append(differences, Difference{c, indirect, partial[c.Source], blocked[id]})
 	}
 	return differences
