@@ -46,12 +46,16 @@ type accessComparison struct {
 	origins       map[object.Key]render.Origin
 	// provisioned are the objects that were predicted from classes.
 	provisioned map[object.Key]bool
+	// foreign are the live objects that a plan does not manage.
+	foreign map[object.Key]bool
+	// hidesDependencies, if set, says of a namespace that its Dependencies are missing.
+	hidesDependencies func(namespace string) bool
 }
 
 func newAccessComparison(before, after []render.Document) *accessComparison {
 	c := &accessComparison{
 		before: map[object.Key]object.Object{}, after: map[object.Key]object.Object{},
-		origins: map[object.Key]render.Origin{}, provisioned: map[object.Key]bool{},
+		origins: map[object.Key]render.Origin{}, provisioned: map[object.Key]bool{}, foreign: map[object.Key]bool{},
 	}
 	for _, d := range before {
 		c.before[d.Object.Key()] = d.Object
@@ -73,10 +77,14 @@ func (c *accessComparison) compareDeclared(isHidden func(object.Key) bool) (open
 	if err := c.carryConsent(earlier); err != nil {
 		return nil, nil, err
 	}
-	later := buildState(c.after)
-	opened, closed = c.compare(
-		access.Snapshot{State: earlier, Connections: access.ListConnections(earlier, isHidden)},
-		access.Snapshot{State: later, Connections: access.ListConnections(later, isHidden)})
+	resolve := func(s access.State) access.Snapshot {
+		connections := access.ListConnections(s, isHidden)
+		if c.hidesDependencies != nil {
+			connections = append(connections, access.ListOffered(s, c.hidesDependencies)...)
+		}
+		return access.Snapshot{State: s, Connections: connections}
+	}
+	opened, closed = c.compare(resolve(earlier), resolve(buildState(c.after)))
 	for k, o := range c.after {
 		if !hasKind(k, api.Namespace) {
 			continue
@@ -141,7 +149,9 @@ func dependency(o object.Object) (*api.Dependency, error) {
 
 // compareCompiled compares what the generated policies allow on Kubernetes.
 func (c *accessComparison) compareCompiled() (opened, closed []Access) {
-	opened, closed = c.compare(resolveCompiled(c.before), resolveCompiled(c.after))
+	before, _ := c.resolveCompiled(c.before)
+	after, _ := c.resolveCompiled(c.after)
+	opened, closed = c.compare(before, after)
 	// Pods that lose or gain their default policy gain or lose everything else.
 	for _, namespace := range listIsolated(c.after, c.before) {
 		closed = append(closed, describeUndeclared(namespace, false))
@@ -152,23 +162,27 @@ func (c *accessComparison) compareCompiled() (opened, closed []Access) {
 	return sortAccesses(opened), sortAccesses(closed)
 }
 
-func resolveCompiled(objects map[object.Key]object.Object) access.Snapshot {
+// resolveCompiled returns what the release's generated policies allow, and what
+// custom policies add to that.
+func (c *accessComparison) resolveCompiled(objects map[object.Key]object.Object) (access.Snapshot, *access.AdditivePolicies) {
 	// On Kubernetes a NetworkPolicy never narrows what another one allows.
-	var policies, others []object.Object
+	var generated, others []object.Object
 	for k, o := range objects {
-		if lower.IsPolicy(o) {
-			policies = append(policies, o)
+		if lower.IsPolicy(o) && !c.foreign[k] {
+			generated = append(generated, o)
 		} else if !hasKind(k, api.NetworkPolicy) {
 			others = append(others, o)
 		}
 	}
-	slices.SortFunc(policies, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+	slices.SortFunc(generated, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
 	s := access.Snapshot{State: access.NewObjects(others)}
 	outlook := access.NewOutlook(s.State)
-	for _, o := range policies {
+	for _, o := range generated {
 		s.Connections = append(s.Connections, lower.ListConnections(s.State, outlook, o)...)
 	}
-	return s
+	policies := access.NewAdditivePolicies(buildState(objects), lower.IsPolicy)
+	s.Connections = append(s.Connections, policies.ListCustom()...)
+	return s, policies
 }
 
 // listIsolated returns the namespaces in which only side has a default policy for
@@ -213,6 +227,14 @@ func (c *accessComparison) compare(before, after access.Snapshot) (opened, close
 
 func (c *accessComparison) describe(d access.Difference) Access {
 	a := Access{Namespace: d.Namespace, Consumer: d.Consumer, Indirect: d.Indirect || c.provisioned[d.Source]}
+	if namespace, name, ok := strings.Cut(d.OpenedBy, "/"); ok {
+		a.Target = strings.TrimSuffix(d.Backend.Namespace+"/"+d.Backend.Kind+"/"+d.Backend.Name+":"+d.FormatTargetPorts(), ":")
+		if d.Protocol != "TCP" || d.TargetPort == 0 {
+			a.Protocol = d.Protocol
+		}
+		a.Pos = cmp.Or(c.findChange(api.NetworkPolicy.Key(namespace, name)), c.findChange(d.FindConsumer()), c.findChange(d.Backend))
+		return a
+	}
 	port := string(d.Declared)
 	if port == "" && d.Port != 0 && (d.Indirect || d.Partial) {
 		port = strconv.Itoa(int(d.Port)) // not all ports change

@@ -3,6 +3,7 @@ package apply_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -190,5 +191,102 @@ func BenchmarkCompareAccess(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// TestKubernetesAccess compares compiled documents, in which policies add up.
+func TestKubernetesAccess(t *testing.T) {
+	policy := func(name, spec string) string {
+		return "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: " + name + "}, spec: {" + spec + "}}\n"
+	}
+	in := func(rule string) string {
+		return policy("in", "podSelector: {matchLabels: {id: vault}}, ingress: [{"+rule+"}]")
+	}
+	out := func(rule string) string {
+		return policy("out", "podSelector: {matchLabels: {id: web}}, policyTypes: [Egress], egress: [{"+rule+"}]")
+	}
+	offer := func(visibility string) string {
+		return "{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: store}, spec: {backend: {workload: {kind: Deployment, name: db}}, visibility: ['" + visibility + "']}}\n"
+	}
+	cidr := func(target string) string {
+		return "{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: x}, spec: {consumer: {kind: Deployment, name: web}, target: {external: {cidr: " + target + "}}}}\n"
+	}
+	const web, db, vault = "default/Deployment/web ", "default/store at Deployment/db:5432", "default/StatefulSet/vault"
+	const other = "{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: other}, spec: {consumer: {kind: StatefulSet, name: vault}, target: {service: {name: store}}}}\n"
+	for name, c := range map[string]struct{ before, after, want string }{
+		"both ends open":      {in(""), in("") + out(""), "+ " + web + vault},
+		"one end opens":       {"", in(""), ""},
+		"one end closes":      {in("") + out(""), out(""), "- " + web + vault},
+		"ports intersect":     {"", in("ports: [{port: 80, endPort: 90}]") + out("ports: [{port: 85, endPort: 99}, {port: 80, protocol: UDP}]"), "+ " + web + vault + ":85-90"},
+		"ports narrow":        {in("") + out(""), in("ports: [{port: 80}]") + out(""), "- " + web + vault},
+		"another peer":        {"", in("from: [{podSelector: {matchLabels: {id: db}}}]") + out(""), ""},
+		"by address":          {"", in("from: [{ipBlock: {cidr: 172.16.0.0/12}}]") + out(""), "+ " + web + vault},
+		"by namespace label":  {"", in("from: [{namespaceSelector: {matchLabels: {team: a}}}]") + out(""), "+ " + web + vault},
+		"by pod name":         {"", in("") + out("to: [{podSelector: {matchLabels: {statefulset.kubernetes.io/pod-name: vault-0}}}]"), "+ " + web + vault},
+		"denies nothing":      {"", policy("deny", "podSelector: {}, policyTypes: [Ingress, Egress]"), ""},
+		"Offer widens":        {offer("//shop:web"), offer("public"), "+ */* " + db},
+		"Offer narrows":       {offer("//shop:*"), offer("//shop:web"), "- shop/* " + db},
+		"Offer is not egress": {offer("public"), offer("public") + other, "+ default/StatefulSet/vault " + db},
+		"range narrows":       {cidr("192.0.2.0/24, ports: [443]"), cidr("192.0.2.0/25, ports: [443]"), "- " + web + "192.0.2.0/24:443"},
+		"range widens":        {cidr("192.0.2.0/25, ports: [443]"), cidr("192.0.2.0/24, ports: [443]"), "+ " + web + "192.0.2.0/24:443"},
+		"range and port":      {cidr("192.0.2.0/24, ports: [443]"), cidr("192.0.2.0/25, ports: [22]"), "+ " + web + "192.0.2.0/25:22, - " + web + "192.0.2.0/24:443"},
+	} {
+		compile := func(more string) []render.Document {
+			b := parseDocuments(t, strings.Split(more+accessDocuments, "\n")...)
+			b.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
+			compiled, _, err := apply.ExportForKubernetes(b, "app", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return compiled.Documents
+		}
+		opened, closed, err := apply.CompareAccess(compile(c.before), compile(c.after))
+		if got := formatConnections(opened, closed); got != c.want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
+
+func formatConnections(opened, closed []apply.Access) string {
+	lines := formatAccess(opened, closed)
+	for i, a := range slices.Concat(opened, closed) {
+		lines[i] = lines[i][:2] + a.Namespace + "/" + a.Consumer + lines[i][1:]
+	}
+	return strings.Join(lines, ", ")
+}
+
+func TestProviderSeesForeignConsumers(t *testing.T) {
+	offered := func(edits ...string) *render.Bundle {
+		text := strings.NewReplacer("Dependency, metadata: {name: d}", "Offer, metadata: {name: store}",
+			"consumer: {kind: Deployment, name: web}, target: {service: {name: store, ports: [sql]}}", "visibility: [public], backend: {workload: {kind: Deployment, name: db}}").Replace(accessDocuments)
+		return parseDocuments(t, strings.Split(strings.NewReplacer(edits...).Replace(text), "\n")...)
+	}
+	w := newWorld(t)
+	w.apply(offered())
+	w.status(api.OfferKind.Key("default", "store"), `{"consumers": [{"workload": "shop/Deployment/web", "uid": "1", "phase": "Ready"}]}`)
+	tenant := &scopedClient{Client: w.user}
+	const store = " shop/Deployment/web default/store:"
+	for _, c := range []struct{ old, new, want string }{
+		{"targetPort: 5432", "targetPort: 22", "+" + store + "5432 at Deployment/db:22, -" + store + "5432 at Deployment/db:5432"},
+		{"port: 5432,", "port: 90,", "+" + store + "90 at Deployment/db:5432, -" + store + "5432 at Deployment/db:5432"},
+		{"name: sql,", "name: pg,", "+" + store + "pg at Deployment/db:5432, -" + store + "sql at Deployment/db:5432"},
+		{"id: db, tier: data", "id: db", "-" + store + "5432 at Deployment/db:5432"},
+		{"[public]", "['//other:*']", "-" + store + "5432 at Deployment/db:5432"},
+		{"tier: secret", "tier: other", ""},
+	} {
+		p, err := apply.Compute(t.Context(), tenant, offered(c.old, c.new), apply.Options{Release: "app"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := formatConnections(p.Opened, p.Closed); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.new, got, c.want)
+		}
+	}
+	p, err := apply.Compute(t.Context(), tenant, offered("port: 5432,", "port: 90,"), apply.Options{Release: "app"})
+	if err == nil {
+		_, err = apply.Apply(t.Context(), tenant, forge(t, encode(t, p), func(map[string]any) {}), apply.CommitOptions{})
+	}
+	if err != nil {
+		t.Errorf("apply the saved plan: %v", err)
 	}
 }

@@ -32,7 +32,7 @@ func (it *item) mayChangeAccess() bool {
 	}
 	was, _ := api.PodTemplate(it.live)
 	next, _ := api.PodTemplate(it.result)
-	return was == nil || next == nil || !maps.Equal(was.Labels, next.Labels) ||
+	return was == nil || next == nil || !maps.Equal(was.Labels, next.Labels) || was.Spec.HostNetwork != next.Spec.HostNetwork ||
 		!slices.EqualFunc(slices.Concat(was.Spec.InitContainers, was.Spec.Containers), slices.Concat(next.Spec.InitContainers, next.Spec.Containers),
 			func(a, b corev1.Container) bool { return slices.Equal(a.Ports, b.Ports) })
 }
@@ -58,10 +58,19 @@ func (p *planner) compareDeclaredAccess(ctx context.Context) (opened, closed []A
 		return nil, nil, err
 	}
 	ends := p.buildComparison(r.objects).listEnds(func(namespace string) bool { return changesClass || touched[namespace] })
+	seesAll := r.canList(api.DependencyKind, "")
+	if !seesAll { // the status of their Offers names the other consumers
+		delete(touched, "")
+		ends = append(ends, slices.Sorted(maps.Keys(touched))...)
+	}
 	if err := r.read(ctx, len(ends) > maxScopedLists, ends, slices.Concat([]api.Kind{api.Service, api.OfferKind, api.NetworkPolicy}, api.Workloads)...); err != nil {
 		return nil, nil, err
 	}
-	return p.buildComparison(r.objects).compareDeclared(func(service object.Key) bool { return !r.canList(api.OfferKind, service.Namespace) })
+	c := p.buildComparison(r.objects)
+	if !seesAll {
+		c.hidesDependencies = func(namespace string) bool { return !r.canList(api.DependencyKind, namespace) }
+	}
+	return c.compareDeclared(func(service object.Key) bool { return !r.canList(api.OfferKind, service.Namespace) })
 }
 
 // maxScopedLists is how many namespaces are listed one by one.
@@ -85,7 +94,8 @@ func (c *accessComparison) listEnds(isTouched func(namespace string) bool) (ends
 	return slices.Compact(ends)
 }
 
-// compareCompiledAccess does the same on Kubernetes, for the release's generated policies.
+// compareCompiledAccess does the same on Kubernetes, for the release's generated policies
+// and the custom ones in the namespaces that they connect.
 func (p *planner) compareCompiledAccess(ctx context.Context) (opened, closed []Access, err error) {
 	if !slices.ContainsFunc(p.items, (*item).mayChangeAccess) {
 		return nil, nil, nil
@@ -94,13 +104,16 @@ func (p *planner) compareCompiledAccess(ctx context.Context) (opened, closed []A
 	for _, it := range p.items {
 		for _, o := range []object.Object{it.live, it.result} {
 			if lower.IsPolicy(o) {
-				ends[lower.FindBackendNamespace(o)] = true
+				ends[o.Namespace()], ends[lower.FindBackendNamespace(o)] = true, true
 			}
 		}
 	}
 	delete(ends, "")
+	if len(ends) == 0 {
+		return nil, nil, nil
+	}
 	r := &accessReader{client: p.client, listed: map[object.Key]bool{}}
-	if err := r.read(ctx, len(ends) > maxScopedLists, slices.Sorted(maps.Keys(ends)), append([]api.Kind{api.Service}, api.Workloads...)...); err != nil {
+	if err := r.read(ctx, len(ends) > maxScopedLists, slices.Sorted(maps.Keys(ends)), append([]api.Kind{api.Service, api.NetworkPolicy, api.Namespace}, api.Workloads...)...); err != nil {
 		return nil, nil, err
 	}
 	opened, closed = p.buildComparison(r.objects).compareCompiled()
@@ -120,9 +133,10 @@ func (p *planner) listNamespaces() []string {
 func (p *planner) buildComparison(live []object.Object) *accessComparison {
 	c := newAccessComparison(nil, nil)
 	for _, o := range live {
-		c.before[o.Key()], c.after[o.Key()] = o, o
+		c.before[o.Key()], c.after[o.Key()], c.foreign[o.Key()] = o, o, true
 	}
 	for _, it := range p.items {
+		delete(c.foreign, it.Key)
 		if !it.live.IsZero() {
 			c.before[it.Key], c.after[it.Key] = it.live, it.live
 		}

@@ -34,10 +34,14 @@ func ExportForKubernetes(b *render.Bundle, release, seed string) (_ *render.Bund
 }
 
 func compileDocuments(b *render.Bundle, o lower.Options) ([]render.Document, []string, error) {
+	return lower.Compile(b.Documents, addSettings(o, b))
+}
+
+func addSettings(o lower.Options, b *render.Bundle) lower.Options {
 	if b.Kubernetes != nil {
 		o.Settings = *b.Kubernetes
 	}
-	return lower.Compile(b.Documents, o)
+	return o
 }
 
 // lowerDocuments replaces Writ's kinds for Kubernetes. The history records the

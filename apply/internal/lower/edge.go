@@ -46,7 +46,15 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 	}
 	// The second lookup is for the Service that an ExternalName stands for.
 	for range 2 {
-		if d.TargetService() != nil && !c.loadService(k, access.FindDestination(c.state, d).Key) {
+		if d.TargetService() == nil {
+			break
+		}
+		service := access.FindDestination(c.state, d).Key
+		if c.needsCluster(service) {
+			c.unresolved = append(c.unresolved, d)
+			return
+		}
+		if !c.loadService(k, service) {
 			return
 		}
 	}
@@ -80,6 +88,15 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 
 func listApproved(offer *api.Offer) []string {
 	return strings.Fields(strings.ReplaceAll(offer.Annotations[annotationApproved], ",", " "))
+}
+
+// needsCluster reports whether a prediction must do without a Service.
+func (c *compiler) needsCluster(service object.Key) bool {
+	if !c.predicts || c.has(service) {
+		return false
+	}
+	_, described := c.findDescription(service)
+	return !described
 }
 
 var errOffline = errors.New("there is no cluster to read it from")
@@ -166,6 +183,10 @@ func buildService(k object.Key, described render.ForeignService) *corev1.Service
 func (c *compiler) findDNS() *corev1.Service {
 	namespace, name, _ := strings.Cut(cmp.Or(c.Settings.DNS, defaultDNS), "/")
 	k := api.Service.Key(namespace, name)
+	if c.needsCluster(k) { // the usual one stands in for it
+		namespace, name, _ = strings.Cut(defaultDNS, "/")
+		k = api.Service.Key(namespace, name)
+	}
 	if !c.loadService(k, k) {
 		return nil
 	}

@@ -38,7 +38,7 @@ func ListConnections(s access.State, outlook *access.Outlook, o object.Object) (
 	}
 	// An egress policy has a grant for each port, and an Offer's one for each consumer.
 	for len(grants) > 0 {
-		base := access.Connection{Namespace: grants[0].Namespace, Consumer: grants[0].Consumer, Source: o.Key()}
+		base := access.Connection{Namespace: grants[0].Namespace, Consumer: grants[0].Consumer, Source: o.Key(), Admitted: strings.HasPrefix(o.Name(), offerPolicy)}
 		var to access.Destination
 		var declared []api.PortName
 		for ; len(grants) > 0 && grants[0].Namespace == base.Namespace && grants[0].Consumer == base.Consumer; grants = grants[1:] {

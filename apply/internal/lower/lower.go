@@ -56,12 +56,28 @@ func IsDeclaration(o object.Object) bool {
 // Compile replaces the declarations among documents. It does not sort the result.
 // Errors are a diag.List.
 func Compile(documents []render.Document, o Options) (_ []render.Document, warnings []string, _ error) {
-	c := &compiler{Options: o, index: map[object.Key]int{}, foreign: map[object.Key]object.Object{}}
+	c := &compiler{Options: o}
+	if documents, errs := c.run(documents); len(errs) == 0 {
+		return documents, c.warnings, nil
+	}
+	return nil, nil, c.errs
+}
+
+// Predict compiles as much as it can without a cluster, for analysis. A Dependency on a
+// Service that only a cluster knows gets a policy that records it and has no rule. The
+// errors are those that Compile returns with any cluster.
+func Predict(documents []render.Document, o Options) ([]render.Document, diag.List) {
+	return (&compiler{Options: o, predicts: true}).run(documents)
+}
+
+// run returns the errors of the first step that has any, since later ones may follow from them.
+func (c *compiler) run(documents []render.Document) (_ []render.Document, errs diag.List) {
+	c.index, c.foreign = map[object.Key]int{}, map[object.Key]object.Object{}
 	for _, d := range documents {
 		c.add(d)
 	}
 	steps := []func(){c.expandBlueprints, c.labelPods, c.resolveEdges, c.bindConsumers}
-	switch o.Settings.Dependencies {
+	switch c.Settings.Dependencies {
 	case render.DependenciesEnforce:
 		steps = append(steps, c.buildPolicies)
 	case render.DependenciesProvision:
@@ -70,14 +86,17 @@ func Compile(documents []render.Document, o Options) (_ []render.Document, warni
 		steps = []func(){c.warnOfSkipped}
 	}
 	for _, step := range steps {
-		if step(); len(c.errs) > 0 {
-			return nil, nil, c.errs
+		if step(); len(errs) == 0 {
+			errs = slices.Clip(c.errs)
+		}
+		if len(errs) > 0 && !c.predicts {
+			return nil, errs
 		}
 	}
 	if len(c.documents) > len(documents) {
 		c.pinNamespaces()
 	}
-	return slices.DeleteFunc(c.documents, func(d render.Document) bool { return IsDeclaration(d.Object) }), c.warnings, nil
+	return slices.DeleteFunc(c.documents, func(d render.Document) bool { return IsDeclaration(d.Object) }), errs
 }
 
 type compiler struct {
@@ -92,6 +111,9 @@ type compiler struct {
 	edges     []edge
 	warnings  []string
 	errs      diag.List
+	// predicts is set by Predict, which collects in unresolved what needs a cluster.
+	predicts   bool
+	unresolved []*api.Dependency
 }
 
 func (c *compiler) warn(format string, args ...any) {

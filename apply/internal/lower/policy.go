@@ -54,6 +54,9 @@ func (c *compiler) buildPolicies() {
 	for _, e := range c.edges {
 		c.allowEdge(e, resolver)
 	}
+	for _, d := range c.unresolved {
+		c.addPolicy(c.newEgressPolicy(d))
+	}
 	published := c.findPublishedPorts()
 	for o := range c.state.List("", api.Service.Kind, "") {
 		if service := access.Find[corev1.Service](c.state, o.Key()); service != nil && len(service.Spec.Ports) > 0 && len(c.findBackends(service)) > 0 {
@@ -73,7 +76,7 @@ func (c *compiler) buildPolicies() {
 		"There are no identity tokens, usage counts or refusal records")
 }
 
-const defaultPolicy, offerPolicy = "writ-default-", "writ-offer-"
+const defaultPolicy, offerPolicy, egressPolicy = "writ-default-", "writ-offer-", "writ-egress-"
 
 func (c *compiler) buildMeta(p policy) metav1.ObjectMeta {
 	meta := metav1.ObjectMeta{Namespace: p.namespace, Name: shorten(p.name), Labels: c.selectRelease(), Annotations: map[string]string{}}
@@ -137,13 +140,23 @@ func (c *compiler) listPeers(user object.Key, service *corev1.Service) (peers []
 	return peers
 }
 
+// newEgressPolicy returns a Dependency's policy without its rules.
+func (c *compiler) newEgressPolicy(d *api.Dependency) policy {
+	return policy{
+		cause: keyOf(d), namespace: d.Namespace, name: egressPolicy + d.Name,
+		pods: selectWorkload(d.Spec.Consumer.Kind, d.Spec.Consumer.Name), consumer: access.NameConsumer(d), grants: c.listGrants(d),
+	}
+}
+
+// ListEgressPolicyKeys returns the keys that the policy of a Dependency can have.
+func ListEgressPolicyKeys(dependency object.Key) []object.Key {
+	name := shorten(egressPolicy + dependency.Name)
+	return []object.Key{api.NetworkPolicy.Key(dependency.Namespace, name), ciliumKind.Key(dependency.Namespace, name)}
+}
+
 // allowEdge adds the consumer's egress, and the provider's ingress if it is in the release.
 func (c *compiler) allowEdge(e edge, resolver egressRule) {
-	p := policy{
-		cause: keyOf(e.Dependency), namespace: e.Namespace, name: "writ-egress-" + e.Name,
-		pods: selectWorkload(e.Spec.Consumer.Kind, e.Spec.Consumer.Name), consumer: access.NameConsumer(e.Dependency), grants: c.listGrants(e.Dependency),
-	}
-	ports := listTargetPorts(e.Ports)
+	p, ports := c.newEgressPolicy(e.Dependency), listTargetPorts(e.Ports)
 	switch {
 	case len(e.External) > 0:
 		c.allowExternal(p, e.External, resolver)
@@ -152,7 +165,9 @@ func (c *compiler) allowEdge(e edge, resolver egressRule) {
 	case e.Key == apiService && c.Settings.Hosts == render.HostsCilium:
 		c.addCiliumPolicy(p, []ciliumRule{{ToEntities: []string{"kube-apiserver"}, ToPorts: convertPorts(ports)}})
 	default:
-		p.egress = []egressRule{{To: c.listPeers(p.cause, e.Service), Ports: ports}}
+		if p.egress = []egressRule{{To: c.listPeers(p.cause, e.Service), Ports: ports}}; len(p.egress[0].To) == 0 {
+			return
+		}
 		c.addPolicy(p)
 		if len(c.findBackends(e.Service)) > 0 {
 			c.addPolicy(policy{
