@@ -33,6 +33,10 @@ type Pair struct {
 	// did render, if any. The review shows only the error's positions, since its
 	// message may quote a secret.
 	BaseError error
+	// OldTarget and NewTarget are "writ", "kube", or "" if the environment can have
+	// either. Under "kube", access is that of the policies compiled for Release.
+	OldTarget, NewTarget string
+	Release              string
 }
 
 // Review is what differs.
@@ -46,6 +50,8 @@ type Review struct {
 	// Opened and Closed are connections that come and go.
 	Opened []Access `json:"opened,omitempty"`
 	Closed []Access `json:"closed,omitempty"`
+	// Settings are the changes to targets and to the settings for Kubernetes.
+	Settings []Setting `json:"settings,omitempty"`
 	// Closures are the changes to what Dependencies provision.
 	Closures []Closure `json:"closures,omitempty"`
 	// Hooks run when the changes are applied.
@@ -73,6 +79,9 @@ type Environment struct {
 type Access struct {
 	Environment string `json:"environment,omitempty"`
 	apply.Access
+	// OnlyKubernetes marks what a changed setting does if an environment without a
+	// target is applied to Kubernetes.
+	OnlyKubernetes bool `json:"onlyKubernetes,omitempty"`
 }
 
 // Action says what happens to the objects of a group.
@@ -127,7 +136,7 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 }
 
 // Empty reports whether nothing differs.
-func (r *Review) Empty() bool { return len(r.Groups) == 0 && !r.hasBaseError() }
+func (r *Review) Empty() bool { return len(r.Groups)+len(r.Settings) == 0 && !r.hasBaseError() }
 
 func (r *Review) hasBaseError() bool {
 	return slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.BaseError != "" })
@@ -169,7 +178,7 @@ func documents(b *render.Bundle) []render.Document {
 // Secrets whose values are not where they would be hidden, and Dependencies that
 // do not decode.
 func dropMalformed(b *render.Bundle) *render.Bundle {
-	return &render.Bundle{Documents: slices.DeleteFunc(slices.Clone(documents(b)), func(d render.Document) bool {
+	return &render.Bundle{Kubernetes: cmp.Or(b, new(render.Bundle)).Kubernetes, Documents: slices.DeleteFunc(slices.Clone(documents(b)), func(d render.Document) bool {
 		kind, _ := api.Lookup(d.Object.Group(), d.Object.Kind())
 		if strings.EqualFold(d.Object.Kind(), secret.Kind) && !api.Secret.Is(d.Object) {
 			return true
@@ -216,13 +225,18 @@ func (c *comparison) environment(p Pair) error {
 			c.whole(Removed, p.Environment, d)
 		}
 	}
+	settings := compareSettings(p)
+	c.review.Settings = append(c.review.Settings, settings...)
+	if err := c.compareAccess(p, len(settings) > 0); err != nil {
+		return err
+	}
 	e.GeneratedPolicies = c.generated.String()
 	c.review.Environments = append(c.review.Environments, e)
 	c.review.Closures = append(c.review.Closures, compareClosures(p)...)
 	if e.Added+e.Changed+e.Removed > 0 {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
 	}
-	return c.access(p)
+	return nil
 }
 
 // whole adds a document that is added or removed as such.
@@ -293,21 +307,6 @@ func (c *comparison) group(a Action, k object.Key, content string) *Group {
 	return g
 }
 
-// access compares the connections that are allowed.
-func (c *comparison) access(p Pair) error {
-	opened, closed, err := apply.CompareAccess(documents(p.Old), documents(p.New))
-	if err != nil {
-		return err
-	}
-	for _, a := range opened {
-		c.review.Opened = append(c.review.Opened, Access{p.Environment, a})
-	}
-	for _, a := range closed {
-		c.review.Closed = append(c.review.Closed, Access{p.Environment, a})
-	}
-	return nil
-}
-
 // Summary is the review in one line.
 func (r *Review) Summary() string {
 	added, changed, removed := 0, 0, 0
@@ -317,6 +316,9 @@ func (r *Review) Summary() string {
 	counts := fmt.Sprintf("%d added, %d changed, %d removed", added, changed, removed)
 	if r.hasBaseError() {
 		return "the base does not render; " + counts
+	}
+	if added+changed+removed == 0 && len(r.Settings) > 0 {
+		return "only settings change"
 	}
 	if added+changed+removed == 0 {
 		return "no document changes"

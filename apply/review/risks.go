@@ -133,6 +133,7 @@ func (r *Review) listSections() []section {
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
+		{"Settings", r.formatSettings()},
 		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},
 		{"Provisioning", r.formatClosures()},
 		{"Hook stages", r.formatHooks()},

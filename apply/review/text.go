@@ -71,6 +71,9 @@ func (r *Review) accessLines() []string {
 		if a.Environment != "" {
 			environment = a.Environment + ": "
 		}
+		if a.OnlyKubernetes {
+			environment += "on Kubernetes, "
+		}
 		return fmt.Sprintf("%s %s%s/%s %s %s", mark, environment, a.Namespace, a.Consumer, verb, a.FormatTarget())
 	}
 	for _, a := range r.Opened {

@@ -74,6 +74,10 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 // returns them as findings. targetOf chooses each environment's target; once is
 // passed to [check.Report.Explain].
 func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), once bool) (*check.Report, error) {
+	return p.report(ctx, ReportOptions{TargetOf: targetOf, Once: once})
+}
+
+func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, error) {
 	report, failures := &check.Report{}, &check.Report{}
 	defer func(saved Config) { p.Config = saved }(p.Config)
 	p.ClassifyInputs, p.Discover = true, true
@@ -102,12 +106,16 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 	}
 	seen := map[check.Document]bool{}
 	for _, e := range r.Environments {
-		if target, err := targetOf(e.Spec); err != nil {
+		if target, err := o.TargetOf(e.Spec); err != nil {
 			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
 		} else if len(e.Programs) > 0 {
 			found, err := check.Run(ctx, e.Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: p.crds, KubeVersion: p.KubeVersion})
 			if err != nil {
 				return nil, err
+			}
+			if o.Compile != nil && target == check.Kubernetes && len(l.Units)+len(l.files) == 0 && len(failures.Findings) == 0 && !found.Failed(false) {
+				release, _ := p.Release(e.Spec)
+				found.Fail(o.Compile(e.Bundle, release), strings.Fields(e.Spec.Name)...)
 			}
 			found.Fail(diag.From(e.CheckDecryptable(p.newDecryptOptions(l.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
 			dropSeen(found, seen)
@@ -127,7 +135,7 @@ func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) 
 		})
 	}
 	if len(report.Findings) > 0 {
-		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, once) }); err != nil {
+		if err := p.Explain(func(a why.Asker) error { return report.Explain(ctx, a, r.Programs, o.Once) }); err != nil {
 			return nil, err
 		}
 	}

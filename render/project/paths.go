@@ -23,6 +23,9 @@ type ReportOptions struct {
 	// TargetOf and Once are the arguments of [Project.Report].
 	TargetOf func(render.Environment) (check.Target, error)
 	Once     bool
+	// Compile, if set, returns the errors of compiling a release for Kubernetes. It is
+	// called for whole environments of that target that pass the other checks.
+	Compile func(b *render.Bundle, release string) diag.List
 }
 
 // ReportPaths runs [Project.Report] for several paths and merges the reports.
@@ -97,5 +100,5 @@ func reportSubject(ctx context.Context, c Config, s subject, o ReportOptions) (*
 			p.File.Environments[i].Units = nil
 		}
 	}
-	return p.Report(ctx, o.TargetOf, o.Once)
+	return p.report(ctx, o)
 }

@@ -9,9 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/lint"
@@ -37,7 +39,7 @@ func (a *app) checkCmd() *cobra.Command {
 		Long: `Render each PATH (default: the current directory) and validate every document against its
 Kubernetes or CRD schema, the validation rules of its kind, and policies. Also report
 invalid dependencies, dangling references and, unless the target is kube, anything that
-a Writ cluster would reject.
+a Writ cluster would reject. For kube, report the dependencies that cannot be compiled.
 
 DIR/... checks every program and manifest under DIR. A base and its overlays are checked
 separately. With several paths or --changed, a file stands for the project or program that
@@ -66,7 +68,10 @@ document.`,
 				return err
 			}
 			tuneGCForRendering()
-			report, err := project.ReportPaths(cmd.Context(), c, project.ReportOptions{Paths: args, Changed: f.changed, TargetOf: f.chooseTarget, Once: f.output == "text"})
+			report, err := project.ReportPaths(cmd.Context(), c, project.ReportOptions{
+				Paths: args, Changed: f.changed, TargetOf: f.chooseTarget, Once: f.output == "text",
+				Compile: func(b *render.Bundle, release string) diag.List { return apply.Precompile(b, release).Errors },
+			})
 			if err != nil {
 				return err
 			}
@@ -95,11 +100,18 @@ func (f *checkFlags) check() error {
 	if !slices.Contains(checkFormats, f.output) {
 		return terminal.Usagef("unknown output format %q: use %s", f.output, strings.Join(checkFormats, ", "))
 	}
-	if t := check.Target(f.target); t != "" && t != check.Writ && t != check.Kubernetes {
-		return terminal.Usagef("unknown target %q: use writ or kube", f.target)
+	if err := validateTarget(f.target); err != nil {
+		return err
 	}
 	if err := check.ValidateKubeVersion(f.src.KubeVersion); err != nil {
 		return terminal.Usagef("--kube-version: %v", err)
+	}
+	return nil
+}
+
+func validateTarget(flag string) error {
+	if t := check.Target(flag); t != "" && t != check.Writ && t != check.Kubernetes {
+		return terminal.Usagef("unknown target %q: use writ or kube", flag)
 	}
 	return nil
 }

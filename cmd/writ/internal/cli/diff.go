@@ -108,12 +108,15 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 	if len(args) > 1 {
 		return nil, terminal.UsageError("expected one directory")
 	}
+	if err := validateTarget(a.cluster.Target); err != nil {
+		return nil, err
+	}
 	config, err := a.buildConfig(&o.src, cmp.Or(args...))
 	if err != nil {
 		return nil, err
 	}
 	tuneGCForRendering()
-	return compare.ReviewSources(ctx, a.ui, config, o.base, o.head)
+	return compare.ReviewSources(ctx, a.ui, config, o.base, o.head, a.cluster.Target)
 }
 
 // show writes a review.

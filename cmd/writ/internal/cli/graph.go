@@ -7,8 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/graph"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -17,6 +19,7 @@ func (a *app) graphCmd() *cobra.Command {
 		src    sourceFlags
 		query  graph.Query
 		output string
+		target string
 		live   bool
 	)
 	cmd := &cobra.Command{
@@ -37,15 +40,15 @@ func (a *app) graphCmd() *cobra.Command {
 			switch changed := cmd.Flags().Changed; {
 			case !slices.Contains(graph.Formats, output):
 				return terminal.Usagef("unknown output format %q; use one of %s", output, strings.Join(graph.Formats, ", "))
-			case live && (len(args) > 0 || slices.ContainsFunc([]string{"input", "input-code", "entry", "unit"}, changed)):
-				return terminal.UsageError("--live reads the cluster and takes no DIR, --entry, --unit or inputs")
+			case live && (len(args) > 0 || slices.ContainsFunc([]string{"input", "input-code", "entry", "unit", "target"}, changed)):
+				return terminal.UsageError("--live reads the cluster and takes no DIR, --entry, --unit, --target or inputs")
 			case live:
 				a.cluster.Environments = src.Environments
 				m, err = a.readLiveGraph(cmd.Context(), query.Namespace)
 			case changed("kubeconfig") || changed("context"):
 				return terminal.UsageError("add --live to read the cluster")
 			default:
-				m, err = a.readSourceGraph(cmd.Context(), &src, cmd.Flags().Arg(0))
+				m, err = a.readSourceGraph(cmd.Context(), &src, cmd.Flags().Arg(0), target)
 			}
 			if err != nil {
 				return err
@@ -60,6 +63,8 @@ func (a *app) graphCmd() *cobra.Command {
 	src.register(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&live, "live", false, "read the cluster instead of sources")
+	f.StringVar(&target, "target", "", "cluster type whose access rules apply: writ or kube (default: the environment's target, or writ)")
+	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
 	f.StringVar(&query.From, "from", "", "show what this workload depends on, transitively")
 	f.StringVar(&query.To, "to", "", "show what depends on this workload, Service or host, transitively")
 	f.StringVarP(&query.Namespace, "namespace", "n", "", "show this namespace and its neighbors, and look up names there first (default: all that you can read)")
@@ -78,7 +83,10 @@ func (a *app) readLiveGraph(ctx context.Context, namespace string) (*graph.Model
 	return graph.ReadCluster(ctx, c, namespace)
 }
 
-func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, path string) (*graph.Model, error) {
+func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, path, targetFlag string) (*graph.Model, error) {
+	if err := validateTarget(targetFlag); err != nil {
+		return nil, err
+	}
 	src.Mode = project.SkipChecks // the graph explains Dependencies that the checks reject
 	p, err := a.openProject(src, path)
 	if err != nil {
@@ -91,5 +99,13 @@ func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, path string
 	if len(result.Environments) != 1 {
 		return nil, terminal.UsageError("a graph shows one environment; select it with --env")
 	}
-	return graph.ReadDocuments(result.Environments[0].Documents)
+	e := result.Environments[0]
+	target, err := destination.Target(targetFlag, e.Spec)
+	if err != nil {
+		return nil, err
+	}
+	if release, _ := p.Release(e.Spec); target == check.Kubernetes {
+		return graph.ReadKubernetes(e.Bundle, release)
+	}
+	return graph.ReadDocuments(e.Documents)
 }

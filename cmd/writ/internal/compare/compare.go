@@ -79,8 +79,8 @@ func listEnvironments(first, second bundles) []string {
 }
 
 // ReviewSources compares two Git revisions of a project. An empty head is the working
-// tree.
-func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, base, head string) (*review.Review, error) {
+// tree. target, which may be empty, is for the environments that name none.
+func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, base, head, target string) (*review.Review, error) {
 	c.Discover = true
 	old, failures, err := loadBase(ctx, base, c)
 	if err != nil {
@@ -104,19 +104,37 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 		return nil, err
 	}
 	ui.Warn(baseErrors)
-	pairs := pairResults(old, next, failures)
+	pairs := pairResults(old, next, failures, target)
 	if len(pairs) == 0 && len(baseErrors) > 0 {
 		pairs = []review.Pair{{BaseError: failures[""].Err()}}
 	}
 	if len(pairs) == 0 {
 		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, base, head)
 	}
-	return review.Compare(base, head, pairs)
+	r, err := review.Compare(base, head, pairs)
+	if err != nil && next != nil {
+		err = next.Project.Locate(err)
+	}
+	return r, err
+}
+
+// findRelease returns the target and the release of an environment, if r has it.
+func findRelease(r *project.Result, environment, defaultTarget string) (target, release string) {
+	if r == nil {
+		return "", ""
+	}
+	for _, e := range r.Environments {
+		if e.Spec.Name == environment {
+			release, _ = r.Project.Release(e.Spec)
+			return cmp.Or(e.Spec.Target, defaultTarget), release
+		}
+	}
+	return "", ""
 }
 
 // pairResults pairs the environments of two revisions, either of which may be nil. A
 // unit that overlaps another one in either revision gets a pair of its own.
-func pairResults(old, next *project.Result, failures map[string]diag.List) (pairs []review.Pair) {
+func pairResults(old, next *project.Result, failures map[string]diag.List, target string) (pairs []review.Pair) {
 	var separate []string
 	for _, r := range []*project.Result{old, next} {
 		if r != nil {
@@ -129,6 +147,10 @@ func pairResults(old, next *project.Result, failures map[string]diag.List) (pair
 	}
 	for _, part := range appendUnique(slices.SortedFunc(maps.Keys(after), byName), slices.SortedFunc(maps.Keys(before), byName)...) {
 		p := review.Pair{Environment: path.Join(part.Environment, part.Unit), Old: before[part], New: after[part]}
+		var oldRelease string
+		p.OldTarget, oldRelease = findRelease(old, part.Environment, target)
+		p.NewTarget, p.Release = findRelease(next, part.Environment, target)
+		p.Release = cmp.Or(p.Release, oldRelease)
 		if part.Unit == "" || p.Old == nil {
 			p.BaseError = slices.Concat(failures[""], failures[part.Environment]).Err()
 		}

@@ -15,31 +15,35 @@ import (
 
 // ReadDocuments builds the graph of documents, and of what the classes among them provision.
 func ReadDocuments(documents []render.Document) (*Model, error) {
+	m := new(Model)
+	return m, m.addDocuments(documents)
+}
+
+func (m *Model) addDocuments(documents []render.Document) error {
 	apiService := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: api.APIServiceIP, Ports: []corev1.ServicePort{{Name: "https", Port: api.APIServicePort}}}}
 	apiService.Namespace, apiService.Name = api.APIServiceNamespace, api.APIServiceName
 	builtin, err := api.Encode(api.Service, apiService)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	objects := []object.Object{builtin}
 	for _, d := range documents {
 		o, err := admitDocument(d)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		objects = append(objects, o)
 	}
-	m := new(Model)
 	instances, failures := access.ExpandInstances(access.NewObjects(objects))
 	for _, f := range failures {
 		d := f.Dependency
 		if f.Code != api.CodeNotFound {
-			return nil, fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, f.Problem)
+			return fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, f.Problem)
 		}
 		m.notes = append(m.notes, fmt.Sprintf("Dependency %s/%s is not expanded: %s in these documents", d.Namespace, d.Name, f.Message))
 	}
 	m.build(append(objects, instances...))
-	return m, nil
+	return nil
 }
 
 // admitDocument adds defaults, and rejects what the graph would otherwise misread or omit.

@@ -37,6 +37,9 @@ func (m *Model) expandDependency(r access.Edge) []Edge {
 	}
 	d.Status.Offer = r.Offer
 	e.Verdict, e.Reason = classifyStatus(r.Phase, r.Reason), r.Message
+	if m.kube.isEnforced() {
+		return m.expandCompiled(e, &d)
+	}
 	if m.cluster != nil {
 		e.Phase = r.Phase
 	}
@@ -145,7 +148,7 @@ func (m *Model) addConnections(base Edge, connections []access.Connection) (edge
 		case c.Backend.Name != "":
 			to = newNode(c.Backend.Namespace, c.Backend.Kind, c.Backend.Name)
 		}
-		e.To, e.Port = m.addNode(to), Port{c.PortName, c.Port, c.Protocol}
+		e.To, e.Port = m.addNode(to), Port{Name: c.PortName, Number: c.Port, Protocol: c.Protocol}
 		switch {
 		case c.Verdict == Denied && e.Verdict != Denied:
 			e.Verdict, e.Reason = Denied, e.Reason+"; but "+c.Reason

@@ -34,6 +34,7 @@ func (m *Model) explain(from Node, to target) *Graph {
 	for _, e := range edges {
 		switch possibly, certainly := e.Port.covers(to.port); {
 		case e.Undeclared: // a past attempt
+		case e.NetworkPolicy != "": // see explainPolicies
 		case !possibly:
 			otherPorts = append(otherPorts, e.formatLabel())
 		case !certainly && e.Verdict == Allowed:
@@ -42,13 +43,16 @@ func (m *Model) explain(from Node, to target) *Graph {
 			a.add(e.Verdict, "%s: %s", e.formatLabel(), e.Reason)
 		}
 	}
+	if m.kube != nil {
+		m.explainPolicies(a, from, to)
+	}
 	switch {
 	case len(a.Reasons) > 0:
 	case !m.cluster.canList(api.DependencyKind, from.Namespace):
 		a.add(Unknown, "the Dependencies of namespace %s are not readable", from.Namespace)
 	case len(otherPorts) > 0:
 		a.add(Denied, "port %s is not declared, only %s", to.port, strings.Join(otherPorts, ", "))
-	case m.isOwnService(from, to.Node):
+	case m.kube == nil && m.isOwnService(from, to.Node):
 		a.add(Unknown, "a workload needs no Dependency for its own Service; that is decided when it has pods")
 	default:
 		a.add(Denied, "%s declares no Dependency that leads to %s", from.ID, to.ID)
@@ -62,14 +66,16 @@ func (m *Model) explain(from Node, to target) *Graph {
 		}
 	}
 	namespace, _ := m.state.Get(api.Namespace.Key("", from.Namespace))
-	if a.Verdict == Denied && m.options.Observes(namespace) && (len(implicit) == 0 || !m.cluster.canRead(to.Namespace)) {
+	if a.Verdict == Denied && m.kube == nil && m.options.Observes(namespace) && (len(implicit) == 0 || !m.cluster.canRead(to.Namespace)) {
 		a.add(Unknown, "namespace %s is in observe mode, which may allow it", from.Namespace)
 	}
 	g := m.assemble(edges)
 	if len(edges) == 0 {
 		g = m.assemble(nil, from, to.Node)
 	}
-	if g.Answer = a; a.Verdict == Denied && !m.cluster.canList(api.GrantKind, "") {
+	if g.Answer = a; a.Verdict == Denied && m.kube != nil {
+		g.Notes = append(g.Notes, "this assumes that the cluster has no other NetworkPolicy for these pods")
+	} else if a.Verdict == Denied && !m.cluster.canList(api.GrantKind, "") {
 		g.Notes = append(g.Notes, "this assumes that the server does not run with --observe")
 	}
 	return g

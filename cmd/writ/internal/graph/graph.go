@@ -69,6 +69,9 @@ type Edge struct {
 	Alias      string `json:"alias,omitempty"`
 	Port       Port   `json:"port,omitzero"`
 	Undeclared bool   `json:"undeclared,omitempty"`
+	// NetworkPolicy is the "namespace/name" of one that opens it on Kubernetes without a
+	// Dependency. Port is then that of the pods.
+	NetworkPolicy string `json:"networkPolicy,omitempty"`
 
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason"`
@@ -84,6 +87,8 @@ type Port struct {
 	Name     string `json:"name,omitempty"`
 	Number   int32  `json:"number,omitempty"`
 	Protocol string `json:"protocol,omitempty"`
+	// End is the last port of a range that starts at Number.
+	End int32 `json:"end,omitempty"`
 }
 
 func newPort(text string) Port {
@@ -97,7 +102,11 @@ func (p Port) String() string {
 	if p.Number == 0 {
 		return p.Name
 	}
-	return strings.TrimPrefix(api.FormatDestination("", p.Number, p.Protocol), ":")
+	last := strings.TrimPrefix(api.FormatDestination("", max(p.Number, p.End), p.Protocol), ":")
+	if p.End != 0 {
+		return strconv.Itoa(int(p.Number)) + "-" + last
+	}
+	return last
 }
 
 // covers compares by number or by name. It cannot tell if p lacks the one that want has.
@@ -108,7 +117,7 @@ func (p Port) covers(want Port) (possibly, certainly bool) {
 	case want.Number != 0 && p.Protocol != "" && p.Protocol != cmp.Or(want.Protocol, "TCP"):
 		return false, true
 	case want.Number != 0 && p.Number != 0:
-		return p.Number == want.Number, p.Protocol != "" || want.Protocol == ""
+		return p.Number <= want.Number && want.Number <= max(p.Number, p.End), p.Protocol != "" || want.Protocol == ""
 	case want.Name != "" && (p.Name != "" || p.Protocol != ""):
 		return p.Name == want.Name, true
 	}

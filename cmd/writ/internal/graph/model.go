@@ -16,6 +16,8 @@ type Model struct {
 	outlook *access.Outlook
 	// cluster is nil for documents.
 	cluster *snapshot
+	// kube is nil unless the documents are for Kubernetes.
+	kube *compilation
 
 	workloads map[string][]object.Object // by namespace
 	owners    map[string]Node            // by pod UID

@@ -55,6 +55,8 @@ func (e Edge) formatCaption() string {
 	switch label := e.formatLabel(); {
 	case e.Attempts > 0:
 		return fmt.Sprintf("%s, denied ×%d", label, e.Attempts)
+	case e.NetworkPolicy != "" && e.Verdict == Allowed:
+		return label + ", undeclared"
 	case e.Verdict != Allowed:
 		return label + ", " + string(e.Verdict)
 	case e.Phase != "" && e.Phase != access.Ready:
