@@ -67,7 +67,7 @@ func (r *Review) formatSettings() (lines []string) {
 }
 
 // compareAccess compares the connections by the rules of the environment's target.
-func (c *comparison) compareAccess(p Pair, changesSettings bool) error {
+func (c *comparison) compareAccess(p Pair, e *Environment, changesSettings bool) error {
 	target := p.NewTarget
 	if p.New == nil {
 		target = p.OldTarget
@@ -77,7 +77,10 @@ func (c *comparison) compareAccess(p Pair, changesSettings bool) error {
 		opened, closed := before.CompareAccess(after)
 		c.addAccess(Access{Environment: p.Environment}, opened, closed)
 		c.countGenerated(before.Documents, after.Documents)
-		return after.Errors.Err()
+		if len(after.Errors) > 0 {
+			e.CompileError = describeErrors(after.Errors, "no source position is known")
+		}
+		return nil
 	}
 	opened, closed, err := apply.CompareAccess(documents(p.Old), documents(p.New))
 	c.addAccess(Access{Environment: p.Environment}, opened, closed)

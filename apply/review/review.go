@@ -71,6 +71,8 @@ type Environment struct {
 	Only string `json:"only,omitempty"`
 	// BaseError says where the base failed to render, if it did.
 	BaseError string `json:"baseError,omitempty"`
+	// CompileError says where the head cannot be compiled for Kubernetes, if it cannot.
+	CompileError string `json:"compileError,omitempty"`
 	// GeneratedPolicies summarizes the changes to the policies that Writ generates.
 	GeneratedPolicies string `json:"generatedPolicies,omitempty"`
 }
@@ -142,7 +144,8 @@ func (r *Review) hasBaseError() bool {
 	return slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.BaseError != "" })
 }
 
-func describeBaseError(err error) string {
+// describeErrors names only positions, since a message may quote a secret.
+func describeErrors(err error, fallback string) string {
 	var places []string
 	for _, d := range diag.From(err) {
 		if d.Pos.File != "" && !slices.Contains(places, d.Pos.String()) {
@@ -150,7 +153,7 @@ func describeBaseError(err error) string {
 		}
 	}
 	if len(places) == 0 {
-		return "see the warnings of writ diff for the error"
+		return fallback
 	}
 	return "error at " + strings.Join(places, ", ")
 }
@@ -192,7 +195,7 @@ func (c *comparison) environment(p Pair) error {
 	c.immutable = risk.ImmutableFields{CRDs: listCRDs(p)}
 	switch {
 	case p.BaseError != nil:
-		e.BaseError = describeBaseError(p.BaseError)
+		e.BaseError = describeErrors(p.BaseError, "see the warnings of writ diff for the error")
 		p.Old = dropMalformed(p.Old)
 	case p.Old == nil:
 		e.Only = "head"
@@ -227,7 +230,7 @@ func (c *comparison) environment(p Pair) error {
 	}
 	settings := compareSettings(p)
 	c.review.Settings = append(c.review.Settings, settings...)
-	if err := c.compareAccess(p, len(settings) > 0); err != nil {
+	if err := c.compareAccess(p, &e, len(settings) > 0); err != nil {
 		return err
 	}
 	e.GeneratedPolicies = c.generated.String()

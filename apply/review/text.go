@@ -83,6 +83,9 @@ func (r *Review) accessLines() []string {
 		out = append(out, line("-", "may no longer reach", a))
 	}
 	for _, e := range r.Environments {
+		if e.CompileError != "" {
+			out = append(out, "! "+strings.TrimPrefix(e.Name+": ", ": ")+"this list is incomplete, because the head cannot be compiled for Kubernetes ("+e.CompileError+"); see writ check")
+		}
 		if e.GeneratedPolicies != "" {
 			out = append(out, "  "+strings.TrimPrefix(e.Name+": ", ": ")+e.GeneratedPolicies)
 		}

@@ -94,7 +94,9 @@ func (a *AdditivePolicies) Connect(consumer, backend object.Key) (_ []Connection
 	if from == nil || to == nil {
 		return nil, false
 	}
-	return a.connect(from, to, a.findSide(from, egress), a.findSide(to, ingress)), true
+	in := a.findSide(to, ingress)
+	in.isolated = in.isolated && !from.hostNetwork // most plugins admit a pod's own node
+	return a.connect(from, to, a.findSide(from, egress), in), true
 }
 
 // IsConfined reports whether only generated rules let a workload connect anywhere.

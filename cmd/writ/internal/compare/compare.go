@@ -111,11 +111,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	if len(pairs) == 0 {
 		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, base, head)
 	}
-	r, err := review.Compare(base, head, pairs)
-	if err != nil && next != nil {
-		err = next.Project.Locate(err)
-	}
-	return r, err
+	return review.Compare(base, head, pairs)
 }
 
 // findRelease returns the target and the release of an environment, if r has it.

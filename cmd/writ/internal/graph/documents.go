@@ -15,25 +15,34 @@ import (
 
 // ReadDocuments builds the graph of documents, and of what the classes among them provision.
 func ReadDocuments(documents []render.Document) (*Model, error) {
+	objects, err := admitDocuments(documents)
+	if err != nil {
+		return nil, err
+	}
 	m := new(Model)
-	return m, m.addDocuments(documents)
+	return m, m.addObjects(objects)
 }
 
-func (m *Model) addDocuments(documents []render.Document) error {
+// admitDocuments returns the objects of documents, and the Service that every cluster has.
+func admitDocuments(documents []render.Document) ([]object.Object, error) {
 	apiService := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: api.APIServiceIP, Ports: []corev1.ServicePort{{Name: "https", Port: api.APIServicePort}}}}
 	apiService.Namespace, apiService.Name = api.APIServiceNamespace, api.APIServiceName
 	builtin, err := api.Encode(api.Service, apiService)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	objects := []object.Object{builtin}
 	for _, d := range documents {
 		o, err := admitDocument(d)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		objects = append(objects, o)
 	}
+	return objects, nil
+}
+
+func (m *Model) addObjects(objects []object.Object) error {
 	instances, failures := access.ExpandInstances(access.NewObjects(objects))
 	for _, f := range failures {
 		d := f.Dependency

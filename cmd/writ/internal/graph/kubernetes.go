@@ -30,23 +30,26 @@ func (c *compilation) isEnforced() bool {
 
 // ReadKubernetes builds the graph of a release whose target is kube.
 func ReadKubernetes(b *render.Bundle, release string) (*Model, error) {
+	objects, err := admitDocuments(b.Documents)
+	if err != nil {
+		return nil, err
+	}
 	compiled := apply.Precompile(b, release)
 	m := &Model{kube: &compilation{KubernetesAccess: compiled.ResolveAccess(), settings: *cmp.Or(b.Kubernetes, new(render.Kubernetes)), errors: compiled.Errors}}
-	documents := slices.Clone(b.Documents)
-	for _, d := range documents {
-		if strings.HasSuffix(d.Object.Kind(), "NetworkPolicy") && !api.NetworkPolicy.Is(d.Object) {
-			m.kube.foreignPolicy = d.Object.Key().String()
+	for _, o := range objects {
+		if strings.HasSuffix(o.Kind(), "NetworkPolicy") && !api.NetworkPolicy.Is(o) {
+			m.kube.foreignPolicy = o.Key().String()
 		}
 	}
 	if m.kube.isEnforced() { // a NetworkPolicy cannot close what a generated one opens
-		documents = slices.DeleteFunc(documents, func(d render.Document) bool { return api.NetworkPolicy.Is(d.Object) })
+		objects = slices.DeleteFunc(objects, api.NetworkPolicy.Is)
 	} else {
 		m.notes = append(m.notes, "Dependencies are not enforced, because kubernetes.dependencies is not enforce")
 	}
 	for _, d := range compiled.Errors {
 		m.notes = append(m.notes, d.Object+" cannot be compiled for Kubernetes: "+d.Message)
 	}
-	if err := m.addDocuments(documents); err != nil {
+	if err := m.addObjects(objects); err != nil {
 		return nil, err
 	}
 	seen := map[Edge]bool{}
@@ -92,6 +95,7 @@ func (m *Model) describeOpening(c access.Connection) Edge {
 		e.Port.End = c.EndPort
 	}
 	switch {
+	case c.OpenedBy == "" && c.Verdict == Unknown:
 	case c.OpenedBy == "" && m.kube.isEnforced():
 		e.Reason = "the generated NetworkPolicies allow it"
 	case c.OpenedBy == "":
@@ -101,7 +105,7 @@ func (m *Model) describeOpening(c access.Connection) Edge {
 	default:
 		e.Reason = "NetworkPolicy " + c.OpenedBy + " may allow it"
 	}
-	e.Reason = strings.TrimSuffix(e.Reason+"; "+c.Reason, "; ")
+	e.Reason = strings.Trim(e.Reason+"; "+c.Reason, "; ")
 	return e
 }
 
