@@ -113,7 +113,7 @@ render/internal/catalog: cluster/api cluster/structural lang render render/schem
 render/internal/junit:
 render/internal/lifecycle:
 render/internal/lifecycle/gen:
-render/internal/unread: lang lang/diag lang/yaml render
+render/internal/unread: lang lang/cue lang/diag lang/yaml render
 render/internal/sops: lang lang/diag lang/yaml lang/confine
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile

@@ -2,6 +2,7 @@ package cue
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strconv"
@@ -75,6 +76,26 @@ func (in *inputs) included(f *ast.File) (bool, error) {
 	}
 	holds, err := in.condition(expr, position(condition.Pos()))
 	return holds || in.all, err
+}
+
+// IsAlwaysExcluded reports whether the @if attribute of a file is false for each set of
+// inputs. No sets mean one empty set.
+func IsAlwaysExcluded(fsys fs.FS, name string, sets []map[string]string) bool {
+	f, err := newLoader(lang.Program{FS: fsys, Entry: name}, nil).parse(name)
+	if err != nil {
+		return false
+	}
+	if len(sets) == 0 {
+		sets = []map[string]string{nil}
+	}
+	for _, values := range sets {
+		in := newInputs(values, nil)
+		// A file with @ignore declares no input.
+		if included, err := in.included(f); included || err != nil || len(in.known) == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 func (in *inputs) condition(e ast.Expr, pos diag.Position) (bool, error) {

@@ -23,6 +23,7 @@ import (
 // kustomization has the fields that refer to files. It is decoded by the library
 // that kustomize uses, so both see the same references.
 type kustomization struct {
+	Kind                                               string
 	Resources, Bases, Components, CRDs, Configurations []string
 	Generators, Transformers, Validators               []string
 	PatchesStrategicMerge                              []string
@@ -36,6 +37,7 @@ type kustomization struct {
 type fileFields struct {
 	Path, Env, TargetFilePath string
 	Patch                     string // inline
+	Target                    *patchTarget
 	Paths, Files, Envs        []string
 	Replacements              []fileFields
 }
@@ -66,6 +68,7 @@ func BuildKustomization(ctx context.Context, r *lang.Reader, dir string) ([]lang
 	documents, err := b.buildDir(ctx, dir)
 	if err == nil {
 		b.warnOfNulls(documents)
+		b.warnOfUnusedPatches(documents)
 	}
 	return documents, err
 }
@@ -110,6 +113,10 @@ type builder struct {
 	done map[string]bool // by directory; false while its references are copied
 	// resources are the documents of the files listed under resources.
 	resources []lang.Value
+	targets   []patchTarget
+	// hasPlaceholder means that a file under resources is empty, as before flux
+	// bootstrap fills it, so patches may be meant for resources that are yet to come.
+	hasPlaceholder bool
 }
 
 func findKustomization(r *lang.Reader, dir string) (string, error) {
@@ -188,6 +195,7 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 	for _, p := range k.Patches {
 		b.warnOfInlineDuplicates(file, p.Patch)
 	}
+	b.recordTargets(k, file, data)
 	b.done[dir] = true
 	return file, nil
 }
@@ -200,6 +208,7 @@ func (b *builder) inspectReference(k kustomization, from, ref string, text []byt
 	case slices.Contains(k.Resources, ref):
 		documents, _ := source.Parse(name, text) // kustomize reports invalid YAML
 		b.resources = append(b.resources, documents...)
+		b.hasPlaceholder = b.hasPlaceholder || b.copied[name] && len(documents) == 0
 	case !b.copied[name] && slices.Contains(k.PatchesStrategicMerge, ref):
 		b.warnOfInlineDuplicates(from, ref)
 	case slices.Contains(k.PatchesStrategicMerge, ref), slices.ContainsFunc(k.Patches, func(p fileFields) bool { return p.Path == ref }):

@@ -82,8 +82,8 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 // isStandalone reports whether an entry can be rendered by itself. A component cannot,
 // and YAML below a kustomization may be patches.
 func (l *loader) isStandalone(entry string) bool {
-	language, _ := render.Detect(l.root.FS(), entry)
-	if language == render.CUE || language == render.Jsonnet {
+	language, err := render.Detect(l.root.FS(), entry)
+	if err != nil || language == render.CUE || language == render.Jsonnet { // rendering reports the error
 		return true
 	}
 	for dir := entry; ; dir = path.Dir(dir) {

@@ -54,6 +54,9 @@ func (l *loader) findUnreadFiles(r *Result) diag.List {
 		return nil
 	}
 	s.Programs = l.listAllPrograms()
+	for _, t := range l.listAllTargets() {
+		s.Inputs = append(s.Inputs, lang.Program{Inputs: t.Inputs, Offers: t.Offers}.Given())
+	}
 	return l.dropIgnored(append(unread.FindFiles(s), l.findStrays(r)...))
 }
 
@@ -71,8 +74,8 @@ func (p *Project) listSupportPaths() (paths []string) {
 	return paths
 }
 
-// listAllPrograms returns each distinct program of the project, whatever is selected.
-func (l *loader) listAllPrograms() (programs []render.Options) {
+// listAllTargets returns each unit in each environment and in none, whatever is selected.
+func (l *loader) listAllTargets() []render.Target {
 	dir, err := fs.Sub(l.root.FS(), l.subdir)
 	if err != nil {
 		return nil
@@ -86,8 +89,13 @@ func (l *loader) listAllPrograms() (programs []render.Options) {
 	everywhere := *file
 	everywhere.Environments = nil // a unit may be in none
 	unselected, _ := everywhere.Targets(dir, all)
+	return append(targets, unselected...)
+}
+
+// listAllPrograms returns each distinct program of the project, whatever is selected.
+func (l *loader) listAllPrograms() (programs []render.Options) {
 	seen := map[string]bool{}
-	for _, t := range append(targets, unselected...) {
+	for _, t := range l.listAllTargets() {
 		key := append([]string{t.Entry, t.Settings.Language}, t.Settings.Helm.Values...)
 		for _, name := range t.Settings.Code { // expressions may import files
 			key = append(key, t.Inputs[name], t.Offers[name])

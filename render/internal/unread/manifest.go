@@ -68,3 +68,16 @@ func holdsObject(v lang.Value) bool {
 	group, _, _ := strings.Cut(apiVersion.Text, "/")
 	return (hasVersion && hasKind && hasBody || (hasVersion || hasKind) && hasName) && !slices.Contains(toolGroups, group)
 }
+
+// isJSONPatch reports whether a file holds a list of RFC 6902 operations.
+func isJSONPatch(name string, data []byte) bool {
+	if !bytes.Contains(lang.DecodeText(data), []byte("path")) {
+		return false
+	}
+	documents, _ := yaml.Parse(name, data) // a file with a syntax error is no patch
+	return len(documents) == 1 && len(documents[0].Items) > 0 && !slices.ContainsFunc(documents[0].Items, func(v lang.Value) bool {
+		_, hasOp := v.Field("op")
+		_, hasPath := v.Field("path")
+		return !hasOp || !hasPath
+	})
+}

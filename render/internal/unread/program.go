@@ -65,10 +65,20 @@ func hasLanguage(programs []Program, language render.Language) bool {
 	return slices.ContainsFunc(programs, func(p Program) bool { return p.Language == language })
 }
 
+// isBelowKustomization reports whether a directory above a file has a kustomization.
+func isBelowKustomization(fsys fs.FS, name string) bool {
+	dir := path.Dir(name)
+	return hasLanguage(ListTools(fsys, dir), render.Kustomize) || dir != "." && isBelowKustomization(fsys, dir)
+}
+
 // readField returns a string field of a file's first document, or "".
 func readField(fsys fs.FS, file, name string) string {
 	data, _ := lang.ReadSource(fsys, file) // rendering reports these errors
-	documents, _ := yaml.Parse(file, data)
+	return parseField(file, data, name)
+}
+
+func parseField(file string, data []byte, name string) string {
+	documents, _ := yaml.Parse(file, data) // rendering reports the error
 	if len(documents) == 0 {
 		return ""
 	}

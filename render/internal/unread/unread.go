@@ -6,10 +6,8 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -32,6 +30,8 @@ type Scope struct {
 	EnterModules bool
 	// Programs are all those of the project, selected or not.
 	Programs []render.Options
+	// Inputs has the inputs of each program in each environment.
+	Inputs []map[string]string
 	// Reads are the files that evaluation has read.
 	Reads []lang.Read
 	// Exclude lists files and directories with another purpose.
@@ -53,7 +53,7 @@ type Inventory struct {
 
 // Search takes the inventory of a scope.
 func Search(s Scope) Inventory {
-	w := &walker{Scope: s, read: map[string]bool{}, digests: map[string]bool{}, entries: map[string][]render.Language{}, visited: map[string]bool{}, followed: map[string]bool{}}
+	w := &walker{Scope: s, read: map[string]bool{}, digests: map[string]bool{}, entries: map[string][]render.Language{}, visited: map[string]bool{}, followed: map[string]bool{}, referenced: map[string]bool{}}
 	for _, r := range s.Reads {
 		w.read[r.File], w.digests[r.SHA256] = true, true
 	}
@@ -65,8 +65,8 @@ func Search(s Scope) Inventory {
 		w.walkDir(dir, true)
 	}
 	found := w.found
-	if len(found.Programs)+len(found.Manifests)+len(found.Skipped) == 0 {
-		return Inventory{Skipped: w.anonymous}
+	if len(found.Programs)+len(found.Manifests)+len(found.Skipped)+len(w.extras) == 0 {
+		return Inventory{Skipped: w.excluded}
 	}
 	w.outlinePrograms()
 	for i, p := range found.Programs {
@@ -76,7 +76,10 @@ func Search(s Scope) Inventory {
 	isAccounted := func(name string) bool { return w.read[name] || isBelowAny(w.Exclude, name) }
 	found.Manifests = slices.DeleteFunc(found.Manifests, func(name string) bool { return isAccounted(name) || isBelowAny(w.broken, name) })
 	found.Skipped = slices.DeleteFunc(found.Skipped, func(d diag.Diagnostic) bool { return isAccounted(d.Pos.File) })
-	found.Skipped = append(found.Skipped, w.anonymous...)
+	extras := slices.DeleteFunc(w.extras, func(d diag.Diagnostic) bool {
+		return w.referenced[d.Pos.File] || isBelowAny(w.Exclude, d.Pos.File) || isBelowAny(w.broken, d.Pos.File)
+	})
+	found.Skipped = slices.Concat(found.Skipped, w.excluded, extras)
 	return found
 }
 
@@ -91,9 +94,13 @@ type walker struct {
 	others []Program
 	// broken are the entries that cannot be outlined, so what they read is unknown.
 	broken []string
-	// anonymous is about files that count as read, because CUE reads their headers.
-	anonymous diag.List
-	found     Inventory
+	// excluded is about files that count as read, because CUE reads their headers.
+	excluded diag.List
+	// extras is about values files and patches, which matter only if a program names
+	// them. referenced has the files that one does name.
+	extras     diag.List
+	referenced map[string]bool
+	found      Inventory
 }
 
 // auxiliaryDirs hold dependencies or test data.
@@ -132,7 +139,7 @@ func (w *walker) walkDir(dir string, top bool) {
 	}
 	w.visited[dir] = true
 	if w.isInTree(dir) {
-		w.addAnonymousFiles(dir, entries)
+		w.addExcludedCUEFiles(dir, entries)
 	}
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
@@ -140,6 +147,8 @@ func (w *walker) walkDir(dir string, top bool) {
 		case slices.ContainsFunc(tools, func(p Program) bool { return p.File == name }):
 		case e.IsDir():
 			w.walkDir(name, false)
+		case hasLanguage(tools, render.Helm) && isValuesName(e.Name()):
+			w.extras = append(w.extras, newWarning(name, "looks like values for the chart in its directory, but no unit uses it", "list it under helm.values of a unit in "+render.ProjectFile))
 		case e.Type()&fs.ModeSymlink != 0:
 			w.followLink(name)
 		default:
@@ -188,30 +197,6 @@ func (w *walker) addPrograms(dir string, tools []Program, top bool) bool {
 	return false
 }
 
-var packageClause = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^\s*package\s+\S`) })
-
-// addAnonymousFiles records the CUE files that the package of dir leaves out.
-func (w *walker) addAnonymousFiles(dir string, entries []fs.DirEntry) {
-	files := slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool {
-		return e.IsDir() || path.Ext(e.Name()) != ".cue" || IsAuxiliary(e.Name()) || lang.IsTest(e.Name())
-	})
-	if len(files) < 2 {
-		return
-	}
-	var anonymous []string
-	for _, e := range files {
-		name := path.Join(dir, e.Name())
-		if data, err := lang.ReadSource(w.FS, name); err == nil && !packageClause().Match(lang.DecodeText(data)) {
-			anonymous = append(anonymous, name)
-		}
-	}
-	for _, name := range anonymous {
-		if len(anonymous) < len(files) && w.entries[name] == nil && !isBelowAny(w.Exclude, name) {
-			w.anonymous = append(w.anonymous, newWarning(name, "has no package clause, so the package in its directory leaves it out", "add the package clause of the other files"))
-		}
-	}
-}
-
 // followLink searches what a symlink points to, unless the search gets there anyway.
 func (w *walker) followLink(name string) {
 	info, err := fs.Stat(w.FS, name)
@@ -249,6 +234,10 @@ func (w *walker) addFile(name string) {
 			p := Program{Entry: name, File: name, Language: render.Jsonnet}
 			w.others, w.found.Programs = append(w.others, p), append(w.found.Programs, p)
 		}
+	case path.Ext(base) == ".tgz" && w.isInTree(name) && w.entries[name] == nil:
+		if p, ok := readPackagedChart(w.FS, name); ok {
+			w.found.Programs = append(w.found.Programs, p)
+		}
 	case !w.read[name] && hasManifestName(base):
 		switch data, err := lang.ReadSource(w.FS, name); {
 		case err != nil:
@@ -256,6 +245,8 @@ func (w *walker) addFile(name string) {
 		case w.digests[lang.Digest(data)]: // it was read under another name, through a symlink
 		case IsManifest(name, data):
 			w.found.Manifests = append(w.found.Manifests, name)
+		case isJSONPatch(name, data) && isBelowKustomization(w.FS, name):
+			w.extras = append(w.extras, newWarning(name, "looks like a JSON patch, but no kustomization lists it", "add it to patches, with a target"))
 		case w.isInTree(name) && isMalformed(name, data):
 			w.found.Skipped = append(w.found.Skipped, newWarning(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))
 		}
@@ -276,7 +267,9 @@ func (w *walker) outlinePrograms() {
 		isChart := slices.Contains(outline.Files, path.Join(entry, "Chart.yaml")) && slices.Contains(outline.Files, entry)
 		for _, name := range outline.Files {
 			isLoaded := isChart && (entry == "." || isBelowAny([]string{entry}, name)) && !slices.Contains(o.Settings.Helm.Values, name)
-			w.read[name] = w.read[name] || name != self && !isLoaded
+			if name != self && !isLoaded {
+				w.read[name], w.referenced[name] = true, true
+			}
 		}
 	}
 	for _, o := range w.Programs {
