@@ -46,3 +46,9 @@ func NoTests(file string, others []string) diag.List {
 	}
 	return diag.List{d}
 }
+
+// DescribeIgnoredExpectation is the diagnostic of a field under "expect" that is not
+// part of the test's value. Reason is an adjective, such as "hidden".
+func DescribeIgnoredExpectation(pos diag.Position, name, reason, hint string) diag.Diagnostic {
+	return diag.Diagnostic{Code: "TEST002", Pos: pos, Message: "the field " + name + " is " + reason + ", so the test ignores it", Hint: hint}
+}

@@ -84,6 +84,9 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 	}
 	// Beside documents are the settings of an app of the CUE library.
 	isApp := slices.Contains(rendered, "documents") && (path != "" || hasField(v, "image"))
+	if isApp {
+		f.found = append(f.found, lang.FindReplacedResources(v, path)...)
+	}
 	// Of alternatives, such as the settings of each environment, only one is used.
 	if len(rendered) == 0 && slices.ContainsFunc(members, func(m member) bool { return f.isUsed(m.Value) }) {
 		return
@@ -180,10 +183,12 @@ func (f *unusedFinder) hasText(text string) bool {
 	return strings.Contains(f.texts, text)
 }
 
-// isUsed reports whether a document has a scalar that was written in v, or v's image.
+// isUsed reports whether a document has a scalar that was written in v, or v's
+// image and name. Apps may share an image.
 func (f *unusedFinder) isUsed(v lang.Value) (used bool) {
 	f.indexDocuments()
 	visitScalars(v, func(scalar lang.Value) { used = used || f.positions[scalar.Pos] })
 	image, hasImage := stringField(v, "image")
-	return used || hasImage && f.hasText(image)
+	name, hasName := stringField(v, "name")
+	return used || hasImage && f.hasText(image) && (!hasName || f.hasText(name))
 }

@@ -93,6 +93,42 @@ func (l *loader) part(v, root cue.Value, around diag.Position, path string) (lan
 	return value, nil
 }
 
+// findOptionalExpectations returns a fault for each of the exported tests that writes an
+// optional field in what it compares documents with. Root is the evaluated package.
+func (l *loader) findOptionalExpectations(root cue.Value, tests lang.Value) (faults []lang.Fault) {
+	for _, test := range tests.Fields {
+		exported, _ := test.Value.Field("expect")
+		v := root.LookupPath(cue.MakePath(cue.Str(lang.TestsField), cue.Str(test.Name), cue.Str("expect")))
+		if problems := l.findOptionalFields(v, exported, false); problems != nil {
+			faults = append(faults, lang.Fault{Path: lang.JoinField("", test.Name) + ".expect", Diagnostics: problems})
+		}
+	}
+	return faults
+}
+
+// findOptionalFields walks v along with its exported value. Outside of match and fields,
+// an optional field that is not a concrete scalar belongs to a schema of expectations.
+func (l *loader) findOptionalFields(v cue.Value, exported lang.Value, isCompared bool) (problems diag.List) {
+	v, _ = v.Default()
+	for i, item := range exported.Items {
+		problems = append(problems, l.findOptionalFields(v.LookupPath(cue.MakePath(cue.Index(i))), item, isCompared)...)
+	}
+	if exported.Kind != lang.Object {
+		return problems
+	}
+	iter, err := v.Fields(cue.Optional(true))
+	for err == nil && iter.Next() {
+		name, field := iter.Selector().Unquoted(), iter.Value()
+		isScalar := field.IsConcrete() && field.Kind()&(cue.StructKind|cue.ListKind) == 0
+		if member, ok := exported.Field(name); ok {
+			problems = append(problems, l.findOptionalFields(field, member, isCompared || name == "match" || name == "fields")...)
+		} else if pos := keyPlace(field, position(field.Pos())); pos.File == l.program.Entry && (isCompared || isScalar) {
+			problems = append(problems, lang.DescribeIgnoredExpectation(pos, name, "optional", "remove the question mark"))
+		}
+	}
+	return problems
+}
+
 func valid(v cue.Value) error { return v.Validate(cue.Concrete(true), cue.Final()) }
 
 // topFields is the names of the fields that the entry, a file, declares.

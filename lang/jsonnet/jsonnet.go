@@ -171,6 +171,7 @@ func (e *evaluation) load() error {
 		return err
 	}
 	e.resolver = newResolver(e.vm)
+	e.resolver.calls = new([]libraryCall)
 	if e.inputs, err = s.bind(e.resolver.parameters(node), e.program); err != nil {
 		return err
 	}
@@ -223,6 +224,9 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 		if value, err = e.onlyTests(value, faults); err != nil {
 			return nil, err
 		}
+		faults = append(faults, e.findHiddenExpectations(value)...)
+	} else {
+		e.warnOfIgnoredOptions()
 	}
 	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Warnings: e.reader.Warnings(), Explained: e.describeProgram().Explain(value, e.program.Explain)}, nil
 }

@@ -22,7 +22,7 @@ type libraryCall struct {
 	arguments *env
 }
 
-// recordCall notes a call for blameArgument, if it is a libraryCall.
+// recordCall notes a call for blameArgument and warnOfIgnoredOptions, if it is a libraryCall.
 func (r *resolver) recordCall(n *ast.Apply, f *ast.Function, arguments *env) {
 	index, ok := n.Target.(*ast.Index)
 	if ok && r.calls != nil && own(*n.Loc()) && f.Body.Loc() != nil && lang.IsLibrary(syntax.Position(f.Body.Loc()).File) {

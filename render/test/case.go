@@ -144,6 +144,8 @@ func (r *reader) combination(s *spec, v lang.Value) {
 		r.fail(s.fields["entry"].Pos, "remove one", "unit and entry are mutually exclusive")
 	case shape == "" && len(rendering) == 0 && !s.has("inputs") && !s.has("env") && !s.has("fail"):
 		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "the test has only a message")
+	case s.fields["expect"].Value.Kind == lang.List && len(s.fields["expect"].Value.Items) == 0 && !s.has("snapshot"):
+		r.fail(s.fields["expect"].Pos, `add an expectation; to test only that the program renders, write entry: "." or name its env or unit`, "expect is empty, so it asserts nothing")
 	}
 }
 
@@ -288,6 +290,10 @@ func (r *reader) expectation(v lang.Value) expectation {
 	}
 	if e.count == 0 && (e.match != nil || e.fields != nil) {
 		r.fail(v.Pos, "remove match and fields", "cannot check the fields of an absent document")
+	}
+	selectsAny := e.apiVersion+e.kind+e.name+e.namespace == "" && e.count < 0
+	if len(r.errs) == 0 && selectsAny && len(e.fields) == 0 && (e.match == nil || len(e.match.Fields) == 0) {
+		r.fail(v.Pos, "write {kind: ..., name: ..., match: {...}}", "the expectation is empty, so it asserts nothing")
 	}
 	return e
 }

@@ -7,6 +7,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -120,7 +121,30 @@ func (c Catalog) IsCustomGroup(group string) bool {
 	if !strings.Contains(group, ".") || group == api.Group || schema.Builtin(group) {
 		return false
 	}
-	return !slices.ContainsFunc(c, func(k Kind) bool { return typo.Resembles(group, k.Group) })
+	return !slices.ContainsFunc(c, func(k Kind) bool { return resemblesGroup(group, k.Group) })
+}
+
+// resemblesGroup reports whether group looks like a misspelling of known, also in its
+// top-level domain or by a missing or extra .k8s.io.
+func resemblesGroup(group, known string) bool {
+	const suffix = ".k8s.io"
+	if group == cmp.Or(known, "core")+suffix || group+suffix == known || typo.Resembles(group, known) {
+		return true
+	}
+	top, knownTop := path.Ext(group), path.Ext(known)
+	return top != knownTop && knownTop != "" && strings.TrimSuffix(group, top) == strings.TrimSuffix(known, knownTop) &&
+		api.Nearest(top, []string{knownTop}) != ""
+}
+
+// CheckGroup returns a problem if no version of an apiVersion's group can exist. A policy
+// may well name a version that Kubernetes has removed.
+func (c Catalog) CheckGroup(apiVersion string) *api.Problem {
+	group, version := path.Split(apiVersion)
+	group = strings.TrimSuffix(group, "/")
+	if strings.HasPrefix(version, "v") && (schema.Builtin(group) || slices.ContainsFunc(c, func(k Kind) bool { return k.Group == group })) {
+		return nil
+	}
+	return c.checkAPIVersion(apiVersion, "")
 }
 
 // checkAPIVersion explains why the catalog has no kind of an apiVersion. An empty
