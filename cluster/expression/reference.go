@@ -24,6 +24,9 @@ type Reference struct {
 	Line, Column int
 	// Compared are the string literals that the field is compared with, if any.
 	Compared []string
+	// Kinds, if any, are the only values of the variable's field kind for which the
+	// reference matters, as in: object.kind != "Pod" || has(object.spec.hostPID).
+	Kinds []string
 }
 
 // ListReferences returns the fields of a variable that an expression names, also
@@ -48,6 +51,7 @@ type bindings map[string][][]string
 type referenceWalker struct {
 	source *ast.SourceInfo
 	found  []Reference
+	kinds  []string // for Reference.Kinds
 }
 
 // visit returns the paths that an expression may evaluate to.
@@ -80,8 +84,12 @@ func (w *referenceWalker) visitCall(e ast.Expr, scope bindings) [][]string {
 		args = append([]ast.Expr{call.Target()}, args...)
 	}
 	paths := make([][][]string, len(args))
+	outer := w.kinds
 	for i, arg := range args {
-		paths[i] = w.visit(arg, scope)
+		if kinds := findOperandKinds(call.FunctionName(), args, i, scope); kinds != nil {
+			w.kinds = kinds
+		}
+		paths[i], w.kinds = w.visit(arg, scope), outer
 	}
 	switch call.FunctionName() {
 	case operators.Index, operators.OptIndex, operators.OptSelect:
@@ -162,6 +170,7 @@ func (w *referenceWalker) recordComparison(field, e ast.Expr, paths [][]string) 
 func (w *referenceWalker) add(e ast.Expr, r Reference) {
 	at := w.source.GetStartLocation(e.ID())
 	r.Line, r.Column = max(at.Line(), 1), max(at.Column(), 0)+1
+	r.Kinds = w.kinds
 	w.found = append(w.found, r)
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"cuelang.org/go/cue/ast"
+	"cuelang.org/go/cue/literal"
+	"cuelang.org/go/cue/token"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -29,6 +31,8 @@ type Definition struct {
 type FieldPath struct {
 	Path []string
 	Pos  diag.Position
+	// Compared are the string literals that conditions compare the field with.
+	Compared []string
 }
 
 // Definitions lists the definitions at the top of a source file and tells its
@@ -38,13 +42,7 @@ func Definitions(fsys fs.FS, name string) (pkg string, list []Definition, err er
 	if err != nil {
 		return "", nil, err
 	}
-	values, uses := map[string][]ast.Expr{}, map[string]int{}
-	ast.Walk(f, func(n ast.Node) bool {
-		if ident, ok := n.(*ast.Ident); ok {
-			uses[ident.Name]++
-		}
-		return true
-	}, nil)
+	values, uses, compared := map[string][]ast.Expr{}, countIdents(f), listComparisons(f)
 	var fields []*ast.Field
 	for _, d := range f.Decls {
 		field, ok := d.(*ast.Field)
@@ -59,11 +57,61 @@ func Definitions(fsys fs.FS, name string) (pkg string, list []Definition, err er
 		fields, values[label] = append(fields, field), append(values[label], field.Value)
 	}
 	for i := range list {
-		lister := fieldLister{definitions: values, open: map[string]bool{list[i].Name: true}}
+		lister := fieldLister{definitions: values, compared: compared, open: map[string]bool{list[i].Name: true}}
 		lister.visit(fields[i].Value, nil)
 		list[i].Fields, list[i].IsReferenced = lister.found, uses[list[i].Name] > len(values[list[i].Name])
 	}
 	return packageName(f), list, nil
+}
+
+// ListUnusedFields returns the regular fields at the top of a source file that nothing
+// in the file refers to. Errors are diag.List.
+func ListUnusedFields(fsys fs.FS, name string) (unused []FieldPath, err error) {
+	f, err := newLoader(lang.Program{FS: fsys, Entry: name}, nil).parse(name)
+	if err != nil {
+		return nil, err
+	}
+	uses := countIdents(f)
+	for _, d := range f.Decls {
+		if field, ok := d.(*ast.Field); ok {
+			if label, _, err := ast.LabelName(field.Label); err == nil && !strings.HasPrefix(label, "#") && uses[label] <= 1 {
+				unused = append(unused, FieldPath{Path: []string{label}, Pos: position(field.Pos())})
+			}
+		}
+	}
+	return unused, nil
+}
+
+func countIdents(f *ast.File) map[string]int {
+	counts := map[string]int{}
+	ast.Walk(f, func(n ast.Node) bool {
+		if ident, ok := n.(*ast.Ident); ok {
+			counts[ident.Name]++
+		}
+		return true
+	}, nil)
+	return counts
+}
+
+// listComparisons returns the strings that fields are compared with, by the field's value.
+func listComparisons(f *ast.File) map[ast.Node][]string {
+	compared := map[ast.Node][]string{}
+	record := func(x, y ast.Expr) {
+		ident, isIdent := x.(*ast.Ident)
+		if lit, ok := y.(*ast.BasicLit); ok && isIdent && ident.Node != nil {
+			if text, err := literal.Unquote(lit.Value); err == nil {
+				compared[ident.Node] = append(compared[ident.Node], text)
+			}
+		}
+	}
+	ast.Walk(f, func(n ast.Node) bool {
+		if b, ok := n.(*ast.BinaryExpr); ok && (b.Op == token.EQL || b.Op == token.NEQ) {
+			record(b.X, b.Y)
+			record(b.Y, b.X)
+		}
+		return true
+	}, nil)
+	return compared
 }
 
 // maxFieldVisits bounds a fieldLister: definitions that use others can grow exponentially.
@@ -72,6 +120,7 @@ const maxFieldVisits = 100_000
 type fieldLister struct {
 	definitions map[string][]ast.Expr
 	open        map[string]bool // the definitions being visited
+	compared    map[ast.Node][]string
 	visits      int
 	found       []FieldPath
 }
@@ -92,7 +141,7 @@ func (l *fieldLister) visit(n ast.Node, path []string) {
 			l.visit(n.Value, append(path, "[]"))
 		} else if err == nil && !(isIdent && strings.ContainsAny(name[:1], "#_")) {
 			path = append(path, name)
-			l.found = append(l.found, FieldPath{path, position(n.Pos())})
+			l.found = append(l.found, FieldPath{path, position(n.Pos()), l.compared[n.Value]})
 			l.visit(n.Value, path)
 		}
 	case *ast.ListLit:

@@ -22,6 +22,8 @@ type constraint struct {
 	source Source
 	pkg    string
 	list   []definition
+	// unused are the regular fields, which may be definitions that lack their #.
+	unused []cue.FieldPath
 }
 
 // definition is one policy of a CUE file. An empty kind means all documents.
@@ -47,6 +49,9 @@ func (s *Set) loadConstraints(src Source) error {
 		return diag.List{{Code: "POLICY", Pos: at, Message: "a policy in CUE needs a package", Hint: "begin the file with: package policy"}}
 	}
 	c := constraint{source: src, pkg: pkg}
+	if c.unused, err = cue.ListUnusedFields(src.FS, src.Name); err != nil {
+		return err
+	}
 	var errs diag.List
 	for _, d := range list {
 		if c.known(d) {

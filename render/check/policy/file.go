@@ -223,7 +223,10 @@ func (r *reader) match(n *yaml.Node, at string) *match {
 		case "kinds":
 			m.kinds = r.patterns(v, here)
 		case "namespaces":
-			m.namespaces = r.patterns(v, here)
+			for i, item := range r.items(v, here) {
+				m.namespaces = append(m.namespaces, r.pattern(item, api.IndexPath(here, i)))
+				m.namespacePositions = append(m.namespacePositions, diag.Position{Line: item.Line, Column: item.Column})
+			}
 		case "names":
 			m.names = r.patterns(v, here)
 		case "labels":

@@ -15,6 +15,8 @@ type match struct {
 	kinds, namespaces, names []string
 	labels                   map[string]string
 	exclude                  *match
+	// namespacePositions has the position of each of namespaces.
+	namespacePositions []diag.Position
 }
 
 // subject is what a match looks at.

@@ -1,7 +1,9 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"path"
 	"reflect"
 	"slices"
@@ -46,7 +48,7 @@ func (s *Set) listScopes() (scopes []scope) {
 			}
 			for _, f := range d.fields {
 				f.Pos.File = x.pos.File
-				x.references = append(x.references, reference{expression.Reference{Path: f.Path}, f.Pos})
+				x.references = append(x.references, reference{expression.Reference{Path: f.Path, Compared: f.Compared}, f.Pos})
 			}
 			if !d.isPart {
 				scopes = append(scopes, x)
@@ -56,8 +58,21 @@ func (s *Set) listScopes() (scopes []scope) {
 	return scopes
 }
 
-// ListMatched returns the positions of the policies that apply to any of the
-// documents or edges.
+// listNamespaces yields the namespace patterns that the policy matches, with their positions.
+func (x scope) listNamespaces() iter.Seq2[string, diag.Position] {
+	return func(yield func(string, diag.Position) bool) {
+		for i := 0; x.match != nil && i < len(x.match.namespaces); i++ {
+			pos := x.match.namespacePositions[i]
+			pos.File = x.pos.File
+			if !yield(x.match.namespaces[i], pos) {
+				return
+			}
+		}
+	}
+}
+
+// ListMatched returns the positions of the policies, and of their namespace patterns,
+// that apply to any of the documents or edges.
 func (s *Set) ListMatched(documents []object.Object, edges []Edge) (matched []diag.Position) {
 	for _, x := range s.listScopes() {
 		isMatched := x.about == aboutEdges && x.match == nil // it is evaluated for an empty list too
@@ -69,15 +84,29 @@ func (s *Set) ListMatched(documents []object.Object, edges []Edge) (matched []di
 		if isMatched {
 			matched = append(matched, x.pos)
 		}
+		for pattern, pos := range x.listNamespaces() {
+			if slices.ContainsFunc(documents, func(o object.Object) bool { return glob(pattern, o.Namespace()) }) {
+				matched = append(matched, pos)
+			}
+		}
 	}
 	return matched
 }
 
 // ListUnmatched returns a warning for each policy that is neither optional nor at one
-// of the positions.
+// of the positions, or else for each of its namespace patterns that is not.
 func (s *Set) ListUnmatched(matched []diag.Position) (found []Violation) {
 	for _, x := range s.listScopes() {
-		if x.optional || slices.Contains(matched, x.pos) {
+		if x.optional {
+			continue
+		}
+		if slices.Contains(matched, x.pos) {
+			for pattern, pos := range x.listNamespaces() {
+				if !slices.Contains(matched, pos) {
+					message := fmt.Sprintf("the policy %s matches no document in the namespace %q", x.name, pattern)
+					found = append(found, x.newWarning(pos, message, "correct it, or set optional: true if the project need not have this namespace"))
+				}
+			}
 			continue
 		}
 		noun, hint := "document", "correct its match, or set optional: true if it need not apply to this project"
@@ -105,6 +134,14 @@ func (s *Set) FindUnknownNames(documents, definitions []render.Document, isCompl
 			}
 		}
 		found = append(found, x.checkReferences(kinds, isComplete)...)
+	}
+	for _, c := range s.constraints {
+		for _, f := range c.unused {
+			if name := f.Path[0]; "#"+name == everyDocument || name != "" && kinds.SuggestKind(name) == name {
+				f.Pos.File = c.source.file(f.Pos.File)
+				found = append(found, scope{name: name}.newWarning(f.Pos, name+" is not a definition, so it applies to no document", "write #"+name))
+			}
+		}
 	}
 	return found
 }
@@ -189,8 +226,18 @@ func (x scope) checkReferences(kinds catalog.Catalog, isComplete bool) (found []
 		case aboutEdges:
 			p = catalog.CheckField(catalog.DescribeType(reflect.TypeFor[[]edgeFields]()), r.Path)
 		default:
-			if p = matched.CheckField(r.Path); p != nil && mayLackKinds && !strings.HasPrefix(p.Hint, "did you mean") {
+			selected := matched.Filter(func(k catalog.Kind) bool { return r.Kinds == nil || slices.Contains(r.Kinds, k.Name) })
+			isUncertain := mayLackKinds
+			if r.Kinds != nil {
+				isUncertain = slices.ContainsFunc(r.Kinds, func(name string) bool { return kinds.SuggestKind(name) != name })
+			}
+			if p = selected.CheckField(r.Path); p != nil && isUncertain && !strings.HasPrefix(p.Hint, "did you mean") {
 				continue
+			}
+		}
+		if x.about == aboutObject && slices.Equal(r.Path, []string{"apiVersion"}) {
+			for _, apiVersion := range r.Compared {
+				p = cmp.Or(p, kinds.CheckGroup(apiVersion))
 			}
 		}
 		if slices.Equal(r.Path, []string{"kind"}) || x.about != aboutObject && slices.Contains(r.Path, "kind") {
