@@ -21,6 +21,8 @@ import (
 var (
 	// interpolation is what CUE puts before the error of an interpolated value.
 	interpolation = regexp.MustCompile(`^(invalid interpolation: ([^\s:]+: )?)+`)
+	// conflictingStrings is a conflict between two values, not between a value and its type.
+	conflictingStrings = regexp.MustCompile(`^conflicting values ".*" and ".*"$`)
 	// leadingPath is the field that a message of the library starts with.
 	leadingPath = regexp.MustCompile(`^([a-zA-Z]+(?:\.[^\s:]+|\[\d+\][^\s:]*)*):? `)
 )
@@ -217,7 +219,7 @@ func (l *loader) withoutConsequences(list diag.List) diag.List {
 			return cause.Pos == d.Pos || slices.ContainsFunc(cause.Notes, func(n diag.Note) bool { return n.Pos == d.Pos })
 		}
 		if d.Code == "CUE011" && cause.Code == "CUE002" && cause.Path == d.Path { // the user's own values conflict
-			return !isFromLibrary(cause)
+			return !isFromLibrary(cause) || cause.Pos == d.Pos && conflictingStrings.MatchString(cause.Message)
 		}
 		owner, _, isHidden := strings.Cut(d.Path, "._")
 		return isHidden && owner != "" && strings.HasPrefix(cause.Path, owner+".") && !strings.Contains(cause.Path, "._") && !isInterpolated(d)

@@ -41,7 +41,8 @@ _#CheckOverride: {
 		if d.spec != _|_ || d.metadata != _|_ || json.Marshal(d) !~ #""apiVersion":|^(null|\[]|{})$"# {
 			let Known = list.SortStrings([for n, x in #documents if x.apiVersion != _|_ {n}])
 			let Ranked = list.Sort([for n in Known {name: n, distance: (_#Distance & {#a: n, #b: #key}).out}], {x: _, y: _, less: x.distance < y.distance})
-			error("documents.\(#key) overrides no document; did you mean documents.\(Ranked[0].name)? There are: \(strings.Join(Known, ", "))")
+			let Advice = [if Ranked[0].distance <= 2 {"did you mean documents.\(Ranked[0].name)?"}, "options belong beside documents."][0]
+			error("documents.\(#key) overrides no document; \(Advice) There are: \(strings.Join(Known, ", "))")
 		}
 	}
 }

@@ -66,10 +66,13 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
   isWhole:: isWhole,
   isPortName:: isPortName,
 
+  // distance counts the letters that only one of two names has.
+  distance(a, b)::
+    local missing(x, y) = std.length([c for c in std.stringChars(std.asciiLower(x)) if !std.member(std.asciiLower(y), c)]);
+    missing(a, b) + missing(b, a),
+
   // closest returns the name that differs from wrong in the fewest letters.
-  closest(wrong, names)::
-    local missing(a, b) = std.length([c for c in std.stringChars(std.asciiLower(a)) if !std.member(std.asciiLower(b), c)]);
-    std.sort(names, function(n) missing(n, wrong) + missing(wrong, n))[0],
+  closest(wrong, names):: std.sort(names, function(n) $.distance(n, wrong))[0],
 
   // object checks that v is an object.
   object(at, v)::

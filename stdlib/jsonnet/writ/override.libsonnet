@@ -23,6 +23,8 @@ local isRendered(v) =
   guard(at, documents):: {
     local dropped = [f for f in std.objectFields(self) if !(f in documents) && !isRendered(self[f])],
     local known = std.objectFields(documents),
-    assert dropped == [] : '%s: %s overrides no document; did you mean %s? There are: %s' % [at, dropped[0], c.closest(dropped[0], known), std.join(', ', known)],
+    local near = c.closest(dropped[0], known),
+    local advice = if c.distance(near, dropped[0]) <= 2 then 'did you mean %s?' % near else 'options belong in the second argument.',
+    assert dropped == [] : '%s: %s overrides no document; %s There are: %s' % [at, dropped[0], advice, std.join(', ', known)],
   },
 }
