@@ -21,32 +21,40 @@ const maxOptionDepth = 6
 // warnOfIgnoredOptions reports the options of the recorded library calls that have no effect.
 func (e *evaluation) warnOfIgnoredOptions() {
 	r := e.resolver
-	seen := map[diag.Position]bool{} // calls may share options
+	seen := map[diag.Position]bool{}
+	isNew := func(pos diag.Position) bool { // calls may share options
+		wasSeen := seen[pos]
+		seen[pos] = true
+		return !wasSeen && pos.IsValid()
+	}
 	for _, call := range slices.Clone(*r.calls) {
 		spec := r.follow(call.arguments.vars["spec"], 0)
-		var found diag.List
 		for _, f := range r.findHidden(spec, maxOptionDepth) {
 			name, pos := syntax.ReadString(f.Name), syntax.Position(&f.LocRange)
-			if !seen[pos] && !slices.ContainsFunc([]string{pos.File, call.node.Loc().FileName, e.entry}, func(file string) bool {
-				root, _, err := r.vm.ImportAST("", file)
-				return err != nil || selectsField(root, name)
-			}) {
-				found = append(found, diag.Diagnostic{
+			if isNew(pos) && !r.isSelectedIn(name, pos.File, call.node.Loc().FileName, e.entry) {
+				e.reader.Warn(diag.Diagnostic{
 					Code: lang.CodeDropped, Pos: pos, Message: fmt.Sprintf("the field %s is hidden, so writ.%s ignores it", name, call.function),
 					Hint: "write one colon instead of two, or remove it",
 				})
 			}
 		}
-		if slices.ContainsFunc([]string{"container", "sidecars", "initContainers"}, func(name string) bool { return len(r.fields(spec, name)) > 0 }) {
-			found = append(found, lang.FindReplacedResources(r.sketch(spec, maxOptionDepth), "")...)
+		if !slices.ContainsFunc([]string{"container", "sidecars", "initContainers"}, func(name string) bool { return len(r.fields(spec, name)) > 0 }) {
+			continue
 		}
-		for _, d := range found {
-			if !seen[d.Pos] && d.Pos.IsValid() {
-				seen[d.Pos] = true
+		for _, d := range lang.FindReplacedResources(r.sketch(spec, maxOptionDepth), "") {
+			if isNew(d.Pos) {
 				e.reader.Warn(d)
 			}
 		}
 	}
+}
+
+// isSelectedIn reports whether any of the files may read a field of this name.
+func (r *resolver) isSelectedIn(name string, files ...string) bool {
+	return slices.ContainsFunc(files, func(file string) bool {
+		root, _, err := r.vm.ImportAST("", file)
+		return err != nil || selectsField(root, name)
+	})
 }
 
 // findHiddenExpectations returns a fault for each test whose expectations have a hidden
