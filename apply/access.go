@@ -152,6 +152,7 @@ func (c *accessComparison) compareCompiled() (opened, closed []Access) {
 	before, _ := c.resolveCompiled(c.before)
 	after, _ := c.resolveCompiled(c.after)
 	opened, closed = c.compare(before, after)
+	opened, closed = mergeConsumers(opened, c.after), mergeConsumers(closed, c.before)
 	// Pods that lose or gain their default policy gain or lose everything else.
 	for _, namespace := range listIsolated(c.after, c.before) {
 		closed = append(closed, describeUndeclared(namespace, false))
@@ -160,6 +161,39 @@ func (c *accessComparison) compareCompiled() (opened, closed []Access) {
 		opened, closed = append(opened, describeUndeclared(namespace, false)), nil
 	}
 	return sortAccesses(opened), sortAccesses(closed)
+}
+
+// minMergedConsumers is how many entries are worth replacing by one.
+const minMergedConsumers = 4
+
+// mergeConsumers replaces the entries by which a custom policy connects all other
+// workloads of a namespace to one backend by a single entry for the consumer "*".
+func mergeConsumers(list []Access, objects map[object.Key]object.Object) []Access {
+	workloads := map[string]int{}
+	for k, o := range objects {
+		if access.IsWorkload(o) {
+			workloads[k.Namespace]++
+		}
+	}
+	group := func(a Access) Access {
+		return Access{Namespace: a.Namespace, Consumer: "*", Target: a.Target, Protocol: a.Protocol, Indirect: true}
+	}
+	list, sizes := sortAccesses(list), map[Access]int{}
+	for _, a := range list {
+		if a.Indirect && strings.Count(a.Target, "/") == 2 { // a workload instead of a Service
+			sizes[group(a)]++
+		}
+	}
+	for i, a := range list {
+		others := workloads[a.Namespace]
+		if strings.HasPrefix(a.Target, a.Namespace+"/") {
+			others--
+		}
+		if n := sizes[group(a)]; n >= minMergedConsumers && n == others {
+			list[i].Consumer = "*"
+		}
+	}
+	return list
 }
 
 // resolveCompiled returns what the release's generated policies allow, and what

@@ -290,3 +290,22 @@ func TestProviderSeesForeignConsumers(t *testing.T) {
 		t.Errorf("apply the saved plan: %v", err)
 	}
 }
+
+func TestAllowAllPolicyTakesOneLinePerBackend(t *testing.T) {
+	const workloads = 6
+	var docs []string
+	for i := range workloads {
+		docs = append(docs, deployment(fmt.Sprint("w", i), "web:1", ""))
+	}
+	compile := func(docs ...string) apply.Precompiled {
+		b := bundle(t, docs...)
+		b.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
+		return apply.Precompile(b, "app")
+	}
+	const policy = `{"apiVersion":"networking.k8s.io/v1","kind":"NetworkPolicy","metadata":{"name":"all"},
+		"spec":{"podSelector":{},"policyTypes":["Ingress","Egress"],"ingress":[{}],"egress":[{}]}}`
+	opened, closed := compile(docs...).CompareAccess(compile(append(docs, policy)...))
+	if len(opened) != workloads || len(closed) > 0 || opened[0].Consumer != "*" {
+		t.Errorf("got %s", formatConnections(opened, closed))
+	}
+}

@@ -144,8 +144,6 @@ func (r *reader) combination(s *spec, v lang.Value) {
 		r.fail(s.fields["entry"].Pos, "remove one", "unit and entry are mutually exclusive")
 	case shape == "" && len(rendering) == 0 && !s.has("inputs") && !s.has("env") && !s.has("fail"):
 		r.fail(v.Pos, `write {got: X, want: Y}, {holds: BOOL} or {expect: [...]}`, "the test has only a message")
-	case s.fields["expect"].Value.Kind == lang.List && len(s.fields["expect"].Value.Items) == 0 && !s.has("snapshot"):
-		r.fail(s.fields["expect"].Pos, `add an expectation; to test only that the program renders, write entry: "." or name its env or unit`, "expect is empty, so it asserts nothing")
 	}
 }
 
