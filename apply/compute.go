@@ -68,8 +68,9 @@ type Options struct {
 	// Mover, if set, lets objects move between releases without Adopt.
 	Mover Mover
 
-	// keep are objects that stay in the release although the bundle lacks them.
-	keep []object.Key
+	// keep and orphan are objects that the bundle lacks and that are not deleted.
+	// Those in keep stay in the release.
+	keep, orphan []object.Key
 }
 
 // Mover knows the documents that other releases are about to get, so that an object

@@ -103,6 +103,8 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 	return "", "", ""
 }
 
+const whyAdopted = "already exists; the release adopts it"
+
 // findPrevious finds the document that was last applied to an object, by this
 // release or by the one that it is adopted from.
 func (p *planner) findPrevious(ctx context.Context, it *item) error {
@@ -110,7 +112,7 @@ func (p *planner) findPrevious(ctx context.Context, it *item) error {
 		it.previous = p.release.previous[it.Key]
 		return nil
 	}
-	it.Why = "already exists; the release adopts it"
+	it.Why = whyAdopted
 	holder := p.release.findHolder(it.Key, it.live)
 	if holder == nil {
 		return nil

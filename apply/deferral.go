@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/holding"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -20,13 +21,16 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 		return nil // no workload of the release stays
 	}
 	uses, err := findUses(ctx, p.client, doomed, p.items, nil)
+	for _, h := range p.hooks { // its next run needs them
+		recordUses(uses, h.Object, nil)
+	}
 	rollsOut := p.release.isIncomplete() || slices.ContainsFunc(p.items, func(it *item) bool {
 		return it.Action != Unchanged && slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return hasKind(it.Key, k) })
 	})
 	holdsDeferred := map[object.Key]bool{}
 	for _, it := range doomed { // namespaces come after their contents
 		// A rollback cannot bring data back, even if no pod uses it now.
-		isData := hasKind(it.Key, api.PersistentVolumeClaim) || hasKind(it.Key, api.PersistentVolume)
+		isData := hasKind(it.Key, api.PersistentVolumeClaim) || hasKind(it.Key, api.PersistentVolume) || lower.FindDataOwner(it.live) != ""
 		switch u := uses[it.Key]; {
 		case it.Action != Delete:
 		case u.ending:

@@ -98,7 +98,7 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"
-	case p.options.Orphan:
+	case p.options.Orphan || slices.Contains(p.options.orphan, it.Key):
 		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = Keep, retainedFor

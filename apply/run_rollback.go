@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -114,31 +115,37 @@ func (p *Plan) findPreviousRevision() (revision int64, why string) {
 	return p.findRevision() - 1, "the release has no earlier revision; 'writ delete' removes it"
 }
 
-// planRollback plans a rollback that deletes only what the failed apply created or
-// was about to delete.
+// planRollback plans a rollback that deletes only what the failed apply created.
 func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error) {
-	o, revision := r.options.Rollback.Options, e.Revision
+	o := r.options.Rollback.Options
 	o.Release, o.Namespace, o.Target, o.Undoes = r.Plan.Release, r.Plan.Namespace, r.Plan.Target, cmp.Or(o.Undoes, r.Plan)
-	back, err := ComputeRollback(ctx, r.client, revision, o)
+	back, err := ComputeRollback(ctx, r.client, e.Revision, o)
 	if err != nil {
 		return nil, err
 	}
-	existed := map[object.Key]bool{}
-	for _, undone := range o.Undoes.Objects {
-		existed[undone.Key] = undone.Base != nil && undone.Action != Delete
+	undone := map[object.Key]ObjectPlan{}
+	for _, x := range o.Undoes.Objects {
+		undone[x.Key] = x
 	}
-	keepData, replan := r.options.Rollback.KeepData, false
 	for _, x := range back.Objects {
+		before := undone[x.Key]
+		holdsData := x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && back.releasesData(x.Key)
 		switch {
 		case x.Action != Delete:
-		case keepData && (existed[x.Key] || x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && back.releasesData(x.Key)):
-			o.keep, replan = append(o.keep, x.Key), true
-		case existed[x.Key]:
-			o.Orphan, replan = true, true
+		case before.Action == Delete || before.Action == Keep: // an earlier apply left it for later
+			o.keep = append(o.keep, x.Key)
+		case r.options.Rollback.KeepData && (before.Base != nil || holdsData):
+			o.keep, e.Kept = append(o.keep, x.Key), append(e.Kept, x.Key)
+		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance
+			o.orphan = append(o.orphan, x.Key)
+		case before.Why == whyAdopted || before.From != "" || before.Action == Replace: // a replacement hides an adoption
+			o.Orphan = true // it may need what the apply created
+		case before.Base != nil:
+			o.keep = append(o.keep, x.Key)
 		}
 	}
-	if e.Kept = o.keep; replan {
-		if back, err = ComputeRollback(ctx, r.client, revision, o); err != nil {
+	if o.Orphan || len(o.keep)+len(o.orphan) > 0 {
+		if back, err = ComputeRollback(ctx, r.client, e.Revision, o); err != nil {
 			return nil, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // use says that a pod, or a workload that creates pods, refers to an object.
@@ -100,18 +101,27 @@ func findUses(ctx context.Context, c api.Client, doomed, planned []*item, collec
 	return uses, nil
 }
 
-// isServing reports whether o is a pod that has not ended, or a ReplicaSet that wants pods.
+// isServing reports whether o is a pod that is not being deleted, or a ReplicaSet that wants pods.
 func isServing(o object.Object) bool {
 	switch {
 	case o.Meta().DeletionTimestamp != "":
 	case api.Pod.Is(o):
-		p, err := api.Decode[corev1.Pod](o)
-		return err == nil && p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
+		return true
 	case api.ReplicaSet.Is(o):
 		r, err := api.Decode[appsv1.ReplicaSet](o)
 		return err == nil && (r.Spec.Replicas == nil || *r.Spec.Replicas > 0)
 	}
 	return false
+}
+
+// needs reports whether a reference still counts. A pod that has ended needs nothing,
+// but it blocks the deletion of its claims.
+func needs(user object.Object, k object.Key) bool {
+	if !api.Pod.Is(user) {
+		return true
+	}
+	p, err := api.Decode[corev1.Pod](user)
+	return err != nil || p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed || hasKind(k, api.PersistentVolumeClaim) && volume.HoldsClaim(p, k.Name)
 }
 
 // recordUses notes what user refers to. workload is the item that it belongs to, if any.
@@ -129,6 +139,9 @@ func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
 		}
 	}
 	for _, ref := range api.ListPodReferences(user.Namespace(), spec) {
+		if !needs(user, ref.Key) {
+			continue
+		}
 		u.required = !ref.Optional
 		u.ending = workload != nil && !workload.doc.IsZero() && !slices.ContainsFunc(next, func(r api.PodReference) bool { return r.Key == ref.Key && (!r.Optional || ref.Optional) })
 		if known, doomed := uses[ref.Key]; doomed && u.outranks(known) {

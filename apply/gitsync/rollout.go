@@ -124,6 +124,7 @@ func (p *pass) reportRollback(e *apply.RollbackError) {
 		rollout.Failure += "; " + e.Describe()
 	}
 	s.Rollout, s.AppliedRevision, s.Digest, s.PartialRevision, p.memory.undone = &rollout, rollout.ReadyCommit, "", "", nil
+	s.AppliedAt = metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
 	p.fail(api.SourceApplied, reasonRolledBack, true, errors.New(message))
 }
 
