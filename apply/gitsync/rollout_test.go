@@ -32,15 +32,6 @@ spec:
 func (w *world) completeRollout() {
 	w.t.Helper()
 	live := w.get(web)
-	tree := live.Tree()
-	tree["status"] = map[string]any{"observedGeneration": live.Meta().Generation, "replicas": 1, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1}
-	o, err := object.FromTree(tree)
-	if err == nil {
-		_, err = w.system.UpdateStatus(w.t.Context(), o)
-	}
-	if err != nil {
-		w.t.Fatal(err)
-	}
 	if old, err := w.system.Get(w.t.Context(), api.Pod.Key("default", "web")); err == nil {
 		if err := w.system.Delete(w.t.Context(), old.Key(), old.Meta().UID); err != nil {
 			w.t.Fatal(err)
@@ -52,6 +43,15 @@ func (w *world) completeRollout() {
 		"spec":{"containers":[{"name":"c","image":"web:1","envFrom":[{"configMapRef":{"name":%q}}]}]}}`, live.Meta().UID, template.Spec.Containers[0].EnvFrom[0].ConfigMapRef.Name))
 	if err == nil {
 		_, err = w.system.Create(w.t.Context(), pod)
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	tree := live.Tree()
+	tree["status"] = map[string]any{"observedGeneration": live.Meta().Generation, "replicas": 1, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1}
+	o, err := object.FromTree(tree)
+	if err == nil {
+		_, err = w.system.UpdateStatus(w.t.Context(), o)
 	}
 	if err != nil {
 		w.t.Fatal(err)

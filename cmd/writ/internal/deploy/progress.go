@@ -108,6 +108,7 @@ func (p *progress) printWarningOnce(change apply.Progress) {
 		return
 	}
 	p.warnings++
+	p.isNew(change.Key, digits.ReplaceAllString(strings.TrimRight(e.Message, ": \n"), "")) // the status may follow the Event
 	text := fmt.Sprintf("%s/%s: %s: %s", e.InvolvedObject.Kind, e.InvolvedObject.Name, e.Reason, e.Message)
 	if p.Live && p.drawn > 0 {
 		fmt.Fprintf(p.Err, "\x1b[%dA\r\x1b[J", p.drawn)

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
@@ -68,5 +71,27 @@ func TestProgressNamesEachCauseOnce(t *testing.T) {
 	}
 	if got := out.String(); strings.Count(got, "\n") != 4 || strings.Count(got, "exit code 3") != 1 || !strings.Contains(got, "cannot be scheduled") {
 		t.Errorf("got:\n%s", got)
+	}
+}
+
+func TestProbeErrorIsPrintedOnceInEitherOrder(t *testing.T) {
+	const cause = "Readiness probe failed: connect to 10.0.0.7: refused"
+	event, err := api.Encode(api.EventKind, &corev1.Event{Type: corev1.EventTypeWarning, Reason: "Unhealthy", Message: cause, ObjectMeta: metav1.ObjectMeta{Name: "e"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k, explained := api.Deployment.Key("default", "web"), converge.Status{State: converge.Moving, Message: "0 of 1 pods ready; pod web-a: " + cause}
+	for _, changes := range [][]apply.Progress{
+		{{Key: k, Status: explained}, {Key: k, Status: explained, Event: event}},
+		{{Key: k, Event: event}, {Key: k, Status: explained}},
+	} {
+		var out strings.Builder
+		shown := newProgress(&terminal.Printer{Err: &out})
+		for _, change := range changes {
+			shown.update(change)
+		}
+		if strings.Count(out.String(), cause) != 1 {
+			t.Errorf("got:\n%s", &out)
+		}
 	}
 }
