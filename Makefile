@@ -212,6 +212,21 @@ $(NODE_TARGETS): export WRIT_SHOP := $(BIN)/shop
 kube-node: kubectl ## Test with pods on a confined Kubernetes node (needs root, Debian, cgroup v1 and micromamba).
 	$(TEST_KUBE) -run TestKubeNode
 
+# Without optimization, upstream's packages compile in half the time.
+CONFORMANCE := $(BIN)/conformance
+UPSTREAM    := cd .ci/kube/conformance && $(GO)
+UNOPTIMIZED := -gcflags='k8s.io/kubernetes/...=-N -l' -ldflags=-s
+$(CONFORMANCE)/e2e.test: .ci/kube/conformance/go.mod
+	$(UPSTREAM) build $(UNOPTIMIZED) -o $(CONFORMANCE)/ tool
+	$(UPSTREAM) test -c -vet=off $(UNOPTIMIZED) -o $@ k8s.io/kubernetes/test/e2e && touch $@
+$(CONFORMANCE)/agnhost.tar: cmd/writ/testdata/conformance/images.sh $(CONFORMANCE)/e2e.test
+	$< $(CONFORMANCE) "$$($(UPSTREAM) list -m -f '{{.Dir}}' k8s.io/kubernetes)"
+
+.PHONY: conformance
+conformance: kubectl $(CONFORMANCE)/agnhost.tar $(BIN)/shop/docker-registry ## Run Kubernetes' Conformance suite, or its tests that match FOCUS (needs root, Debian and containerd).
+	WRIT_CONFORMANCE=$(CONFORMANCE) WRIT_FOCUS="$$FOCUS" WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" \
+	  $(GO) test -vet=off -count=1 -timeout 60m -parallel 3 -v -run 'TestConformance$$' ./cmd/writ
+
 TOOLS := $(BIN)/tools/bin
 $(TOOLS)/netpolicy: .ci/netpol/go.mod
 	micromamba create -y -q -p $(BIN)/tools -c conda-forge kubernetes-helm kustomize go-sops age actionlint cue

@@ -55,10 +55,10 @@ func newLabCluster(t testing.TB) *labCluster {
 }
 
 // startServer starts a server whose address ranges are not the default ones.
-func (l *lab) startServer(address string) *exec.Cmd {
+func (l *lab) startServer(address string, flags ...string) *exec.Cmd {
 	l.env = append(l.env, "KUBECONFIG="+filepath.Join(l.dir, "data/admin.kubeconfig"))
-	server := l.start("server", machine{}, "writ", "server", "--data=data", "--listen="+address+":6443",
-		"--node-grace-period=15s", "--pod-cidr=172.20.0.0/16", "--service-cidr=172.21.0.0/20")
+	server := l.start("server", machine{}, append([]string{"writ", "server", "--data=data", "--listen=" + address + ":6443",
+		"--node-grace-period=15s", "--pod-cidr=172.20.0.0/16", "--service-cidr=172.21.0.0/20"}, flags...)...)
 	l.await("default", "writ get namespaces")
 	return server
 }

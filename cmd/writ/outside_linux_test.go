@@ -27,11 +27,14 @@ func TestOutside(t *testing.T) {
 	}
 }
 
+const isolatedMarker = "WRIT_TEST_ISOLATED"
+
+func isNetworkIsolated() bool { return os.Getenv(isolatedMarker) != "" }
+
 // enterIsolatedNetwork runs the test again in new network and mount namespaces,
 // with no route out. It returns true in that second run.
 func enterIsolatedNetwork(t testing.TB) bool {
-	const marker = "WRIT_TEST_ISOLATED"
-	if os.Getenv(marker) != "" {
+	if isNetworkIsolated() {
 		return true
 	}
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), t.Name()+"/")
@@ -40,7 +43,7 @@ func enterIsolatedNetwork(t testing.TB) bool {
 	if benchmark {
 		cmd.Args = append(cmd.Args, "-test.bench=^"+t.Name()+"$", "-test.benchtime=1x")
 	}
-	cmd.Env = append(os.Environ(), marker+"=1")
+	cmd.Env = append(os.Environ(), isolatedMarker+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS}
 	if os.Geteuid() != 0 {
 		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER

@@ -121,11 +121,14 @@ func buildImage(t *testing.T, archive string, config v1.Config) v1.Image {
 	return image
 }
 
-// pushImage publishes an image behind an index, like a public one.
-func pushImage(t *testing.T, tag string, image v1.Image) {
+// pushImage publishes an image as one of Docker Hub's official ones.
+func pushImage(t *testing.T, tag string, image v1.Image) { pushIndex(t, "library/"+tag, image) }
+
+// pushIndex publishes an image behind an index, like a public one.
+func pushIndex(t *testing.T, tag string, image v1.Image) {
 	config, err := image.ConfigFile()
 	must(t, err)
-	ref, err := name.NewTag(mirror + "/library/" + tag)
+	ref, err := name.NewTag(mirror + "/" + tag)
 	must(t, err)
 	must(t, remote.WriteIndex(ref, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})))
 }
