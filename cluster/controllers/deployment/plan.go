@@ -87,8 +87,8 @@ func (p *decision) change(d *appsv1.Deployment, s *set, n int, rev int64) *appsv
 		}
 	}
 	annotated := (n > 0 || rev != 0) && annotate(rs, d, rev)
-	minReady := rev != 0 || n > 0
-	if minReady && rs.Spec.MinReadySeconds != d.Spec.MinReadySeconds {
+	// A longer minReadySeconds would make the pods of earlier templates unavailable.
+	if rev != 0 && rs.Spec.MinReadySeconds != d.Spec.MinReadySeconds {
 		rs.Spec.MinReadySeconds = d.Spec.MinReadySeconds
 		annotated = true
 	}

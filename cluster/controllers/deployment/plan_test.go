@@ -155,3 +155,22 @@ func TestPresentSetInheritsAnnotations(t *testing.T) {
 		t.Errorf("annotations: %v", a)
 	}
 }
+
+func TestScaleUpIsSharedDuringRollout(t *testing.T) {
+	d := web(30, "v2")
+	d.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxSurge: new(intstr.FromInt32(3)), MaxUnavailable: new(intstr.FromInt32(2))}
+	old, stuck := with("old", "v1", time.Hour, 8, 8), with("stuck", "v2", time.Minute, 5, 0)
+	old.Annotations[desiredAnnotation], stuck.Annotations[desiredAnnotation] = "10", "10"
+	if got := fmt.Sprint(scaled(decide(t, d, false, old, stuck))); got != "map[old:20 stuck:13]" {
+		t.Errorf("got %s, want 20 old and 13 new pods", got)
+	}
+}
+
+func TestOldSetsKeepMinReadySeconds(t *testing.T) {
+	d := web(4, "v2")
+	d.Spec.MinReadySeconds = 3600
+	p := decide(t, d, false, with("old", "v1", time.Hour, 4, 4))
+	if len(p.update) != 1 || p.update[0].Spec.MinReadySeconds != 0 || p.create.Spec.MinReadySeconds != 3600 {
+		t.Errorf("updates %v and creates %v", p.update, p.create)
+	}
+}

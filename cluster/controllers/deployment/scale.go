@@ -1,6 +1,10 @@
 package deployment
 
 import (
+	"math"
+	"slices"
+	"strconv"
+
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
@@ -83,6 +87,7 @@ func step(in input, present *set, old []set) scales {
 		if !waiting(in, old) {
 			out.present = desired(in.deployment)
 		}
+	case out.growInProportion(in.deployment, present, old):
 	default:
 		out.roll(in.deployment, present, old)
 	}
@@ -117,6 +122,39 @@ func (sc *scales) resize(want int, hasPresent bool) {
 	case len(sc.old) > 0:
 		sc.old[len(sc.old)-1] += want - total
 	}
+}
+
+// growInProportion shares a scale-up among the sets of a rollout by their sizes, so
+// that a stuck template does not get all new pods. It reports whether there was one.
+func (sc *scales) growInProportion(d *appsv1.Deployment, present *set, old []set) bool {
+	var sizes []*int
+	total, grown := 0, false
+	count := func(s set, size *int) {
+		total += pods(s)
+		if *size > 0 {
+			was, err := strconv.Atoi(s.Annotations[desiredAnnotation])
+			sizes, grown = append(sizes, size), grown || err == nil && was < desired(d)
+		}
+	}
+	if present != nil {
+		count(*present, &sc.present)
+	}
+	for i, s := range slices.Backward(old) {
+		count(s, &sc.old[i])
+	}
+	surge, _ := bounds(d)
+	extra := desired(d) + surge - total
+	if !grown || len(sizes) < 2 || extra <= 0 {
+		return false
+	}
+	slices.SortStableFunc(sizes, func(a, b *int) int { return *b - *a })
+	left := extra
+	for _, size := range sizes {
+		share := min(left, int(math.Round(float64(extra)*float64(*size)/float64(total))))
+		*size, left = *size+share, left-share
+	}
+	*sizes[0] += left
+	return true
 }
 
 // roll takes one step of a rolling update.
