@@ -33,7 +33,7 @@ type workloadIndex struct {
 
 // IsWorkload reports whether o has pods that act for it, and not for its controller.
 func IsWorkload(o object.Object) bool {
-	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Is(o) }) && (makers[o.Kind()] == nil || o.Controller() == nil)
+	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Is(o) }) && actsForItself(o)
 }
 
 func (o *Outlook) indexWorkloads(namespace string) *workloadIndex {

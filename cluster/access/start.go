@@ -120,7 +120,7 @@ func (g *waiting) behind(service object.Key) []node {
 		for w := range g.s.List(k.Group, k.Kind, service.Namespace) {
 			n := node{service.Namespace, api.WorkloadReference{Kind: k.Kind, Name: w.Name()}}
 			pods, _ := api.PodTemplate(w)
-			if w.Controller() == nil && pods != nil && selector.Matches(labels.Set(pods.Labels)) && !slices.Contains(out, n) {
+			if actsForItself(w) && pods != nil && selector.Matches(labels.Set(pods.Labels)) && !slices.Contains(out, n) {
 				out = append(out, n)
 			}
 		}

@@ -1,8 +1,6 @@
 package access
 
 import (
-	"slices"
-
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -24,27 +22,54 @@ var makers = map[string][]api.Kind{
 	api.Pod.Kind:        {api.ReplicaSet, api.StatefulSet, api.DaemonSet, api.Job, api.ReplicationController},
 	api.ReplicaSet.Kind: {api.Deployment},
 	api.Job.Kind:        {api.CronJob},
+	// A revision has no pods, but its workload makes pods from it.
+	api.ControllerRevision.Kind: {api.StatefulSet, api.DaemonSet},
+}
+
+// HasMakers reports whether workloads create objects of a kind.
+func HasMakers(k api.Kind) bool { return !k.Custom && makers[k.Kind] != nil }
+
+// FindMaker returns the controller reference of o, which may be zero, if it names
+// a kind of workload that creates such objects. Otherwise it returns nil.
+func FindMaker(o object.Object) *object.OwnerReference {
+	r, _ := findMaker(o)
+	return r
+}
+
+func findMaker(o object.Object) (*object.OwnerReference, api.Kind) {
+	if o.IsZero() || makers[o.Kind()] == nil {
+		return nil, api.Kind{}
+	}
+	if r := o.Controller(); r != nil {
+		for _, k := range makers[o.Kind()] {
+			if refersTo(r, k) {
+				return r, k
+			}
+		}
+	}
+	return nil, api.Kind{}
+}
+
+// actsForItself reports whether the chain of controllers ends at o.
+func actsForItself(o object.Object) bool {
+	return FindMaker(o) == nil || api.IsAdopted(o.Meta().Labels)
 }
 
 // WorkloadOf follows the pod's chain of controllers: Pod to ReplicaSet to
 // Deployment, Pod to Job to CronJob, or the pod itself. Each step must name a
 // live object in the pod's namespace by its UID; else the pod acts for nobody,
-// and false is returned. Labels do not count.
+// and false is returned. The chain ends at an object that was adopted, or whose
+// controller is of another kind, such as an operator's. Selectors do not count.
 func WorkloadOf(s State, pod object.Object) (Workload, bool) { return findWorkload(s, pod) }
 
 func findWorkload(s Getter, pod object.Object) (Workload, bool) {
 	o := pod
 	for {
-		kinds, step := makers[o.Kind()]
-		r := o.Controller()
-		if !step || r == nil {
+		if actsForItself(o) {
 			return Workload{Kind: o.Kind(), Name: o.Name(), UID: o.Meta().UID}, true
 		}
-		i := slices.IndexFunc(kinds, func(k api.Kind) bool { return refersTo(r, k) })
-		if i < 0 {
-			return Workload{}, false
-		}
-		up, ok := owner(s, kinds[i], pod.Namespace(), r)
+		r, k := findMaker(o)
+		up, ok := owner(s, k, pod.Namespace(), r)
 		if !ok {
 			return Workload{}, false
 		}

@@ -22,7 +22,7 @@ func TestWorkloadOfJob(t *testing.T) {
 		{"no Job", []string{pod}, ""},
 		{"no CronJob", []string{pod, job + byCron}, ""},
 		{"another CronJob of the name", []string{pod, job + byCron, cron, `CronJob night: {metadata: {uid: C2}}`}, ""},
-		{"a controller of another kind", []string{pod, job + `, ownerReferences: [{apiVersion: example.com/v1, kind: CronJob, name: night, uid: C, controller: true}]}}`, cron}, ""},
+		{"a controller of another kind", []string{pod, job + `, ownerReferences: [{apiVersion: example.com/v1, kind: CronJob, name: night, uid: C, controller: true}]}}`, cron}, "Job/night-1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := state(t, c.edits...)

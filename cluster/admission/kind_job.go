@@ -22,7 +22,7 @@ var jobStrategy = strategy{
 		p.fixed(".spec.completionMode", n.Spec.CompletionMode, o.Spec.CompletionMode)
 	}),
 	podSpec:  "spec.template.spec",
-	reserved: (*problems).reservedOwnerAndTemplate,
+	reserved: (*problems).reservedTemplate,
 	supported: `
 spec.activeDeadlineSeconds
 spec.backoffLimit

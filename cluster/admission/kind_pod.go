@@ -22,7 +22,6 @@ var podStrategy = strategy{
 	supported: "spec",
 	podSpec:   "spec",
 	reserved: func(p *problems, new, old object.Object) {
-		p.controllerReference(new.Meta(), metaOrEmpty(old))
 		decode(p, new, func(pod *corev1.Pod) { p.reservedPod(pod, old) })
 	},
 }

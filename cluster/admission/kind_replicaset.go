@@ -18,7 +18,7 @@ var replicaSetStrategy = strategy{
 		p.fixed(".spec.selector", n.Spec.Selector, o.Spec.Selector)
 	}),
 	podSpec:  "spec.template.spec",
-	reserved: (*problems).reservedOwnerAndTemplate,
+	reserved: (*problems).reservedTemplate,
 	supported: `
 spec.minReadySeconds
 spec.replicas

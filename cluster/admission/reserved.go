@@ -12,7 +12,7 @@ import (
 )
 
 // Reserved reports what only the cluster itself may write (rule DEP012):
-// system kinds, writ.dev labels and annotations, the owner references and
+// system kinds, writ.dev labels and annotations, the
 // addresses by which pods get their identity, a pod's node. What was there
 // before may stay. Call it for every writer but the in-process system
 // identity, for spec and status updates alike; old is zero on create, when the
@@ -39,12 +39,6 @@ func metaOrEmpty(o object.Object) *object.Meta {
 		return &object.Meta{}
 	}
 	return o.Meta()
-}
-
-// reservedOwnerAndTemplate is for workloads that another workload may control.
-func (p *problems) reservedOwnerAndTemplate(new, old object.Object) {
-	p.controllerReference(new.Meta(), metaOrEmpty(old))
-	p.reservedTemplate(new, old)
 }
 
 func (p *problems) reserved(at, hint, format string, args ...any) {
@@ -98,23 +92,6 @@ func (p *problems) reservedTemplate(new, old object.Object) {
 	}
 	p.reservedKeys(at+".metadata.labels", now.Labels, was.Labels)
 	p.reservedKeys(at+".metadata.annotations", now.Annotations, was.Annotations)
-}
-
-// controllerReference refuses a controller that was not there: a pod acts for
-// the workload that controls it, so a forged one would be a stolen identity.
-func (p *problems) controllerReference(now, was *object.Meta) {
-	for i, r := range now.OwnerReferences {
-		if r.Controller == nil || !*r.Controller {
-			continue
-		}
-		known := slices.ContainsFunc(was.OwnerReferences, func(o object.OwnerReference) bool {
-			return o.Controller != nil && *o.Controller && o.UID == r.UID && o.Kind == r.Kind && o.Name == r.Name && o.APIVersion == r.APIVersion
-		})
-		if !known {
-			p.reserved(api.IndexPath(".metadata.ownerReferences", i)+".controller", "remove the owner reference",
-				"only the control plane may set %s %q as the controller", r.Kind, r.Name)
-		}
-	}
 }
 
 func (p *problems) reservedPod(pod *corev1.Pod, old object.Object) {

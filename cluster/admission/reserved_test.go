@@ -10,14 +10,6 @@ import (
 )
 
 func TestReserved(t *testing.T) {
-	const controlled = `metadata: {ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: r, uid: u, controller: true}]}`
-	const rs = `
-apiVersion: apps/v1
-kind: ReplicaSet
-metadata: {name: r, namespace: d}
-spec:
-  selector: {matchLabels: {app: w}}
-  template: {metadata: {labels: {app: w}}, spec: {containers: [{name: c, image: i}]}}`
 	tests := []struct {
 		name, doc, old, new string
 		create              bool
@@ -31,10 +23,6 @@ spec:
 		{"kept", aPod, `metadata: {labels: {writ.dev/a: b}}`, `metadata: {labels: {writ.dev/a: b}}`, false, nil},
 		{"changed", aPod, `metadata: {labels: {writ.dev/a: b}}`, `metadata: {labels: {writ.dev/a: c}}`, false, []string{`DEP012 .metadata.labels["writ.dev/a"]`}},
 		{"removed", aPod, `metadata: {labels: {writ.dev/a: b}}`, ``, false, []string{`DEP012 .metadata.labels["writ.dev/a"]`}},
-		{"forged controller", aPod, ``, controlled, true, []string{"DEP012 .metadata.ownerReferences[0].controller"}},
-		{"forged controller later", aPod, ``, controlled, false, []string{"DEP012 .metadata.ownerReferences[0].controller"}},
-		{"forged controller of a ReplicaSet", rs, ``, controlled, true, []string{"DEP012 .metadata.ownerReferences[0].controller"}},
-		{"controller kept", aPod, controlled, controlled, false, nil},
 		{"owner that is no controller", aPod, ``, `metadata: {ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: r, uid: u}]}`, true, nil},
 		{"node at creation", aPod, ``, `spec: {nodeName: n1}`, true, []string{"DEP012 .spec.nodeName"}},
 		{"node later", aPod, ``, `spec: {nodeName: n1}`, false, []string{"DEP012 .spec.nodeName"}},

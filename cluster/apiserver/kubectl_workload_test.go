@@ -17,6 +17,9 @@ func TestKubectlCronJob(t *testing.T) {
 
 	// What acts for the CronJob may only be what that says.
 	forged := k.run(t, "", "create", "job", "other", "--from=cronjob/tidy", "--dry-run=client", "-o", "yaml")
-	contains(t, "forged", k.fails(t, strings.Replace(forged, "/tidy\n", "/other\n", 1), "create", "-f", "-"), `only the control plane may set CronJob "tidy" as the controller`)
+	k.run(t, strings.Replace(forged, "/tidy\n", "/other\n", 1), "create", "-f", "-")
+	if got := k.run(t, "", "get", "jobs", "-l", "writ.dev/adopted", "-o", "name"); strings.TrimSpace(got) != "job.batch/other" {
+		t.Errorf("Jobs that do not act for the CronJob: %q", got)
+	}
 	contains(t, "labelled", k.fails(t, strings.Replace(forged, "name: other", "name: other\n  labels: {writ.dev/x: mine}", 1), "create", "-f", "-"), "writ.dev/ is reserved for the cluster")
 }

@@ -24,7 +24,6 @@ func Find(ctx context.Context, c api.Client, k api.Kind, namespace string, t obj
 
 // ListControlled returns the objects of a kind whose controller is owner.
 func ListControlled(ctx context.Context, c api.Client, k api.Kind, owner object.Object) ([]object.Object, error) {
-	uid := owner.Meta().UID
-	owned, err := Find(ctx, c, k, owner.Namespace(), index.ByOwner(uid))
-	return slices.DeleteFunc(slices.Clone(owned), func(o object.Object) bool { return !ControlledBy(o, uid) }), err
+	owned, err := Find(ctx, c, k, owner.Namespace(), index.ByOwner(owner.Meta().UID))
+	return slices.DeleteFunc(slices.Clone(owned), func(o object.Object) bool { return !IsControlledBy(o, owner) }), err
 }

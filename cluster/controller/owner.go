@@ -26,6 +26,13 @@ func ControlledBy(o object.Object, uid string) bool {
 	return r != nil && r.UID == uid
 }
 
+// IsControlledBy is ControlledBy for a reference that also has the owner's kind and
+// name. Admission restricts only references to workloads, so the UID alone proves nothing.
+func IsControlledBy(o, owner object.Object) bool {
+	r := o.Controller()
+	return r != nil && r.UID == owner.Meta().UID && r.Kind == owner.Kind() && r.Name == owner.Name() && r.APIVersion == owner.APIVersion()
+}
+
 // ToController returns a Watch.Map that names the controller, of kind k, of
 // the object that changed, before and after.
 func ToController(k api.Kind) func(context.Context, Change) []object.Key {

@@ -66,6 +66,9 @@ func (t *tx) createShaped(k api.Kind, tree map[string]any, own func(api.Kind, ma
 	if err := t.authorizeOwners(k, next, object.Object{}); err != nil {
 		return outcome{}, err
 	}
+	if next, err = t.recordAdoption(k, next, object.Object{}); err != nil {
+		return outcome{}, err
+	}
 	if _, taken := t.get(next.Key()); taken {
 		return outcome{}, apierrors.NewAlreadyExists(resourceOf(k), next.Name())
 	}

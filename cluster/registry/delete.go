@@ -209,7 +209,11 @@ func (t *tx) disown(o object.Object, uid string) {
 	m := metadata(tree)
 	delete(m, "resourceVersion")
 	removeOwnerReference(m, uid)
-	if next, err := object.FromTree(tree); err == nil {
+	next, err := object.FromTree(tree)
+	if k, served := t.lookup(o.Group(), o.Kind()); err == nil && served {
+		next, err = t.recordAdoption(k, next, o)
+	}
+	if err == nil {
 		t.stage(o.Key(), next)
 	}
 }

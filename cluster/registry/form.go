@@ -212,11 +212,7 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 		}
 	}
 	if !t.u.system() {
-		before := old
-		if before.IsZero() {
-			before = t.runByHand(k, o)
-		}
-		if ps := admission.Reserved(k, o, before); len(ps) > 0 {
+		if ps := admission.Reserved(k, o, old); len(ps) > 0 {
 			return o, invalid(k, keyName(o), ps)
 		}
 	}

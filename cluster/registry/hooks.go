@@ -89,7 +89,6 @@ func carryAnnotation(name string) func(t *tx, tree, was map[string]any) {
 
 func (t *tx) carryPod(tree, was map[string]any) {
 	carrySpecFields(tree, was, "priority", "preemptionPolicy", "priorityClassName")
-	t.orphanRelabelledPod(tree, was)
 }
 
 func (t *tx) carryNode(tree, was map[string]any) { carrySpecFields(tree, was, "podCIDR", "podCIDRs") }

@@ -9,48 +9,44 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// runByHand returns the Job that the cluster would make of the CronJob which o,
-// a new Job, names as its controller; zero when o asks for anything else. A pod
-// of such a Job acts for the CronJob, and may be what that says and no more.
-func (t *tx) runByHand(k api.Kind, o object.Object) object.Object {
-	none := object.Object{}
+// isRunByHand reports whether o is a new Job with exactly the spec that its CronJob
+// would give it. Such a Job acts for the CronJob.
+func (t *tx) isRunByHand(k api.Kind, o object.Object) bool {
 	r := o.Controller()
 	if k.GVK() != api.Job.GVK() || r == nil || r.Kind != api.CronJob.Kind || r.APIVersion != api.CronJob.APIVersion() {
-		return none
+		return false
 	}
 	live, ok := t.get(api.CronJob.Key(o.Namespace(), r.Name))
 	if !ok || live.Meta().UID != r.UID {
-		return none
+		return false
 	}
 	cron, err := api.Decode[batchv1.CronJob](live)
 	if err != nil {
-		return none
+		return false
 	}
 	asked, err := api.Decode[batchv1.Job](o)
 	if err != nil {
-		return none
+		return false
 	}
 	made := asked.DeepCopy()
 	template := cron.Spec.JobTemplate.DeepCopy()
 	made.Labels, made.Annotations, made.Spec = template.Labels, template.Annotations, template.Spec
 	m, err := api.Encode(api.Job, made)
 	if err != nil {
-		return none
+		return false
 	}
 	if m, err = admission.Default(api.Job, m); err != nil {
-		return none
+		return false
 	}
 	tree := m.Tree()
 	if selectPods(tree) != nil {
-		return none
+		return false
 	}
 	if m, err = object.FromTree(tree); err != nil {
-		return none
+		return false
 	}
-	if full, err := api.Decode[batchv1.Job](m); err != nil || !equality.Semantic.DeepEqual(full.Spec, asked.Spec) {
-		return none
-	}
-	return m
+	full, err := api.Decode[batchv1.Job](m)
+	return err == nil && equality.Semantic.DeepEqual(full.Spec, asked.Spec)
 }
 
 // selectPods makes a new Job select its own pods, and no others of the namespace.

@@ -152,24 +152,6 @@ func TestStamps(t *testing.T) {
 	}
 }
 
-func TestIdentityIsNotForged(t *testing.T) {
-	w := newWorld(t, nil)
-	owned := edit(t, pod(t, "p"), func(tree map[string]any) {
-		tree["metadata"].(map[string]any)["ownerReferences"] = []any{map[string]any{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "rs", "uid": "u", "controller": true}}
-	})
-	if _, err := w.As(user).Create(t.Context(), owned); !apierrors.IsInvalid(err) {
-		t.Errorf("create by a user: %v", err)
-	}
-	o := create(t, w.As(registry.System), owned)
-	if _, err := w.As(user).Update(t.Context(), edit(t, o, func(tree map[string]any) { tree["metadata"].(map[string]any)["labels"] = map[string]any{"a": "b"} })); err != nil {
-		t.Errorf("keeping the owner: %v", err)
-	}
-	p := registry.Patch{Type: "application/merge-patch+json", Data: []byte(`{"metadata":{"ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"other","uid":"v","controller":true}]}}`)}
-	if _, err := w.As(user).PatchWith(t.Context(), o.Key(), p, registry.WriteOptions{}); !apierrors.IsInvalid(err) {
-		t.Errorf("patch by a user: %v", err)
-	}
-}
-
 func TestNamespaces(t *testing.T) {
 	w := newWorld(t, nil)
 	c, sys := w.As(user), w.As(registry.System)

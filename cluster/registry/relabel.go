@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"encoding/json"
 	"reflect"
 	"slices"
 
@@ -10,52 +9,39 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// orphanRelabelledPod removes the controller reference of a pod whose new
-// labels leave its controller's selector. That is part of the same write, so
-// the pod loses its workload's identity at once, and a scale-down cannot delete
-// it in between. Pods are never adopted: labels grant no identity.
-func (t *tx) orphanRelabelledPod(tree, was map[string]any) {
+// orphanRelabelled removes the controller reference of an object whose new
+// labels leave its workload's selector. That is part of the same write, so
+// a pod loses its workload's identity at once, and a scale-down cannot delete
+// it in between.
+func (t *tx) orphanRelabelled(tree, was map[string]any) {
 	m := metadata(tree)
 	if reflect.DeepEqual(m["labels"], metadata(was)["labels"]) {
 		return
 	}
-	pod, err := object.FromTree(tree)
-	if err != nil || pod.Controller() == nil {
+	o, err := object.FromTree(tree)
+	if err != nil {
 		return // admission reports the error
 	}
-	ref := pod.Controller()
-	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
-	owner, ok := t.get(object.Key{Group: group, Kind: ref.Kind, Namespace: pod.Namespace(), Name: ref.Name})
-	if !ok || owner.Meta().UID != ref.UID {
+	ref := access.FindMaker(o)
+	if ref == nil {
 		return
 	}
-	if selector, err := parseWorkloadSelector(owner); err != nil || selector.Matches(labels.Set(pod.Meta().Labels)) {
+	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
+	owner, ok := t.get(object.Key{Group: group, Kind: ref.Kind, Namespace: o.Namespace(), Name: ref.Name})
+	if !ok || owner.Meta().UID != ref.UID || api.WorkloadSelector(owner) == nil {
+		return
+	}
+	if selector, err := metav1.LabelSelectorAsSelector(api.WorkloadSelector(owner)); err != nil || selector.Matches(labels.Set(o.Meta().Labels)) {
 		return
 	}
 	removeOwnerReference(m, ref.UID)
 	// No Job will count the pod now, so none would remove this finalizer.
 	removeElements(m, "finalizers", func(f any) bool { return f == batchv1.JobTrackingFinalizer })
-}
-
-// parseWorkloadSelector returns spec.selector; an absent one matches every pod.
-func parseWorkloadSelector(o object.Object) (labels.Selector, error) {
-	tree := child(o.Tree(), "spec")["selector"]
-	if api.ReplicationController.Is(o) {
-		tree = map[string]any{"matchLabels": tree}
-	}
-	b, err := json.Marshal(tree)
-	if err != nil {
-		return nil, err
-	}
-	var selector metav1.LabelSelector
-	if err := json.Unmarshal(b, &selector); err != nil {
-		return nil, err
-	}
-	return metav1.LabelSelectorAsSelector(&selector)
 }
 
 func removeOwnerReference(meta map[string]any, uid string) {

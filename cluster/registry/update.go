@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -83,6 +84,9 @@ func (t *tx) updateManaged(o object.Object, p preconditions, validation, sub str
 	if err := t.authorizeOwners(k, next, live); err != nil {
 		return outcome{}, err
 	}
+	if next, err = t.recordAdoption(k, next, live); err != nil {
+		return outcome{}, err
+	}
 	if next, err = t.allocate(k, next, live); err != nil {
 		return outcome{}, err
 	}
@@ -129,6 +133,10 @@ func (t *tx) carry(k api.Kind, tree, was map[string]any) {
 	}
 	if k.Status {
 		copyField(tree, was, "status")
+	}
+	if access.HasMakers(k) {
+		carryAdoption(tree, was)
+		t.orphanRelabelled(tree, was)
 	}
 	if carry := findHooks(k.Group, k.Kind).carry; carry != nil {
 		carry(t, tree, was)

@@ -69,8 +69,11 @@ func TestRelabelledPodIsReleased(t *testing.T) {
 			w.relabel(key, nil)
 			w.expectOwnership(k.Kind+" released", replacements, 1)
 			w.relabel(key, p.Labels)
-			w.expectOwnership(k.Kind+" not adopted", replacements, 1)
-			w.remove(key)
+			w.expectOwnership(k.Kind+" adopted", 1, 0)
+			if workload, ok := w.registry.WorkloadOf(key); ok && workload.Kind != api.Pod.Kind {
+				t.Errorf("%s: the restored labels made the pod act for %s", k.Kind, workload)
+			}
+			w.remove(api.Pod.Key("default", one[corev1.Pod](w, api.Pod).Name))
 			w.expectOwnership(k.Kind+" deleted", 1, 0)
 		})
 	}

@@ -168,11 +168,11 @@ func TestStatefulSetRevert(t *testing.T) {
 }
 
 // TestStatefulSetAnew: one that is deleted and made again waits for the names of
-// its pods; a stranger's pod is never taken for its own.
+// its pods; a pod with other labels is never taken for its own.
 func TestStatefulSetAnew(t *testing.T) {
 	inWorld(t, []string{"n1"}, func(w *world) {
 		defer w.serve()()
-		w.make(`{apiVersion: v1, kind: Pod, metadata: {name: a-1, namespace: default, labels: {app: a}}, spec: {containers: [{name: c, image: other}]}}`)
+		w.make(`{apiVersion: v1, kind: Pod, metadata: {name: a-1, namespace: default, labels: {app: other}}, spec: {containers: [{name: c, image: other}]}}`)
 		w.workload(api.StatefulSet, "replicas: 2,", "")
 		w.pass(time.Minute)
 		w.expect("a name that is taken", w.pods(), "a-0 v1 ready, a-1 other ready")

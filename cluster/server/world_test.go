@@ -30,8 +30,9 @@ import (
 // deleted. One with the label ends ends as that says, 10 s later; one whose
 // image has "bad" in its name never starts.
 type world struct {
-	t      *testing.T
-	client *registry.Client
+	t        *testing.T
+	client   *registry.Client
+	registry *registry.Registry
 
 	mu   sync.Mutex // guards what follows
 	off  map[string]bool
@@ -48,7 +49,7 @@ func inWorld(t *testing.T, nodes []string, f func(w *world)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &world{t: t, client: r.As(registry.System), off: map[string]bool{}, seen: map[string]time.Time{}}
+		w := &world{t: t, client: r.As(registry.System), registry: r, off: map[string]bool{}, seen: map[string]time.Time{}}
 		if err := w.client.Bootstrap(t.Context()); err != nil {
 			t.Fatal(err)
 		}

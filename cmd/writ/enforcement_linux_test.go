@@ -89,6 +89,15 @@ var clusterEnforcementCases = []struct {
 	{"copied labels grant nothing", func(s accessScene) {
 		s.expect("intruder", "/try?address="+s.findStoreAddress(), "connection refused")
 	}},
+	{"adoption grants nothing", func(s accessScene) {
+		s.create(formatPod("stray", "fleet", "n1", ""), formatService("stray", "type: NodePort, selector: {pod: stray}"),
+			`{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: fleet}, spec: {replicas: 2, selector: {matchLabels: {app: fleet}}, template: {
+  metadata: {labels: {app: fleet, pod: fleet}}, spec: {nodeName: n1, containers: [{name: c, image: "app:1", imagePullPolicy: Never, args: [serve]}]}}}}`,
+			formatService("fleet", "type: NodePort, selector: {pod: fleet}"), strings.Replace(formatDependency("fleet", "store"), "Pod", "ReplicaSet", 1))
+		s.await("fleet", "kubectl get pod stray -o jsonpath={..ownerReferences} -n "+s.namespace)
+		s.expect("fleet", "/try?address=store:8080", "^ok store")
+		s.expect("stray", "/try?address="+s.findStoreAddress(), "connection refused")
+	}},
 	{"node port is no detour", func(s accessScene) {
 		address := s.findNodePort(s.storeNode, "store")
 		s.await("^store", "curl -s --noproxy * -m 20 "+address+"/name")

@@ -64,12 +64,12 @@ cluster/agents: cluster/api cluster/object cluster/auth
 cluster/apiserver: cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
-cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object
-cluster/controllers/replicaset: cluster/controller cluster/podstate cluster/api cluster/object
-cluster/controllers/daemonset: cluster/controller cluster/revision cluster/affinity cluster/podstate cluster/api cluster/object
-cluster/controllers/statefulset: cluster/controller cluster/revision cluster/podstate cluster/api cluster/object cluster/internal/index
+cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object cluster/internal/adoption
+cluster/controllers/replicaset: cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/adoption
+cluster/controllers/daemonset: cluster/controller cluster/revision cluster/affinity cluster/podstate cluster/api cluster/object cluster/internal/adoption
+cluster/controllers/statefulset: cluster/controller cluster/revision cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume
-cluster/controllers/job: cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index
+cluster/controllers/job: cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
 cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate cluster/access cluster/internal/index
 cluster/controllers/gc: cluster/controller cluster/api cluster/object cluster/internal/index
@@ -85,6 +85,7 @@ cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluste
 cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
+cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index cluster/object
 cluster/internal/backup: cluster/auth cluster/seal cluster/store
 cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store

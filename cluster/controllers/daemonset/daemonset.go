@@ -25,6 +25,7 @@ import (
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/adoption"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/revision"
 )
@@ -37,18 +38,19 @@ const (
 
 type reconciler struct {
 	controller.Env
+	adopter adoption.Adopter
 }
 
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
-	r := &reconciler{env}
+	r := &reconciler{env, adoption.Adopter{Env: env, Component: component, Owner: api.DaemonSet, Child: api.Pod}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.DaemonSet},
-			{Kind: api.Pod, Map: controller.ToController(api.DaemonSet)},
+			r.adopter.Watch(),
 			{Kind: api.Node, Map: r.all},
 		},
 		Reconciler: r,
@@ -87,6 +89,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if d == nil {
 		return controller.Result{}, nil
+	}
+	if adopted, err := r.adopter.AdoptWithRevisions(ctx, o); adopted || err != nil {
+		return controller.Result{}, err
 	}
 	history, err := revision.Read(ctx, r.Client, o)
 	if err != nil {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/adoption"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -31,18 +32,19 @@ const component = "deployment-controller"
 
 type reconciler struct {
 	controller.Env
+	adopter adoption.Adopter
 }
 
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
-	r := &reconciler{env}
+	r := &reconciler{env, adoption.Adopter{Env: env, Component: component, Owner: api.Deployment, Child: api.ReplicaSet}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.Deployment},
-			{Kind: api.ReplicaSet, Map: controller.ToController(api.Deployment)},
+			r.adopter.Watch(),
 			{Kind: api.Pod, Map: r.goneWithPod},
 		},
 		Reconciler: r,
@@ -88,6 +90,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if d == nil {
 		return controller.Result{}, nil
+	}
+	if adopted, err := r.adopter.Adopt(ctx, o); adopted || err != nil {
+		return controller.Result{}, err
 	}
 	sets, err := r.sets(ctx, o)
 	if err != nil {
@@ -163,7 +168,7 @@ func (r *reconciler) collide(ctx context.Context, o object.Object, d *appsv1.Dep
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	if err != nil || controller.ControlledBy(live, o.Meta().UID) {
+	if err != nil || controller.IsControlledBy(live, o) && !api.IsAdopted(live.Meta().Labels) {
 		return fmt.Errorf("create ReplicaSet %s: it was just created or is being deleted", name)
 	}
 	s := d.Status.DeepCopy()

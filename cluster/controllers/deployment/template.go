@@ -10,6 +10,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Annotations that kubectl's rollout commands read.
@@ -23,14 +25,14 @@ const (
 // sortSets finds the ReplicaSet of the present template, nil if there is none,
 // and the others from the oldest on. The template decides, not its hash, so a
 // hash may change from version to version. Of several equal ones the oldest is
-// the present one.
+// the present one. An adopted one never is: its pods lack the Deployment's access.
 func sortSets(d *appsv1.Deployment, sets []set) (present *set, old []set) {
 	sorted := slices.Clone(sets)
 	slices.SortFunc(sorted, func(a, b set) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(revisionOf(a.ReplicaSet), revisionOf(b.ReplicaSet)), strings.Compare(a.Name, b.Name))
 	})
 	for i := range sorted {
-		if present == nil && sameTemplate(&sorted[i].Spec.Template, &d.Spec.Template) {
+		if present == nil && !api.IsAdopted(sorted[i].Labels) && sameTemplate(&sorted[i].Spec.Template, &d.Spec.Template) {
 			present = &sorted[i]
 			continue
 		}

@@ -23,9 +23,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/adoption"
 	"github.com/writ-dev/writ/cluster/internal/index"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -40,19 +42,21 @@ const (
 
 type reconciler struct {
 	controller.Env
+	adopter adoption.Adopter
 }
 
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
+	r := &reconciler{env, adoption.Adopter{Env: env, Component: component, Owner: api.Job, Child: api.Pod, Prepare: trackOrphan}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.Job},
-			{Kind: api.Pod, Map: mapPod},
+			{Kind: api.Pod, Map: r.mapPod},
 		},
-		Reconciler: &reconciler{env},
+		Reconciler: r,
 		Workers:    4,
 	})
 }
@@ -65,18 +69,28 @@ type pod struct {
 
 func (p pod) tracked() bool { return slices.Contains(p.Finalizers, finalizer) }
 
-// mapPod names a pod's Job, and the pod itself if it is an orphan.
-func mapPod(ctx context.Context, c controller.Change) []object.Key {
-	keys := controller.ToController(api.Job)(ctx, c)
+// trackOrphan restores the finalizer of a pod that has not ended. One that has may be counted already.
+func trackOrphan(_ object.Object, orphan *unstructured.Unstructured) bool {
+	phase, _, _ := unstructured.NestedString(orphan.Object, "status", "phase")
+	if phase != string(corev1.PodSucceeded) && phase != string(corev1.PodFailed) && !slices.Contains(orphan.GetFinalizers(), finalizer) {
+		orphan.SetFinalizers(append(orphan.GetFinalizers(), finalizer))
+	}
+	return true
+}
+
+// mapPod names the Job that controls or may adopt a pod, and the pod itself if it is an orphan.
+func (r *reconciler) mapPod(ctx context.Context, c controller.Change) []object.Key {
+	keys := r.adopter.Watch().Map(ctx, c)
 	if !c.New.IsZero() && isOrphan(c.New) {
 		keys = append(keys, c.New.Key())
 	}
 	return keys
 }
 
-// isOrphan reports whether a pod has the finalizer but no controller to remove it.
+// isOrphan reports whether a pod has the finalizer but no Job to remove it.
 func isOrphan(o object.Object) bool {
-	return o.Controller() == nil && slices.Contains(o.Meta().Finalizers, finalizer)
+	ref := o.Controller()
+	return (ref == nil || ref.Kind != api.Job.Kind || ref.APIVersion != api.Job.APIVersion()) && slices.Contains(o.Meta().Finalizers, finalizer)
 }
 
 // Reconcile takes the next step of a Job, or releases an orphaned pod.
@@ -113,6 +127,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if gone || job.DeletionTimestamp != nil {
 		return controller.Result{}, r.forget(ctx, mine)
+	}
+	if adopted, err := r.adopter.Adopt(ctx, o); adopted || err != nil {
+		return controller.Result{}, err
 	}
 	in := input{job: job, pods: mine, now: r.Now()}
 	p := plan(in)

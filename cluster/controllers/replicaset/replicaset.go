@@ -2,7 +2,7 @@
 // ReplicationController, which is its ancestor and worked on as one.
 //
 // A ReplicaSet's pods are those that name it as controller by UID. The registry
-// releases a relabelled pod, and nothing is ever adopted.
+// releases a relabelled pod, and the ReplicaSet adopts the orphans that it selects.
 //
 // All pods missing are created in one
 // transaction together with the status that counts them, and likewise deleted.
@@ -25,6 +25,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/adoption"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -33,8 +34,9 @@ const maxBatch = 250
 
 type reconciler struct {
 	controller.Env
-	name string
-	kind api.Kind
+	name    string
+	kind    api.Kind
+	adopter adoption.Adopter
 }
 
 // New makes the controller of ReplicaSets.
@@ -49,14 +51,15 @@ func NewReplicationController(env controller.Env) (*controller.Controller, error
 
 func start(env controller.Env, name string, k api.Kind) (*controller.Controller, error) {
 	env = env.WithDefaults()
+	adopter := adoption.Adopter{Env: env, Component: name, Owner: k, Child: api.Pod}
 	return controller.New(controller.Options{
 		Name: name,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: k},
-			{Kind: api.Pod, Map: controller.ToController(k)},
+			adopter.Watch(),
 		},
-		Reconciler: &reconciler{env, name, k},
+		Reconciler: &reconciler{env, name, k, adopter},
 		Workers:    4,
 	})
 }
@@ -94,6 +97,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	rs, err := decode(o)
 	if err != nil {
+		return controller.Result{}, err
+	}
+	if adopted, err := r.adopter.Adopt(ctx, o); adopted || err != nil {
 		return controller.Result{}, err
 	}
 	pods, err := r.pods(ctx, o)

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/podstate"
 )
 
@@ -15,7 +16,8 @@ import (
 // not on a node before on one, pending before running, not ready before ready,
 // cheap before dear (controller.kubernetes.io/pod-deletion-cost), on a node
 // with more of the same before fewer, ready for a short time before long, often
-// restarted before seldom, new before old.
+// restarted before seldom, new before old. Adopted pods go before all others,
+// because they lack the workload's access.
 func victims(pods []pod, n int) []pod {
 	together := map[string]int{}
 	for _, p := range pods {
@@ -26,6 +28,7 @@ func victims(pods []pod, n int) []pod {
 		aReady, aIs := podstate.ReadySince(a.Pod)
 		bReady, bIs := podstate.ReadySince(b.Pod)
 		return cmp.Or(
+			cmp.Compare(truth(api.IsAdopted(b.Labels)), truth(api.IsAdopted(a.Labels))),
 			cmp.Compare(truth(a.Spec.NodeName != ""), truth(b.Spec.NodeName != "")),
 			cmp.Compare(phaseRank(a.Pod), phaseRank(b.Pod)),
 			cmp.Compare(truth(aIs), truth(bIs)),

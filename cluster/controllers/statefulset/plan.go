@@ -17,6 +17,9 @@ const (
 	// replaceAfter is how long a pod that has ended stays before it is made
 	// again, so that one that always fails does not spin.
 	replaceAfter = 10 * time.Second
+	// recoverWithin is how long an update waits for a running pod of the current
+	// revision to become ready again, before it replaces the pod out of order.
+	recoverWithin = time.Minute
 	// takenWait is how often a name that another pod has is looked at again.
 	takenWait = 5 * time.Second
 	// maxBatch bounds the pods created or deleted by one transaction.
@@ -151,7 +154,11 @@ func (p *decision) fill(in input, first, end int) bool {
 		case in.available(q):
 			continue
 		case in.rolling() && q.revision() != want.Name && q.revision() != in.update.Name:
-			p.delete = append(p.delete, q)
+			if left := in.timeToRecover(q); left > 0 {
+				p.wait(left)
+			} else {
+				p.delete = append(p.delete, q)
+			}
 		default:
 			if _, _, left := podstate.Ready(q.Pod, in.set.Spec.MinReadySeconds, in.now); left > 0 {
 				p.wait(left)
@@ -164,7 +171,23 @@ func (p *decision) fill(in input, first, end int) bool {
 	return true
 }
 
-// shrink removes the pods that are too many, the last first. It reports whether
+// timeToRecover returns how much longer an update waits for an unavailable pod. It waits
+// only for one of the current revision whose containers all run.
+func (in input) timeToRecover(q pod) time.Duration {
+	statuses := q.Status.ContainerStatuses
+	if q.revision() != in.current.Name || len(statuses) == 0 || slices.ContainsFunc(statuses, func(c corev1.ContainerStatus) bool { return c.State.Running == nil }) {
+		return 0
+	}
+	for _, c := range q.Status.Conditions {
+		if c.Type == corev1.PodReady {
+			return recoverWithin - in.now.Sub(c.LastTransitionTime.Time)
+		}
+	}
+	return 0
+}
+
+// shrink removes the pods that are too many, the last first. With OrderedReady it
+// keeps an unavailable pod while an earlier one is unavailable too. It reports whether
 // there are none.
 func (p *decision) shrink(in input, first, end int) bool {
 	var extra []int
@@ -174,8 +197,14 @@ func (p *decision) shrink(in input, first, end int) bool {
 		}
 	}
 	slices.Sort(extra)
-	for _, n := range slices.Backward(extra) {
-		if q := in.pods[n]; q.DeletionTimestamp == nil {
+	firstUnavailable := slices.IndexFunc(extra, func(n int) bool { return !in.available(in.pods[n]) })
+	for i, n := range slices.Backward(extra) {
+		q := in.pods[n]
+		if in.ordered() && !in.available(q) && i != firstUnavailable {
+			if _, _, left := podstate.Ready(q.Pod, in.set.Spec.MinReadySeconds, in.now); left > 0 {
+				p.wait(left)
+			}
+		} else if q.DeletionTimestamp == nil {
 			p.delete = append(p.delete, q)
 		}
 		if in.ordered() {

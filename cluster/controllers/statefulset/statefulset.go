@@ -8,11 +8,11 @@
 // from the last pod to the first, one at a time, and waits for each.
 //
 // What does not work is never waited for when there is something newer: a pod
-// that is not ready and of another revision than it should be is replaced at
-// once, so that going back repairs what a bad template has broken.
+// that is not ready and of another revision than it should be is replaced out
+// of order, so that going back repairs what a bad template has broken.
 //
-// Nothing is adopted, for a pod acts for the workload that controls it: one that
-// has the name and is not the StatefulSet's own is in the way until it is gone.
+// An orphan with the name and labels of one of its pods is adopted. Any other pod
+// with such a name is in the way until it is gone.
 package statefulset
 
 import (
@@ -26,9 +26,11 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/adoption"
 	"github.com/writ-dev/writ/cluster/internal/index"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/revision"
@@ -38,18 +40,19 @@ const component = "statefulset-controller"
 
 type reconciler struct {
 	controller.Env
+	adopter adoption.Adopter
 }
 
 // New makes the controller.
 func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
-	r := &reconciler{env}
+	r := &reconciler{env, adoption.Adopter{Env: env, Component: component, Owner: api.StatefulSet, Child: api.Pod, Prepare: hasPodName}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.StatefulSet},
-			{Kind: api.Pod, Map: controller.ToController(api.StatefulSet)},
+			r.adopter.Watch(),
 			{Kind: api.PersistentVolumeClaim, Map: r.mapRemoval},
 		},
 		Reconciler: r,
@@ -65,6 +68,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if s == nil {
 		return controller.Result{}, nil
+	}
+	if adopted, err := r.adopter.AdoptWithRevisions(ctx, o); adopted || err != nil {
+		return controller.Result{}, err
 	}
 	history, err := revision.Read(ctx, r.Client, o)
 	if err != nil {
@@ -111,12 +117,11 @@ func (r *reconciler) pods(ctx context.Context, o object.Object) (map[int]pod, ma
 	}
 	pods, taken := map[int]pod{}, map[int]bool{}
 	for _, item := range list {
-		_, number, _ := strings.Cut(item.Name(), o.Name()+"-")
-		n, err := strconv.Atoi(number)
-		if err != nil || item.Name() != podName(o.Name(), n) {
+		n, ok := parsePodName(o.Name(), item.Name())
+		if !ok {
 			continue
 		}
-		if !controller.ControlledBy(item, o.Meta().UID) {
+		if !controller.IsControlledBy(item, o) {
 			taken[n] = true
 			continue
 		}
@@ -130,6 +135,16 @@ func (r *reconciler) pods(ctx context.Context, o object.Object) (map[int]pod, ma
 }
 
 func podName(set string, number int) string { return fmt.Sprintf("%s-%d", set, number) }
+
+func parsePodName(set, name string) (number int, ok bool) {
+	number, err := strconv.Atoi(strings.TrimPrefix(name, set+"-"))
+	return number, err == nil && number >= 0 && name == podName(set, number)
+}
+
+func hasPodName(set object.Object, orphan *unstructured.Unstructured) bool {
+	_, ok := parsePodName(set.Name(), orphan.GetName())
+	return ok
+}
 
 // operations puts the decision into one transaction that creates n pods.
 func (p *decision) operations(o object.Object, claims claimSet, n int) ([]api.Operation, error) {

@@ -15,6 +15,9 @@ func TestReconcile(t *testing.T) {
 	}
 	ready, update, scaleDown := SetReady("Pod"), Patch("StatefulSet", NewImage), Patch("StatefulSet", `spec: {replicas: 1}`)
 	start := func(spec string) Step { return Steps(create(spec), ready, ready) }
+	unready := func(ref string) Step {
+		return Patch(ref, `status: {conditions: [{type: Ready, status: "False", lastTransitionTime: "2000-01-01T00:00:00Z"}], containerStatuses: [{name: main, state: {running: {}}}]}`)
+	}
 	wantPods := func(pods ...string) Step { return Want("Pod", "{.metadata.name}:{.spec.containers[0].image}", pods...) }
 	wantClaims := func(claims ...string) Step {
 		return Want("PersistentVolumeClaim", "{.metadata.name}:{.metadata.ownerReferences[*].name}", claims...)
@@ -33,9 +36,19 @@ func TestReconcile(t *testing.T) {
 			start(claims + `, persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}`),
 			scaleDown, wantClaims("data-db-0:db", "data-db-1:db-1"),
 		},
-		"foreign pod is not adopted": {
-			Create("Pod/db-0", Pod), create(""), Want("Pod", "{.metadata.ownerReferences}", ""),
+		"pod with other labels is in the way": {
+			Create("Pod/db-0", Pod, `metadata: {labels: {app: other}}`), create(""), Want("Pod", "{.metadata.ownerReferences}", ""),
 			Delete("Pod"), Advance(5 * time.Second), Want("Pod", "{.metadata.ownerReferences[*].name}", "db"),
+		},
+		"adopts only its own names": {
+			Create("Pod/db-0", Pod), Create("Pod/db-x", Pod), ready, create(`replicas: 1, updateStrategy: {type: OnDelete}`),
+			Want("Pod", "{.metadata.name}:{.metadata.ownerReferences[*].name}", "db-0:db", "db-x:"),
+		},
+		"scale-down halts at unready pods": {
+			start(""), unready("Pod"), Patch("StatefulSet", `spec: {replicas: 0}`), wantPods("db-0:v1", "db-1:v1"), ready, wantPods(),
+		},
+		"update waits a minute for a running pod": {
+			start(""), unready("Pod/db-0"), update, wantPods("db-0:v1", "db-1:v1"), Advance(time.Minute), wantPods("db-0:v2", "db-1:v1"),
 		},
 	}.Run(t, statefulset.New)
 }
