@@ -63,9 +63,14 @@ func listCandidates(s State, b *policyv1.PodDisruptionBudget) iter.Seq[object.Ob
 	return s.List("", api.Pod.Kind, b.Namespace)
 }
 
+// DisruptedTimeout is how long an entry of status.disruptedPods counts, if its pod
+// is not deleted by then.
+const DisruptedTimeout = 2 * time.Minute
+
 // Status works out a budget's status.
 func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.PodDisruptionBudgetStatus {
 	pods, healthy := 0, 0
+	disrupted := map[string]metav1.Time{}
 	workloads := map[object.Key]int{} // replicas, or pods where nobody says
 	owners := map[string]workload{}   // by the UID of a pod's controller
 	for o := range listCandidates(s, b) {
@@ -73,7 +78,10 @@ func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.Po
 		if err != nil || !Covers(b, o.Namespace(), p.Labels) || podstate.Ended(p) {
 			continue
 		}
-		if pods++; Healthy(p) {
+		pods++
+		if since, ok := b.Status.DisruptedPods[p.Name]; ok && p.DeletionTimestamp == nil && now.Sub(since.Time) < DisruptedTimeout {
+			disrupted[p.Name] = since
+		} else if Healthy(p) {
 			healthy++
 		}
 		owner := o.Meta().UID
@@ -105,6 +113,9 @@ func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.Po
 	out := policyv1.PodDisruptionBudgetStatus{
 		ObservedGeneration: b.Generation, ExpectedPods: int32(expected), DesiredHealthy: int32(desired), CurrentHealthy: int32(healthy),
 		DisruptionsAllowed: int32(max(0, healthy-desired)),
+	}
+	if len(disrupted) > 0 {
+		out.DisruptedPods = disrupted
 	}
 	if expected == 0 {
 		out.DisruptionsAllowed = 0

@@ -6,10 +6,13 @@ package disruption
 import (
 	"context"
 	"maps"
+	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -72,10 +75,18 @@ func (r *reconciler) budgets(ctx context.Context, c controller.Change) []object.
 func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Result, error) {
 	o, err := r.Client.Get(ctx, k)
 	if err == nil {
-		_, err = r.Client.UpdateStatus(ctx, o)
+		o, err = r.Client.UpdateStatus(ctx, o)
 	}
 	if apierrors.IsNotFound(err) {
 		return controller.Result{}, nil
 	}
-	return controller.Result{}, err
+	if err != nil {
+		return controller.Result{}, err
+	}
+	b, err := api.Decode[policyv1.PodDisruptionBudget](o)
+	if err != nil || len(b.Status.DisruptedPods) == 0 {
+		return controller.Result{}, err
+	}
+	oldest := slices.MinFunc(slices.Collect(maps.Values(b.Status.DisruptedPods)), func(a, b metav1.Time) int { return a.Compare(b.Time) })
+	return controller.Result{RequeueAfter: max(time.Second, oldest.Add(disruption.DisruptedTimeout).Sub(r.Now()))}, nil
 }

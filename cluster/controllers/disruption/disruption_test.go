@@ -2,6 +2,7 @@ package disruption_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/controllers/disruption"
 	. "github.com/writ-dev/writ/cluster/internal/clustertest"
@@ -22,6 +23,10 @@ func TestReconcile(t *testing.T) {
 		"deleted pod":          {create(`minAvailable: 1`), Delete("Pod/a"), want("2/2 allows 1")},
 		"finished pod":         {create(`minAvailable: 1`), Patch("Pod/a", `status: {phase: Succeeded}`), want("2/2 allows 1")},
 		"relabeled pod":        {create(`minAvailable: 1`), Patch("Pod/a", `metadata: {labels: {app: other}}`), want("2/2 allows 1")},
-		"changed budget":       {create(`minAvailable: 1`), Patch("PodDisruptionBudget", `spec: {minAvailable: 5}`), want("3/3 allows 0")},
+		"disrupted pod": {
+			create(`minAvailable: 1`), Patch("PodDisruptionBudget", `status: {disruptedPods: {a: "2000-01-01T00:00:00Z"}}`), want("2/3 allows 1"),
+			Advance(2 * time.Minute), want("3/3 allows 2"),
+		},
+		"changed budget": {create(`minAvailable: 1`), Patch("PodDisruptionBudget", `spec: {minAvailable: 5}`), want("3/3 allows 0")},
 	}.Run(t, disruption.New)
 }
