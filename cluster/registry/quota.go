@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -148,7 +149,20 @@ func (t *tx) charge(o object.Object, index map[object.Key]int, errs []error) err
 			errs[i] = apierrors.NewForbidden(resourceOf(x.kind), x.key.Name, err)
 		}
 	}
-	return t.stageStatus(o, account.Status())
+	status := account.Status()
+	if written && changesReportedLimits(q, t.staged[o.Key()].live) {
+		status.Hard = q.Status.Hard // until the controller resets it; spec.hard is what is enforced
+	}
+	return t.stageStatus(o, status)
+}
+
+// changesReportedLimits reports whether a status write has changed q's status.hard.
+func changesReportedLimits(q *corev1.ResourceQuota, live object.Object) bool {
+	if live.IsZero() || q.Status.Hard == nil {
+		return false
+	}
+	was, err := api.Decode[corev1.ResourceQuota](live)
+	return err == nil && was.UID == q.UID && !equality.Semantic.DeepEqual(was.Status.Hard, q.Status.Hard)
 }
 
 // takes is what the transaction changes about a quota.

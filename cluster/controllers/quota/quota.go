@@ -10,6 +10,8 @@ import (
 	"context"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -31,13 +33,14 @@ func New(env controller.Env) (*controller.Controller, error) {
 	env = env.WithDefaults()
 	return controller.New(controller.Options{
 		Name: "quota-controller", Env: env, Reconciler: &reconciler{env},
-		Watches: []controller.Watch{{Kind: api.ResourceQuota, Map: isNew}},
+		Watches: []controller.Watch{{Kind: api.ResourceQuota, Map: selectStale}},
 	})
 }
 
-// isNew passes over the changes that every transaction makes.
-func isNew(_ context.Context, c controller.Change) []object.Key {
-	if c.Old.IsZero() {
+// selectStale selects a quota that is new, or whose status.hard a user has changed.
+func selectStale(_ context.Context, c controller.Change) []object.Key {
+	_, q, updated := controller.DecodeUpdate[corev1.ResourceQuota](c)
+	if c.Old.IsZero() || updated && !equality.Semantic.DeepEqual(q.Spec.Hard, q.Status.Hard) {
 		return []object.Key{c.New.Key()}
 	}
 	return nil

@@ -38,10 +38,11 @@ func TestRecountSchedule(t *testing.T) {
 	}
 	create := Create("ResourceQuota/q", `spec: {hard: {pods: 2}}`)
 	Cases{
-		"often while new":    {create, wantRecounts(1), Advance(time.Minute), wantRecounts(7)},
-		"rarely afterwards":  {create, Advance(6 * time.Minute), wantRecounts(8)},
-		"not on each write":  {create, Create("Pod/a", Pod), wantRecounts(1), Want("ResourceQuota", "{.status.used.pods}", "1")},
-		"not after deletion": {create, Delete("ResourceQuota"), Advance(time.Minute), wantRecounts(1)},
+		"often while new":        {create, wantRecounts(1), Advance(time.Minute), wantRecounts(7)},
+		"rarely afterwards":      {create, Advance(6 * time.Minute), wantRecounts(8)},
+		"not on each write":      {create, Create("Pod/a", Pod), wantRecounts(1), Want("ResourceQuota", "{.status.used.pods}", "1")},
+		"after a foreign status": {create, Patch("ResourceQuota", `status: {hard: {pods: 9}}`), wantRecounts(2), Want("ResourceQuota", "{.status.hard.pods}", "2")},
+		"not after deletion":     {create, Delete("ResourceQuota"), Advance(time.Minute), wantRecounts(1)},
 	}.Run(t, func(env controller.Env) (*controller.Controller, error) {
 		client = &countingClient{Client: env.Client}
 		return quota.New(controller.Env{Client: client})
