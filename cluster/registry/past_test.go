@@ -57,6 +57,25 @@ func TestExpiredPages(t *testing.T) {
 	}
 }
 
+func TestContinueTokenExpiresWhileInUse(t *testing.T) {
+	w := newWorld(t, nil)
+	c := w.As(user)
+	for _, name := range []string{"a", "b", "c"} {
+		create(t, c, configMap(t, name, "1"))
+	}
+	first, err := c.ListPage(t.Context(), api.ConfigMap, api.ListOptions{}, registry.PageOptions{Limit: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	create(t, c, configMap(t, "d", "1"))
+	for _, want := range []bool{false, true} {
+		w.pass(3 * time.Minute)
+		if _, err := c.ListPage(t.Context(), api.ConfigMap, api.ListOptions{}, registry.PageOptions{Limit: 1, Continue: first.Continue}); apierrors.IsResourceExpired(err) != want {
+			t.Errorf("got %v, want expired = %t", err, want)
+		}
+	}
+}
+
 // TestChanges asks by time and by revision.
 func TestChanges(t *testing.T) {
 	w := newWorld(t, nil)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -64,6 +65,8 @@ type cursor struct {
 	Revision  uint64 `json:"rv,omitempty"`
 	Namespace string `json:"ns,omitempty"`
 	Name      string `json:"n"`
+	// Started is when the list read its first page at Revision, in Unix seconds.
+	Started int64 `json:"t,omitempty"`
 }
 
 func (c cursor) token() (string, error) {
@@ -123,7 +126,11 @@ func (c *Client) ListPage(_ context.Context, k api.Kind, o api.ListOptions, p Pa
 	}
 	if out.Remaining != 0 {
 		last := out.Items[len(out.Items)-1]
-		if out.Continue, err = (cursor{Revision: snap.Revision(), Namespace: last.Namespace(), Name: last.Name()}).token(); err != nil {
+		next := cursor{Revision: snap.Revision(), Namespace: last.Namespace(), Name: last.Name(), Started: c.r.o.Now().Unix()}
+		if after != nil && after.Revision != 0 {
+			next.Started = after.Started
+		}
+		if out.Continue, err = next.token(); err != nil {
 			return nil, err
 		}
 		begun := 0
@@ -151,6 +158,10 @@ func (r *Registry) snapshot(p PageOptions) (store.Snapshot, *cursor, error) {
 		after, err := parseCursor(p.Continue)
 		if err != nil || after.Revision == 0 {
 			return now, after, err
+		}
+		// A client that keeps asking must not pin an old state for ever.
+		if after.Started != 0 && after.Revision != now.Revision() && r.o.Now().Sub(time.Unix(after.Started, 0)) > pagesFor {
+			return now, after, expired(*after)
 		}
 		s, err := r.at(after.Revision)
 		if apierrors.IsResourceExpired(err) {
