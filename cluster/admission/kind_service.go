@@ -22,6 +22,9 @@ var serviceStrategy = strategy{
 		if n.Spec.ClusterIP != "" && o.Spec.ClusterIP != "" {
 			p.fixed(".spec.clusterIP", n.Spec.ClusterIP, o.Spec.ClusterIP)
 		}
+		if n.Spec.Type == corev1.ServiceTypeLoadBalancer && o.Spec.Type == n.Spec.Type {
+			p.fixed(".spec.loadBalancerClass", n.Spec.LoadBalancerClass, o.Spec.LoadBalancerClass)
+		}
 	}),
 	status: typedUpdate(func(p *problems, s, _ *corev1.Service) {
 		const at = ".status.loadBalancer.ingress"
@@ -40,6 +43,7 @@ spec.externalTrafficPolicy
 spec.internalTrafficPolicy = Cluster
 spec.ipFamilies[] = IPv4
 spec.ipFamilyPolicy = SingleStack PreferDualStack
+spec.loadBalancerClass
 spec.ports[].appProtocol
 spec.ports[].name
 spec.ports[].nodePort

@@ -48,7 +48,7 @@ func (t *tx) carryService(tree, was map[string]any) {
 		}
 	}
 	if old["type"] == "LoadBalancer" {
-		drop("allocateLoadBalancerNodePorts")
+		drop("allocateLoadBalancerNodePorts", "loadBalancerClass")
 		tree["status"] = map[string]any{"loadBalancer": map[string]any{}}
 	}
 	if !hasClusterIP(spec) {
