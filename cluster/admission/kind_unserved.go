@@ -5,19 +5,12 @@ import (
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
 
 // HintTargetKube is the hint for kinds that Kubernetes serves and Writ does not.
 const HintTargetKube = "use --target kube to deploy it to a Kubernetes cluster"
-
-var podTemplateStrategy = strategy{
-	kind:     api.Kind{Version: "v1", Kind: "PodTemplate"},
-	defaults: defaultTemplate,
-	validate: typed(func(p *problems, t *corev1.PodTemplate) { p.validateTemplate(".template", &t.Template, nil) }),
-}
 
 // ipAddressStrategy has no version: it applies to all.
 var ipAddressStrategy = strategy{kind: api.Kind{Group: "networking.k8s.io", Kind: "IPAddress"}, name: pathSegment}

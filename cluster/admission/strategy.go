@@ -54,7 +54,7 @@ type (
 var strategies = []*strategy{
 	&namespaceStrategy, &nodeStrategy, &leaseStrategy, &eventStrategy, &eventsV1Strategy, &serviceAccountStrategy,
 	&configMapStrategy, &secretStrategy, &resourceQuotaStrategy, &limitRangeStrategy,
-	&podStrategy, &deploymentStrategy, &replicaSetStrategy, &daemonSetStrategy, &statefulSetStrategy,
+	&podStrategy, &podTemplateStrategy, &deploymentStrategy, &replicaSetStrategy, &daemonSetStrategy, &statefulSetStrategy,
 	&replicationControllerStrategy, &controllerRevisionStrategy, &jobStrategy, &cronJobStrategy,
 	&autoscalerStrategy, &priorityClassStrategy, &disruptionBudgetStrategy,
 	&serviceStrategy, &endpointSliceStrategy, &networkPolicyStrategy, &ingressStrategy, &ingressClassStrategy,
@@ -63,7 +63,7 @@ var strategies = []*strategy{
 	&admissionPolicyStrategy, &policyBindingStrategy,
 	&serviceClassStrategy, &blueprintStrategy, &bindingStrategy, &offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy,
 	// Not served by Writ; validated for Kubernetes only.
-	&podTemplateStrategy, &validatingWebhookStrategy, &mutatingWebhookStrategy, &ipAddressStrategy,
+	&validatingWebhookStrategy, &mutatingWebhookStrategy, &ipAddressStrategy,
 }
 
 // genericStrategy applies to custom resources and to kinds without rules of their own.

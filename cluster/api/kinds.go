@@ -81,13 +81,14 @@ var (
 	Secret                = Kind{Version: "v1", Kind: "Secret", Resource: "secrets", Singular: "secret", Namespaced: true, New: func() runtime.Object { return new(corev1.Secret) }}
 	ResourceQuota         = Kind{Version: "v1", Kind: "ResourceQuota", Resource: "resourcequotas", Singular: "resourcequota", ShortNames: []string{"quota"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(corev1.ResourceQuota) }}
 	LimitRange            = Kind{Version: "v1", Kind: "LimitRange", Resource: "limitranges", Singular: "limitrange", ShortNames: []string{"limits"}, Namespaced: true, New: func() runtime.Object { return new(corev1.LimitRange) }}
+	PodTemplateKind       = Kind{Version: "v1", Kind: "PodTemplate", Resource: "podtemplates", Singular: "podtemplate", Namespaced: true, New: func() runtime.Object { return new(corev1.PodTemplate) }}
 	ServiceAccount        = Kind{Version: "v1", Kind: "ServiceAccount", Resource: "serviceaccounts", Singular: "serviceaccount", ShortNames: []string{"sa"}, Namespaced: true, New: func() runtime.Object { return new(corev1.ServiceAccount) }}
 	EventKind             = Kind{Version: "v1", Kind: "Event", Resource: "events", Singular: "event", ShortNames: []string{"ev"}, Namespaced: true, New: func() runtime.Object { return new(corev1.Event) }}
 	Deployment            = Kind{Group: "apps", Version: "v1", Kind: "Deployment", Resource: "deployments", Singular: "deployment", ShortNames: []string{"deploy"}, Categories: []string{"all"}, Namespaced: true, Status: true, Scale: true, New: func() runtime.Object { return new(appsv1.Deployment) }}
 	ReplicaSet            = Kind{Group: "apps", Version: "v1", Kind: "ReplicaSet", Resource: "replicasets", Singular: "replicaset", ShortNames: []string{"rs"}, Categories: []string{"all"}, Namespaced: true, Status: true, Scale: true, New: func() runtime.Object { return new(appsv1.ReplicaSet) }}
 	DaemonSet             = Kind{Group: "apps", Version: "v1", Kind: "DaemonSet", Resource: "daemonsets", Singular: "daemonset", ShortNames: []string{"ds"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(appsv1.DaemonSet) }}
 	StatefulSet           = Kind{Group: "apps", Version: "v1", Kind: "StatefulSet", Resource: "statefulsets", Singular: "statefulset", ShortNames: []string{"sts"}, Categories: []string{"all"}, Namespaced: true, Status: true, Scale: true, New: func() runtime.Object { return new(appsv1.StatefulSet) }}
-	ControllerRevision    = Kind{Group: "apps", Version: "v1", Kind: "ControllerRevision", Resource: "controllerrevisions", Singular: "controllerrevision", Namespaced: true, System: true, New: func() runtime.Object { return new(appsv1.ControllerRevision) }}
+	ControllerRevision    = Kind{Group: "apps", Version: "v1", Kind: "ControllerRevision", Resource: "controllerrevisions", Singular: "controllerrevision", Namespaced: true, New: func() runtime.Object { return new(appsv1.ControllerRevision) }}
 	ReplicationController = Kind{Version: "v1", Kind: "ReplicationController", Resource: "replicationcontrollers", Singular: "replicationcontroller", ShortNames: []string{"rc"}, Categories: []string{"all"}, Namespaced: true, Status: true, Scale: true, New: func() runtime.Object { return new(corev1.ReplicationController) }}
 	Job                   = Kind{Group: "batch", Version: "v1", Kind: "Job", Resource: "jobs", Singular: "job", Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(batchv1.Job) }}
 	CronJob               = Kind{Group: "batch", Version: "v1", Kind: "CronJob", Resource: "cronjobs", Singular: "cronjob", ShortNames: []string{"cj"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(batchv1.CronJob) }}
@@ -123,7 +124,7 @@ var (
 var Kinds = []Kind{
 	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
 	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, EndpointSlice, IngressClass, Ingress,
-	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, EventKind, ReleaseKind, RevisionKind, SourceKind,
+	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, EventKind, ReleaseKind, RevisionKind, SourceKind,
 }
 
 // Lookup finds a served kind by group and kind.

@@ -52,6 +52,7 @@ var printers = map[string]printer{
 	"DaemonSet":             {append([]column{colName, count("Desired"), count("Current"), count("Ready"), count("Up-to-date"), count("Available"), text("Node Selector"), colAge}, workloadWide...), typed(daemonSetCells)},
 	"StatefulSet":           {[]column{colName, text("Ready"), colAge, wideText("Containers"), wideText("Images")}, typed(statefulSetCells)},
 	"ReplicationController": {append([]column{colName, count("Desired"), count("Current"), count("Ready"), colAge}, workloadWide...), typed(replicationControllerCells)},
+	"PodTemplate":           {[]column{colName, text("Containers"), text("Images"), text("Pod Labels")}, typed(podTemplateCells)},
 	"ControllerRevision":    {[]column{colName, text("Controller"), count("Revision"), colAge}, typed(controllerRevisionCells)},
 	"CronJob":               {append([]column{colName, text("Schedule"), text("Timezone"), text("Suspend"), count("Active"), text("Last Schedule"), colAge}, workloadWide...), typed(cronJobCells)},
 	"Job":                   {append([]column{colName, text("Status"), text("Completions"), text("Duration"), colAge}, workloadWide...), typed(jobCells)},

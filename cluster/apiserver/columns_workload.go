@@ -74,6 +74,10 @@ func replicationControllerCells(v *corev1.ReplicationController, o object.Object
 	return append([]any{v.Name, orOne(v.Spec.Replicas), v.Status.Replicas, v.Status.ReadyReplicas, age(o, now)}, templateCells(&t.Spec, metav1.SetAsLabelSelector(v.Spec.Selector))...)
 }
 
+func podTemplateCells(v *corev1.PodTemplate, _ object.Object, _ time.Time) []any {
+	return append([]any{v.Name}, templateCells(&v.Template.Spec, &metav1.LabelSelector{MatchLabels: v.Template.Labels})...)
+}
+
 func controllerRevisionCells(v *appsv1.ControllerRevision, o object.Object, now time.Time) []any {
 	of := "<none>"
 	if r := metav1.GetControllerOf(v); r != nil {

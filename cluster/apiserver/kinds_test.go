@@ -32,6 +32,8 @@ func sampleBodies() map[string]string {
 		"Event":                            `{involvedObject: {kind: Pod, name: a, namespace: default}, reason: Test, message: text, type: Normal}`,
 		"Deployment":                       `spec: {selector: {matchLabels: {app: a}}, template: ` + template + `}`,
 		"ReplicaSet":                       `spec: {selector: {matchLabels: {app: a}}, template: ` + template + `}`,
+		"PodTemplate":                      `template: ` + template,
+		"ControllerRevision":               `{revision: 1, data: {a: b}}`,
 		"Job":                              fmt.Sprintf(`spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: %q}]}}}`, image),
 		"DaemonSet":                        `spec: {selector: {matchLabels: {app: a}}, template: ` + template + `}`,
 		"StatefulSet":                      `spec: {selector: {matchLabels: {app: a}}, serviceName: a, template: ` + template + `}`,

@@ -61,6 +61,7 @@ persistentvolumes status
 poddisruptionbudgets.policy status
 pods attach binding eviction exec log portforward status
 pods.metrics.k8s.io
+podtemplates
 priorityclasses.scheduling.k8s.io
 releaserevisions.writ.dev
 releases.writ.dev
@@ -146,7 +147,7 @@ func discoverEndpoints(t *testing.T, h *harness) (endpoints []endpoint) {
 // formatSample returns an object of a kind as JSON. Its annotation is what no other tenant may see.
 func formatSample(t *testing.T, k api.Kind, namespace string) string {
 	bodies := sampleBodies()
-	bodies["ControllerRevision"], bodies["Ingress"] = "{revision: 1, data: {}}", "spec: {rules: [{host: "+namespace+".example}]}"
+	bodies["Ingress"] = "spec: {rules: [{host: " + namespace + ".example}]}"
 	text := strings.Replace(manifest(k, bodies), "namespace: default}\n", "namespace: default, annotations: {note: private-to-"+namespace+"}}\n", 1)
 	return convertYAML(t, strings.ReplaceAll(text, "namespace: default", "namespace: "+namespace))
 }

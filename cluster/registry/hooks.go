@@ -42,6 +42,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, held: (*tx).isNamespaceInUse, status: (*tx).remains}
 	case is(&api.StatefulSet):
 		return hooks{prepare: (*tx).keepReplacedClaims}
+	case is(&api.ControllerRevision):
+		return hooks{validate: (*tx).authorizeRevision}
 	case is(&api.Job):
 		return hooks{prepare: func(_ *tx, tree map[string]any) error { return selectPods(tree) }}
 	case is(&api.PriorityClass):

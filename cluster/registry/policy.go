@@ -25,7 +25,8 @@ func (r *Registry) rulesOf(s store.Snapshot) *policy.Set {
 // transaction, so that its operations are all held to the same. next is zero for
 // a deletion, old for a creation.
 func (t *tx) judge(k api.Kind, sub string, next, old object.Object) error {
-	if t.u.unjudged {
+	// A policy for all resources must not stop rollouts at the record of their template.
+	if t.u.unjudged || t.u.system() && k.GVK() == api.ControllerRevision.GVK() {
 		return nil
 	}
 	rules := t.r.rulesOf(t.snap)

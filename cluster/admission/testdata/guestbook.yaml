@@ -496,3 +496,16 @@ spec:
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}
   - {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}
+---
+apiVersion: v1
+kind: PodTemplate
+metadata: {name: worker, namespace: guestbook}
+template:
+  metadata: {labels: {app: worker}}
+  spec: {containers: [{name: worker, image: "worker:1"}]}
+---
+apiVersion: apps/v1
+kind: ControllerRevision
+metadata: {name: worker-1, namespace: guestbook}
+revision: 1
+data: {replicas: 1}
