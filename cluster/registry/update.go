@@ -110,6 +110,9 @@ func (t *tx) newGeneration(k api.Kind, tree, was map[string]any) bool {
 	if !k.Custom {
 		return k.Status && !reflect.DeepEqual(tree["spec"], was["spec"])
 	}
+	if c, ok := t.customs().Lookup(k.Group, k.Kind); ok {
+		was = c.Schema.WithDefaults(was).(map[string]any) // as clients read it
+	}
 	authored := func(m map[string]any) map[string]any {
 		m = maps.Clone(m)
 		delete(m, "metadata")
@@ -203,7 +206,7 @@ func (t *tx) goes(k api.Kind, o object.Object) bool {
 	return held == nil || !held(t, o.Tree())
 }
 
-// updateStatus stages only the status of o.
+// updateStatus stages the status of o, and its metadata as far as the writer may.
 func (t *tx) updateStatus(o object.Object, p preconditions, validation string) (outcome, error) {
 	return t.updateStatusManaged(o, p, validation, t.manage(SubStatus))
 }
@@ -261,5 +264,9 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 		return outcome{}, err
 	}
 	t.stage(next.Key(), next)
-	return outcome{key: next.Key(), object: next}, nil
+	out := outcome{key: next.Key(), object: next}
+	if o.Meta().ResourceVersion == "" {
+		return out, nil // its metadata was not read from the live object, and would erase that
+	}
+	return t.updateStatusMetadata(k, out, metadata(tree))
 }
