@@ -26,5 +26,5 @@ var namespaceStrategy = strategy{
 		p.oneOf(api.FieldPath(".metadata.labels", api.LabelAccessMode), n.Labels[api.LabelAccessMode], api.ModeEnforce, api.ModeObserve)
 	}),
 	supported: `
-spec.finalizers[] = kubernetes`,
+spec.finalizers[]`,
 }

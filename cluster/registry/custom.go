@@ -183,9 +183,22 @@ func (t *tx) admitCustom(k api.Kind, tree map[string]any, old object.Object) (ob
 		}
 	}
 	if len(ps) > 0 {
-		return o, invalid(k, keyName(o), ps)
+		return o, invalid(k, keyName(o), addKubernetesWording(ps))
 	}
 	return o.Versioned(0), nil
+}
+
+// addKubernetesWording gives schema violations the phrases that clients look for.
+func addKubernetesWording(problems []admission.Problem) []admission.Problem {
+	for i, p := range problems {
+		switch {
+		case p.Code == api.CodeRequired && p.Message == "is required":
+			problems[i].Message = "Required value"
+		case p.Code == api.CodeUnsupported:
+			problems[i].Message = "Unsupported value: " + p.Message
+		}
+	}
+	return problems
 }
 
 // normalizeStored prunes and defaults old for comparison with next. It returns
@@ -235,7 +248,7 @@ func (t *tx) checkStatus(k api.Kind, next, live object.Object) (object.Object, e
 		}
 	}
 	if len(ps) > 0 {
-		return next, invalid(k, live.Name(), ps)
+		return next, invalid(k, live.Name(), addKubernetesWording(ps))
 	}
 	return object.FromTree(tree)
 }
@@ -298,13 +311,3 @@ func (t *tx) leave(k api.Kind, o object.Object) {
 
 // cleanup holds a definition until its objects are gone.
 const cleanup = "customresourcecleanup.apiextensions.k8s.io"
-
-// inhabited says whether objects of custom kinds are left in a namespace.
-func (t *tx) inhabited(namespace string) bool {
-	for _, c := range t.customs().Kinds() {
-		if c.Namespaced && len(t.objectsOf(c.Kind, namespace)) > 0 {
-			return true
-		}
-	}
-	return false
-}

@@ -24,8 +24,9 @@ const (
 
 // Subresources.
 const (
-	SubStatus = "status"
-	SubScale  = "scale"
+	SubStatus   = "status"
+	SubScale    = "scale"
+	SubFinalize = "finalize"
 )
 
 // Patch is a change relative to the live object.

@@ -175,6 +175,9 @@ func TestNamespaces(t *testing.T) {
 	if got, err := c.Update(t.Context(), free); err != nil || len(decode[corev1.Namespace](t, got).Spec.Finalizers) != 1 {
 		t.Errorf("a user let go of a namespace: %v", err)
 	}
+	if err := sys.Delete(t.Context(), inside.Key(), ""); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := sys.Update(t.Context(), free); err != nil {
 		t.Error(err)
 	}

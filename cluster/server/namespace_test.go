@@ -36,7 +36,9 @@ func TestNamespaceSaysWhatItWaitsFor(t *testing.T) {
 			}
 			out := string(ns.Status.Phase)
 			for _, c := range ns.Status.Conditions {
-				out += "; " + c.Message
+				if c.Status == corev1.ConditionTrue {
+					out += "; " + c.Message
+				}
 			}
 			return out
 		}

@@ -9,6 +9,7 @@ package namespace
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -48,10 +49,11 @@ func New(env controller.Env) (*controller.Controller, error) {
 	return controller.New(o)
 }
 
-// left names the Namespace that an object has left, if that is going or lacks
+// left names the Namespace that an object leaves, if that is going or lacks
 // what every Namespace has.
 func (r *reconciler) left(ctx context.Context, c controller.Change) []object.Key {
-	if !c.New.IsZero() {
+	marked := !c.Old.IsZero() && !c.New.IsZero() && c.Old.Meta().DeletionTimestamp != c.New.Meta().DeletionTimestamp
+	if !c.New.IsZero() && !marked {
 		return nil
 	}
 	k := api.Namespace.Key("", c.Old.Namespace())
@@ -104,9 +106,9 @@ func (r *reconciler) furnish(ctx context.Context, ns object.Object) error {
 func (r *reconciler) empty(ctx context.Context, ns object.Object) error {
 	var ops []api.Operation
 	left := 0
-	// From the users to what they use: the reverse of the order of creation.
-	for i := range api.Kinds {
-		k := api.Kinds[len(api.Kinds)-1-i]
+	// Pods go first, so that none outlives its NetworkPolicies. The rest go in the
+	// reverse of the order of creation.
+	for _, k := range slices.Backward(append(slices.Clone(api.Kinds), api.Pod)) {
 		if !k.Namespaced {
 			continue
 		}
@@ -120,10 +122,13 @@ func (r *reconciler) empty(ctx context.Context, ns object.Object) error {
 				ops = append(ops, controller.DeleteOperation(o))
 			}
 		}
+		if left > 0 && k.GVK() == api.Pod.GVK() {
+			break
+		}
 	}
 	if len(ops) > 0 {
 		_, err := r.Client.Transact(ctx, api.Transaction{Operations: ops})
-		return err // What was removed brings us back.
+		return err // What was removed or marked brings us back.
 	}
 	if left > 0 {
 		// They go when their nodes, finalizers or dependents let them. The registry
@@ -137,7 +142,8 @@ func (r *reconciler) empty(ctx context.Context, ns object.Object) error {
 func (r *reconciler) finalize(ctx context.Context, ns object.Object) error {
 	tree := ns.Tree()
 	if spec, ok := tree["spec"].(map[string]any); ok {
-		delete(spec, "finalizers")
+		finalizers, _ := spec["finalizers"].([]any)
+		spec["finalizers"] = slices.DeleteFunc(finalizers, func(f any) bool { return f == string(corev1.FinalizerKubernetes) })
 	}
 	next, err := object.FromTree(tree)
 	if err != nil {

@@ -20,6 +20,14 @@ func TestReconcile(t *testing.T) {
 			Want(team, "{.status.phase}", "Terminating"), WantError(Create("Secret/team/b"), "terminated"),
 			Patch("Secret/team/a", `metadata: {finalizers: null}`), WantNames(team),
 		},
+		"deletes pods first": {
+			Create(team), Create("Pod/team/a", Pod, `metadata: {finalizers: [example.com/hold]}`), Create("Secret/team/a"), Delete(team),
+			WantNames("Secret/team/a", "a"), Want(team, `{.status.conditions[?(@.type=="NamespaceDeletionContentFailure")].status}`, "False"),
+			Patch("Pod/team/a", `metadata: {finalizers: null}`), WantNames("Secret/team/a"), WantNames(team),
+		},
+		"leaves other finalizers": {
+			Create(team, `spec: {finalizers: [example.com/hold]}`), Delete(team), WantNames(account), Want(team, "{.spec.finalizers[*]}", "example.com/hold"),
+		},
 		"can be recreated": {Create(team), Delete(team), Create(team), WantNames(account, "default")},
 	}.Run(t, namespace.New)
 }
