@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -133,10 +134,18 @@ func protobufToJSON(b []byte, into func() runtime.Object) (out []byte, err error
 	return json.Marshal(typed)
 }
 
+// findProtobufType returns the constructor of the type that decodes a kind's protobuf.
+func findProtobufType(k api.Kind) func() runtime.Object {
+	if k.GVK() == api.Definition.GVK() {
+		return func() runtime.Object { return new(apiextensionsv1.CustomResourceDefinition) }
+	}
+	return k.New
+}
+
 // readObject reads the object that a create or an update sends, and completes
 // its identity from the URL.
 func readObject(r *http.Request, c *call, k api.Kind, validation string) (object.Object, []string, error) {
-	b, err := readJSON(r, c.as(k).New)
+	b, err := readJSON(r, findProtobufType(c.as(k)))
 	if err != nil {
 		return object.Object{}, nil, err
 	}
@@ -147,6 +156,11 @@ func readObject(r *http.Request, c *call, k api.Kind, validation string) (object
 		strict, err := kjson.UnmarshalStrict(b, &tree, kjson.DisallowDuplicateFields)
 		if err != nil {
 			return object.Object{}, nil, apierrors.NewBadRequest(fmt.Sprintf("the object provided is unrecognized: %v", err))
+		}
+		if len(strict) > 0 && validation == registry.Strict && !k.Custom {
+			// The request ends here, before the registry looks for unknown fields.
+			unknown, _ := kjson.UnmarshalStrict(b, c.as(k).New(), kjson.DisallowUnknownFields)
+			strict = append(unknown, strict...)
 		}
 		if warnings, err = duplicates(strict, validation); err != nil {
 			return object.Object{}, nil, err

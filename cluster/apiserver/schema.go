@@ -217,33 +217,61 @@ func (s *schemas) custom(k api.Kind) string {
 		s.named[name] = node{"type": "object"}
 		return name
 	}
-	tree := s.plain(c.Tree).(node)
-	props := tree["properties"].(node)
-	props["metadata"] = node{"allOf": []any{s.of(reflect.TypeFor[metav1.ObjectMeta]())}, "description": "Standard object's metadata."}
-	props["apiVersion"] = node{"type": "string", "description": "APIVersion is the versioned schema of this object."}
-	props["kind"] = node{"type": "string", "description": "Kind is the REST resource that this object represents."}
+	if s.v2 && c.Tree[preserveUnknownFields] == true {
+		s.named[name] = node{"type": "object"}
+		return name
+	}
+	tree, props, docs := maps.Clone(c.Tree), maps.Clone(c.Tree["properties"].(node)), metav1.TypeMeta{}.SwaggerDoc()
+	tree["properties"] = props
+	if s.v2 {
+		tree = convertToV2(tree)
+		props, _ = tree["properties"].(node)
+	}
+	if props != nil {
+		props["metadata"] = node{"allOf": []any{s.of(reflect.TypeFor[metav1.ObjectMeta]())}, "description": "Standard object's metadata."}
+		props["apiVersion"] = node{"type": "string", "description": docs["apiVersion"]}
+		props["kind"] = node{"type": "string", "description": docs["kind"]}
+	}
 	s.named[name] = tree
 	return name
 }
 
-// plain is a copy of a schema.
-func (s *schemas) plain(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		out := node{}
-		for key, e := range v {
-			if s.v2 && (key == "oneOf" || key == "anyOf" || key == "not" || key == "nullable") {
-				continue
-			}
-			out[key] = s.plain(e)
+const preserveUnknownFields = "x-kubernetes-preserve-unknown-fields"
+
+// convertToV2 returns a copy of a schema without what OpenAPI v2 cannot express.
+// Clients validate with the result, so it must accept every valid value.
+func convertToV2(schema node) node {
+	out := maps.Clone(schema)
+	for _, key := range []string{"allOf", "anyOf", "oneOf", "not", "nullable"} {
+		delete(out, key)
+	}
+	if schema["nullable"] == true || schema[preserveUnknownFields] == true {
+		delete(out, "items")
+		delete(out, "properties")
+		if schema["nullable"] == true || out["type"] == "object" || out["type"] == "array" {
+			delete(out, "type")
 		}
-		return out
-	case []any:
-		out := make([]any, len(v))
-		for i, e := range v {
-			out[i] = s.plain(e)
+	}
+	for _, key := range []string{"items", "additionalProperties"} {
+		if inner, ok := out[key].(node); ok {
+			out[key] = convertToV2(inner)
 		}
+	}
+	written, ok := out["properties"].(node)
+	if !ok {
 		return out
 	}
-	return v
+	properties := node{}
+	required, _ := out["required"].([]any)
+	for name, v := range written {
+		field, _ := v.(node)
+		if properties[name] = convertToV2(field); field["nullable"] == true {
+			required = slices.DeleteFunc(slices.Clone(required), func(r any) bool { return r == name })
+		}
+	}
+	out["properties"], out["required"] = properties, required
+	if len(required) == 0 {
+		delete(out, "required")
+	}
+	return out
 }
