@@ -1,7 +1,10 @@
 package admission
 
 import (
+	"strings"
+
 	eventsv1 "k8s.io/api/events/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -44,6 +47,23 @@ func ConvertEventFromCore(document map[string]any) {
 		renameField(document, stored, name)
 	}
 	document["apiVersion"] = EventsV1.APIVersion()
+}
+
+// ConvertEventSelectorToCore renames the fields in a field selector for
+// events.k8s.io/v1. It returns a malformed selector unchanged.
+func ConvertEventSelectorToCore(selector string) string {
+	converted, err := fields.ParseAndTransformSelector(selector, func(field, value string) (string, string, error) {
+		for stored, name := range eventFieldNames {
+			if field == name || strings.HasPrefix(field, name+".") {
+				return stored + field[len(name):], value, nil
+			}
+		}
+		return field, value, nil
+	})
+	if err != nil {
+		return selector
+	}
+	return converted.String()
 }
 
 func renameField(t tree, from, to string) {

@@ -64,9 +64,20 @@ func acceptable(r *http.Request) error {
 			return nil
 		}
 	}
+	return notAcceptable("only the following media types are accepted: application/json, application/yaml, application/vnd.kubernetes.protobuf")
+}
+
+// acceptsOnlyTable reports whether the client can read nothing but a Table.
+func acceptsOnlyTable(r *http.Request) bool {
+	return !slices.ContainsFunc(strings.Split(r.Header.Get("Accept"), ","), func(clause string) bool {
+		_, params, _ := parseMedia(strings.TrimSpace(clause))
+		return params["as"] != "Table"
+	})
+}
+
+func notAcceptable(message string) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{
-		Status: metav1.StatusFailure, Code: http.StatusNotAcceptable, Reason: metav1.StatusReasonNotAcceptable,
-		Message: "only the following media types are accepted: application/json, application/yaml, application/vnd.kubernetes.protobuf",
+		Status: metav1.StatusFailure, Code: http.StatusNotAcceptable, Reason: metav1.StatusReasonNotAcceptable, Message: message,
 	}}
 }
 

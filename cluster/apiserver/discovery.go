@@ -102,6 +102,9 @@ func (d *discovery) addKind(k api.Kind) {
 			sub(name, metav1.GroupVersionKind{Version: "v1", Kind: connectKinds[name]}, []string{"create", "get"})
 		}
 	}
+	if k.GVK() == api.Namespace.GVK() {
+		sub("finalize", own, []string{"update"})
+	}
 	if k.GVK() == api.ServiceAccount.GVK() {
 		sub("token", metav1.GroupVersionKind{Group: "authentication.k8s.io", Version: "v1", Kind: "TokenRequest"}, createVerb)
 	}

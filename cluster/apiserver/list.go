@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -20,6 +21,9 @@ import (
 
 func listOptions(i *requestInfo) api.ListOptions {
 	o := api.ListOptions{Namespace: i.namespace, LabelSelector: i.query.Get("labelSelector"), FieldSelector: i.query.Get("fieldSelector")}
+	if i.group == admission.EventsV1.Group {
+		o.FieldSelector = admission.ConvertEventSelectorToCore(o.FieldSelector)
+	}
 	if i.name != "" {
 		o.FieldSelector = narrowed(named(i.name), o.FieldSelector)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/custom"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -125,6 +126,8 @@ type call struct {
 	// alias is the form in which the client reads and writes the kind, where it is
 	// not the stored one.
 	alias *registry.Alias
+	// customs is set for a request about a custom resource.
+	customs func() *custom.Set
 	// manager is the program that asks, as managedFields name it.
 	manager string
 }
@@ -161,6 +164,11 @@ func (c *call) as(k api.Kind) api.Kind {
 
 // out is a stored object as the client knows it.
 func (c *call) out(o object.Object) object.Object {
+	if c.customs != nil {
+		if k, ok := c.customs().Lookup(o.Group(), o.Kind()); ok {
+			o = k.ApplyDefaults(o)
+		}
+	}
 	if c.alias != nil {
 		return c.alias.Out(o)
 	}

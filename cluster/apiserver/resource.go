@@ -36,7 +36,7 @@ func (s *Server) resources(w http.ResponseWriter, r *http.Request) {
 	if c.info.path != "" {
 		s.described(func(d *description, w http.ResponseWriter, r *http.Request) {
 			if !d.discovery.serve(w, r) {
-				s.fail(w, r, noSuchPath(r))
+				s.fail(w, r, rejectGroup(r))
 			}
 		})(w, r)
 		return
@@ -54,9 +54,13 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error
 	k, alias, ok := s.o.Registry.Serve(i.group, i.version, i.resource)
 	c.alias = alias
 	if k.Custom {
+		c.customs = s.o.Registry.Customs
 		s.deprecated(w, k, i.version)
 	}
-	if !ok || (!k.Namespaced && i.namespace != "") {
+	if !ok {
+		return rejectResource(r, i)
+	}
+	if !k.Namespaced && i.namespace != "" {
 		return noSuchPath(r)
 	}
 	if k.Namespaced && i.namespace == "" && (i.name != "" || i.verb == "create" || i.verb == "deletecollection") {
@@ -73,6 +77,13 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error
 			return noSuchPath(r)
 		}
 		return s.scale(w, r, c, k)
+	case registry.SubFinalize:
+		if k.GVK() != api.Namespace.GVK() {
+			return noSuchPath(r)
+		}
+		if i.verb != "update" {
+			return noSuchMethod(i)
+		}
 	case "log":
 		if k.GVK() == api.Pod.GVK() && i.verb == "get" {
 			return s.log(w, r, c)
@@ -104,7 +115,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error
 		}
 		return noSuchPath(r)
 	default:
-		return noSuchPath(r)
+		return rejectSubresource(r, i)
 	}
 	if err := acceptable(r); err != nil {
 		return err
@@ -212,8 +223,11 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request, c *call, k api.K
 		return err
 	}
 	do := s.client(c).UpdateWith
-	if c.info.sub == registry.SubStatus {
+	switch c.info.sub {
+	case registry.SubStatus:
 		do = s.client(c).UpdateStatusWith
+	case registry.SubFinalize:
+		do = s.client(c).FinalizeNamespace
 	}
 	out, err := do(r.Context(), obj, o)
 	if err != nil {

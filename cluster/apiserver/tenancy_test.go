@@ -51,7 +51,7 @@ leases.coordination.k8s.io
 limitranges
 localsubjectaccessreviews.authorization.k8s.io
 mutatingwebhookconfigurations.admissionregistration.k8s.io
-namespaces status
+namespaces finalize status
 networkpolicies.networking.k8s.io
 nodes access status
 nodes.metrics.k8s.io

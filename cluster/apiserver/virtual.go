@@ -26,6 +26,8 @@ type virtualResource struct {
 	// verbs are what can be done with it; nil means create.
 	verbs  []string
 	handle func(*Server, http.ResponseWriter, *http.Request, *call) error
+	// refusal is set for an unsupported kind, and answers all other verbs and subresources.
+	refusal string
 }
 
 func (v *virtualResource) supported() []string {
@@ -62,12 +64,18 @@ func (s *Server) virtual(w http.ResponseWriter, r *http.Request, c *call) (done 
 	if !ok {
 		return false, nil
 	}
+	if v.refusal != "" && (i.sub != "" || !slices.Contains(v.verbs, i.verb)) {
+		return true, apierrors.NewBadRequest(v.refusal)
+	}
 	everywhere := v.namespaced && i.verb == "list"
 	if i.sub != "" || v.namespaced != (i.namespace != "") && !everywhere {
 		return true, noSuchPath(r)
 	}
 	if !slices.Contains(v.supported(), i.verb) || i.verb == "create" && i.name != "" {
 		return true, noSuchMethod(i)
+	}
+	if i.verb == "create" && acceptsOnlyTable(r) {
+		return true, notAcceptable(fmt.Sprintf("a %s cannot be converted to a Table", v.kind))
 	}
 	return true, v.handle(s, w, r, c)
 }

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -61,4 +62,16 @@ var scopes = sync.OnceValue(func() map[[2]string]bool {
 func Namespaced(group, kind string) (namespaced, known bool) {
 	namespaced, known = scopes()[[2]string{group, kind}]
 	return namespaced, known
+}
+
+// ListKinds returns the kinds that Kubernetes has or had in an API group, sorted.
+func ListKinds(group string) []string {
+	var kinds []string
+	for key := range scopes() {
+		if key[0] == group {
+			kinds = append(kinds, key[1])
+		}
+	}
+	slices.Sort(kinds)
+	return kinds
 }

@@ -7,6 +7,7 @@
 package custom
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"iter"
@@ -35,6 +36,9 @@ type Kind struct {
 	scale      *api.DefinitionScale
 	// Warnings are for everybody who uses a deprecated version, by its name.
 	Warnings map[string]string
+	// revision is the CRD's. hasDefaults may be true for a schema without any.
+	revision    uint64
+	hasDefaults bool
 }
 
 // Set is all the kinds that are defined.
@@ -127,6 +131,7 @@ func buildKind(o object.Object, def *structural.Definition, problems []api.Probl
 	v, at := typed.Spec.Versions[i], api.IndexPath(".spec.versions", i)
 	k := &Kind{Definition: typed.Name, Schema: def.Versions[i].Schema, Warnings: map[string]string{}}
 	k.Kind, _ = typed.Defines()
+	k.revision, k.hasDefaults = parseRevision(o), bytes.Contains(o.JSON(), []byte(`"default"`))
 	for _, v := range typed.Spec.Versions {
 		if v.Served {
 			k.Versions = append(k.Versions, v.Name)
