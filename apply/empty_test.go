@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -113,6 +114,11 @@ func FuzzPlanAfterApply(f *testing.F) {
 			for i, d := range docs {
 				if round > 0 && r.IntN(3) == 0 {
 					next[i] = vary(r, d, 0).(map[string]any)
+				}
+				// As in Kubernetes, the update that changes a Service's type drops a leftover
+				// nodePort, which is invalid from then on. writ check rejects such a document.
+				if o, err := object.FromTree(next[i]); err == nil && api.Service.Is(o) && len(admission.ValidateForKubernetes(api.Service, o).Problems) > 0 {
+					next[i] = d
 				}
 			}
 			b, first := w.acceptable(docs, next)
