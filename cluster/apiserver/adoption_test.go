@@ -54,16 +54,3 @@ func TestOwnerReferencesConferNoIdentity(t *testing.T) {
 	setOwners("genuine", job)
 	expect("genuine", "Pod/genuine")
 }
-
-func TestRevisionsNeedTheRightToTheirWorkload(t *testing.T) {
-	h := start(t)
-	admin, ann := h.kubectl(t), h.kubectlAs(t, "ann")
-	admin.run(t, "", "create", "role", "history", "--verb=create", "--resource=controllerrevisions")
-	admin.run(t, "", "create", "rolebinding", "history", "--role=history", "--user=ann")
-	const revision = `---
-{apiVersion: apps/v1, kind: ControllerRevision, revision: 1, data: {spec: {}},
- metadata: {name: db-1, ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: u, controller: true}]}}`
-	contains(t, "without the right", ann.fails(t, revision, "create", "-f", "-"), "cannot update StatefulSet db")
-	bindRole(t, h, "ann", "edit", "default")
-	ann.run(t, revision, "create", "-f", "-")
-}

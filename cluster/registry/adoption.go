@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -35,10 +33,7 @@ func (t *tx) recordAdoption(k api.Kind, next, live object.Object) (object.Object
 		}
 		adopted = false
 	case now == nil || was != nil && was.UID == now.UID && was.Kind == now.Kind && was.Name == now.Name:
-	case api.ControllerRevision.Is(next):
-		if err := t.authorizeRevisionOwner(next, now); err != nil {
-			return next, err
-		}
+	case api.ControllerRevision.Is(next): // see authorizeRevision
 		origin = ""
 	default:
 		w, ok := access.WorkloadOf(view{t}, next)
@@ -62,16 +57,6 @@ func (t *tx) recordAdoption(k api.Kind, next, live object.Object) (object.Object
 
 func isContentEqual(a, b object.Object) bool {
 	return bytes.Equal(a.MemberJSON("spec"), b.MemberJSON("spec")) && bytes.Equal(a.MemberJSON("data"), b.MemberJSON("data"))
-}
-
-// authorizeRevisionOwner protects a workload's history, from which a rollback takes its template.
-func (t *tx) authorizeRevisionOwner(revision object.Object, ref *object.OwnerReference) error {
-	owner, _ := t.lookup(api.ControllerRevision.Group, ref.Kind)
-	if t.u.isRestricted() && !t.may("update", owner, revision.Namespace(), ref.Name) {
-		return apierrors.NewForbidden(resourceOf(api.ControllerRevision), revision.Name(),
-			fmt.Errorf("metadata.ownerReferences: user %q cannot update %s %s, and so cannot add to its history", t.u.Name, ref.Kind, ref.Name))
-	}
-	return nil
 }
 
 // carryAdoption keeps the server's marks in an update that omits them.

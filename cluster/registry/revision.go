@@ -41,7 +41,7 @@ func (t *tx) authorizeRevision(o, old object.Object) error {
 }
 
 // findRevisionOwner returns the StatefulSet or DaemonSet that controls a revision,
-// or zero. Like the controllers, it goes by the UID alone.
+// or zero. It goes by the UID alone, whatever kind the reference names.
 func (t *tx) findRevisionOwner(revision object.Object) object.Object {
 	if revision.IsZero() || revision.Controller() == nil {
 		return object.Object{}
