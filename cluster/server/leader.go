@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/controllers/namespace"
 	"github.com/writ-dev/writ/cluster/jointoken"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -50,10 +51,16 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 	system := p.registry.As(registry.System)
 	nodes := agents.New(system, p.creds.NodeTLS())
 	defer nodes.Close()
-	loops, err := controllers(controller.Env{Client: system, Logger: s.o.Logger}, nodes.Pods, access.Options{Observe: s.o.Observe}, s.o.NodeGracePeriod)
+	env := controller.Env{Client: system, Logger: s.o.Logger}
+	loops, err := controllers(env, nodes.Pods, access.Options{Observe: s.o.Observe}, s.o.NodeGracePeriod)
 	if err != nil {
 		return err
 	}
+	publisher, err := namespace.NewRootCAPublisher(env, p.creds.Authority().PEM())
+	if err != nil {
+		return err
+	}
+	loops = append(loops, publisher)
 	for _, companion := range s.o.Loops {
 		c, err := companion(controller.Env{Client: p.registry.As(Companion), Logger: s.o.Logger})
 		if err != nil {

@@ -3,6 +3,7 @@ package namespace_test
 import (
 	"testing"
 
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/controllers/namespace"
 	. "github.com/writ-dev/writ/cluster/internal/clustertest"
 )
@@ -30,4 +31,18 @@ func TestReconcile(t *testing.T) {
 		},
 		"can be recreated": {Create(team), Delete(team), Create(team), WantNames(account, "default")},
 	}.Run(t, namespace.New)
+}
+
+func TestRootCA(t *testing.T) {
+	published := Want("ConfigMap/team/kube-root-ca.crt", `{.data.ca\.crt}`, "PEM")
+	Cases{
+		"restored after a change and a deletion": {
+			Create("Namespace/team"), published,
+			Patch("ConfigMap/team/kube-root-ca.crt", `data: {ca.crt: forged}`), published,
+			Delete("ConfigMap/team/kube-root-ca.crt"), published,
+			Delete("Namespace/team"), WantNames("Namespace/team"),
+		},
+	}.Run(t, namespace.New, func(env controller.Env) (*controller.Controller, error) {
+		return namespace.NewRootCAPublisher(env, []byte("PEM"))
+	})
 }
