@@ -57,7 +57,7 @@ var strategies = []*strategy{
 	&podStrategy, &podTemplateStrategy, &deploymentStrategy, &replicaSetStrategy, &daemonSetStrategy, &statefulSetStrategy,
 	&replicationControllerStrategy, &controllerRevisionStrategy, &jobStrategy, &cronJobStrategy,
 	&autoscalerStrategy, &priorityClassStrategy, &disruptionBudgetStrategy,
-	&serviceStrategy, &endpointSliceStrategy, &networkPolicyStrategy, &ingressStrategy, &ingressClassStrategy,
+	&serviceStrategy, &endpointsStrategy, &endpointSliceStrategy, &networkPolicyStrategy, &ingressStrategy, &ingressClassStrategy,
 	&claimStrategy, &persistentVolumeStrategy, &storageClassStrategy,
 	&roleStrategy, &clusterRoleStrategy, &roleBindingStrategy, &clusterRoleBindingStrategy,
 	&admissionPolicyStrategy, &policyBindingStrategy,

@@ -56,6 +56,7 @@ var printers = map[string]printer{
 	"ControllerRevision":    {[]column{colName, text("Controller"), count("Revision"), colAge}, typed(controllerRevisionCells)},
 	"CronJob":               {append([]column{colName, text("Schedule"), text("Timezone"), text("Suspend"), count("Active"), text("Last Schedule"), colAge}, workloadWide...), typed(cronJobCells)},
 	"Job":                   {append([]column{colName, text("Status"), text("Completions"), text("Duration"), colAge}, workloadWide...), typed(jobCells)},
+	"Endpoints":             {[]column{colName, text("Endpoints"), colAge}, typed(endpointsCells)},
 	"EndpointSlice": {[]column{colName, text("AddressType"), text("Ports"), text("Endpoints"), colAge}, typed(func(v *discoveryv1.EndpointSlice, o object.Object, now time.Time) []any {
 		var ports, ends []string
 		for _, p := range v.Ports {

@@ -18,6 +18,7 @@ func sampleBodies() map[string]string {
 		"Node":                             `spec: {unschedulable: true}`,
 		"Pod":                              fmt.Sprintf(`spec: {containers: [{name: a, image: %q}]}`, image),
 		"Service":                          `spec: {selector: {app: a}, ports: [{port: 80}]}`,
+		"Endpoints":                        `{subsets: [{addresses: [{ip: 192.0.2.1}], ports: [{port: 80}]}]}`,
 		"EndpointSlice":                    `{addressType: IPv4, endpoints: [{addresses: [192.0.2.1]}], ports: [{port: 80}]}`,
 		"ConfigMap":                        `data: {a: b}`,
 		"Secret":                           `data: {a: Yg==}`,

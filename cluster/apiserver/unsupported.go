@@ -13,7 +13,6 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/builtin"
-	"github.com/writ-dev/writ/cluster/registry"
 )
 
 func formatUnsupported(what, hint string) string {
@@ -22,23 +21,16 @@ func formatUnsupported(what, hint string) string {
 
 // unsupportedKind is a Kubernetes kind that is in discovery so that kubectl and
 // Helm show why it is rejected. Its objects are NotFound, so helm uninstall works.
-func unsupportedKind(kind string, namespaced bool, hint string, short ...string) virtualResource {
+func unsupportedKind(kind string, namespaced bool, hint string) virtualResource {
 	v := virtualResource{
-		kind: kind, singular: strings.ToLower(kind), short: short, namespaced: namespaced,
+		kind: kind, singular: strings.ToLower(kind), namespaced: namespaced,
 		verbs: []string{"create", "delete", "get", "patch", "update"}, refusal: formatUnsupported(kind, hint),
 	}
-	if kind == "Endpoints" { // kubectl apply --prune lists them
-		v.verbs = []string{"create", "delete", "get", "list", "patch", "update"}
-	}
 	v.handle = func(s *Server, w http.ResponseWriter, r *http.Request, c *call) error {
-		switch i := c.info; i.verb {
-		case "get", "delete":
+		if i := c.info; i.verb == "get" || i.verb == "delete" {
 			e := apierrors.NewNotFound(schema.GroupResource{Group: i.group, Resource: i.resource}, i.name)
 			e.ErrStatus.Message += ": " + v.refusal
 			return e
-		case "list":
-			s.sendList(w, r, api.Kind{Group: i.group, Version: i.version, Kind: kind}, &registry.Page{List: api.List{Revision: s.o.Registry.Revision()}})
-			return nil
 		}
 		return apierrors.NewBadRequest(v.refusal)
 	}

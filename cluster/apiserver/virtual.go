@@ -43,7 +43,6 @@ var virtuals = map[string]virtualResource{
 	"metrics.k8s.io/v1beta1/nodes":                  {kind: "NodeMetrics", singular: "", verbs: []string{"get", "list"}, handle: (*Server).nodeMetrics},
 	"metrics.k8s.io/v1beta1/pods":                   {kind: "PodMetrics", singular: "", namespaced: true, verbs: []string{"get", "list"}, handle: (*Server).podMetrics},
 	api.Group + "/" + api.Version + "/changes":      {kind: "Change", singular: "change", namespaced: true, verbs: []string{"list"}, handle: (*Server).changes},
-	"/v1/endpoints":                                 unsupportedKind("Endpoints", true, "use an EndpointSlice", "ep"),
 
 	"admissionregistration.k8s.io/v1/mutatingwebhookconfigurations":   unsupportedKind("MutatingWebhookConfiguration", false, admission.HintTargetKube),
 	"admissionregistration.k8s.io/v1/validatingwebhookconfigurations": unsupportedKind("ValidatingWebhookConfiguration", false, admission.HintTargetKube),

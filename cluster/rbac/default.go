@@ -34,7 +34,7 @@ func urls(paths ...string) rbacv1.PolicyRule {
 // The resources of namespaces that people work with, by group. Secrets are not
 // among what may be viewed: who reads a Secret can act for its owner.
 var (
-	coreView  = []string{"configmaps", "events", "limitranges", "persistentvolumeclaims", "persistentvolumeclaims/status", "pods", "pods/log", "pods/status", "podtemplates", "replicationcontrollers", "replicationcontrollers/scale", "replicationcontrollers/status", "resourcequotas", "resourcequotas/status", "serviceaccounts", "services", "services/status", "namespaces", "namespaces/status"}
+	coreView  = []string{"configmaps", "endpoints", "events", "limitranges", "persistentvolumeclaims", "persistentvolumeclaims/status", "pods", "pods/log", "pods/status", "podtemplates", "replicationcontrollers", "replicationcontrollers/scale", "replicationcontrollers/status", "resourcequotas", "resourcequotas/status", "serviceaccounts", "services", "services/status", "namespaces", "namespaces/status"}
 	coreEdit  = []string{"configmaps", "events", "persistentvolumeclaims", "pods", "podtemplates", "replicationcontrollers", "replicationcontrollers/scale", "secrets", "serviceaccounts", "services"}
 	coreRun   = []string{"pods/attach", "pods/exec", "pods/portforward", "pods/eviction"}
 	appsView  = []string{"controllerrevisions", "daemonsets", "daemonsets/status", "deployments", "deployments/scale", "deployments/status", "replicasets", "replicasets/scale", "replicasets/status", "statefulsets", "statefulsets/scale", "statefulsets/status"}

@@ -16,7 +16,7 @@ import (
 var apiServiceKey = api.Service.Key(api.APIServiceNamespace, api.APIServiceName)
 
 // ensureAPIService creates the Service "kubernetes" if it is missing. It has no
-// endpoints: each node relays its address to the server that the node uses.
+// pods: each node relays its address to the server that the node uses.
 func ensureAPIService(ctx context.Context, c api.Client) error {
 	if _, err := c.Get(ctx, apiServiceKey); !apierrors.IsNotFound(err) {
 		return err

@@ -40,6 +40,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 		job.New,
 		cronjob.New,
 		endpoint.New,
+		endpoint.NewEndpoints,
 		offer.New,
 		gc.New,
 		namespace.New,

@@ -211,6 +211,13 @@ spec:
     spec:
       containers: [{name: c, image: "localhost/c:1"}]
 ---
+apiVersion: v1
+kind: Endpoints
+metadata: {name: legacy, namespace: guestbook}
+subsets:
+- addresses: [{ip: 10.64.0.5, targetRef: {kind: Pod, name: redis, uid: u}}]
+  ports: [{port: 6379}]
+---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:

@@ -1,10 +1,10 @@
-// Package endpoint keeps the EndpointSlices of each Service that selects pods.
+// Package endpoint keeps the EndpointSlices and the Endpoints of each Service.
 //
 // A Service's slices are worked out whole from the Service and the pods that
 // it selects, with names that follow from their content's kind, and compared
-// with what is there; the differences commit as one transaction. Slices that
-// carry another manager's label, and those of Services without a selector, are
-// somebody else's and never touched.
+// with what is there; the differences commit as one transaction. A Service
+// without a selector gets slices that mirror its Endpoints. Slices that carry
+// another manager's label are never touched.
 package endpoint
 
 import (
@@ -27,9 +27,16 @@ import (
 
 const (
 	component = "endpoint-controller"
-	// manager is the value of the managed-by label of our slices.
-	manager = "endpointslice-controller.writ.dev"
+	// The values of the managed-by label of our slices. Earlier releases wrote legacyManager.
+	manager       = "endpointslice-controller.k8s.io"
+	mirrorManager = "endpointslicemirroring-controller.k8s.io"
+	legacyManager = "endpointslice-controller.writ.dev"
 )
+
+func isManaged(slice object.Object) bool {
+	by := slice.Meta().Labels[discoveryv1.LabelManagedBy]
+	return by == manager || by == mirrorManager || by == legacyManager
+}
 
 type reconciler struct {
 	controller.Env
@@ -45,8 +52,12 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Env:  env,
 		Watches: []controller.Watch{
 			{Kind: api.Service, Map: r.indexService},
-			{Kind: api.OfferKind, Map: func(_ context.Context, c controller.Change) []object.Key {
-				return []object.Key{api.Service.Key(c.Object().Namespace(), c.Object().Name())}
+			{Kind: api.OfferKind, Map: toNamedService},
+			{Kind: api.Endpoints, Map: func(ctx context.Context, c controller.Change) []object.Key {
+				if isGenerated(c.Object()) && (c.Old.IsZero() || isGenerated(c.Old)) {
+					return nil
+				}
+				return toNamedService(ctx, c)
 			}},
 			{Kind: api.Pod, Map: r.selecting},
 			{Kind: api.EndpointSlice, Map: toService},
@@ -54,6 +65,11 @@ func New(env controller.Env) (*controller.Controller, error) {
 		Reconciler: r,
 		Workers:    4,
 	})
+}
+
+// toNamedService names the Service with the name of the object that changed.
+func toNamedService(_ context.Context, c controller.Change) []object.Key {
+	return []object.Key{api.Service.Key(c.Object().Namespace(), c.Object().Name())}
 }
 
 // indexService records a Service's selector. The reconcile that follows sees the pods
@@ -71,11 +87,11 @@ func (r *reconciler) indexService(_ context.Context, c controller.Change) []obje
 
 // selecting names the Services that select a pod, before or after a change
 // that matters to them.
-func (r *reconciler) selecting(_ context.Context, c controller.Change) []object.Key {
+func (r *reconciler) selecting(ctx context.Context, c controller.Change) []object.Key {
 	if !matters(c) {
 		return nil
 	}
-	return r.services.Find(c.Old, c.New)
+	return append(r.services.Find(c.Old, c.New), r.findMirroring(ctx, c.Object())...)
 }
 
 // matters reports whether a change of a pod can change an endpoint.
@@ -92,7 +108,7 @@ func matters(c controller.Change) bool {
 // toService names the Service of one of our slices.
 func toService(_ context.Context, c controller.Change) []object.Key {
 	o := c.Object()
-	if o.Meta().Labels[discoveryv1.LabelManagedBy] != manager {
+	if !isManaged(o) {
 		return nil
 	}
 	return []object.Key{api.Service.Key(o.Namespace(), o.Meta().Labels[discoveryv1.LabelServiceName])}
@@ -111,13 +127,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if err != nil {
 		return controller.Result{}, err
 	}
-	var want []*discoveryv1.EndpointSlice
-	if len(svc.Spec.Selector) > 0 && svc.Spec.Type != corev1.ServiceTypeExternalName {
-		pods, err := r.pods(ctx, svc)
-		if err != nil {
-			return controller.Result{}, err
-		}
-		want = build(o, svc, pods)
+	want, err := r.buildSlices(ctx, o, svc)
+	if err != nil {
+		return controller.Result{}, err
 	}
 	ops, err := differences(want, have)
 	if err != nil || len(ops) == 0 {
@@ -125,6 +137,23 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	_, err = r.Client.Transact(ctx, api.Transaction{Operations: ops})
 	return controller.Result{}, err
+}
+
+func (r *reconciler) buildSlices(ctx context.Context, o object.Object, svc *corev1.Service) ([]*discoveryv1.EndpointSlice, error) {
+	switch {
+	case svc.Spec.Type == corev1.ServiceTypeExternalName:
+		return nil, nil
+	case svc.Spec.ClusterIP == api.APIServiceIP:
+		// Pods reach the servers at no other address: each node relays this one.
+		s := newSlice(o, svc, "", 0)
+		s.Ports = resolve(svc, &corev1.Pod{})
+		s.Endpoints = []discoveryv1.Endpoint{{Addresses: []string{api.APIServiceIP}, Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}}
+		return []*discoveryv1.EndpointSlice{s}, nil
+	case len(svc.Spec.Selector) == 0:
+		return r.mirrorEndpoints(ctx, o, svc)
+	}
+	pods, err := r.pods(ctx, svc)
+	return build(o, svc, pods), err
 }
 
 // slices returns our slices of a Service by name; slices of an earlier Service
@@ -136,7 +165,7 @@ func (r *reconciler) slices(ctx context.Context, svc object.Object) (map[string]
 	}
 	out := map[string]*discoveryv1.EndpointSlice{}
 	for _, o := range list {
-		if o.Meta().Labels[discoveryv1.LabelManagedBy] != manager || o.Meta().DeletionTimestamp != "" {
+		if !isManaged(o) || o.Meta().DeletionTimestamp != "" {
 			continue
 		}
 		s, err := api.Decode[discoveryv1.EndpointSlice](o)
@@ -154,10 +183,7 @@ func (r *reconciler) pods(ctx context.Context, svc *corev1.Service) ([]*corev1.P
 	if err != nil {
 		return nil, err
 	}
-	get := getter(func(k object.Key) (object.Object, bool) {
-		o, err := r.Client.Get(ctx, k)
-		return o, err == nil // The client reads memory.
-	})
+	get := r.newGetter(ctx)
 	offer := access.FindOffer(get, svc.Namespace, svc.Name)
 	var pods []*corev1.Pod
 	for _, o := range list.Items {
@@ -174,6 +200,13 @@ func (r *reconciler) pods(ctx context.Context, svc *corev1.Service) ([]*corev1.P
 
 // getter is an access.Getter.
 type getter func(object.Key) (object.Object, bool)
+
+func (r *reconciler) newGetter(ctx context.Context) getter {
+	return func(k object.Key) (object.Object, bool) {
+		o, err := r.Client.Get(ctx, k)
+		return o, err == nil // The client reads memory.
+	}
+}
 
 func (g getter) Get(k object.Key) (object.Object, bool) { return g(k) }
 

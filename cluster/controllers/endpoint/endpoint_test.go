@@ -1,11 +1,17 @@
 package endpoint_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/controllers/endpoint"
 	. "github.com/writ-dev/writ/cluster/internal/clustertest"
+	"github.com/writ-dev/writ/cluster/registry"
 )
 
 func TestReconcile(t *testing.T) {
@@ -38,4 +44,48 @@ func TestReconcile(t *testing.T) {
 			Patch("Service/web", `spec: {selector: null}`), WantNames("EndpointSlice", "manual"),
 		},
 	}.Run(t, endpoint.New)
+}
+
+func TestEndpoints(t *testing.T) {
+	const addresses = "{..addresses[*].targetRef.name}/{..notReadyAddresses[*].targetRef.name}:{..port}"
+	pod := func(ref string) Step { return Create("Pod/"+ref, Pod, `spec: {nodeName: a}`) }
+	create := func(spec string) Step {
+		return Steps(Create("Node/a"), Create("Service/web", `spec: {ports: [{port: 80}]}`, "spec: {"+spec+"}"), pod("a"))
+	}
+	selecting := create(`selector: {app: web}`)
+	// point writes Endpoints with the address of a pod, and its name and UID if named.
+	point := func(namespace, name string, named bool) Step {
+		return func(ctx context.Context, c *registry.Client) error {
+			p, err := controller.Get[corev1.Pod](ctx, c, api.Pod.Key(namespace, name))
+			if err != nil {
+				return err
+			}
+			address := "ip: " + p.Status.PodIP
+			if named {
+				address += fmt.Sprintf(", targetRef: {kind: Pod, namespace: %s, name: %s, uid: %s}", namespace, name, p.UID)
+			}
+			return Create("Endpoints/web", "subsets: [{ports: [{port: 80}], addresses: [{"+address+"}]}]")(ctx, c)
+		}
+	}
+	wantMirrored := func(slices ...string) Step { return Want("EndpointSlice", "{..targetRef.name}:{..ready}", slices...) }
+	Cases{
+		"follow the pods": {
+			selecting, Want("Endpoints", addresses, "/a:80"), SetReady("Pod"), Want("Endpoints", addresses, "a/:80"),
+			Delete("Endpoints"), Want("Endpoints", addresses, "a/:80"), Delete("Pod"), Want("Endpoints", addresses, "/:"),
+		},
+		"end with the selector":       {selecting, Patch("Service/web", `spec: {selector: null}`), WantNames("Endpoints"), wantMirrored()},
+		"mirrored while the pod runs": {create(""), point("default", "a", true), wantMirrored("a:true"), Patch("Pod", `status: {phase: Failed}`), wantMirrored(":false")},
+		"mirror ends with Endpoints":  {create(""), point("default", "a", true), Delete("Endpoints"), wantMirrored()},
+		"a bare address is not ready": {create(""), point("default", "a", false), wantMirrored(":false")},
+		"another namespace's pod is not ready": {
+			create(""), Create("Namespace/other"), pod("other/b"), point("other", "b", true), wantMirrored(":false"),
+		},
+		"an Offer admits only its workload": {
+			create(""), point("default", "a", true), Create("Offer/web", `spec: {backend: {workload: {kind: Deployment, name: web}}}`), wantMirrored(":false"),
+		},
+		"slices of earlier releases are kept": {
+			selecting, Patch("EndpointSlice", `metadata: {labels: {endpointslice.kubernetes.io/managed-by: endpointslice-controller.writ.dev}}`),
+			Want("EndpointSlice", `{.metadata.labels.endpointslice\.kubernetes\.io/managed-by}`, "endpointslice-controller.k8s.io"),
+		},
+	}.Run(t, endpoint.New, endpoint.NewEndpoints)
 }
