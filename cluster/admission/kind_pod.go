@@ -26,15 +26,6 @@ var podStrategy = strategy{
 	},
 }
 
-// validatePodUpdate allows nothing of a pod's spec to change but its binding to a node.
-func (p *problems) validatePodUpdate(n, o *corev1.Pod) {
-	now, was := n.Spec, o.Spec
-	if was.NodeName == "" {
-		was.NodeName = now.NodeName
-	}
-	p.fixed(".spec", now, was)
-}
-
 func terminal(p corev1.PodPhase) bool { return p == corev1.PodSucceeded || p == corev1.PodFailed }
 
 func (p *problems) validatePodStatus(pod, was *corev1.Pod) {

@@ -2,6 +2,8 @@ package admission
 
 import (
 	"math"
+	"regexp"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -10,6 +12,7 @@ import (
 
 func (p *podRules) validatePodSecurity(at string) {
 	p.forbidIf(p.spec.HostPID && deref(p.spec.ShareProcessNamespace), at+".shareProcessNamespace", "with hostPID")
+	p.validateWindowsOptions(at)
 	c := p.spec.SecurityContext
 	if c == nil {
 		return
@@ -21,9 +24,40 @@ func (p *podRules) validatePodSecurity(at string) {
 		p.validateID(api.IndexPath(at+".supplementalGroups", i), group)
 	}
 	for i, s := range c.Sysctls {
-		p.requireValue(api.IndexPath(at+".sysctls", i)+".name", s.Name)
+		path := api.IndexPath(at+".sysctls", i) + ".name"
+		p.requireValue(path, s.Name)
+		if s.Name != "" && !isSysctlName(s.Name) {
+			p.invalid(path, "Invalid value: %q: must be a sysctl name such as net.ipv4.tcp_syncookies, of at most %d characters", s.Name, maxSysctlName)
+		}
 	}
 	p.validateSeccomp(at+".seccompProfile", c.SeccompProfile)
+}
+
+const maxSysctlName = 253
+
+var sysctlName = sync.OnceValue(func() *regexp.Regexp {
+	const segment = `[a-z0-9]([a-z0-9_-]*[a-z0-9])?`
+	return regexp.MustCompile(`^` + segment + `([./]` + segment + `)*$`)
+})
+
+func isSysctlName(name string) bool {
+	return len(name) <= maxSysctlName && sysctlName().MatchString(name)
+}
+
+// validateWindowsOptions rejects them in a pod that declares itself a Linux pod.
+func (p *podRules) validateWindowsOptions(at string) {
+	if deref(p.spec.OS).Name != corev1.Linux {
+		return
+	}
+	const field, when = ".securityContext.windowsOptions", "when os.name is linux"
+	p.forbidIf(deref(p.spec.SecurityContext).WindowsOptions != nil, at+field, when)
+	forbidAll := func(list string, containers []corev1.Container) {
+		for i, c := range containers {
+			p.forbidIf(deref(c.SecurityContext).WindowsOptions != nil, api.IndexPath(at+list, i)+field, when)
+		}
+	}
+	forbidAll(".initContainers", p.spec.InitContainers)
+	forbidAll(".containers", p.spec.Containers)
 }
 
 func (p *problems) validateContainerSecurity(at string, s *corev1.SecurityContext) {

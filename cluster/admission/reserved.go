@@ -12,8 +12,8 @@ import (
 )
 
 // Reserved reports what only the cluster itself may write (rule DEP012):
-// system kinds, writ.dev labels and annotations, the
-// addresses by which pods get their identity, a pod's node. What was there
+// system kinds, writ.dev labels and annotations, the addresses by which
+// pods get their identity, an existing pod's node. What was there
 // before may stay. Call it for every writer but the in-process system
 // identity, for spec and status updates alike; old is zero on create, when the
 // status does not count.
@@ -95,15 +95,13 @@ func (p *problems) reservedTemplate(new, old object.Object) {
 }
 
 func (p *problems) reservedPod(pod *corev1.Pod, old object.Object) {
-	was := &corev1.Pod{}
-	if !old.IsZero() {
-		decode(p, old, func(o *corev1.Pod) { was = o })
-	}
-	if n := pod.Spec.NodeName; n != "" && n != was.Spec.NodeName {
-		p.reserved(".spec.nodeName", "remove it; use nodeSelector", "only the scheduler binds a pod to a node")
-	}
 	if old.IsZero() {
 		return
+	}
+	was := &corev1.Pod{}
+	decode(p, old, func(o *corev1.Pod) { was = o })
+	if pod.Spec.NodeName != "" && was.Spec.NodeName == "" {
+		p.add(api.CodeImmutable, ".spec.nodeName", recreate, "only the scheduler binds an existing pod to a node")
 	}
 	if ip := pod.Status.PodIP; ip != "" && ip != was.Status.PodIP {
 		p.reserved(".status.podIP", "", "only the control plane may assign a pod IP")

@@ -40,7 +40,7 @@ func TestOnlyNewProblemsRejectUpdate(t *testing.T) {
 		{"another invalid value", `metadata: {finalizers: [mine]}`, `metadata: {finalizers: [other]}`, []string{invalid + " .metadata.finalizers[0]"}},
 		{"forbidden is not immutable", `metadata: {finalizers: [mine]}`, `spec: {strategy: {type: Recreate, rollingUpdate: {}}}`, []string{invalid + " .spec.strategy.rollingUpdate"}},
 		{"beyond the limit", `spec: {template: {spec: {tolerations: [` + many + `]}}}`,
-			`spec: {template: {spec: {nodeName: a, tolerations: [` + many + `]}}}`, []string{unsupported + " .spec.template.spec.nodeName"}},
+			`spec: {template: {spec: {shareProcessNamespace: true, tolerations: [` + many + `]}}}`, []string{unsupported + " .spec.template.spec.shareProcessNamespace"}},
 	} {
 		old, new := built(t, aDeployment, tt.old), built(t, aDeployment, tt.new)
 		if len(Validate(old.kind, old.object, object.Object{})) == 0 {

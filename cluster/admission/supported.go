@@ -123,7 +123,6 @@ func (p *problems) restrictPodSpec(at string, s *corev1.PodSpec) {
 	restrictAll(".initContainers", s.InitContainers)
 	restrictAll(".containers", s.Containers)
 	p.restrictPodRuntime(at, s)
-	p.restrictScheduling(at, s)
 }
 
 // fits says whether walk would report nothing, which is nearly always so, and

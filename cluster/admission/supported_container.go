@@ -80,7 +80,11 @@ const containerFields = `
 	containers[].securityContext.runAsGroup
 	containers[].securityContext.runAsNonRoot
 	containers[].securityContext.runAsUser
+	containers[].securityContext.seLinuxOptions.*
 	containers[].securityContext.seccompProfile.type = RuntimeDefault
+	containers[].securityContext.windowsOptions.gmsaCredentialSpec
+	containers[].securityContext.windowsOptions.gmsaCredentialSpecName
+	containers[].securityContext.windowsOptions.runAsUserName
 	containers[].stdin
 	containers[].stdinOnce
 	containers[].terminationMessagePath
@@ -104,10 +108,14 @@ const containerFields = `
 	securityContext.runAsNonRoot
 	securityContext.runAsUser
 	securityContext.seLinuxChangePolicy
+	securityContext.seLinuxOptions.*
 	securityContext.seccompProfile.type = RuntimeDefault
 	securityContext.supplementalGroupsPolicy
 	securityContext.supplementalGroups[]
 	securityContext.sysctls[].*
+	securityContext.windowsOptions.gmsaCredentialSpec
+	securityContext.windowsOptions.gmsaCredentialSpecName
+	securityContext.windowsOptions.runAsUserName
 	serviceAccount
 	serviceAccountName
 	subdomain
@@ -125,8 +133,11 @@ var containerRefusals = []refusal{
 // restrictPodRuntime rejects unsafe sysctls, and a restartPolicy on anything but
 // a sidecar. at is the path of the pod spec.
 func (p *problems) restrictPodRuntime(at string, s *corev1.PodSpec) {
-	for i, sysctl := range deref(s.SecurityContext).Sysctls {
-		if !podsecurity.IsSafeSysctl(sysctl.Name) {
+	sysctls := deref(s.SecurityContext).Sysctls
+	// As on Kubernetes, malformed names are reported first and alone.
+	wellFormed := !slices.ContainsFunc(sysctls, func(s corev1.Sysctl) bool { return !isSysctlName(s.Name) })
+	for i, sysctl := range sysctls {
+		if wellFormed && !podsecurity.IsSafeSysctl(sysctl.Name) {
 			p.add(api.CodeUnsupported, api.IndexPath(at+".securityContext.sysctls", i)+".name", "remove it"+orTargetKube, "not supported by Writ: unsafe sysctl %s", sysctl.Name)
 		}
 	}

@@ -40,6 +40,8 @@ func TestUnhonoured(t *testing.T) {
 		{"sidecar", aPod, `spec: {initContainers: [{name: x, image: i, restartPolicy: Always}]}`, nil},
 		{"allowPrivilegeEscalation", aPod, container(`securityContext: {allowPrivilegeEscalation: true}`), nil},
 		{"sysctls", aPod, `spec: {securityContext: {sysctls: [{name: net.ipv4.tcp_syncookies, value: "1"}, {name: vm.swappiness, value: "1"}]}}`, []string{".spec.securityContext.sysctls[1].name: not supported by Writ: unsafe sysctl vm.swappiness; remove it, or use --target kube"}},
+		{"malformed sysctl", aPod, `spec: {securityContext: {sysctls: [{name: foo-, value: "1"}, {name: vm.swappiness, value: "1"}]}}`, []string{`.spec.securityContext.sysctls[0].name: Invalid value: "foo-": must be a sysctl name such as net.ipv4.tcp_syncookies, of at most 253 characters`}},
+		{"nodeName", aDeployment, spec(`nodeName: a`), nil},
 		{"chart defaults", aPod, container(`resizePolicy: [{resourceName: cpu, restartPolicy: NotRequired}], securityContext: {seLinuxOptions: {}, appArmorProfile: {type: RuntimeDefault}, capabilities: {add: [IPC_LOCK]}}`), nil},
 		{"SCTP", aPod, container(`ports: [{containerPort: 1, protocol: SCTP}]`), []string{".spec.containers[0].ports[0].protocol: not supported by Writ yet: protocol SCTP; use TCP or UDP, or remove it"}},
 		{"LoadBalancer", aService, `spec: {type: LoadBalancer}`, nil},

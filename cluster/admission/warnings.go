@@ -37,6 +37,7 @@ func (w *warnings) add(at, format string, args ...any) {
 }
 
 func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
+	w.warnSELinux(at, deref(s.SecurityContext).SELinuxOptions)
 	mounted := map[string]bool{}
 	w.containers(at+".initContainers", s.InitContainers, mounted)
 	w.containers(at+".containers", s.Containers, mounted)
@@ -56,8 +57,18 @@ func (w *warnings) containers(at string, list []corev1.Container, mounted map[st
 		if len(c.Resources.Limits) > 0 {
 			w.add(api.IndexPath(at, i)+".resources.limits", sandboxLimits)
 		}
+		if s := c.SecurityContext; s != nil {
+			w.warnSELinux(api.IndexPath(at, i), s.SELinuxOptions)
+		}
 		for _, m := range c.VolumeMounts {
 			mounted[m.Name] = true
 		}
+	}
+}
+
+// warnSELinux takes the path of a pod spec or a container.
+func (w *warnings) warnSELinux(at string, o *corev1.SELinuxOptions) {
+	if deref(o) != (corev1.SELinuxOptions{}) {
+		w.add(at+".securityContext.seLinuxOptions", "has no effect on Writ's cluster, which sets no SELinux labels")
 	}
 }
