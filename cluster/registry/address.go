@@ -266,20 +266,6 @@ func (t *tx) takeCIDR(cidr, uid string) bool {
 	return ip24(address) == cidr && !t.isOutsideNetworks(address) && t.take(t.podCIDRPool(), address, uid)
 }
 
-// bindPod gives a pod that has just got its node an address there.
-func (t *tx) bindPod(k api.Kind, next, live object.Object, tree map[string]any) error {
-	node, _ := child(tree, "spec")["nodeName"].(string)
-	if node == "" {
-		return nil
-	}
-	if !live.IsZero() {
-		if was, _ := child(live.Tree(), "spec")["nodeName"].(string); was != "" {
-			return nil
-		}
-	}
-	return t.assignAddress(k, next, tree, node)
-}
-
 // assignAddress writes an address on a node into the tree of the pod next.
 func (t *tx) assignAddress(k api.Kind, next object.Object, tree map[string]any, node string) error {
 	n, ok := t.get(api.Node.Key("", node))

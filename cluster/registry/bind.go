@@ -38,7 +38,8 @@ func (t *tx) bind(key object.Key, node string, p preconditions) (outcome, error)
 	tree := live.Tree()
 	delete(metadata(tree), "resourceVersion")
 	spec := child(tree, "spec")
-	if was, _ := spec["nodeName"].(string); was != "" {
+	// A pod that named its node before the node joined still needs an address.
+	if was, _ := spec["nodeName"].(string); was != "" && (was != node || child(tree, "status")["podIP"] != nil) {
 		return outcome{}, conflict(api.Pod, key.Name, fmt.Sprintf("pod %s is already assigned to node %q", key.Name, was))
 	}
 	spec["nodeName"] = node

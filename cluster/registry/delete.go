@@ -143,7 +143,7 @@ func (t *tx) podGrace(live object.Object, tree map[string]any, asked *int64) int
 	spec := child(tree, "spec")
 	node, _ := spec["nodeName"].(string)
 	phase, _ := child(tree, "status")["phase"].(string)
-	if node == "" || phase == "Succeeded" || phase == "Failed" {
+	if node == "" || child(tree, "status")["podIP"] == nil || phase == "Succeeded" || phase == "Failed" {
 		return 0
 	}
 	host, ok := t.get(api.Node.Key("", node))

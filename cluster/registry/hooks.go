@@ -33,7 +33,7 @@ func findHooks(group, kind string) hooks {
 	is := func(k *api.Kind) bool { return k.Kind == kind && k.Group == group }
 	switch {
 	case is(&api.Pod):
-		return hooks{initialPhase: "Pending", prepare: (*tx).preparePod, carry: (*tx).carryPod, allocate: (*tx).bindPod, release: (*tx).releasePod, held: (*tx).isPodStopping}
+		return hooks{initialPhase: "Pending", prepare: (*tx).preparePod, carry: (*tx).carryPod, validate: (*tx).authorizePod, allocate: (*tx).allocatePod, release: (*tx).releasePod, held: (*tx).isPodStopping}
 	case is(&api.Service):
 		return hooks{carry: (*tx).carryService, allocate: (*tx).allocateService, release: (*tx).releaseService}
 	case is(&api.Node):
@@ -91,6 +91,7 @@ func carryAnnotation(name string) func(t *tx, tree, was map[string]any) {
 
 func (t *tx) carryPod(tree, was map[string]any) {
 	carrySpecFields(tree, was, "priority", "preemptionPolicy", "priorityClassName")
+	carryTokenVolume(child(tree, "spec"), child(was, "spec"))
 }
 
 func (t *tx) carryNode(tree, was map[string]any) { carrySpecFields(tree, was, "podCIDR", "podCIDRs") }

@@ -1,0 +1,134 @@
+package registry_test
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/registry"
+)
+
+// podWith returns a pod with more spec fields, each followed by a comma.
+func podWith(t testing.TB, name, fields string) object.Object {
+	return doc(t, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":%q,"namespace":"default"},"spec":{%s"initContainers":[{"name":"i","image":"v1"}],"containers":[{"name":"c","image":"v1"}]}}`, name, fields)
+}
+
+func updatePod(t testing.TB, c *registry.Client, o object.Object, change func(*corev1.Pod)) (object.Object, error) {
+	p := decode[corev1.Pod](t, o).DeepCopy()
+	p.ResourceVersion = ""
+	change(p)
+	o, err := api.Encode(api.Pod, p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c.Update(t.Context(), o)
+}
+
+func TestPodAsAdmitted(t *testing.T) {
+	c := newWorld(t, nil).As(user)
+	const account = `{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":%q,"namespace":"default"}%s}`
+	create(t, c, doc(t, account, "default", ""))
+	create(t, c, doc(t, account, "quiet", `,"automountServiceAccountToken":false`))
+	for name, test := range map[string]struct {
+		fields  string
+		volumes int
+	}{
+		"plain":       {"", 1},
+		"pod-off":     {`"automountServiceAccountToken":false,`, 0},
+		"account-off": {`"serviceAccountName":"quiet",`, 0},
+		"pod-wins":    {`"serviceAccountName":"quiet","automountServiceAccountToken":true,`, 1},
+		"no-account":  {`"serviceAccountName":"absent",`, 0},
+	} {
+		written := podWith(t, name, test.fields)
+		stored := create(t, c, written)
+		p := decode[corev1.Pod](t, stored)
+		if s := p.Spec; len(s.Volumes) != test.volumes || len(s.Containers[0].VolumeMounts) != test.volumes || len(s.InitContainers[0].VolumeMounts) != test.volumes {
+			t.Errorf("%s: want %d token volumes in %s", name, test.volumes, stored.JSON())
+		}
+		if p.Status.QOSClass != corev1.PodQOSBestEffort {
+			t.Errorf("%s: qosClass %q", name, p.Status.QOSClass)
+		}
+		if got, err := c.Update(t.Context(), written); err != nil || got.Meta().Generation != 1 {
+			t.Errorf("%s: writing the same document changes the pod: %v", name, err)
+		}
+	}
+}
+
+func TestPodUpdate(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*corev1.Pod)
+		refuse string
+	}{
+		"images":           {func(p *corev1.Pod) { p.Spec.Containers[0].Image, p.Spec.InitContainers[0].Image = "v2", "v2" }, ""},
+		"earlier deadline": {func(p *corev1.Pod) { *p.Spec.ActiveDeadlineSeconds-- }, ""},
+		"more tolerations": {func(p *corev1.Pod) { p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: "b"}) }, ""},
+		"later deadline":   {func(p *corev1.Pod) { *p.Spec.ActiveDeadlineSeconds++ }, "activeDeadlineSeconds"},
+		"no deadline":      {func(p *corev1.Pod) { p.Spec.ActiveDeadlineSeconds = nil }, "activeDeadlineSeconds"},
+		"no tolerations":   {func(p *corev1.Pod) { p.Spec.Tolerations = nil }, "tolerations"},
+		"command":          {func(p *corev1.Pod) { p.Spec.Containers[0].Command = []string{"sh"} }, "command"},
+		"node":             {func(p *corev1.Pod) { p.Spec.NodeName = "n" }, "nodeName"},
+	} {
+		c := newWorld(t, nil).As(user)
+		got, err := updatePod(t, c, create(t, c, podWith(t, "p", `"activeDeadlineSeconds":9,"tolerations":[{"key":"a"}],`)), test.change)
+		if test.refuse == "" && (err != nil || got.Meta().Generation != 2) || test.refuse != "" && (!apierrors.IsInvalid(err) || !strings.Contains(err.Error(), test.refuse)) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestImageChangeNeedsRightToWorkload(t *testing.T) {
+	w := newWorld(t, nil)
+	system, tenant := w.As(registry.System), w.As(registry.User{Name: "tenant", Remote: true})
+	set := create(t, system, doc(t, `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"web","namespace":"default"},
+		"spec":{"selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},"spec":{"containers":[{"name":"c","image":"v1"}]}}}}`))
+	owned, err := updatePod(t, system, create(t, system, podWith(t, "owned", "")), func(p *corev1.Pod) {
+		p.Labels = map[string]string{"a": "b"}
+		p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(decode[metav1.PartialObjectMetadata](t, set), api.ReplicaSet.GVK())}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	setImage := func(p *corev1.Pod) { p.Spec.Containers[0].Image = "v2" }
+	for name, change := range map[string]func(*corev1.Pod){
+		"container":      setImage,
+		"init container": func(p *corev1.Pod) { p.Spec.InitContainers[0].Image = "v2" },
+		"and orphan":     func(p *corev1.Pod) { setImage(p); p.OwnerReferences = nil },
+	} {
+		if _, err := updatePod(t, tenant, owned, change); !apierrors.IsForbidden(err) {
+			t.Errorf("%s: %v, want Forbidden", name, err)
+		}
+	}
+	if _, err := updatePod(t, tenant, create(t, system, podWith(t, "bare", "")), setImage); err != nil {
+		t.Errorf("bare pod: %v", err)
+	}
+	create(t, system, doc(t, `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"RoleBinding","metadata":{"name":"edit","namespace":"default"},
+		"roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"edit"},"subjects":[{"kind":"User","name":"tenant"}]}`))
+	if _, err := updatePod(t, tenant, owned, setImage); err != nil {
+		t.Errorf("with the right: %v", err)
+	}
+}
+
+func TestPodWithNodeName(t *testing.T) {
+	w := newWorld(t, nil)
+	c := w.As(registry.User{Name: "tenant", Remote: true})
+	create(t, w.As(user), doc(t, `{"apiVersion":"v1","kind":"Node","metadata":{"name":"n"}}`))
+	first := decode[corev1.Pod](t, create(t, c, podWith(t, "first", `"nodeName":"n",`)))
+	second := decode[corev1.Pod](t, create(t, c, edit(t, podWith(t, "second", `"nodeName":"n",`), func(tree map[string]any) {
+		tree["status"] = map[string]any{"podIP": first.Status.PodIP, "conditions": []any{map[string]any{"type": api.ConditionGranted, "status": "True"}}}
+	})))
+	if s := second.Status; s.PodIP == "" || s.PodIP == first.Status.PodIP || len(s.Conditions) != 1 {
+		t.Errorf("status %v beside a pod at %s", s, first.Status.PodIP)
+	}
+	if _, err := c.Bind(t.Context(), "default", "first", "", "n", registry.WriteOptions{}); !apierrors.IsConflict(err) {
+		t.Errorf("second binding: %v", err)
+	}
+	node := w.As(registry.User{Name: "system:node:n", Groups: []string{"system:nodes"}, Remote: true})
+	if _, err := node.Create(t.Context(), podWith(t, "own", `"nodeName":"n",`)); !apierrors.IsForbidden(err) {
+		t.Errorf("a node's own pod: %v", err)
+	}
+}
