@@ -15,6 +15,9 @@ import (
 // Refuse returns why node must not be given a pod of spec, such as "tainted
 // dedicated=db", or "" when it may.
 func Refuse(node *corev1.Node, spec *corev1.PodSpec) string {
+	if spec.NodeName != "" && spec.NodeName != node.Name {
+		return "not matching the nodeName"
+	}
 	if node.Spec.Unschedulable && !tolerates(spec, &corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}) {
 		return "unschedulable"
 	}

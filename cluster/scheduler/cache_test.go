@@ -29,13 +29,15 @@ func TestRounds(t *testing.T) {
 		return err
 	}
 	ct.Cases{
-		"a node joins":         {ct.Create("Pod/b", large), waits, node, runs},
-		"a node grows":         {full, ct.Patch("Node/n", `status: {allocatable: {cpu: "2"}}`), runs},
-		"a pod ends":           {full, ct.Patch("Pod/a", `status: {phase: Succeeded}`), runs},
-		"a pod is removed":     {full, ct.Delete("Pod/a"), waits, removeA, runs},
-		"a taint is removed":   {tainted, ct.Patch("Node/n", `spec: {taints: null}`), runs},
-		"a required pod comes": {node, ct.Create("Pod/b", ct.Pod, needsWeb), waits, ct.Create("Pod/a", ct.Pod), runs},
-		"a pod is relabelled":  {node, ct.Create("Pod/a", ct.Pod), ct.Create("Pod/b", ct.Pod, shunsWeb), waits, ct.Patch("Pod/a", `metadata: {labels: {app: a}}`), runs},
+		"a node joins":          {ct.Create("Pod/b", large), waits, node, runs},
+		"a node grows":          {full, ct.Patch("Node/n", `status: {allocatable: {cpu: "2"}}`), runs},
+		"a pod ends":            {full, ct.Patch("Pod/a", `status: {phase: Succeeded}`), runs},
+		"a pod is removed":      {full, ct.Delete("Pod/a"), waits, removeA, runs},
+		"a taint is removed":    {tainted, ct.Patch("Node/n", `spec: {taints: null}`), runs},
+		"a toleration is added": {tainted, ct.Patch("Pod/b", `spec: {tolerations: [{key: k, operator: Exists}]}`), runs},
+		"a pod names the node":  {node, ct.Create("Pod/a", large, `spec: {nodeName: "n"}`), ct.Create("Pod/b", large), waits},
+		"a required pod comes":  {node, ct.Create("Pod/b", ct.Pod, needsWeb), waits, ct.Create("Pod/a", ct.Pod), runs},
+		"a pod is relabelled":   {node, ct.Create("Pod/a", ct.Pod), ct.Create("Pod/b", ct.Pod, shunsWeb), waits, ct.Patch("Pod/a", `metadata: {labels: {app: a}}`), runs},
 		"another scheduler": {
 			node, ct.Create("Pod/a", large, `spec: {schedulerName: other}`), ct.Want("Pod/a", "{.spec.nodeName}{.status.conditions}", ""),
 			bindA, ct.Create("Pod/b", large), waits,

@@ -95,7 +95,7 @@ func New(env controller.Env) (*controller.Controller, error) {
 // isSamePod is false for every change of a pod that can make it or another pod
 // schedulable.
 func isSamePod(a, b *corev1.Pod) bool {
-	return a.UID == b.UID && a.Spec.NodeName == b.Spec.NodeName && ended(a) == ended(b) && a.DeletionTimestamp.Equal(b.DeletionTimestamp) &&
+	return a.UID == b.UID && a.Generation == b.Generation && a.Spec.NodeName == b.Spec.NodeName && ended(a) == ended(b) && a.DeletionTimestamp.Equal(b.DeletionTimestamp) &&
 		maps.Equal(a.Labels, b.Labels)
 }
 
@@ -222,7 +222,9 @@ func (r *reconciler) operations(d Decision) ([]api.Operation, error) {
 	}
 	s := d.Pod.Status.DeepCopy()
 	s.NominatedNodeName = d.Nominated
-	setCondition(s, r.condition(corev1.PodScheduled, corev1.ConditionFalse, corev1.PodReasonUnschedulable, d.Message))
+	refused := r.condition(corev1.PodScheduled, corev1.ConditionFalse, corev1.PodReasonUnschedulable, d.Message)
+	refused.ObservedGeneration, s.ObservedGeneration = d.Pod.Generation, d.Pod.Generation
+	setCondition(s, refused)
 	op, changed, err := controller.StatusOperation(d.Pod.Object, s)
 	if op.ResourceVersion = d.Pod.Object.Meta().ResourceVersion; changed {
 		ops = append(ops, op)

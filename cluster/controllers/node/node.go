@@ -53,8 +53,10 @@ type Options struct {
 
 type reconciler struct {
 	Options
-	mu    sync.Mutex // guards heard
+	mu    sync.Mutex // guards heard and addressed
 	heard map[string]heartbeat
+	// addressed holds the nodes that have no pod waiting for an address.
+	addressed map[string]bool
 	// exposed holds, by node, when each exposure was first seen. Only the one
 	// worker uses it.
 	exposed map[string]map[exposure]time.Time
@@ -72,14 +74,14 @@ func New(o Options) (*controller.Controller, error) {
 	if o.EvictAfter <= 0 {
 		o.EvictAfter = time.Minute
 	}
-	r := &reconciler{Options: o, heard: map[string]heartbeat{}, exposed: map[string]map[exposure]time.Time{}}
+	r := &reconciler{Options: o, heard: map[string]heartbeat{}, addressed: map[string]bool{}, exposed: map[string]map[exposure]time.Time{}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  o.Env,
 		Watches: []controller.Watch{
 			{Kind: api.Node},
 			{Kind: api.Lease, ListOptions: api.ListOptions{Namespace: leaseNamespace}, Map: leaseToNode},
-			{Kind: api.Pod, Map: bound},
+			{Kind: api.Pod, Map: r.podToNode},
 		},
 		Reconciler: r,
 	})
@@ -89,9 +91,9 @@ func leaseToNode(_ context.Context, c controller.Change) []object.Key {
 	return []object.Key{api.Node.Key("", c.Object().Name())}
 }
 
-// bound names the node that a pod has just been bound to or deleted from: it
-// may be gone, tainted or unreachable.
-func bound(_ context.Context, c controller.Change) []object.Key {
+// podToNode names the node of a pod that has just been bound, deleted or given
+// other tolerations: the node may be gone, tainted or unreachable.
+func (r *reconciler) podToNode(_ context.Context, c controller.Change) []object.Key {
 	if c.New.IsZero() {
 		return nil
 	}
@@ -99,8 +101,10 @@ func bound(_ context.Context, c controller.Change) []object.Key {
 	if err != nil || p.Spec.NodeName == "" {
 		return nil
 	}
-	if !c.Old.IsZero() {
-		if was, err := api.Decode[corev1.Pod](c.Old); err == nil && was.Spec.NodeName == p.Spec.NodeName && was.DeletionTimestamp.Equal(p.DeletionTimestamp) {
+	if awaitsAddress(p) {
+		r.setAddressed(p.Spec.NodeName, false)
+	} else if !c.Old.IsZero() {
+		if was, err := api.Decode[corev1.Pod](c.Old); err == nil && was.Status.PodIP == p.Status.PodIP && was.Generation == p.Generation && was.DeletionTimestamp.Equal(p.DeletionTimestamp) {
 			return nil
 		}
 	}
@@ -112,7 +116,10 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	o, err := r.Client.Get(ctx, k)
 	if apierrors.IsNotFound(err) {
 		r.forget(k.Name)
-		return controller.Result{}, r.evict(ctx, k.Name, "its node no longer exists", func(object.Object) bool { return false })
+		return controller.Result{}, r.evict(ctx, k.Name, "its node no longer exists", func(o object.Object) bool {
+			p, err := api.Decode[corev1.Pod](o)
+			return err == nil && awaitsAddress(p)
+		})
 	}
 	if err != nil {
 		return controller.Result{}, err
@@ -141,6 +148,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if !unreachable {
 		next = min(left, next)
+	}
+	if err == nil {
+		err = r.bindWaitingPods(ctx, n.Name)
 	}
 	return controller.Result{RequeueAfter: next}, err
 }
@@ -183,6 +193,7 @@ func (r *reconciler) forget(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.heard, name)
+	delete(r.addressed, name)
 	delete(r.exposed, name)
 }
 

@@ -85,7 +85,7 @@ func (r *reconciler) Reconcile(ctx context.Context, _ object.Key) (controller.Re
 		return controller.Result{}, err
 	}
 	for _, pod := range pods {
-		if pod.Spec.NodeName == "" {
+		if pod.Spec.NodeName == "" || pod.Status.PodIP == "" { // Without an address, its node does not exist.
 			continue
 		}
 		for _, name := range volume.ClaimNames(&pod.Spec) {
