@@ -152,7 +152,7 @@ func (l *Log) Close() error {
 	var out bytes.Buffer
 	for _, s := range l.streams {
 		if len(s.rest) > 0 {
-			line(&out, l.store.now(), s.name, 'F', s.rest)
+			line(&out, l.store.now(), s.name, 'P', s.rest)
 			s.rest = nil
 		}
 	}

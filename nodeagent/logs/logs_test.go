@@ -70,13 +70,13 @@ func TestRead(t *testing.T) {
 		o    ReadOptions
 		want string
 	}{
-		{"all, nothing lost at the end", ReadOptions{Tail: -1}, "one\ntwo\noops\nthr\n"},
-		{"tail", ReadOptions{Tail: 2}, "oops\nthr\n"},
+		{"all, nothing lost at the end", ReadOptions{Tail: -1}, "one\ntwo\noops\nthr"},
+		{"tail", ReadOptions{Tail: 2}, "oops\nthr"},
 		{"tail none", ReadOptions{Tail: 0}, ""},
-		{"tail more than there is", ReadOptions{Tail: 99}, "one\ntwo\noops\nthr\n"},
-		{"since", ReadOptions{Tail: -1, Since: since}, "oops\nthr\n"},
+		{"tail more than there is", ReadOptions{Tail: 99}, "one\ntwo\noops\nthr"},
+		{"since", ReadOptions{Tail: -1, Since: since}, "oops\nthr"},
 		{"limit", ReadOptions{Tail: -1, Limit: 6}, "one\ntw"},
-		{"timestamps", ReadOptions{Tail: 1, Timestamps: true}, "2026-12-01T07:00:06.000000000Z thr\n"},
+		{"timestamps", ReadOptions{Tail: 1, Timestamps: true}, "2026-12-01T07:00:06.000000000Z thr"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if d := cmp.Diff(c.want, read(t, s, c.o)); d != "" {

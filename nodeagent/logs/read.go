@@ -140,19 +140,23 @@ func (r *reader) setSkip(sources ...*source) error {
 		return nil
 	}
 	var all int64
+	unfinished := false
 	for _, s := range sources {
 		for {
 			l, ok := s.next()
 			if !ok {
 				break
 			}
-			if !l.partial {
+			if unfinished = l.partial; !unfinished {
 				all++
 			}
 		}
 		if err := s.rewind(); err != nil {
 			return fmt.Errorf("read log: %w", err)
 		}
+	}
+	if unfinished {
+		all++
 	}
 	r.skip = max(0, all-r.o.Tail)
 	return nil
