@@ -180,7 +180,7 @@ func TestStartGate(t *testing.T) {
 	web := c.bind(app("web", "try", service.Spec.ClusterIP+":80"))
 	c.until(web, "waiting for grants", func(p *corev1.Pod) bool {
 		s := p.Status.ContainerStatuses
-		return len(s) == 1 && s[0].State.Waiting != nil && s[0].State.Waiting.Reason == "WaitingForGrants"
+		return len(s) == 1 && s[0].State.Waiting != nil && s[0].State.Waiting.Message == api.MessageAwaitingGrants
 	})
 	c.grant(web, grantOf(web, service, store))
 	c.running(web)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	goruntime "runtime"
@@ -40,6 +41,8 @@ type node struct {
 	allocatable atomic.Pointer[corev1.ResourceList]
 	// registered is the Node as register left it.
 	registered atomic.Pointer[corev1.Node]
+	// latest is the Node as last read, at most a heartbeat ago.
+	latest atomic.Pointer[corev1.Node]
 	// applied goes into the Lease, and renewNow asks for an early heartbeat.
 	applied  atomic.Uint64
 	renewNow signal
@@ -95,8 +98,8 @@ func (n *node) put(ctx context.Context) error {
 	}
 	stored, err := n.o.Client.Create(ctx, o)
 	if apierrors.IsAlreadyExists(err) {
-		// An earlier agent of this name has been here: only status and tunnel are new.
-		stored, err = n.o.Client.UpdateStatus(ctx, o)
+		// An earlier agent of this name has been here: only status, tunnel and missing labels are new.
+		stored, err = n.replaceStatus(ctx, want.Status)
 	}
 	if err != nil {
 		return err
@@ -106,15 +109,42 @@ func (n *node) put(ctx context.Context) error {
 		return err
 	}
 	n.registered.Store(live)
-	if readPeer(live).Endpoint == n.tunnel {
+	n.latest.Store(live)
+	maps.Copy(want.Labels, live.Labels)
+	if readPeer(live).Endpoint == n.tunnel && len(want.Labels) == len(live.Labels) {
 		return nil
 	}
 	live = live.DeepCopy()
+	live.Labels = want.Labels
 	n.annotateTunnel(live)
 	if o, err = api.Encode(api.Node, live); err == nil {
 		_, err = n.o.Client.Update(ctx, o)
 	}
 	return err
+}
+
+// refresh reads the Node.
+func (n *node) refresh(ctx context.Context) (*corev1.Node, error) {
+	live, err := get[corev1.Node](ctx, n.o.Client, api.Node.Key("", n.o.Name))
+	if err == nil {
+		n.latest.Store(live)
+	}
+	return live, err
+}
+
+// replaceStatus writes a status together with the Node's current metadata.
+func (n *node) replaceStatus(ctx context.Context, status corev1.NodeStatus) (object.Object, error) {
+	live, err := n.refresh(ctx)
+	if err != nil {
+		return object.Object{}, err
+	}
+	live = live.DeepCopy()
+	live.Status = status
+	o, err := api.Encode(api.Node, live)
+	if err != nil {
+		return o, err
+	}
+	return n.o.Client.UpdateStatus(ctx, o)
 }
 
 func (n *node) annotateTunnel(node *corev1.Node) {
@@ -146,6 +176,7 @@ func (n *node) object() (*corev1.Node, error) {
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.o.Name, Labels: map[string]string{
 			corev1.LabelHostname: n.o.Name, corev1.LabelOSStable: goruntime.GOOS, corev1.LabelArchStable: goruntime.GOARCH,
+			"beta.kubernetes.io/os": goruntime.GOOS, "beta.kubernetes.io/arch": goruntime.GOARCH,
 		}},
 		Status: corev1.NodeStatus{
 			Capacity: resources, Allocatable: resources,
@@ -244,7 +275,7 @@ func (n *node) renew(ctx context.Context) error {
 
 // revive writes the status again if the Node is gone or not ready.
 func (n *node) revive(ctx context.Context) error {
-	live, err := get[corev1.Node](ctx, n.o.Client, object.Key{Kind: api.Node.Kind, Name: n.o.Name})
+	live, err := n.refresh(ctx)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}

@@ -25,6 +25,8 @@ type podSet struct {
 
 	mu   sync.Mutex
 	pods map[string]*hostedPod // by UID
+	// arrivals counts the pods hosted so far.
+	arrivals int
 	// ctx is what workers live in, from run on.
 	ctx     context.Context
 	workers sync.WaitGroup
@@ -36,10 +38,15 @@ type podSet struct {
 type hostedPod struct {
 	status *statusWriter
 	worker *pod.Worker
+	// arrival orders the pods; rejected means that this one was not admitted.
+	arrival  int
+	rejected bool
 
 	// Guarded by podSet.mu.
 	pod    *corev1.Pod
 	gating bool
+	// removed means that the object is gone.
+	removed bool
 }
 
 func newPodSet(a *agent) *podSet {
@@ -62,12 +69,14 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 	present := map[string]bool{}
 	for _, o := range items {
 		present[o.Meta().UID] = true
-		s.update(o)
 	}
 	for _, h := range s.hosted() {
 		if !present[string(h.UID)] {
 			s.gone(string(h.UID))
 		}
+	}
+	for _, o := range sortByArrival(items) {
+		s.update(o)
 	}
 	s.listed.Do(func() {
 		s.workers.Go(func() { s.collectOrphans(s.ctx) })
@@ -93,15 +102,16 @@ func (s *podSet) update(o object.Object) {
 		s.a.log.Error("read pod", "error", err.Error())
 		return
 	}
+	if p.Status.PodIP == "" {
+		return // It named this node before the node joined, and gets an address next.
+	}
 	s.mu.Lock()
 	h, known := s.pods[string(p.UID)]
 	if !known {
-		if p.Status.PodIP == "" {
-			s.mu.Unlock()
-			s.a.log.Error("pod has no address", "pod", p.Namespace+"/"+p.Name)
-			return
-		}
-		h = s.host(p)
+		s.mu.Unlock()
+		verdict := s.admit(p)
+		s.mu.Lock()
+		h = s.host(p, verdict)
 	} else if older(p, h.pod) {
 		s.mu.Unlock()
 		return
@@ -162,6 +172,9 @@ func (s *podSet) open(h *hostedPod, p *corev1.Pod) {
 func (s *podSet) gone(uid string) {
 	s.mu.Lock()
 	h := s.pods[uid]
+	if h != nil {
+		h.removed = true
+	}
 	s.mu.Unlock()
 	if h != nil {
 		h.status.abandon()
@@ -170,10 +183,16 @@ func (s *podSet) gone(uid string) {
 }
 
 // host makes the worker of a pod and runs it. s.mu is held.
-func (s *podSet) host(p *corev1.Pod) *hostedPod {
+func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 	a, uid, ctx := s.a, string(p.UID), s.ctx
 	ip, _ := netip.ParseAddr(p.Status.PodIP)
-	h := &hostedPod{pod: p, status: newStatusWriter(a.o.Client, p, a.log)}
+	s.arrivals++
+	h := &hostedPod{pod: p, status: newStatusWriter(a.o.Client, p, a.log), arrival: s.arrivals, rejected: verdict != rejection{}}
+	if h.rejected {
+		p = p.DeepCopy()
+		p.Status.Phase, p.Status.Reason, p.Status.Message = corev1.PodFailed, verdict.reason, "Pod was rejected: "+verdict.message
+		a.events.pod(p, event{kind: corev1.EventTypeWarning, reason: verdict.reason, message: verdict.message})
+	}
 	var tokens pod.TokenIssuer
 	if a.o.CA != "" {
 		tokens, _ = a.o.Client.(pod.TokenIssuer)
@@ -198,8 +217,12 @@ func (s *podSet) host(p *corev1.Pod) *hostedPod {
 			return get[corev1.ServiceAccount](ctx, a.o.Client, api.ServiceAccount.Key(p.Namespace, name))
 		},
 		Claim: func(ctx context.Context, name string) (string, error) {
+			if err := s.checkClaimFree(ctx, p, h.arrival, name); err != nil {
+				return "", err
+			}
 			return a.volumes.ClaimDir(ctx, p.Namespace, name)
 		},
+		Services:   func() []pod.ServiceLink { return listServiceLinks(a.grants.all(), p) },
 		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
 		Tokens:     tokens, Bindings: bindings, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Admit:  func() error { return s.pressure.admit(p) },

@@ -37,6 +37,10 @@ func podStatus(o object.Object, v View) (Status, error) {
 		}
 		return Status{Failed, word(p.Status.Reason, "Failed"), word(p.Status.Message, "has failed")}, nil
 	}
+	// Older nodes report no generation.
+	if seen := p.Status.ObservedGeneration; seen > 0 && seen < p.Generation && p.Spec.NodeName != "" {
+		return Status{Moving, "Updating", "is being updated on node " + p.Spec.NodeName}, nil
+	}
 	if s, ok := containerTrouble(p); ok {
 		return s, nil
 	}
@@ -87,7 +91,7 @@ func describeSetup(o object.Object) string {
 		return ""
 	}
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
-		if w := c.State.Waiting; w != nil && w.Reason == "ContainerCreating" && w.Message != "" {
+		if w := c.State.Waiting; w != nil && (w.Reason == "ContainerCreating" || w.Reason == "PodInitializing") && w.Message != "" && w.Message != api.MessageAwaitingGrants {
 			return w.Message
 		}
 	}

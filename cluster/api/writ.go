@@ -61,6 +61,9 @@ const (
 	// committed no later than this condition. A node agent starts no container
 	// before it.
 	ConditionGranted = "writ.dev/Granted"
+	// MessageAwaitingGrants is the waiting message of a container until its node
+	// enforces the pod's grants.
+	MessageAwaitingGrants = "the cluster has not resolved the pod's dependencies yet"
 	// AnnotationFrom and AnnotationTo are on Events of refused access: the
 	// consumer workload "Deployment/web" and the target "namespace/service:port".
 	AnnotationFrom = "writ.dev/from"

@@ -222,6 +222,11 @@ func podReason(v *corev1.Pod) string {
 	if v.Status.Reason != "" {
 		reason = v.Status.Reason
 	}
+	if slices.ContainsFunc(slices.Concat(v.Status.InitContainerStatuses, v.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && c.State.Waiting.Message == api.MessageAwaitingGrants
+	}) {
+		return "WaitingForGrants"
+	}
 	for i, c := range v.Status.InitContainerStatuses {
 		switch t := c.State.Terminated; {
 		case t != nil && t.ExitCode == 0:

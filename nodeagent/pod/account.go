@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -17,12 +18,11 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
-// Where in-cluster clients look for the API and their credentials.
+// Where in-cluster clients look for their credentials.
 const (
-	apiHost, apiPort = api.APIServiceIP, "443"
-	apiAccessPath    = "/var/run/secrets/kubernetes.io/serviceaccount"
-	rootCAConfigMap  = "kube-root-ca.crt"
-	defaultAccount   = "default"
+	apiAccessPath   = api.TokenMountPath
+	rootCAConfigMap = "kube-root-ca.crt"
+	defaultAccount  = "default"
 )
 
 // TokenIssuer issues ServiceAccount tokens, as client.Client does.
@@ -33,17 +33,6 @@ type TokenIssuer interface {
 type token struct {
 	value   string
 	renewAt time.Time
-}
-
-// setAPIVariables defines the variables of the kubernetes Service.
-func (e *environment) setAPIVariables() {
-	const url, link = "tcp://" + apiHost + ":" + apiPort, "PORT_" + apiPort + "_TCP"
-	for _, v := range [][2]string{
-		{"SERVICE_HOST", apiHost}, {"SERVICE_PORT", apiPort}, {"SERVICE_PORT_HTTPS", apiPort}, {"PORT", url},
-		{link, url}, {link + "_PROTO", "tcp"}, {link + "_PORT", apiPort}, {link + "_ADDR", apiHost},
-	} {
-		e.set("KUBERNETES_"+v[0], v[1])
-	}
 }
 
 func (w *Worker) accountName() string {
@@ -75,6 +64,9 @@ func (w *Worker) setUpAPIAccess(ctx context.Context) (*volume, error) {
 	if w.o.Tokens == nil || w.o.ServiceAccount == nil {
 		return nil, nil
 	}
+	if v := findTokenVolume(&w.pod.Spec); v != nil {
+		return w.setUpVolume(ctx, v)
+	}
 	automount := cmp.Or(w.pod.Spec.AutomountServiceAccountToken, w.automount.Load())
 	if automount == nil {
 		account, err := w.o.ServiceAccount(ctx, w.accountName())
@@ -88,6 +80,30 @@ func (w *Worker) setUpAPIAccess(ctx context.Context) (*volume, error) {
 		return nil, nil
 	}
 	return w.setUpVolume(ctx, newAPIAccessVolume())
+}
+
+// findTokenVolume returns the volume with credentials that admission has added.
+// A pod has none if it opts out, or was stored before its ServiceAccount or by an
+// older server.
+func findTokenVolume(s *corev1.PodSpec) *corev1.Volume {
+	i := slices.IndexFunc(s.Volumes, func(v corev1.Volume) bool {
+		return strings.HasPrefix(v.Name, api.TokenVolumePrefix) && v.Projected != nil
+	})
+	if i < 0 || slices.ContainsFunc(slices.Concat(s.InitContainers, s.Containers), func(c corev1.Container) bool {
+		return !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Clean(m.MountPath) == apiAccessPath })
+	}) {
+		return nil
+	}
+	return &s.Volumes[i]
+}
+
+// isTokenMount reports whether addAPIAccess is responsible for a mount.
+func (w *Worker) isTokenMount(m corev1.VolumeMount) bool {
+	if m.MountPath != apiAccessPath || m.SubPath != "" || m.SubPathExpr != "" {
+		return false
+	}
+	v := findTokenVolume(&w.pod.Spec)
+	return v != nil && v.Name == m.Name
 }
 
 func newAPIAccessVolume() *corev1.Volume {

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,7 @@ const (
 	labelPod       = "writ.dev/pod"
 	labelContainer = "writ.dev/container"
 	labelRun       = "writ.dev/run"
+	labelImage     = "writ.dev/image"
 )
 
 // remains is what an earlier agent left of a pod on a durable runtime. It may be
@@ -167,6 +169,7 @@ func (m *machine) adoptContainer(c *container, s corev1.ContainerStatus, left re
 	if live, ok := left.containers[c.spec.Name]; ok && parseRun(live) >= record.Run {
 		// If it has exited meanwhile, waiting for it tells at once.
 		c.id, c.run, c.state = IDPrefix+live.ID, parseRun(live), c.last
+		c.imageRef = cmp.Or(live.Labels[labelImage], c.imageRef)
 		if ended && record.Run < c.run {
 			c.state, c.crashes = &record.State, record.Crashes+1
 		}

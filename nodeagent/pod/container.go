@@ -40,9 +40,9 @@ func (w *Worker) start(ctx, setup context.Context, c *container) {
 	id, begun := runtimeID(c), *c
 	w.task(func() {
 		var config runtime.ContainerConfig
-		info, err := w.ensureImage(setup, c)
+		info, err := w.ensureImage(setup, c, begun.imageRef)
 		if err == nil {
-			config, err = w.config(setup, c.spec, id)
+			config, err = w.config(setup, c.spec, id, begun.imageRef)
 		}
 		if err != nil {
 			w.postponeStart(setup, c, err)
@@ -102,7 +102,7 @@ func (w *Worker) launch(ctx context.Context, c container, config runtime.Contain
 	}
 	r = w.openRun(c, log)
 	config.Streams = r.console.Streams()
-	config.Labels = map[string]string{labelPod: w.pod.Namespace + "/" + w.pod.Name, labelContainer: c.spec.Name, labelRun: strconv.Itoa(c.run)}
+	config.Labels = map[string]string{labelPod: w.pod.Namespace + "/" + w.pod.Name, labelContainer: c.spec.Name, labelRun: strconv.Itoa(c.run), labelImage: c.imageRef}
 	if err := w.o.Runtime.StartContainer(ctx, config); err != nil {
 		w.removeContainer(config.ID)
 		w.closeRun(r)
@@ -180,7 +180,7 @@ func describeOOMKill(c *corev1.Container) string {
 }
 
 // config is what the runtime needs to know.
-func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) (runtime.ContainerConfig, error) {
+func (w *Worker) config(ctx context.Context, spec *corev1.Container, id, image string) (runtime.ContainerConfig, error) {
 	env, err := w.environment(ctx, spec)
 	if err != nil {
 		return runtime.ContainerConfig{}, err
@@ -193,7 +193,7 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id string) 
 		return runtime.ContainerConfig{}, err
 	}
 	c := runtime.ContainerConfig{
-		ID: id, SandboxID: string(w.pod.UID), Image: spec.Image,
+		ID: id, SandboxID: string(w.pod.UID), Image: image,
 		Command: env.expandAll(spec.Command), Args: env.expandAll(spec.Args),
 		Env: env.list(), WorkingDir: spec.WorkingDir, Mounts: mounts,
 	}

@@ -43,7 +43,9 @@ func (e *environment) expandAll(list []string) []string {
 // environment resolves a container's env and envFrom.
 func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*environment, error) {
 	e := &environment{values: map[string]string{}}
-	e.setAPIVariables()
+	for _, link := range w.listServiceLinks() {
+		e.setServiceLink(link)
+	}
 	for _, from := range spec.EnvFrom {
 		values, err := w.envFrom(ctx, from)
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 
 // ensureImage makes a container's image ready to run. On a full disk it frees
 // unused images and tries once more.
-func (w *Worker) ensureImage(ctx context.Context, c *container) (runtime.ImageInfo, error) {
-	info, err := w.applyPullPolicy(ctx, c)
+func (w *Worker) ensureImage(ctx context.Context, c *container, ref string) (runtime.ImageInfo, error) {
+	info, err := w.applyPullPolicy(ctx, c, ref)
 	if !errors.Is(err, runtime.ErrDiskFull) || w.o.FreeImages == nil {
 		return info, err
 	}
@@ -25,14 +25,14 @@ func (w *Worker) ensureImage(ctx context.Context, c *container) (runtime.ImageIn
 	if removed == 0 {
 		return info, err
 	}
-	w.o.Event(corev1.EventTypeWarning, "ImagesRemoved", fmt.Sprintf("The disk is full: removed %d unused pulled image(s) to make room for %q", removed, c.spec.Image))
-	return w.applyPullPolicy(ctx, c)
+	w.o.Event(corev1.EventTypeWarning, "ImagesRemoved", fmt.Sprintf("The disk is full: removed %d unused pulled image(s) to make room for %q", removed, ref))
+	return w.applyPullPolicy(ctx, c, ref)
 }
 
 // applyPullPolicy applies a container's imagePullPolicy. A built or loaded image is
 // never replaced by a pull.
-func (w *Worker) applyPullPolicy(ctx context.Context, c *container) (runtime.ImageInfo, error) {
-	ref, policy := c.spec.Image, c.spec.ImagePullPolicy
+func (w *Worker) applyPullPolicy(ctx context.Context, c *container, ref string) (runtime.ImageInfo, error) {
+	policy := c.spec.ImagePullPolicy
 	info, err := w.o.Runtime.Image(ctx, ref)
 	absent := errors.Is(err, runtime.ErrImageNotFound)
 	switch {
@@ -41,7 +41,7 @@ func (w *Worker) applyPullPolicy(ctx context.Context, c *container) (runtime.Ima
 	case err != nil && !absent:
 		return info, waitError{err, reasonCreateError, eventFailed}
 	case w.engine != nil && (absent && policy != corev1.PullNever || info.Pulled && policy == corev1.PullAlways):
-		return w.pullImage(ctx, c)
+		return w.pullImage(ctx, c, ref)
 	case absent:
 		why := "imagePullPolicy is Never"
 		if w.engine == nil {
@@ -54,8 +54,8 @@ func (w *Worker) applyPullPolicy(ctx context.Context, c *container) (runtime.Ima
 }
 
 // pullImage pulls, and shows the progress in the container's waiting message.
-func (w *Worker) pullImage(ctx context.Context, c *container) (runtime.ImageInfo, error) {
-	ref, begun := c.spec.Image, w.o.Now()
+func (w *Worker) pullImage(ctx context.Context, c *container, ref string) (runtime.ImageInfo, error) {
+	begun := w.o.Now()
 	w.o.Event(corev1.EventTypeNormal, "Pulling", fmt.Sprintf("Pulling image %q", ref))
 	w.send(func(m *machine) {
 		if c.failures == 0 { // a retry keeps showing the last error

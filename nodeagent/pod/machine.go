@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -22,7 +23,6 @@ const (
 	reasonStartError   = "StartError"
 	reasonUnknown      = "ContainerStatusUnknown"
 	reasonSandbox      = "FailedCreatePodSandBox"
-	reasonGrants       = "WaitingForGrants"
 	reasonPullError    = "ErrImagePull"
 	reasonPullBackOff  = "ImagePullBackOff"
 	reasonInvalidImage = "InvalidImageName"
@@ -94,6 +94,7 @@ type container struct {
 	// started and ready are the verdicts of the probes.
 	started, ready bool
 	termination
+	imageChange
 }
 
 // termination is how far the stopping of a run has come.
@@ -151,6 +152,10 @@ type machine struct {
 	expired bool
 	// eviction is why the node evicted the pod, if it did.
 	eviction string
+	// rejection is the status of a pod that failed before it had containers.
+	rejection *corev1.PodStatus
+	// observed is the latest generation that has been acted on.
+	observed int64
 	since    map[corev1.PodConditionType]corev1.PodCondition
 }
 
@@ -160,7 +165,7 @@ func newMachine(p *corev1.Pod, now time.Time) *machine { return restoreMachine(p
 
 // restoreMachine is newMachine for a pod of which something may be left.
 func restoreMachine(p *corev1.Pod, left remains, now time.Time) *machine {
-	m := &machine{pod: p, startTime: now, since: map[corev1.PodConditionType]corev1.PodCondition{}}
+	m := &machine{pod: p, observed: p.Status.ObservedGeneration, startTime: now, since: map[corev1.PodConditionType]corev1.PodCondition{}}
 	if t := p.Status.StartTime; t != nil {
 		m.startTime = t.Time
 	}
@@ -177,6 +182,9 @@ func restoreMachine(p *corev1.Pod, left remains, now time.Time) *machine {
 	}
 	if ph := p.Status.Phase; ph == corev1.PodSucceeded || ph == corev1.PodFailed {
 		m.ended, m.stage = ph, removed
+	}
+	if m.ended == corev1.PodFailed && len(p.Status.ContainerStatuses) == 0 {
+		m.rejection = &p.Status
 	}
 	if p.Status.Reason == reasonEvicted {
 		m.evict(p.Status.Message)
@@ -218,7 +226,7 @@ func (m *machine) resume(left remains, now time.Time) {
 		s := statuses[c.spec.Name]
 		c.image = runtime.ImageInfo{ID: s.ImageID}
 		c.id, c.last = s.ContainerID, s.LastTerminationState.Terminated
-		c.run = int(s.RestartCount)
+		c.run, c.imageRef = int(s.RestartCount), cmp.Or(s.Image, c.spec.Image)
 		switch {
 		case m.adoptContainer(c, s, left):
 		case s.State.Terminated != nil:
@@ -242,6 +250,7 @@ const maxHold = 10 * time.Second
 // update takes a newer version of the object.
 func (m *machine) update(p *corev1.Pod, now time.Time) {
 	m.pod = p
+	m.noteImages(now)
 	if p.DeletionTimestamp == nil {
 		return
 	}
@@ -335,7 +344,9 @@ func (m *machine) exit(c *container, e runtime.Exit, reason string, now time.Tim
 
 // settle makes an ended container wait for its next run, if it gets one.
 func (m *machine) settle(c *container, now time.Time) {
-	if m.isStopping() || !m.restarts(c) {
+	replaced := c.replaced
+	c.replaced = false
+	if m.isStopping() || !replaced && !m.restarts(c) {
 		return
 	}
 	c.phase, c.reason, c.message = waiting, reasonCreating, ""

@@ -146,7 +146,7 @@ func TestTranscripts(t *testing.T) {
   prepare sandbox
   Pending web=ContainerCreating/0
 > sandbox
-  Pending web=WaitingForGrants/0
+  Pending web=ContainerCreating/0
 > granted
   start web
   Pending web=ContainerCreating/0
@@ -156,30 +156,30 @@ func TestTranscripts(t *testing.T) {
 		{"init containers in order", testPod(corev1.RestartPolicyAlways, "init-a", "init-b", "web", "log"),
 			"granted; sandbox; up init-a; exit init-a 0; up init-b; exit init-b 1; up init-b; exit init-b 0; up web; up log", `
   prepare sandbox
-  Pending init-a=ContainerCreating/0 init-b=ContainerCreating/0 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=PodInitializing/0 init-b=PodInitializing/0 web=PodInitializing/0 log=PodInitializing/0
 > granted
-  Pending init-a=ContainerCreating/0 init-b=ContainerCreating/0 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=PodInitializing/0 init-b=PodInitializing/0 web=PodInitializing/0 log=PodInitializing/0
 > sandbox
   start init-a
-  Pending init-a=ContainerCreating/0 init-b=ContainerCreating/0 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=PodInitializing/0 init-b=PodInitializing/0 web=PodInitializing/0 log=PodInitializing/0
 > up init-a
-  Pending init-a=ready/0 init-b=ContainerCreating/0 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=ready/0 init-b=PodInitializing/0 web=PodInitializing/0 log=PodInitializing/0
 > exit init-a 0
   start init-b
-  Pending init-a=Completed(0)/0 init-b=ContainerCreating/0 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=Completed(0)/0 init-b=PodInitializing/0 web=PodInitializing/0 log=PodInitializing/0
 > up init-b
   Pending init-a=Completed(0)/0 init-b=ready/0 web=PodInitializing/0 log=PodInitializing/0
 > exit init-b 1
   start init-b
-  Pending init-a=Completed(0)/0 init-b=ContainerCreating/1 web=PodInitializing/0 log=PodInitializing/0
+  Pending init-a=Completed(0)/0 init-b=PodInitializing/1 web=PodInitializing/0 log=PodInitializing/0
 > up init-b
   Pending init-a=Completed(0)/0 init-b=ready/1 web=PodInitializing/0 log=PodInitializing/0
 > exit init-b 0
   start web
   start log
-  Pending init-a=Completed(0)/0 init-b=Completed(0)/1 web=ContainerCreating/0 log=ContainerCreating/0
+  Pending init-a=Completed(0)/0 init-b=Completed(0)/1 web=PodInitializing/0 log=PodInitializing/0
 > up web
-  Running init-a=Completed(0)/0 init-b=Completed(0)/1 web=ready/0 log=ContainerCreating/0
+  Pending init-a=Completed(0)/0 init-b=Completed(0)/1 web=ready/0 log=PodInitializing/0
 > up log
   Running init-a=Completed(0)/0 init-b=Completed(0)/1 web=ready/0 log=ready/0
 `},
@@ -231,7 +231,7 @@ func TestTranscripts(t *testing.T) {
   start b
   Pending a=ContainerCreating/0 b=ContainerCreating/0
 > up a
-  Running a=ready/0 b=ContainerCreating/0
+  Pending a=ready/0 b=ContainerCreating/0
 > up b
   Running a=ready/0 b=ready/0
 > exit a 0
@@ -246,12 +246,12 @@ func TestTranscripts(t *testing.T) {
 `},
 		{"a failed init container fails the pod", testPod(corev1.RestartPolicyNever, "init-a", "web"), "granted; sandbox; up init-a; exit init-a 3", `
   prepare sandbox
-  Pending init-a=ContainerCreating/0 web=PodInitializing/0
+  Pending init-a=PodInitializing/0 web=PodInitializing/0
 > granted
-  Pending init-a=ContainerCreating/0 web=PodInitializing/0
+  Pending init-a=PodInitializing/0 web=PodInitializing/0
 > sandbox
   start init-a
-  Pending init-a=ContainerCreating/0 web=PodInitializing/0
+  Pending init-a=PodInitializing/0 web=PodInitializing/0
 > up init-a
   Pending init-a=ready/0 web=PodInitializing/0
 > exit init-a 3
@@ -297,7 +297,7 @@ func TestTranscripts(t *testing.T) {
   start log
   Pending web=ContainerCreating/0 log=ContainerCreating/0
 > up web
-  Running web=ready/0 log=ContainerCreating/0
+  Pending web=ready/0 log=ContainerCreating/0
 > up log
   Running web=ready/0 log=ready/0
 > deleted 30

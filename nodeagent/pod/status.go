@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -40,7 +41,12 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 	s := corev1.PodStatus{
 		Phase: m.phase(), StartTime: &start, PodIP: old.PodIP, PodIPs: old.PodIPs,
 		HostIP: old.HostIP, HostIPs: old.HostIPs, NominatedNodeName: old.NominatedNodeName,
-		QOSClass: podstate.QOSClass(m.pod), Message: old.Message, Reason: old.Reason,
+		QOSClass: podstate.QOSClass(m.pod), Message: old.Message, Reason: old.Reason, ObservedGeneration: m.observed,
+	}
+	s.Conditions = m.conditions(old.Conditions, now)
+	if r := m.rejection; r != nil {
+		s.Reason, s.Message = r.Reason, r.Message
+		return s
 	}
 	for _, c := range m.containers {
 		if c.init {
@@ -55,27 +61,26 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 	if m.expired {
 		s.Reason, s.Message = reasonDeadline, "the pod was active for longer than its activeDeadlineSeconds"
 	}
-	s.Conditions = m.conditions(old.Conditions, now)
 	return s
 }
 
-// phase is the pod's, as Kubernetes words it: Pending until every init
-// container is done and a container has run.
+// phase is the pod's, as Kubernetes words it: Pending until every container
+// has been created.
 func (m *machine) phase() corev1.PodPhase {
 	if m.ended != "" && !slices.ContainsFunc(m.containers, (*container).alive) {
 		return m.ended
 	}
 	for _, c := range m.containers {
-		if !c.init && (c.phase == running || c.state != nil) {
-			return corev1.PodRunning
+		if !c.init && c.phase != running && c.state == nil {
+			return corev1.PodPending
 		}
 	}
-	return corev1.PodPending
+	return corev1.PodRunning
 }
 
 func (m *machine) containerStatus(c *container) corev1.ContainerStatus {
 	s := corev1.ContainerStatus{
-		Name: c.spec.Name, Image: c.spec.Image, ImageID: c.image.ID, ContainerID: c.id,
+		Name: c.spec.Name, Image: c.imageRef, ImageID: c.image.ID, ContainerID: c.id,
 		RestartCount: int32(max(0, c.run-1)), Ready: c.ready || c.init && !c.sidecar && c.isInitDone(),
 	}
 	started := c.started
@@ -104,31 +109,26 @@ func (m *machine) waitingState(c *container) *corev1.ContainerStateWaiting {
 	case w.Reason != "" && w.Reason != reasonCreating:
 	case m.sandboxError != "":
 		w.Reason, w.Message = reasonSandbox, m.sandboxError
-	case m.stage == ready && !m.granted:
-		w.Reason, w.Message = reasonGrants, "the cluster has not resolved the pod's dependencies yet"
-	case !c.init && !m.initialized():
-		w.Reason = reasonInitWait
 	default:
 		w.Reason = reasonCreating
-	}
-	return w
-}
-
-// initialized says that every init container is done.
-func (m *machine) initialized() bool {
-	for _, c := range m.containers {
-		if c.init && !c.isInitDone() {
-			return false
+		if len(m.pod.Spec.InitContainers) > 0 {
+			w.Reason = reasonInitWait
+		}
+		if m.stage == ready && !m.granted {
+			w.Message = api.MessageAwaitingGrants
 		}
 	}
-	return true
+	return w
 }
 
 // conditions returns the pod's conditions: the agent's own anew, others as
 // they are.
 func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.PodCondition {
-	var unready []string
+	var unready, incomplete []string
 	for _, c := range m.containers {
+		if c.init && !c.isInitDone() {
+			incomplete = append(incomplete, c.spec.Name)
+		}
 		if (!c.init || c.sidecar) && !c.ready {
 			unready = append(unready, c.spec.Name)
 		}
@@ -149,7 +149,7 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 		}
 	}
 	initReason := ""
-	if !m.initialized() {
+	if len(incomplete) > 0 {
 		initReason = "ContainersNotInitialized"
 	}
 	own := []corev1.PodCondition{
@@ -161,7 +161,13 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 	}
 	list := make([]corev1.PodCondition, 0, len(own)+1)
 	for _, c := range own {
-		c.LastTransitionTime = metav1.NewTime(now)
+		c.LastTransitionTime, c.ObservedGeneration = metav1.NewTime(now), m.observed
+		switch c.Reason {
+		case "ContainersNotInitialized":
+			c.Message = fmt.Sprintf("containers with incomplete status: %v", incomplete)
+		case "ContainersNotReady":
+			c.Message = fmt.Sprintf("containers with unready status: %v", unready)
+		}
 		if was, ok := m.since[c.Type]; ok && was.Status == c.Status {
 			c.LastTransitionTime = was.LastTransitionTime
 		}

@@ -38,6 +38,7 @@ func (m *machine) step(now time.Time) (todo []action, wake time.Time) {
 	}
 	m.conclude()
 	m.enforceDeadline(now, at)
+	m.replaceImages(now, at)
 	if m.isStopping() {
 		todo = m.windDown(now, at)
 		return todo, wake

@@ -46,6 +46,9 @@ type volume struct {
 func (w *Worker) prepareMounts(ctx context.Context, spec *corev1.Container, env *environment) ([]runtime.Mount, error) {
 	var list []runtime.Mount
 	for _, m := range spec.VolumeMounts {
+		if w.isTokenMount(m) {
+			continue
+		}
 		i := slices.IndexFunc(w.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == m.Name })
 		if i < 0 {
 			return nil, fmt.Errorf("volume %q is not defined", m.Name)

@@ -63,6 +63,8 @@ type Options struct {
 	CA             string
 	// Bindings is needed by pods with api.AnnotationBindings. Optional.
 	Bindings BindingSource
+	// Services returns the Services of its namespace that the pod may reach. Optional.
+	Services func() []ServiceLink
 	// Allocatable stands in for missing limits in the downward API. Optional.
 	Allocatable corev1.ResourceList
 	// Report receives each new status; it must not block.
@@ -85,7 +87,7 @@ type Options struct {
 // Worker runs one pod.
 type Worker struct {
 	o    Options
-	pod  *corev1.Pod // as it was at the beginning: the spec does not change
+	pod  *corev1.Pod // as it was at the beginning: the machine has the fields that can change
 	log  *slog.Logger
 	wake chan struct{}
 	// freed is closed when the sandbox is removed for good.
