@@ -70,6 +70,58 @@ func BenchmarkScalePods(b *testing.B) {
 	}
 }
 
+// BenchmarkScaleBaseline runs each load on the server of WRIT_BASELINE and on this one
+// in turn, and reports the median ratio of the wall times.
+func BenchmarkScaleBaseline(b *testing.B) {
+	baseline := os.Getenv("WRIT_BASELINE")
+	if baseline == "" {
+		b.Skip("WRIT_BASELINE is not set: run 'make bench-scale'")
+	}
+	var configMaps []object.Object
+	for i := range 10000 {
+		configMaps = append(configMaps, mustParse(b, fmt.Sprintf(
+			`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "default", "name": "c%d"}, "data": {"a": "%01024d"}}`, i, i)))
+	}
+	schedule := func(objects []object.Object, pods int) func(*scaleCluster) time.Duration {
+		return func(c *scaleCluster) time.Duration {
+			c.addNodes(250, renewLeases)
+			c.waitIdle()
+			return c.createUntilBound(objects, pods)
+		}
+	}
+	for name, run := range map[string]func(*scaleCluster) time.Duration{
+		"creates=10000": func(c *scaleCluster) time.Duration {
+			begin := time.Now()
+			c.check(c.createAll(configMaps))
+			return time.Since(begin)
+		},
+		"pods=5000":        schedule(generatePods(b, 5000), 5000),
+		"deployments=1000": schedule(generateDeployments(b), 2000),
+	} {
+		const rounds = 7
+		var found []float64
+		for round := range rounds {
+			var base time.Duration
+			b.Run(fmt.Sprint(name, "/", round, "/baseline"), func(b *testing.B) {
+				base = run(startScaleCluster(b, baseline))
+				b.ReportMetric(float64(base), "ns/op")
+			})
+			b.Run(fmt.Sprint(name, "/", round, "/current"), func(b *testing.B) {
+				own := run(startScaleCluster(b, ""))
+				b.ReportMetric(float64(own), "ns/op")
+				if found = append(found, float64(own)/float64(base)); len(found) == rounds {
+					slices.Sort(found)
+					b.ReportMetric(found[rounds/2], "median-ratio")
+				}
+			})
+		}
+	}
+}
+
+func generateDeployments(b *testing.B) []object.Object {
+	return slices.DeleteFunc(generateGraph(b, 1000, 2, "1"), func(o object.Object) bool { return !api.Deployment.Is(o) })
+}
+
 // BenchmarkScaleRollout runs the graph on 50 nodes. It measures one pod becoming
 // ready, and a rolling update of all services.
 func BenchmarkScaleRollout(b *testing.B) {
@@ -106,12 +158,11 @@ func (c *scaleCluster) measureReadiness(services int) (seconds float64) {
 // BenchmarkScaleKubernetes measures the time from the first create until all pods
 // are bound to 250 nodes. WRIT_KUBE needs kube-scheduler and a current etcd.
 func BenchmarkScaleKubernetes(b *testing.B) {
-	deployments := slices.DeleteFunc(generateGraph(b, 1000, 2, "1"), func(o object.Object) bool { return !api.Deployment.Is(o) })
 	for _, load := range []struct {
 		name    string
 		objects []object.Object
 		pods    int
-	}{{"deployments=1000", deployments, 2000}, {"pods=5000", generatePods(b, 5000), 5000}} {
+	}{{"deployments=1000", generateDeployments(b), 2000}, {"pods=5000", generatePods(b, 5000), 5000}} {
 		times := ratios{}
 		measure := func(b *testing.B, c *scaleCluster) {
 			c.addNodes(250, renewLeases)
