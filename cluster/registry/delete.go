@@ -61,8 +61,7 @@ func (t *tx) delete(key object.Key, o DeleteOptions) (outcome, error) {
 	switch p := metav1.DeletionPropagation(o.Propagation); p {
 	case "", metav1.DeletePropagationBackground:
 	case metav1.DeletePropagationForeground:
-		// Of a custom kind all goes at once anyway.
-		if live.Meta().DeletionTimestamp == "" && !k.Custom {
+		if live.Meta().DeletionTimestamp == "" {
 			m["finalizers"] = withString(live.Meta().Finalizers, metav1.FinalizerDeleteDependents)
 		}
 	case metav1.DeletePropagationOrphan:

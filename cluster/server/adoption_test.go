@@ -84,3 +84,26 @@ func TestDeploymentReplacesAdoptedSet(t *testing.T) {
 		}
 	})
 }
+
+func TestOperatorOwnsJob(t *testing.T) {
+	inWorld(t, []string{"n1"}, func(w *world) {
+		defer w.serve()()
+		w.make(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: backups.cases.example}, spec: {group: cases.example,
+			scope: Namespaced, names: {kind: Backup, plural: backups}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`)
+		backup := w.make(`{apiVersion: cases.example/v1, kind: Backup, metadata: {name: nightly, namespace: default}}`)
+		w.make(`{apiVersion: batch/v1, kind: Job, spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: v1}]}}}, metadata: {name: dump, namespace: default,
+			ownerReferences: [{apiVersion: cases.example/v1, kind: Backup, name: nightly, uid: %q, controller: true, blockOwnerDeletion: true}]}}`, backup.Meta().UID)
+		w.expectIdentities("owned", "Job:Job/dump")
+
+		if _, err := w.client.DeleteWith(t.Context(), backup.Key(), registry.DeleteOptions{Propagation: "Foreground"}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.client.Get(t.Context(), backup.Key()); err != nil {
+			t.Errorf("the Backup did not wait for its Job's pod: %v", err)
+		}
+		w.expectIdentities("deleted")
+		if _, err := w.client.Get(t.Context(), backup.Key()); err == nil {
+			t.Error("the Backup outlived its Job")
+		}
+	})
+}

@@ -199,11 +199,16 @@ func (r *reconciler) foreground(ctx context.Context, o object.Object) error {
 	if err != nil {
 		return err
 	}
+	// A dependent that waits for o in turn is part of a cycle, and blocks nothing.
+	waitingOwners := map[string]bool{}
+	if err := r.addWaitingOwners(ctx, o, waitingOwners); err != nil {
+		return err
+	}
 	var ops []api.Operation
 	blocked := false
 	for _, d := range dependents {
 		for _, ref := range d.Meta().OwnerReferences {
-			if ref.UID == o.Meta().UID && blocksOwner(ref) {
+			if ref.UID == o.Meta().UID && blocksOwner(ref) && !waitingOwners[d.Meta().UID] {
 				blocked = true
 			}
 		}
@@ -234,6 +239,28 @@ func (r *reconciler) foreground(ctx context.Context, o object.Object) error {
 	}
 	_, err = r.Client.Update(ctx, next)
 	return ignore(err)
+}
+
+// addWaitingOwners adds the UIDs of the owners, direct or not, whose deletion waits for o.
+func (r *reconciler) addWaitingOwners(ctx context.Context, o object.Object, uids map[string]bool) error {
+	for _, ref := range o.Meta().OwnerReferences {
+		k, served, err := r.kindOf(ctx, ref)
+		if err != nil {
+			return err
+		}
+		if !served || !blocksOwner(ref) || uids[ref.UID] {
+			continue
+		}
+		owner, err := r.Client.Get(ctx, k.Key(o.Namespace(), ref.Name))
+		if err == nil && owner.Meta().UID == ref.UID && waiting(owner) {
+			uids[ref.UID] = true
+			err = r.addWaitingOwners(ctx, owner, uids)
+		}
+		if ignore(err) != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // dependents returns the live objects that name o as their only remaining

@@ -44,6 +44,7 @@ func TestCollect(t *testing.T) {
 		"foreground waits":             {chain, hold(c), foreground, want("a", "b", "c"), Patch(c, `metadata: {finalizers: null}`), want()},
 		"foreground, non-blocking":     {chain, hold(c), setOwners(c, false, "b"), foreground, want("c")},
 		"foreground, unblocked later":  {chain, hold(c), foreground, setOwners(c, false, "b"), want("c")},
+		"foreground, cycle":            {chain, setOwners(a, true, "c"), foreground, want()},
 		"foreground, second owner":     {shared, foreground, want("b", "c")},
 		"foreground, finalizing owner": {shared, hold(b), Delete(b), foreground, want("b", "c")},
 	}.Run(t, gc.New)
