@@ -113,6 +113,7 @@ func pushConformanceImages(t *testing.T, parts string) {
 	}{
 		{[]string{"pause:3.10.2"}, base, []string{"sh", "-c", "trap exit TERM; sleep 1d & wait"}, nil},
 		{[]string{"e2e-test-images/busybox:1.37.0-2", "e2e-test-images/glibc-dns-testing:2.1.1"}, base, nil, []string{"sh"}},
+		{[]string{"e2e-test-images/nonewprivs:1.4"}, base, nil, []string{"nnp"}},
 		{[]string{"e2e-test-images/nginx:1.27.0-2", "e2e-test-images/nginx:1.28.0-2"}, base, nil, []string{"nginx", "-g", "daemon off;"}},
 		{[]string{"e2e-test-images/agnhost:2.55", "e2e-test-images/agnhost:2.66.1"}, agnhost, []string{"/agnhost"}, []string{"pause"}},
 		{[]string{"e2e-test-images/nautilus:1.8"}, addLayer(agnhost, "nautilus.tar"), []string{"/agnhost"}, []string{"test-webserver"}},

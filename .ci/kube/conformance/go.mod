@@ -1,4 +1,4 @@
-// Kubernetes' end-to-end suite and the program of its test images. k8s.io/kubernetes
+// Kubernetes' end-to-end suite and the programs of its test images. k8s.io/kubernetes
 // requires its staging modules at v0.0.0, so each needs a replacement. Dependencies
 // shared with Writ have Writ's versions, so that both use one build cache.
 module github.com/writ-dev/writ/.ci/kube/conformance
@@ -122,6 +122,7 @@ require (
 tool (
 	github.com/onsi/ginkgo/v2/ginkgo
 	k8s.io/kubernetes/test/images/agnhost
+	k8s.io/kubernetes/test/images/nonewprivs
 )
 
 replace (

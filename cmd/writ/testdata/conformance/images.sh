@@ -2,7 +2,7 @@
 # Usage: images.sh DIR KUBERNETES
 #
 # Builds the layers of stand-ins for the images of Kubernetes' end-to-end suite, as
-# DIR/NAME.tar, from Debian's packages, DIR/agnhost and the source tree KUBERNETES.
+# DIR/NAME.tar, from Debian's packages, the programs in DIR and the source tree KUBERNETES.
 set -euo pipefail
 umask 022
 here=$(cd "$(dirname "$0")" && pwd)
@@ -25,6 +25,7 @@ printf '%s\n' root:x:0: user-defined-in-image:x:1000: group-defined-in-image:x:5
 mkdir -p base/etc/nginx base/usr/share/nginx/html base/var/{lib,log}/nginx
 echo 'events {} http { server { listen 80; root /usr/share/nginx/html; } }' >base/etc/nginx/nginx.conf
 echo nginx >base/usr/share/nginx/html/index.html
+install -m 4755 "$out/nonewprivs" base/bin/nnp
 
 mkdir -p agnhost/uploads nautilus
 cp "$out/agnhost" "$images"/agnhost/porter/localhost.{crt,key} agnhost
