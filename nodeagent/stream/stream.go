@@ -1,6 +1,6 @@
 // Package stream speaks the protocols by which kubectl exec, attach, cp and
 // port-forward carry several streams over one connection: WebSocket
-// (v5.channel.k8s.io and v4, and SPDY tunnelled through it for ports) and
+// (channel.k8s.io, its base64 form, v4 and v5, and tunnelled SPDY for ports) and
 // SPDY/3.1 (v4.channel.k8s.io, portforward.k8s.io). It knows nothing of pods:
 // what is at the other end is given as a function.
 package stream
@@ -14,7 +14,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -128,6 +130,8 @@ type connection struct {
 	session Session
 	resize  io.Reader
 	status  io.Writer
+	// plainStatus is set for protocols before v4, which report only a failure, as text.
+	plainStatus bool
 	// gone says that the client is.
 	gone  <-chan struct{}
 	close func()
@@ -146,6 +150,13 @@ func (c *connection) finish(code int, err error) error {
 			Message: fmt.Sprintf("command terminated with non-zero exit code: %d", code),
 			Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: remotecommand.ExitCodeCauseType, Message: strconv.Itoa(code)}}},
 		}
+	}
+	if c.plainStatus {
+		if st.Status == metav1.StatusSuccess {
+			return nil
+		}
+		_, err = io.WriteString(c.status, st.Message)
+		return err
 	}
 	b, err := json.Marshal(st)
 	if err != nil {
@@ -198,16 +209,23 @@ func openWebSocket(w http.ResponseWriter, r *http.Request, want wanted) (*connec
 		mode(want.stdin, wsstream.ReadChannel), mode(want.stdout, wsstream.WriteChannel), mode(want.stderr, wsstream.WriteChannel),
 		wsstream.WriteChannel, mode(want.tty, wsstream.ReadChannel),
 	}
-	protocol := wsstream.ChannelProtocolConfig{Binary: true, Channels: channels}
-	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{
-		remotecommand.StreamProtocolV5Name: protocol, "v4." + wsstream.ChannelWebSocketProtocol: protocol,
-	})
+	protocols := wsstream.NewDefaultChannelProtocols(channels)
+	binary, base64 := protocols[wsstream.ChannelWebSocketProtocol], protocols[wsstream.Base64ChannelWebSocketProtocol]
+	protocols[remotecommand.StreamProtocolV5Name], protocols[remotecommand.StreamProtocolV4Name] = binary, binary
+	protocols["v4."+wsstream.Base64ChannelWebSocketProtocol] = base64
+	conn := wsstream.NewConn(protocols)
 	gone := make(chan struct{})
-	_, streams, err := conn.Open(&watched{ResponseWriter: w, closed: sync.OnceFunc(func() { close(gone) })}, r)
+	protocol, streams, err := conn.Open(&watched{ResponseWriter: w, closed: sync.OnceFunc(func() { close(gone) })}, r)
 	if err != nil {
 		return nil, err
 	}
 	c := &connection{status: streams[errorChannel], gone: gone, close: func() { _ = conn.Close() }}
+	c.plainStatus = !strings.HasPrefix(protocol, "v")
+	// An empty message on the first writable channel tells the client that the session has begun.
+	if _, err := streams[slices.Index(channels, wsstream.WriteChannel)].Write(nil); err != nil {
+		c.close()
+		return nil, err
+	}
 	if want.stdin {
 		c.session.Stdin = streams[stdinChannel]
 	}

@@ -3,6 +3,7 @@ package stream_test
 import (
 	"bufio"
 	"context"
+	"encoding/base64"
 	"errors"
 	"io"
 	"net"
@@ -29,7 +30,7 @@ type hijacker struct {
 func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) { return h.conn, h.buffer, nil }
 
 // dialSession returns the client's end of a WebSocket session with stdout.
-func dialSession(t *testing.T, run stream.Run) *websocket.Conn {
+func dialSession(t *testing.T, protocol string, run stream.Run) *websocket.Conn {
 	client, server := net.Pipe()
 	t.Cleanup(func() { client.Close() })
 	go func() {
@@ -42,7 +43,7 @@ func dialSession(t *testing.T, run stream.Run) *websocket.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config.Protocol = []string{"v5.channel.k8s.io"}
+	config.Protocol = []string{protocol}
 	ws, err := websocket.NewClient(config, client)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +53,7 @@ func dialSession(t *testing.T, run stream.Run) *websocket.Conn {
 
 func TestSilentCommandKeepsWebSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ws := dialSession(t, func(ctx context.Context, _ stream.Session) (int, error) {
+		ws := dialSession(t, "v5.channel.k8s.io", func(ctx context.Context, _ stream.Session) (int, error) {
 			select {
 			case <-ctx.Done():
 				return 0, ctx.Err()
@@ -72,13 +73,38 @@ func TestSilentCommandKeepsWebSocket(t *testing.T) {
 func TestWriteToStalledWebSocketTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		result := make(chan error)
-		dialSession(t, func(_ context.Context, s stream.Session) (int, error) {
+		ws := dialSession(t, "v5.channel.k8s.io", func(_ context.Context, s stream.Session) (int, error) {
 			_, err := io.WriteString(s.Stdout, "never read")
 			result <- err
 			return 0, err
 		})
+		_, _ = ws.Read(make([]byte, 16)) // the session's first message
 		if err := <-result; !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("got %v, want a timeout", err)
 		}
 	})
+}
+
+func TestWebSocketProtocols(t *testing.T) {
+	const success = `{"metadata":{},"status":"Success"}`
+	for _, c := range []struct {
+		protocol string
+		code     int
+		want     string
+	}{
+		{"channel.k8s.io", 0, "\x01\x01hi"},
+		{"channel.k8s.io", 7, "\x01\x01hi\x03command terminated with non-zero exit code: 7"},
+		{"base64.channel.k8s.io", 0, "11aGk="},
+		{"v4.channel.k8s.io", 0, "\x01\x01hi\x03" + success},
+		{"v4.base64.channel.k8s.io", 0, "11aGk=3" + base64.StdEncoding.EncodeToString([]byte(success))},
+		{"v5.channel.k8s.io", 0, "\x01\x01hi\x03" + success},
+	} {
+		ws := dialSession(t, c.protocol, func(_ context.Context, s stream.Session) (int, error) {
+			_, err := io.WriteString(s.Stdout, "hi")
+			return c.code, err
+		})
+		if got, err := io.ReadAll(ws); string(got) != c.want {
+			t.Errorf("%s: got %q, %v; want %q", c.protocol, got, err, c.want)
+		}
+	}
 }
