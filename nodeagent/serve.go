@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/pod"
+	"github.com/writ-dev/writ/nodeagent/stream"
 )
 
 // logReader is the only name that may read logs here: the API server, which
@@ -23,7 +25,7 @@ import (
 const logReader = "writ-apiserver"
 
 // serveLogs serves /containerLogs, /exec and /attach of NAMESPACE/POD/CONTAINER,
-// /portForward of NAMESPACE/POD, /access and /usage, until ctx ends.
+// /portForward of NAMESPACE/POD, /dial of UID/PORT, /access and /usage, until ctx ends.
 func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", a.containerLogs)
@@ -32,6 +34,7 @@ func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 		mux.HandleFunc(method+" /attach/{namespace}/{pod}/{container}", a.attach)
 		mux.HandleFunc(method+" /portForward/{namespace}/{pod}", a.portForward)
 	}
+	mux.HandleFunc("POST /dial/{uid}/{port}", a.dialPod)
 	mux.HandleFunc("GET /access", a.accessReport)
 	mux.HandleFunc("GET /usage", a.usageReport)
 	config := a.o.TLS.Clone()
@@ -61,6 +64,43 @@ func onlyServer(h http.Handler) http.Handler {
 		}
 		h.ServeHTTP(w, r)
 	})
+}
+
+// dialPod connects the API server's proxy to a port at a pod's IP address. Unlike port
+// forwarding, it does not reach the pod's loopback. It never answers 404, by which the
+// server recognizes an older agent.
+func (a *agent) dialPod(w http.ResponseWriter, r *http.Request) {
+	ip, err := a.findPodIP(r.PathValue("uid"))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), dialTimeout)
+	defer cancel()
+	conn, err := a.fabric.Dial(ctx, "tcp", net.JoinHostPort(ip, r.PathValue("port")))
+	if err == nil {
+		defer conn.Close()
+		_, err = a.findPodIP(r.PathValue("uid")) // the address may have changed hands meanwhile
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	stream.Splice(w, r, conn)
+}
+
+// findPodIP returns the address of a pod on this node, unless another pod still holds it.
+func (a *agent) findPodIP(uid string) (string, error) {
+	pods := a.pods.hosted()
+	i := slices.IndexFunc(pods, func(p *corev1.Pod) bool { return string(p.UID) == uid })
+	if i < 0 {
+		return "", errors.New("the pod is not running on this node")
+	}
+	ip := pods[i].Status.PodIP
+	if slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p != pods[i] && p.Status.PodIP == ip }) {
+		return "", errors.New("the pod's address is not ready yet")
+	}
+	return ip, nil
 }
 
 func (a *agent) containerLogs(w http.ResponseWriter, r *http.Request) {

@@ -163,13 +163,18 @@ func (a *record) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // WriteHeader satisfies http.ResponseWriter.
 func (a *record) WriteHeader(code int) {
-	if a.code == 0 && code >= 200 || code == http.StatusSwitchingProtocols {
+	a.start(code)
+	a.ResponseWriter.WriteHeader(code)
+}
+
+// start notes the response's code. A handler that hijacks the connection calls it itself.
+func (a *record) start(code int) {
+	if a != nil && a.code == 0 && (code >= 200 || code == http.StatusSwitchingProtocols) {
 		a.code = code
 		if a.long {
 			a.put(audit.ResponseStarted)
 		}
 	}
-	a.ResponseWriter.WriteHeader(code)
 }
 
 // Write satisfies http.ResponseWriter.

@@ -102,6 +102,9 @@ func (d *discovery) addKind(k api.Kind) {
 			sub(name, metav1.GroupVersionKind{Version: "v1", Kind: connectKinds[name]}, []string{"create", "get"})
 		}
 	}
+	if k.GVK() == api.Pod.GVK() || k.GVK() == api.Service.GVK() {
+		sub(subProxy, metav1.GroupVersionKind{Version: "v1", Kind: k.Kind + "ProxyOptions"}, []string{"create", "delete", "get", "patch", "update"})
+	}
 	if k.GVK() == api.Namespace.GVK() {
 		sub("finalize", own, []string{"update"})
 	}

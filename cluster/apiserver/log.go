@@ -11,19 +11,16 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/streaming/pkg/httpstream/wsstream"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
 
 // log streams a container's log from the agent of the pod's node.
 func (s *Server) log(w http.ResponseWriter, r *http.Request, c *call) error {
-	o, err := s.client(c).Get(r.Context(), api.Pod.Key(c.info.namespace, c.info.name))
+	pod, err := getTyped[corev1.Pod](r.Context(), s.client(c), api.Pod.Key(c.info.namespace, c.info.name))
 	if err != nil {
 		return err
-	}
-	pod, err := api.Decode[corev1.Pod](o)
-	if err != nil {
-		return apierrors.NewInternalError(err)
 	}
 	container, err := containerOf(pod, c.info.query.Get("container"))
 	if err != nil {
@@ -47,6 +44,9 @@ func (s *Server) log(w http.ResponseWriter, r *http.Request, c *call) error {
 		return err
 	}
 	defer body.Close()
+	if wsstream.IsWebSocketRequest(r) {
+		return streamOverWebSocket(ctx, w, r, body)
+	}
 	w.Header().Set("Content-Type", "text/plain")
 	w.WriteHeader(http.StatusOK)
 	stream(w, body)

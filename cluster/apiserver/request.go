@@ -61,6 +61,10 @@ func parseRequest(r *http.Request) *requestInfo {
 	if i.upgrades() && i.verb == "get" {
 		i.verb = "create" // the same right, whatever the protocol
 	}
+	if i.proxies() { // the rest of the path, and the query, are the pod's
+		i.sub, i.query = subProxy, url.Values{}
+		i.verb = verbOf(r.Method, i)
+	}
 	return i
 }
 
@@ -91,7 +95,7 @@ func verbOf(method string, i *requestInfo) string {
 
 // long says whether the request may last as long as its client wants.
 func (i *requestInfo) long() bool {
-	return i.verb == "watch" || i.upgrades() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
+	return i.verb == "watch" || i.upgrades() || i.proxies() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
 }
 
 // computes says whether the request takes computing time, rather than waits:

@@ -94,6 +94,11 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error
 			return s.connect(w, r, c)
 		}
 		return noSuchPath(r)
+	case subProxy:
+		if i.proxies() {
+			return s.serveProxy(w, r, c, k)
+		}
+		return rejectSubresource(r, i)
 	case "eviction":
 		if k.GVK() == api.Pod.GVK() && i.verb == "create" {
 			return s.evict(w, r, c)

@@ -240,7 +240,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 	} else if auth.IsPublicPath(info.path) {
 		limit = maxPublicBody
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, limit)
+	if !info.proxies() { // which streams its body
+		r.Body = http.MaxBytesReader(w, r.Body, limit)
+	}
 	s.mux.ServeHTTP(w, r.WithContext(ctx))
 	return nil
 }

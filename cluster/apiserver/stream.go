@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +13,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -37,16 +36,12 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, c *call) error 
 	if r.Method != http.MethodGet && r.Method != http.MethodPost {
 		return noSuchMethod(c.info)
 	}
-	if !strings.EqualFold(r.Header.Get("Connection"), "upgrade") || r.Header.Get("Upgrade") == "" || r.ProtoMajor != 1 {
+	if !httpstream.IsUpgradeRequest(r) || r.Header.Get("Upgrade") == "" || r.ProtoMajor != 1 {
 		return apierrors.NewBadRequest("Upgrade request required: use WebSocket or SPDY/3.1 over HTTP/1.1")
 	}
-	o, err := s.client(c).Get(r.Context(), api.Pod.Key(c.info.namespace, c.info.name))
+	pod, err := getTyped[corev1.Pod](r.Context(), s.client(c), api.Pod.Key(c.info.namespace, c.info.name))
 	if err != nil {
 		return err
-	}
-	pod, err := api.Decode[corev1.Pod](o)
-	if err != nil {
-		return apierrors.NewInternalError(err)
 	}
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return apierrors.NewBadRequest(fmt.Sprintf("cannot %s into a container in a completed pod; current phase is %s", c.info.sub, pod.Status.Phase))
@@ -72,32 +67,18 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, c *call) error 
 // splice asks the agent for an upgraded connection and joins it to the
 // client's. Once the client's is taken over there is nobody to tell of errors.
 func (s *Server) splice(ctx context.Context, w http.ResponseWriter, r *http.Request, node, path string) error {
-	agent, err := s.agents.Dial(ctx, node)
-	if err != nil {
-		return err
-	}
-	defer agent.Close()
-	defer context.AfterFunc(ctx, func() { _ = agent.Close() })()
-	out := (&http.Request{Method: r.Method, URL: &url.URL{Path: path, RawQuery: r.URL.RawQuery}, Host: agent.RemoteAddr().String(), Header: http.Header{}}).WithContext(ctx)
+	out := &http.Request{Method: r.Method, URL: &url.URL{Path: path, RawQuery: r.URL.RawQuery}, Header: http.Header{}}
 	for name, values := range r.Header {
 		if name == "Upgrade" || name == "Connection" || name == "X-Stream-Protocol-Version" || strings.HasPrefix(name, "Sec-Websocket-") {
 			out.Header[name] = values
 		}
 	}
-	_ = agent.SetDeadline(time.Now().Add(30 * time.Second))
-	if err := out.Write(agent); err != nil {
-		return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the node agent: %v", err))
-	}
-	reader := bufio.NewReader(agent)
-	resp, err := http.ReadResponse(reader, out)
+	agent, resp, err := s.agents.Upgrade(ctx, node, out)
 	if err != nil {
-		return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the node agent: %v", err))
+		return err
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusSwitchingProtocols {
-		return agents.Refusal(resp)
-	}
-	_ = agent.SetDeadline(time.Time{})
+	defer agent.Close()
+	defer context.AfterFunc(ctx, func() { _ = agent.Close() })()
 	client, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return apierrors.NewInternalError(fmt.Errorf("hijack connection: %w", err))
@@ -105,10 +86,11 @@ func (s *Server) splice(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	defer client.Close()
 	defer context.AfterFunc(ctx, func() { _ = client.Close() })()
 	_ = client.SetDeadline(time.Time{})
+	callOf(r).record.start(resp.StatusCode)
 	if err := writeHead(client, resp); err != nil {
 		return nil
 	}
-	s.copyBoth(client, buffered, agent, reader)
+	s.copyBoth(client, buffered, agent, agent)
 	return nil
 }
 

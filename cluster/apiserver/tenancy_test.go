@@ -59,7 +59,7 @@ offers.writ.dev status
 persistentvolumeclaims status
 persistentvolumes status
 poddisruptionbudgets.policy status
-pods attach binding eviction exec log portforward status
+pods attach binding eviction exec log portforward proxy status
 pods.metrics.k8s.io
 podtemplates
 priorityclasses.scheduling.k8s.io
@@ -76,7 +76,7 @@ selfsubjectreviews.authentication.k8s.io
 selfsubjectrulesreviews.authorization.k8s.io
 serviceaccounts token
 serviceclasses.writ.dev
-services status
+services proxy status
 sources.writ.dev status
 statefulsets.apps scale status
 storageclasses.storage.k8s.io

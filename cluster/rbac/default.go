@@ -66,6 +66,7 @@ var aggregated = []struct {
 	}},
 	{"edit", "admin", []rbacv1.PolicyRule{
 		rule(read, "", "secrets"),
+		rule(slices.Concat(read, write), "", "pods/proxy", "services/proxy"),
 		rule(write, "", coreEdit...),
 		rule(slices.Concat([]string{"get"}, write), "", coreRun...),
 		rule([]string{"impersonate"}, "", "serviceaccounts"),

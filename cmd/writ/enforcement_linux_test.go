@@ -103,6 +103,17 @@ var clusterEnforcementCases = []struct {
 		s.await("^store", "curl -s --noproxy * -m 20 "+address+"/name")
 		s.expect("intruder", "/try?address="+address, "connection refused")
 	}},
+	{"the API proxy is no detour", func(s accessScene) {
+		request := func(account, target string) string {
+			return fmt.Sprintf("kubectl --as system:serviceaccount:%s:%s get --raw /api/v1/namespaces/%[1]s/%[3]s:8080/proxy/name", s.namespace, account, target)
+		}
+		s.kubectl("create rolebinding operator --clusterrole edit --serviceaccount " + s.namespace + ":operator")
+		for _, target := range []string{"pods/store", "services/store"} {
+			s.await("^store", request("operator", target))
+			s.await("Forbidden", request("default", target)) // the account of all pods here
+		}
+		s.expect("intruder", "/try?address="+s.findStoreAddress(), "connection refused")
+	}},
 	{"first packet of an init container is refused", func(s accessScene) {
 		s.create(formatPod("early", "web", "n1", `initContainers: [{name: first, image: "app:1", imagePullPolicy: Never, args: [try, "`+s.findStoreAddress()+`"]}]`))
 		s.await("result .*connection refused", "kubectl logs early -c first -n "+s.namespace)

@@ -61,7 +61,7 @@ cluster/client: cluster/api cluster/object cluster/internal/watchstream cluster/
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
 cluster/agents: cluster/api cluster/object cluster/auth
-cluster/apiserver: cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream
+cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object cluster/internal/adoption
@@ -207,7 +207,7 @@ var only = map[string]string{
 	"github.com/vishvananda/netlink":          "nodeagent/network",
 	"k8s.io/client-go/rest":                   "cluster/client",
 	"k8s.io/client-go/tools":                  "cluster/client cmd/writ/internal/gitops",
-	"k8s.io/streaming":                        "nodeagent/stream",
+	"k8s.io/streaming":                        "cluster/apiserver nodeagent/stream",
 }
 
 func TestLayers(t *testing.T) {

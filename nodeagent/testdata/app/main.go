@@ -88,6 +88,14 @@ func serve() {
 	http.HandleFunc("/try", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, try(r.FormValue("network"), r.FormValue("address")))
 	})
+	http.HandleFunc("/listen", func(w http.ResponseWriter, r *http.Request) {
+		l, err := net.Listen("tcp", r.FormValue("address"))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		go http.Serve(l, nil)
+	})
 	http.HandleFunc("/open", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, open(r.FormValue("address"))) })
 	http.HandleFunc("/ask", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, ask(r.FormValue("flow"))) })
 	http.HandleFunc("/lookup", func(w http.ResponseWriter, r *http.Request) {
