@@ -56,11 +56,15 @@ func (it *item) listScaledAwayClaims() (claims []object.Key) {
 	for n := first; n < min(end, first+maxListedOrdinals); n++ {
 		for _, template := range was.Spec.VolumeClaimTemplates {
 			if n < keptFirst || n >= keptEnd {
-				claims = append(claims, api.PersistentVolumeClaim.Key(was.Namespace, fmt.Sprintf("%s-%s-%d", template.Name, was.Name, n)))
+				claims = append(claims, api.PersistentVolumeClaim.Key(was.Namespace, formatClaimName(template.Name, was, n)))
 			}
 		}
 	}
 	return claims
+}
+
+func formatClaimName(template string, s *appsv1.StatefulSet, ordinal int) string {
+	return fmt.Sprintf("%s-%s-%d", template, s.Name, ordinal)
 }
 
 // maxListedOrdinals is more than the pods that a cluster can have.

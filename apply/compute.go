@@ -67,6 +67,8 @@ type Options struct {
 	RevertAdditions bool
 	// Mover, if set, lets objects move between releases without Adopt.
 	Mover Mover
+	// Observe says that the cluster is known to run in observe mode by default.
+	Observe bool
 
 	// keep and orphan are objects that the bundle lacks and that are not deleted.
 	// Those in keep stay in the release.
@@ -319,6 +321,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	p.warnAboutPredecessors()
 	err := p.room(ctx, plan.Rollouts)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.backend.predictProblems(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := p.planProvisioned(ctx, plan); err != nil {

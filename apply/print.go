@@ -54,7 +54,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	p.printRollouts(out)
 	p.printConflicts(out)
 	p.printDrift(out)
-	for _, warning := range p.Warnings {
+	for _, warning := range groupWarnings(p.Warnings) {
 		out.line(yellow, "warning: %s", warning)
 	}
 	_, err := io.WriteString(w, out.text.String())

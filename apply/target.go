@@ -46,6 +46,8 @@ type backend interface {
 	orderItems(items []*item)
 	// compareAccess returns the connections that a plan opens and closes.
 	compareAccess(ctx context.Context, p *planner) (opened, closed []Access, err error)
+	// predictProblems warns of what the cluster will accept but not run.
+	predictProblems(ctx context.Context, p *planner) error
 	// verifyRollback checks that the writer of a revision could make these changes.
 	verifyRollback(ctx context.Context, p *planner, changes []*item) error
 

@@ -49,6 +49,9 @@ func (kubeBackend) compareAccess(ctx context.Context, p *planner) (opened, close
 	return p.compareCompiledAccess(ctx)
 }
 
+// predictProblems predicts nothing: autoscalers and provisioners are unknown.
+func (kubeBackend) predictProblems(context.Context, *planner) error { return nil }
+
 func (kubeBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {
 	return p.verifyByMarks(ctx, changes)
 }

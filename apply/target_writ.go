@@ -42,6 +42,10 @@ func (writBackend) compareAccess(ctx context.Context, p *planner) (opened, close
 	return p.compareDeclaredAccess(ctx)
 }
 
+func (writBackend) predictProblems(ctx context.Context, p *planner) error {
+	return p.warnAboutUnsatisfied(ctx)
+}
+
 func (writBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {
 	return p.verifyByAuthor(ctx, changes)
 }

@@ -10,11 +10,12 @@ import (
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 const (
 	// DefaultStorageClassAnnotation, set to "true", marks the class of claims that name none.
-	DefaultStorageClassAnnotation = "storageclass.kubernetes.io/is-default-class"
+	DefaultStorageClassAnnotation = volume.DefaultClassAnnotation
 	legacyIngressClassAnnotation  = "kubernetes.io/ingress.class"
 )
 

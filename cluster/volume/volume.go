@@ -14,6 +14,8 @@ const (
 	Provisioner = "writ.dev/local"
 	// DefaultClass is the built-in StorageClass.
 	DefaultClass = "standard"
+	// DefaultClassAnnotation, set to "true", marks the class of claims that name none.
+	DefaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
 	// PathPrefix stands for the node's volume directory in spec.local.path.
 	// It is not a host path.
 	PathPrefix = "/writ/volumes/"

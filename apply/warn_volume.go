@@ -1,0 +1,132 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/scheduler"
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+// maxForecastOrdinals bounds the replicas of a StatefulSet whose claims are predicted.
+const maxForecastOrdinals = 100
+
+// warnAboutVolumes warns of claims and volumeClaimTemplates that nothing can satisfy.
+func (p *planner) warnAboutVolumes(ctx context.Context, written []object.Object) error {
+	var claims []*corev1.PersistentVolumeClaim
+	var sets []*appsv1.StatefulSet
+	for _, o := range written {
+		if api.PersistentVolumeClaim.Is(o) {
+			if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil && c.Status.Phase != corev1.ClaimBound {
+				claims = append(claims, c)
+			}
+		} else if api.StatefulSet.Is(o) {
+			if s, err := api.Decode[appsv1.StatefulSet](o); err == nil && len(s.Spec.VolumeClaimTemplates) > 0 {
+				sets = append(sets, s)
+			}
+		}
+	}
+	if len(claims)+len(sets) == 0 {
+		return nil
+	}
+	classes, complete, err := listPlanned[storagev1.StorageClass](ctx, p, api.StorageClass, "")
+	if !complete {
+		return err
+	}
+	volumes, seesVolumes, err := listPlanned[corev1.PersistentVolume](ctx, p, api.PersistentVolume, "")
+	if err != nil {
+		return err
+	}
+	check := claimCheck{scheduler.NewVolumeForecast(claims, volumes, classes), seesVolumes}
+	for _, c := range claims {
+		if problem := check.explain(c); problem != "" {
+			p.warnings = append(p.warnings, fmt.Sprintf("%s: %s", api.PersistentVolumeClaim.Key(c.Namespace, c.Name), problem))
+		}
+	}
+	existing, defaultClass := map[string][]*corev1.PersistentVolumeClaim{}, findDefaultClass(classes)
+	for _, s := range sets {
+		if _, listed := existing[s.Namespace]; !listed {
+			if existing[s.Namespace], _, err = listPlanned[corev1.PersistentVolumeClaim](ctx, p, api.PersistentVolumeClaim, s.Namespace); err != nil {
+				return err
+			}
+		}
+		for _, template := range s.Spec.VolumeClaimTemplates {
+			if template.Spec.StorageClassName == nil {
+				template.Spec.StorageClassName = defaultClass
+			}
+			if problem := check.explainTemplate(s, template, existing[s.Namespace]); problem != "" {
+				p.warnings = append(p.warnings, fmt.Sprintf("%s: volumeClaimTemplate %s: %s", api.StatefulSet.Key(s.Namespace, s.Name), template.Name, problem))
+			}
+		}
+	}
+	return nil
+}
+
+// findDefaultClass predicts the class of a claim that names none: the newest default,
+// where the built-in class counts as the oldest.
+func findDefaultClass(classes []*storagev1.StorageClass) *string {
+	var found *storagev1.StorageClass
+	for _, c := range classes {
+		if c.Annotations[volume.DefaultClassAnnotation] == "true" &&
+			(found == nil || found.Name == volume.DefaultClass || c.Name != volume.DefaultClass && c.CreationTimestamp.After(found.CreationTimestamp.Time)) {
+			found = c
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return &found.Name
+}
+
+type claimCheck struct {
+	forecast *scheduler.VolumeForecast
+	// seesVolumes is false if the user may not list PersistentVolumes.
+	seesVolumes bool
+}
+
+// explain returns what a claim will not get, or "".
+func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
+	provisioned, err := k.forecast.Bind(c)
+	if err == nil {
+		for _, mode := range c.Spec.AccessModes {
+			if provisioned && (mode == corev1.ReadWriteMany || mode == corev1.ReadOnlyMany) {
+				return fmt.Sprintf("a local volume is not %s across nodes, so all pods that use the claim run on one node", mode)
+			}
+		}
+		return ""
+	}
+	problem := "the claim will stay Pending"
+	if !k.seesVolumes {
+		if c.Spec.VolumeName != "" {
+			return ""
+		}
+		problem += " unless a PersistentVolume that you may not list matches it"
+	}
+	if c.Spec.StorageClassName == nil && c.Spec.VolumeName == "" && c.Annotations[corev1.BetaStorageClassAnnotation] == "" {
+		return fmt.Sprintf("%s: there is no default StorageClass, and %v", problem, err)
+	}
+	return fmt.Sprintf("%s: %v", problem, err)
+}
+
+// explainTemplate returns the first problem of the claims that a StatefulSet still has to create.
+func (k claimCheck) explainTemplate(s *appsv1.StatefulSet, template corev1.PersistentVolumeClaim, existing []*corev1.PersistentVolumeClaim) string {
+	first, end := findOrdinals(s)
+	for n := first; n < min(end, first+maxForecastOrdinals); n++ {
+		claim := template
+		claim.Namespace, claim.Name = s.Namespace, formatClaimName(template.Name, s, n)
+		if slices.ContainsFunc(existing, func(c *corev1.PersistentVolumeClaim) bool { return c.Name == claim.Name }) {
+			continue
+		}
+		if problem := k.explain(&claim); problem != "" {
+			return problem
+		}
+	}
+	return ""
+}
