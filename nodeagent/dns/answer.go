@@ -50,6 +50,14 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 	if external, ok := s.findExternal(from, z, name); ok {
 		return s.answerExternal(r, from, external)
 	}
+	if question.Qtype == dns.TypePTR {
+		for _, target := range z.findNames(name) {
+			r.Answer = append(r.Answer, &dns.PTR{Hdr: header(question.Name, dns.TypePTR), Ptr: target})
+		}
+		if len(r.Answer) > 0 {
+			return r
+		}
+	}
 	if question.Qtype == dns.TypeSRV {
 		service, port := z.findPort(name)
 		if service == nil {

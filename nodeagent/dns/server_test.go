@@ -114,6 +114,9 @@ func TestAnswers(t *testing.T) {
 		{"vault.shop.svc.cluster.local.", dns.TypeA, nil},
 		{"vault.shop.svc.cluster.local.", dns.TypeAAAA, nil},
 		{"example.com.", dns.TypeA, nil},
+		{"10.0.96.10.in-addr.arpa.", dns.TypePTR, []string{"store.shop.svc.cluster.local."}},
+		{"6.0.64.10.in-addr.arpa.", dns.TypePTR, []string{"db-1.db.shop.svc.cluster.local."}},
+		{"12.0.96.10.in-addr.arpa.", dns.TypePTR, nil},
 		{"1.0.64.10.in-addr.arpa.", dns.TypePTR, nil},
 		{".", dns.TypeNS, nil},
 	} {

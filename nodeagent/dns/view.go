@@ -3,6 +3,7 @@ package dns
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -112,6 +113,30 @@ func (z *zone) find(name string) *Service {
 		return nil
 	}
 	return s.host(host)
+}
+
+// findNames looks up D.C.B.A.in-addr.arpa: the Service with that address, or the
+// names of that pod behind headless Services.
+func (z *zone) findNames(reverse string) (names []string) {
+	digits, ok := strings.CutSuffix(reverse, ".in-addr.arpa")
+	octets := strings.Split(digits, ".")
+	slices.Reverse(octets)
+	ip, err := netip.ParseAddr(strings.Join(octets, "."))
+	if !ok || err != nil {
+		return nil
+	}
+	for _, s := range z.services {
+		if s.IP == ip {
+			names = append(names, s.fqdn())
+		}
+		for host, address := range s.Hosts {
+			if address == ip && !s.IP.IsValid() {
+				names = append(names, s.host(host).fqdn())
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // host is one pod behind a headless Service as a Service of its own. One that is
