@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/scheduler"
@@ -69,20 +70,18 @@ func (p *planner) warnAboutVolumes(ctx context.Context, written []object.Object)
 	return nil
 }
 
-// findDefaultClass predicts the class of a claim that names none: the newest default,
-// where the built-in class counts as the oldest.
+// findDefaultClass predicts the class of a claim that names none.
 func findDefaultClass(classes []*storagev1.StorageClass) *string {
-	var found *storagev1.StorageClass
+	var objects []object.Object
 	for _, c := range classes {
-		if c.Annotations[volume.DefaultClassAnnotation] == "true" &&
-			(found == nil || found.Name == volume.DefaultClass || c.Name != volume.DefaultClass && c.CreationTimestamp.After(found.CreationTimestamp.Time)) {
-			found = c
+		if o, err := api.Encode(api.StorageClass, c); err == nil {
+			objects = append(objects, o)
 		}
 	}
-	if found == nil {
-		return nil
+	if name := admission.FindDefaultClass(slices.Values(objects), volume.DefaultClassAnnotation); name != "" {
+		return &name
 	}
-	return &found.Name
+	return nil
 }
 
 type claimCheck struct {

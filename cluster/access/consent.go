@@ -30,6 +30,12 @@ type Getter interface {
 	Get(object.Key) (object.Object, bool)
 }
 
+// GetterFunc adapts a function to a Getter.
+type GetterFunc func(object.Key) (object.Object, bool)
+
+// Get calls f.
+func (f GetterFunc) Get(k object.Key) (object.Object, bool) { return f(k) }
+
 // FindOffer returns the Offer of a Service, or nil.
 func FindOffer(s Getter, namespace, service string) *api.Offer {
 	o, ok := s.Get(api.OfferKind.Key(namespace, service))

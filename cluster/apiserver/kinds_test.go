@@ -78,7 +78,7 @@ func TestKubectlKinds(t *testing.T) {
 
 // changing look changed to kubectl when they are applied again: they have defaults
 // inside of lists, or a field that patches always replace.
-var changing = []string{"EndpointSlice", "LimitRange", "ValidatingAdmissionPolicy", "PodDisruptionBudget"}
+var changing = []string{"Endpoints", "EndpointSlice", "LimitRange", "ValidatingAdmissionPolicy", "PodDisruptionBudget"}
 
 // nameOf is a name that an object of a kind may have.
 func nameOf(kind api.Kind) string {

@@ -80,7 +80,7 @@ func resolveService(ctx context.Context, c api.Client, key object.Key, port stri
 		return proxyTarget{}, err
 	}
 	var readErr error
-	get := getterFunc(func(k object.Key) (object.Object, bool) {
+	get := access.GetterFunc(func(k object.Key) (object.Object, bool) {
 		o, err := c.Get(ctx, k)
 		if err != nil && !apierrors.IsNotFound(err) {
 			readErr = err // an unread Offer must not admit every pod
@@ -99,11 +99,6 @@ func resolveService(ctx context.Context, c api.Client, key object.Key, port stri
 	}
 	return refuse("none of its pods is ready on that port")
 }
-
-// getterFunc is an access.Getter.
-type getterFunc func(object.Key) (object.Object, bool)
-
-func (g getterFunc) Get(k object.Key) (object.Object, bool) { return g(k) }
 
 func getTyped[T any](ctx context.Context, c api.Client, key object.Key) (*T, error) {
 	o, err := c.Get(ctx, key)

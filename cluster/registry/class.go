@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"cmp"
 	"errors"
 
 	corev1 "k8s.io/api/core/v1"
@@ -37,19 +36,8 @@ func setClass(tree map[string]any, field, annotation, class string) {
 	}
 }
 
-// findDefaultClass returns the name of the newest class marked as default, or "".
 func (t *tx) findDefaultClass(k api.Kind, annotation string) string {
-	var name, created string
-	for o := range (view{t}).List(k.Group, k.Kind, "") {
-		switch m := o.Meta(); {
-		case m.Annotations[annotation] != "true":
-		case admission.IsBuiltInStorageClass(o):
-			name = cmp.Or(name, m.Name) // the built-in class yields to any other default
-		case m.CreationTimestamp > created:
-			name, created = m.Name, m.CreationTimestamp
-		}
-	}
-	return name
+	return admission.FindDefaultClass(view{t}.List(k.Group, k.Kind, ""), annotation)
 }
 
 // validateExpansion lets a claim grow only if its class allows it.

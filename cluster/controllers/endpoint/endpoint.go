@@ -198,17 +198,12 @@ func (r *reconciler) pods(ctx context.Context, svc *corev1.Service) ([]*corev1.P
 	return pods, nil
 }
 
-// getter is an access.Getter.
-type getter func(object.Key) (object.Object, bool)
-
-func (r *reconciler) newGetter(ctx context.Context) getter {
+func (r *reconciler) newGetter(ctx context.Context) access.GetterFunc {
 	return func(k object.Key) (object.Object, bool) {
 		o, err := r.Client.Get(ctx, k)
 		return o, err == nil // The client reads memory.
 	}
 }
-
-func (g getter) Get(k object.Key) (object.Object, bool) { return g(k) }
 
 // differences returns the operations that turn have into want.
 func differences(want []*discoveryv1.EndpointSlice, have map[string]*discoveryv1.EndpointSlice) ([]api.Operation, error) {

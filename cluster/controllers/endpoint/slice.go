@@ -10,8 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -108,7 +108,7 @@ func resolve(svc *corev1.Service, p *corev1.Pod) []discoveryv1.EndpointPort {
 	var out []discoveryv1.EndpointPort
 	for i := range svc.Spec.Ports {
 		sp := &svc.Spec.Ports[i]
-		n, ok := targetPort(sp, p)
+		n, ok := access.FindTargetPort(*sp, &p.Spec)
 		if !ok {
 			continue
 		}
@@ -119,27 +119,6 @@ func resolve(svc *corev1.Service, p *corev1.Pod) []discoveryv1.EndpointPort {
 		out = append(out, discoveryv1.EndpointPort{Name: &name, Protocol: &protocol, Port: &n, AppProtocol: sp.AppProtocol})
 	}
 	return out
-}
-
-func targetPort(sp *corev1.ServicePort, p *corev1.Pod) (int32, bool) {
-	if sp.TargetPort.Type == intstr.Int {
-		if sp.TargetPort.IntVal == 0 {
-			return sp.Port, true
-		}
-		return sp.TargetPort.IntVal, true
-	}
-	for _, c := range podstate.LongRunningContainers(&p.Spec) {
-		for _, cp := range c.Ports {
-			protocol := cp.Protocol
-			if protocol == "" {
-				protocol = corev1.ProtocolTCP
-			}
-			if cp.Name == sp.TargetPort.StrVal && (protocol == sp.Protocol || sp.Protocol == "") {
-				return cp.ContainerPort, true
-			}
-		}
-	}
-	return 0, false
 }
 
 func portsKey(ports []discoveryv1.EndpointPort) string {
