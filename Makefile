@@ -24,7 +24,7 @@ ON_CONTAINERD  := Containerd.*|RuntimeScripts|RestartsDisturbNothing|TwoHundredP
 MULTI_NODE     := TwoNodesOnOneMachine|EnforcementInCluster
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
-BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams
+BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress
 SYSTEM_SCRIPTS := join|server_agent|server_backup|server_failover|server_members|up_user
 SYSTEM         := ^Test($(SYSTEM_TESTS))$$|^Test($(BOTH_RUNTIMES))$$/^containerd$$|^TestScripts$$/^($(SYSTEM_SCRIPTS))$$
 
