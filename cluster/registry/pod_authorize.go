@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -39,24 +41,42 @@ func (t *tx) authorizePod(o, old object.Object) error {
 	if slices.EqualFunc(pod.Spec.InitContainers, was.Spec.InitContainers, isSameImage) && slices.EqualFunc(pod.Spec.Containers, was.Spec.Containers, isSameImage) {
 		return nil
 	}
-	// The same write may also change the pod's controller.
-	if err := t.authorizeImageChange(old); err != nil {
-		return err
-	}
-	return t.authorizeImageChange(o)
+	return t.authorizeCodeChange(api.Pod, o, old, "an image of its pod")
 }
 
-// authorizeImageChange requires the right to update the workload that a pod acts
-// for: the new image runs with that workload's access and bindings.
-func (t *tx) authorizeImageChange(pod object.Object) error {
-	w, ok := access.WorkloadOf(view{t}, pod)
-	if !ok || w.Kind == api.Pod.Kind {
+// authorizeTemplate guards the pod template of a ReplicaSet or Job. old is zero on create.
+func (t *tx) authorizeTemplate(o, old object.Object) error {
+	if !t.u.isRestricted() || old.IsZero() {
 		return nil
 	}
-	for _, k := range api.Kinds {
-		if k.Kind == w.Kind && (t.may("update", k, pod.Namespace(), w.Name) || t.may("patch", k, pod.Namespace(), w.Name)) {
-			return nil
+	k, _ := api.Lookup(o.Group(), o.Kind())
+	// A default that is newer than the stored object is no change.
+	stored, err := admission.Default(k, old)
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	now, _ := api.PodTemplate(o)
+	was, _ := api.PodTemplate(stored)
+	if equality.Semantic.DeepEqual(now, was) {
+		return nil
+	}
+	return t.authorizeCodeChange(k, o, old, "the pod template of its "+k.Kind)
+}
+
+// authorizeCodeChange requires the right to update the workload that an object acts
+// for: the new code runs with that workload's access and bindings.
+func (t *tx) authorizeCodeChange(k api.Kind, o, old object.Object, what string) error {
+	// The same write may also change the object's controller.
+	for _, version := range []object.Object{old, o} {
+		w, ok := access.WorkloadOf(view{t}, version)
+		if !ok || w.Kind == k.Kind {
+			continue
+		}
+		if !slices.ContainsFunc(api.Kinds, func(owner api.Kind) bool {
+			return owner.Kind == w.Kind && (t.may("update", owner, o.Namespace(), w.Name) || t.may("patch", owner, o.Namespace(), w.Name))
+		}) {
+			return apierrors.NewForbidden(resourceOf(k), o.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot change %s", t.u.Name, w.Kind, w.Name, what))
 		}
 	}
-	return apierrors.NewForbidden(resourceOf(api.Pod), pod.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot change an image of its pod", t.u.Name, w.Kind, w.Name))
+	return nil
 }

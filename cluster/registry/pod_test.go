@@ -1,12 +1,15 @@
 package registry_test
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -130,5 +133,43 @@ func TestPodWithNodeName(t *testing.T) {
 	node := w.As(registry.User{Name: "system:node:n", Groups: []string{"system:nodes"}, Remote: true})
 	if _, err := node.Create(t.Context(), podWith(t, "own", `"nodeName":"n",`)); !apierrors.IsForbidden(err) {
 		t.Errorf("a node's own pod: %v", err)
+	}
+}
+
+func TestTemplateChangeNeedsRightToWorkload(t *testing.T) {
+	const template = `"template":{"metadata":{"labels":{"a":"b"}},"spec":{%s"containers":[{"name":"c","image":"v1"}]}}`
+	const replicated = `"selector":{"matchLabels":{"a":"b"}},` + template
+	w := newWorld(t, nil)
+	system, tenant := w.As(registry.System), w.As(registry.User{Name: "tenant", Remote: true})
+	add := func(k api.Kind, name, spec string, owner object.Object) object.Object {
+		owners := ""
+		if !owner.IsZero() {
+			owners = fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"name":%q,"uid":%q,"controller":true}`, k.APIVersion(), owner.Kind(), owner.Name(), owner.Meta().UID)
+		}
+		return create(t, system, doc(t, `{"apiVersion":%q,"kind":%q,"metadata":{"name":%q,"namespace":"default","labels":{"a":"b"},"ownerReferences":[%s]},"spec":{%s}}`, k.APIVersion(), k.Kind, name, owners, spec))
+	}
+	patch := func(o object.Object, body string) error {
+		_, err := tenant.PatchWith(t.Context(), o.Key(), registry.Patch{Type: types.MergePatchType, Data: []byte(body)}, registry.WriteOptions{})
+		return err
+	}
+	spec, once := fmt.Sprintf(replicated, ""), fmt.Sprintf(template, `"restartPolicy":"Never",`)
+	set := add(api.ReplicaSet, "web-1", spec, add(api.Deployment, "web", spec, object.Object{}))
+	job := add(api.Job, "nightly-1", `"suspend":true,`+once, add(api.CronJob, "nightly", `"schedule":"@daily","jobTemplate":{"spec":{`+once+`}}`, object.Object{}))
+	const command = `"spec":{"template":{"spec":{"containers":[{"name":"c","image":"v1","command":["sh"]}]}}}`
+	for _, body := range []string{`{` + command + `}`, `{"metadata":{"ownerReferences":null},` + command + `}`, `{"spec":{"template":{"metadata":{"annotations":{"a":"b"}}}}}`} {
+		if err := patch(set, body); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "cannot update Deployment web") {
+			t.Errorf("ReplicaSet %s: %v", body, err)
+		}
+		if err := patch(job, body); !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
+			t.Errorf("Job %s: %v", body, err)
+		}
+	}
+	if err := errors.Join(patch(set, `{"spec":{"replicas":2}}`), patch(job, `{"spec":{"suspend":false}}`), patch(add(api.ReplicaSet, "bare", spec, object.Object{}), `{`+command+`}`)); err != nil {
+		t.Error(err)
+	}
+	create(t, system, doc(t, `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"RoleBinding","metadata":{"name":"edit","namespace":"default"},
+		"roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"edit"},"subjects":[{"kind":"User","name":"tenant"}]}`))
+	if err := patch(set, `{`+command+`}`); err != nil {
+		t.Errorf("with the right: %v", err)
 	}
 }
