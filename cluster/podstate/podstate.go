@@ -7,11 +7,24 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Ended reports whether a pod has ended, well or not.
 func Ended(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+}
+
+// MarkDisrupted sets the condition DisruptionTarget, which says that the cluster
+// ends the pod through no fault of its own. The first cause stays.
+func MarkDisrupted(s *corev1.PodStatus, reason, message string, now time.Time) {
+	c := corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason, Message: message, LastTransitionTime: metav1.NewTime(now)}
+	switch i := slices.IndexFunc(s.Conditions, func(have corev1.PodCondition) bool { return have.Type == c.Type }); {
+	case i < 0:
+		s.Conditions = append(s.Conditions, c)
+	case s.Conditions[i].Status != corev1.ConditionTrue:
+		s.Conditions[i] = c
+	}
 }
 
 // ReadySince returns since when a pod is ready; false when it is not.

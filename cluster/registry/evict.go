@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/disruption"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // Evict deletes a pod, as its grace allows, unless its disruption budget is spent.
@@ -30,11 +31,29 @@ func (c *Client) Evict(ctx context.Context, namespace, name string, o DeleteOpti
 			return outcome{}, err
 		}
 		out, err := t.delete(key, o)
+		if err == nil {
+			err = t.markEvicted(key)
+		}
 		if err == nil && !budget.IsZero() {
 			err = t.disruptions(budget)
 		}
 		return out, err
 	}, o.DryRun)
+}
+
+// markEvicted sets DisruptionTarget on a pod that outlasts its deletion and has not ended.
+func (t *tx) markEvicted(key object.Key) error {
+	o, ok := t.get(key)
+	if !ok {
+		return nil
+	}
+	p, err := api.Decode[corev1.Pod](o)
+	if err != nil || podstate.Ended(p) {
+		return err
+	}
+	s := p.Status.DeepCopy()
+	podstate.MarkDisrupted(s, "EvictionByEvictionAPI", "evicted through the Eviction API", t.now)
+	return t.stageStatus(o, s)
 }
 
 // budget finds the disruption budget of a pod, zero when there is none, and asks

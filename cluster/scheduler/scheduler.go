@@ -38,6 +38,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/internal/binding"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -210,7 +211,7 @@ func (r *reconciler) operations(d Decision) ([]api.Operation, error) {
 	var ops []api.Operation
 	for _, v := range d.Victims {
 		s := v.Status.DeepCopy()
-		setCondition(s, r.condition(corev1.DisruptionTarget, corev1.ConditionTrue, corev1.PodReasonPreemptionByScheduler, "preempting to accommodate a higher priority pod"))
+		podstate.MarkDisrupted(s, corev1.PodReasonPreemptionByScheduler, "preempting to accommodate a higher priority pod", r.Now())
 		op, changed, err := controller.StatusOperation(v.Object, s)
 		if err != nil {
 			return nil, err

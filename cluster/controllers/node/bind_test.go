@@ -21,3 +21,14 @@ func TestPodWithNodeName(t *testing.T) {
 		},
 	}.Run(t, func(env controller.Env) (*controller.Controller, error) { return node.New(node.Options{Env: env}) })
 }
+
+func TestEvictionSetsDisruptionTarget(t *testing.T) {
+	pod := ct.Steps(ct.Create("Node/a", `spec: {}`), ct.Create("Pod/p", ct.Pod, `metadata: {finalizers: [example.com/hold]}, spec: {nodeName: a}`))
+	want := func(s string) ct.Step {
+		return ct.Want("Pod/p", `{.status.phase} {.status.conditions[?(@.type=="DisruptionTarget")].reason}`, s)
+	}
+	ct.Cases{
+		"taint":     {pod, ct.Patch("Node/a", `spec: {taints: [{key: k, effect: NoExecute}]}`), want("Pending DeletionByTaintManager")},
+		"node loss": {pod, ct.Delete("Node/a"), want("Failed DeletionByPodGC")},
+	}.Run(t, func(env controller.Env) (*controller.Controller, error) { return node.New(node.Options{Env: env}) })
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // reasonUnknown is why a silent node is not ready, as Kubernetes says it.
@@ -104,6 +105,7 @@ func (r *reconciler) evict(ctx context.Context, node, why string, keep func(obje
 			if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 				s := p.Status.DeepCopy()
 				s.Phase, s.Reason, s.Message = corev1.PodFailed, "NodeLost", "The pod was evicted: "+why+"."
+				podstate.MarkDisrupted(s, "DeletionByPodGC", why, r.Now())
 				op, _, err := controller.StatusOperation(o, s)
 				if err != nil {
 					return err

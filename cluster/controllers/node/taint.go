@@ -11,7 +11,9 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // exposure identifies a pod under a NoExecute taint.
@@ -63,7 +65,7 @@ func (r *reconciler) evictIntolerant(ctx context.Context, node string, taints []
 				next = min(next, left)
 				continue
 			}
-			if err := r.Client.Delete(ctx, o.Key(), string(p.UID)); err != nil && !apierrors.IsNotFound(err) {
+			if err := r.evictTainted(ctx, o, p, &taint); err != nil && !apierrors.IsNotFound(err) {
 				return 0, err
 			}
 			r.Record(ctx, component, o, corev1.EventTypeNormal, "TaintManagerEviction", "Evicted from node "+node+" by taint "+taint.ToString())
@@ -72,6 +74,24 @@ func (r *reconciler) evictIntolerant(ctx context.Context, node string, taints []
 	}
 	r.exposed[node] = exposed
 	return next, nil
+}
+
+// evictTainted marks a pod as disrupted and deletes it, in one transaction.
+func (r *reconciler) evictTainted(ctx context.Context, o object.Object, p *corev1.Pod, taint *corev1.Taint) error {
+	s := p.Status.DeepCopy()
+	if !podstate.Ended(p) {
+		podstate.MarkDisrupted(s, "DeletionByTaintManager", "the pod does not tolerate the taint "+taint.ToString(), r.Now())
+	}
+	mark, changed, err := controller.StatusOperation(o, s)
+	if err != nil {
+		return err
+	}
+	var ops []api.Operation
+	if mark.ResourceVersion = o.Meta().ResourceVersion; changed {
+		ops = append(ops, mark)
+	}
+	_, err = r.Client.Transact(ctx, api.Transaction{Operations: append(ops, controller.DeleteOperation(o))})
+	return err
 }
 
 // tolerationLimit returns how long p may stay under a taint.
