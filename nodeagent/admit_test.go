@@ -1,12 +1,18 @@
 package nodeagent
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/cluster/registry"
 )
 
 // editNode changes the Node's metadata and status.
@@ -109,4 +115,71 @@ func TestServiceLinks(t *testing.T) {
 			t.Errorf("pod %s has a link:\n%s", p.Name, log)
 		}
 	}
+}
+
+func TestPodLimit(t *testing.T) {
+	n := &corev1.Node{Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("2")}}}
+	for others, want := range []string{"", "", "OutOfpods"} {
+		if got := checkFit(n, app("new"), slices.Repeat([]*corev1.Pod{app("other")}, others)); got.reason != want {
+			t.Errorf("beside %d pods: %+v, want %q", others, got, want)
+		}
+	}
+}
+
+func TestClaimOnAnotherNode(t *testing.T) {
+	c := newCluster(t)
+	c.createYAML(api.PersistentVolumeClaim, "data", "spec: {accessModes: [ReadWriteOnce], volumeName: far, resources: {requests: {storage: 1Mi}}}")
+	claim, err := get[corev1.PersistentVolumeClaim](t.Context(), c.system, api.PersistentVolumeClaim.Key("default", "data"))
+	c.must(err)
+	c.create(api.PersistentVolume, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "far"}, Spec: corev1.PersistentVolumeSpec{
+		AccessModes: claim.Spec.AccessModes, Capacity: claim.Spec.Resources.Requests,
+		ClaimRef:               &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID},
+		PersistentVolumeSource: corev1.PersistentVolumeSource{Local: &corev1.LocalVolumeSource{Path: "/writ/volumes/far"}},
+		NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
+			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{"other"}}},
+		}}}},
+	}})
+	p := app("reader", "serve")
+	p.Spec.NodeName = nodeName
+	p.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+	p.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "v", MountPath: "/v"}}
+	c.create(api.Pod, p)
+	c.grant(p)
+	c.awaitStatus(p, "Phase:Pending", `is on node "other"`, "nodeName")
+}
+
+// Observe mode lets a pod reach undeclared Services, and so links those of its namespace.
+func TestServiceLinksInObserveMode(t *testing.T) {
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", UID: "p"}}
+	grant := func(name, namespace, service, from string, observed bool) *api.Grant {
+		return &api.Grant{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: api.GrantSpec{
+			ServiceNamespace: namespace, ServiceName: service, ClusterIP: "10.96.0.9", Observed: observed,
+			From: []api.GrantSource{{PodUID: from}}, Ports: []api.GrantPort{{Port: 80, Protocol: "TCP"}},
+		}}
+	}
+	var got []string
+	for _, link := range listServiceLinks([]*api.Grant{
+		grant("d-1", "default", "declared", "p", false), grant("o-1", "default", "declared", "p", true), grant("o-2", "default", "undeclared", "p", true),
+		grant("o-3", "other", "foreign", "p", true), grant("o-4", "default", "unreachable", "q", true),
+	}, p) {
+		got = append(got, fmt.Sprint(link.Name, ":", len(link.Ports)))
+	}
+	if want := []string{"declared:1", "undeclared:1"}; !slices.Equal(got, want) {
+		t.Errorf("links with their numbers of ports: %v, want %v", got, want)
+	}
+}
+
+func TestDeletedPodEnds(t *testing.T) {
+	c := newCluster(t)
+	p := app("held", "serve")
+	p.Finalizers, p.Spec.TerminationGracePeriodSeconds = []string{"example.com/hold"}, new(int64(1))
+	p = c.run(p)
+	_, err := c.system.(*registry.Client).Evict(t.Context(), p.Namespace, p.Name, registry.DeleteOptions{})
+	c.must(err)
+	c.until(p, "ended", podstate.Ended)
+	c.awaitStatus(p, "EvictionByEvictionAPI", "ExitCode:")
+
+	once := c.running(c.launch("once", "restartPolicy: Never\nterminationGracePeriodSeconds: 1\ncontainers: [{name: app, args: [serve]}]"))
+	c.stop()
+	c.awaitStatus(once, corev1.PodReasonTerminationByKubelet)
 }

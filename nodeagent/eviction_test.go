@@ -67,7 +67,7 @@ containers: [{name: app, args: [do, wait], volumeMounts: [{name: v, mountPath: /
 	c.awaitLog(large, "waiting")
 	file := c.podFile(large, "volumes/v/data")
 	c.must(os.WriteFile(file, make([]byte, 49<<20), 0o600))
-	c.awaitStatus(large, "Phase:Failed", "Evicted", "low on ephemeral-storage")
+	c.awaitStatus(large, "Phase:Failed", "Evicted", "low on ephemeral-storage", corev1.PodReasonTerminationByKubelet)
 	c.awaitPressure(corev1.NodeDiskPressure)
 	c.awaitStatus(small, "Type:Ready,Status:True")
 	c.eventually("space is freed", func() error { return os.WriteFile(c.podFile(small, "volumes/v/data"), make([]byte, 8<<20), 0o600) })

@@ -26,7 +26,10 @@ func listServiceLinks(grants []*api.Grant, p *corev1.Pod) (links []pod.ServiceLi
 		}
 		key := [2]string{g.ServiceName, g.ClusterIP}
 		for _, port := range g.Ports {
-			ports[key] = append(ports[key], corev1.ServicePort{Name: port.Name, Port: port.Port, Protocol: corev1.Protocol(port.Protocol)})
+			// Several grants may allow a port, as a Dependency and observe mode do.
+			if linked := (corev1.ServicePort{Name: port.Name, Port: port.Port, Protocol: corev1.Protocol(port.Protocol)}); !slices.Contains(ports[key], linked) {
+				ports[key] = append(ports[key], linked)
+			}
 		}
 	}
 	for key, list := range ports {

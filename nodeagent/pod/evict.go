@@ -34,6 +34,19 @@ func (m *machine) evict(message string) bool {
 	return true
 }
 
+// findDisruption says how the node ended the pod for good, or is empty if it did not.
+func (m *machine) findDisruption() string {
+	if m.eviction != "" || m.pod.Spec.RestartPolicy != corev1.RestartPolicyNever || m.pod.DeletionTimestamp != nil {
+		return m.eviction
+	}
+	for _, c := range m.containers {
+		if !c.init && (m.leaving && m.ended == "" && c.stop || c.state != nil && c.state.Reason == reasonUnknown) {
+			return "the node agent stopped"
+		}
+	}
+	return ""
+}
+
 // removeVolumes frees the ephemeral volumes of a pod that will not run again.
 func (w *Worker) removeVolumes() {
 	w.volumes.mu.Lock()

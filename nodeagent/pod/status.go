@@ -58,6 +58,9 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 	if m.eviction != "" {
 		s.Reason, s.Message = reasonEvicted, m.eviction
 	}
+	if cause := m.findDisruption(); cause != "" {
+		podstate.MarkDisrupted(&s, corev1.PodReasonTerminationByKubelet, cause, now)
+	}
 	if m.expired {
 		s.Reason, s.Message = reasonDeadline, "the pod was active for longer than its activeDeadlineSeconds"
 	}
@@ -69,6 +72,12 @@ func (m *machine) status(now time.Time) corev1.PodStatus {
 func (m *machine) phase() corev1.PodPhase {
 	if m.ended != "" && !slices.ContainsFunc(m.containers, (*container).alive) {
 		return m.ended
+	}
+	if m.pod.DeletionTimestamp != nil && m.gone() {
+		if slices.ContainsFunc(m.containers, func(c *container) bool { return !c.init && (c.state == nil || c.state.ExitCode != 0) }) {
+			return corev1.PodFailed
+		}
+		return corev1.PodSucceeded
 	}
 	for _, c := range m.containers {
 		if !c.init && c.phase != running && c.state == nil {
@@ -218,6 +227,11 @@ func Merge(old, own corev1.PodStatus) corev1.PodStatus {
 	for _, c := range old.Conditions {
 		if !slices.Contains(ownConditions, c.Type) {
 			s.Conditions = append(s.Conditions, c)
+		}
+	}
+	for _, c := range own.Conditions {
+		if c.Type == corev1.DisruptionTarget && c.Reason == corev1.PodReasonTerminationByKubelet {
+			podstate.MarkDisrupted(&s, c.Reason, c.Message, c.LastTransitionTime.Time)
 		}
 	}
 	return s

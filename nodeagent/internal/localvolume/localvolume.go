@@ -95,7 +95,7 @@ func (m *Manager) findVolume(ctx context.Context, namespace, name string) (*core
 		return nil, fmt.Errorf("PersistentVolumeClaim %q is not bound; see its events", name)
 	}
 	if node := volume.NodeName(v); node != m.node {
-		return nil, fmt.Errorf("PersistentVolume %q is on node %q; delete the pod so that it is scheduled there", v.Name, node)
+		return nil, fmt.Errorf("PersistentVolume %q is on node %q; recreate the pod with that nodeName, or with none", v.Name, node)
 	}
 	return v, nil
 }
