@@ -37,7 +37,7 @@ func defaultCronJob(spec tree) {
 	spec.init("suspend", false)
 	spec.init("successfulJobsHistoryLimit", 3)
 	spec.init("failedJobsHistoryLimit", 1)
-	defaultTemplate(spec.sub("jobTemplate").sub("spec"))
+	defaultJobTemplate(spec.sub("jobTemplate").sub("spec"))
 }
 
 func (p *problems) validateCronJob(c *batchv1.CronJob) {

@@ -1,7 +1,8 @@
 package admission
 
 import (
-	"slices"
+	"fmt"
+	"math"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,22 +16,22 @@ var jobStrategy = strategy{
 	name:     limitLength(validation.DNS1123LabelMaxLength, validation.IsDNS1123Subdomain), // it becomes a label value
 	defaults: inSpec(defaultJob),
 	validate: typed((*problems).validateJob),
-	update: typedUpdate(func(p *problems, n, o *batchv1.Job) {
-		p.fixed(".spec.selector", n.Spec.Selector, o.Spec.Selector)
-		p.fixed(".spec.template", n.Spec.Template, o.Spec.Template)
-		p.fixed(".spec.completions", n.Spec.Completions, o.Spec.Completions)
-		p.fixed(".spec.completionMode", n.Spec.CompletionMode, o.Spec.CompletionMode)
-	}),
+	update:   typedUpdate((*problems).validateJobUpdate),
 	podSpec:  "spec.template.spec",
 	reserved: (*problems).reservedTemplate,
 	supported: `
 spec.activeDeadlineSeconds
 spec.backoffLimit
-spec.completionMode = NonIndexed
+spec.backoffLimitPerIndex
+spec.completionMode
 spec.completions
+spec.managedBy = kubernetes.io/job-controller
+spec.maxFailedIndexes
 spec.parallelism
-spec.podReplacementPolicy = TerminatingOrFailed
+spec.podFailurePolicy.*
+spec.podReplacementPolicy
 spec.selector.*
+spec.successPolicy.*
 spec.suspend
 spec.template.metadata.*
 spec.ttlSecondsAfterFinished`,
@@ -41,13 +42,26 @@ func defaultJob(spec tree) {
 		spec.init("completions", 1)
 	}
 	spec.init("parallelism", 1)
-	if !spec.has("backoffLimitPerIndex") {
-		spec.init("backoffLimit", 6)
+	if spec.has("backoffLimitPerIndex") {
+		spec.init("backoffLimit", math.MaxInt32)
 	}
+	spec.init("backoffLimit", 6)
 	spec.init("completionMode", "NonIndexed")
 	spec.init("suspend", false)
 	if !spec.has("podFailurePolicy") {
 		spec.init("podReplacementPolicy", "TerminatingOrFailed")
+	} else if len(spec.sub("podFailurePolicy").list("rules")) > 0 { // An empty policy has always been stored without one.
+		spec.init("podReplacementPolicy", "Failed")
+	}
+	defaultJobTemplate(spec)
+}
+
+// defaultJobTemplate sets the defaults that a CronJob's template gets, too.
+func defaultJobTemplate(spec tree) {
+	for _, rule := range spec.sub("podFailurePolicy").list("rules") {
+		for _, pattern := range rule.list("onPodConditions") {
+			pattern.fill("status", "True")
+		}
 	}
 	defaultTemplate(spec)
 }
@@ -59,6 +73,11 @@ func (p *problems) validateJob(j *batchv1.Job) {
 		p.validateWorkloadSelector(".spec", s.Selector, s.Template.Labels)
 	} else if s.Selector != nil {
 		p.add(api.CodeImmutable, ".spec.selector", "remove it; Kubernetes generates the selector", "requires manualSelector: true")
+	}
+	if isIndexedJob(s) && deref(s.Completions) > 0 && j.Name != "" {
+		if hostname := fmt.Sprintf("%s-%d", j.Name, *s.Completions-1); len(validation.IsDNS1123Label(hostname)) > 0 {
+			p.add(api.CodeInvalid, ".metadata.name", "use a shorter name without dots", "the hostname %q of the last index is not a DNS label", hostname)
+		}
 	}
 	p.validateJobSpec(".spec", s)
 }
@@ -77,35 +96,26 @@ func (p *problems) validateJobSpec(at string, s *batchv1.JobSpec) {
 		p.atLeast(at+".activeDeadlineSeconds", *d, 0)
 	}
 	rejectEmpty(p, at+".completionMode", s.CompletionMode)
-	indexed := s.CompletionMode != nil && *s.CompletionMode == batchv1.IndexedCompletion
-	switch {
-	case indexed && s.Completions == nil:
-		p.add(api.CodeRequired, at+".completions", "", "is required with completionMode Indexed")
-	case !indexed && s.BackoffLimitPerIndex != nil:
-		p.add(api.CodeInvalid, at+".backoffLimitPerIndex", "use completionMode: Indexed", "requires completionMode Indexed")
-	}
+	rejectEmpty(p, at+".podReplacementPolicy", s.PodReplacementPolicy)
+	p.validateIndexing(at, s)
 	p.validateTemplate(at+".template", &s.Template, nil, corev1.RestartPolicyOnFailure, corev1.RestartPolicyNever)
-	if s.MaxFailedIndexes != nil && s.BackoffLimitPerIndex == nil {
-		p.add(api.CodeRequired, at+".backoffLimitPerIndex", "", "is required with maxFailedIndexes")
-	}
-	if x := s.PodFailurePolicy; x != nil {
-		p.validateFailurePolicy(at+".podFailurePolicy", x, &s.Template.Spec)
+	if s.PodFailurePolicy != nil {
+		p.validateFailurePolicy(at, s)
 	}
 }
 
-func (p *problems) validateFailurePolicy(at string, failure *batchv1.PodFailurePolicy, pod *corev1.PodSpec) {
-	if pod.RestartPolicy != corev1.RestartPolicyNever {
-		p.add(api.CodeInvalid, at, "use restartPolicy: Never", "requires restartPolicy Never")
+func (p *problems) validateJobUpdate(job, old *batchv1.Job) {
+	n, o := &job.Spec, &old.Spec
+	p.fixed(".spec.selector", n.Selector, o.Selector)
+	p.fixed(".spec.template", n.Template, o.Template)
+	if !isIndexedJob(n) {
+		p.fixed(".spec.completions", n.Completions, o.Completions)
+	} else if c := deref(n.Completions); c != deref(o.Completions) && c != deref(n.Parallelism) {
+		p.add(api.CodeImmutable, ".spec.completions", recreate, "can be changed only together with parallelism, to the same value")
 	}
-	for i, rule := range failure.Rules {
-		path := api.IndexPath(at+".rules", i)
-		p.requireOne(path, map[string]bool{"onExitCodes": rule.OnExitCodes != nil, "onPodConditions": len(rule.OnPodConditions) > 0})
-		if rule.OnExitCodes == nil || rule.OnExitCodes.ContainerName == nil {
-			continue
-		}
-		name := *rule.OnExitCodes.ContainerName
-		if !slices.ContainsFunc(slices.Concat(pod.InitContainers, pod.Containers), func(c corev1.Container) bool { return c.Name == name }) {
-			p.add(api.CodeNotFound, path+".onExitCodes.containerName", "", "the pod has no container named %q", name)
-		}
-	}
+	p.fixed(".spec.completionMode", n.CompletionMode, o.CompletionMode)
+	p.fixed(".spec.backoffLimitPerIndex", n.BackoffLimitPerIndex, o.BackoffLimitPerIndex)
+	p.fixed(".spec.podFailurePolicy", n.PodFailurePolicy, o.PodFailurePolicy)
+	p.fixed(".spec.successPolicy", n.SuccessPolicy, o.SuccessPolicy)
+	p.fixed(".spec.managedBy", n.ManagedBy, o.ManagedBy)
 }

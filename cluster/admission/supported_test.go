@@ -48,7 +48,7 @@ func TestUnhonoured(t *testing.T) {
 		{"ExternalName", aService, `spec: {type: ExternalName, externalName: x.org}`, nil},
 		{"externalIPs", aService, `spec: {externalIPs: [1.2.3.4]}`, []string{".spec.externalIPs: not supported by Writ: external IPs could take over other addresses; use type NodePort"}},
 		{"sessionAffinity", aService, `spec: {sessionAffinity: ClientIP}`, []string{".spec.sessionAffinity: not supported by Writ yet: sessionAffinity ClientIP; use None, or remove it"}},
-		{"indexed job", aJob, `spec: {completionMode: Indexed, completions: 2}`, []string{".spec.completionMode: not supported by Writ yet: completionMode Indexed; use NonIndexed, or remove it"}},
+		{"managed job", aJob, `spec: {managedBy: example.com/queue}`, []string{".spec.managedBy: not supported by Writ yet: managedBy example.com/queue; use kubernetes.io/job-controller, or remove it"}},
 		{"what means nothing", aDeployment, spec(`hostNetwork: false, hostPID: false, shareProcessNamespace: false, affinity: {}, tolerations: [], priorityClassName: "", imagePullSecrets: []`), nil},
 		{"what is on anyway", aDeployment, spec(`enableServiceLinks: true, hostUsers: true, schedulerName: default-scheduler, dnsPolicy: ClusterFirst`), nil},
 	}

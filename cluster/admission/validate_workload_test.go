@@ -57,8 +57,8 @@ func TestValidateWorkloads(t *testing.T) {
 		{"limits", aCronJob, `spec: {startingDeadlineSeconds: -1, successfulJobsHistoryLimit: -1, failedJobsHistoryLimit: -1}`,
 			[]string{invalid + " .spec.startingDeadlineSeconds", invalid + " .spec.successfulJobsHistoryLimit", invalid + " .spec.failedJobsHistoryLimit"}},
 		{"long name", aCronJob, `metadata: {name: ` + strings.Repeat("c", 53) + `}`, []string{invalid + " .metadata.name"}},
-		{"its job", aCronJob, `spec: {jobTemplate: {spec: {parallelism: -1, completionMode: Indexed, completions: 1, template: {spec: {restartPolicy: Always, hostNetwork: true}}}}}`,
-			[]string{invalid + " " + job + ".parallelism", unsupported + " " + job + ".template.spec.restartPolicy", unsupported + " " + job + ".completionMode", "DEP010 " + job + ".template.spec.hostNetwork"}},
+		{"its job", aCronJob, `spec: {jobTemplate: {spec: {parallelism: -1, managedBy: example.com/queue, template: {spec: {restartPolicy: Always, hostNetwork: true}}}}}`,
+			[]string{invalid + " " + job + ".parallelism", unsupported + " " + job + ".template.spec.restartPolicy", unsupported + " " + job + ".managedBy", "DEP010 " + job + ".template.spec.hostNetwork"}},
 
 		{"daemon set", aDaemonSet, ``, nil},
 		{"its selector", aDaemonSet, `spec: {selector: {matchLabels: {app: x}}}`, []string{invalid + " .spec.template.metadata.labels"}},

@@ -20,7 +20,7 @@ import (
 // and so wake the controller for the next.
 func Refused(err error, owner string) (operations int, reason string) {
 	operations, reason = refused(err)
-	madeUp := regexp.MustCompile(`"` + regexp.QuoteMeta(owner) + `-[a-z0-9]{5}"`)
+	madeUp := regexp.MustCompile(`"` + regexp.QuoteMeta(owner) + `-([0-9]+-)?[a-z0-9]{5}"`)
 	return operations, madeUp.ReplaceAllLiteralString(reason, `"`+owner+`-"`)
 }
 

@@ -54,6 +54,9 @@ func selectPods(tree map[string]any) error {
 	m, spec := metadata(tree), child(tree, "spec")
 	name, _ := m["name"].(string)
 	uid, _ := m["uid"].(string)
+	if spec["manualSelector"] == true {
+		return invalid(api.Job, name, problem(api.CodeUnsupported, ".spec.manualSelector", "not supported by Writ yet: remove it and the selector"))
+	}
 	if spec["selector"] != nil {
 		return invalid(api.Job, name, problem(api.CodeInvalid, ".spec.selector", "remove it: the Job selector is generated"))
 	}

@@ -35,6 +35,7 @@ func TestJobSelectsItsOwnPods(t *testing.T) {
 	}
 	for _, c := range []struct{ spec, labels, want string }{
 		{`"selector":{"matchLabels":{"app":"x"}},`, "", "spec.selector: remove it: the Job selector is generated"},
+		{`"manualSelector":true,"selector":{"matchLabels":{"app":"x"}},`, "", "spec.manualSelector: not supported"},
 		{"", `,"job-name":"other"`, "the label is once on this Job's pods"},
 	} {
 		_, err := w.As(user).Create(t.Context(), doc(t, job, c.spec, c.labels, image))

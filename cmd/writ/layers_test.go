@@ -41,8 +41,9 @@ cluster/policy: cluster/expression cluster/api cluster/object
 cluster/schedule:
 cluster/affinity:
 cluster/podstate:
+cluster/internal/indexset:
 cluster/podsecurity:
-cluster/admission: cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
+cluster/admission: cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
 cluster/disruption: cluster/api cluster/object cluster/podstate
@@ -69,7 +70,7 @@ cluster/controllers/replicaset: cluster/controller cluster/podstate cluster/api 
 cluster/controllers/daemonset: cluster/controller cluster/revision cluster/affinity cluster/podstate cluster/api cluster/object cluster/internal/adoption
 cluster/controllers/statefulset: cluster/controller cluster/revision cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume
-cluster/controllers/job: cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
+cluster/controllers/job: cluster/internal/indexset cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
 cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate cluster/access cluster/internal/index
 cluster/controllers/gc: cluster/controller cluster/api cluster/object cluster/internal/index

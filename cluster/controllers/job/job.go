@@ -6,7 +6,9 @@
 // takes the finalizer off: so each pod is counted exactly once, whatever
 // deletes it or restarts meanwhile, and the limits hold by counting pods, not
 // attempts of this controller. A pod that this controller itself deletes loses
-// the finalizer in the same transaction and is not counted.
+// the finalizer in the same transaction, and counts only if the Job is failing.
+// The failures of an index are annotations of its pods, so its last failed pod
+// keeps the finalizer until it has a replacement.
 //
 // A Job fails when more than backoffLimit attempts have failed: failed pods
 // and restarts of containers alike, so that Never and OnFailure agree. The
@@ -16,13 +18,11 @@ package job
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -134,9 +134,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	in := input{job: job, pods: mine, now: r.Now()}
 	p := plan(in)
 	changed := false
-	err = r.Commit(ctx, component, o, p.create, func(n int) ([]api.Operation, error) {
-		p.status.Active -= int32(p.create - n)
-		p.create = n
+	err = r.Commit(ctx, component, o, len(p.create), func(n int) ([]api.Operation, error) {
+		p.status.Active -= int32(len(p.create) - n)
+		p.create = p.create[:n]
 		ops, err := p.operations(o, in)
 		changed = len(ops) > 0
 		return ops, err
@@ -216,7 +216,7 @@ func (p *decision) operations(o object.Object, in input) ([]api.Operation, error
 		}
 		ops = append(ops, op)
 	}
-	for _, v := range p.delete[:min(len(p.delete), maxBatch)] {
+	for _, v := range p.delete {
 		if v.tracked() {
 			op, err := untrack(v)
 			if err != nil {
@@ -226,8 +226,8 @@ func (p *decision) operations(o object.Object, in input) ([]api.Operation, error
 		}
 		ops = append(ops, controller.DeleteOperation(v.object))
 	}
-	for range min(p.create, maxBatch) {
-		op, err := controller.CreateOperation(api.Pod, newPod(o, in.job))
+	for _, a := range p.create {
+		op, err := controller.CreateOperation(api.Pod, newPod(o, in.job, a))
 		if err != nil {
 			return nil, err
 		}
@@ -245,20 +245,4 @@ func (p *decision) operations(o object.Object, in input) ([]api.Operation, error
 		ops = append(ops, op)
 	}
 	return ops, nil
-}
-
-func newPod(o object.Object, job *batchv1.Job) *corev1.Pod {
-	t := job.Spec.Template.DeepCopy()
-	if t.Labels == nil {
-		t.Labels = map[string]string{}
-	}
-	maps.Copy(t.Labels, api.JobLabels(job.Name, string(job.UID)))
-	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			GenerateName: job.Name + "-", Namespace: job.Namespace, Labels: t.Labels, Annotations: t.Annotations,
-			Finalizers:      append(t.Finalizers, finalizer),
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Job, o)},
-		},
-		Spec: t.Spec,
-	}
 }
