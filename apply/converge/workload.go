@@ -164,29 +164,6 @@ func orOne(n *int32) int32 {
 	return *n
 }
 
-func job(o object.Object, v View) (Status, error) {
-	j, err := api.Decode[batchv1.Job](o)
-	if err != nil {
-		return Status{}, err
-	}
-	want := orOne(j.Spec.Completions)
-	for _, c := range j.Status.Conditions {
-		if c.Status != corev1.ConditionTrue {
-			continue
-		}
-		switch c.Type {
-		case batchv1.JobComplete:
-			return Status{Done, "Complete", count(j.Status.Succeeded, want, "succeeded")}, nil
-		case batchv1.JobFailed:
-			return v.because(Status{Failed, c.Reason, "the job failed: " + c.Message}, v.below(o.Meta().UID, "", "Pod")), nil
-		case batchv1.JobSuspended:
-			return Status{Done, "Suspended", "suspended"}, nil // as its spec says
-		}
-	}
-	moving := Status{Moving, "Running", count(j.Status.Succeeded, want, "succeeded")}
-	return v.because(moving, v.below(o.Meta().UID, "", "Pod")), nil
-}
-
 // because adds the trouble of the first troubled pod to s: a workload whose
 // pod is stuck is stuck. Without trouble it adds the probe error or the progress of a starting pod.
 func (v View) because(s Status, pods []object.Object) Status {

@@ -22,8 +22,10 @@ func jobCells(v *batchv1.Job, o object.Object, now time.Time) []any {
 			continue
 		}
 		switch c.Type {
-		case batchv1.JobComplete, batchv1.JobFailed, batchv1.JobSuspended:
-			status = string(c.Type)
+		case batchv1.JobComplete, batchv1.JobFailed, batchv1.JobSuspended, batchv1.JobFailureTarget, batchv1.JobSuccessCriteriaMet:
+			if status != string(batchv1.JobComplete) && status != string(batchv1.JobFailed) {
+				status = string(c.Type)
+			}
 		}
 	}
 	if v.DeletionTimestamp != nil {
