@@ -69,6 +69,27 @@ func TestOptionsAndOverrides(t *testing.T) {
 	}
 }
 
+func TestJobPoliciesInOverrides(t *testing.T) {
+	const spec = `{completionMode: "Indexed", backoffLimitPerIndex: 1, maxFailedIndexes: 1, podReplacementPolicy: "Failed", successPolicy: {rules: [{succeededCount: 1}]},
+		podFailurePolicy: {rules: [{action: "Ignore", onPodConditions: [{type: "DisruptionTarget"}]}]}}`
+	for file, text := range map[string]string{
+		"a.cue": `import "writ.dev/app"
+a: app.#Job & {name: "a", image: "x:1", completions: 2, documents: job: spec: ` + spec + `}
+b: app.#CronJob & {name: "b", image: "x:1", completions: 2, schedule: "@daily", documents: cronJob: spec: jobTemplate: spec: ` + spec + `}`,
+		"a.jsonnet": `local writ = import 'writ.libsonnet';
+{a: writ.job('a', {image: 'x:1', completions: 2}) + {job+: {spec+: ` + spec + `}},
+b: writ.cronJob('b', {image: 'x:1', completions: 2, schedule: '@daily'}) + {cronJob+: {spec+: {jobTemplate+: {spec+: ` + spec + `}}}}}`,
+	} {
+		b, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
+		if err == nil {
+			_, err = check.Bundle(t.Context(), b, check.Options{})
+		}
+		if err != nil || strings.Count(string(b.JSONLines()), "successPolicy") != 2 {
+			t.Errorf("%s: %v", file, err)
+		}
+	}
+}
+
 func TestOverrideInSelectedDocuments(t *testing.T) {
 	fsys := fstest.MapFS{"a.cue": {Data: []byte(`import "writ.dev/app"
 out: (app.#App & {name: "a", image: "x:1", documents: deploymnt: spec: paused: true}).documents`)}}
