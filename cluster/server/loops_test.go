@@ -335,7 +335,7 @@ func TestEndpointsFollowPods(t *testing.T) {
 	ready := func(want int) func([]object.Object) bool {
 		return func(list []object.Object) bool {
 			n := 0
-			for _, o := range list {
+			for _, o := range slices.DeleteFunc(slices.Clone(list), isAPISlice) {
 				s, err := api.Decode[discoveryv1.EndpointSlice](o)
 				if err != nil || len(s.Ports) != 1 || *s.Ports[0].Port != 8080 {
 					return false
@@ -355,7 +355,11 @@ func TestEndpointsFollowPods(t *testing.T) {
 	if err := c.Delete(t.Context(), api.Service.Key("default", "web"), ""); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, c, api.EndpointSlice, "none is left", func(list []object.Object) bool { return len(list) == 0 })
+	eventually(t, c, api.EndpointSlice, "only the API's is left", func(list []object.Object) bool { return len(list) == 1 && isAPISlice(list[0]) })
+}
+
+func isAPISlice(o object.Object) bool {
+	return o.Meta().Labels[discoveryv1.LabelServiceName] == api.APIServiceName
 }
 
 // TestDeletion: owners and what they own go in the order that was asked for,

@@ -41,7 +41,7 @@ func TestFromBackup(t *testing.T) {
 		s := startWith(t, o)
 		c := s.admin(t)
 		create(t, c, doc(t, configMap, []string{"new", "newer"}[i]))
-		now, err := c.List(t.Context(), api.ConfigMap, api.ListOptions{Namespace: "default"})
+		now, err := c.List(t.Context(), api.ConfigMap, api.ListOptions{Namespace: "default", FieldSelector: "metadata.name!=kube-root-ca.crt"})
 		if err != nil {
 			t.Fatal(err)
 		}
