@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/pod"
 )
 
@@ -126,7 +127,8 @@ func (w *statusWriter) early() time.Duration {
 // write writes the newest status, if the object does not have it already.
 func (w *statusWriter) write(ctx context.Context) error {
 	w.mu.Lock()
-	if w.want == nil || w.gone {
+	// The status of a deleted pod that has ended is final, though a finalizer may keep the object.
+	if w.want == nil || w.gone || w.base.DeletionTimestamp != nil && podstate.Ended(w.base) {
 		w.done()
 		w.mu.Unlock()
 		return nil

@@ -315,7 +315,7 @@ func TestTranscripts(t *testing.T) {
   remove sandbox
   Running web=Completed(0)/0 log=Completed(0)/0
 > down
-  Running web=Completed(0)/0 log=Completed(0)/0 gone
+  Succeeded web=Completed(0)/0 log=Completed(0)/0 gone
 `},
 		{"that is not waited for longer than half of the grace period", testPod(corev1.RestartPolicyAlways, "web"), "granted; sandbox; up web; deleted 2; wait 1s; wait 1s", `
   prepare sandbox

@@ -224,6 +224,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		stop()
 		w.deliver()
 	}
+	if m.pod.DeletionTimestamp != nil {
+		w.report() // its terminal phase
+	}
 	w.endTasks(cancel)
 	if ctx.Err() != nil && w.machine.pod.DeletionTimestamp == nil {
 		return os.RemoveAll(w.dir())
