@@ -89,13 +89,14 @@ func TestImageChangeNeedsRightToWorkload(t *testing.T) {
 	system, tenant := w.As(registry.System), w.As(registry.User{Name: "tenant", Remote: true})
 	set := create(t, system, doc(t, `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"web","namespace":"default"},
 		"spec":{"selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},"spec":{"containers":[{"name":"c","image":"v1"}]}}}}`))
-	owned, err := updatePod(t, system, create(t, system, podWith(t, "owned", "")), func(p *corev1.Pod) {
-		p.Labels = map[string]string{"a": "b"}
-		p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(decode[metav1.PartialObjectMetadata](t, set), api.ReplicaSet.GVK())}
-	})
+	template := decode[corev1.Pod](t, podWith(t, "owned", "")).DeepCopy()
+	template.Labels = map[string]string{"a": "b"}
+	template.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(decode[metav1.PartialObjectMetadata](t, set), api.ReplicaSet.GVK())}
+	owned, err := api.Encode(api.Pod, template)
 	if err != nil {
 		t.Fatal(err)
 	}
+	owned = create(t, system, owned)
 	setImage := func(p *corev1.Pod) { p.Spec.Containers[0].Image = "v2" }
 	for name, change := range map[string]func(*corev1.Pod){
 		"container":      setImage,
