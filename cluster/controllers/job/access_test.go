@@ -14,7 +14,8 @@ func TestIndexedPodsReachEachOther(t *testing.T) {
 		Create("Node/a", `spec: {}`),
 		Create("Service/peers", `spec: {clusterIP: None, selector: {job-name: work}, ports: [{port: 80}]}`),
 		createJob(indexed + `completions: 2, parallelism: 2, template: {spec: {nodeName: a, subdomain: peers}}`), SetReady("Pod"),
-		Create("Dependency/peers", `spec: {consumer: {kind: Job, name: work}, service: {name: peers}}`),
-		Want("Grant//", `{.spec.consumer} {..endpoints[?(@.hostname=="work-0")].port} {..endpoints[?(@.hostname=="work-1")].port}`, "Job/work 80 80"),
+		Create("Dependency/peers", `spec: {consumer: {kind: Job, name: work}, target: {service: {name: peers}}}`),
+		// One Grant is the Dependency's, the other a workload's to its own headless Service.
+		Want("Grant//", `{.spec.consumer} {..endpoints[?(@.hostname=="work-0")].port} {..endpoints[?(@.hostname=="work-1")].port}`, "Job/work 80 80", "Job/work 80 80"),
 	}}.Run(t, job.New, endpoint.New, dependency.New)
 }
