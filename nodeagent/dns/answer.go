@@ -47,9 +47,6 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 		return refuse(r)
 	}
 	name := strings.ToLower(strings.TrimSuffix(question.Name, "."))
-	if external, ok := s.findExternal(from, z, name); ok {
-		return s.answerExternal(r, from, external)
-	}
 	if question.Qtype == dns.TypePTR {
 		for _, target := range z.findNames(name) {
 			r.Answer = append(r.Answer, &dns.PTR{Hdr: header(question.Name, dns.TypePTR), Ptr: target})
@@ -57,6 +54,9 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 		if len(r.Answer) > 0 {
 			return r
 		}
+	}
+	if external, ok := s.findExternal(from, z, name); ok {
+		return s.answerExternal(r, from, external)
 	}
 	if question.Qtype == dns.TypeSRV {
 		service, port := z.findPort(name)

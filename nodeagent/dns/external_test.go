@@ -69,3 +69,17 @@ func TestExternalNames(t *testing.T) {
 		}
 	}
 }
+
+// anyDomain authorizes every name, as observe mode does.
+type anyDomain struct{ exampleDomain }
+
+func (anyDomain) Authorize(netip.Addr, ExternalName) bool { return true }
+
+func TestReverseLookupStaysInCluster(t *testing.T) {
+	upstream := startUpstream(t)
+	s := New(Options{External: anyDomain{exampleDomain{upstream}}, Resolver: upstream})
+	s.SetViews(map[netip.Addr]View{addr("127.0.0.1"): shopView()})
+	if got := records(query(t, "udp", start(t, s), "10.0.96.10.in-addr.arpa.", dns.TypePTR)); len(got) != 1 {
+		t.Errorf("got %q, want the name of the Service", got)
+	}
+}
