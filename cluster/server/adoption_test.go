@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -105,5 +106,27 @@ func TestOperatorOwnsJob(t *testing.T) {
 		if _, err := w.client.Get(t.Context(), backup.Key()); err == nil {
 			t.Error("the Backup outlived its Job")
 		}
+	})
+}
+
+func TestOfferFollowsAdoption(t *testing.T) {
+	inWorld(t, []string{"n1"}, func(w *world) {
+		defer w.serve()()
+		w.workload(api.Deployment, "", "")
+		w.make(`{apiVersion: v1, kind: Service, metadata: {name: a, namespace: default}, spec: {selector: {app: a}, ports: [{port: 80}]}}`)
+		w.make(`{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: a, namespace: default}, spec: {backend: {workload: {kind: Deployment, name: a}}}}`)
+		expectEndpoints := func(when string, want int) {
+			w.pass(time.Minute)
+			for _, s := range list[discoveryv1.EndpointSlice](w, api.EndpointSlice) {
+				if s.Labels[discoveryv1.LabelServiceName] == "a" && len(s.Endpoints) != want {
+					t.Errorf("%s: %d endpoints, want %d", when, len(s.Endpoints), want)
+				}
+			}
+		}
+		expectEndpoints("at first", 1)
+		w.orphan(api.Deployment)
+		expectEndpoints("orphaned", 0)
+		w.workload(api.Deployment, "", "")
+		expectEndpoints("adopted", 1)
 	})
 }

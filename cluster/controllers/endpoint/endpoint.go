@@ -60,6 +60,8 @@ func New(env controller.Env) (*controller.Controller, error) {
 				return toNamedService(ctx, c)
 			}},
 			{Kind: api.Pod, Map: r.selecting},
+			{Kind: api.ReplicaSet, Map: r.findServicesBelow},
+			{Kind: api.Job, Map: r.findServicesBelow},
 			{Kind: api.EndpointSlice, Map: toService},
 		},
 		Reconciler: r,
@@ -92,6 +94,19 @@ func (r *reconciler) selecting(ctx context.Context, c controller.Change) []objec
 		return nil
 	}
 	return append(r.services.Find(c.Old, c.New), r.findMirroring(ctx, c.Object())...)
+}
+
+// findServicesBelow names the Services of the pods of a ReplicaSet or Job that was
+// orphaned or adopted. The pods then act for another workload, which an Offer may admit.
+func (r *reconciler) findServicesBelow(ctx context.Context, c controller.Change) (keys []object.Key) {
+	if c.Old.IsZero() || c.New.IsZero() || equality.Semantic.DeepEqual(c.Old.Controller(), c.New.Controller()) {
+		return nil
+	}
+	pods, _ := controller.ListControlled(ctx, r.Client, api.Pod, c.New) // The client reads memory.
+	for _, pod := range pods {
+		keys = append(keys, r.selecting(ctx, controller.Change{New: pod})...)
+	}
+	return keys
 }
 
 // matters reports whether a change of a pod can change an endpoint.

@@ -74,14 +74,14 @@ func TestEndpoints(t *testing.T) {
 			Delete("Endpoints"), Want("Endpoints", addresses, "a/:80"), Delete("Pod"), Want("Endpoints", addresses, "/:"),
 		},
 		"end with the selector":       {selecting, Patch("Service/web", `spec: {selector: null}`), WantNames("Endpoints"), wantMirrored()},
-		"mirrored while the pod runs": {create(""), point("default", "a", true), wantMirrored("a:true"), Patch("Pod", `status: {phase: Failed}`), wantMirrored(":false")},
+		"mirrored while the pod runs": {create(""), point("default", "a", true), wantMirrored("a:true"), Patch("Pod", `status: {phase: Failed}`), wantMirrored("a:false")},
 		"mirror ends with Endpoints":  {create(""), point("default", "a", true), Delete("Endpoints"), wantMirrored()},
 		"a bare address is not ready": {create(""), point("default", "a", false), wantMirrored(":false")},
 		"another namespace's pod is not ready": {
-			create(""), Create("Namespace/other"), pod("other/b"), point("other", "b", true), wantMirrored(":false"),
+			create(""), Create("Namespace/other"), pod("other/b"), point("other", "b", true), wantMirrored("b:false"),
 		},
 		"an Offer admits only its workload": {
-			create(""), point("default", "a", true), Create("Offer/web", `spec: {backend: {workload: {kind: Deployment, name: web}}}`), wantMirrored(":false"),
+			create(""), point("default", "a", true), Create("Offer/web", `spec: {backend: {workload: {kind: Deployment, name: web}}}`), wantMirrored("a:false"),
 		},
 		"slices of earlier releases are kept": {
 			selecting, Patch("EndpointSlice", `metadata: {labels: {endpointslice.kubernetes.io/managed-by: endpointslice-controller.writ.dev}}`),

@@ -50,14 +50,11 @@ func (r *reconciler) mirrorEndpoints(ctx context.Context, o object.Object, svc *
 			if ip, err := netip.ParseAddr(a.IP); err != nil || !ip.Is4() {
 				continue // the cluster has no IPv6
 			}
-			endpoint := discoveryv1.Endpoint{Addresses: []string{a.IP}, NodeName: a.NodeName}
+			endpoint := discoveryv1.Endpoint{Addresses: []string{a.IP}, NodeName: a.NodeName, TargetRef: a.TargetRef}
 			if a.Hostname != "" {
 				endpoint.Hostname = &a.Hostname
 			}
-			if isHeld(a) {
-				endpoint.TargetRef = a.TargetRef
-			}
-			endpoint.Conditions.Ready = new(endpoint.TargetRef != nil && i < len(subset.Addresses))
+			endpoint.Conditions.Ready = new(i < len(subset.Addresses) && isHeld(a))
 			endpoints = append(endpoints, endpoint)
 		}
 		for part := range slices.Chunk(endpoints, maxEndpoints) {

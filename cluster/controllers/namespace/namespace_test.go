@@ -39,6 +39,7 @@ func TestRootCA(t *testing.T) {
 		"restored after a change and a deletion": {
 			Create("Namespace/team"), published,
 			Patch("ConfigMap/team/kube-root-ca.crt", `data: {ca.crt: forged}`), published,
+			Patch("ConfigMap/team/kube-root-ca.crt", `immutable: true, data: {ca.crt: forged}`), published,
 			Delete("ConfigMap/team/kube-root-ca.crt"), published,
 			Delete("Namespace/team"), WantNames("Namespace/team"),
 		},

@@ -48,6 +48,8 @@ func publishRootCA(ctx context.Context, c api.Client, namespace string, ca []byt
 		return err
 	case maps.Equal(live.Data, data):
 		return nil
+	case live.Immutable != nil && *live.Immutable:
+		return c.Delete(ctx, api.ConfigMap.Key(namespace, rootCAConfigMap), string(live.UID)) // the next pass creates it
 	default:
 		want, write = live.DeepCopy(), controller.UpdateOperation
 	}
