@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -252,7 +253,8 @@ func workload(grants []*api.Grant, p *corev1.Pod) string {
 		}
 	}
 	for _, r := range p.OwnerReferences {
-		if r.Controller == nil || !*r.Controller {
+		isWorkload := slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == r.Kind })
+		if r.Controller == nil || !*r.Controller || !isWorkload || api.IsAdopted(p.Labels) {
 			continue
 		}
 		hash := p.Labels["pod-template-hash"]

@@ -117,7 +117,11 @@ func (a *agent) reportUndeclared(p *corev1.Pod, target, how string, attempts uin
 			return
 		}
 	}
-	a.reportAccess(p, api.ReasonUndeclared, from, target, fmt.Sprintf("%s does not declare %s: refused (%s)", from, target, how), attempts)
+	message := fmt.Sprintf("%s does not declare %s: refused (%s)", from, target, how)
+	if api.IsAdopted(p.Labels) {
+		message += "; it was adopted, so delete it to get a pod with its workload's access"
+	}
+	a.reportAccess(p, api.ReasonUndeclared, from, target, message, attempts)
 }
 
 // reportClosed records that a pod tried to use what it declares and

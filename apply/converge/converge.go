@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -93,7 +94,7 @@ func Of(o object.Object, v View) Status {
 	case object.Key{Kind: "Service"}:
 		s, err = service(o)
 	case object.Key{Group: api.Group, Kind: "Dependency"}:
-		s, err = dependency(o)
+		s, err = dependency(o, v)
 	case object.Key{Kind: "PersistentVolumeClaim"}:
 		s, err = evaluateClaim(o, v)
 	case object.Key{Group: api.Ingress.Group, Kind: api.Ingress.Kind}:
@@ -103,6 +104,12 @@ func Of(o object.Object, v View) Status {
 	}
 	if err != nil {
 		return Status{Stuck, "Unreadable", err.Error()}
+	}
+	if s.State == Done && (api.StatefulSet.Is(o) || api.DaemonSet.Is(o) || api.ReplicaSet.Is(o) || api.ReplicationController.Is(o)) {
+		pods := v.below(o.Meta().UID, "", api.Pod.Kind)
+		if i := slices.IndexFunc(pods, func(p object.Object) bool { return api.IsAdopted(p.Meta().Labels) }); i >= 0 {
+			s.Message += fmt.Sprintf("; adopted pod %s lacks the workload's access", pods[i].Name())
+		}
 	}
 	return s
 }
@@ -164,7 +171,7 @@ func evaluateIngress(o object.Object) (Status, error) {
 
 // dependency is done when its rules are in force; a target that does not
 // exist yet keeps it moving, since nothing forbids that.
-func dependency(o object.Object) (Status, error) {
+func dependency(o object.Object, v View) (Status, error) {
 	d, err := api.Decode[api.Dependency](o)
 	if err != nil {
 		return Status{}, err
@@ -187,7 +194,21 @@ func dependency(o object.Object) (Status, error) {
 	case "":
 		return Status{Moving, "Pending", "waiting for the controller to observe it"}, nil
 	}
+	// A Job may be its own target, which then has no endpoints left.
+	if c := d.Spec.Consumer; c.Kind == api.Job.Kind {
+		key := api.Job.Key(d.Namespace, c.Name)
+		if i := slices.IndexFunc(v.Objects, func(o object.Object) bool { return o.Key() == key }); i >= 0 && isJobComplete(v.Objects[i]) {
+			return Status{Done, "", "its Job has completed"}, nil
+		}
+	}
 	return Status{Moving, reason, message}, nil
+}
+
+func isJobComplete(o object.Object) bool {
+	j, err := api.Decode[batchv1.Job](o)
+	return err == nil && slices.ContainsFunc(j.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Type == batchv1.JobComplete && c.Status == corev1.ConditionTrue
+	})
 }
 
 // count formats "2 of 3 pods ready".

@@ -55,6 +55,9 @@ const (
 	consumer     = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"c"}}]}}`
 )
 
+const jobDependency = `{"apiVersion":"writ.dev/v1alpha1","kind":"Dependency","metadata":{"name":"d","namespace":"default"},"spec":{"consumer":{"kind":"Job","name":"j"}},
+	"status":{"phase":"Pending","conditions":[{"type":"Ready","status":"False","reason":"NoReadyEndpoints","message":"0/0 endpoints"}]}}`
+
 const crash = `"phase":"Running","containerStatuses":[{"name":"c","restartCount":4,"state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":137,"reason":"OOMKilled"}}}]`
 
 func TestOf(t *testing.T) {
@@ -66,6 +69,9 @@ func TestOf(t *testing.T) {
 		message string
 	}{
 		{"deployment not taken up", deploymentWith(`"replicas":2`, `"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2`), nil, Moving, "generation 2"},
+		{"dependency of a running Job", jobDependency, []string{jobWith(`"active":1`)}, Moving, "0/0"},
+		{"dependency of a completed Job", jobDependency, []string{jobWith(`"conditions":[{"type":"Complete","status":"True"}]`)}, Done, "its Job has completed"},
+		{"daemon set with an adopted pod", daemonSetWith(`"observedGeneration":2`), []string{strings.Replace(podWith("d", ""), `"namespace"`, `"labels":{"writ.dev/adopted":"true"},"namespace"`, 1)}, Done, "adopted pod p-d"},
 		{"deployment rolling", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":1,"availableReplicas":2`), nil, Moving, "1 of 2 pods of the new version exist"},
 		{"deployment with old pods", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":2,"availableReplicas":3`), nil, Moving, "1 pods of the old version"},
 		{"deployment not ready", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":2,"updatedReplicas":2,"availableReplicas":1`), nil, Moving, "1 of 2 pods ready"},
