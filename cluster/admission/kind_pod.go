@@ -18,7 +18,7 @@ var podStrategy = strategy{
 		newPodRules(p, &pod.Spec, nil).validatePodSpec(".spec")
 	}),
 	update:    typedUpdate((*problems).validatePodUpdate),
-	status:    typedUpdate((*problems).validatePodStatus),
+	status:    validatePodStatusUpdate,
 	supported: "spec",
 	podSpec:   "spec",
 	reserved: func(p *problems, new, old object.Object) {
@@ -27,6 +27,18 @@ var podStrategy = strategy{
 }
 
 func terminal(p corev1.PodPhase) bool { return p == corev1.PodSucceeded || p == corev1.PodFailed }
+
+// validatePodStatusUpdate decodes only the new status: this is the most frequent write.
+func validatePodStatusUpdate(p *problems, new, old object.Object) {
+	var pod corev1.Pod
+	if status := new.MemberJSON("status"); status != nil {
+		if err := object.Decode(status, &pod.Status); err != nil {
+			p.invalid(".status", "%v", err)
+			return
+		}
+	}
+	decode(p, old, func(was *corev1.Pod) { p.validatePodStatus(&pod, was) })
+}
 
 func (p *problems) validatePodStatus(pod, was *corev1.Pod) {
 	seen := map[corev1.PodConditionType]bool{}

@@ -3,6 +3,8 @@ package object
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -24,6 +26,22 @@ func (o Object) Versioned(revision uint64) Object {
 		d.meta.Store(&next)
 	}
 	return Object{d}
+}
+
+// WithMember returns o with another value for a top-level member that it has, other
+// than apiVersion, kind or metadata. The rest of the document is copied byte for byte.
+func (o Object) WithMember(name string, value any) (Object, error) {
+	_, found, err := member(o.d.json, 0, name)
+	if err != nil || !found.ok || name == "apiVersion" || name == "kind" || name == "metadata" {
+		return Object{}, fmt.Errorf("member %q of %s cannot be replaced", name, o.Key())
+	}
+	text, err := Marshal(value)
+	if err != nil {
+		return Object{}, err
+	}
+	d := &doc{json: slices.Concat(o.d.json[:found.value], text, o.d.json[found.end:]), apiVersion: o.d.apiVersion, kind: o.d.kind, namespace: o.d.namespace, name: o.d.name}
+	d.meta.Store(o.d.meta.Load())
+	return Object{d}, nil
 }
 
 const versionMember = `"resourceVersion":"`

@@ -48,3 +48,23 @@ func (t *tx) stageStatus(o object.Object, status any) error {
 	t.stage(o.Key(), next)
 	return nil
 }
+
+// readStatusTree returns a tree that has only the status of o.
+func readStatusTree(o object.Object) (map[string]any, error) {
+	text := o.MemberJSON("status")
+	if text == nil {
+		return map[string]any{}, nil
+	}
+	status, err := object.Unmarshal(text)
+	return map[string]any{"status": status}, err
+}
+
+// replaceStatus gives o the status of a tree. In the usual case it does not parse the rest of o.
+func replaceStatus(o object.Object, from map[string]any) (object.Object, error) {
+	if status, ok := from["status"]; ok && o.MemberJSON("status") != nil {
+		return o.WithMember("status", status)
+	}
+	tree := o.Tree()
+	copyField(tree, from, "status")
+	return object.FromTree(tree)
+}

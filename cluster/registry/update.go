@@ -223,7 +223,10 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 	if err != nil {
 		return outcome{}, err
 	}
-	was := live.Tree()
+	was, err := readStatusTree(live)
+	if err != nil {
+		return outcome{}, apierrors.NewInternalError(err)
+	}
 	old := child(was, "status")
 	copyField(was, tree, "status")
 	if k.Kind == api.Pod.Kind && k.Group == "" {
@@ -240,7 +243,7 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 	if api.SourceKind.Is(live) {
 		copyField(child(was, "status"), old, "author")
 	}
-	next, err := object.FromTree(was)
+	next, err := replaceStatus(live, was)
 	if err != nil {
 		return outcome{}, apierrors.NewBadRequest(err.Error())
 	}

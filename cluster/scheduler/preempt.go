@@ -124,7 +124,8 @@ func preempt(nodes []*room, b *budgets, c *candidate, d *Decision) {
 // makeRoom says which pods of lower priority must go for p to fit; nil when it
 // would not fit without all of them.
 func (r *room) makeRoom(p *candidate, b *budgets) *offer {
-	after := &room{allocatable: r.allocatable, used: maps.Clone(r.used), pods: r.pods, addresses: r.addresses, maxPods: r.maxPods}
+	after := &room{allocatable: r.allocatable, used: r.used, pods: r.pods, addresses: r.addresses, maxPods: r.maxPods}
+	after.used.others = maps.Clone(r.used.others)
 	fits := func() bool { return len(after.full(p.need)) == 0 && p.filter(r.node) == "" }
 	removed := map[int]bool{}
 	remove := func(i int) {

@@ -26,13 +26,38 @@ const (
 type refusal string
 
 // amounts are quantities by resource, in milli-units for cpu and whole units
-// for all others, rounded up.
-type amounts map[corev1.ResourceName]int64
+// for all others, rounded up. Placing a pod reads cpu and memory of every node,
+// so those are not in the map.
+type amounts struct {
+	cpu, memory int64
+	others      map[corev1.ResourceName]int64
+}
+
+func (a *amounts) get(name corev1.ResourceName) int64 {
+	switch name {
+	case corev1.ResourceCPU:
+		return a.cpu
+	case corev1.ResourceMemory:
+		return a.memory
+	}
+	return a.others[name]
+}
+
+func (a *amounts) add(name corev1.ResourceName, n int64) {
+	switch name {
+	case corev1.ResourceCPU:
+		a.cpu += n
+	case corev1.ResourceMemory:
+		a.memory += n
+	default:
+		a.others[name] += n
+	}
+}
 
 func toAmounts(l corev1.ResourceList) amounts {
-	out := make(amounts, len(l))
+	out := amounts{others: map[corev1.ResourceName]int64{}}
 	for name, q := range l {
-		out[name] = amount(name, q)
+		out.add(name, amount(name, q))
 	}
 	return out
 }
@@ -81,7 +106,7 @@ func newRoom(n *corev1.Node, bound []holder, namespaces []*corev1.Namespace) *ro
 	if len(offer) == 0 {
 		offer = n.Status.Capacity
 	}
-	r := &room{node: n, allocatable: toAmounts(offer), used: amounts{}, maxPods: defaultPods, workloads: map[string]int{}}
+	r := &room{node: n, allocatable: toAmounts(offer), used: toAmounts(nil), maxPods: defaultPods, workloads: map[string]int{}}
 	r.ready, r.diskPressure, r.memoryPressure = affinity.IsReady(n), hasCondition(n, corev1.NodeDiskPressure), hasCondition(n, corev1.NodeMemoryPressure)
 	if q, ok := offer[corev1.ResourcePods]; ok {
 		r.maxPods = int(q.Value())
@@ -98,7 +123,7 @@ func (r *room) count(h *holder, delta int) {
 	r.addresses += delta
 	r.pods += delta
 	for _, n := range h.need {
-		r.used[n.name] += int64(delta) * n.amount
+		r.used.add(n.name, int64(delta)*n.amount)
 	}
 }
 
@@ -158,7 +183,7 @@ func (r *room) full(need []request) []refusal {
 		why = append(why, "no free pod IP")
 	}
 	for _, n := range need {
-		if n.amount > 0 && n.amount > r.allocatable[n.name]-r.used[n.name] {
+		if n.amount > 0 && n.amount > r.allocatable.get(n.name)-r.used.get(n.name) {
 			why = append(why, refusal("insufficient "+string(n.name)))
 		}
 	}
@@ -174,8 +199,8 @@ func (r *room) score(need []request, owner string, most int) float64 {
 	}
 	free, kinds := 0.0, 0.0
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		if total := r.allocatable[name]; total > 0 {
-			left := total - r.used[name]
+		if total := r.allocatable.get(name); total > 0 {
+			left := total - r.used.get(name)
 			for _, n := range need {
 				if n.name == name {
 					left -= n.amount

@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -159,7 +160,9 @@ func (r *reconciler) planPods(p access.Policy, pods []object.Object) ([]api.Oper
 			continue
 		}
 		op := precondition(api.ActionUpdateStatus, o)
-		if op.Object, err = api.Encode(api.Pod, next); err != nil {
+		// The registry reads only the status, and encoding the rest is costly.
+		status := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, Status: next.Status}
+		if op.Object, err = api.Encode(api.Pod, status); err != nil {
 			return nil, err
 		}
 		ops = append(ops, op)
