@@ -72,11 +72,29 @@ func (t *tx) authorizeCodeChange(k api.Kind, o, old object.Object, what string) 
 		if !ok || w.Kind == k.Kind {
 			continue
 		}
-		if !slices.ContainsFunc(api.Kinds, func(owner api.Kind) bool {
-			return owner.Kind == w.Kind && (t.may("update", owner, o.Namespace(), w.Name) || t.may("patch", owner, o.Namespace(), w.Name))
-		}) {
-			return apierrors.NewForbidden(resourceOf(k), o.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot change %s", t.u.Name, w.Kind, w.Name, what))
+		for _, w := range t.listIdentities(o.Namespace(), w) {
+			owner := findWorkloadKind(w)
+			if !t.may("update", owner, o.Namespace(), w.Name) && !t.may("patch", owner, o.Namespace(), w.Name) {
+				return apierrors.NewForbidden(resourceOf(k), o.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot change %s", t.u.Name, w.Kind, w.Name, what))
+			}
 		}
 	}
 	return nil
+}
+
+// listIdentities returns w and, if it is an orphan, the workload that may take it back.
+func (t *tx) listIdentities(namespace string, w access.Workload) []access.Workload {
+	if o, ok := t.get(findWorkloadKind(w).Key(namespace, w.Name)); ok {
+		if kind, name, orphaned := strings.Cut(o.Meta().Annotations[api.AnnotationOrphanedFrom], "/"); orphaned {
+			return []access.Workload{w, {Kind: kind, Name: name}}
+		}
+	}
+	return []access.Workload{w}
+}
+
+func findWorkloadKind(w access.Workload) api.Kind {
+	if i := slices.IndexFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == w.Kind }); i >= 0 {
+		return api.Workloads[i]
+	}
+	return api.Kind{}
 }

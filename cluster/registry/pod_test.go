@@ -174,3 +174,20 @@ func TestTemplateChangeNeedsRightToWorkload(t *testing.T) {
 		t.Errorf("with the right: %v", err)
 	}
 }
+
+// The pods of an orphaned ReplicaSet may act for its Deployment again.
+func TestImageChangeNeedsRightToFormerWorkload(t *testing.T) {
+	w := newWorld(t, nil)
+	system, tenant := w.As(registry.System), w.As(registry.User{Name: "tenant", Remote: true})
+	create(t, system, doc(t, `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"Role","metadata":{"name":"sets","namespace":"default"},
+		"rules":[{"apiGroups":["apps"],"resources":["replicasets"],"verbs":["update"]}]}`))
+	create(t, system, doc(t, `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"RoleBinding","metadata":{"name":"sets","namespace":"default"},
+		"roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"Role","name":"sets"},"subjects":[{"kind":"User","name":"tenant"}]}`))
+	set := create(t, system, doc(t, `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"web-1","namespace":"default","annotations":{%q:"Deployment/web"}},
+		"spec":{"selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},"spec":{"containers":[{"name":"c","image":"v1"}]}}}}`, api.AnnotationOrphanedFrom))
+	pod := create(t, system, doc(t, `{"apiVersion":"v1","kind":"Pod","spec":{"containers":[{"name":"c","image":"v1"}]},"metadata":{"name":"p","namespace":"default","labels":{"a":"b"},
+		"ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web-1","uid":%q,"controller":true}]}}`, set.Meta().UID))
+	if _, err := updatePod(t, tenant, pod, func(p *corev1.Pod) { p.Spec.Containers[0].Image = "v2" }); !apierrors.IsForbidden(err) {
+		t.Errorf("%v, want Forbidden", err)
+	}
+}
