@@ -157,8 +157,12 @@ func (r *reconciler) collect(ctx context.Context, o object.Object) error {
 		_, err := r.Client.Transact(ctx, api.Transaction{Operations: []api.Operation{op}})
 		return err
 	}
+	return r.setOwners(ctx, o, keep)
+}
+
+func (r *reconciler) setOwners(ctx context.Context, o object.Object, owners []object.OwnerReference) error {
 	tree := o.Tree()
-	tree["metadata"].(map[string]any)["ownerReferences"] = keep
+	tree["metadata"].(map[string]any)["ownerReferences"] = owners
 	next, err := object.FromTree(tree)
 	if err != nil {
 		return err
@@ -195,9 +199,15 @@ func (r *reconciler) absent(ctx context.Context, o object.Object, ref object.Own
 // foreground deletes what depends on o, and lets o go once nothing that blocks
 // its deletion is left.
 func (r *reconciler) foreground(ctx context.Context, o object.Object) error {
-	dependents, err := r.dependents(ctx, o)
+	dependents, shared, err := r.dependents(ctx, o)
 	if err != nil {
 		return err
+	}
+	for _, d := range shared {
+		others := slices.DeleteFunc(slices.Clone(d.Meta().OwnerReferences), func(ref object.OwnerReference) bool { return ref.UID == o.Meta().UID })
+		if err := ignore(r.setOwners(ctx, d, others)); err != nil {
+			return err
+		}
 	}
 	// A dependent that waits for o in turn is part of a cycle, and blocks nothing.
 	waitingOwners := map[string]bool{}
@@ -264,33 +274,32 @@ func (r *reconciler) addWaitingOwners(ctx context.Context, o object.Object, uids
 }
 
 // dependents returns the live objects that name o as their only remaining
-// owner or block its deletion. Those that others own as well are left to
-// collect.
-func (r *reconciler) dependents(ctx context.Context, o object.Object) ([]object.Object, error) {
+// owner, and those that have another one.
+func (r *reconciler) dependents(ctx context.Context, o object.Object) (own, shared []object.Object, _ error) {
 	kinds, err := r.Client.Kinds(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var out []object.Object
 	for _, k := range kinds {
 		if o.Namespace() != "" && !k.Namespaced {
 			continue
 		}
 		list, err := controller.Find(ctx, r.Client, k, o.Namespace(), index.ByOwner(o.Meta().UID))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, d := range list {
-			shared, err := r.shared(ctx, d, o.Meta().UID)
-			if err != nil {
-				return nil, err
-			}
-			if !shared {
-				out = append(out, d)
+			switch stays, err := r.shared(ctx, d, o.Meta().UID); {
+			case err != nil:
+				return nil, nil, err
+			case stays:
+				shared = append(shared, d)
+			default:
+				own = append(own, d)
 			}
 		}
 	}
-	return out, nil
+	return own, shared, nil
 }
 
 // shared reports whether d has another owner than that UID that stays.

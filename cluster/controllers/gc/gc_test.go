@@ -46,6 +46,7 @@ func TestCollect(t *testing.T) {
 		"foreground, unblocked later":  {chain, hold(c), foreground, setOwners(c, false, "b"), want("c")},
 		"foreground, cycle":            {chain, setOwners(a, true, "c"), foreground, want()},
 		"foreground, second owner":     {shared, foreground, want("b", "c")},
+		"foreground, disowns first":    {shared, hold(a), foreground, Want(c, "{.metadata.ownerReferences[*].name}", "b")},
 		"foreground, finalizing owner": {shared, hold(b), Delete(b), foreground, want("b", "c")},
 	}.Run(t, gc.New)
 }
