@@ -1,6 +1,8 @@
 // Kubernetes' end-to-end suite and the programs of its test images. k8s.io/kubernetes
 // requires its staging modules at v0.0.0, so each needs a replacement. Dependencies
 // shared with Writ have Writ's versions, so that both use one build cache.
+// Nothing imports the suite, so 'go mod tidy' would drop its requirements. To update
+// them, run 'go list -mod=mod -deps -test k8s.io/kubernetes/test/e2e tool'.
 module github.com/writ-dev/writ/.ci/kube/conformance
 
 go 1.26.6
