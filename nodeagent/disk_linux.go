@@ -12,12 +12,21 @@ import (
 // isDiskLow reports whether less than 5% of a file system's space or inodes are
 // free. The absolute bounds keep a large disk usable to near its end.
 func isDiskLow(dir string) (bool, error) {
+	spare, err := readSpareBytes(dir)
+	return spare < 0, err
+}
+
+// readSpareBytes returns how much can be written before isDiskLow holds.
+func readSpareBytes(dir string) (int64, error) {
 	const enoughBytes, enoughInodes = 2 << 30, 100_000
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return false, fmt.Errorf("read free space of %s: %w", dir, err)
+		return 0, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
-	return s.Bavail < s.Blocks/20 && s.Bavail*uint64(s.Bsize) < enoughBytes || s.Ffree < min(s.Files/20, enoughInodes), nil
+	if s.Ffree < min(s.Files/20, enoughInodes) {
+		return -1, nil
+	}
+	return int64(s.Bavail)*s.Bsize - min(int64(s.Blocks/20)*s.Bsize, enoughBytes), nil
 }
 
 // sumDiskUsage returns the bytes allocated below dirs, which may be changing. A

@@ -11,3 +11,5 @@ import (
 func isDiskLow(string) (bool, error) { return false, errors.ErrUnsupported }
 
 func sumDiskUsage(context.Context, ...string) int64 { return 0 }
+
+func readSpareBytes(string) (int64, error) { return 0, errors.ErrUnsupported }

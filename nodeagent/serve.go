@@ -25,7 +25,7 @@ import (
 const logReader = "writ-apiserver"
 
 // serveLogs serves /containerLogs, /exec and /attach of NAMESPACE/POD/CONTAINER,
-// /portForward of NAMESPACE/POD, /dial of UID/PORT, /access and /usage, until ctx ends.
+// /portForward of NAMESPACE/POD, /dial of UID/PORT, /access, /usage and /volumes, until ctx ends.
 func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", a.containerLogs)
@@ -37,6 +37,9 @@ func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux.HandleFunc("POST /dial/{uid}/{port}", a.dialPod)
 	mux.HandleFunc("GET /access", a.accessReport)
 	mux.HandleFunc("GET /usage", a.usageReport)
+	copier := a.newCopier()
+	copier.Register(mux)
+	defer copier.Wait()
 	config := a.o.TLS.Clone()
 	config.ClientAuth = tls.RequireAndVerifyClientCert
 	config.MinVersion = tls.VersionTLS12

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -18,7 +20,7 @@ var persistentVolumeStrategy = strategy{
 	update: typedUpdate(func(p *problems, n, o *corev1.PersistentVolume) {
 		p.fixed(".spec", n.Spec.PersistentVolumeSource, o.Spec.PersistentVolumeSource)
 		p.fixed(".spec.volumeMode", n.Spec.VolumeMode, o.Spec.VolumeMode)
-		if o.Spec.NodeAffinity != nil {
+		if hasMoved := volume.NodeName(n) != "" && slices.Contains(volume.ListStale(n), volume.NodeName(o)); o.Spec.NodeAffinity != nil && !hasMoved {
 			p.fixed(".spec.nodeAffinity", n.Spec.NodeAffinity, o.Spec.NodeAffinity)
 		}
 	}),

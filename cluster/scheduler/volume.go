@@ -33,6 +33,8 @@ func newPodVolumes(p *corev1.Pod, index *binding.Index) (podVolumes, error) {
 			if _, err := index.Find(c, "", nil); err != nil && !errors.Is(err, binding.ErrNeedsNode) {
 				return v, fmt.Errorf("PersistentVolumeClaim %q cannot be bound: %w", name, err)
 			}
+		case volume.MoveTarget(index.BoundVolume(c)) != "":
+			return v, fmt.Errorf("the volume of PersistentVolumeClaim %q is moving to node %s", name, volume.MoveTarget(index.BoundVolume(c)))
 		}
 		v.claims = append(v.claims, c)
 	}

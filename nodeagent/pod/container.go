@@ -103,6 +103,8 @@ func (w *Worker) launch(ctx context.Context, c container, config runtime.Contain
 	r = w.openRun(c, log)
 	config.Streams = r.console.Streams()
 	config.Labels = map[string]string{labelPod: w.pod.Namespace + "/" + w.pod.Name, labelContainer: c.spec.Name, labelRun: strconv.Itoa(c.run), labelImage: c.imageRef}
+	w.pauses.starts.RLock()
+	defer w.pauses.starts.RUnlock()
 	if err := w.o.Runtime.StartContainer(ctx, config); err != nil {
 		w.removeContainer(config.ID)
 		w.closeRun(r)
@@ -224,7 +226,7 @@ func (w *Worker) superviseProbes(ctx context.Context) {
 // probeTarget is how probes and hooks reach a run.
 func (w *Worker) probeTarget(c *container, id string) probe.Target {
 	return probe.Target{
-		IP: w.pod.Status.PodIP, Ports: c.spec.Ports, Dial: w.o.Dial,
+		IP: w.pod.Status.PodIP, Ports: c.spec.Ports, Dial: w.o.Dial, Pauses: w.pauses.count.Load,
 		Exec: func(ctx context.Context, argv []string, out io.Writer) (int, error) {
 			code, err := w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdout: out, Stderr: out}})
 			if errors.Is(err, runtime.ErrUnavailable) {

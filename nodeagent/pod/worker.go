@@ -98,6 +98,7 @@ type Worker struct {
 	latest    atomic.Pointer[corev1.Pod]
 	automount atomic.Pointer[bool] // the ServiceAccount's setting, once read
 	volumes   volumeSet
+	pauses    pauseState
 	bindings  bindingSet
 
 	mu     sync.Mutex // guards the mailbox

@@ -42,6 +42,9 @@ type Target struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Exec runs a command in the container.
 	Exec func(ctx context.Context, argv []string, output io.Writer) (int, error)
+	// Pauses counts the beginnings and ends of the container's pauses, so it is odd
+	// during one. Run ignores an attempt that overlaps a pause. Optional.
+	Pauses func() uint64
 }
 
 // Check makes one attempt, within the probe's timeout. A nil error is success;

@@ -74,7 +74,7 @@ func Run(ctx context.Context, p *corev1.Probe, t Target, report func(Result)) {
 		if !sleep(ctx, wait) {
 			return
 		}
-		err := Check(ctx, p, t)
+		err := checkUnlessPaused(ctx, p, t)
 		if ctx.Err() != nil {
 			return
 		}
@@ -92,6 +92,18 @@ func Run(ctx context.Context, p *corev1.Probe, t Target, report func(Result)) {
 		report(Result{OK: tally.OK, Changed: changed, Err: err})
 		wait = period
 	}
+}
+
+func checkUnlessPaused(ctx context.Context, p *corev1.Probe, t Target) error {
+	if t.Pauses == nil {
+		return Check(ctx, p, t)
+	}
+	if before := t.Pauses(); before%2 == 0 {
+		if err := Check(ctx, p, t); t.Pauses() == before {
+			return err
+		}
+	}
+	return ErrSkipped
 }
 
 // eagerFirst is the first pause between attempts of a starting container; it

@@ -106,3 +106,11 @@ type ContainerStatus struct {
 	// Exit is nil while the container runs.
 	Exit *Exit
 }
+
+// Pauser is a Runtime that can suspend a pod's processes.
+type Pauser interface {
+	// PauseSandbox returns once no process of the sandbox's containers runs. The caller
+	// starts no container until it has called resume. If the process dies first, the next
+	// runtime on the same directory resumes what it lists.
+	PauseSandbox(ctx context.Context, id string) (resume func() error, err error)
+}

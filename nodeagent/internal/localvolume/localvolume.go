@@ -3,7 +3,8 @@
 // A directory is created at the first mount, and that is recorded on the
 // PersistentVolume before any pod can write to it. From then on a missing
 // directory is an error. Data is deleted only for a volume that is Released
-// with the policy Delete, never because an object is absent.
+// with the policy Delete, or that has moved to another node, never because an
+// object is absent.
 package localvolume
 
 import (
@@ -12,6 +13,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,6 +35,10 @@ const (
 type Manager struct {
 	env       controller.Env
 	node, dir string
+	// receiving serializes the uses of the staging directory.
+	receiving sync.Mutex
+	// paused has the names of the volumes that no further pod may mount for now.
+	paused sync.Map
 }
 
 // New returns a Manager that keeps volumes in dir, which it creates on first
@@ -43,6 +49,7 @@ func New(client api.Client, node, dir string, log *slog.Logger) *Manager {
 
 // Run reclaims released volumes and reports a full disk until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
+	m.removeStaging()
 	c, err := controller.New(controller.Options{
 		Name: component, Env: m.env, Watches: []controller.Watch{{Kind: api.PersistentVolume}}, Reconciler: controller.Func(m.reconcile),
 	})
@@ -96,6 +103,12 @@ func (m *Manager) findVolume(ctx context.Context, namespace, name string) (*core
 	}
 	if node := volume.NodeName(v); node != m.node {
 		return nil, fmt.Errorf("PersistentVolume %q is on node %q; recreate the pod with that nodeName, or with none", v.Name, node)
+	}
+	if target := volume.MoveTarget(v); target != "" && target != m.node {
+		return nil, fmt.Errorf("PersistentVolume %q is moving to node %q", v.Name, target)
+	}
+	if _, paused := m.paused.Load(v.Name); paused {
+		return nil, fmt.Errorf("PersistentVolume %q is being backed up; the pod starts afterwards", v.Name)
 	}
 	return v, nil
 }

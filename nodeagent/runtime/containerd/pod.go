@@ -132,7 +132,7 @@ func (r *Runtime) loadPod(p *pod) error {
 		}
 		return err
 	})
-	if err := errors.Join(err, readState(filepath.Join(p.dir, labelsFile), &p.labels)); err != nil {
+	if err := errors.Join(err, readState(filepath.Join(p.dir, labelsFile), &p.labels), p.cgroup.Thaw()); err != nil {
 		return err
 	}
 	if p.netNS, err = os.Open(p.namespacePath("net")); err != nil {
@@ -142,6 +142,18 @@ func (r *Runtime) loadPod(p *pod) error {
 	defer r.mu.Unlock()
 	r.pods[p.id] = p
 	return nil
+}
+
+// PauseSandbox freezes the pod's cgroup, which needs no answer from containerd.
+func (r *Runtime) PauseSandbox(ctx context.Context, id string) (resume func() error, _ error) {
+	p, err := r.findPod(id)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.cgroup.Freeze(ctx); err != nil {
+		return nil, errors.Join(err, p.cgroup.Thaw())
+	}
+	return p.cgroup.Thaw, nil
 }
 
 // enterNamespace must be called through runOnThread.

@@ -1,0 +1,171 @@
+package localvolume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+// stallTimeout ends a copy, and with it a pause, when the other side stops.
+const stallTimeout = 30 * time.Second
+
+// deadlineWriter fails a write that takes stallTimeout.
+type deadlineWriter struct{ http.ResponseWriter }
+
+func (w deadlineWriter) Write(b []byte) (int, error) {
+	control := http.NewResponseController(w.ResponseWriter)
+	_ = control.SetWriteDeadline(time.Now().Add(stallTimeout))
+	defer control.SetWriteDeadline(time.Time{})
+	return w.ResponseWriter.Write(b)
+}
+
+// serveSend answers with a section for each volume that a parameter "name" has. A
+// failed dump is followed by a second section for its volume. With "unused", a volume
+// that a pod uses is an error.
+func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
+	ctx, out, unused := r.Context(), section.NewWriter(deadlineWriter{w}), r.URL.Query().Has("unused")
+	_ = http.NewResponseController(w).Flush()
+	if !unused {
+		select {
+		case c.sending <- struct{}{}:
+			defer func() { <-c.sending }()
+		case <-ctx.Done():
+			return
+		}
+	}
+	pods, err := c.host.ListPods(ctx)
+	if err != nil {
+		return
+	}
+	var volumes []*corev1.PersistentVolume
+	for _, name := range r.URL.Query()["name"] {
+		v, hasData, err := c.findSource(ctx, name)
+		if err == nil && unused && len(listWriters([]*corev1.PersistentVolume{v}, pods)) > 0 {
+			err = fmt.Errorf("a pod still uses it on node %s", c.node)
+		}
+		switch {
+		case err != nil || !hasData:
+			writeSection(out, section.Header{Name: name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{Absent: true}, err })
+		case unused || !c.sendDump(ctx, out, v, pods):
+			volumes = append(volumes, v)
+		}
+	}
+	for _, group := range volume.GroupByPods(volumes, pods) {
+		if out.Err() == nil {
+			c.sendPaused(ctx, out, group)
+		}
+	}
+	_ = out.Close() // The reader notices a missing end.
+}
+
+func (c *Copier) findSource(ctx context.Context, name string) (v *corev1.PersistentVolume, hasData bool, err error) {
+	if v, err = c.getVolume(ctx, name); err != nil {
+		return nil, false, err
+	}
+	if node := volume.NodeName(v); node != c.node {
+		return nil, false, fmt.Errorf("it has moved to node %s; try again", node)
+	}
+	dir := filepath.Join(c.dir, name)
+	if hasData, err = hasEntry(dir); err != nil || !hasData && v.Annotations[volume.StateAnnotation] != volume.StateCreated {
+		return v, false, err
+	}
+	return v, true, prepareDir(dir, false)
+}
+
+// sendPaused copies volumes during one pause of all pods that can write to them.
+func (c *Copier) sendPaused(ctx context.Context, out *section.Writer, group []*corev1.PersistentVolume) {
+	for _, v := range group {
+		c.paused.Store(v.Name, true)
+		defer c.paused.Delete(v.Name)
+	}
+	start := time.Now()
+	// Listed again, now that no further pod can mount them.
+	pods, pauseErr := c.host.ListPods(ctx)
+	writers := listWriters(group, pods)
+	for _, p := range writers {
+		resume, err := c.host.Pause(ctx, p)
+		if err != nil {
+			pauseErr = fmt.Errorf("pause pod %s/%s: %w", p.Namespace, p.Name, err)
+			break
+		}
+		defer func() {
+			if err := resume(); err != nil {
+				c.env.WithDefaults().Logger.Error("resume pod", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
+			}
+		}()
+	}
+	for _, v := range group {
+		writeSection(out, section.Header{Name: v.Name}, func(w io.Writer) (t section.Trailer, err error) {
+			if pauseErr != nil {
+				return t, pauseErr
+			}
+			var devices int
+			if t.Bytes, devices, err = packTree(w, filepath.Join(c.dir, v.Name)); devices > 0 {
+				t.Warning = fmt.Sprintf("%d device nodes were left out", devices)
+			}
+			if len(writers) > 0 {
+				t.PausedMillis = max(1, time.Since(start).Milliseconds())
+			}
+			return t, err
+		})
+	}
+}
+
+// listWriters returns the pods that mount any of the volumes for writing.
+func listWriters(volumes []*corev1.PersistentVolume, pods []*corev1.Pod) (writers []*corev1.Pod) {
+	for _, p := range pods {
+		if slices.ContainsFunc(volumes, func(v *corev1.PersistentVolume) bool { return volume.IsUsedBy(v, p) && canWrite(p, v.Spec.ClaimRef.Name) }) {
+			writers = append(writers, p)
+		}
+	}
+	return writers
+}
+
+func canWrite(p *corev1.Pod, claim string) bool {
+	for _, container := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		for _, m := range container.VolumeMounts {
+			if source := findClaimSource(p, m.Name); source != nil && source.ClaimName == claim && !source.ReadOnly && !m.ReadOnly {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func findClaimSource(p *corev1.Pod, name string) *corev1.PersistentVolumeClaimVolumeSource {
+	if i := slices.IndexFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name }); i >= 0 {
+		return p.Spec.Volumes[i].PersistentVolumeClaim
+	}
+	return nil
+}
+
+// writeSection compresses what fill writes into a volume section, and reports
+// whether that is valid.
+func writeSection(out *section.Writer, h section.Header, fill func(io.Writer) (section.Trailer, error)) bool {
+	h.Kind = section.Volume
+	if out.Begin(h) != nil {
+		return false
+	}
+	// The frames have checksums.
+	compressor, err := zstd.NewWriter(out, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false))
+	var t section.Trailer
+	if err == nil {
+		t, err = fill(compressor)
+		err = errors.Join(err, compressor.Close())
+	}
+	if err != nil {
+		t = section.Trailer{Error: fmt.Sprintf("%.4000s", err)}
+	}
+	return out.End(t) == nil && err == nil
+}
