@@ -25,7 +25,7 @@ MULTI_NODE     := TwoNodesOnOneMachine|EnforcementInCluster
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
 BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress
-SYSTEM_SCRIPTS := join|server_agent|server_backup|server_failover|server_members|up_user
+SYSTEM_SCRIPTS := join|server_agent|server_backup|server_failover|server_members|up_user|volume_backup
 SYSTEM         := ^Test($(SYSTEM_TESTS))$$|^Test($(BOTH_RUNTIMES))$$/^containerd$$|^TestScripts$$/^($(SYSTEM_SCRIPTS))$$
 
 # findPackages lists the packages that have a test whose name, without Test, matches $(1).
@@ -91,8 +91,8 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 	$(SHOP_IMAGES)/build.sh $(BIN)/shop
 
 .PHONY: shop
-shop: kubectl $(BIN)/shop/docker-registry ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
-	WRIT_SHOP=$(BIN)/shop WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
+shop: kubectl $(BIN)/shop/docker-registry $(BIN)/writ-$(RELEASE) ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
+	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(BIN)/writ-$(RELEASE) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
 
 # Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
 CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin)
@@ -264,7 +264,7 @@ bench-scale: $(BIN)/writ-$(RELEASE) $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver 
 .PHONY: bench-nodes
 bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).
 	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory' ./cmd/writ
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory|VolumeBackup' ./cmd/writ
 
 .PHONY: clean
 clean: ## Remove what the other targets built.

@@ -52,7 +52,7 @@ func isReserved(key string) bool {
 		return false
 	}
 	// These are for everybody to say.
-	return key != api.AnnotationPrune && key != api.AnnotationReplace && key != api.AnnotationApprove && key != api.AnnotationSync && key != volume.StateAnnotation && key != api.LabelAccessMode &&
+	return key != api.AnnotationPrune && key != api.AnnotationReplace && key != api.AnnotationApprove && key != api.AnnotationSync && !volume.IsAnnotation(key) && key != api.LabelAccessMode &&
 		key != api.AnnotationTunnel && key != api.AnnotationApplied && key != api.AnnotationBindings && key != api.AnnotationRotate &&
 		key != api.AnnotationIgnoreFields && key != api.AnnotationHookRun && key != api.AnnotationTransient && key != api.AnnotationRelease && key != api.AnnotationShareHosts
 }

@@ -36,8 +36,9 @@ const (
 // Agents are those of all nodes. It is safe for concurrent use.
 type Agents struct {
 	cluster api.Client
-	http    *http.Client
-	tls     *tls.Config
+	// slow is http without a limit on the time until an answer begins.
+	http, slow *http.Client
+	tls        *tls.Config
 }
 
 // New finds nodes with cluster; config is the server's client certificate and
@@ -57,6 +58,9 @@ func New(cluster api.Client, config *tls.Config) *Agents {
 	}}
 	// A redirect would let one agent direct the server's credentials at another.
 	a.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	slow := a.http.Transport.(*http.Transport).Clone()
+	slow.ResponseHeaderTimeout, slow.DisableKeepAlives = 0, true
+	a.slow = &http.Client{Transport: slow, CheckRedirect: a.http.CheckRedirect}
 	return a
 }
 
@@ -66,17 +70,27 @@ func (a *Agents) Close() { a.http.CloseIdleConnections() }
 // Get asks the agent of a node. The caller closes the answer, which is OK:
 // what else an agent answers is the error.
 func (a *Agents) Get(ctx context.Context, node, path string, query url.Values) (io.ReadCloser, error) {
+	return a.send(ctx, a.http, node, request{method: http.MethodGet, path: path, query: query})
+}
+
+type request struct {
+	method, path string
+	query        url.Values
+	body         io.Reader
+}
+
+func (a *Agents) send(ctx context.Context, client *http.Client, node string, r request) (io.ReadCloser, error) {
 	address, err := a.address(ctx, node)
 	if err != nil {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(address)
-	u := url.URL{Scheme: "https", Host: net.JoinHostPort(node, port), Path: path, RawQuery: query.Encode()}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
+	u := url.URL{Scheme: "https", Host: net.JoinHostPort(node, port), Path: r.path, RawQuery: r.query.Encode()}
+	req, err := http.NewRequestWithContext(ctx, r.method, u.String(), r.body)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
-	resp, err := a.http.Do(req)
+	resp, err := client.Do(req)
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return nil, status
 	} else if err != nil {

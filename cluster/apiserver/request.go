@@ -95,8 +95,11 @@ func verbOf(method string, i *requestInfo) string {
 
 // long says whether the request may last as long as its client wants.
 func (i *requestInfo) long() bool {
-	return i.verb == "watch" || i.upgrades() || i.proxies() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
+	return i.verb == "watch" || i.upgrades() || i.proxies() || i.transfersVolume() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
 }
+
+// transfersVolume reports whether the request may carry a volume of any size.
+func (i *requestInfo) transfersVolume() bool { return strings.HasPrefix(i.path, api.PathVolumes) }
 
 // computes says whether the request takes computing time, rather than waits:
 // reads do, of all that need no node's answer, and transactions, which may hold

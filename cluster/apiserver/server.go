@@ -240,7 +240,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 	} else if auth.IsPublicPath(info.path) {
 		limit = maxPublicBody
 	}
-	if !info.proxies() { // which streams its body
+	if !info.proxies() && !info.transfersVolume() { // which stream their bodies
 		r.Body = http.MaxBytesReader(w, r.Body, limit)
 	}
 	s.mux.ServeHTTP(w, r.WithContext(ctx))

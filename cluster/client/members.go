@@ -23,7 +23,11 @@ func (c *Client) ClusterStatus(ctx context.Context, digest bool) (status api.Clu
 
 // OpenBackup streams a backup, which the caller verifies and closes.
 func (c *Client) OpenBackup(ctx context.Context) (io.ReadCloser, error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: api.PathBackup, accept: "*/*"})
+	return c.openBackup(ctx, nil)
+}
+
+func (c *Client) openBackup(ctx context.Context, query url.Values) (io.ReadCloser, error) {
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: api.PathBackup, query: query, accept: "*/*"})
 	if err != nil {
 		return nil, c.explainMissingRoute(err)
 	}

@@ -28,6 +28,8 @@ type request struct {
 	method, path string
 	query        url.Values
 	body         []byte
+	// stream, if set, writes the body instead, once for each attempt.
+	stream func(io.Writer) error
 	// accept and content are media types, JSON when empty.
 	accept, content string
 	// noRetry returns a 429 to the caller.
@@ -74,6 +76,9 @@ func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, 
 	}
 	if len(r.body) > 0 {
 		req.Header.Set("Content-Type", cmp.Or(r.content, "application/json"))
+	}
+	if r.stream != nil {
+		streamBody(req, r.stream)
 	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)

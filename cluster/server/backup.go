@@ -21,10 +21,44 @@ type BackupInfo struct {
 	Version   string    `json:"version"`
 	Revision  uint64    `json:"revision"`
 	Encrypted bool      `json:"encrypted"`
+	*BackupContents
 }
 
-func (b BackupFile) newInfo(h backup.Header) BackupInfo {
-	return BackupInfo{File: b.Path, Created: h.Created, Version: h.Version, Revision: h.Revision, Encrypted: b.KeyFile != ""}
+func (b BackupFile) newInfo(found *backup.Backup) BackupInfo {
+	return BackupInfo{
+		File: b.Path, Created: found.Created, Version: found.Version, Revision: found.Revision, Encrypted: b.KeyFile != "",
+		BackupContents: listContents(found),
+	}
+}
+
+// Verify reads the whole backup.
+func (b BackupFile) Verify() (BackupInfo, error) {
+	found, err := b.load()
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("read %s: %w", b.Path, err)
+	}
+	return b.newInfo(found), nil
+}
+
+func (b BackupFile) load() (found *backup.Backup, err error) {
+	err = b.read(func(f *os.File, keys *seal.Ring) (err error) {
+		found, err = backup.Read(f, keys)
+		return err
+	})
+	return found, err
+}
+
+func (b BackupFile) read(use func(*os.File, *seal.Ring) error) error {
+	keys, err := b.openKeys()
+	if err != nil {
+		return err
+	}
+	f, err := os.Open(b.Path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return use(f, keys)
 }
 
 func (b BackupFile) openKeys() (*seal.Ring, error) {
@@ -37,25 +71,36 @@ func (b BackupFile) openKeys() (*seal.Ring, error) {
 // Save stores the response of api.PathBackup. It replaces an earlier backup only
 // after it has read the new one back, and never replaces any other file.
 func (b BackupFile) Save(stream io.Reader) (BackupInfo, error) {
-	if !isReplaceable(b.Path) {
-		return BackupInfo{}, fmt.Errorf("%s exists and is not a backup; choose another file name", b.Path)
+	if err := b.CheckReplaceable(); err != nil {
+		return BackupInfo{}, err
 	}
 	keys, err := b.openKeys()
 	if err != nil {
 		return BackupInfo{}, err
 	}
-	var header backup.Header
+	var found *backup.Backup
 	err = atomicfile.Write(b.Path, atomicfile.Options{Mode: 0o600, Secret: true}, func(f *os.File) error {
 		err := copyEncrypted(f, stream, keys)
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)
 		}
 		if err == nil {
-			header, _, err = backup.Read(f, keys)
+			found, err = backup.Read(f, keys)
 		}
 		return err
 	})
-	return b.newInfo(header), err
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	return b.newInfo(found), nil
+}
+
+// CheckReplaceable fails if the path names anything but a backup, an empty file or nothing.
+func (b BackupFile) CheckReplaceable() error {
+	if !isReplaceable(b.Path) {
+		return fmt.Errorf("%s exists and is not a backup; choose another file name", b.Path)
+	}
+	return nil
 }
 
 func isReplaceable(path string) bool {

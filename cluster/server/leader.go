@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/controllers/namespace"
+	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/jointoken"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -60,7 +61,11 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 	if err != nil {
 		return err
 	}
-	loops = append(loops, publisher)
+	mover, err := transfer.Volumes{System: system, Agents: nodes}.NewMover(env)
+	if err != nil {
+		return err
+	}
+	loops = append(loops, publisher, mover)
 	for _, companion := range s.o.Loops {
 		c, err := companion(controller.Env{Client: p.registry.As(Companion), Logger: s.o.Logger})
 		if err != nil {

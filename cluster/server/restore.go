@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,11 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/internal/transfer"
+	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // restoringMarker keeps a server from starting on the remains of a killed restore.
@@ -21,7 +25,16 @@ const restoringMarker = "restoring"
 
 // Restore makes o.Data, which must be absent or empty, a cluster of one server with
 // the backup's objects and CA. Of the other options it uses only EncryptionKeyFile.
-func (b BackupFile) Restore(o Options) (BackupInfo, error) {
+func (b BackupFile) Restore(o Options) (BackupInfo, error) { return b.RestoreWith(o, RestoreOptions{}) }
+
+// RestoreOptions change what a restore keeps.
+type RestoreOptions struct {
+	// NewNodes revokes the identities of all nodes, so that empty machines can join under their names.
+	NewNodes bool
+}
+
+// RestoreWith is Restore with options.
+func (b BackupFile) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error) {
 	s := &Server{o: o}
 	if err := s.checkRestoreFinished(); err != nil {
 		return BackupInfo{}, err
@@ -34,33 +47,46 @@ func (b BackupFile) Restore(o Options) (BackupInfo, error) {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
 		return BackupInfo{}, fmt.Errorf("%s is not empty; move it aside, or choose another directory with --data", o.Data)
 	}
-	header, state, err := b.loadState()
+	found, err := b.load()
 	if err == nil {
-		if err = s.importState(header.Credentials, state); err != nil && absent {
+		err = prepareState(found.State, r)
+	}
+	if err == nil {
+		if err = s.importState(b, found); err != nil && absent {
 			_ = os.Remove(o.Data)
 		}
 	}
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("restore %s: %w", b.Path, err)
 	}
-	return b.newInfo(header), nil
+	return b.newInfo(found), nil
 }
 
-func (b BackupFile) loadState() (backup.Header, *store.Store, error) {
-	keys, err := b.openKeys()
+// prepareState forgets the moves of volumes, whose stale copy may since have become
+// the only one, and applies the options.
+func prepareState(state *store.Store, r RestoreOptions) error {
+	reg, err := registry.New(registry.Options{Store: state, Proposer: store.Local(state)})
 	if err != nil {
-		return backup.Header{}, nil, err
+		return err
 	}
-	f, err := os.Open(b.Path)
-	if err != nil {
-		return backup.Header{}, nil, err
+	ctx, system, view := context.Background(), reg.As(registry.System), state.View()
+	for _, v := range transfer.ListVolumes(view) {
+		if v = v.DeepCopy(); volume.MoveTarget(v) != "" || len(volume.ListStale(v)) > 0 {
+			delete(v.Annotations, volume.MoveAnnotation)
+			delete(v.Annotations, volume.StaleAnnotation)
+			err = errors.Join(err, transfer.UpdateVolumes(ctx, system, v))
+		}
 	}
-	defer f.Close()
-	return backup.Read(f, keys)
+	for node := range view.List("", api.Node.Kind, "") {
+		if key, _ := system.NodeKey(node.Name()); r.NewNodes {
+			err = errors.Join(err, system.BindNodeKey(ctx, node.Name(), registry.NodeKeyBinding{Previous: key}))
+		}
+	}
+	return err
 }
 
 // importState fills an empty data directory, and empties it again on failure.
-func (s *Server) importState(credentials auth.Shared, state *store.Store) error {
+func (s *Server) importState(b BackupFile, found *backup.Backup) error {
 	dir := atomicfile.Options{Mode: 0o700, InheritOwner: true}
 	if err := atomicfile.MkdirAll(s.o.Data, dir); err != nil {
 		return err
@@ -75,10 +101,10 @@ func (s *Server) importState(credentials auth.Shared, state *store.Store) error 
 	}
 	keys, err := s.openKeys()
 	if err == nil {
-		err = credentials.Write(s.pkiDir())
+		err = found.Credentials.Write(s.pkiDir())
 	}
 	if err == nil {
-		err = consensus.Import(consensus.Options{Dir: s.raftDir(), Store: state, Keys: keys})
+		err = consensus.Import(consensus.Options{Dir: s.raftDir(), Store: found.State, Keys: keys})
 	}
 	if err == nil {
 		err = atomicfile.SyncTree(s.o.Data)

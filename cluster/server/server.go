@@ -33,6 +33,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/apiserver"
 	"github.com/writ-dev/writ/cluster/atomicfile"
@@ -41,6 +42,7 @@ import (
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/internal/membership"
+	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/seal"
@@ -274,15 +276,19 @@ func (s *Server) updateKubeconfigs(p *parts) error {
 
 // serve runs everything in front of and behind an open store.
 func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
+	nodes := agents.New(p.registry.As(registry.System), p.creds.NodeTLS())
+	defer nodes.Close()
+	volumes := transfer.Volumes{System: p.registry.As(registry.System), Agents: nodes}
 	defer p.peers.Close()
 	member := membership.New(membership.Options{
 		Data: s.o.Data, RaftDir: s.raftDir(), Node: p.node, Store: p.state, Peers: p.peers, Credentials: p.creds,
 		System: p.registry.As(registry.System), ElectionTimeout: s.o.ElectionTimeout, Version: s.o.Version, Logger: s.o.Logger,
+		WriteVolumes: volumes.WriteBackup,
 	})
 	front, err := apiserver.New(apiserver.Options{
 		Registry: p.registry, Credentials: p.creds, Version: s.o.Version, Audit: s.audit,
 		AdvertiseURL: p.reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics, Logger: s.o.Logger.With("component", "api"),
-		Wrap: member.Wrap, Routes: member.Routes(), CollectMetrics: member.CollectMetrics,
+		Wrap: member.Wrap, Routes: append(member.Routes(), volumes.Routes()...), CollectMetrics: member.CollectMetrics,
 	})
 	if err != nil {
 		return err

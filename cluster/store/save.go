@@ -283,8 +283,10 @@ func (l *loader) trailer(count uint64) error {
 	if got[0] != trailerSize || !bytes.Equal(got[1:], want) {
 		return errors.New("count or digest mismatch: the snapshot is corrupt")
 	}
-	if _, err := l.in.ReadByte(); err != io.EOF {
+	if _, err := l.in.ReadByte(); err == nil {
 		return errors.New("unexpected data after the trailer")
+	} else if err != io.EOF {
+		return err
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,6 +20,15 @@ const (
 	// volume's affinity can change only if this lists the node that it leaves.
 	StaleAnnotation = "writ.dev/stale-copies"
 )
+
+// SourceAnnotation is on a volume that a restore has created, and names the claim and
+// the backup. The same command can then finish an interrupted restore.
+const SourceAnnotation = "writ.dev/restored-from"
+
+// IsAnnotation reports whether key is one of this package's annotations of a PersistentVolume.
+func IsAnnotation(key string) bool {
+	return key == StateAnnotation || key == MoveAnnotation || key == MoveErrorAnnotation || key == StaleAnnotation || key == SourceAnnotation
+}
 
 // MoveTarget returns the node that v is to move to, or "".
 func MoveTarget(v *corev1.PersistentVolume) string { return v.Annotations[MoveAnnotation] }
@@ -83,4 +93,12 @@ func GroupByPods(volumes []*corev1.PersistentVolume, pods []*corev1.Pod) (groups
 		groups = append(groups, group)
 	}
 	return groups
+}
+
+// CheckSpace fails if a node has too little free space to receive a volume.
+func CheckSpace(node string, needed, free int64) error {
+	if needed > free {
+		return fmt.Errorf("node %s has %d MiB to spare, and the data needs %d MiB; free disk space there, or choose another node", node, free>>20, needed>>20+1)
+	}
+	return nil
 }

@@ -2,21 +2,30 @@ package backup
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
 )
 
-func writeSample(t testing.TB) []byte {
+func writeSample(t testing.TB, withVolumes bool) []byte {
 	s := store.New(store.Options{})
 	_, err := store.Local(s).Propose(t.Context(), store.Command{Mutations: []store.Mutation{{
 		Key: object.Key{Kind: "Namespace", Name: "a"}, Object: []byte(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`),
 	}}})
 	var b bytes.Buffer
-	if err == nil {
+	if err == nil && withVolumes {
+		var out *section.Writer
+		if out, err = BeginVolumes(&b, Header{Version: "v1"}, s.View()); err == nil {
+			_ = out.Begin(section.Header{Kind: section.Volume, Name: "data"})
+			_, _ = out.Write([]byte("rows"))
+			err = errors.Join(out.End(section.Trailer{Bytes: 4}), out.Close())
+		}
+	} else if err == nil {
 		err = Write(&b, Header{Version: "v1"}, s.View())
 	}
 	if err != nil {
@@ -26,16 +35,20 @@ func writeSample(t testing.TB) []byte {
 }
 
 func TestEveryByteIsVerified(t *testing.T) {
-	sample := writeSample(t)
-	if h, _, err := Read(bytes.NewReader(sample), nil); err != nil || h.Revision != 1 {
+	verifyEveryByte(t, writeSample(t, false))
+	verifyEveryByte(t, writeSample(t, true))
+}
+
+func verifyEveryByte(t *testing.T, sample []byte) {
+	if h, err := Read(bytes.NewReader(sample), nil); err != nil || h.Revision != 1 {
 		t.Fatal(h, err)
 	}
 	for i := range sample {
-		if _, _, err := Read(bytes.NewReader(sample[:i]), nil); err == nil || i > len(magic) && !strings.Contains(err.Error(), "truncated") {
+		if _, err := Read(bytes.NewReader(sample[:i]), nil); err == nil || i > len(magic) && !strings.Contains(err.Error(), "truncated") {
 			t.Errorf("cut at %d: %v", i, err)
 		}
 		sample[i] ^= 1
-		if _, _, err := Read(bytes.NewReader(sample), nil); err == nil {
+		if _, err := Read(bytes.NewReader(sample), nil); err == nil {
 			t.Errorf("a change of byte %d was accepted", i)
 		}
 		sample[i] ^= 1
@@ -44,25 +57,26 @@ func TestEveryByteIsVerified(t *testing.T) {
 
 func TestForeignFiles(t *testing.T) {
 	for content, want := range map[string]string{
-		"": "empty", "kind: Pod\n": "not a Writ backup", "writ backup 2\n": "has format 2", "writ backup 1\r\n": "line endings",
-		"\x1f\x8b\x08": "gzip", string(writeSample(t)) + "\n": "after the trailer",
+		"": "empty", "kind: Pod\n": "not a Writ backup", "writ backup 3\n": "has format 3", "writ backup 1\r\n": "line endings",
+		"\x1f\x8b\x08": "gzip", string(writeSample(t, false)) + "\n": "after the trailer", string(writeSample(t, true)) + "\n": "follows its end",
 	} {
-		if _, _, err := Read(strings.NewReader(content), nil); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := Read(strings.NewReader(content), nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.20q: got %v, want %q", content, err, want)
 		}
 	}
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(writeSample(f))
+	f.Add(writeSample(f, false))
+	f.Add(writeSample(f, true))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, state, err := Read(bytes.NewReader(b), nil)
+		found, err := Read(bytes.NewReader(b), nil)
 		if err != nil {
 			return
 		}
 		var again bytes.Buffer
-		if err = Write(&again, h, state.View()); err == nil {
-			_, _, err = Read(&again, nil)
+		if err = Write(&again, found.Header, found.State.View()); err == nil {
+			_, err = Read(&again, nil)
 		}
 		if err != nil {
 			t.Errorf("an accepted backup does not round-trip: %v", err)

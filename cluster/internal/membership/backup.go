@@ -1,22 +1,42 @@
 package membership
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/store"
 )
 
-// serveBackup streams one revision of the leader's state. It blocks no writer.
-func (m *Member) serveBackup(w http.ResponseWriter, _ *http.Request) error {
+// serveBackup streams one revision of the leader's state, and with "volumes" also the
+// images and volumes. It blocks no writer of objects.
+func (m *Member) serveBackup(w http.ResponseWriter, r *http.Request) error {
 	shared, err := m.o.Credentials.Shared()
 	if err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	header := backup.Header{Created: time.Now().UTC().Truncate(time.Second), Version: m.o.Version, Credentials: shared}
-	if err := backup.Write(w, header, m.o.Store.View()); err != nil {
+	if state := m.o.Store.View(); r.URL.Query().Has("volumes") {
+		err = m.writeWithVolumes(r.Context(), w, header, state)
+	} else {
+		err = backup.Write(w, header, state)
+	}
+	if err != nil {
 		m.o.Logger.Warn("send a backup", "error", err) // the client finds it truncated
 	}
 	return nil
+}
+
+func (m *Member) writeWithVolumes(ctx context.Context, w io.Writer, header backup.Header, state store.Snapshot) error {
+	out, err := backup.BeginVolumes(w, header, state)
+	if err != nil {
+		return err
+	}
+	if err := m.o.WriteVolumes(ctx, out, state); err != nil {
+		return err
+	}
+	return out.Close()
 }

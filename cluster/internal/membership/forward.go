@@ -10,10 +10,12 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/http/httputil"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/watchstream"
@@ -70,7 +72,8 @@ func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader consensu
 	}
 	attempt := r.WithContext(ctx)
 	attempt.Body = io.NopCloser(r.Body)
-	if r.ContentLength != 0 {
+	// The receiving agent ends a volume's transfer when it stalls.
+	if r.ContentLength != 0 && !strings.HasPrefix(r.URL.Path, api.PathVolumes) {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
 	}
 	proxy.ServeHTTP(w, attempt)

@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
 )
 
@@ -37,8 +38,10 @@ type Options struct {
 	// System is the registry with the control plane's identity.
 	System          api.Client
 	ElectionTimeout time.Duration
-	Version         string
-	Logger          *slog.Logger
+	// WriteVolumes adds the volumes of a state to a backup.
+	WriteVolumes func(context.Context, *section.Writer, store.Snapshot) error
+	Version      string
+	Logger       *slog.Logger
 }
 
 // Member is this server's part in the cluster.

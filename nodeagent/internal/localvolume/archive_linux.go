@@ -177,9 +177,11 @@ func unpackEntry(root *os.Root, h *tar.Header, content io.Reader, buffer []byte)
 	if err := errors.Join(validateEntry(h), root.MkdirAll(path.Dir(h.Name), 0o755)); err != nil {
 		return err
 	}
-	switch h.Typeflag {
-	case tar.TypeDir:
+	if h.Typeflag == tar.TypeDir {
 		return root.MkdirAll(h.Name, 0o700)
+	}
+	_ = root.Remove(h.Name) // A later entry replaces an earlier one.
+	switch h.Typeflag {
 	case tar.TypeLink:
 		return root.Link(h.Linkname, h.Name)
 	case tar.TypeSymlink:

@@ -16,7 +16,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/section"
-	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // A container declares its dump in variables. Unlike annotations they cannot change,
@@ -107,8 +106,12 @@ func (c *Copier) sendDump(ctx context.Context, out *section.Writer, v *corev1.Pe
 	if err != nil {
 		return writeSection(out, section.Header{Name: v.Name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{}, err })
 	}
-	return d != nil && volume.MoveTarget(v) == "" && writeSection(out, section.Header{Name: v.Name, Dump: &d.Dump}, func(w io.Writer) (t section.Trailer, err error) {
-		if t.Bytes, err = c.runDump(ctx, d, w, c.host.Measure(ctx, filepath.Join(c.dir, v.Name))); err != nil {
+	return d != nil && writeSection(out, section.Header{Name: v.Name, Dump: &d.Dump}, func(w io.Writer) (t section.Trailer, err error) {
+		size := c.host.Measure(ctx, filepath.Join(c.dir, v.Name))
+		limit := dumpTime + time.Duration(size>>20)*dumpTimePerMiB
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
+		defer cancel()
+		if t.Bytes, err = c.runDump(ctx, d, w, dumpSizeFactor*size+dumpSizeSlack); err != nil {
 			err = fmt.Errorf("the dump of %s failed: %w", d.where, err)
 		}
 		return t, err
@@ -116,9 +119,8 @@ func (c *Copier) sendDump(ctx context.Context, out *section.Writer, v *corev1.Pe
 }
 
 // runDump copies a dump's output to w and returns its size.
-func (c *Copier) runDump(ctx context.Context, d *dump, w io.Writer, volumeBytes int64) (int64, error) {
-	limit := dumpTime + time.Duration(volumeBytes>>20)*dumpTimePerMiB
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
+func (c *Copier) runDump(ctx context.Context, d *dump, w io.Writer, maxBytes int64) (int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	output, stdout := io.Pipe()
 	ended := make(chan error, 1)
@@ -131,7 +133,6 @@ func (c *Copier) runDump(ctx context.Context, d *dump, w io.Writer, volumeBytes 
 		stdout.CloseWithError(err)
 		ended <- err
 	}()
-	maxBytes := dumpSizeFactor*volumeBytes + dumpSizeSlack
 	limited := &io.LimitedReader{R: output, N: maxBytes}
 	err := readDump(io.TeeReader(limited, w), d.Archive)
 	switch {

@@ -125,7 +125,9 @@ func (c *Copier) sendPaused(ctx context.Context, out *section.Writer, group []*c
 // listWriters returns the pods that mount any of the volumes for writing.
 func listWriters(volumes []*corev1.PersistentVolume, pods []*corev1.Pod) (writers []*corev1.Pod) {
 	for _, p := range pods {
-		if slices.ContainsFunc(volumes, func(v *corev1.PersistentVolume) bool { return volume.IsUsedBy(v, p) && canWrite(p, v.Spec.ClaimRef.Name) }) {
+		if slices.ContainsFunc(volumes, func(v *corev1.PersistentVolume) bool {
+			return volume.IsUsedBy(v, p) && canWrite(p, v.Spec.ClaimRef.Name)
+		}) {
 			writers = append(writers, p)
 		}
 	}

@@ -47,7 +47,7 @@ local postgres = |||
     rules text := (SELECT string_agg(format(E'host all %I all reject\n', rolname), '' ORDER BY rolname) FROM revoked);
   BEGIN
     BEGIN
-      rules := concat(rules, translate(pg_read_file('pg_hba.conf'), E'\t', ' '));
+      rules := concat(rules, E'local replication postgres trust\n', translate(pg_read_file('pg_hba.conf'), E'\t', ' '));
       IF rules IS DISTINCT FROM current_setting('writ.rules', true) THEN
         EXECUTE format('COPY (SELECT unnest(%L::text[])) TO %L', string_to_array(rules, E'\n'), current_setting('hba_file'));
         PERFORM pg_reload_conf(), set_config('writ.rules', rules, false);
@@ -142,6 +142,7 @@ local redis = |||
   dir=/var/run/secrets/writ.dev/consumers
   export REDISCLI_AUTH=$(head -c 32 /dev/urandom | sha256sum | cut -c 1-64)
   rm -f /tmp/ready
+  echo $REDISCLI_AUTH >/tmp/auth
   # A forked debugging session would outlive its login. Redis 6 cannot deny a subcommand.
   rights='~* &* +@all -@admin -script|debug'
   case $(redis-server --version) in *' v=6.'*) rights=${rights% *} ;; esac
@@ -162,7 +163,7 @@ local redis = |||
       echo "$users" | while read -r rules; do [ -z "$rules" ] || echo "user $rules"; done
     } >/tmp/users.acl
     rm -f /data/temp-*.aof /data/temp-*.rdb
-    redis-server --dir /data --appendonly yes --appendfsync always --aclfile /tmp/users.acl --unixsocket /tmp/redis.sock --protected-mode no &
+    redis-server --dir /data --appendonly yes --appendfsync always --repl-diskless-sync-delay 0 --aclfile /tmp/users.acl --unixsocket /tmp/redis.sock --protected-mode no &
     server=$!
   }
 
@@ -231,6 +232,31 @@ local isAlpine(image) =
   local parts = std.split(path[std.length(path) - 1], ':');
   std.length(parts) > 1 && std.findSubstr('alpine', parts[1]) != [];
 
+local dumps = {
+  postgres: {
+    path: '/data/postgres/',
+    command: |||
+      export PGHOST=/tmp PGUSER=postgres PGDATABASE=postgres
+      exec 3>&1
+      # The session's slot keeps the WAL that the copy needs.
+      result=$(psql -Xq -o /dev/null -v ON_ERROR_STOP=1 \
+        -c "SELECT pg_create_physical_replication_slot('writ_dump_' || pg_backend_pid(), true, true)" \
+        -c '\! pg_basebackup -D - -F tar -X fetch -c fast --no-manifest >&3 && echo ok')
+      [ "$result" = ok ]
+    |||,
+  },
+  // Redis loads a snapshot as the beginning of an append-only file.
+  redis: {
+    path: '/data/appendonly.aof',
+    command: |||
+      export REDISCLI_AUTH=$(cat /tmp/auth)
+      trap 'rm -f /tmp/dump.rdb' EXIT
+      redis-cli -s /tmp/redis.sock --user writ --rdb /tmp/dump.rdb >&2
+      cat /tmp/dump.rdb
+    |||,
+  },
+};
+
 local server(class, image, uid, gid, port, binding, script) = {
   local pod = {
     automountServiceAccountToken: false,
@@ -240,6 +266,7 @@ local server(class, image, uid, gid, port, binding, script) = {
       name: class,
       image: image,
       command: ['sh', '-ec', script],
+      env: [{ name: 'WRIT_DUMP_COMMAND', value: dumps[class].command }, { name: 'WRIT_DUMP_PATH', value: dumps[class].path }],
       resources: { '$param': 'resources' },
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' } },
       volumeMounts: [{ name: 'data', mountPath: '/data' }],

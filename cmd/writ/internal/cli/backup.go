@@ -2,77 +2,90 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/backups"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
 func (a *app) backupCmd() *cobra.Command {
-	var output, keyFile string
+	var o backups.Options
+	var output string
 	cmd := &cobra.Command{
-		Use: "backup FILE", Short: "Save a running cluster's objects and keys to a file",
+		Use: "backup FILE|DIR", Short: "Save a running cluster's objects, keys and volumes",
 		Long: `Save all objects at one revision, with the cluster's CA and token signing keys. Writes
 continue meanwhile. FILE gets mode 0600, and replaces an earlier backup only after it has
-been verified. Volumes and images are not included.
+been verified. In a directory, each backup is a new file.
+
+--volumes adds the volumes and the uploaded images. PostgreSQL and Redis are dumped and
+keep serving; the pods of other volumes are paused during the copy. If a volume cannot be
+copied, the rest is saved under a name with "incomplete", and the exit code is 1.
 
 The file gives full control of the cluster. Encrypt it with a key from 'writ key new'.`,
-		Example: "  writ backup cluster.backup\n  writ backup cluster.backup --key-file backup.key", Args: cobra.ExactArgs(1),
+		Example: `  writ backup cluster.backup --volumes --key-file backup.key
+  writ backup backups/ --volumes --key-file backup.key --schedule @daily --keep 7`, Args: cobra.ExactArgs(1),
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, args []string) error {
-			if args[0] == "-" || args[0] == "" {
-				return terminal.UsageError("FILE must name a file, because the backup is read back to verify it")
-			}
-			stream, err := c.OpenBackup(ctx)
-			if err != nil {
-				return err
-			}
-			defer stream.Close()
-			info, err := server.BackupFile{Path: args[0], KeyFile: keyFile}.Save(stream)
-			if err != nil {
-				return err
-			}
-			if output != "" {
-				return a.ui.Encode(output, info)
-			}
-			if !info.Encrypted {
-				a.ui.Step("note", "the backup contains all Secrets and the CA key; --key-file encrypts it")
-			}
-			_, err = fmt.Fprintf(a.out, "saved revision %d to %s\n", info.Revision, info.File)
-			return err
+			o.Path = args[0]
+			return backups.Run(ctx, a.ui, c, o, func(info server.BackupInfo) error {
+				if output != "" {
+					return a.ui.Encode(output, info)
+				}
+				return backups.PrintSaved(a.out, a.ui, info)
+			})
 		}),
 	}
-	cmd.Flags().StringVar(&keyFile, "key-file", "", "encrypt the backup with the first key of this file")
+	f := cmd.Flags()
+	f.StringVar(&o.KeyFile, "key-file", "", "encrypt the backup with the first key of this file")
+	f.BoolVar(&o.Volumes, "volumes", false, "also save the volumes and the uploaded images (needs --key-file)")
+	f.StringVar(&o.Schedule, "schedule", "", "keep running, and back up now and then on this cron schedule, in UTC (needs DIR)")
+	f.IntVar(&o.Keep, "keep", 0, "after a backup, delete all but this many in DIR; 0 keeps all")
 	a.outputFlag(cmd, &output)
 	return cmd
 }
 
 func (a *app) restoreCmd() *cobra.Command {
-	var o server.Options
-	var output, keyFile string
+	var o backups.RestoreOptions
+	var output string
 	cmd := &cobra.Command{
-		Use: "restore FILE --data DIR", Short: "Create a server's data directory from a backup",
-		Long: `Verify a backup and restore it into a new or empty directory, as a cluster of one server.
-Stop all servers of the old cluster, run 'writ server --data DIR', and join the others with
-empty directories. The CA is unchanged, so kubeconfigs and node identities stay valid.`,
-		Example: "  writ restore cluster.backup --data data", Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			info, err := server.BackupFile{Path: args[0], KeyFile: keyFile}.Restore(o)
-			if err != nil {
+		Use: "restore FILE|DIR", Short: "Restore a server's data directory, or volumes, from a backup",
+		Long: `Verify a backup, or the latest complete one in a directory, and restore a part of it.
+
+--data creates the data directory of a cluster of one server. Stop all servers of the old
+cluster, run 'writ server --data DIR', and join the others with empty directories. The CA
+is unchanged, so kubeconfigs and node identities stay valid.
+
+--volumes gives a running cluster's nodes the volumes that they lack, and --claim one of
+them. With --as, the data goes to a new claim. Existing data is never replaced.`,
+		Example: `  writ restore cluster.backup --key-file backup.key --data data --new-nodes
+  writ restore cluster.backup --key-file backup.key --volumes
+  writ restore cluster.backup --key-file backup.key --claim shop/api-db --as old-db`, Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Path = args[0]
+			result, err := backups.Restore(cmd.Context(), a.ui, func() (*client.Client, error) { return a.connect(new(string)) }, o)
+			if result.File == "" {
 				return err
 			}
 			if output != "" {
-				return a.ui.Encode(output, info)
+				return errors.Join(a.ui.Encode(output, result), err)
 			}
-			_, err = fmt.Fprintf(a.out, "restored revision %d of %s into %s\n", info.Revision, info.Created.Format(time.RFC3339), o.Data)
-			return err
+			return errors.Join(result.Print(a.out, a.ui, o), err)
 		},
 	}
-	registerDataFlags(cmd, &o)
-	cmd.Flags().StringVar(&keyFile, "key-file", "", "key file that the backup was encrypted with")
+	registerDataFlags(cmd, &o.Server)
+	cmd.PreRunE = nil
+	f := cmd.Flags()
+	f.Lookup("data").Usage = "create this data directory of a server"
+	f.StringVar(&o.KeyFile, "key-file", "", "key file that the backup was encrypted with")
+	f.BoolVar(&o.NewNodes, "new-nodes", false, "with --data: revoke the nodes' identities, so that empty machines can join under their names")
+	f.BoolVar(&o.Volumes, "volumes", false, "restore every volume whose data is missing")
+	f.StringVar(&o.Claim, "claim", "", "restore the volume of this NAMESPACE/NAME, and the claim if it is gone")
+	f.StringVar(&o.As, "as", "", "with --claim: the name of a new claim in the same namespace")
+	f.StringVar(&o.Node, "node", "", "the node for new claims, and for volumes whose Node was deleted")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,11 +19,16 @@ func (a *app) drainCmd() *cobra.Command {
 		return drain.Run(ctx, a.ui, c, node, o)
 	})
 	cmd.Long = `Cordon NODE, evict its pods as fast as their PodDisruptionBudgets allow, and wait until
-they are gone. DaemonSet pods stay. 'writ uncordon' returns the node to service.`
+they are gone. DaemonSet pods stay. 'writ uncordon' returns the node to service.
+
+A pod with a local volume can run nowhere else, so it needs --move-volumes-to or
+--leave-volumes. It is down while its volume moves.`
 	f := cmd.Flags()
 	f.BoolVar(&o.Force, "force", false, "also evict pods that no controller will replace")
 	f.BoolVar(&o.DeleteEmptyDirData, "delete-emptydir-data", false, "also evict pods with emptyDir volumes, whose data is lost")
-	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait; 0 waits forever")
+	f.StringVar(&o.MoveVolumesTo, "move-volumes-to", "", "move the node's volumes, and with them their pods, to this node")
+	f.BoolVar(&o.LeaveVolumes, "leave-volumes", false, "also evict pods with local volumes, which stay down until 'writ uncordon'")
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for evictions; 0 waits forever")
 	return cmd
 }
 
@@ -51,6 +57,10 @@ func (a *app) nodeCmd(verb, short string, run func(context.Context, *client.Clie
 			}
 			if output != "" {
 				return a.ui.Encode(output, result)
+			}
+			if len(result.Stranded) > 0 {
+				_, err = fmt.Fprintf(a.out, "node/%s emptied; down until 'writ uncordon %[1]s': %s\n", result.Node, strings.Join(result.Stranded, ", "))
+				return err
 			}
 			_, err = fmt.Fprintf(a.out, "node/%s %sed\n", result.Node, verb)
 			return err

@@ -26,6 +26,9 @@ const pollInterval = 250 * time.Millisecond
 type Options struct {
 	Force, DeleteEmptyDirData bool
 	Timeout                   time.Duration
+	// MoveVolumesTo is the node that takes the volumes. LeaveVolumes evicts their pods anyway.
+	MoveVolumesTo string
+	LeaveVolumes  bool
 }
 
 // Result is the state of a node after a command. Pods are NAMESPACE/NAME.
@@ -34,6 +37,10 @@ type Result struct {
 	Unschedulable bool     `json:"unschedulable"`
 	Evicted       []string `json:"evicted,omitempty"`
 	Skipped       []string `json:"skipped,omitempty"`
+	// Stranded are the evicted pods that can run only on this node, and Moved the
+	// PersistentVolumes that have left it.
+	Stranded []string `json:"stranded,omitempty"`
+	Moved    []string `json:"moved,omitempty"`
 }
 
 // SetUnschedulable cordons or uncordons a node.
@@ -58,11 +65,20 @@ type drainer struct {
 // needs an option that is not set, it changes nothing.
 func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, node string, o Options) (Result, error) {
 	d := &drainer{client: c, ui: ui, o: o, result: Result{Node: node, Unschedulable: true}, blocked: map[string]string{}}
+	if o.MoveVolumesTo != "" && o.LeaveVolumes {
+		return Result{}, terminal.UsageError("use either --move-volumes-to or --leave-volumes")
+	}
+	if err := d.checkTarget(ctx); err != nil {
+		return Result{}, err
+	}
 	if _, err := d.listPods(ctx); err != nil {
 		return Result{}, err
 	}
 	if _, err := SetUnschedulable(ctx, c, node, true); err != nil {
 		return Result{}, err
+	}
+	if err := d.moveVolumes(ctx); err != nil {
+		return d.result, err
 	}
 	for start := time.Now(); ; {
 		remaining, err := d.evictPods(ctx)
@@ -86,6 +102,11 @@ func (d *drainer) listPods(ctx context.Context) ([]*corev1.Pod, error) {
 	if err != nil {
 		return nil, err
 	}
+	volumes, err := d.listVolumes(ctx)
+	if err != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	mayList := err == nil
 	var pods []*corev1.Pod
 	var problems []string
 	for _, o := range list.Items {
@@ -95,7 +116,7 @@ func (d *drainer) listPods(ctx context.Context) ([]*corev1.Pod, error) {
 		}
 		name, owner := p.Namespace+"/"+p.Name, metav1.GetControllerOf(p)
 		switch {
-		case owner != nil && (owner.Kind == api.DaemonSet.Kind || owner.Kind == api.Node.Kind):
+		case staysOnNode(p):
 			if !slices.Contains(d.result.Skipped, name) {
 				d.result.Skipped = append(d.result.Skipped, name)
 				d.ui.Step("skipped", "%s belongs to a %s", name, owner.Kind)
@@ -107,12 +128,20 @@ func (d *drainer) listPods(ctx context.Context) ([]*corev1.Pod, error) {
 		case !d.o.DeleteEmptyDirData && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }):
 			problems = append(problems, name+" would lose its emptyDir data; pass --delete-emptydir-data to evict it")
 		}
+		if problem := d.checkVolumes(p, volumes, mayList); problem != "" {
+			problems = append(problems, name+" "+problem)
+		}
 		pods = append(pods, p)
 	}
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("cannot drain node %s:\n  %s", d.result.Node, strings.Join(problems, "\n  "))
 	}
 	return pods, nil
+}
+
+func staysOnNode(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOf(p)
+	return owner != nil && (owner.Kind == api.DaemonSet.Kind || owner.Kind == api.Node.Kind)
 }
 
 // evictPods tries each pod once, and describes those that are still on the node.

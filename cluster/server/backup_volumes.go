@@ -1,0 +1,131 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/internal/transfer"
+	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+// BackupContents says what a backup has besides the objects.
+type BackupContents struct {
+	// HasVolumes means that volumes were requested.
+	HasVolumes bool `json:"hasVolumes"`
+	// Volumes are all of the cluster's, also those that were left out.
+	Volumes []BackupVolume `json:"volumes,omitempty"`
+}
+
+// The methods of a BackupVolume.
+const (
+	// MethodDump is a container's dump command, and MethodCopy a copy of the files.
+	MethodDump, MethodCopy = "dump", "copy"
+	// MethodEmpty means that there was no data, and MethodOmitted that it is not in the backup.
+	MethodEmpty, MethodOmitted = "empty", "omitted"
+)
+
+// BackupVolume describes a PersistentVolume in a backup.
+type BackupVolume struct {
+	Name string `json:"name"`
+	// Claim is NAMESPACE/NAME, if the volume was bound.
+	Claim  string `json:"claim,omitempty"`
+	Node   string `json:"node"`
+	Method string `json:"method"`
+	// Bytes is the disk space that it takes when it is restored.
+	Bytes        int64  `json:"bytes,omitempty"`
+	PausedMillis int64  `json:"pausedMillis,omitempty"`
+	Warning      string `json:"warning,omitempty"`
+	// Error is why it was omitted although volumes were requested.
+	Error string `json:"error,omitempty"`
+
+	// Volume and ClaimObject are the stored objects. ClaimObject may be nil.
+	Volume      *corev1.PersistentVolume      `json:"-"`
+	ClaimObject *corev1.PersistentVolumeClaim `json:"-"`
+	// position is the index of its section.
+	position int
+}
+
+// HasData reports whether there is something to restore.
+func (v BackupVolume) HasData() bool { return v.Method == MethodDump || v.Method == MethodCopy }
+
+func listContents(found *backup.Backup) *BackupContents {
+	contents, view := &BackupContents{HasVolumes: found.HasVolumes}, found.State.View()
+	for _, v := range transfer.ListVolumes(view) {
+		entry := BackupVolume{Name: v.Name, Node: volume.NodeName(v), Method: MethodOmitted, Volume: v}
+		if ref := v.Spec.ClaimRef; ref != nil {
+			if o, ok := view.Get(api.PersistentVolumeClaim.Key(ref.Namespace, ref.Name)); ok {
+				if claim, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil && volume.IsBound(v, claim) {
+					entry.Claim, entry.ClaimObject = ref.Namespace+"/"+ref.Name, claim
+				}
+			}
+		}
+		for i, s := range found.Sections {
+			if s.Kind == section.Volume && s.Name == v.Name {
+				entry.applySection(i, s)
+			}
+		}
+		contents.Volumes = append(contents.Volumes, entry)
+	}
+	return contents
+}
+
+// applySection turns the error of an earlier section, a failed dump, into a warning.
+func (v *BackupVolume) applySection(position int, s backup.Section) {
+	if v.Warning = s.Warning; v.Error != "" && s.Error == "" && !s.Absent {
+		v.Warning = v.Error + "; its files were copied instead"
+	}
+	v.position, v.Bytes, v.PausedMillis, v.Error = position, s.Bytes, s.PausedMillis, s.Error
+	switch {
+	case s.Error != "":
+		v.Method = MethodOmitted
+	case s.Absent:
+		v.Method = MethodEmpty
+	case s.Dump != nil:
+		v.Method = MethodDump
+	default:
+		v.Method = MethodCopy
+	}
+}
+
+// ReadVolumes calls use, in the order of the file, for each of the given volumes of
+// Verify that has data. write produces the body of a PUT to api.PathVolumes; it works
+// once, and only until use returns.
+func (b BackupFile) ReadVolumes(volumes []BackupVolume, use func(v BackupVolume, write func(io.Writer) error) error) error {
+	volumes = slices.DeleteFunc(slices.Clone(volumes), func(v BackupVolume) bool { return !v.HasData() })
+	slices.SortFunc(volumes, func(a, b BackupVolume) int { return a.position - b.position })
+	return b.read(func(f *os.File, keys *seal.Ring) error {
+		in, err := backup.OpenSections(f, keys)
+		for position := 0; err == nil && len(volumes) > 0; position++ {
+			var h section.Header
+			if h, err = in.Next(); err != nil || position < volumes[0].position {
+				continue
+			}
+			if h.Name != volumes[0].Name {
+				return fmt.Errorf("%s has changed since it was verified; try again", b.Path)
+			}
+			err = use(volumes[0], func(w io.Writer) error { return copySection(w, h, in) })
+			volumes = volumes[1:]
+		}
+		return err
+	})
+}
+
+// copySection writes the current section of in as a stream of its own.
+func copySection(w io.Writer, h section.Header, in *section.Reader) error {
+	out := section.NewWriter(w)
+	_ = out.Begin(h) // The next write repeats an error.
+	if _, err := in.WriteTo(out); err != nil {
+		return err
+	}
+	trailer, _ := in.Finish()
+	_ = out.End(trailer)
+	return out.Close()
+}

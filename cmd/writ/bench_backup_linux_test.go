@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const benchVolume = `{"apiVersion":"v1","kind":"List","items":[
+{"apiVersion":"v1","kind":"PersistentVolume","metadata":{"name":"data"},"spec":{"accessModes":["ReadWriteOnce"],"capacity":{"storage":"2Gi"},"local":{"path":"/writ/volumes/data"},
+ "nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"kubernetes.io/hostname","operator":"In","values":["n1"]}]}]}}}}]}`
+
+// BenchmarkVolumeBackup backs up a volume of 1 GB, in turn with tar and zstd, whose
+// output is synced too. The files are copies of the Go installation and of writ.
+func BenchmarkVolumeBackup(b *testing.B) {
+	if _, err := exec.LookPath("zstd"); err != nil {
+		b.Skip("needs zstd")
+	}
+	if !enterContainerdLab(b) {
+		return
+	}
+	c := newLabCluster(b)
+	server := c.startServer(labAddress)
+	c.joinNodes("n1")
+	shell := func(script string) (time.Duration, *syscall.Rusage) {
+		cmd, start := c.newCommand(b.Context(), machine{}, []string{"sh", "-ec", script}), time.Now()
+		if out, err := cmd.CombinedOutput(); err != nil {
+			b.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return time.Since(start), cmd.ProcessState.SysUsage().(*syscall.Rusage)
+	}
+	const dir = "n1/persistent-volumes/data"
+	shell(`writ key new key; echo '` + benchVolume + `' | kubectl create -f -; mkdir -p ` + dir + `; cp -rL "$(go env GOROOT)/src" ` + dir + `
+		while [ $(du -sb ` + dir + ` | cut -f1) -lt 1000000000 ]; do cp ` + filepath.Join(binDir, "writ") + ` $(mktemp -p ` + dir + `); done; sync`)
+	var ratios []float64
+	var clientKiB int64
+	for range 5 {
+		peer, _ := shell("tar -c " + dir + " | zstd -q >peer.zst; sync peer.zst")
+		own, usage := shell("exec writ backup own.backup --volumes --key-file key")
+		ratios, clientKiB = append(ratios, own.Seconds()/peer.Seconds()), max(clientKiB, usage.Maxrss)
+		b.Logf("tar | zstd %s, writ %s, sizes %s", peer, own, strings.Fields(c.run("stat -c %s peer.zst own.backup")))
+	}
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/2], "x-tar-zstd")
+	b.ReportMetric(float64(clientKiB)*1024/1e6, "client-peak-MB")
+	for unit, process := range map[string]*exec.Cmd{"agent-peak-MB": c.agents["n1"], "server-peak-MB": server} {
+		kib, err := strconv.ParseFloat(c.await(`VmHWM:\s+(\d+)`, fmt.Sprintf("cat /proc/%d/status", process.Process.Pid)), 64)
+		must(b, err)
+		b.ReportMetric(kib*1024/1e6, unit)
+	}
+}

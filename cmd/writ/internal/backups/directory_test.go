@@ -1,0 +1,56 @@
+package backups
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestRetention(t *testing.T) {
+	path, now := t.TempDir(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	ours, theirs := directory{path, "0000000a"}, directory{path, "0000000b"}
+	save := func(d directory, kind string) {
+		now = now.Add(-time.Hour) // The clock runs backwards.
+		paths, err := d.chooseNames(kind != kindObjects, now)
+		if kind == kindIncomplete {
+			paths.complete = paths.incomplete
+		}
+		if err == nil {
+			err = os.WriteFile(paths.complete, nil, 0o600)
+		}
+		if err == nil {
+			_, err = d.prune(paths.complete, 2)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(d directory, want string) {
+		t.Helper()
+		entries, _ := d.list()
+		var got []string
+		for _, e := range entries {
+			got = append(got, filepath.Base(e.path)[19:20]+e.kind[:1])
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	for _, kind := range []string{kindFull, kindFull, kindFull, kindIncomplete, kindIncomplete, kindIncomplete, kindObjects} {
+		save(ours, kind)
+	}
+	expect(ours, "7o 6i 5i 3f 2f")
+	if latest, newer, err := ours.findLatest(); !strings.Contains(latest, "-000003-") || newer != 3 {
+		t.Errorf("the latest is %s, after %d: %v", latest, newer, err)
+	}
+	save(theirs, kindFull)
+	save(ours, kindFull)
+	save(ours, kindFull)
+	expect(ours, "9f 8f 7o")
+	expect(theirs, "1f")
+	if _, _, err := (directory{path: path}).findLatest(); err == nil {
+		t.Error("a directory of two clusters has a latest backup")
+	}
+}

@@ -1,0 +1,135 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+// RestoreOptions are the argument and the flags of writ restore.
+type RestoreOptions struct {
+	Path, KeyFile string
+	Server        server.Options
+	NewNodes      bool
+	Volumes       bool
+	Claim, As     string
+	Node          string
+}
+
+// RestoreResult is the backup, and what became of its volumes.
+type RestoreResult struct {
+	server.BackupInfo
+	Restored []PlacedVolume `json:"restored,omitempty"`
+	// Kept had data, which may be newer than the backup's.
+	Kept []PlacedVolume `json:"kept,omitempty"`
+}
+
+// PlacedVolume is a PersistentVolume of the running cluster.
+type PlacedVolume struct {
+	Name        string `json:"name"`
+	Node        string `json:"node"`
+	description string
+}
+
+func (o RestoreOptions) validate() error {
+	modes := len(slices.DeleteFunc([]bool{o.Server.Data != "", o.Volumes, o.Claim != ""}, func(set bool) bool { return !set }))
+	switch {
+	case modes == 0:
+		return terminal.UsageError("--data DIR is required, or for a running cluster --volumes or --claim NAMESPACE/NAME")
+	case modes > 1:
+		return terminal.UsageError("use one of --data, --volumes and --claim; volumes are restored after the server has started")
+	case o.Server.Data == "" && (o.NewNodes || o.Server.EncryptionKeyFile != ""):
+		return terminal.UsageError("--new-nodes and --encryption-key-file need --data")
+	case o.Server.Data != "" && o.Node != "":
+		return terminal.UsageError("--node needs --volumes or --claim")
+	case o.Claim == "" && o.As != "":
+		return terminal.UsageError("--as needs --claim")
+	}
+	return nil
+}
+
+// Restore restores the part of a backup that the options select. The result has a
+// file name if anything may have been restored, even with an error.
+func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.Client, error), o RestoreOptions) (result RestoreResult, err error) {
+	if err := o.validate(); err != nil {
+		return result, err
+	}
+	file := server.BackupFile{Path: o.Path, KeyFile: o.KeyFile}
+	if info, _ := os.Stat(o.Path); info != nil && info.IsDir() {
+		var newer int
+		if file.Path, newer, err = (directory{path: o.Path}).findLatest(); err != nil {
+			return result, err
+		}
+		if ui.Step("using", "%s", file.Path); newer > 0 {
+			ui.Warnf("%d newer backups lack some or all volumes; name one to use it instead", newer)
+		}
+	}
+	if o.Server.Data != "" {
+		result.BackupInfo, err = file.RestoreWith(o.Server, server.RestoreOptions{NewNodes: o.NewNodes})
+		return result, err
+	}
+	c, err := connect()
+	if err != nil {
+		return result, err
+	}
+	defer c.Close()
+	info, err := file.Verify()
+	if err != nil {
+		return result, err
+	}
+	volumes, err := selectVolumes(info, o.Claim)
+	if err != nil {
+		return result, err
+	}
+	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
+	err = r.restoreVolumes(ctx, file, volumes)
+	return r.result, err
+}
+
+func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume, error) {
+	if !info.HasVolumes {
+		return nil, fmt.Errorf("%s has no volumes; only 'writ backup --volumes' saves them", info.File)
+	}
+	if claim == "" {
+		return info.Volumes, nil
+	}
+	i := slices.IndexFunc(info.Volumes, func(v server.BackupVolume) bool { return v.Claim == claim && v.Method != server.MethodEmpty })
+	if i < 0 {
+		saved := listNames(info.Volumes, func(v server.BackupVolume) bool { return v.HasData() && v.Claim != "" })
+		return nil, fmt.Errorf("%s has no data of the claim %q, given as NAMESPACE/NAME; it has: %s", info.File, claim, cmp.Or(saved, "none"))
+	}
+	return info.Volumes[i : i+1], nil
+}
+
+// restoreVolumes goes on after a volume has failed.
+func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupFile, volumes []server.BackupVolume) error {
+	var failures []string
+	restore := func(v server.BackupVolume, write func(io.Writer) error) error {
+		if err := r.restoreVolume(ctx, v, write); err != nil {
+			failures = append(failures, describe(v)+": "+terminal.Sanitize(err.Error()))
+		}
+		return ctx.Err()
+	}
+	err := file.ReadVolumes(volumes, restore)
+	for _, v := range volumes {
+		if isOmitted(v) && err == nil {
+			err = restore(v, nil)
+		}
+	}
+	if len(failures) > 0 {
+		err = errors.Join(err, fmt.Errorf("not restored:\n  %s", strings.Join(failures, "\n  ")))
+	}
+	if len(volumes) == 0 {
+		r.ui.Step("note", "the cluster had no volumes")
+	}
+	return err
+}

@@ -1,0 +1,156 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/uuid"
+	storagehelpers "k8s.io/component-helpers/storage/volume"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+// instanceLabel names the provisioned instance that may use a claim.
+const instanceLabel = "app.kubernetes.io/instance"
+
+// restorer puts volumes into a running cluster. A volume that is marked as created
+// starts no pod while its directory is missing, and that appears only when complete.
+type restorer struct {
+	o      RestoreOptions
+	ui     *terminal.Printer
+	client *client.Client
+	result RestoreResult
+}
+
+// restoreVolume takes a nil write for a volume that the backup lacks.
+func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume, write func(io.Writer) error) error {
+	errLacking := fmt.Errorf("the backup lacks its data (%s); use another backup", saved.Error)
+	if write == nil && r.o.Claim != "" {
+		return errLacking
+	}
+	v, err := r.findVolume(ctx, saved)
+	if err != nil {
+		return err
+	}
+	if err := r.assignNode(ctx, v); err != nil {
+		return err
+	}
+	placed := PlacedVolume{Name: v.Name, Node: volume.NodeName(v), description: describe(saved)}
+	if r.o.As != "" {
+		placed.description += " as " + r.o.As
+	}
+	state, err := r.client.ReadVolumeState(ctx, v.Name)
+	switch {
+	case err != nil:
+		return err
+	case state.Exists && r.o.Claim != "":
+		return fmt.Errorf("the claim %s has data, which is never replaced; restore to a new claim with --as NAME", cmp.Or(r.o.As, saved.ClaimObject.Name))
+	case state.Exists:
+		r.result.Kept = append(r.result.Kept, placed)
+		return nil
+	case write == nil:
+		return errLacking
+	}
+	if err = volume.CheckSpace(placed.Node, saved.Bytes, state.FreeBytes); err == nil {
+		err = r.client.RestoreVolume(ctx, v.Name, write)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; its pods wait until this command is run again", err)
+	}
+	r.result.Restored = append(r.result.Restored, placed)
+	return nil
+}
+
+// findVolume returns the volume that gets the data. For --claim it creates a missing claim.
+func (r *restorer) findVolume(ctx context.Context, saved server.BackupVolume) (*corev1.PersistentVolume, error) {
+	name := saved.Name
+	if r.o.Claim != "" {
+		key := api.PersistentVolumeClaim.Key(saved.ClaimObject.Namespace, cmp.Or(r.o.As, saved.ClaimObject.Name))
+		claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, r.client, key)
+		if apierrors.IsNotFound(err) {
+			return r.createClaim(ctx, saved, key.Name)
+		} else if err != nil {
+			return nil, err
+		}
+		name = claim.Spec.VolumeName
+	}
+	var v *corev1.PersistentVolume
+	var err error
+	if name != "" {
+		v, err = controller.Get[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume.Key("", name))
+	}
+	switch {
+	case err != nil && !apierrors.IsNotFound(err):
+		return nil, err
+	case v != nil && !volume.ShouldDelete(v) && (v.UID == saved.Volume.UID || v.Annotations[volume.SourceAnnotation] == r.formatSource(saved)):
+		return v.DeepCopy(), nil
+	case r.o.Claim != "":
+		return nil, fmt.Errorf("another claim has the name %s; delete it, or restore to a new claim with --as NAME", cmp.Or(r.o.As, saved.ClaimObject.Name))
+	}
+	return nil, fmt.Errorf("its PersistentVolume is not in this cluster; to create the claim again, use --claim %s", cmp.Or(saved.Claim, "with a backup in which it was bound"))
+}
+
+func (r *restorer) formatSource(saved server.BackupVolume) string {
+	return saved.Claim + " at " + r.result.Created.Format(time.RFC3339)
+}
+
+// assignNode gives a volume whose Node was deleted to the node of the options.
+func (r *restorer) assignNode(ctx context.Context, v *corev1.PersistentVolume) error {
+	if _, err := r.client.Get(ctx, api.Node.Key("", volume.NodeName(v))); !apierrors.IsNotFound(err) {
+		return err
+	}
+	if r.o.Node == "" {
+		return fmt.Errorf("its node %s is not in the cluster; join a machine under that name, or choose another with --node", volume.NodeName(v))
+	}
+	if _, err := r.client.Get(ctx, api.Node.Key("", r.o.Node)); err != nil {
+		return err
+	}
+	volume.Reassign(v, r.o.Node)
+	o, err := api.Encode(api.PersistentVolume, v)
+	if err == nil {
+		_, err = r.client.Update(ctx, o)
+	}
+	return err
+}
+
+// createClaim creates a claim like the saved one, with a volume that lacks its data.
+func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, name string) (*corev1.PersistentVolume, error) {
+	node := cmp.Or(r.o.Node, saved.Node)
+	if _, err := r.client.Get(ctx, api.Node.Key("", node)); err != nil {
+		return nil, fmt.Errorf("%w; choose a node with --node", err)
+	}
+	old := saved.ClaimObject
+	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
+		Name: "restored-" + string(uuid.NewUUID()),
+		Annotations: map[string]string{
+			storagehelpers.AnnDynamicallyProvisioned: volume.Provisioner, volume.StateAnnotation: volume.StateCreated, volume.SourceAnnotation: r.formatSource(saved),
+		},
+	}}
+	v.Spec.Local, v.Spec.NodeAffinity = &corev1.LocalVolumeSource{Path: volume.PathPrefix + v.Name}, volume.NodeAffinity(node)
+	v.Spec.ClaimRef = &corev1.ObjectReference{APIVersion: "v1", Kind: api.PersistentVolumeClaim.Kind, Namespace: old.Namespace, Name: name}
+	claim := &corev1.PersistentVolumeClaim{Spec: *old.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{Namespace: old.Namespace, Name: name, Labels: maps.Clone(old.Labels)}}
+	claim.Spec.VolumeName, claim.Spec.Selector = v.Name, nil
+	if claim.Labels[instanceLabel] == old.Name {
+		claim.Labels[instanceLabel] = name // so that a Dependency of that name starts on the data
+	}
+	createVolume, volumeErr := controller.CreateOperation(api.PersistentVolume, v)
+	createClaim, claimErr := controller.CreateOperation(api.PersistentVolumeClaim, claim)
+	if err := errors.Join(volumeErr, claimErr); err != nil {
+		return nil, err
+	}
+	_, err := r.client.Transact(ctx, api.Transaction{Operations: []api.Operation{createVolume, createClaim}})
+	return v, err
+}
