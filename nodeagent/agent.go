@@ -30,8 +30,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/console"
-	"github.com/writ-dev/writ/nodeagent/dns"
-	"github.com/writ-dev/writ/nodeagent/internal/egress"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/localvolume"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/network"
@@ -78,6 +77,7 @@ type Options struct {
 	StopGrace time.Duration
 	// KeepPods leaves pods running when the context of Run ends, for the next
 	// agent to adopt. It has no effect unless Runtime is a runtime.Durable.
+	// If the program calls Init, DNS, egress and published ports keep working too.
 	KeepPods bool
 	// Logger may be nil.
 	Logger *slog.Logger
@@ -90,8 +90,7 @@ type agent struct {
 	networks api.Networks
 
 	fabric    *network.Fabric
-	egress    *egress.Gateway
-	names     *dns.Server
+	plane     *dataplane.Client
 	logs      *logs.Store
 	consoles  console.Set
 	pods      *podSet
@@ -116,13 +115,13 @@ func Run(ctx context.Context, o Options) error {
 	a := &agent{o: o, log: o.Logger}
 	options := network.Options{Logger: o.Logger, Address: o.Address, MTU: o.MTU}
 	if o.KeepPods {
-		options.Pin = filepath.Join(o.Dir, "netns")
+		options.Pin = o.networkPin()
 	}
 	if a.fabric, err = network.Open(options); err != nil {
 		return fmt.Errorf("node agent: open network: %w", err)
 	}
 	err = a.run(ctx)
-	if err = errors.Join(err, a.fabric.Close()); err != nil {
+	if err = errors.Join(err, a.closeNetwork(ctx, err)); err != nil {
 		return fmt.Errorf("node agent: %w", err)
 	}
 	return nil
@@ -175,18 +174,9 @@ func (a *agent) run(ctx context.Context) error {
 		return fmt.Errorf("listen for API server requests: %w", err)
 	}
 	defer logListener.Close()
-	udp, tcp, err := a.listenOnGateway(ctx, 53)
-	if err != nil {
-		return fmt.Errorf("listen for DNS: %w", err)
+	if a.plane, err = a.openDataPlane(); err != nil {
+		return err
 	}
-	defer udp.Close()
-	defer tcp.Close()
-	relayUDP, relayTCP, err := a.listenOnGateway(ctx, network.RelayPort)
-	if err != nil {
-		return fmt.Errorf("listen for outbound connections: %w", err)
-	}
-	defer relayUDP.Close()
-	defer relayTCP.Close()
 
 	a.createParts(logListener.Addr())
 	if err := a.node.register(ctx); err != nil {
@@ -200,10 +190,8 @@ func (a *agent) run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		a.node.heartbeat, a.events.run, a.programs.run, a.watchRefusals, a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
-		a.peers.run, a.reportApplied, a.afterFirstProgram(a.watchTraffic), a.afterFirstProgram(a.restoreEgress),
-		a.afterFirstProgram(func(ctx context.Context) error { return a.egress.Run(ctx, relayUDP, relayTCP) }),
-		a.afterFirstProgram(func(ctx context.Context) error { return a.names.Run(ctx, udp, tcp) }),
+		a.node.heartbeat, a.events.run, a.programs.run, a.afterFirstProgram(a.watchRefusals), a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
+		a.peers.run, a.afterFirstProgram(a.peers.watchLiveness), a.reportApplied, a.afterFirstProgram(a.watchTraffic), a.afterFirstProgram(a.restoreEgress),
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },
 		func(ctx context.Context) error { return a.follow(ctx, api.GrantKind, a.grants.own, a.grants) },
 		func(ctx context.Context) error {
@@ -221,13 +209,10 @@ func (a *agent) run(ctx context.Context) error {
 
 // createParts makes the agent's parts; served is where the server reaches it.
 func (a *agent) createParts(served net.Addr) {
-	resolver := newResolver(a.o.DNSServer)
-	a.egress = a.newEgress(resolver)
 	a.ledger = &ledger{
-		readEdges: a.fabric.CollectTraffic, readExternal: a.egress.CollectTraffic,
+		readEdges: a.fabric.CollectTraffic, readExternal: a.plane.CollectTraffic,
 		owners: edgeOwners{}, since: time.Now(), accounts: map[string]api.Traffic{},
 	}
-	a.names = dns.New(dns.Options{Logger: a.log, External: a.egress, Resolver: resolver, Resolved: a.reportObservedLookup})
 	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}
 	a.node = &node{o: a.o, logs: served, log: a.log, tunnel: a.fabric.TunnelEndpoint(), renewNow: newSignal()}
@@ -243,8 +228,7 @@ func (a *agent) createParts(served net.Addr) {
 	a.grants.changed, a.pods.changed = a.programs.poke, a.programs.poke
 }
 
-// afterFirstProgram delays a part that would refuse everything until the grants
-// are known. Meanwhile its sockets queue what adopted pods send.
+// afterFirstProgram delays a part until the pods and grants are known.
 func (a *agent) afterFirstProgram(part func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := a.programs.settle(ctx); err != nil {

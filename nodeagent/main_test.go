@@ -48,6 +48,7 @@ var scratch string
 func TestMain(m *testing.M) {
 	sandbox.Init()
 	containerd.Init()
+	Init()
 	// No test may reach a public registry.
 	os.Setenv(image.MirrorsEnv, "*=127.0.0.1:1")
 	if !sandbox.Privileged() {

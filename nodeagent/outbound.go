@@ -3,38 +3,13 @@ package nodeagent
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/internal/egress"
-	"github.com/writ-dev/writ/nodeagent/network"
 )
-
-// outboundDialTimeout bounds an attempt to connect to an external host.
-const outboundDialTimeout = 30 * time.Second
-
-// newResolver returns the resolver for external names: the host's, or one that
-// asks only a given DNS server.
-func newResolver(server netip.AddrPort) *net.Resolver {
-	r := &net.Resolver{PreferGo: true}
-	if server.IsValid() {
-		r.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, server.String())
-		}
-	}
-	return r
-}
-
-func (a *agent) newEgress(resolver *net.Resolver) *egress.Gateway {
-	return egress.New(egress.Options{
-		Network: a.fabric, LookupIP: resolver.LookupNetIP, Dial: (&net.Dialer{Timeout: outboundDialTimeout}).DialContext,
-		IsLocal: egress.IsHostAddress, APIAddress: a.findAPIAddress, Report: a.reportOutbound, Logger: a.log,
-	})
-}
 
 // findAPIAddress follows the failover of the agent's client, which heartbeats keep current.
 func (a *agent) findAPIAddress() string {
@@ -42,21 +17,6 @@ func (a *agent) findAPIAddress() string {
 		return c.CurrentAddress()
 	}
 	return a.o.APIAddress
-}
-
-// listenOnGateway opens a port for pods, over UDP and TCP.
-func (a *agent) listenOnGateway(ctx context.Context, port uint16) (net.PacketConn, net.Listener, error) {
-	address := netip.AddrPortFrom(network.Gateway(), port).String()
-	udp, err := a.fabric.ListenPacket(ctx, "udp4", address)
-	if err != nil {
-		return nil, nil, err
-	}
-	tcp, err := a.fabric.Listen(ctx, "tcp4", address)
-	if err != nil {
-		udp.Close()
-		return nil, nil, err
-	}
-	return udp, tcp, nil
 }
 
 // groupExternalGrants returns the grants with external targets by local pod.
@@ -103,7 +63,7 @@ func (a *agent) countExternal(g *api.GrantSpec) []api.AccessCount {
 			if g.ClusterIP == api.APIServiceIP {
 				c.Target = fmt.Sprintf("%s/%s:%d", g.ServiceNamespace, g.ServiceName, api.APIServicePort)
 			}
-			c.Connections, c.Bytes = a.egress.Traffic(g.DependencyUID, destination)
+			c.Connections, c.Bytes = a.plane.Traffic(g.DependencyUID, destination)
 			out = append(out, c)
 		}
 	}
@@ -124,9 +84,12 @@ func (a *agent) applyNetworks() error {
 }
 
 // restoreEgress reopens the external hosts that adopted pods may have resolved.
-func (a *agent) restoreEgress(ctx context.Context) error {
+func (a *agent) restoreEgress(context.Context) error {
 	if !a.fabric.Adopted() {
 		return nil
 	}
-	return a.egress.ResolveDeclared(ctx)
+	if err := a.plane.ResolveDeclared(); err != nil {
+		a.log.Warn("resolve declared hosts", "error", err.Error())
+	}
+	return nil
 }

@@ -27,6 +27,8 @@ type peerTable struct {
 	wake  signal
 	// current is nil until the tunnel has been programmed.
 	current atomic.Pointer[topology]
+	// silent has the pod ranges of connected nodes that have stopped answering.
+	silent atomic.Pointer[[]netip.Prefix]
 	// warned holds the last warning about each node. It belongs to run.
 	warned map[string]string
 }

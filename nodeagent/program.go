@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 )
 
 // programmer brings the kernel and the DNS views to what pods and grants say.
@@ -42,13 +43,6 @@ func (p *programmer) markListed(k api.Kind) {
 	delete(p.unlisted, k.Kind)
 	p.mu.Unlock()
 	p.poke()
-}
-
-// pokeInbound says that published ports or their endpoints may have changed.
-func (p *programmer) pokeInbound() {
-	if p.a.peers.hasPeers() {
-		p.poke()
-	}
 }
 
 // poke says that something has changed.
@@ -134,6 +128,8 @@ func (p *programmer) once() error {
 	grants, pods := p.a.grants.all(), p.a.pods.tenants()
 	state, views := rulesOf(grants, pods)
 	nodes.dropUnreachable(state.Services)
+	silent := p.a.peers.listSilent()
+	dropSilent(state.Services, silent)
 	state.Edges = append(state.Edges, p.a.listInboundEdges(nodes.connected, pods)...)
 	p.a.ledger.beginProgram(grants, pods)
 	defer p.a.ledger.finishProgram()
@@ -142,10 +138,16 @@ func (p *programmer) once() error {
 	if err := p.a.fabric.Program(state); err != nil {
 		return err
 	}
-	if err := p.a.egress.SetPods(groupExternalGrants(grants, pods, p.a.networks)); err != nil {
+	access := dataplane.Access{Pods: groupExternalGrants(grants, pods, p.a.networks), Views: views}
+	backends := dataplane.Backends{Ports: p.a.services.listBackends(p.a.publisher.ingresses.all()), Silent: silent}
+	if err := p.a.plane.Program(access, backends, p.a.findAPIAddress()); err != nil {
 		return err
 	}
-	p.a.names.SetViews(views)
+	for _, pods := range silent {
+		if err := p.a.fabric.RebalanceConnects(pods); err != nil {
+			p.a.log.Warn("redirect connections from a silent node", "error", err.Error())
+		}
+	}
 	offers, undeclared := offersOf(grants, pods), findUndeclaredNames(grants)
 	p.mu.Lock()
 	p.done, p.offers, p.undeclared = count, offers, undeclared

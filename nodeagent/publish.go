@@ -3,10 +3,9 @@ package nodeagent
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"net"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -14,67 +13,52 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
-	"github.com/writ-dev/writ/nodeagent/internal/relay"
 )
 
 const (
-	// maxProxied bounds the connections through one published port.
-	maxProxied = 1024
-	// dialTimeout bounds an attempt to reach one endpoint.
+	// dialTimeout bounds an attempt of the agent itself to reach a pod.
 	dialTimeout = 3 * time.Second
 	// publishRetry is how often unavailable ports and failed writes are retried.
 	publishRetry = 2 * time.Second
 	// requestTimeout bounds one request of the publisher to the API.
 	requestTimeout = 10 * time.Second
+	// healthPort serves the health check for outside load balancers, as in kube-proxy.
+	healthPort = 10256
 )
 
-// publisher opens ports on the host for node ports, LoadBalancer Services and
-// Ingresses. Every node publishes node ports. Only the entry node publishes the
-// others, so that their status has one writer.
+// publisher has the data plane open ports on the host for node ports, LoadBalancer
+// Services and Ingresses, and keeps this node's entry in their status.
 type publisher struct {
 	a         *agent
 	ingresses mirror[networkingv1.Ingress]
 	classes   mirror[networkingv1.IngressClass]
-	proxy     *ingress.Proxy
 	wake      signal
 
 	// The rest belongs to the goroutine that reconciles.
-	open        map[publishedPort]*hostPort
-	http, https *hostPort
-	secrets     map[[2]string]cachedSecret
+	ready []readyNode
+	// open has the actual number of each open port.
+	open    map[dataplane.Port]int32
+	secrets map[[2]string]cachedSecret
+	// routed is set once this agent has replaced the routes.
+	routed  bool
+	written map[types.UID]statusWrite
 	// warned holds the warnings of this reconcile and of the one before.
 	warned, warnedBefore map[eventKey]bool
 }
 
-// publishedPort is a Service port and where it should be on the host.
-type publishedPort struct {
-	backend      ingress.Backend
-	protocol     corev1.Protocol
-	host         string
-	port         int32
-	loadBalancer bool
-}
-
 func newPublisher(a *agent) *publisher {
-	p := &publisher{a: a, wake: newSignal(), open: map[publishedPort]*hostPort{}, secrets: map[[2]string]cachedSecret{}}
+	p := &publisher{a: a, wake: newSignal(), secrets: map[[2]string]cachedSecret{}, written: map[types.UID]statusWrite{}}
 	p.classes.changed = p.wake.raise
-	p.ingresses.changed = func() { p.wake.raise(); a.programs.pokeInbound() }
-	p.proxy = ingress.New(ingress.Options{
-		Endpoints: func(b ingress.Backend) ([]netip.AddrPort, string) {
-			return a.services.pickEndpoints(b, corev1.ProtocolTCP)
-		},
-		Dial: p.dialPod, Logger: a.log,
-	})
+	p.ingresses.changed = func() { a.programs.poke(); p.wake.raise() }
 	return p
 }
 
-// run publishes until ctx ends, then closes all ports.
+// run publishes until ctx ends.
 func (p *publisher) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.a.follow(ctx, api.Ingress, api.ListOptions{FewBookmarks: true}, &p.ingresses) })
@@ -88,38 +72,68 @@ func (p *publisher) run(ctx context.Context) error {
 		case <-p.wake:
 		case <-tick.C:
 		case <-ctx.Done():
-			p.publishServices(ctx, nil, false)
-			p.publishIngresses(ctx, false)
 			return g.Wait()
 		}
-		p.warned, p.warnedBefore = map[eventKey]bool{}, p.warned
-		entry := findEntryNode(p.a.peers.nodes.all()) == p.a.o.Name
-		p.publishServices(ctx, p.a.services.services.all(), entry)
-		p.publishIngresses(ctx, entry)
+		// An adopted proxy keeps its ports until everything is listed, and a new port
+		// needs its backends.
+		if known, _ := p.classes.complete(1); !known || p.a.programs.settle(ctx) != nil {
+			continue
+		}
+		if err := p.reconcile(ctx); err != nil {
+			p.a.log.Error("publish ports", "error", err.Error())
+		}
 	}
 }
 
-// findEntryNode returns the name of the oldest ready node.
-func findEntryNode(nodes []*corev1.Node) string {
-	nodes = slices.DeleteFunc(nodes, func(n *corev1.Node) bool { return !affinity.IsReady(n) })
-	if len(nodes) == 0 {
-		return ""
+func (p *publisher) reconcile(ctx context.Context) (err error) {
+	p.warned, p.warnedBefore = map[eventKey]bool{}, p.warned
+	maps.DeleteFunc(p.written, func(_ types.UID, w statusWrite) bool { return time.Since(w.at) > 2*maxRewritePause })
+	nodes := p.a.peers.nodes.all()
+	p.ready = listReadyNodes(nodes)
+	// In one order, so that all nodes give a contested port to the same Service.
+	services := slices.SortedFunc(slices.Values(p.a.services.services.all()), func(a, b *corev1.Service) int {
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
+	})
+	served := p.listServedIngresses()
+	wanted := p.listIngressPorts(served...)
+	for _, s := range services {
+		wanted = append(wanted, p.listPorts(s)...)
 	}
-	return slices.MinFunc(nodes, func(a, b *corev1.Node) int {
-		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
-	}).Name
+	health := dataplane.Port{Role: dataplane.Health, Protocol: corev1.ProtocolTCP, Host: p.a.o.Publish, Number: healthPort}
+	if len(wanted) > 0 {
+		wanted = append(wanted, health)
+	}
+	cordoned := slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return n.Name == p.a.o.Name && n.Spec.Unschedulable })
+	if p.open, err = p.a.plane.Publish(p.buildRoutes(ctx, served, cordoned), wanted); err != nil {
+		return err
+	}
+	if len(wanted) > 0 {
+		// Agents on loopback share the port, and no outside load balancer reaches them.
+		if err := p.ensureOpen(health, []int32{healthPort}, nil); err != nil && !net.ParseIP(health.Host).IsLoopback() {
+			p.warn(referTo(api.Node, &p.a.node.registered.Load().ObjectMeta), "HealthCheckUnavailable", fmt.Sprintf("%v; stop the program that uses the port", err))
+		}
+	}
+	p.publishServices(ctx, services)
+	p.publishIngresses(ctx, served)
+	return nil
+}
+
+func (p *publisher) buildRoster(clusterIP string) roster {
+	return buildRoster(p.ready, readyNode{p.a.o.Name, p.a.node.address()}, clusterIP)
 }
 
 // listPorts returns where a Service is to be published.
-func (p *publisher) listPorts(s *corev1.Service, entry bool) []publishedPort {
-	var list []publishedPort
+func (p *publisher) listPorts(s *corev1.Service) []dataplane.Port {
+	var list []dataplane.Port
+	balanced := isBalanced(s) && !p.buildRoster(s.Spec.ClusterIP).yields
 	for _, port := range s.Spec.Ports {
 		backend := ingress.Backend{Namespace: s.Namespace, Service: s.Name, Port: networkingv1.ServiceBackendPort{Number: port.Port}}
 		if port.NodePort != 0 {
-			list = append(list, publishedPort{backend, port.Protocol, p.a.o.Publish, port.NodePort, false})
+			list = append(list, dataplane.Port{Role: dataplane.NodePort, Backend: backend, Protocol: port.Protocol, Host: p.a.o.Publish, Number: port.NodePort})
 		}
-		if entry && isBalanced(s) {
-			list = append(list, publishedPort{backend, port.Protocol, p.loadBalancerHost(s), port.Port, true})
+		if balanced {
+			host := findBalancerHost(p.a.o.Publish, s.Spec.ClusterIP)
+			list = append(list, dataplane.Port{Role: dataplane.LoadBalancer, Backend: backend, Protocol: port.Protocol, Host: host, Number: port.Port})
 		}
 	}
 	return list
@@ -130,17 +144,6 @@ func isBalanced(s *corev1.Service) bool {
 	return s.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.LoadBalancerClass == nil
 }
 
-// loadBalancerHost gives each Service its own address on loopback, so that
-// several can use one port: 127.96.3.4 for the cluster IP 10.96.3.4.
-func (p *publisher) loadBalancerHost(s *corev1.Service) string {
-	clusterIP := net.ParseIP(s.Spec.ClusterIP).To4()
-	if clusterIP == nil || !net.ParseIP(p.a.o.Publish).IsLoopback() {
-		return p.a.o.Publish
-	}
-	clusterIP[0] = 127
-	return clusterIP.String()
-}
-
 // advertise returns the IP address under which clients reach an open port.
 func (p *publisher) advertise(host string) string {
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
@@ -149,115 +152,73 @@ func (p *publisher) advertise(host string) string {
 	return host
 }
 
-func (p *publisher) publishServices(ctx context.Context, services []*corev1.Service, entry bool) {
-	wanted := map[publishedPort]bool{}
+func (p *publisher) publishServices(ctx context.Context, services []*corev1.Service) {
+	// After a restart and on a new node, those who had a port come first.
 	for _, s := range services {
-		for _, port := range p.listPorts(s, entry) {
-			wanted[port] = true
-		}
-	}
-	for port, open := range p.open {
-		if !wanted[port] {
-			open.stop()
-			delete(p.open, port)
-		}
-	}
-	// After a restart or a change of the entry node, those who had a port come first.
-	for _, s := range services {
-		for _, port := range p.listPorts(s, entry) {
-			if hadPort(s, port) {
-				p.ensurePort(ctx, s, port)
+		for _, port := range p.listPorts(s) {
+			if p.hadPort(s, port) {
+				p.ensureServicePort(s, port)
 			}
 		}
 	}
 	for _, s := range services {
 		var ports []corev1.PortStatus
-		for _, port := range p.listPorts(s, entry) {
-			if open := p.ensurePort(ctx, s, port); open != nil && port.loadBalancer {
-				ports = append(ports, corev1.PortStatus{Port: open.number, Protocol: port.protocol})
+		for _, port := range p.listPorts(s) {
+			if p.ensureServicePort(s, port); p.open[port] != 0 && port.Role == dataplane.LoadBalancer {
+				ports = append(ports, corev1.PortStatus{Port: p.open[port], Protocol: port.Protocol})
 			}
 		}
-		if entry && isBalanced(s) {
+		if isBalanced(s) {
 			p.reportLoadBalancer(ctx, s, ports)
 		}
 	}
 }
 
-// reportLoadBalancer writes the address and the ports that are really open.
+// reportLoadBalancer writes this node's address and the ports that are really open.
 func (p *publisher) reportLoadBalancer(ctx context.Context, s *corev1.Service, ports []corev1.PortStatus) {
-	var status corev1.LoadBalancerStatus
+	var own []corev1.LoadBalancerIngress
 	if len(ports) == len(s.Spec.Ports) {
-		status.Ingress = []corev1.LoadBalancerIngress{{IP: p.advertise(p.loadBalancerHost(s)), IPMode: new(corev1.LoadBalancerIPModeProxy), Ports: ports}}
+		own = append(own, corev1.LoadBalancerIngress{IP: p.advertise(findBalancerHost(p.a.o.Publish, s.Spec.ClusterIP)), IPMode: new(corev1.LoadBalancerIPModeProxy), Ports: ports})
 	}
-	if !equality.Semantic.DeepEqual(status, s.Status.LoadBalancer) {
+	r := p.buildRoster(s.Spec.ClusterIP)
+	entries := mergeEntries(r, s.Status.LoadBalancer.Ingress, own, func(e corev1.LoadBalancerIngress) string { return e.IP })
+	if r.own >= 0 && !equality.Semantic.DeepEqual(entries, s.Status.LoadBalancer.Ingress) {
 		s = s.DeepCopy()
-		s.Status.LoadBalancer = status
-		p.updateStatus(ctx, api.Service, s)
+		s.Status.LoadBalancer.Ingress = entries
+		p.updateStatus(ctx, api.Service, s, s.UID, fmt.Sprint(r, ports))
 	}
 }
 
-// ensurePort opens a port unless it is open. It warns and returns nil if it cannot.
-func (p *publisher) ensurePort(ctx context.Context, s *corev1.Service, port publishedPort) *hostPort {
-	if open := p.open[port]; open != nil {
-		return open
+// ensureOpen opens a port at one of some numbers, unless it is open.
+func (p *publisher) ensureOpen(port dataplane.Port, numbers []int32, reserved []dataplane.Range) (err error) {
+	if p.open[port] == 0 {
+		p.open[port], err = p.a.plane.Open(port, numbers, reserved)
 	}
-	numbers, reason := []int32{port.port}, "NodePortUnavailable"
-	var isReserved func(int32) bool
-	if port.loadBalancer {
-		numbers, reason = listBalancerPorts(s, port), "LoadBalancerUnavailable"
-		isReserved = func(number int32) bool { return p.isReserved(port, number) }
-	}
-	open, err := openHostPort(port.protocol, port.host, numbers, isReserved)
-	if err != nil {
-		p.warn(referTo(api.Service, &s.ObjectMeta), reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.backend.Port.Number, err))
-		return nil
-	}
-	if !slices.Contains(withFallbacks(port.port), open.number) {
-		p.warn(referTo(api.Service, &s.ObjectMeta), "LoadBalancerPortMoved", fmt.Sprintf("port %d is reserved or in use on the node, so it is published as port %d", port.port, open.number))
-	}
-	open.start(ctx, func(ctx context.Context) {
-		if open.udp != nil {
-			relay.ServeDatagrams(ctx, open.udp, maxProxied, p.a.log, func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
-				return p.dialService(ctx, "udp", port)
-			})
-			return
-		}
-		relay.ServeStreams(ctx, open.tcp, maxProxied, p.a.log, func(ctx context.Context, _ net.Conn) (net.Conn, error) {
-			return p.dialService(ctx, "tcp", port)
-		})
-	})
-	p.open[port] = open
-	return open
+	return err
 }
 
-// dialService connects to the first ready endpoint that answers.
-func (p *publisher) dialService(ctx context.Context, network string, port publishedPort) (c net.Conn, err error) {
-	endpoints, _ := p.a.services.pickEndpoints(port.backend, port.protocol)
-	err = errors.New("no ready endpoint")
-	for _, e := range endpoints {
-		if c, err = p.dialPod(ctx, network, e.String()); err == nil {
-			break
-		}
+// ensureServicePort opens a port unless it is open, and warns if it cannot.
+func (p *publisher) ensureServicePort(s *corev1.Service, port dataplane.Port) {
+	if p.open[port] != 0 {
+		return
 	}
-	return c, err
+	numbers, reason := []int32{port.Number}, "NodePortUnavailable"
+	var reserved []dataplane.Range
+	if port.Role == dataplane.LoadBalancer {
+		numbers, reserved, reason = p.listBalancerPorts(s, port), p.listReserved(port), "LoadBalancerUnavailable"
+	}
+	about := referTo(api.Service, &s.ObjectMeta)
+	if err := p.ensureOpen(port, numbers, reserved); err != nil {
+		p.warn(about, reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.Backend.Port.Number, err))
+	} else if !slices.Contains(withFallbacks(port.Number), p.open[port]) {
+		p.warnForCluster(about, "LoadBalancerPortMoved", fmt.Sprintf("port %d is reserved or in use on the node, so it is published as port %d", port.Number, p.open[port]))
+	}
 }
 
-func (p *publisher) dialPod(ctx context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	return p.a.fabric.Dial(ctx, network, address)
-}
-
-// updateStatus writes a status. The next reconcile retries a failed write.
-func (p *publisher) updateStatus(ctx context.Context, k api.Kind, typed runtime.Object) {
-	request, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	o, err := api.Encode(k, typed)
-	if err == nil {
-		_, err = p.a.o.Client.UpdateStatus(request, o)
-	}
-	if err != nil && ctx.Err() == nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-		p.a.log.Warn("write published address", "kind", k.Kind, "error", err.Error())
+// warnForCluster is warn for what all nodes find. Only the oldest records it.
+func (p *publisher) warnForCluster(about corev1.ObjectReference, reason, message string) {
+	if len(p.ready) > 0 && p.ready[0].name == p.a.o.Name {
+		p.warn(about, reason, message)
 	}
 }
 

@@ -1,9 +1,11 @@
 package nodeagent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
 )
 
@@ -23,69 +26,81 @@ type cachedSecret struct {
 	read   time.Time
 }
 
-// publishIngresses configures the proxy and keeps its ports open while an
-// Ingress needs them. The status lists the HTTP port, then the HTTPS port.
-func (p *publisher) publishIngresses(ctx context.Context, entry bool) {
+// listServedIngresses returns the Ingresses that this node serves, in a stable order.
+func (p *publisher) listServedIngresses() []*networkingv1.Ingress {
+	if p.buildRoster("").yields {
+		return nil
+	}
 	classes := p.classes.all()
-	known, _ := p.classes.complete(1)
-	served := slices.DeleteFunc(p.ingresses.all(), func(in *networkingv1.Ingress) bool {
-		return !entry || !known || !ingress.IsServed(in, classes)
-	})
-	for _, w := range p.proxy.Configure(served, p.newSecretGetter(ctx)) {
-		p.warn(referTo(api.Ingress, &w.Ingress.ObjectMeta), w.Reason, w.Message)
-	}
-	secure := slices.DeleteFunc(slices.Clone(served), func(in *networkingv1.Ingress) bool { return len(in.Spec.TLS) == 0 })
-	p.http = p.ensureIngressPort(ctx, p.http, served, false)
-	p.https = p.ensureIngressPort(ctx, p.https, secure, true)
-	for _, in := range served {
-		needed := []*hostPort{p.http}
-		if len(in.Spec.TLS) > 0 {
-			needed = append(needed, p.https)
-		}
-		var status networkingv1.IngressLoadBalancerStatus
-		if !slices.Contains(needed, nil) {
-			address := networkingv1.IngressLoadBalancerIngress{IP: p.advertise(p.a.o.Publish)}
-			for _, port := range needed {
-				address.Ports = append(address.Ports, networkingv1.IngressPortStatus{Port: port.number, Protocol: corev1.ProtocolTCP})
-			}
-			status.Ingress = append(status.Ingress, address)
-		}
-		if !equality.Semantic.DeepEqual(status, in.Status.LoadBalancer) {
-			in = in.DeepCopy()
-			in.Status.LoadBalancer = status
-			p.updateStatus(ctx, api.Ingress, in)
-		}
-	}
+	served := slices.DeleteFunc(p.ingresses.all(), func(in *networkingv1.Ingress) bool { return !ingress.IsServed(in, classes) })
+	slices.SortFunc(served, func(a, b *networkingv1.Ingress) int { return cmp.Compare(a.UID, b.UID) })
+	return served
 }
 
-// ensureIngressPort returns the proxy's HTTP or HTTPS port, open if it has users.
-func (p *publisher) ensureIngressPort(ctx context.Context, open *hostPort, users []*networkingv1.Ingress, secure bool) *hostPort {
-	if len(users) == 0 {
-		if open != nil {
-			open.stop()
-		}
+// listIngressPorts returns the ports that Ingresses need: HTTP, then HTTPS.
+func (p *publisher) listIngressPorts(list ...*networkingv1.Ingress) []dataplane.Port {
+	http, _ := p.findIngressPort(dataplane.HTTP)
+	https, _ := p.findIngressPort(dataplane.HTTPS)
+	switch {
+	case len(list) == 0:
 		return nil
+	case slices.ContainsFunc(list, func(in *networkingv1.Ingress) bool { return len(in.Spec.TLS) > 0 }):
+		return []dataplane.Port{http, https}
 	}
-	if open != nil {
-		return open
-	}
-	flag := "--http-port"
-	if secure {
-		flag = "--https-port"
-	}
-	open, err := openHostPort(corev1.ProtocolTCP, p.a.o.Publish, p.listIngressPorts(secure), nil)
-	if err != nil {
-		for _, in := range users {
-			p.warn(referTo(api.Ingress, &in.ObjectMeta), "IngressUnavailable", fmt.Sprintf("%v; choose another port with %s", err, flag))
+	return []dataplane.Port{http}
+}
+
+// buildRoutes reads the certificates and warns about what is not served as written. It
+// returns nil while an adopted proxy may have a certificate that cannot be read now.
+func (p *publisher) buildRoutes(ctx context.Context, served []*networkingv1.Ingress, cordoned bool) *dataplane.Routes {
+	routes := &dataplane.Routes{Ingresses: served, KeyPairs: map[string]dataplane.KeyPair{}, Cordoned: cordoned}
+	getSecret, complete := p.newSecretGetter(ctx), true
+	warnings := ingress.Check(served, func(namespace, name string) (*corev1.Secret, error) {
+		secret, err := getSecret(namespace, name)
+		if err == nil {
+			routes.KeyPairs[namespace+"/"+name] = dataplane.KeyPair{Certificate: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
 		}
-		return nil
-	}
-	open.start(ctx, func(ctx context.Context) {
-		if err := p.proxy.Serve(ctx, open.tcp, secure); err != nil {
-			p.a.log.Error("serve Ingresses", "error", err.Error())
-		}
+		complete = complete && (err == nil || permanent(err))
+		return secret, err
 	})
-	return open
+	if !complete && !p.routed && p.a.fabric.Adopted() {
+		return nil
+	}
+	p.routed = true
+	for _, w := range warnings {
+		p.warnForCluster(referTo(api.Ingress, &w.Ingress.ObjectMeta), w.Reason, w.Message)
+	}
+	return routes
+}
+
+// publishIngresses opens the ports that Ingresses need, and writes this node's entry.
+func (p *publisher) publishIngresses(ctx context.Context, served []*networkingv1.Ingress) {
+	failures := map[dataplane.Port]error{}
+	for _, port := range p.listIngressPorts(served...) {
+		_, numbers := p.findIngressPort(port.Role)
+		failures[port] = p.ensureOpen(port, numbers, nil)
+	}
+	r := p.buildRoster("")
+	for _, in := range served {
+		entry, open := networkingv1.IngressLoadBalancerIngress{IP: p.advertise(p.a.o.Publish)}, true
+		for _, port := range p.listIngressPorts(in) {
+			entry.Ports = append(entry.Ports, networkingv1.IngressPortStatus{Port: p.open[port], Protocol: corev1.ProtocolTCP})
+			if err := failures[port]; err != nil {
+				open = false
+				p.warn(referTo(api.Ingress, &in.ObjectMeta), "IngressUnavailable", fmt.Sprintf("%v; choose another port with --%s-port", err, strings.ToLower(string(port.Role))))
+			}
+		}
+		var own []networkingv1.IngressLoadBalancerIngress
+		if open {
+			own = append(own, entry)
+		}
+		entries := mergeEntries(r, in.Status.LoadBalancer.Ingress, own, func(e networkingv1.IngressLoadBalancerIngress) string { return e.IP })
+		if r.own >= 0 && !equality.Semantic.DeepEqual(entries, in.Status.LoadBalancer.Ingress) {
+			in = in.DeepCopy()
+			in.Status.LoadBalancer.Ingress = entries
+			p.updateStatus(ctx, api.Ingress, in, in.UID, fmt.Sprint(r, own))
+		}
+	}
 }
 
 // newSecretGetter returns a getter for one reconcile; Secrets that it is not

@@ -8,69 +8,89 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 )
 
-// listIngressPorts returns the ports to try for the proxy's HTTP or HTTPS.
-func (p *publisher) listIngressPorts(secure bool) []int32 {
-	standard, chosen := int32(80), p.a.o.HTTPPort
-	if secure {
-		standard, chosen = 443, p.a.o.HTTPSPort
+// withFallbacks lists the ports to try for one that may be privileged or in use:
+// itself, 8080 for 80 and the like, then any free port.
+func withFallbacks(port int32) []int32 {
+	if port < 1024 {
+		return []int32{port, port + 8000, 0}
+	}
+	return []int32{port, 0}
+}
+
+// findIngressPort returns the HTTP or HTTPS port, and the numbers to try for it.
+func (p *publisher) findIngressPort(role dataplane.Role) (dataplane.Port, []int32) {
+	numbers, chosen := withFallbacks(80), p.a.o.HTTPPort
+	if role == dataplane.HTTPS {
+		numbers, chosen = withFallbacks(443), p.a.o.HTTPSPort
 	}
 	if chosen != 0 {
-		return []int32{int32(chosen)}
+		numbers = []int32{int32(chosen)}
 	}
-	return withFallbacks(standard)
+	return dataplane.Port{Role: role, Protocol: corev1.ProtocolTCP, Host: p.a.o.Publish, Number: numbers[0]}, numbers
 }
 
-// isReserved reports whether a LoadBalancer must leave a port alone, although it
-// may be free now: a node port, or one that the proxy or the API server needs.
-func (p *publisher) isReserved(port publishedPort, number int32) bool {
-	switch _, apiPort, _ := net.SplitHostPort(p.a.o.APIAddress); {
-	case port.host != p.a.o.Publish:
-		return false // it has an address of its own
-	case number >= api.FirstNodePort && number <= api.LastNodePort:
-		return true
-	case port.protocol != corev1.ProtocolTCP:
-		return false
-	case apiPort == strconv.Itoa(int(number)):
-		return true
+// listReserved returns the ports that a LoadBalancer must leave alone, although they
+// may be free now: node ports, and those of Ingresses, the health check and the API.
+func (p *publisher) listReserved(port dataplane.Port) []dataplane.Range {
+	if port.Host != p.a.o.Publish {
+		return nil // it has an address of its own
 	}
-	return p.isIngressPort(number, p.http, false) || p.isIngressPort(number, p.https, true)
+	reserved := []dataplane.Range{{First: api.FirstNodePort, Last: api.LastNodePort}}
+	if port.Protocol != corev1.ProtocolTCP {
+		return reserved
+	}
+	_, apiPort, _ := net.SplitHostPort(p.a.o.APIAddress)
+	apiNumber, _ := strconv.ParseUint(apiPort, 10, 16) // 0 reserves nothing
+	for _, number := range slices.Concat([]int32{healthPort, int32(apiNumber)}, p.listNeededByIngress(dataplane.HTTP), p.listNeededByIngress(dataplane.HTTPS)) {
+		reserved = append(reserved, dataplane.Range{First: number, Last: number})
+	}
+	return reserved
 }
 
-// isIngressPort reports whether number is the proxy's first choice, or the fallback
-// that it would need. open is its current port, if any.
-func (p *publisher) isIngressPort(number int32, open *hostPort, secure bool) bool {
-	numbers := p.listIngressPorts(secure)
-	switch i := slices.Index(numbers, number); {
-	case i <= 0:
-		return i == 0
-	case open != nil:
-		return open.number == number
+// listNeededByIngress returns the first choice of an Ingress port, and the fallback
+// that it has or would need.
+func (p *publisher) listNeededByIngress(role dataplane.Role) []int32 {
+	port, numbers := p.findIngressPort(role)
+	if p.open[port] != 0 || len(numbers) == 1 {
+		return []int32{port.Number, p.open[port]}
 	}
-	first, err := openHostPort(corev1.ProtocolTCP, p.a.o.Publish, numbers[:1], nil)
-	if err == nil {
-		first.close()
+	first, err := net.Listen("tcp", net.JoinHostPort(port.Host, strconv.Itoa(int(port.Number))))
+	if err != nil {
+		return numbers
 	}
-	return err != nil
+	first.Close()
+	return numbers[:1]
+}
+
+// listPrecedents returns this node's entry of a LoadBalancer's status. Without one it
+// returns the other nodes', so that all tend to use the same ports.
+func (p *publisher) listPrecedents(s *corev1.Service, port dataplane.Port) []corev1.LoadBalancerIngress {
+	entries := s.Status.LoadBalancer.Ingress
+	if i := slices.IndexFunc(entries, func(e corev1.LoadBalancerIngress) bool { return e.IP == p.advertise(port.Host) }); i >= 0 {
+		return entries[i : i+1]
+	}
+	return entries
 }
 
 // hadPort reports whether a LoadBalancer's status has the port that it asks for, or
 // that port's fixed fallback.
-func hadPort(s *corev1.Service, port publishedPort) bool {
-	return port.loadBalancer && slices.ContainsFunc(s.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool {
+func (p *publisher) hadPort(s *corev1.Service, port dataplane.Port) bool {
+	return port.Role == dataplane.LoadBalancer && slices.ContainsFunc(p.listPrecedents(s, port), func(in corev1.LoadBalancerIngress) bool {
 		return slices.ContainsFunc(in.Ports, func(had corev1.PortStatus) bool {
-			return had.Protocol == port.protocol && slices.Contains(withFallbacks(port.port), had.Port)
+			return had.Protocol == port.Protocol && slices.Contains(withFallbacks(port.Number), had.Port)
 		})
 	})
 }
 
 // listBalancerPorts returns the ports to try for a LoadBalancer. A port that the
 // kernel chose earlier comes before a new one.
-func listBalancerPorts(s *corev1.Service, port publishedPort) []int32 {
-	numbers := withFallbacks(port.port)
-	i := slices.IndexFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.port && p.Protocol == port.protocol })
-	for _, in := range s.Status.LoadBalancer.Ingress {
+func (p *publisher) listBalancerPorts(s *corev1.Service, port dataplane.Port) []int32 {
+	numbers := withFallbacks(port.Number)
+	i := slices.IndexFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.Number && p.Protocol == port.Protocol })
+	for _, in := range p.listPrecedents(s, port) {
 		if len(in.Ports) == len(s.Spec.Ports) && in.Ports[i].Port > api.LastNodePort {
 			numbers = slices.Insert(numbers, len(numbers)-1, in.Ports[i].Port)
 		}

@@ -29,6 +29,10 @@ func (a *agent) watchRefusals(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		names, err := a.plane.Poll(a.findAPIAddress())
+		if err != nil {
+			a.log.Warn("poll the data plane", "error", err.Error())
+		}
 		refused, err := a.fabric.Refusals()
 		if err != nil {
 			a.log.Warn("read refused attempts", "error", err.Error())
@@ -39,7 +43,7 @@ func (a *agent) watchRefusals(ctx context.Context) error {
 			a.reportPackets(r)
 		}
 		a.reportObservations()
-		for _, r := range a.names.Refused() {
+		for _, r := range names {
 			if p := a.pods.at(r.From); p != nil {
 				a.reportLookup(p, r)
 			}
@@ -90,7 +94,7 @@ func (a *agent) reportPackets(r network.Refusal) {
 		return
 	}
 	address := netip.AddrPortFrom(r.To, r.Port)
-	to, how := a.egress.Describe(r.From, address, r.Proto), fmt.Sprintf("tried %s over %s", address, r.Proto)
+	to, how := a.plane.Describe(r), fmt.Sprintf("tried %s over %s", address, r.Proto)
 	if r.Proto != network.TCP && r.Proto != network.UDP {
 		to = r.To.String()
 		how = fmt.Sprintf("sent %s (IP protocol %d) to %s", r.Proto, uint8(r.Proto), to)

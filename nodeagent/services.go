@@ -1,16 +1,18 @@
 package nodeagent
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
 )
 
@@ -21,35 +23,13 @@ type serviceTable struct {
 	a        *agent
 	services mirror[corev1.Service]
 	slices   mirror[discoveryv1.EndpointSlice]
-
-	mu sync.Mutex
-	// pools caches ready endpoints until a Service or EndpointSlice changes.
-	pools map[poolKey]*pool
-}
-
-type poolKey struct {
-	backend  ingress.Backend
-	protocol corev1.Protocol
-}
-
-// pool is the ready endpoints of a Service port.
-type pool struct {
-	ready       []netip.AddrPort
-	appProtocol string
-	next        int
 }
 
 func newServiceTable(a *agent) *serviceTable {
-	t := &serviceTable{a: a, pools: map[poolKey]*pool{}}
-	t.slices.changed = func() { t.clearPools(); a.programs.pokeInbound() }
-	t.services.changed = func() { t.slices.changed(); a.publisher.wake.raise() }
+	t := &serviceTable{a: a}
+	t.slices.changed = func() { a.programs.poke() }
+	t.services.changed = func() { a.programs.poke(); a.publisher.wake.raise() }
 	return t
-}
-
-func (t *serviceTable) clearPools() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	clear(t.pools)
 }
 
 // run follows both kinds until ctx ends.
@@ -68,8 +48,12 @@ type endpoint struct {
 
 // endpoints returns what is behind a Service's port of that name.
 func (t *serviceTable) endpoints(s *corev1.Service, port string) []endpoint {
+	return findEndpoints(t.slices.all(), s, port)
+}
+
+func findEndpoints(among []*discoveryv1.EndpointSlice, s *corev1.Service, port string) []endpoint {
 	var list []endpoint
-	for _, slice := range t.slices.all() {
+	for _, slice := range among {
 		if slice.Namespace != s.Namespace || slice.Labels[discoveryv1.LabelServiceName] != s.Name {
 			continue
 		}
@@ -90,42 +74,44 @@ func (t *serviceTable) endpoints(s *corev1.Service, port string) []endpoint {
 	return list
 }
 
-// pickEndpoints returns the ready endpoints of a Service port, starting with
-// another one each time, and the port's appProtocol.
-func (t *serviceTable) pickEndpoints(b ingress.Backend, protocol corev1.Protocol) ([]netip.AddrPort, string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	key := poolKey{b, protocol}
-	p := t.pools[key]
-	if p == nil {
-		p = t.buildPool(b, protocol)
-		t.pools[key] = p
-	}
-	p.next = (p.next + 1) % max(1, len(p.ready))
-	return slices.Concat(p.ready[p.next:], p.ready[:p.next]), p.appProtocol
-}
-
 func isBackend(b ingress.Backend, s *corev1.Service, port corev1.ServicePort) bool {
 	return s.Namespace == b.Namespace && s.Name == b.Service && (port.Port == b.Port.Number || port.Name != "" && port.Name == b.Port.Name)
 }
 
-func (t *serviceTable) buildPool(b ingress.Backend, protocol corev1.Protocol) *pool {
-	p := new(pool)
+// listBackends returns the Service ports that published ports may lead to. It has all
+// those of a namespace with an Ingress, so that a route can change before or after it.
+func (t *serviceTable) listBackends(ingresses []*networkingv1.Ingress) []dataplane.ServicePort {
+	routed := map[string]bool{}
+	for _, in := range ingresses {
+		routed[in.Namespace] = true
+	}
+	byService := map[[2]string][]*discoveryv1.EndpointSlice{}
+	for _, slice := range t.slices.all() {
+		key := [2]string{slice.Namespace, slice.Labels[discoveryv1.LabelServiceName]}
+		byService[key] = append(byService[key], slice)
+	}
+	var list []dataplane.ServicePort
 	for _, s := range t.services.all() {
 		for _, port := range s.Spec.Ports {
-			if port.Protocol != protocol || !isBackend(b, s, port) {
+			if port.NodePort == 0 && !isBalanced(s) && !routed[s.Namespace] {
 				continue
 			}
+			p := dataplane.ServicePort{Namespace: s.Namespace, Service: s.Name, Name: port.Name, Number: port.Port, Protocol: port.Protocol}
 			if port.AppProtocol != nil {
-				p.appProtocol = *port.AppProtocol
+				p.AppProtocol = *port.AppProtocol
 			}
-			for _, e := range t.endpoints(s, port.Name) {
+			for _, e := range findEndpoints(byService[[2]string{s.Namespace, s.Name}], s, port.Name) {
 				// An EndpointSlice may name any address, such as the node's own.
 				if e.ready && t.a.networks.Pods.Contains(e.address.Addr()) {
-					p.ready = append(p.ready, e.address)
+					p.Endpoints = append(p.Endpoints, e.address)
 				}
 			}
+			slices.SortFunc(p.Endpoints, netip.AddrPort.Compare)
+			list = append(list, p)
 		}
 	}
-	return p
+	slices.SortStableFunc(list, func(a, b dataplane.ServicePort) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Service, b.Service))
+	})
+	return list
 }

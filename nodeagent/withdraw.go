@@ -42,6 +42,11 @@ func (a *agent) withdraw(ctx context.Context, p *corev1.Pod) {
 			return
 		}
 	}
+	// Published ports follow the endpoints with the next program.
+	a.services.slices.readProgress()
+	if a.programs.settle(ctx) != nil {
+		return
+	}
 	if behind := a.awaitPeers(ctx, uid); len(behind) > 0 {
 		a.log.Warn("stopping a pod that may still receive traffic", "pod", p.Namespace+"/"+p.Name, "nodes", behind)
 	}

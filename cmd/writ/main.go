@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/cli"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
@@ -14,6 +15,7 @@ import (
 func main() {
 	sandbox.Init()
 	containerd.Init()
+	nodeagent.Init()
 	quickstart.Start()
 	os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr))
 }

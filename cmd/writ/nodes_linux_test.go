@@ -73,9 +73,12 @@ func (c *labCluster) joinNodes(names ...string) {
 	}
 }
 
-func (c *labCluster) startAgent(name string, flags ...string) {
+func (c *labCluster) startAgent(name string, flags ...string) { c.startAgentOf("writ", name, flags...) }
+
+// startAgentOf is startAgent with another binary, whose file name must be writ.
+func (c *labCluster) startAgentOf(binary, name string, flags ...string) {
 	c.agents[name] = c.start(name, c.nodes[name], append([]string{
-		"writ", "agent", "--name=" + name, "--dir=" + name, "--dns=192.0.2.53",
+		binary, "agent", "--name=" + name, "--dir=" + name, "--dns=192.0.2.53",
 		"--runtime=containerd", "--containerd-socket=" + c.daemon.Socket, "--cgroup-parent=" + c.daemon.CgroupParent,
 	}, flags...)...)
 }
@@ -260,8 +263,8 @@ func TestTwoHundredPodsLeaveNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkAgentMemory reads the resident memory of an agent and of its log
-// writer, with 100 pods that may all reach each other.
+// BenchmarkAgentMemory reads the resident memory of an agent, its log writer and
+// its proxy, with 100 pods that may all reach each other.
 func BenchmarkAgentMemory(b *testing.B) {
 	if !enterContainerdLab(b) {
 		return
@@ -278,7 +281,9 @@ func BenchmarkAgentMemory(b *testing.B) {
 	report(agent, "VmRSS", "agent-MB")
 	report(agent, "VmHWM", "agent-peak-MB")
 	for _, p := range processes() {
-		if p.parent == agent {
+		if p.parent == agent && strings.HasPrefix(p.command, "writ-proxy") {
+			report(p.pid, "RssAnon", "proxy-unshared-MB")
+		} else if p.parent == agent {
 			report(p.pid, "RssAnon", "logger-unshared-MB")
 		}
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/cli"
 	"github.com/writ-dev/writ/cmd/writ/internal/hello"
+	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
@@ -31,6 +32,7 @@ var binDir string
 func TestMain(m *testing.M) {
 	sandbox.Init()
 	containerd.Init()
+	nodeagent.Init()
 	if filepath.Base(os.Args[0]) == "writ" || hello.IsInvoked() {
 		os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr))
 	}

@@ -67,6 +67,8 @@ type Server struct {
 	resolved func(netip.Addr, string)
 	// lookups holds a token for each upstream lookup in progress.
 	lookups chan struct{}
+	// drain holds a request to Run to finish.
+	drain chan struct{}
 	// views is replaced as a whole and never changed.
 	views atomic.Pointer[map[netip.Addr]*zone]
 
@@ -88,7 +90,7 @@ type attempts struct {
 func New(o Options) *Server {
 	s := &Server{
 		log: o.Logger, now: o.Now, external: o.External, resolver: o.Resolver, resolved: o.Resolved,
-		lookups: make(chan struct{}, maxLookups), refused: map[refusedName]*attempts{},
+		drain: make(chan struct{}, 1), lookups: make(chan struct{}, maxLookups), refused: map[refusedName]*attempts{},
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -109,6 +111,14 @@ func (s *Server) SetViews(views map[netip.Addr]View) {
 	s.views.Store(&zones)
 }
 
+// Drain makes Run answer the queries that it has read, and return.
+func (s *Server) Drain() {
+	select {
+	case s.drain <- struct{}{}:
+	default:
+	}
+}
+
 // Run serves both sockets, which it closes, until ctx ends.
 func (s *Server) Run(ctx context.Context, udp net.PacketConn, tcp net.Listener) error {
 	handler := dns.HandlerFunc(s.serve)
@@ -124,6 +134,12 @@ func (s *Server) Run(ctx context.Context, udp net.PacketConn, tcp net.Listener) 
 	running := len(servers)
 	select {
 	case <-ctx.Done():
+	case <-s.drain:
+		grace, cancel := context.WithTimeout(ctx, idleTimeout)
+		defer cancel()
+		for _, d := range servers {
+			_ = d.ShutdownContext(grace) // one that has not started or finished is closed below
+		}
 	case err := <-ended:
 		errs = append(errs, err)
 		running--

@@ -88,3 +88,15 @@ func (f *Fabric) SetPeers(netip.Prefix, []Peer) error { return ErrUnsupported }
 
 // TunnelEndpoint returns the zero value.
 func (f *Fabric) TunnelEndpoint() netip.AddrPort { return netip.AddrPort{} }
+
+// Join returns ErrUnsupported.
+func Join(string) (*Fabric, error) { return nil, ErrUnsupported }
+
+// Leave does nothing.
+func (f *Fabric) Leave() error { return nil }
+
+// HasPods returns false.
+func (f *Fabric) HasPods() bool { return false }
+
+// RebalanceConnects returns ErrUnsupported.
+func (f *Fabric) RebalanceConnects(netip.Prefix) error { return ErrUnsupported }

@@ -160,14 +160,21 @@ func (c *channel) dump(s *nftables.Set) ([]nftables.SetElement, error) {
 // caller's namespace, so it must not be used again.
 func (c *channel) close() error { return c.conn.CloseLasting() }
 
-// loadRules creates the table. In an existing one it replaces the fixed rules,
-// which may be another version's, and keeps what was programmed. Only root has
-// an existing table, and a socket that takes it all in one transaction.
-func loadRules(t *thread) (*rules, error) {
+// newRules describes the table and its sets, without asking the kernel.
+func newRules(t *thread) *rules {
 	r := &rules{
 		thread: t, seen: map[*nftables.Set]map[[keyLen]byte]uint64{}, collected: map[Edge]Count{},
 		table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: "writ"},
 	}
+	r.defineSets()
+	return r
+}
+
+// loadRules creates the table. In an existing one it replaces the fixed rules,
+// which may be another version's, and keeps what was programmed. Only root has
+// an existing table, and a socket that takes it all in one transaction.
+func loadRules(t *thread) (*rules, error) {
+	r := newRules(t)
 	var err error
 	if r.w, err = openChannel(t); err != nil {
 		return nil, err
@@ -199,7 +206,7 @@ func (r *rules) close() error {
 	return errors.Join(errs...)
 }
 
-func (r *rules) addSets() error {
+func (r *rules) defineSets() {
 	concat := func(name string, types ...nftables.SetDatatype) *nftables.Set {
 		return &nftables.Set{
 			Table: r.table, Name: name, Concatenation: true,
@@ -225,6 +232,9 @@ func (r *rules) addSets() error {
 		s.HasTimeout, s.Timeout, s.Size = true, refusedAge, maxRefused
 	}
 	r.sets.egress = concat("egress", ip, ip, proto, port, nftables.TypeMark)
+}
+
+func (r *rules) addSets() error {
 	for _, s := range append(r.sets.listProgrammed(), r.sets.refused, r.sets.observed, r.sets.traffic) {
 		if err := r.w.conn.AddSet(s, nil); err != nil {
 			return fmt.Errorf("add set %s: %w", s.Name, err)

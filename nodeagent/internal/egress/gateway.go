@@ -3,7 +3,7 @@
 //
 // The pod network has no uplink. Packet rules redirect a granted connection to
 // the Gateway, which checks it again and relays it over an ordinary socket of
-// the agent. So it needs no privileges and changes nothing in the host's network.
+// the host. So it needs no privileges and changes nothing in the host's network.
 //
 // A host name is granted by its DNS answers: their addresses are in the packet
 // rules before the pod sees them. An expired answer stops new connections only;
@@ -73,6 +73,8 @@ type Gateway struct {
 	o Options
 	// programming serializes changes of the packet rules. Take it before mu.
 	programming sync.Mutex
+	// retired, guarded by programming, says that a successor has the packet rules.
+	retired bool
 
 	mu      sync.Mutex // guards what follows, and all that the pods hold
 	pods    map[netip.Addr]*podState
@@ -87,17 +89,23 @@ type podState struct {
 	flows   map[*flow]bool
 }
 
+func newPodState(p Pod) *podState {
+	return &podState{Pod: p, answers: map[dns.ExternalName]*answer{}, flows: map[*flow]bool{}}
+}
+
 // New returns a Gateway that allows nothing.
 func New(o Options) *Gateway {
 	return &Gateway{o: o, pods: map[netip.Addr]*podState{}, traffic: map[trafficKey]*traffic{}}
 }
 
-// Run relays what arrives on the sockets of network.RelayPort until ctx ends.
+// Run relays what arrives on the sockets of network.RelayPort until ctx ends, or
+// until both have stopped accepting and their connections have ended.
 func (g *Gateway) Run(ctx context.Context, udp net.PacketConn, tcp net.Listener) error {
 	var all sync.WaitGroup
-	defer all.Wait()
 	all.Go(func() { relay.ServeStreams(ctx, tcp, maxNodeFlows, g.o.Logger, g.connectStream) })
 	all.Go(func() { relay.ServeDatagrams(ctx, udp, maxNodeFlows, g.o.Logger, g.connectDatagrams) })
+	drained := make(chan struct{})
+	go func() { all.Wait(); close(drained) }()
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
 	for {
@@ -106,7 +114,7 @@ func (g *Gateway) Run(ctx context.Context, udp net.PacketConn, tcp net.Listener)
 			if err := g.expireAnswers(ctx, now); err != nil {
 				g.o.Logger.Error("expire DNS answers", "error", err.Error())
 			}
-		case <-ctx.Done():
+		case <-drained:
 			return ctx.Err()
 		}
 	}
@@ -133,7 +141,7 @@ func (g *Gateway) SetPods(pods map[netip.Addr]Pod) error {
 	dependencies := map[string]bool{}
 	for ip, p := range pods {
 		if g.pods[ip] == nil {
-			g.pods[ip] = &podState{Pod: p, answers: map[dns.ExternalName]*answer{}, flows: map[*flow]bool{}}
+			g.pods[ip] = newPodState(p)
 		}
 		for _, grant := range p.Grants {
 			dependencies[grant.DependencyUID] = true
@@ -151,6 +159,9 @@ func (g *Gateway) SetPods(pods map[netip.Addr]Pod) error {
 func (g *Gateway) programRules() error {
 	g.programming.Lock()
 	defer g.programming.Unlock()
+	if g.retired {
+		return nil
+	}
 	var list []network.Egress
 	g.mu.Lock()
 	for ip, p := range g.pods {

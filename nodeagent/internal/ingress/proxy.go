@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -36,6 +35,8 @@ type Options struct {
 type Proxy struct {
 	o                   Options
 	http1, h2c          *http.Transport
+	buffers             bufferPool
+	draining            atomic.Bool
 	config              atomic.Pointer[config]
 	fallbackCertificate func() (*tls.Certificate, error)
 }
@@ -58,18 +59,34 @@ func New(o Options) *Proxy {
 
 // Configure replaces all routes and certificates. On a conflict the oldest
 // Ingress wins.
-func (p *Proxy) Configure(list []*networkingv1.Ingress, secret SecretGetter) []Warning {
+func (p *Proxy) Configure(list []*networkingv1.Ingress, secret SecretGetter) {
+	c, _ := buildConfig(list, secret)
+	p.config.Store(c)
+}
+
+// Check returns what Configure would not serve as written.
+func Check(list []*networkingv1.Ingress, secret SecretGetter) []Warning {
+	_, warnings := buildConfig(list, secret)
+	return warnings
+}
+
+func buildConfig(list []*networkingv1.Ingress, secret SecretGetter) (*config, []Warning) {
 	list = slices.SortedFunc(slices.Values(list), func(a, b *networkingv1.Ingress) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 	routes, warnings := buildRoutes(list)
 	certificates, more := loadCertificates(list, secret)
-	p.config.Store(&config{routes, certificates})
-	return append(warnings, more...)
+	return &config{routes, certificates}, append(warnings, more...)
 }
 
+// Drain asks each client, with its next response, to use a new connection. Closing an
+// idle one instead could lose a request that is on its way.
+func (p *Proxy) Drain() { p.draining.Store(true) }
+
 // Serve serves HTTP, or HTTPS if secure is set, until ctx ends. It closes l.
+// If the caller closes l, open connections go on until they or ctx end.
 func (p *Proxy) Serve(ctx context.Context, l net.Listener, secure bool) error {
+	var active sync.WaitGroup
 	server := &http.Server{
 		Handler: p, ReadHeaderTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, Protocols: new(http.Protocols),
 		BaseContext: func(net.Listener) context.Context { return ctx },
@@ -81,17 +98,50 @@ func (p *Proxy) Serve(ctx context.Context, l net.Listener, secure bool) error {
 	defer p.http1.CloseIdleConnections()
 	defer p.h2c.CloseIdleConnections()
 	defer context.AfterFunc(ctx, func() { server.Close() })()
+	l = countedListener{l, &active}
 	if secure {
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: p.selectCertificate})
 	}
-	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	err := server.Serve(l)
+	if errors.Is(err, net.ErrClosed) {
+		active.Wait()
+	} else if !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
+// countedListener counts its open connections.
+type countedListener struct {
+	net.Listener
+	open *sync.WaitGroup
+}
+
+func (l countedListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return c, err
+	}
+	l.open.Add(1)
+	return &countedConn{tcp, sync.OnceFunc(l.open.Done)}, nil
+}
+
+type countedConn struct {
+	*net.TCPConn
+	done func()
+}
+
+func (c *countedConn) Close() error {
+	defer c.done()
+	return c.TCPConn.Close()
+}
+
 // ServeHTTP routes one request.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if p.draining.Load() && r.Header.Get("Upgrade") == "" {
+		w.Header().Set("Connection", "close") // a GOAWAY in HTTP/2
+	}
 	// A backend would resolve /public/../admin to a path that no rule exposes.
 	if slices.Contains(strings.Split(r.URL.Path, "/"), "..") {
 		http.Error(w, `the path must not contain ".."`, http.StatusBadRequest)
@@ -116,29 +166,22 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			pr.Out.URL.RawQuery = pr.In.URL.RawQuery // not interpreted here, so passed on as it is
 			pr.SetXForwarded()
 		},
-		Transport: failover{transport, endpoints},
-		ErrorLog:  slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),
+		Transport: failover{transport, endpoints}, BufferPool: &p.buffers,
+		ErrorLog: slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),
 	}
 	proxy.ServeHTTP(w, r)
 }
 
-// failover sends a request to the first endpoint that accepts a connection.
-type failover struct {
-	transport http.RoundTripper
-	endpoints []netip.AddrPort
+// bufferPool saves an allocation of 32 KiB for each response.
+type bufferPool struct{ pool sync.Pool }
+
+const bufferSize = 32 << 10
+
+func (b *bufferPool) Get() []byte {
+	if buffer, ok := b.pool.Get().(*[bufferSize]byte); ok {
+		return buffer[:]
+	}
+	return make([]byte, bufferSize)
 }
 
-func (f failover) RoundTrip(r *http.Request) (response *http.Response, err error) {
-	for _, endpoint := range f.endpoints {
-		attempt := r.Clone(r.Context())
-		attempt.URL.Scheme, attempt.URL.Host = "http", endpoint.String()
-		if r.Body != nil {
-			attempt.Body = io.NopCloser(r.Body) // a failed dial closes it; ReverseProxy closes the real one
-		}
-		response, err = f.transport.RoundTrip(attempt)
-		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
-			break
-		}
-	}
-	return response, err
-}
+func (b *bufferPool) Put(buffer []byte) { b.pool.Put((*[bufferSize]byte)(buffer)) }

@@ -2,9 +2,11 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 )
@@ -19,6 +21,7 @@ const (
 // ServeDatagrams relays UDP until ctx ends. Each client address is a flow with
 // its own socket from connect, which must not block. Datagrams are dropped if
 // connect fails, or if limit flows exist. It closes all sockets before it returns.
+// After a read deadline on l, it only returns the replies of the flows that exist.
 func ServeDatagrams(ctx context.Context, l net.PacketConn, limit int, log *slog.Logger, connect func(context.Context, netip.AddrPort) (net.Conn, error)) {
 	var (
 		all   sync.WaitGroup
@@ -31,6 +34,10 @@ func ServeDatagrams(ctx context.Context, l net.PacketConn, limit int, log *slog.
 	buffer := make([]byte, maxDatagram)
 	for {
 		n, client, err := l.ReadFrom(buffer)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			all.Wait()
+			return
+		}
 		if err != nil {
 			if ctx.Err() == nil {
 				log.Error("read datagram", "address", l.LocalAddr().String(), "error", err.Error())

@@ -15,7 +15,8 @@ import (
 
 // ServeStreams accepts connections until ctx ends, and joins each to the one
 // that connect returns. The client gets a reset if connect fails, or if limit
-// connections are open. It closes l and all connections before it returns.
+// connections are open. It closes l and all connections before it returns. If the
+// caller closes l, open connections go on until they or ctx end.
 func ServeStreams(ctx context.Context, l net.Listener, limit int, log *slog.Logger, connect func(context.Context, net.Conn) (net.Conn, error)) {
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -153,6 +153,7 @@ func Purge(ctx context.Context, dir string) error {
 		return err
 	}
 	r.logger.Close()
+	r.cgroup.Child(detachedGroup).Kill()
 	if err := errors.Join(r.cgroup.Remove(ctx), r.daemon.removeNamespace(ctx)); err != nil {
 		return err
 	}

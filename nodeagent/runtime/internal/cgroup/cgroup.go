@@ -171,6 +171,18 @@ func (g Group) ReadStats() (Stats, error) {
 	return Stats{time.Duration(m.GetCPU().GetUsage().GetTotal()), max(0, workingSet), m.GetMemory().GetUsage().GetLimit(), m.GetMemoryOomControl().GetOomKill()}, err
 }
 
+// Kill kills the processes of the cgroup itself. Remove reports if any is left.
+func (g Group) Kill() {
+	for _, dir := range g.Dirs() {
+		list, _ := os.ReadFile(path.Join(dir, "cgroup.procs"))
+		for field := range strings.FieldsSeq(string(list)) {
+			if pid, _ := strconv.Atoi(field); pid > 0 {
+				_ = unix.Kill(pid, unix.SIGKILL)
+			}
+		}
+	}
+}
+
 // Remove removes the cgroup and its children, once their processes have ended.
 func (g Group) Remove(ctx context.Context) error {
 	for _, dir := range g.Dirs() {

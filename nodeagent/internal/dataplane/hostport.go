@@ -1,33 +1,24 @@
-package nodeagent
+package dataplane
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"strconv"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/nodeagent/internal/relay"
 )
 
-// hostPort is an open port in the host's network. It has one of tcp and udp.
+// hostPort is an open port. It has one of tcp and udp.
 type hostPort struct {
 	tcp    net.Listener
 	udp    net.PacketConn
 	number int32
 	// stop ends what serves the port and waits for it.
 	stop func()
-}
-
-// withFallbacks lists the ports to try for one that may be privileged or in use:
-// itself, 8080 for 80 and the like, then any free port.
-func withFallbacks(port int32) []int32 {
-	if port < 1024 {
-		return []int32{port, port + 8000, 0}
-	}
-	return []int32{port, 0}
 }
 
 // openHostPort opens the first of some ports that is available and not reserved;
@@ -47,7 +38,7 @@ func openHostPort(protocol corev1.Protocol, host string, ports []int32, isReserv
 // listenUnreserved checks a port before it binds it, so that it never holds a reserved
 // one. Port 0 is checked afterwards, when the kernel has chosen a number.
 func listenUnreserved(protocol corev1.Protocol, host string, port int32, isReserved func(int32) bool) (*hostPort, error) {
-	const reserved = "port %d is reserved for Ingresses, node ports or the API"
+	const reserved = "port %d is reserved for Ingresses, node ports, the health check or the API"
 	if port != 0 && isReserved != nil && isReserved(port) {
 		return nil, fmt.Errorf(reserved, port)
 	}
@@ -74,22 +65,20 @@ func listen(protocol corev1.Protocol, address string) (*hostPort, error) {
 	return &hostPort{tcp: tcp, number: int32(relay.AddrPort(tcp.Addr()).Port())}, nil
 }
 
-// close closes a port that was not started.
+// close closes a port that is not served.
 func (p *hostPort) close() {
 	if p.udp != nil {
 		p.udp.Close()
-	} else {
+	} else if p.tcp != nil {
 		p.tcp.Close()
 	}
 }
 
-// start runs serve, which must close the socket when its context ends.
-func (p *hostPort) start(ctx context.Context, serve func(context.Context)) {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	p.stop = func() { cancel(); <-done }
-	go func() {
-		defer close(done)
-		serve(ctx)
-	}()
+// stopAccepting makes what serves the port finish its connections and take no more.
+func (p *hostPort) stopAccepting() {
+	if p.udp != nil {
+		_ = p.udp.SetReadDeadline(time.Unix(1, 0)) // fails only if it is closed already
+	} else {
+		p.tcp.Close()
+	}
 }

@@ -1,0 +1,16 @@
+//go:build !linux
+
+package dataplane
+
+import "github.com/writ-dev/writ/nodeagent/network"
+
+// Init does nothing.
+func Init() {}
+
+// CanDetach returns false.
+func CanDetach() bool { return false }
+
+// Attach returns network.ErrUnsupported.
+func Attach(Options, string, string, func(pid int) error) (*Client, error) {
+	return nil, network.ErrUnsupported
+}
