@@ -198,6 +198,7 @@ func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 		tokens, _ = a.o.Client.(pod.TokenIssuer)
 	}
 	bindings, _ := a.o.Client.(pod.BindingSource)
+	images, _ := a.o.Client.(pod.ImageSource)
 	h.worker = pod.New(pod.Options{
 		Pod: p, Runtime: a.o.Runtime, Logs: a.logs, Consoles: &a.consoles, Dir: s.volumeDir(),
 		ResolvConf: dns.ResolvConf(network.Gateway(), p.Namespace), Domain: dns.SearchList(p.Namespace)[0], HostIP: a.node.address(),
@@ -223,6 +224,7 @@ func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 			return a.volumes.ClaimDir(ctx, p.Namespace, name)
 		},
 		Services:   func() []pod.ServiceLink { return listServiceLinks(a.grants.all(), p) },
+		Images:     images,
 		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
 		Tokens:     tokens, Bindings: bindings, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
 		Admit:  func() error { return s.pressure.admit(p) },

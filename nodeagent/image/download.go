@@ -84,7 +84,7 @@ func (p *pull) stageBlob(ctx context.Context, blob v1.Descriptor, progress func(
 	}
 	// The link keeps the blob alive through a concurrent Remove or Prune.
 	path := filepath.Join(p.staging, blob.Digest.Hex)
-	if os.Link(p.store.blobPath(blob.Digest.Hex), path) == nil && hasDigest(path, blob.Digest) {
+	if p.store.isSharedBlob(blob.Digest) && os.Link(p.store.blobPath(blob.Digest.Hex), path) == nil && hasDigest(path, blob.Digest) {
 		progress(blob.Size)
 		return nil
 	}

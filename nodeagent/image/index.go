@@ -12,6 +12,9 @@ import (
 const (
 	// pulledAnnotation marks an image that was pulled and never built or loaded.
 	pulledAnnotation = "dev.writ.image.pulled"
+	// uploadedAnnotation marks an image that came only from a cluster's uploads. It
+	// has pulledAnnotation too, so that it is pruned.
+	uploadedAnnotation = "dev.writ.image.uploaded"
 	// indexesAnnotation lists the digests of the multi-platform indexes from
 	// which the image was selected, separated by spaces.
 	indexesAnnotation = "dev.writ.image.indexes"
@@ -19,12 +22,12 @@ const (
 
 // origin records where an image came from.
 type origin struct {
-	pulled  bool
-	indexes []string
+	pulled, uploaded bool
+	indexes          []string
 }
 
 func originOf(d v1.Descriptor) origin {
-	return origin{pulled: d.Annotations[pulledAnnotation] != "", indexes: strings.Fields(d.Annotations[indexesAnnotation])}
+	return origin{pulled: d.Annotations[pulledAnnotation] != "", uploaded: d.Annotations[uploadedAnnotation] != "", indexes: strings.Fields(d.Annotations[indexesAnnotation])}
 }
 
 // annotate returns d as an index entry with the given name, which may be empty.
@@ -35,6 +38,9 @@ func (o origin) annotate(d v1.Descriptor, name string) v1.Descriptor {
 	}
 	if o.pulled {
 		d.Annotations[pulledAnnotation] = "true"
+	}
+	if o.uploaded {
+		d.Annotations[uploadedAnnotation] = "true"
 	}
 	maps.DeleteFunc(d.Annotations, func(_, value string) bool { return value == "" })
 	return d
@@ -54,7 +60,7 @@ func addEntry(index *v1.IndexManifest, image v1.Descriptor, name string, from or
 	for _, d := range index.Manifests {
 		if d.Digest == image.Digest {
 			known := originOf(d)
-			from = origin{pulled: from.pulled && known.pulled, indexes: slices.Concat(from.indexes, known.indexes)}
+			from = origin{pulled: from.pulled && known.pulled, uploaded: from.uploaded && known.uploaded, indexes: slices.Concat(from.indexes, known.indexes)}
 		}
 	}
 	var kept, displaced []v1.Descriptor

@@ -109,7 +109,7 @@ func (p *pull) run(ctx context.Context, name string) (v1.Hash, error) {
 		return v1.Hash{}, err
 	}
 	defer release()
-	return entry.Digest, p.commit(entry, name, origin{pulled: true, indexes: indexes})
+	return entry.Digest, p.store.commitStaged(p.staging, entry, name, origin{pulled: true, indexes: indexes})
 }
 
 // resolveImage returns this machine's image and the indexes that lead to it.
@@ -199,19 +199,19 @@ func (p *pull) stageImage(ctx context.Context, img v1.Image, digest v1.Hash) err
 	return writeBlob(filepath.Join(p.staging, digest.Hex), digest, bytes.NewReader(raw))
 }
 
-// commit moves the staged blobs into the store and names the image.
-func (p *pull) commit(entry v1.Descriptor, name string, from origin) error {
-	blobs, err := os.ReadDir(p.staging)
+// commitStaged moves the staged blobs into the store and names the image.
+func (s *Store) commitStaged(staging string, entry v1.Descriptor, name string, from origin) error {
+	blobs, err := os.ReadDir(staging)
 	if err != nil {
 		return err
 	}
-	return p.store.addImage(entry, name, from, func() error {
+	return s.addImage(entry, name, from, func() error {
 		for _, blob := range blobs {
-			if err := os.Rename(filepath.Join(p.staging, blob.Name()), p.store.blobPath(blob.Name())); err != nil {
+			if err := os.Rename(filepath.Join(staging, blob.Name()), s.blobPath(blob.Name())); err != nil {
 				return err
 			}
 		}
 		// The blobs must have their names on disk before the index refers to them.
-		return atomicfile.SyncDir(p.store.blobPath(""))
+		return atomicfile.SyncDir(s.blobPath(""))
 	})
 }

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
@@ -43,7 +47,52 @@ func (s *Store) push(ctx context.Context, ref, destination string) (Result, erro
 		return Result{}, err
 	}
 	if err := remote.Write(at.actual, img, append(s.remoteOptions(auth), remote.WithContext(ctx))...); err != nil {
-		return Result{}, at.explainError(err)
+		return Result{}, at.explainPushError(err)
 	}
 	return Result{Ref: at.actual.Context().Name() + "@" + entry.Digest.String(), Digest: entry.Digest.String()}, nil
+}
+
+// PushPinned uploads the local image NAME@DIGEST to the repository NAME. It gets a tag
+// of its own, because registries may delete untagged images.
+func (s *Store) PushPinned(ctx context.Context, ref string) error {
+	name, digest, _ := strings.Cut(ref, "@sha256:")
+	_, err := s.push(ctx, ref, fmt.Sprintf("%s:writ-%.16s", name, digest))
+	return err
+}
+
+// inquiryTimeout bounds IsPushed.
+const inquiryTimeout = 30 * time.Second
+
+// IsPushed asks the registry of ref whether it has the image, with Docker's credentials.
+func (s *Store) IsPushed(ctx context.Context, ref string) (bool, error) {
+	at, err := locateImage(ref)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, inquiryTimeout)
+	defer cancel()
+	auth, err := dockerCredentials(ctx, at)
+	if err != nil {
+		return false, err
+	}
+	_, err = remote.Head(at.actual, append(s.remoteOptions(auth), remote.WithContext(ctx))...)
+	if err == nil || httpStatus(err) == http.StatusNotFound {
+		return err == nil, nil
+	}
+	return false, at.explainError(err)
+}
+
+// explainPushError is explainError with the remedies of a push.
+func (at location) explainPushError(err error) error {
+	repository := at.actual.Context()
+	host := repository.RegistryStr()
+	switch status := httpStatus(err); {
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return fmt.Errorf("registry %s denied access for the push; run `docker login %[1]s` as a user who may write to %s (%w)", host, repository.RepositoryStr(), err)
+	case status != 0 && status != http.StatusTooManyRequests:
+		return fmt.Errorf("registry %s refused the push; check that it is writable and has space, and that the repository %s exists (%w)", host, repository.RepositoryStr(), err)
+	case errors.As(err, new(*net.OpError)):
+		return fmt.Errorf("registry %s is unreachable; check its name, the network, HTTPS_PROXY and %s (%w)", host, MirrorsEnv, err)
+	}
+	return at.explainError(err)
 }

@@ -12,7 +12,7 @@
 // whenever it is read; a directory below rootfs/ is complete; building the
 // same sources for the same platform gives the same digest wherever they lie.
 //
-// Only Pull and Push contact a registry. The package never runs a container.
+// Only Pull, IsPushed and the pushes contact a registry. The package never runs a container.
 //
 //	store, err := image.Open(dir)
 //	built, err := store.Build(ctx, image.BuildOptions{Dir: "./web", Ref: "guestbook/web"})

@@ -31,6 +31,8 @@ type Rootfs struct {
 	Config Config
 	// Pulled is false for an image that was built or loaded.
 	Pulled bool
+	// Uploaded is as in Store.IsUploaded.
+	Uploaded bool
 }
 
 // Config is how the image wants to be run.
@@ -143,7 +145,7 @@ func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, e
 	c := config.Config
 	return Rootfs{
 		Digest: entry.Digest.String(), ConfigDigest: manifest.Config.Digest.String(), Layers: []string{dir}, Pulled: originOf(entry).pulled,
-		Config: Config{Entrypoint: c.Entrypoint, Cmd: c.Cmd, Env: c.Env, WorkingDir: c.WorkingDir, User: c.User, StopSignal: c.StopSignal},
+		Uploaded: originOf(entry).uploaded, Config: Config{Entrypoint: c.Entrypoint, Cmd: c.Cmd, Env: c.Env, WorkingDir: c.WorkingDir, User: c.User, StopSignal: c.StopSignal},
 	}, nil
 }
 

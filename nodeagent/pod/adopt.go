@@ -118,6 +118,7 @@ func (w *Worker) adopt(ctx, setup context.Context) error {
 		if err := w.durable.AdoptContainer(ctx, runtimeID(c), r.console.Streams()); err != nil {
 			w.log.Warn("connect container streams", "container", c.spec.Name, "error", err.Error())
 		}
+		w.adoptUpload(c.image)
 		w.task(func() { w.awaitExit(ctx, c, r) })
 	}
 	return nil

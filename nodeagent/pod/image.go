@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -30,11 +31,17 @@ func (w *Worker) ensureImage(ctx context.Context, c *container, ref string) (run
 }
 
 // applyPullPolicy applies a container's imagePullPolicy. A built or loaded image is
-// never replaced by a pull.
+// never replaced by a pull, and an upload arrives under any policy.
 func (w *Worker) applyPullPolicy(ctx context.Context, c *container, ref string) (runtime.ImageInfo, error) {
 	policy := c.spec.ImagePullPolicy
 	info, err := w.o.Runtime.Image(ctx, ref)
 	absent := errors.Is(err, runtime.ErrImageNotFound)
+	if absent || info.Uploaded {
+		if info, err = w.fetchUpload(ctx, ref); !errors.Is(err, errNotUploaded) {
+			return info, err
+		}
+		absent = true // another namespace's upload counts as absent
+	}
 	switch {
 	case errors.Is(err, runtime.ErrInvalidImageName):
 		return info, waitError{err, reasonInvalidImage, eventFailed}
@@ -75,6 +82,9 @@ func (w *Worker) pullImage(ctx context.Context, c *container, ref string) (runti
 	if err != nil {
 		for _, cause := range skipped {
 			err = fmt.Errorf("%w; %w", err, cause)
+		}
+		if api.UploadDigest(ref) != "" {
+			err = fmt.Errorf("%w; if Writ built this image, %s", err, uploadRemedy)
 		}
 		return info, waitError{err, reasonPullError, eventFailed}
 	}

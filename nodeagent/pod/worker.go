@@ -57,6 +57,8 @@ type Options struct {
 	// FreeImages removes unused images when the disk is full, and returns how
 	// many. Optional.
 	FreeImages func(ctx context.Context) int
+	// Images has the images that were uploaded to the cluster. Optional.
+	Images ImageSource
 	// ServiceAccount, Tokens and CA (PEM) give the pod its API credentials. Optional.
 	ServiceAccount func(ctx context.Context, name string) (*corev1.ServiceAccount, error)
 	Tokens         TokenIssuer
@@ -100,6 +102,7 @@ type Worker struct {
 	volumes   volumeSet
 	pauses    pauseState
 	bindings  bindingSet
+	uploads   sync.Map // the digests of the uploaded images that the pod may run
 
 	mu     sync.Mutex // guards the mailbox
 	inbox  []func(*machine)

@@ -134,6 +134,9 @@ type ImageInfo struct {
 	ID, RepoDigest string
 	// Pulled is false for a built or loaded image, which no registry may have.
 	Pulled bool
+	// Uploaded is true for an image that came only through an Importer. Only the
+	// namespaces that uploaded it may run it. Image sets it even with an error.
+	Uploaded bool `json:",omitempty"`
 }
 
 // Runtime runs containers. All methods are safe for concurrent use.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/writ-dev/writ/nodeagent/image"
@@ -15,11 +16,13 @@ import (
 // Images implements the image methods of runtime.Engine.
 type Images struct{ Store *image.Store }
 
+var _ runtime.Importer = Images{}
+
 // Image looks an image up and unpacks it.
 func (r Images) Image(ctx context.Context, ref string) (runtime.ImageInfo, error) {
 	root, release, err := r.Acquire(ctx, ref)
 	if err != nil {
-		return runtime.ImageInfo{}, err
+		return runtime.ImageInfo{Uploaded: r.Store.IsUploaded(ref)}, err
 	}
 	release()
 	return DescribeImage(root), nil
@@ -27,7 +30,7 @@ func (r Images) Image(ctx context.Context, ref string) (runtime.ImageInfo, error
 
 // DescribeImage returns what the agent reports of an image.
 func DescribeImage(root image.Rootfs) runtime.ImageInfo {
-	return runtime.ImageInfo{ID: root.ConfigDigest, RepoDigest: root.Digest, Pulled: root.Pulled}
+	return runtime.ImageInfo{ID: root.ConfigDigest, RepoDigest: root.Digest, Pulled: root.Pulled, Uploaded: root.Uploaded}
 }
 
 // Acquire is image.Store.Acquire with the errors of package runtime.
@@ -65,6 +68,14 @@ func (r Images) PullImage(ctx context.Context, ref string, c runtime.PullConfig)
 		return runtime.ImageInfo{}, markDiskFull(err)
 	}
 	return r.Image(ctx, pulled.Ref)
+}
+
+// ImportImage stores and unpacks an image that was uploaded to the cluster.
+func (r Images) ImportImage(ctx context.Context, ref string, open func(context.Context) (io.ReadCloser, error)) (runtime.ImageInfo, error) {
+	if err := r.Store.Import(ctx, ref, open); err != nil {
+		return runtime.ImageInfo{}, markDiskFull(err)
+	}
+	return r.Image(ctx, ref)
 }
 
 // PruneImages removes pulled images that no process sharing the store uses.
