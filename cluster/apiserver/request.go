@@ -95,7 +95,7 @@ func verbOf(method string, i *requestInfo) string {
 
 // long says whether the request may last as long as its client wants.
 func (i *requestInfo) long() bool {
-	return i.verb == "watch" || i.upgrades() || i.proxies() || i.transfersVolume() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
+	return i.verb == "watch" || i.upgrades() || i.proxies() || i.transfersImage() || i.transfersVolume() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
 }
 
 // transfersVolume reports whether the request may carry a volume of any size.

@@ -239,6 +239,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 		limit = maxTransaction
 	} else if auth.IsPublicPath(info.path) {
 		limit = maxPublicBody
+	} else if info.transfersImage() {
+		limit = maxUpload
 	}
 	if !info.proxies() && !info.transfersVolume() { // which stream their bodies
 		r.Body = http.MaxBytesReader(w, r.Body, limit)

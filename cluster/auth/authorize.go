@@ -61,6 +61,9 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 	if u.Node() != "" && strings.HasPrefix(a.Path, api.PathBindingFiles) {
 		return allow("nodes may do this for their pods") // the handler checks the pod
 	}
+	if strings.HasPrefix(a.Path, api.PathImages) {
+		return allow("the handler checks the right to the namespace's images")
+	}
 	var refused Decision
 	if node := u.Node(); node != "" && a.Path == "" {
 		if refused = authorizeNode(node, a, f); refused.Allowed {

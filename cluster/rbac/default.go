@@ -78,6 +78,7 @@ var aggregated = []struct {
 		rule(write, "networking.k8s.io", "ingresses", "networkpolicies"),
 		rule(write, "policy", "poddisruptionbudgets"),
 		rule(write, api.Group, writEdit...),
+		rule([]string{"get", "update"}, api.Group, api.ResourceImages),
 		rule(slices.Concat(read, write), "coordination.k8s.io", "leases"),
 	}},
 	{"admin", "", []rbacv1.PolicyRule{

@@ -10,6 +10,7 @@
 //	raft/              the log and the snapshots, sealed; consensus owns it and locks it
 //	encryption.key     the keys they are sealed with, unless kept elsewhere
 //	pki/               the certificate authority and what it issued
+//	images/            the images that namespaces have uploaded; see imagestore
 //	admin.kubeconfig   for people
 //	node.kubeconfig    for node agents that join
 //	joining            present until a server that joins has been added
@@ -41,6 +42,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/internal/membership"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/metrics"
@@ -280,8 +282,10 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	defer nodes.Close()
 	volumes := transfer.Volumes{System: p.registry.As(registry.System), Agents: nodes}
 	defer p.peers.Close()
+	images := imagestore.New(s.o.Data, p.registry.As(registry.System))
 	member := membership.New(membership.Options{
-		Data: s.o.Data, RaftDir: s.raftDir(), Node: p.node, Store: p.state, Peers: p.peers, Credentials: p.creds,
+		Images: images,
+		Data:   s.o.Data, RaftDir: s.raftDir(), Node: p.node, Store: p.state, Peers: p.peers, Credentials: p.creds,
 		System: p.registry.As(registry.System), ElectionTimeout: s.o.ElectionTimeout, Version: s.o.Version, Logger: s.o.Logger,
 		WriteVolumes: volumes.WriteBackup,
 	})
@@ -293,6 +297,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	if err != nil {
 		return err
 	}
+	front.ServeImages(images, member.ReplicateImage)
 	g, ctx := errgroup.WithContext(ctx)
 	// The API stops after the handover, and the audit log after the last request.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
@@ -319,6 +324,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 			func(ctx context.Context) error { return s.runControllers(ctx, p) })
 	})
 	g.Go(func() error { return member.Run(ctx) })
+	g.Go(func() error { return member.SyncImages(ctx) })
 	g.Go(func() error { return tendCollector(ctx, p.node) })
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", p.creds.Renew) })
 	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })

@@ -74,7 +74,11 @@ func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader consensu
 	attempt.Body = io.NopCloser(r.Body)
 	// The receiving agent ends a volume's transfer when it stalls.
 	if r.ContentLength != 0 && !strings.HasPrefix(r.URL.Path, api.PathVolumes) {
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
+		timeout := bodyTimeout
+		if strings.HasPrefix(r.URL.Path, api.PathImages) {
+			timeout = api.ImageTransferTimeout
+		}
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(timeout))
 	}
 	proxy.ServeHTTP(w, attempt)
 	if failed && connected.Load() && (r.Method != http.MethodGet || isUpgrade(r)) {

@@ -52,6 +52,9 @@ func (m *Member) route(w http.ResponseWriter, r *http.Request, handler http.Hand
 	if strings.HasPrefix(r.URL.Path, pathPeer) && !auth.IsPeer(r.TLS) {
 		return newRefusal(http.StatusForbidden, "this route is for the cluster's servers")
 	}
+	if strings.HasPrefix(r.URL.Path, pathPeerImages) {
+		return m.servePeerImages(w, r, forwarded)
+	}
 	switch r.URL.Path {
 	case pathPeerRaft, pathPeerStatus:
 		return m.servePeer(w, r)

@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
 )
@@ -35,6 +36,7 @@ type Options struct {
 	Store         *store.Store
 	Peers         *Peers
 	Credentials   *auth.Credentials
+	Images        *imagestore.Store
 	// System is the registry with the control plane's identity.
 	System          api.Client
 	ElectionTimeout time.Duration
