@@ -49,6 +49,8 @@ type Project struct {
 	// Images are built before evaluation; the reference of image "web" is
 	// offered to every program as input "image_web".
 	Images []Image
+	// Registry is where the images are pushed, as HOST[:PORT][/PATH]. It may be empty.
+	Registry string
 	// Units are the programs of a project that has several.
 	Units []Unit
 	// Environments are the ways in which the project is rendered.
@@ -118,6 +120,8 @@ type Environment struct {
 	// Target ("writ" or "kube"), Context and Server name the cluster that the
 	// environment is applied to. Each may be empty.
 	Target, Context, Server string
+	// Registry overrides the project's.
+	Registry string
 	// Kubernetes overrides the project's settings.
 	Kubernetes *Kubernetes
 	Pos        diag.Position
@@ -298,7 +302,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "units", "environments", "policies", "schemas", "limits", "jpath", "modcache", "lint", "kubernetes"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "modcache", "lint", "kubernetes"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -308,6 +312,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Entry = r.path(v, ".entry")
 		case "inputs":
 			r.p.Inputs, r.p.InputPos, r.p.Code = r.inputs(v, ".inputs")
+		case "registry":
+			r.p.Registry = r.readRegistry(v, ".registry")
 		case "images":
 			r.fields(v, ".images", nil, r.image)
 		case "units":

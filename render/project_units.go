@@ -72,7 +72,7 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 		return
 	}
 	if resolved(n).Tag != "!!null" {
-		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "kubernetes"}, func(key string, v *yaml.Node) {
+		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "kubernetes"}, func(key string, v *yaml.Node) {
 			switch key {
 			case "target":
 				e.Target = r.readTarget(v, at+".target")
@@ -80,6 +80,8 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 				e.Context = r.readNonEmpty(v, at+".context")
 			case "kubernetes":
 				e.Kubernetes = r.readKubernetes(v, at+".kubernetes")
+			case "registry":
+				e.Registry = r.readRegistry(v, at+".registry")
 			case "server":
 				e.Server = r.readServer(v, at+".server")
 			case "namespace":

@@ -82,6 +82,7 @@ type Selection struct {
 	// FallbackNamespace applies when the project sets no namespace.
 	FallbackNamespace string
 	// Images maps image inputs to references. A missing one is PROJECT/IMAGE:test.
+	// Such names are moved to the environment's registry; see render.Project.PlaceImage.
 	Images map[string]string
 	// ImageSuffix, such as ":dev", makes Open fill Images with placeholders.
 	ImageSuffix string

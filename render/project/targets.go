@@ -56,6 +56,9 @@ func (l *loader) listTargets() ([]render.Target, error) {
 			if _, ok := t.Offers[image.Input()]; !ok && l.Inputs[image.Input()] == "" {
 				t.Offers[image.Input()] = l.File.Name + "/" + image.Name + ":test"
 			}
+			if ref, ok := t.Offers[image.Input()]; ok {
+				t.Offers[image.Input()] = l.File.PlaceImage(t.Environment, image, ref)
+			}
 		}
 	}
 	return targets, nil

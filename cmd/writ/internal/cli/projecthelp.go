@@ -38,6 +38,7 @@ programs and environments. Each environment is a separate release. All fields ar
            target: kube, context: prod, server: "https://prod.example:6443"}  # its cluster
   images:
     web: {go: ./web}                       # built from a Go package; passed as input image_web
+  registry: registry.example.com/team      # where apply pushes them; an environment can override it
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
   schemas: [crds]                          # CRDs for validating custom resources
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR

@@ -1,0 +1,40 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+var registryPattern = regexp.MustCompile(`^(localhost(:[0-9]+)?|[a-z0-9]+([.-][a-z0-9]+)*(\.[a-z0-9]+(-[a-z0-9]+)*|:[0-9]+))(/[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*)*$`)
+
+// maxRegistry leaves room for the project and the image in a name of 255 bytes.
+const maxRegistry = 127
+
+func (r *projectReader) readRegistry(n *yaml.Node, at string) string {
+	registry := strings.TrimSuffix(r.readNonEmpty(n, at), "/")
+	if resolved(n).Value != "" && (len(registry) > maxRegistry || !registryPattern.MatchString(registry)) {
+		r.fail(nodePos(n), at, fmt.Sprintf("invalid registry %.130q", registry), "write HOST[:PORT][/PATH] in lower case and without a scheme, such as registry.example.com/team or docker.io/team")
+	}
+	return registry
+}
+
+// PlaceImage returns the reference of an image in an environment, given the one that it
+// has without a registry, PROJECT/IMAGE with a tag or digest. In a registry its name is
+// REGISTRY/PROJECT-IMAGE, since some allow no deeper paths. Other references stay.
+func (p *Project) PlaceImage(environment string, i Image, ref string) string {
+	registry := p.Registry
+	for _, e := range p.Environments {
+		if e.Name == environment {
+			registry = cmp.Or(e.Registry, registry)
+		}
+	}
+	version, ok := strings.CutPrefix(ref, p.Name+"/"+i.Name)
+	if registry == "" || !ok || strings.IndexAny(version, ":@") != 0 {
+		return ref
+	}
+	return registry + "/" + p.Name + "-" + i.Name + version
+}
