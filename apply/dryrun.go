@@ -66,7 +66,7 @@ func (p *planner) buildTransaction() (*transaction, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = t.addRecord(rec, p.options.Target, rand.Text())
+	_, err = t.addRecord(rec, p.options.Target, rand.Text(), nil)
 	t.deleteNamespaceLast(p.options.Namespace)
 	return t, err
 }

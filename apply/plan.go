@@ -79,6 +79,8 @@ type Plan struct {
 	// the pods ask for where that changes.
 	Rollouts []Rollout  `json:"rollouts,omitempty"`
 	Capacity []Capacity `json:"capacity,omitempty"`
+	// Images are the built images that the documents use.
+	Images []Image `json:"images,omitempty"`
 	// Warnings are what the reader of a plan should know besides.
 	Warnings []string `json:"warnings,omitempty"`
 	// Held is how many objects the release has before.

@@ -54,6 +54,9 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	p.printRollouts(out)
 	p.printConflicts(out)
 	p.printDrift(out)
+	for _, line := range p.describeImages() {
+		out.line("", "image: %s", line)
+	}
 	for _, warning := range groupWarnings(p.Warnings) {
 		out.line(yellow, "warning: %s", warning)
 	}

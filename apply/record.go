@@ -32,7 +32,7 @@ func (cm *commit) records(ctx context.Context) error {
 		cm.moved = append(cm.moved, m)
 		return nil
 	}
-	stored, err := cm.tx.addRecord(rec, cm.plan.Target, cm.transaction)
+	stored, err := cm.tx.addRecord(rec, cm.plan.Target, cm.transaction, cm.plan.annotateImages())
 	if err != nil {
 		return err
 	}
@@ -78,8 +78,8 @@ func (r *Record) operation(o object.Object) api.Operation {
 }
 
 // addRecord adds the writes of a Release, its ReleaseRevision and their chunks,
-// and returns what the two store for their documents.
-func (t *transaction) addRecord(rec *Record, target Target, id string) (stored []byte, err error) {
+// and returns what the two store for their documents. annotations are the revision's.
+func (t *transaction) addRecord(rec *Record, target Target, id string, annotations map[string]string) (stored []byte, err error) {
 	decoded, err := api.Decode[api.Release](rec.Object)
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (t *transaction) addRecord(rec *Record, target Target, id string) (stored [
 		return nil, err
 	}
 	revision, err := api.Encode(api.RevisionKind, &api.ReleaseRevision{
-		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: revisionName(typed.Name, typed.Spec.Revision)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: revisionName(typed.Name, typed.Spec.Revision), Annotations: annotations},
 		Spec:       api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application},
 	})
 	if err != nil {

@@ -22,6 +22,9 @@ func (a *app) applyCmd() *cobra.Command {
 		Long: `Plan DIR against the cluster, show the plan, ask for confirmation, and apply it as one
 atomic transaction. Then wait for readiness. Ctrl-C stops waiting but does not roll back.
 
+Before any change, built images are pushed to the registry in writ.yaml, or without one
+uploaded to Writ's cluster.
+
 With --target kube, apply to any Kubernetes cluster. Kubernetes has no transactions, so
 objects are applied in stages and the first error stops the apply; run 'writ apply DIR'
 again to resume. The release record is stored in ConfigMaps.

@@ -20,7 +20,7 @@ func (a *app) planCmd() *cobra.Command {
 		Use:   "plan DIR",
 		Short: "Show what applying a directory would change",
 		Long: `Render DIR, compare it with the live cluster, and show the changes. This is a dry run: the
-cluster is not modified.
+cluster is not modified, and built images are neither pushed nor uploaded.
 
 --out saves the plan and prints its checksum. 'writ apply FILE' applies exactly that plan,
 or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the checksum.`,

@@ -57,7 +57,9 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 	case err != nil:
 		return nil, err
 	case saved == nil:
-		c, err = c.PlanEnvironment(ctx, p, *e, o)
+		if c, err = c.PlanEnvironment(ctx, p, *e, o); err == nil {
+			err = c.planBuiltImages(ctx, e.Spec.Name)
+		}
 	case saved.Target == c.kind && p != nil:
 		c.bundle, err = p.Decrypt(ctx, e.Bundle, nil)
 	case saved.Target == c.kind:
@@ -65,6 +67,9 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 		err = terminal.UsageError("the plan is for a Kubernetes cluster; apply it with --target kube")
 	default:
 		err = terminal.UsageError("the plan is for a Writ cluster; apply it without --target kube")
+	}
+	if err == nil && saved != nil {
+		err = c.inspectImages(ctx)
 	}
 	if err != nil {
 		c.Close()
@@ -176,7 +181,11 @@ func (c *Cluster) PlanRollback(ctx context.Context, number int64, o apply.Option
 		return nil, err
 	}
 	plan, err := apply.ComputeRollback(ctx, c, number, c.completeOptions(o))
-	return c.newChange(ctx, nil, nil, plan, err)
+	change, err := c.newChange(ctx, nil, nil, plan, err)
+	if err == nil {
+		err = change.planRestoredImages(ctx)
+	}
+	return change, err
 }
 
 // DeleteRelease plans, confirms and commits the removal of o.Release, and waits for it.

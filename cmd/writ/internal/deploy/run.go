@@ -63,10 +63,13 @@ func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, 
 	if err := c.Plan.CheckConsent(consent); err != nil { // before prompting
 		return out, c.project.Locate(err)
 	}
-	if c.Plan.Asks() && !o.Yes {
+	if (c.Plan.Asks() || c.pushesImages()) && !o.Yes {
 		if err := c.ui.Confirm("apply this plan to " + c.name + "?"); err != nil {
 			return out, err
 		}
+	}
+	if err := c.deliverImages(ctx); err != nil {
+		return out, err
 	}
 	c.announces = true
 	out.Revision, err = c.Commit(ctx, o, consent)

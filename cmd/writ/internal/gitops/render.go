@@ -75,7 +75,7 @@ func (s sourceRenderer) loadProject(ctx context.Context, r gitsync.Request) (*pr
 		if _, ok := r.Inputs[i.Input()]; !ok {
 			return nil, locate.Error(diag.List{{
 				Code: "SYNC", Pos: i.Pos, Message: fmt.Sprintf("image %s has no reference: Git sync does not build images", i.Name),
-				Hint: "build it in CI and set its reference in .spec.inputs." + i.Input(),
+				Hint: "build and push it in CI, with 'writ image build' and 'writ image push', and set its reference in .spec.inputs." + i.Input(),
 			}}, p.Dir)
 		}
 	}

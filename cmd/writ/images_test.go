@@ -1,0 +1,34 @@
+package main
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/google/go-containerregistry/pkg/registry"
+	"github.com/rogpeppe/go-internal/testscript"
+)
+
+// TestBuiltImages runs scripts with registry.test, which works, and in place of all
+// other registries one that is empty and refuses writes.
+func TestBuiltImages(t *testing.T) {
+	t.Parallel()
+	serve := func(writable bool) string {
+		handler := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !writable && r.Method != http.MethodGet && r.Method != http.MethodHead {
+				http.Error(w, `{"errors":[{"code":"DENIED","message":"read only"}]}`, http.StatusForbidden)
+				return
+			}
+			handler.ServeHTTP(w, r)
+		}))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	empty := serve(false)
+	testscript.Run(t, scripts(t, "testdata/images", map[string]string{
+		"WRIT_REGISTRY_MIRRORS": "registry.test=" + serve(true) + ",*=" + empty, "EMPTY_REGISTRY": empty,
+	}))
+}

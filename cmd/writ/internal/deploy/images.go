@@ -1,0 +1,190 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/render"
+)
+
+const registryRemedy = "name a registry in " + render.ProjectFile + ", as in 'registry: registry.example.com/team'"
+
+// errImageLost means that neither the destination nor this machine has an image.
+var errImageLost = errors.New("this machine's image store lacks it too")
+
+func newImageError(ref string, err error) error {
+	d := diag.Diagnostic{Code: "IMAGE", Message: fmt.Sprintf("image %s: %v; nothing was applied", ref, err)}
+	if errors.Is(err, errImageLost) {
+		d.Hint = "apply on the machine that built it, or build it here with 'writ render' on the same sources and Go version"
+	} else if errors.Is(err, image.ErrArchiveTooLarge) {
+		d.Hint = registryRemedy
+	} else if apierrors.IsForbidden(err) {
+		d.Hint = "ask for get and update on images.writ.dev, which the roles edit and admin have, or " + registryRemedy
+	}
+	return diag.List{d}
+}
+
+// planBuiltImages adds the images that were built for the project to the plan.
+func (c *Change) planBuiltImages(ctx context.Context, environment string) error {
+	var refs []string
+	for _, i := range c.project.File.Images {
+		if ref, built := c.project.Images[i.Input()]; built {
+			refs = append(refs, c.project.File.PlaceImage(environment, i, ref))
+		}
+	}
+	c.Plan.Images = apply.ListImages(c.bundle, refs)
+	return c.inspectImages(ctx)
+}
+
+// planRestoredImages adds the images of the revision that a rollback restores.
+func (c *Change) planRestoredImages(ctx context.Context) error {
+	history, err := apply.History(ctx, c, c.Plan.Namespace, c.Plan.Release)
+	if err != nil {
+		return err
+	}
+	revision, err := apply.Find(history, c.Plan.Rollback)
+	if err != nil {
+		return err
+	}
+	refs, certain := revision.BuiltImages()
+	if len(refs) == 0 {
+		return nil
+	}
+	b, err := revision.LoadBundle(ctx)
+	if err != nil {
+		return err
+	}
+	for _, i := range apply.ListImages(b, refs) {
+		// An image that may not be Writ's blocks the rollback only if its registry lacks it.
+		switch err := c.inspectImage(ctx, &i); {
+		case err == nil:
+			c.Plan.Images = append(c.Plan.Images, i)
+		case certain || i.Push && errors.Is(err, errImageLost):
+			return newImageError(i.Ref, err)
+		default:
+			c.warn("the nodes may be unable to get image %s: %v", i.Ref, err)
+		}
+	}
+	return nil
+}
+
+func (c *Change) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(c.Plan.Warnings, text) {
+		c.Plan.Warnings = append(c.Plan.Warnings, text)
+	}
+}
+
+// inspectImages finds out what an apply must send, and fails if this machine cannot.
+func (c *Change) inspectImages(ctx context.Context) error {
+	for i := range c.Plan.Images {
+		if err := c.inspectImage(ctx, &c.Plan.Images[i]); err != nil {
+			return newImageError(c.Plan.Images[i].Ref, err)
+		}
+	}
+	return nil
+}
+
+// inspectImage sets i.Push and i.Upload.
+func (c *Change) inspectImage(ctx context.Context, i *apply.Image) error {
+	store, err := host.OpenImages()
+	if err != nil {
+		return err
+	}
+	_, err = store.Resolve(i.Ref)
+	if err != nil && !errors.Is(err, image.ErrNotFound) {
+		return err
+	}
+	isLocal := err == nil
+	i.Push, i.Upload = false, nil
+	if api.UploadDigest(i.Ref) == "" {
+		// With a local copy, the push reports a registry that cannot be asked.
+		pushed, err := store.IsPushed(ctx, i.Ref)
+		switch i.Push = !pushed; {
+		case pushed || isLocal:
+			return nil
+		case err != nil:
+			return fmt.Errorf("this machine's image store lacks it, and %w", err)
+		}
+		return fmt.Errorf("its registry lacks it, and %w", errImageLost)
+	}
+	if err := c.inspectUploads(ctx, i); err != nil || isLocal || len(i.Upload) == 0 {
+		return err
+	}
+	return fmt.Errorf("the cluster lacks it for namespace %s, and %w", i.Upload[0], errImageLost)
+}
+
+func (c *Change) inspectUploads(ctx context.Context, i *apply.Image) error {
+	ref, err := image.ParseReference(i.Ref)
+	switch {
+	case err != nil:
+		return err
+	case c.kind == apply.Kube:
+		c.warn("the nodes cannot get image %s, which is only built locally; %s", ref.Name, registryRemedy)
+		return nil
+	case len(i.Namespaces) == 0:
+		c.warn("image %s is not uploaded, because no document in a namespace uses it; %s", ref.Name, registryRemedy)
+	}
+	for _, namespace := range i.Namespaces {
+		switch status, err := c.Direct.ImageStatus(ctx, namespace, ref.Digest); {
+		case errors.Is(err, errors.ErrUnsupported):
+			c.warn("nodes on other machines cannot get image %s, because the server is too old to store images; upgrade the servers and agents, or %s", ref.Name, registryRemedy)
+			return nil
+		case err != nil:
+			return err
+		case !status.Present:
+			i.Upload = append(i.Upload, namespace)
+		}
+	}
+	return nil
+}
+
+// pushesImages reports whether the apply writes to a registry.
+func (c *Change) pushesImages() bool {
+	return slices.ContainsFunc(c.Plan.Images, func(i apply.Image) bool { return i.Push })
+}
+
+// deliverImages pushes and uploads what the plan says.
+func (c *Change) deliverImages(ctx context.Context) error {
+	for _, i := range c.Plan.Images {
+		if err := c.deliverImage(ctx, i); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			return newImageError(i.Ref, err)
+		}
+	}
+	return nil
+}
+
+func (c *Change) deliverImage(ctx context.Context, i apply.Image) error {
+	store, err := host.OpenImages()
+	if err != nil {
+		return err
+	}
+	if i.Push {
+		if err := store.PushPinned(ctx, i.Ref); err != nil {
+			return err
+		}
+		c.ui.Step("pushed", "%s", i.Ref)
+	}
+	for _, namespace := range i.Upload {
+		status, err := c.Direct.UploadImage(ctx, namespace, api.UploadDigest(i.Ref), func(w io.Writer) error { return store.Export(ctx, i.Ref, w) })
+		if err != nil {
+			return fmt.Errorf("upload for namespace %s: %w", namespace, err)
+		}
+		c.ui.Step("uploaded", "%s for namespace %s", i.Ref, namespace)
+		for _, warning := range status.Warnings {
+			c.ui.Step("warning", "%s", warning)
+		}
+	}
+	return nil
+}
