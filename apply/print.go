@@ -82,6 +82,8 @@ func (p *Plan) summary() string {
 	switch {
 	case len(parts) == 0:
 		return "nothing to do"
+	case p.Empty() && p.Record == nil && len(p.describeImages()) > 0:
+		return strings.Join(parts, ", ") + "; only images are sent"
 	case p.Empty() && p.Record == nil:
 		return strings.Join(parts, ", ") + "; nothing to do"
 	case p.Empty():

@@ -74,7 +74,7 @@ func (p *testProject) offers(environment string) map[string]string {
 		offers = map[string]string{}
 	}
 	for _, i := range p.Images {
-		offers[i.Input()] = p.Name + "/" + i.Name + ":test"
+		offers[i.Input()] = p.PlaceImage(environment, i, p.Name+"/"+i.Name+":test")
 	}
 	for _, e := range p.Environments {
 		if e.Name == environment {

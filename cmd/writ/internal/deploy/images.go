@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -23,7 +24,8 @@ const registryRemedy = "name a registry in " + render.ProjectFile + ", as in 're
 var errImageLost = errors.New("this machine's image store lacks it too")
 
 func newImageError(ref string, err error) error {
-	d := diag.Diagnostic{Code: "IMAGE", Message: fmt.Sprintf("image %s: %v; nothing was applied", ref, err)}
+	cause := strings.ReplaceAll(err.Error(), "\n", " ") // a registry's answer may have several lines
+	d := diag.Diagnostic{Code: "IMAGE", Message: fmt.Sprintf("image %s: %s; nothing was applied", ref, cause)}
 	if errors.Is(err, errImageLost) {
 		d.Hint = "apply on the machine that built it, or build it here with 'writ render' on the same sources and Go version"
 	} else if errors.Is(err, image.ErrArchiveTooLarge) {
