@@ -20,8 +20,8 @@ import (
 const (
 	// Objects is a backup in format 1.
 	Objects = "objects"
-	// File is a file of a server's data directory.
-	File = "file"
+	// Image is a file of a server's store of uploaded images.
+	Image = "image"
 	// Volume is a tar archive of a volume, or its Dump, compressed with zstd.
 	Volume = "volume"
 )
@@ -38,7 +38,7 @@ var checksumTable = crc32.MakeTable(crc32.Castagnoli)
 // Header begins a section.
 type Header struct {
 	Kind string `json:"kind"`
-	// Name is a PersistentVolume's name, or a file's path.
+	// Name is a PersistentVolume's name, or an image's path in the store.
 	Name string `json:"name,omitempty"`
 	// Dump is set if the data is the output of a container's dump command.
 	Dump *Dump `json:"dump,omitempty"`

@@ -22,6 +22,9 @@ type BackupContents struct {
 	HasVolumes bool `json:"hasVolumes"`
 	// Volumes are all of the cluster's, also those that were left out.
 	Volumes []BackupVolume `json:"volumes,omitempty"`
+	// Images counts the uploaded images. ImageErrors are about those that could not be read.
+	Images      int      `json:"images,omitempty"`
+	ImageErrors []string `json:"imageErrors,omitempty"`
 }
 
 // The methods of a BackupVolume.
@@ -58,6 +61,13 @@ func (v BackupVolume) HasData() bool { return v.Method == MethodDump || v.Method
 
 func listContents(found *backup.Backup) *BackupContents {
 	contents, view := &BackupContents{HasVolumes: found.HasVolumes}, found.State.View()
+	for _, s := range found.Sections {
+		if s.Kind == section.Image && s.Error == "" {
+			contents.Images++
+		} else if s.Kind == section.Image {
+			contents.ImageErrors = append(contents.ImageErrors, s.Error)
+		}
+	}
 	for _, v := range transfer.ListVolumes(view) {
 		entry := BackupVolume{Name: v.Name, Node: volume.NodeName(v), Method: MethodOmitted, Volume: v}
 		if ref := v.Spec.ClaimRef; ref != nil {

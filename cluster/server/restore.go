@@ -13,8 +13,11 @@ import (
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/cluster/volume"
 )
@@ -106,15 +109,36 @@ func (s *Server) importState(b BackupFile, found *backup.Backup) error {
 	if err == nil {
 		err = consensus.Import(consensus.Options{Dir: s.raftDir(), Store: found.State, Keys: keys})
 	}
+	if err == nil && found.HasVolumes {
+		err = b.read(func(f *os.File, keys *seal.Ring) error { return s.importImages(f, keys, found.Sections) })
+	}
 	if err == nil {
 		err = atomicfile.SyncTree(s.o.Data)
 	}
 	if err != nil {
-		if left := errors.Join(os.RemoveAll(s.raftDir()), os.RemoveAll(s.pkiDir()), os.RemoveAll(filepath.Join(s.o.Data, defaultKeyFile))); left != nil {
+		if left := errors.Join(os.RemoveAll(s.raftDir()), os.RemoveAll(s.pkiDir()),
+			os.RemoveAll(filepath.Join(s.o.Data, imagestore.Dir)), os.RemoveAll(filepath.Join(s.o.Data, defaultKeyFile))); left != nil {
 			return errors.Join(err, left)
 		}
 	}
 	return errors.Join(err, atomicfile.Remove(marker))
+}
+
+func (s *Server) importImages(f *os.File, keys *seal.Ring, sections []backup.Section) error {
+	in, err := backup.OpenSections(f, keys)
+	images := imagestore.New(s.o.Data, nil)
+	for _, saved := range sections {
+		if err != nil || saved.Kind != section.Image {
+			break
+		}
+		if _, err = in.Next(); err == nil && saved.Error == "" {
+			var name imagestore.File
+			if name, err = imagestore.ParseFile(saved.Name); err == nil {
+				err = images.Write(name, in)
+			}
+		}
+	}
+	return err
 }
 
 func (s *Server) checkRestoreFinished() error {

@@ -62,7 +62,7 @@ cluster/client: cluster/api cluster/object cluster/internal/watchstream cluster/
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
 cluster/agents: cluster/api cluster/object cluster/auth
-cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream
+cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object cluster/internal/adoption
@@ -83,17 +83,18 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object cluster/internal/index
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume
+cluster/server: cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index cluster/object
 cluster/internal/backup: cluster/auth cluster/seal cluster/store cluster/section
 cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
-cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section
+cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section cluster/internal/imagestore
 cluster/internal/watchstream:
 cluster/internal/index: cluster/api cluster/object
 cluster/internal/transfer: cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
+cluster/internal/imagestore: cluster/api cluster/atomicfile cluster/object nodeagent/image
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
 render: lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo
@@ -151,6 +152,7 @@ nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay no
 nodeagent/internal/ingress: cluster/api
 nodeagent/internal/relay:
 nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume cluster/atomicfile cluster/section
+nodeagent/internal/dataplane: cluster/api nodeagent/dns nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/network
 nodeagent/network: cluster/api
 nodeagent/dns:
 nodeagent/probe: nodeagent/runtime
@@ -158,7 +160,7 @@ nodeagent/logs:
 nodeagent/console: nodeagent/runtime
 nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
-nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate
+nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane
 cmd/writ/internal/quickstart:
 cmd/writ/internal/cli: cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile
@@ -166,7 +168,7 @@ cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
-cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync cluster/atomicfile
+cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync cluster/atomicfile nodeagent/image
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal cluster/affinity cluster/controller cluster/volume
 cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
@@ -184,7 +186,7 @@ cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
-cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd
+cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
 examples/guestbook/api:
 examples/guestbook/intruder:
 examples/guestbook/store:

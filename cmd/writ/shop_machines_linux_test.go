@@ -284,7 +284,8 @@ func (m *machines) spreadStateless() {
 func (m *machines) restartAgents(load *orderLoad) {
 	binary, err := os.ReadFile(filepath.Join(binDir, "writ"))
 	must(m.t, err)
-	must(m.t, os.WriteFile(filepath.Join(m.dir, "next"), append(binary, 0), 0o755))
+	must(m.t, os.Mkdir(filepath.Join(m.dir, "next"), 0o755))
+	must(m.t, os.WriteFile(filepath.Join(m.dir, "next/writ"), append(binary, 0), 0o755))
 	load.awaitOrders(20)
 	start := time.Now()
 	for _, name := range machineNames {
@@ -292,7 +293,7 @@ func (m *machines) restartAgents(load *orderLoad) {
 		load.awaitOrders(20)
 		m.startAgentOn(name, "writ")
 		stopProcess(m.agents[name], syscall.SIGTERM)
-		m.startAgentOn(name, "./next")
+		m.startAgentOn(name, "next/writ")
 	}
 	load.expectNoFailure(start, "while agents restarted")
 }

@@ -6,7 +6,7 @@
 //	the state as package store saves it, which ends with its own SHA-256
 //
 // A backup with volumes is the line "writ backup 2" and a stream of package section:
-// the above, then files of the data directory, then volumes.
+// the above, then uploaded images, then volumes.
 //
 // An encrypted backup is either inside a stream of package seal.
 package backup

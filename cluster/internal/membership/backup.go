@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
 )
 
@@ -35,8 +36,31 @@ func (m *Member) writeWithVolumes(ctx context.Context, w io.Writer, header backu
 	if err != nil {
 		return err
 	}
+	if err := m.writeImages(out); err != nil {
+		return err
+	}
 	if err := m.o.WriteVolumes(ctx, out, state); err != nil {
 		return err
 	}
 	return out.Close()
+}
+
+func (m *Member) writeImages(out *section.Writer) error {
+	files, err := m.o.Images.List()
+	for _, name := range files {
+		var trailer section.Trailer
+		_ = out.Begin(section.Header{Kind: section.Image, Name: string(name)}) // End repeats an error.
+		f, err := m.o.Images.Open(name)
+		if err == nil {
+			_, err = io.Copy(out, f)
+			f.Close()
+		}
+		if err != nil {
+			trailer.Error = err.Error()
+		}
+		if err := out.End(trailer); err != nil {
+			return err
+		}
+	}
+	return err
 }

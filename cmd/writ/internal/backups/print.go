@@ -47,6 +47,12 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 			ui.Warnf("%s: %s", describe(v), terminal.Sanitize(v.Warning))
 		}
 	}
+	if info.Images > 0 {
+		fmt.Fprintf(&text, "copied uploaded images: %d\n", info.Images)
+	}
+	for _, problem := range info.ImageErrors {
+		ui.Warnf("an uploaded image was left out: %s; apply its project to upload it again", terminal.Sanitize(problem))
+	}
 	if !info.Encrypted {
 		ui.Step("note", "the backup contains all Secrets and the CA key; --key-file encrypts it")
 	}
