@@ -53,8 +53,8 @@ system: kubectl ## Run the containerd, multi-node and kill tests (containerd nee
 
 # bin/writ-COMMIT is the binary of a commit.
 $(BIN)/writ-%:
-	rm -rf $@.src && mkdir -p $@.src && git archive $* | tar -x -C $@.src
-	cd $@.src && $(GO) build -o $@ ./cmd/writ && cd .. && rm -rf $@.src
+	src=$@.src.$$$$; mkdir -p $$src && git archive $* | tar -x -C $$src && \
+	  $(GO) -C $$src build -o built ./cmd/writ && mv $$src/built $@; status=$$?; rm -rf $$src; exit $$status
 
 # The test that runs each directory of cmd/writ/testdata; % is a script's name.
 RUN.script  := TestScripts/^%$$
@@ -71,6 +71,11 @@ RUN.shop    := TestShop/./^%$$
 SCRIPT_RUN   = $(subst %,$(notdir $(SCRIPT)),$(RUN.$(firstword $(subst /, ,$(SCRIPT)))))
 
 RELEASE ?= 3e4a7dc
+RELEASED := $(if $(shell git cat-file -t $(RELEASE) 2>/dev/null),$(BIN)/writ-$(RELEASE))
+.PHONY: released
+released: $(RELEASED)
+	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release. This shallow clone lacks its commit."
+
 .PHONY: script script-released
 script: kubectl ## Run one script of cmd/writ/testdata, such as SCRIPT=apply/gate.
 	@test -f cmd/writ/testdata/$(SCRIPT).txtar || { echo "set SCRIPT to a file in cmd/writ/testdata without .txtar, such as apply/gate"; exit 2; }
@@ -91,8 +96,8 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 	$(SHOP_IMAGES)/build.sh $(BIN)/shop
 
 .PHONY: shop
-shop: kubectl $(BIN)/shop/docker-registry $(BIN)/writ-$(RELEASE) ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
-	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(BIN)/writ-$(RELEASE) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
+shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
+	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
 
 # Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
 CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin)

@@ -38,6 +38,13 @@ func BenchmarkVolumeBackup(b *testing.B) {
 	const dir = "n1/persistent-volumes/data"
 	shell(`writ key new key; echo '` + benchVolume + `' | kubectl create -f -; mkdir -p ` + dir + `; cp -rL "$(go env GOROOT)/src" ` + dir + `
 		while [ $(du -sb ` + dir + ` | cut -f1) -lt 1000000000 ]; do cp ` + filepath.Join(binDir, "writ") + ` $(mktemp -p ` + dir + `); done; sync`)
+	readMB := func(name, field string) float64 {
+		process := map[string]*exec.Cmd{"agent": c.agents["n1"], "server": server}[name]
+		kib, err := strconv.ParseFloat(c.await(field+`:\s+(\d+)`, fmt.Sprintf("cat /proc/%d/status", process.Process.Pid)), 64)
+		must(b, err)
+		return kib * 1024 / 1e6
+	}
+	idle := map[string]float64{"agent": readMB("agent", "VmRSS"), "server": readMB("server", "VmRSS")}
 	var ratios []float64
 	var clientKiB int64
 	for range 5 {
@@ -49,9 +56,8 @@ func BenchmarkVolumeBackup(b *testing.B) {
 	slices.Sort(ratios)
 	b.ReportMetric(ratios[len(ratios)/2], "x-tar-zstd")
 	b.ReportMetric(float64(clientKiB)*1024/1e6, "client-peak-MB")
-	for unit, process := range map[string]*exec.Cmd{"agent-peak-MB": c.agents["n1"], "server-peak-MB": server} {
-		kib, err := strconv.ParseFloat(c.await(`VmHWM:\s+(\d+)`, fmt.Sprintf("cat /proc/%d/status", process.Process.Pid)), 64)
-		must(b, err)
-		b.ReportMetric(kib*1024/1e6, unit)
+	for name, before := range idle {
+		b.ReportMetric(readMB(name, "VmHWM"), name+"-peak-MB")
+		b.ReportMetric(before, name+"-idle-MB")
 	}
 }

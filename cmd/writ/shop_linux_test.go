@@ -24,6 +24,7 @@ const mirror = "127.0.0.1:5000"
 // TestShop runs examples/shop with real nginx, PostgreSQL and Redis. WRIT_SHOP
 // names the output of testdata/shop/images/build.sh.
 func TestShop(t *testing.T) {
+	t.Parallel()
 	parts := findShopParts(t)
 	if !enterIsolatedNetwork(t) {
 		return

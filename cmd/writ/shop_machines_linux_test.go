@@ -1,14 +1,8 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"errors"
-	"fmt"
-	"io"
-	"maps"
-	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,124 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 )
 
 var machineNames = []string{"n1", "n2", "n3"}
-
-// orderLoad places orders through any node that accepts a connection.
-type orderLoad struct {
-	t  *testing.T
-	mu sync.Mutex
-	// acknowledged are the items of the orders that succeeded.
-	acknowledged []string
-	failures     []failedOrder
-	// pending has the start of each client's current order.
-	pending map[int]time.Time
-}
-
-type failedOrder struct {
-	started time.Time
-	err     error
-}
-
-func startOrderLoad(t *testing.T, addresses []string) (l *orderLoad, stop func()) {
-	l = &orderLoad{t: t, pending: map[int]time.Time{}}
-	done := make(chan struct{})
-	var clients sync.WaitGroup
-	for i := range 3 {
-		client := &http.Client{
-			Timeout: 20 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-			Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialAny(addresses, i)},
-		}
-		clients.Go(func() {
-			for n := 0; ; n++ {
-				select {
-				case <-done:
-					return
-				case <-time.After(30 * time.Millisecond):
-					l.placeOrder(client, i, fmt.Sprintf("item-%d-%d", i, n))
-				}
-			}
-		})
-	}
-	stop = sync.OnceFunc(func() { close(done); clients.Wait() })
-	t.Cleanup(stop)
-	return l, stop
-}
-
-// dialAny connects to the next address in turn, and moves on if that fails.
-func dialAny(addresses []string, turn int) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, _ string) (c net.Conn, err error) {
-		for range addresses {
-			turn++
-			if c, err = (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext(ctx, network, addresses[turn%len(addresses)]+":80"); err == nil {
-				break
-			}
-		}
-		return c, err
-	}
-}
-
-func (l *orderLoad) placeOrder(client *http.Client, id int, item string) {
-	start := time.Now()
-	l.mu.Lock()
-	l.pending[id] = start
-	l.mu.Unlock()
-	response, err := client.PostForm("http://shop.localhost/api/orders", url.Values{"item": {item}})
-	if err == nil {
-		body, _ := io.ReadAll(response.Body)
-		if response.Body.Close(); response.StatusCode != http.StatusSeeOther {
-			err = fmt.Errorf("%s: %.200s", response.Status, body)
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err != nil {
-		l.failures = append(l.failures, failedOrder{start, err})
-	} else {
-		l.acknowledged = append(l.acknowledged, item)
-	}
-}
-
-func (l *orderLoad) listAcknowledged() []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.acknowledged)
-}
-
-// awaitOrders waits until n further orders have succeeded, and all earlier ones have ended.
-func (l *orderLoad) awaitOrders(n int) {
-	l.t.Helper()
-	for start, want := time.Now(), len(l.listAcknowledged())+n; ; time.Sleep(50 * time.Millisecond) {
-		l.mu.Lock()
-		done, failures := len(l.acknowledged) >= want && !slices.ContainsFunc(slices.Collect(maps.Values(l.pending)), start.After), l.failures
-		l.mu.Unlock()
-		if done {
-			return
-		}
-		if time.Since(start) > 3*time.Minute {
-			l.t.Fatalf("orders do not succeed; last failure: %v", failures[max(0, len(failures)-1):])
-		}
-	}
-}
-
-// expectNoFailure checks the orders that have started since a time.
-func (l *orderLoad) expectNoFailure(since time.Time, during string) {
-	l.t.Helper()
-	time.Sleep(time.Until(since))
-	l.awaitOrders(60)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, f := range l.failures {
-		if f.started.After(since) {
-			l.t.Fatalf("%s: an order failed that started %s too late for that: %v", during, f.started.Sub(since), f.err)
-		}
-	}
-}
 
 // machines is three machines with a server and an agent each. They share one image
 // store until they are wiped.
@@ -183,19 +65,17 @@ func (m *machines) expectRows(want []string, after string) {
 	m.t.Logf("after %s: all %d rows", after, len(want))
 }
 
-// TestShopOnThreeMachines takes the shop from the last release through an upgrade,
+// TestShopOnThreeMachines takes the shop from WRIT_BASELINE, if set, through an upgrade,
 // the loss of nodes, a move of its databases and the loss of all machines.
 func TestShopOnThreeMachines(t *testing.T) {
-	parts, released := findShopParts(t), os.Getenv("WRIT_BASELINE")
-	if released == "" {
-		t.Fatal("needs the released binary in WRIT_BASELINE: run 'make shop'")
-	}
+	parts := findShopParts(t)
 	if !enterContainerdLab(t) {
 		return
 	}
 	startShopServices(t, parts)
 	m := &machines{labCluster: newLabCluster(t), servers: map[string]*exec.Cmd{}}
-	must(t, os.Symlink(released, filepath.Join(m.dir, "released")))
+	must(t, os.Mkdir(filepath.Join(m.dir, "released"), 0o755))
+	must(t, os.Symlink(cmp.Or(os.Getenv("WRIT_BASELINE"), filepath.Join(binDir, "writ")), filepath.Join(m.dir, "released/writ")))
 	m.env = append(m.env, "KUBECONFIG="+filepath.Join(m.dir, "n1-data/admin.kubeconfig"))
 	var addresses []string
 	for _, name := range machineNames {
@@ -203,11 +83,11 @@ func TestShopOnThreeMachines(t *testing.T) {
 		addresses = append(addresses, m.nodes[name].address)
 	}
 	// The databases stay on n1, and the rest is spread over n2 and n3.
-	m.startServerOn("n1", "./released")
-	m.join("n1", "./released")
-	m.runOnPath("../../examples/shop", "./released", "apply", "-y", "--timeout=7m")
-	m.join("n2", "./released")
-	m.join("n3", "./released")
+	m.startServerOn("n1", "released/writ")
+	m.join("n1", "released/writ")
+	m.runOnPath("../../examples/shop", "released/writ", "apply", "-y", "--timeout=7m")
+	m.join("n2", "released/writ")
+	m.join("n3", "released/writ")
 	load, stop := startOrderLoad(t, addresses)
 	m.upgradeRelease(load)
 	m.spreadStateless()

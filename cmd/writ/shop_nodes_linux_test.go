@@ -71,6 +71,7 @@ func (c *labCluster) moveStateless() {
 }
 
 func TestShopOnThreeNodes(t *testing.T) {
+	t.Parallel()
 	parts := findShopParts(t)
 	if !enterContainerdLab(t) {
 		return
@@ -115,6 +116,7 @@ func TestShopOnThreeNodes(t *testing.T) {
 }
 
 func TestShopSurvivesItsLeader(t *testing.T) {
+	t.Parallel()
 	parts := findShopParts(t)
 	if !enterContainerdLab(t) {
 		return

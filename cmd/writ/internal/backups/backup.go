@@ -152,7 +152,11 @@ func (j *job) runOnce(ctx context.Context) error {
 
 // save returns both results for an incomplete backup, which replaces no complete one.
 func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
-	paths := targetPaths{complete: j.Path, incomplete: j.Path + "." + kindIncomplete}
+	file := j.Path
+	if target, err := filepath.EvalSymlinks(file); err == nil && j.Volumes { // The rename must keep a link.
+		file = target
+	}
+	paths := targetPaths{complete: file, incomplete: file + "." + kindIncomplete}
 	var dir directory
 	if j.isDir {
 		system, err := j.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
@@ -197,11 +201,7 @@ func (j *job) saveWithVolumes(ctx context.Context, paths targetPaths) (server.Ba
 	if len(failures) > 0 {
 		return info, fmt.Errorf("the backup is incomplete:\n  %s", strings.Join(failures, "\n  "))
 	}
-	complete := paths.complete
-	if target, err := filepath.EvalSymlinks(complete); err == nil {
-		complete = target
-	}
-	if err := atomicfile.Rename(paths.incomplete, complete); err != nil {
+	if err := atomicfile.Rename(paths.incomplete, paths.complete); err != nil {
 		return info, err
 	}
 	info.File = paths.complete

@@ -10,8 +10,13 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
@@ -102,7 +107,7 @@ func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume,
 	if claim == "" {
 		return info.Volumes, nil
 	}
-	i := slices.IndexFunc(info.Volumes, func(v server.BackupVolume) bool { return v.Claim == claim && v.Method != server.MethodEmpty })
+	i := slices.IndexFunc(info.Volumes, func(v server.BackupVolume) bool { return v.Claim == claim && v.HasData() })
 	if i < 0 {
 		saved := listNames(info.Volumes, func(v server.BackupVolume) bool { return v.HasData() && v.Claim != "" })
 		return nil, fmt.Errorf("%s has no data of the claim %q, given as NAMESPACE/NAME; it has: %s", info.File, claim, cmp.Or(saved, "none"))
@@ -113,23 +118,29 @@ func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume,
 // restoreVolumes goes on after a volume has failed.
 func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupFile, volumes []server.BackupVolume) error {
 	var failures []string
-	restore := func(v server.BackupVolume, write func(io.Writer) error) error {
-		if err := r.restoreVolume(ctx, v, write); err != nil {
-			failures = append(failures, describe(v)+": "+terminal.Sanitize(err.Error()))
+	note := func(what string, err error) error {
+		if err != nil {
+			failures = append(failures, what+": "+terminal.Sanitize(err.Error()))
 		}
 		return ctx.Err()
 	}
-	err := file.ReadVolumes(volumes, restore)
-	for _, v := range volumes {
-		if isOmitted(v) && err == nil {
-			err = restore(v, nil)
+	err := file.ReadVolumes(volumes, func(v server.BackupVolume, write func(io.Writer) error) error {
+		return note(describe(v), r.restoreVolume(ctx, v, write))
+	})
+	if err == nil && r.o.Volumes {
+		var live []*corev1.PersistentVolume
+		live, err = controller.List[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume, "")
+		for _, v := range live {
+			if !volume.ShouldDelete(v) && !slices.ContainsFunc(volumes, func(saved server.BackupVolume) bool { return saved.HasData() && r.isCopyOf(v, saved) }) {
+				err = note(volume.Describe(v), r.checkUnsaved(ctx, v.DeepCopy()))
+			}
+		}
+		if len(live)+len(volumes) == 0 {
+			r.ui.Step("note", "the cluster has no volumes")
 		}
 	}
 	if len(failures) > 0 {
 		err = errors.Join(err, fmt.Errorf("not restored:\n  %s", strings.Join(failures, "\n  ")))
-	}
-	if len(volumes) == 0 {
-		r.ui.Step("note", "the cluster had no volumes")
 	}
 	return err
 }

@@ -35,12 +35,7 @@ type restorer struct {
 	result RestoreResult
 }
 
-// restoreVolume takes a nil write for a volume that the backup lacks.
 func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume, write func(io.Writer) error) error {
-	errLacking := fmt.Errorf("the backup lacks its data (%s); use another backup", saved.Error)
-	if write == nil && r.o.Claim != "" {
-		return errLacking
-	}
 	v, err := r.findVolume(ctx, saved)
 	if err != nil {
 		return err
@@ -61,8 +56,6 @@ func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume,
 	case state.Exists:
 		r.result.Kept = append(r.result.Kept, placed)
 		return nil
-	case write == nil:
-		return errLacking
 	}
 	if err = volume.CheckSpace(placed.Node, saved.Bytes, state.FreeBytes); err == nil {
 		err = r.client.RestoreVolume(ctx, v.Name, write)
@@ -95,12 +88,29 @@ func (r *restorer) findVolume(ctx context.Context, saved server.BackupVolume) (*
 	switch {
 	case err != nil && !apierrors.IsNotFound(err):
 		return nil, err
-	case v != nil && !volume.ShouldDelete(v) && (v.UID == saved.Volume.UID || v.Annotations[volume.SourceAnnotation] == r.formatSource(saved)):
+	case v != nil && !volume.ShouldDelete(v) && r.isCopyOf(v, saved):
 		return v.DeepCopy(), nil
 	case r.o.Claim != "":
 		return nil, fmt.Errorf("another claim has the name %s; delete it, or restore to a new claim with --as NAME", cmp.Or(r.o.As, saved.ClaimObject.Name))
 	}
 	return nil, fmt.Errorf("its PersistentVolume is not in this cluster; to create the claim again, use --claim %s", cmp.Or(saved.Claim, "with a backup in which it was bound"))
+}
+
+// checkUnsaved fails if a volume has lost data that the backup cannot replace.
+func (r *restorer) checkUnsaved(ctx context.Context, v *corev1.PersistentVolume) error {
+	if v.Annotations[volume.StateAnnotation] == "" { // It has never been used.
+		return r.assignNode(ctx, v)
+	}
+	state, err := r.client.ReadVolumeState(ctx, v.Name)
+	if !state.Exists {
+		return fmt.Errorf("the backup lacks its data, and %v; use another backup, or delete the claim to start empty", cmp.Or(err, errors.New("so does its node")))
+	}
+	return nil
+}
+
+// isCopyOf reports whether v is the saved volume, or was created to hold its data.
+func (r *restorer) isCopyOf(v *corev1.PersistentVolume, saved server.BackupVolume) bool {
+	return v.UID == saved.Volume.UID || r.o.Claim != "" && v.Annotations[volume.SourceAnnotation] == r.formatSource(saved)
 }
 
 func (r *restorer) formatSource(saved server.BackupVolume) string {

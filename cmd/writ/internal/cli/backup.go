@@ -63,7 +63,7 @@ is unchanged, so kubeconfigs and node identities stay valid.
 them. With --as, the data goes to a new claim. Existing data is never replaced.`,
 		Example: `  writ restore cluster.backup --key-file backup.key --data data --new-nodes
   writ restore cluster.backup --key-file backup.key --volumes
-  writ restore cluster.backup --key-file backup.key --claim shop/api-db --as old-db`, Args: cobra.ExactArgs(1),
+  writ restore cluster.backup --key-file backup.key --claim shop/api-db --as api-old`, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Path = args[0]
 			result, err := backups.Restore(cmd.Context(), a.ui, func() (*client.Client, error) { return a.connect(new(string)) }, o)
