@@ -64,8 +64,10 @@ type Trailer struct {
 	Absent bool `json:"absent,omitempty"`
 	// Bytes is the disk space that a volume takes when it is restored.
 	Bytes int64 `json:"bytes,omitempty"`
-	// PausedMillis is how long the volume's pods were paused.
-	PausedMillis int64 `json:"pausedMillis,omitempty"`
+	// PausedMillis is how long the volume's pods have been paused so far. Pause is the
+	// same for all volumes of one pause.
+	PausedMillis int64  `json:"pausedMillis,omitempty"`
+	Pause        string `json:"pause,omitempty"`
 }
 
 type trailerPayload struct {

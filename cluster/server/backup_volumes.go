@@ -61,7 +61,9 @@ func (v BackupVolume) HasData() bool { return v.Method == MethodDump || v.Method
 
 func listContents(found *backup.Backup) *BackupContents {
 	contents, view := &BackupContents{HasVolumes: found.HasVolumes}, found.State.View()
+	pauses := map[string]int64{}
 	for _, s := range found.Sections {
+		pauses[s.Pause] = max(pauses[s.Pause], s.PausedMillis)
 		if s.Kind == section.Image && s.Error == "" {
 			contents.Images++
 		} else if s.Kind == section.Image {
@@ -79,6 +81,7 @@ func listContents(found *backup.Backup) *BackupContents {
 		}
 		for i, s := range found.Sections {
 			if s.Kind == section.Volume && s.Name == v.Name {
+				s.PausedMillis = pauses[s.Pause]
 				entry.applySection(i, s)
 			}
 		}

@@ -31,7 +31,7 @@ func TestContainerdVolumeFaults(t *testing.T) {
 		return
 	}
 	c := newLabCluster(t)
-	c.startServer(labAddress)
+	server := c.startServer(labAddress)
 	c.joinNodes("n1")
 	c.runOnPath("testdata/nodes/ledger", "writ", "image", "build", "-t=ledger:1")
 	c.runOnPath("testdata/nodes/ledger.yaml", "kubectl", "create", "-f")
@@ -50,7 +50,7 @@ func TestContainerdVolumeFaults(t *testing.T) {
 	c.expectFailure("free disk space there, or choose another node", "writ drain n1 --move-volumes-to n2")
 	c.await(`^$`, "find small n2/persistent-volumes -mindepth 1")
 
-	// A pause ends with the client, and with the restart of a killed agent. Its probes do not count.
+	// A pause ends with the client, and with the restart of a killed agent.
 	dir := filepath.Join(c.dir, "n1/persistent-volumes", c.run("kubectl get pvc a-app-0 -o jsonpath={.spec.volumeName}"))
 	c.run("truncate -s 60G " + filepath.Join(dir, "sparse"))
 	awaitWrites := func(want bool, quiet time.Duration) {
@@ -80,4 +80,16 @@ func TestContainerdVolumeFaults(t *testing.T) {
 	if after := c.run(container); after != before {
 		t.Errorf("the container changed from %s to %s", before, after)
 	}
+
+	// A move outlives the command and the server that began it.
+	c.joinNodes("n3")
+	drain := c.start("drain", machine{}, "writ", "drain", "n1", "--move-volumes-to=n3")
+	c.await("sparse", "ls n3/persistent-volumes/.receiving")
+	stopProcess(drain, syscall.SIGKILL)
+	stopProcess(server, syscall.SIGKILL)
+	must(t, os.Remove(filepath.Join(dir, "sparse")))
+	c.startServer(labAddress)
+	c.await("^n3$", "kubectl get pod app-0 -o jsonpath={.spec.nodeName}")
+	c.await("fill=8", "kubectl exec app-0 -- ledger show")
+	c.await(`^$`, "ls -A n1/persistent-volumes")
 }

@@ -115,7 +115,7 @@ func (c *Copier) sendPaused(ctx context.Context, out *section.Writer, group []*c
 				t.Warning = fmt.Sprintf("%d device nodes were left out", devices)
 			}
 			if len(writers) > 0 {
-				t.PausedMillis = max(1, time.Since(start).Milliseconds())
+				t.PausedMillis, t.Pause = max(1, time.Since(start).Milliseconds()), group[0].Name
 			}
 			return t, err
 		})
