@@ -171,7 +171,7 @@ func (a *agent) run(ctx context.Context) error {
 	}
 	logListener, err := net.Listen("tcp", a.o.Listen)
 	if err != nil {
-		return fmt.Errorf("listen for API server requests: %w", err)
+		return fmt.Errorf("listen for API server requests: %w; check --address and --port", err)
 	}
 	defer logListener.Close()
 	if a.plane, err = a.openDataPlane(); err != nil {

@@ -33,7 +33,7 @@ func (p *publisher) findIngressPort(role dataplane.Role) (dataplane.Port, []int3
 }
 
 // listReserved returns the ports that a LoadBalancer must leave alone, although they
-// may be free now: node ports, and those of Ingresses, the health check and the API.
+// may be free now: node ports, and those of Ingresses, the health check, the API and the agent.
 func (p *publisher) listReserved(port dataplane.Port) []dataplane.Range {
 	if port.Host != p.a.o.Publish {
 		return nil // it has an address of its own
@@ -42,9 +42,13 @@ func (p *publisher) listReserved(port dataplane.Port) []dataplane.Range {
 	if port.Protocol != corev1.ProtocolTCP {
 		return reserved
 	}
-	_, apiPort, _ := net.SplitHostPort(p.a.o.APIAddress)
-	apiNumber, _ := strconv.ParseUint(apiPort, 10, 16) // 0 reserves nothing
-	for _, number := range slices.Concat([]int32{healthPort, int32(apiNumber)}, p.listNeededByIngress(dataplane.HTTP), p.listNeededByIngress(dataplane.HTTPS)) {
+	own := []int32{healthPort}
+	for _, address := range []string{p.a.o.APIAddress, p.a.o.Listen} {
+		_, text, _ := net.SplitHostPort(address)
+		number, _ := strconv.ParseUint(text, 10, 16) // 0 reserves nothing
+		own = append(own, int32(number))
+	}
+	for _, number := range slices.Concat(own, p.listNeededByIngress(dataplane.HTTP), p.listNeededByIngress(dataplane.HTTPS)) {
 		reserved = append(reserved, dataplane.Range{First: number, Last: number})
 	}
 	return reserved

@@ -61,3 +61,6 @@ type ServerToken struct {
 	Token   string    `json:"token,omitempty"`
 	Expires time.Time `json:"expires"`
 }
+
+// HintMovedServers is the remedy for servers and agents that cannot find the servers.
+const HintMovedServers = "if the servers have new addresses, restart every server and agent with --servers IP,IP,IP or $WRIT_SERVERS; see docs/servers.md"

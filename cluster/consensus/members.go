@@ -75,6 +75,13 @@ func (n *Node) Members() []Member {
 	return members
 }
 
+// HasMoved reports whether the latest configuration has another address for this server.
+func (n *Node) HasMoved() bool {
+	servers := n.listServers()
+	i := findServer(servers, n.dir.member)
+	return i >= 0 && servers[i].Address != n.Self().encode()
+}
+
 // changeMembers runs one change at a time, on the leader.
 func (n *Node) changeMembers(ctx context.Context, change func(t *Term, servers []raft.Server) error) error {
 	var refusal error

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/consensus"
 )
 
 // reach is how a listener can be reached.
@@ -54,10 +57,16 @@ func reachable(a net.Addr) reach {
 
 // withNames adds the advertised address and the extra certificate names.
 func (r reach) withNames(o Options) reach {
+	_, listening := splitAddress(strings.TrimPrefix(r.local, "https://"))
+	// Of a machine's several addresses, the listed one is known to be reachable.
+	for _, address := range o.Servers {
+		if host, port := splitAddress(address); port == listening && slices.Contains(r.hosts, host) {
+			r.nodes = "https://" + address
+		}
+	}
 	r.hosts = append(r.hosts, o.CertificateNames...)
 	if o.Advertise != "" {
 		host, port := splitAddress(o.Advertise)
-		_, listening := splitAddress(strings.TrimPrefix(r.local, "https://"))
 		r.nodes, r.hosts = "https://"+net.JoinHostPort(host, cmp.Or(port, listening)), append(r.hosts, host)
 	}
 	return r
@@ -77,11 +86,34 @@ func validateNames(o Options) error {
 			return fmt.Errorf("certificate name %q must be a DNS name or an IP address, without a port", name)
 		}
 	}
-	host, port := splitAddress(o.Advertise)
-	if n, err := strconv.ParseUint(port, 10, 16); o.Advertise != "" && (!isHost(host) || port != "" && (err != nil || n == 0)) {
+	if o.Advertise != "" && !isAddress(o.Advertise) {
 		return fmt.Errorf("advertised address %q must be a HOST or HOST:PORT that nodes can reach", o.Advertise)
 	}
 	return nil
+}
+
+// isAddress accepts a host with an optional port.
+func isAddress(address string) bool {
+	host, port := splitAddress(address)
+	n, err := strconv.ParseUint(port, 10, 16)
+	return isHost(host) && (port == "" || err == nil && n != 0)
+}
+
+// ParseServers reads HOST[:PORT],... and returns the host:ports for Options.Servers.
+// The default port is 6443.
+func ParseServers(list string) (addresses []string, _ error) {
+	const limit = 2 * consensus.MaxMembers
+	for address := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || r == ' ' }) {
+		if !isAddress(address) {
+			return nil, fmt.Errorf("%q must be a HOST or HOST:PORT, as in 192.0.2.1,192.0.2.2:6443", address)
+		}
+		if len(addresses) == limit {
+			return nil, fmt.Errorf("more than %d addresses; list only the servers", limit)
+		}
+		host, port := splitAddress(address)
+		addresses = append(addresses, net.JoinHostPort(host, cmp.Or(port, "6443")))
+	}
+	return addresses, nil
 }
 
 func isHost(name string) bool {

@@ -12,6 +12,7 @@
 //	pki/               the certificate authority and what it issued
 //	images/            the images that namespaces have uploaded; see imagestore
 //	admin.kubeconfig   for people
+//	remote.kubeconfig  the same for other machines, if admin.kubeconfig names loopback
 //	node.kubeconfig    for node agents that join
 //	joining            present until a server that joins has been added
 //	restoring          present until a restore is complete
@@ -76,6 +77,8 @@ type Options struct {
 	NodeGracePeriod time.Duration
 	// Join is the URL of a server whose cluster this one joins, with JoinToken.
 	Join, JoinToken string
+	// Servers are the present host:ports of the servers, for members that have moved.
+	Servers []string
 	// ElectionTimeout and SnapshotBytes are those of consensus.Options.
 	ElectionTimeout time.Duration
 	SnapshotBytes   int64
@@ -122,11 +125,12 @@ var Companion = registry.User{Name: "system:writ:companion", Groups: []string{au
 
 // Server is one member of a control plane.
 type Server struct {
-	o         Options
-	ready     chan struct{}
-	localNode string     // set before ready is closed
-	url       string     // set before ready is closed
-	audit     *audit.Log // set by Run; may be nil
+	o          Options
+	ready      chan struct{}
+	localNode  string     // set before ready is closed
+	url        string     // set before ready is closed
+	advertised string     // set before ready is closed
+	audit      *audit.Log // set by Run; may be nil
 }
 
 // New checks o and makes a Server that does nothing until Run.
@@ -161,6 +165,9 @@ func (s *Server) Ready() <-chan struct{} { return s.ready }
 // URL returns the API's address; it is known once Ready is closed.
 func (s *Server) URL() string { return s.url }
 
+// AdvertisedURL returns the API's address for other machines, once Ready is closed.
+func (s *Server) AdvertisedURL() string { return s.advertised }
+
 // AdminKubeconfig returns the path of the administrator's kubeconfig.
 func (s *Server) AdminKubeconfig() string { return filepath.Join(s.o.Data, "admin.kubeconfig") }
 
@@ -176,6 +183,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("listen on %s: the address is in use; stop the process using it or choose another with --listen", s.o.Listen)
 	}
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("listen on %s: %w; use --listen :PORT or one of this machine's addresses; %s", s.o.Listen, unwrapOp(err), api.HintMovedServers)
+	}
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", s.o.Listen, unwrapOp(err))
 	}
@@ -184,7 +194,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if s.audit, err = s.openAudit(); err != nil {
 		return err
 	}
-	p, err := s.openParts(ctx, reachable(listener.Addr()).withNames(s.o))
+	r := reachable(listener.Addr()).withNames(s.o)
+	if len(s.o.Servers) > 0 && !slices.Contains(s.o.Servers, strings.TrimPrefix(r.nodes, "https://")) {
+		s.o.Logger.Warn("this server's address is not in --servers; correct that list or --advertise, or remove an outdated one", "address", r.nodes)
+	}
+	p, err := s.openParts(ctx, r)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -217,7 +231,7 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &parts{reach: r, state: store.New(store.Options{}), peers: new(membership.Peers)}
+	p := &parts{reach: r, state: store.New(store.Options{}), peers: &membership.Peers{Addresses: s.o.Servers}}
 	if p.keys, err = s.openKeys(); err != nil {
 		return nil, err
 	}
@@ -257,23 +271,6 @@ func (s *Server) openCredentials(p *parts) (err error) {
 	}
 	p.peers.Configure(p.creds.PeerTLS())
 	return s.updateKubeconfigs(p)
-}
-
-// updateKubeconfigs writes the kubeconfigs at start and when the members have changed.
-func (s *Server) updateKubeconfigs(p *parts) error {
-	urls := []string{}
-	for _, member := range p.node.Members() {
-		urls = append(urls, "https://"+member.Address)
-	}
-	if p.listed != nil && slices.Equal(urls, p.listed) {
-		return nil
-	}
-	p.creds.SetServers(urls)
-	err := errors.Join(p.creds.WriteNodeKubeconfig(s.NodeKubeconfig(), p.reach.nodes), p.creds.WriteAdminKubeconfig(s.AdminKubeconfig(), p.reach.local))
-	if err == nil {
-		p.listed = urls
-	}
-	return err
 }
 
 // serve runs everything in front of and behind an open store.
@@ -326,13 +323,14 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	g.Go(func() error { return member.Run(ctx) })
 	g.Go(func() error { return member.SyncImages(ctx) })
 	g.Go(func() error { return tendCollector(ctx, p.node) })
-	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", p.creds.Renew) })
+	renew := func() error { return errors.Join(p.creds.Renew(), s.writeRemoteKubeconfig(p.reach)) }
+	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", renew) })
 	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })
 	if member.AwaitReady(ctx) {
 		update := func() error { return s.updateKubeconfigs(p) }
 		_ = update() // the task retries and logs
 		g.Go(func() error { return s.repeatTask(ctx, membersEvery, "update the kubeconfigs", update) })
-		s.url = p.reach.local
+		s.url, s.advertised = p.reach.local, p.reach.nodes
 		close(s.ready)
 	}
 	return g.Wait()

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,7 +36,7 @@ func start(t testing.TB, data string) *running {
 
 func startWith(t testing.TB, o server.Options) *running {
 	t.Helper()
-	o.Listen, o.Version = "127.0.0.1:0", "test"
+	o.Listen, o.Version = cmp.Or(o.Listen, "127.0.0.1:0"), "test"
 	s, err := server.New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -43,6 +43,9 @@ func (m *Member) servePeerImages(w http.ResponseWriter, r *http.Request, forward
 	if forwarded { // by the server that was meant, which does not know the route
 		return newRefusal(http.StatusConflict, "its release of Writ stores no images")
 	}
+	if id, self := r.URL.Query().Get("id"), m.o.Node.Self().ID; id != "" && id != self {
+		return newRefusal(http.StatusConflict, "another server, %s, has this address", self)
+	}
 	name := strings.TrimPrefix(r.URL.Path, pathPeerImages)
 	if name == "" {
 		files, err := m.o.Images.List()
@@ -113,7 +116,7 @@ func (m *Member) transferImage(ctx context.Context, peer consensus.Member, f ima
 	if content == nil {
 		method = http.MethodGet
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "https://"+peer.Address+pathPeerImages+string(f), content)
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+peer.Address+pathPeerImages+string(f)+"?id="+peer.ID, content)
 	if err != nil {
 		return err
 	}

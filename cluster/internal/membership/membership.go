@@ -11,14 +11,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
@@ -60,6 +56,9 @@ type Member struct {
 
 // pollInterval paces the waits for an election, which are short and rare.
 const pollInterval = 10 * time.Millisecond
+
+// A server warns after leaderlessWarning without a leader, and once in warningInterval.
+const leaderlessWarning, warningInterval = 5 * time.Second, 30 * time.Second
 
 // New returns a Member that forwards requests until Lead has begun a term.
 func New(o Options) *Member {
@@ -133,40 +132,31 @@ func (m *Member) Run(ctx context.Context) error {
 	if err := m.completeJoin(ctx); err != nil {
 		return err
 	}
-	for leaderless := 0; sleep(ctx, time.Second); {
+	var warned time.Time
+	warn := func(message string, args ...any) {
+		if ctx.Err() == nil && time.Since(warned) > warningInterval {
+			warned = time.Now()
+			m.o.Logger.Warn(message, args...)
+		}
+	}
+	for led := time.Now(); sleep(ctx, time.Second); {
 		if err := m.syncSigningKeys(ctx); err != nil && ctx.Err() == nil {
 			m.o.Logger.Warn("replicate the service account keys", "error", err)
 		}
-		if leader, _ := m.o.Node.Leader(); leader.ID != "" {
-			leaderless = 0
+		leader, _ := m.o.Node.Leader()
+		if leader.ID == "" {
+			if time.Since(led) > leaderlessWarning || m.o.Node.HasMoved() {
+				warn(noLeader, "hint", api.HintMovedServers)
+			}
+			if err := m.announceAddress(ctx); err != nil {
+				return err
+			}
 			continue
 		}
-		if leaderless++; leaderless%30 == 5 {
-			m.o.Logger.Warn(noLeader)
-		}
-		if err := m.announceAddress(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// announceAddress looks for a leader that does not call this server, because it has
-// moved or has been removed.
-func (m *Member) announceAddress(ctx context.Context) error {
-	self := m.o.Node.Self()
-	for _, peer := range m.o.Node.Members() {
-		if peer.ID == self.ID {
-			continue
-		}
-		attempt, cancel := context.WithTimeout(ctx, 4*m.o.ElectionTimeout)
-		err := m.o.Peers.sendMember(attempt, http.MethodPut, peer.Address, self)
-		cancel()
-		if apierrors.IsGone(err) {
-			return fmt.Errorf("this server was removed from its cluster; to add it again, delete %s and run the line that 'writ token create --server' prints", m.o.Data)
-		}
-		if err == nil {
-			break
+		if led = time.Now(); leader.ID != m.o.Node.Self().ID && m.o.Node.HasMoved() {
+			if err := m.recordAddress(ctx, leader); err != nil {
+				warn("record this server's new address", "error", err)
+			}
 		}
 	}
 	return nil

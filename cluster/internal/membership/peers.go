@@ -38,6 +38,9 @@ func raftProtocol() string { return fmt.Sprint("writ-raft/", consensus.Format) }
 
 // Peers calls the other servers. It is a consensus.Dialer.
 type Peers struct {
+	// Addresses are host:ports at which to look for a member that has moved.
+	Addresses []string
+
 	config atomic.Pointer[tls.Config]
 	// multiplexed is HTTP/2. Upgrades, as for exec, need HTTP/1.1.
 	multiplexed, upgrading *http.Transport
@@ -72,8 +75,8 @@ func (p *Peers) Close() {
 	p.upgrading.CloseIdleConnections()
 }
 
-// DialPeer upgrades a connection to Raft's protocol.
-func (p *Peers) DialPeer(ctx context.Context, to consensus.Peer) (net.Conn, error) {
+// dialAddress upgrades a connection to Raft's protocol. Only the member with the ID accepts it.
+func (p *Peers) dialAddress(ctx context.Context, to consensus.Peer) (net.Conn, error) {
 	if p.config.Load() == nil {
 		return nil, errors.New("this server is still starting")
 	}

@@ -66,12 +66,13 @@ func (m *Member) putMember(w http.ResponseWriter, r *http.Request) error {
 			return m.reportRemoval(r.Context(), peer)
 		}
 	}
-	if i := slices.IndexFunc(members, func(p consensus.Member) bool { return p.Address == peer.Address && p.ID != peer.ID }); i >= 0 {
+	// A member may take over another's former address: the dial proves who is there.
+	if i := slices.IndexFunc(members, func(p consensus.Member) bool { return p.Address == peer.Address && p.ID != peer.ID }); i >= 0 && r.Method != http.MethodPut {
 		return newRefusal(http.StatusConflict, "the address %s belongs to server %s; choose another with --advertise, or run 'writ server remove %[2]s' first", peer.Address, members[i].ID)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), dialTimeout)
 	defer cancel()
-	c, err := m.o.Peers.DialPeer(ctx, peer)
+	c, err := m.o.Peers.dialAddress(ctx, peer)
 	if r.Context().Err() != nil {
 		return newNoLeaderError()
 	} else if err != nil {
