@@ -48,25 +48,35 @@ func (c *Change) planBuiltImages(ctx context.Context, environment string) error 
 	return c.inspectImages(ctx)
 }
 
-// planRestoredImages adds the images of the revision that a rollback restores.
-func (c *Change) planRestoredImages(ctx context.Context) error {
+// listRevisionImages returns the built images of a revision of the plan's release.
+// certain is that of apply.Revision.BuiltImages.
+func (c *Change) listRevisionImages(ctx context.Context, number int64) (_ []apply.Image, certain bool, _ error) {
 	history, err := apply.History(ctx, c, c.Plan.Namespace, c.Plan.Release)
 	if err != nil {
-		return err
+		return nil, false, err
 	}
-	revision, err := apply.Find(history, c.Plan.Rollback)
+	revision, err := apply.Find(history, number)
 	if err != nil {
-		return err
+		return nil, false, err
 	}
 	refs, certain := revision.BuiltImages()
 	if len(refs) == 0 {
-		return nil
+		return nil, certain, nil
 	}
 	b, err := revision.LoadBundle(ctx)
 	if err != nil {
+		return nil, false, err
+	}
+	return apply.ListImages(b, refs), certain, nil
+}
+
+// planRestoredImages adds the images of the revision that a rollback restores.
+func (c *Change) planRestoredImages(ctx context.Context) error {
+	images, certain, err := c.listRevisionImages(ctx, c.Plan.Rollback)
+	if err != nil {
 		return err
 	}
-	for _, i := range apply.ListImages(b, refs) {
+	for _, i := range images {
 		// An image that may not be Writ's blocks the rollback only if its registry lacks it.
 		switch err := c.inspectImage(ctx, &i); {
 		case err == nil:
@@ -78,6 +88,27 @@ func (c *Change) planRestoredImages(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// deliverRestoredImages sends the images of a rollback that follows a failed apply. It
+// only warns of one that it cannot send, because the nodes may still have it.
+func (c *Change) deliverRestoredImages(ctx context.Context, plan *apply.Plan) {
+	back := &Change{Cluster: c.Cluster, Plan: &apply.Plan{Namespace: plan.Namespace, Release: plan.Release}}
+	images, _, err := back.listRevisionImages(ctx, plan.Rollback)
+	if err != nil {
+		back.warn("the images of revision %d are not sent: %v", plan.Rollback, err)
+	}
+	for _, i := range images {
+		if err = back.inspectImage(ctx, &i); err == nil {
+			err = back.deliverImage(ctx, i)
+		}
+		if err != nil {
+			back.warn("the nodes may be unable to get image %s: %v", i.Ref, err)
+		}
+	}
+	for _, warning := range back.Plan.Warnings {
+		c.ui.Step("warning", "%s", warning)
+	}
 }
 
 func (c *Change) warn(format string, args ...any) {

@@ -137,6 +137,7 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 		if prints {
 			r.Plan.Print(c.ui.Out, c.ui.Color)
 		}
+		c.deliverRestoredImages(ctx, r.Plan)
 	case phase == apply.PhaseApply:
 		if c.committed = time.Now(); prints && !isUnchanged(r.Plan) {
 			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", r.Result.Revision, describeCommit(r.Plan))
