@@ -27,7 +27,7 @@ restart needs neither --join nor a token. It waits for a server that is not up.
 Requires Linux. The sandbox runtime needs neither root nor a daemon, and its pods stop
 when the agent stops. With --runtime containerd they keep running, and the next agent
 adopts them.`,
-		Example: `  writ agent --join https://192.0.2.1:6443 --token TOKEN
+		Example: `  writ agent --join https://192.0.2.1:6443 --token TOKEN --runtime containerd --dir /var/lib/writ-agent --port 10250
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -53,6 +53,8 @@ adopts them.`,
 	})
 	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: 50 less than that of the interface with --address)")
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
+	f.Uint16Var(&o.Port, "port", 0, "TCP `port` at which the servers reach this agent (default: any free one)")
+	registerServersFlag(cmd, &o.Servers)
 	registerNetworkFlags(f, &o)
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/setup"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
@@ -57,7 +58,8 @@ The server also runs GitOps sync (see 'writ sync') and serves Prometheus metrics
 authorized clients at /metrics.`,
 		Example: `  writ server --data data
   KUBECONFIG=data/admin.kubeconfig writ status
-  writ server --data data --listen 0.0.0.0:6443 --join https://10.0.0.1:6443 --token TOKEN`,
+  writ server --data /var/lib/writ-server --listen :6443
+  writ server --data /var/lib/writ-server --listen :6443 --join https://192.0.2.1:6443 --token TOKEN`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			crash.EnableAbort()
@@ -103,10 +105,7 @@ authorized clients at /metrics.`,
 				case <-ctx.Done():
 					return nil
 				}
-				fmt.Fprintf(a.err, "serving   %s\n", s.URL())
-				fmt.Fprintf(a.err, "admin     export KUBECONFIG=%s\n", s.AdminKubeconfig())
-				fmt.Fprintf(a.err, "nodes     writ agent --kubeconfig %s\n", s.NodeKubeconfig())
-				fmt.Fprintln(a.err, "          or, for another machine: writ token create")
+				fmt.Fprint(a.err, setup.FormatServing(s))
 				return nil
 			})
 			return g.Wait()
@@ -130,6 +129,7 @@ authorized clients at /metrics.`,
 	f.StringVar(&o.AuditPath, "audit-log-path", "", "audit log file (default: no audit log)")
 	f.Int64Var(&auditMaxSize, "audit-log-maxsize", 100, "size in MiB at which the audit log is rotated")
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "number of rotated audit logs to keep")
+	registerServersFlag(cmd, &o.Servers)
 	registerRangeFlags(f, &o.Networks)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	f.BoolVar(&syncSources, "sync", true, "run GitOps sync for Sources")
@@ -138,6 +138,18 @@ authorized clients at /metrics.`,
 	registerCapFlags(f, "sync-", &restrictions.MaxLimits)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
+}
+
+// registerServersFlag adds the flag that writ server and writ agent share, and its validation.
+func registerServersFlag(cmd *cobra.Command, addresses *[]string) {
+	list := cmd.Flags().String("servers", "", "present addresses of all servers, as `HOST[:PORT],...`, after they have changed (default: $WRIT_SERVERS)")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if *addresses, err = server.ParseServers(cmp.Or(*list, os.Getenv("WRIT_SERVERS"))); err != nil {
+			return terminal.Usagef("--servers or $WRIT_SERVERS: %v", err)
+		}
+		return run(cmd, args)
+	}
 }
 
 func registerRangeFlags(f *pflag.FlagSet, n *api.Networks) {

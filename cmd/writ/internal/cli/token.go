@@ -54,6 +54,7 @@ func (a *app) tokenCreateCmd() *cobra.Command {
 			}
 			a.ui.Step("token", "%s expires at %s; run this on each %s:", invitation.ID, invitation.Expires.Format(time.RFC3339), machine)
 			_, err = fmt.Fprintln(a.out, invitation.Command)
+			fmt.Fprint(a.err, invitation.Advice)
 			return err
 		}),
 	}

@@ -37,6 +37,8 @@ type record struct {
 	Certificate string `json:"certificate,omitempty"`
 	// Servers are the URLs of all servers, if there are several.
 	Servers []string `json:"servers,omitempty"`
+	// Replaced is a configured URL from which the servers have moved.
+	Replaced string `json:"replaced,omitempty"`
 }
 
 // loadRecord reads the file, or creates it with a new key. The key is stored

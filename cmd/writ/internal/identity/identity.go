@@ -10,8 +10,10 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -20,6 +22,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/jointoken"
 )
@@ -32,6 +35,9 @@ type Options struct {
 	Name, DefaultName string
 	// Server replaces the stored URL. Token is a join token.
 	Server, Token string
+	// Servers are the present host:ports of servers that have moved. A node that has
+	// joined prefers them to any other URL.
+	Servers []string
 	// Kubeconfig is a server's node.kubeconfig, an alternative to Server and Token.
 	Kubeconfig string
 	// Address defaults to the local address of the route to the server.
@@ -126,7 +132,10 @@ func (id *Identity) applyOptions() (err error) {
 		}
 		id.token, joined = &token, joined && token.Pins([]byte(stored.CA))
 	}
-	id.bootstrap.Server = cmp.Or(o.Server, id.bootstrap.Server, stored.Server)
+	configured := cmp.Or(o.Server, id.bootstrap.Server)
+	if id.bootstrap.Server = cmp.Or(configured, stored.Server); joined {
+		id.followServers(configured)
+	}
 	if id.bootstrap.Server == "" || !joined && !id.canJoin() {
 		return fmt.Errorf("%w (there is no certificate in %s); pass --join URL and --token TOKEN from 'writ token create', or --kubeconfig with the server's node.kubeconfig", ErrNotJoined, o.Dir)
 	}
@@ -150,6 +159,27 @@ func (id *Identity) applyOptions() (err error) {
 	return validateAddress(o.Address)
 }
 
+// followServers replaces a URL from which the servers have moved. The configured one
+// may stay in a service's environment, even after Options.Servers has left it.
+func (id *Identity) followServers(configured string) {
+	var urls []string
+	for _, address := range id.o.Servers {
+		urls = append(urls, "https://"+address)
+	}
+	former := id.bootstrap.Server
+	switch {
+	case slices.Contains(urls, former):
+	case len(urls) > 0:
+		id.bootstrap.Server = urls[0]
+	case configured != "" && configured == id.stored.Replaced:
+		id.bootstrap.Server = id.stored.Server
+	}
+	if id.bootstrap.Server != former {
+		urls, id.stored.Replaced = append(urls, former), cmp.Or(configured, id.stored.Replaced)
+	}
+	id.bootstrap.Servers = append(urls, id.bootstrap.Servers...)
+}
+
 func (id *Identity) canJoin() bool { return id.token != nil || id.o.Kubeconfig != "" }
 
 // ServingTLS configures the agent's listener, which picks up renewed certificates.
@@ -166,11 +196,17 @@ func (id *Identity) ServingTLS() *tls.Config {
 // nil when ctx ends, and an Unauthorized error when the certificate is revoked.
 func (id *Identity) Maintain(ctx context.Context) error {
 	defer id.storeServers()
+	var reported time.Time
 	for sleep(ctx, id.interval) {
 		id.storeServers()
 		leaf := id.current.Load().Leaf
 		if id.confirmed && time.Until(leaf.NotAfter) > leaf.NotAfter.Sub(leaf.NotBefore)/3 {
-			if _, err := id.Client.Version(ctx); !apierrors.IsUnauthorized(err) {
+			_, err := id.Client.Version(ctx)
+			if errors.As(err, new(*net.OpError)) && ctx.Err() == nil && time.Since(reported) > reportInterval {
+				reported = time.Now()
+				id.o.Logger.Warn("no server is reachable", "error", err, "hint", api.HintMovedServers)
+			}
+			if !apierrors.IsUnauthorized(err) {
 				continue
 			}
 		}

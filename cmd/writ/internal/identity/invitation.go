@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/jointoken"
+	"github.com/writ-dev/writ/cmd/writ/internal/setup"
 )
 
 // Invitation is a new join token and the command that uses it.
@@ -17,6 +17,8 @@ type Invitation struct {
 	Token   string `json:"token"`
 	Server  string `json:"server"`
 	Command string `json:"command"`
+	// Advice is for people: the alternatives to Command.
+	Advice string `json:"-"`
 }
 
 // Invite creates a join token for the server's advertised address.
@@ -51,16 +53,9 @@ func createInvitation(ctx context.Context, c *client.Client, ttl time.Duration, 
 		return Invitation{}, fmt.Errorf("create a join token: %w", err)
 	}
 	server := cmp.Or(info.Server, c.URL())
-	quoted := server
-	if strings.Contains(server, "[") { // an IPv6 address looks like a shell pattern
-		quoted = "'" + server + "'"
-	}
-	command := "writ agent"
-	if forServers {
-		command = "writ server --data /var/lib/writ/server --listen 0.0.0.0:6443"
-	}
+	join := setup.Join{Server: server, Token: token.Text(), ForServers: forServers}
 	return Invitation{
 		Info: jointoken.Info{ID: token.ID, Expires: expires, ForServers: forServers}, Token: token.Text(), Server: server,
-		Command: command + " --join " + quoted + " --token " + token.Text(),
+		Command: join.FormatCommand(), Advice: join.FormatAdvice(),
 	}, nil
 }

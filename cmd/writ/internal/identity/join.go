@@ -14,6 +14,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 )
 
@@ -49,6 +50,9 @@ func (id *Identity) waitForCertificate(ctx context.Context) error {
 		}
 		if id.o.Waiting != nil && time.Since(reported) > reportInterval {
 			reported = time.Now()
+			if pair != nil {
+				err = fmt.Errorf("%w; %s", err, api.HintMovedServers)
+			}
 			id.o.Waiting(err)
 		}
 		if valid {
@@ -67,7 +71,7 @@ func classifyError(err error) (retry bool, _ error) {
 	case errors.As(err, new(x509.HostnameError)):
 		return false, fmt.Errorf("%w; use one of those names, or start the server with --tls-san", err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return false, fmt.Errorf("%w; check the URL and this machine's clock or, if the cluster was replaced, join again with 'writ token create'", err)
+		return false, fmt.Errorf("%w; check the URL and this machine's clock or, if the cluster was replaced, join again with 'writ token create'; %s", err, api.HintMovedServers)
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
 		return false, fmt.Errorf("%w; check the port in the server URL", err)
 	}

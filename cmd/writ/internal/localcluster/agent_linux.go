@@ -3,6 +3,7 @@ package localcluster
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"os"
 	"strings"
 
@@ -42,7 +43,7 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 	joined()
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
-		APIAddress: id.APIAddress, Address: id.Address,
+		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),
 		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(),
 	})
 	return errors.Join(err, rt.Close())

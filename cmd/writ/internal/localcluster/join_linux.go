@@ -77,7 +77,7 @@ func runNode(ctx context.Context, o AgentOptions, volumeDir string, joined func(
 	}
 	id, err := identity.Open(ctx, identity.Options{
 		Dir: o.Dir, Name: o.Name, DefaultName: defaultNodeName(), Address: o.Address,
-		Server: o.Join, Token: token, Kubeconfig: o.Kubeconfig, Embedded: o.embedded, Waiting: o.waiting, Logger: o.Logger,
+		Server: o.Join, Servers: o.Servers, Token: token, Kubeconfig: o.Kubeconfig, Embedded: o.embedded, Waiting: o.waiting, Logger: o.Logger,
 	})
 	switch {
 	case errors.Is(err, context.Canceled):

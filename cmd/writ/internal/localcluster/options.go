@@ -17,13 +17,14 @@ import (
 // AgentOptions are the flags of writ agent.
 type AgentOptions struct {
 	Kubeconfig, Name, Dir, ImageDir string
-	HTTPPort, HTTPSPort             uint16
+	Port, HTTPPort, HTTPSPort       uint16
 	MTU                             int
 	DNSServer                       netip.AddrPort
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
 
 	Join, Token, TokenFile string
+	Servers                []string
 	Address                netip.Addr
 	// embedded and waiting are those of identity.Options.
 	embedded bool
