@@ -61,8 +61,9 @@ func TestOverwrittenStatusIsRewrittenSlowly(t *testing.T) {
 
 func TestFirewallDoesNotMakeNodesSilent(t *testing.T) {
 	peers := []network.Peer{{Pods: netip.MustParsePrefix("10.64.1.0/24")}, {Pods: netip.MustParsePrefix("10.64.2.0/24")}}
-	misses, silent := missCounts{}.record(peers, []bool{true, false})
+	misses, _ := missCounts{}.record(peers, []bool{true, false})
 	for round := 1; round < 2*maxMisses; round++ {
+		var silent []netip.Prefix
 		misses, silent = misses.record(peers, []bool{false, false})
 		if want := round >= minMisses && round <= maxMisses; len(silent) > 1 || (len(silent) == 1) != want {
 			t.Fatalf("after %d rounds, %v are silent", round, silent)

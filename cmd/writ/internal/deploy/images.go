@@ -20,6 +20,8 @@ import (
 
 const registryRemedy = "name a registry in " + render.ProjectFile + ", as in 'registry: registry.example.com/team'"
 
+const rightsRemedy = "ask for get and update on images.writ.dev, which the roles edit and admin have, or " + registryRemedy
+
 // errImageLost means that neither the destination nor this machine has an image.
 var errImageLost = errors.New("this machine's image store lacks it too")
 
@@ -31,7 +33,7 @@ func newImageError(ref string, err error) error {
 	} else if errors.Is(err, image.ErrArchiveTooLarge) {
 		d.Hint = registryRemedy
 	} else if apierrors.IsForbidden(err) {
-		d.Hint = "ask for get and update on images.writ.dev, which the roles edit and admin have, or " + registryRemedy
+		d.Hint = rightsRemedy
 	}
 	return diag.List{d}
 }
@@ -172,6 +174,8 @@ func (c *Change) inspectUploads(ctx context.Context, i *apply.Image) error {
 		case errors.Is(err, errors.ErrUnsupported):
 			c.warn("nodes on other machines cannot get image %s, because the server is too old to store images; upgrade the servers and agents, or %s", ref.Name, registryRemedy)
 			return nil
+		case apierrors.IsForbidden(err): // Roles from before uploads keep working where the nodes have the image.
+			c.warn("nodes on other machines cannot get image %s, because you may not upload it for namespace %s; %s", ref.Name, namespace, rightsRemedy)
 		case err != nil:
 			return err
 		case !status.Present:
