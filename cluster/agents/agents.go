@@ -26,6 +26,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/internal/validity"
 )
 
 const (
@@ -136,7 +137,7 @@ func (a *Agents) configureTLS(node string) *tls.Config {
 }
 
 func unreachable(node string, err error) error {
-	return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the agent on node %s: %v", node, err))
+	return apierrors.NewServiceUnavailable(fmt.Sprintf("contact the agent on node %s: %v", node, validity.Explain(err, nil)))
 }
 
 // address finds where the agent of a node listens.

@@ -18,6 +18,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/internal/validity"
 )
 
 // Lifetimes. Certificates are renewed when a third of their life is left.
@@ -27,6 +29,8 @@ const (
 	// backdate allows for clocks that differ.
 	backdate = 5 * time.Minute
 )
+
+const authorityRemedy = "correct the clock or, if it is right, create a new cluster"
 
 // Pair is a certificate and its key, PEM.
 type Pair struct {
@@ -69,8 +73,8 @@ func OpenAuthority(dir string, now func() time.Time) (*Authority, error) {
 	if !cert.IsCA {
 		return nil, fmt.Errorf("certificate authority %s: not a CA certificate", certPath)
 	}
-	if now().After(cert.NotAfter) {
-		return nil, fmt.Errorf("certificate authority %s: expired on %s", certPath, cert.NotAfter.Format(time.DateOnly))
+	if err := validity.Check(cert, now()); now().After(cert.NotAfter) {
+		return nil, fmt.Errorf("certificate authority %s: %w; %s", certPath, err, authorityRemedy)
 	}
 	return &Authority{cert: cert, key: key, pem: pair.Cert, now: now}, nil
 }
@@ -153,6 +157,9 @@ func (a *Authority) sign(s Subject, public crypto.PublicKey) ([]byte, error) {
 func (a *Authority) fresh(p Pair, s Subject) bool {
 	cert, _, err := parsePair(p)
 	if err != nil || cert.CheckSignatureFrom(a.cert) != nil {
+		return false
+	}
+	if a.now().Before(cert.NotBefore) { // issued while the clock was ahead
 		return false
 	}
 	left := cert.NotAfter.Sub(a.now())

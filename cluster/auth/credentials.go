@@ -19,6 +19,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/cluster/internal/validity"
 )
 
 // The names of users and groups.
@@ -105,6 +106,10 @@ func Open(o Options) (*Credentials, error) {
 // life left, and the keys that sign tokens in their time. Run it now and then;
 // connections go on.
 func (c *Credentials) Renew() error {
+	// A clock that is this far off would replace good certificates with unusable ones.
+	if err := validity.Check(c.authority.cert, c.o.Now()); err != nil {
+		return fmt.Errorf("certificate authority %s: %w; %s", filepath.Join(c.o.Dir, "ca.crt"), err, authorityRemedy)
+	}
 	if err := c.signing.renew(); err != nil {
 		return err
 	}

@@ -116,3 +116,13 @@ func (c *Credentials) Expiry() (certificate, ca time.Time) {
 	}
 	return certificate, c.authority.cert.NotAfter
 }
+
+// ExternalExpiry returns when Options.CertFile expires, or zero without one.
+func (c *Credentials) ExternalExpiry() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.external == nil {
+		return time.Time{}
+	}
+	return c.external.Leaf.NotAfter
+}

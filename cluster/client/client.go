@@ -10,6 +10,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -72,6 +73,8 @@ type Client struct {
 	token   string
 	agent   string
 	ca      string
+	// certificate, if set, returns the current client certificate, or nil.
+	certificate func() *x509.Certificate
 	// served are the kinds beside those of api.Kinds, as last seen.
 	served *atomic.Pointer[[]api.Kind]
 	// warnings, if set, collects the server's Warning headers.
@@ -109,15 +112,18 @@ func New(c Config) (*Client, error) {
 			return nil, errors.New("certificate authority: no PEM certificate found")
 		}
 	}
+	var certificate func() *x509.Certificate
 	if len(c.Cert) > 0 || len(c.Key) > 0 {
 		pair, err := tls.X509KeyPair(c.Cert, c.Key)
 		if err != nil {
 			return nil, fmt.Errorf("client certificate: %w", err)
 		}
 		t.Certificates = []tls.Certificate{pair}
+		certificate = func() *x509.Certificate { return pair.Leaf }
 	}
 	if c.GetCertificate != nil {
 		t.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.GetCertificate(), nil }
+		certificate = func() *x509.Certificate { return cmp.Or(c.GetCertificate(), new(tls.Certificate)).Leaf }
 	}
 	agent := c.UserAgent
 	if agent == "" {
@@ -129,7 +135,7 @@ func New(c Config) (*Client, error) {
 	}
 	return &Client{
 		base: u, servers: servers, http: newHTTPClient(newTransport(t)),
-		token: c.Token, agent: agent, ca: string(c.CA), served: new(atomic.Pointer[[]api.Kind]),
+		token: c.Token, agent: agent, ca: string(c.CA), certificate: certificate, served: new(atomic.Pointer[[]api.Kind]),
 	}, nil
 }
 
@@ -176,6 +182,14 @@ func (c *Client) URL() string { return c.base.String() }
 
 // CA returns Config.CA.
 func (c *Client) CA() string { return c.ca }
+
+// Certificate returns the client certificate, or nil if there is none or an exec plugin provides it.
+func (c *Client) Certificate() *x509.Certificate {
+	if c.certificate == nil {
+		return nil
+	}
+	return c.certificate()
+}
 
 // Close drops idle connections.
 func (c *Client) Close() {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/client-go/util/cert"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -166,6 +168,12 @@ func (k *Kubeconfig) newConnection(loader clientcmd.ClientConfig, context string
 	if err != nil {
 		return nil, err
 	}
+	if err := rest.LoadTLSFiles(config); err != nil {
+		return nil, err
+	}
+	if chain, err := cert.ParseCertsPEM(config.CertData); err == nil {
+		c.certificate = func() *x509.Certificate { return chain[0] }
+	}
 	server.User = nil
 	connection := &Connection{Client: c, Context: context, Namespace: namespace, Server: strings.TrimSuffix(server.String(), "/")}
 	if cluster, _, err := resolveContext(k.config, context); err == nil {
@@ -177,8 +185,8 @@ func (k *Kubeconfig) newConnection(loader clientcmd.ClientConfig, context string
 // enableFailover has no effect until several servers are known, so none on Kubernetes.
 // It needs the cluster's CA, which alone certifies the members' addresses.
 func (c *Connection) enableFailover(config *rest.Config, cacheDir string) error {
-	if err := rest.LoadTLSFiles(config); err != nil || len(config.CAData) == 0 || c.Client.base.Scheme != "https" {
-		return err
+	if len(config.CAData) == 0 || c.Client.base.Scheme != "https" {
+		return nil
 	}
 	tlsConfig, err := rest.TLSConfigFor(config)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/internal/validity"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -89,7 +90,10 @@ func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, 
 	}
 	resp, err := h.Do(req)
 	if err != nil {
-		return nil, unreachable(ctx, server.Host, err)
+		if wrapped, ok := errors.AsType[*url.Error](err); ok {
+			err = wrapped.Err
+		}
+		return nil, unreachable(ctx, server.Host, validity.Explain(err, c.Certificate()))
 	}
 	c.servers.learnMembers(server, resp)
 	if c.warnings != nil && r.method != http.MethodGet {
@@ -107,10 +111,6 @@ func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, 
 
 // unreachable says that the server gave no answer, as a StatusError.
 func unreachable(ctx context.Context, host string, err error) error {
-	var ue *url.Error
-	if errors.As(err, &ue) {
-		err = ue.Err
-	}
 	if ctx.Err() != nil {
 		e := apierrors.NewTimeoutError(fmt.Sprintf("server %s: %v", host, context.Cause(ctx)), 0)
 		return &transportError{StatusError: e, cause: ctx.Err()}
@@ -119,6 +119,10 @@ func unreachable(ctx context.Context, host string, err error) error {
 	return &transportError{StatusError: e, cause: err}
 }
 
+// IsCertificateRejected reports whether a request failed because the client
+// certificate has expired or is not valid yet.
+func IsCertificateRejected(err error) bool { return errors.Is(err, validity.ErrRejected) }
+
 // transportError is a StatusError that remembers what went wrong underneath,
 // so that errors.Is(err, context.Canceled) still holds.
 type transportError struct {
@@ -126,8 +130,11 @@ type transportError struct {
 	cause error
 }
 
-// Unwrap returns both faces of the error.
-func (e *transportError) Unwrap() []error { return []error{e.StatusError, e.cause} }
+// Unwrap returns only the cause: a list would be printed as two errors.
+func (e *transportError) Unwrap() error { return e.cause }
+
+// As finds the StatusError.
+func (e *transportError) As(target any) bool { return errors.As(e.StatusError, target) }
 
 // statusError reads the Status of a refused request, or makes one when a proxy
 // or another program answered.

@@ -57,11 +57,12 @@ cluster/fair:
 cluster/h2:
 cluster/metrics:
 cluster/consensus: cluster/store cluster/seal cluster/object cluster/atomicfile
-cluster/auth: cluster/rbac cluster/api cluster/atomicfile
-cluster/client: cluster/api cluster/object cluster/internal/watchstream cluster/atomicfile
+cluster/auth: cluster/internal/validity cluster/rbac cluster/api cluster/atomicfile
+cluster/client: cluster/internal/validity cluster/api cluster/object cluster/internal/watchstream cluster/atomicfile
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
-cluster/agents: cluster/api cluster/object cluster/auth
+cluster/internal/validity:
+cluster/agents: cluster/internal/validity cluster/api cluster/object cluster/auth
 cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
@@ -90,7 +91,7 @@ cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index
 cluster/internal/backup: cluster/auth cluster/seal cluster/store cluster/section
 cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
-cluster/internal/membership: cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section cluster/internal/imagestore
+cluster/internal/membership: cluster/internal/validity cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section cluster/internal/imagestore
 cluster/internal/watchstream:
 cluster/internal/index: cluster/api cluster/object
 cluster/internal/transfer: cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/validity"
 )
 
 // The routes for other servers.
@@ -87,7 +88,7 @@ func (p *Peers) dialAddress(ctx context.Context, to consensus.Peer) (net.Conn, e
 	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {raftProtocol()}}
 	c, err := (&tls.Dialer{Config: p.config.Load()}).DialContext(ctx, "tcp", to.Address)
 	if err != nil {
-		return nil, err
+		return nil, validity.Explain(err, nil)
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	_ = request.Write(c) // reading fails too
@@ -98,7 +99,7 @@ func (p *Peers) dialAddress(ctx context.Context, to consensus.Peer) (net.Conn, e
 	}
 	if err != nil {
 		_ = c.Close()
-		return nil, err
+		return nil, validity.Explain(err, nil)
 	}
 	return c, nil
 }
@@ -131,7 +132,7 @@ func fetchJSON[T any](ctx context.Context, transport http.RoundTripper, method, 
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return out, err
+		return out, validity.Explain(err, nil)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {

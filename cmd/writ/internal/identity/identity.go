@@ -206,7 +206,7 @@ func (id *Identity) Maintain(ctx context.Context) error {
 				reported = time.Now()
 				id.o.Logger.Warn("no server is reachable", "error", err, "hint", api.HintMovedServers)
 			}
-			if !apierrors.IsUnauthorized(err) {
+			if !apierrors.IsUnauthorized(err) && !client.IsCertificateRejected(err) {
 				continue
 			}
 		}
