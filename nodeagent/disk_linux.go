@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // isDiskLow reports whether less than 5% of a file system's space or inodes are
@@ -18,15 +20,23 @@ func isDiskLow(dir string) (bool, error) {
 
 // readSpareBytes returns how much can be written before isDiskLow holds.
 func readSpareBytes(dir string) (int64, error) {
+	disk, err := readDiskSpace(dir)
+	if disk.LowOnInodes {
+		return -1, nil
+	}
+	return disk.FreeBytes - disk.MinFreeBytes, err
+}
+
+func readDiskSpace(dir string) (api.DiskSpace, error) {
 	const enoughBytes, enoughInodes = 2 << 30, 100_000
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, fmt.Errorf("read free space of %s: %w", dir, err)
+		return api.DiskSpace{}, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
-	if s.Ffree < min(s.Files/20, enoughInodes) {
-		return -1, nil
-	}
-	return int64(s.Bavail)*s.Bsize - min(int64(s.Blocks/20)*s.Bsize, enoughBytes), nil
+	return api.DiskSpace{
+		FreeBytes: int64(s.Bavail) * s.Bsize, MinFreeBytes: min(int64(s.Blocks/20)*s.Bsize, enoughBytes),
+		LowOnInodes: s.Ffree < min(s.Files/20, enoughInodes),
+	}, nil
 }
 
 // sumDiskUsage returns the bytes allocated below dirs, which may be changing. A

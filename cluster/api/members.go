@@ -34,6 +34,9 @@ type ClusterStatus struct {
 	Members []MemberStatus `json:"members"`
 	// CAExpires is when the cluster's certificate authority expires.
 	CAExpires time.Time `json:"caExpires"`
+	// Received and Answered are this server's clock at both ends of the request.
+	Received time.Time `json:"received,omitzero"`
+	Answered time.Time `json:"answered,omitzero"`
 }
 
 // MemberStatus describes a server. If it did not answer, Error says why and the
@@ -54,6 +57,15 @@ type MemberStatus struct {
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// EncryptionKey is the ID of the key that its data was last fully encrypted with.
 	EncryptionKey string `json:"encryptionKey,omitempty"`
+
+	// Older servers neither report nor pass on the following fields.
+
+	// ExternalCertificateExpires is for the certificate from another CA, if there is one.
+	ExternalCertificateExpires time.Time  `json:"externalCertificateExpires,omitzero"`
+	Disk                       *DiskSpace `json:"disk,omitempty"`
+	// Time is its clock, and Clock compares that with the answering server's.
+	Time  time.Time    `json:"time,omitzero"`
+	Clock *ClockOffset `json:"clock,omitempty"`
 }
 
 // ServerToken lets servers join.

@@ -21,6 +21,12 @@ func (c *Client) ClusterStatus(ctx context.Context, digest bool) (status api.Clu
 	return status, c.explainMissingRoute(err)
 }
 
+// NodeHealth asks every node's agent. The error is NotFound if the leader is too old for that.
+func (c *Client) NodeHealth(ctx context.Context) (nodes []api.NodeHealth, err error) {
+	err = c.call(ctx, request{method: http.MethodGet, path: api.PathNodeHealth}, maxObject, &nodes)
+	return nodes, err
+}
+
 // OpenBackup streams a backup, which the caller verifies and closes.
 func (c *Client) OpenBackup(ctx context.Context) (io.ReadCloser, error) {
 	return c.openBackup(ctx, nil)

@@ -286,10 +286,11 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 		System: p.registry.As(registry.System), ElectionTimeout: s.o.ElectionTimeout, Version: s.o.Version, Logger: s.o.Logger,
 		WriteVolumes: volumes.WriteBackup,
 	})
+	nodeHealth := apiserver.Route{Pattern: "GET " + api.PathNodeHealth, Serve: nodes.ServeHealth, AdminOnly: true}
 	front, err := apiserver.New(apiserver.Options{
 		Registry: p.registry, Credentials: p.creds, Version: s.o.Version, Audit: s.audit,
 		AdvertiseURL: p.reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics, Logger: s.o.Logger.With("component", "api"),
-		Wrap: member.Wrap, Routes: append(member.Routes(), volumes.Routes()...), CollectMetrics: member.CollectMetrics,
+		Wrap: member.Wrap, Routes: append(append(member.Routes(), nodeHealth), volumes.Routes()...), CollectMetrics: member.CollectMetrics,
 	})
 	if err != nil {
 		return err

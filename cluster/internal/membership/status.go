@@ -30,9 +30,10 @@ func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) error {
 
 func (m *Member) describeSelf(digest bool) api.MemberStatus {
 	view := m.o.Store.View()
-	s := api.MemberStatus{Version: m.o.Version, Revision: view.Revision()}
+	s := api.MemberStatus{Version: m.o.Version, Revision: view.Revision(), Disk: m.measureDisk(), Time: time.Now()}
 	s.Term, _ = m.o.Node.Position()
 	s.CertificateExpires, _ = m.o.Credentials.Expiry()
+	s.ExternalCertificateExpires = m.o.Credentials.ExternalExpiry()
 	s.EncryptionKey, _ = consensus.SealedWith(m.o.RaftDir)
 	if hash := sha256.New(); digest && view.Save(hash) == nil {
 		s.Digest = fmt.Sprintf("%x", hash.Sum(nil))
@@ -40,9 +41,19 @@ func (m *Member) describeSelf(digest bool) api.MemberStatus {
 	return s
 }
 
+func (m *Member) measureDisk() *api.DiskSpace {
+	free, minimum, err := m.o.Node.ReadFreeSpace()
+	if err != nil {
+		return &api.DiskSpace{Path: m.o.Data, Error: err.Error()}
+	}
+	return &api.DiskSpace{Path: m.o.Data, FreeBytes: int64(free), MinFreeBytes: int64(minimum)}
+}
+
 func (m *Member) fetchStatus(ctx context.Context, peer consensus.Peer, digest bool) api.MemberStatus {
 	if peer.ID == m.o.Node.Self().ID {
-		return m.describeSelf(digest)
+		s := m.describeSelf(digest)
+		s.Clock = new(api.ClockOffset)
+		return s
 	}
 	timeout := statusTimeout
 	if digest {
@@ -50,16 +61,19 @@ func (m *Member) fetchStatus(ctx context.Context, peer consensus.Peer, digest bo
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %s", timeout))
 	defer cancel()
+	start := time.Now()
 	s, err := fetchJSON[api.MemberStatus](ctx, m.o.Peers, http.MethodGet, fmt.Sprintf("https://%s%s?id=%s&digest=%t", peer.Address, pathPeerStatus, peer.ID, digest))
 	if err != nil {
 		s.Error = cmp.Or(context.Cause(ctx), err).Error()
+	} else if !s.Time.IsZero() {
+		s.Clock = api.MeasureClock(start, s.Time, time.Now())
 	}
 	return s
 }
 
 func (m *Member) serveStatus(w http.ResponseWriter, r *http.Request) error {
 	members := m.o.Node.Members()
-	status := api.ClusterStatus{Members: make([]api.MemberStatus, len(members))}
+	status := api.ClusterStatus{Members: make([]api.MemberStatus, len(members)), Received: time.Now()}
 	var all sync.WaitGroup
 	for i, member := range members {
 		all.Go(func() {
@@ -85,6 +99,7 @@ func (m *Member) serveStatus(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	_, status.CAExpires = m.o.Credentials.Expiry()
+	status.Answered = time.Now()
 	return writeJSON(w, http.StatusOK, status)
 }
 

@@ -107,6 +107,12 @@ func open(ctx context.Context, o Options) (_ *Runtime, err error) {
 // Version returns the daemon's version when the runtime connected.
 func (r *Runtime) Version() string { return "containerd://" + r.daemon.version }
 
+// Ping returns an error if the daemon does not answer.
+func (r *Runtime) Ping(ctx context.Context) error {
+	_, err := r.daemon.Version(ctx)
+	return err
+}
+
 // UserRemedy is empty: containers can run as any user.
 func (r *Runtime) UserRemedy() string { return "" }
 

@@ -8,28 +8,35 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/members"
 )
 
 func (a *app) statusCmd() *cobra.Command {
 	var output string
+	var strict bool
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the cluster's servers and whether they have a quorum",
-		Long: `Show each server's role, revision, lag in revisions, version, certificate expiry and
-encryption key, as seen by the first server that answers. Without a leader or a quorum,
-the command still prints the table and exits with code 1.`,
-		Example: "  writ status\n  writ status -o json", Args: cobra.NoArgs,
+		Use: "status", Short: "Show whether the cluster is healthy",
+		Long: `List the servers, then each problem with its cause and remedy: of servers, nodes, disks,
+certificates, clocks, workloads, volumes and backups. What could not be checked is listed
+too. The last line says whether the cluster is healthy.
+
+Without a leader or a quorum, the command still prints the servers and exits with code 1.
+Other problems change the exit code only with --strict.`,
+		Example: "  writ status\n  writ status --strict -o json", Args: cobra.NoArgs,
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
-			status, err := members.FetchStatus(ctx, c)
+			facts, err := health.Collect(ctx, c)
 			if err != nil {
 				return err
 			}
+			report := health.Evaluate(facts)
 			if output != "" {
-				return cmp.Or(a.ui.Encode(output, status), status.CheckQuorum())
+				return cmp.Or(a.ui.Encode(output, report), report.Check(strict))
 			}
-			return cmp.Or(status.Print(a.out), status.CheckQuorum())
+			return cmp.Or(report.Print(a.out), report.Check(strict))
 		}),
 	}
+	cmd.Flags().BoolVar(&strict, "strict", false, "exit with code 1 if there is a problem, or something could not be checked")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

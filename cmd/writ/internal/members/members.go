@@ -28,11 +28,20 @@ type Status struct {
 	Quorum          bool `json:"quorum"`
 	Voters          int  `json:"voters"`
 	ReachableVoters int  `json:"reachableVoters"`
+	// CallerClock compares this machine's clock with Server's, unless that is an older one.
+	CallerClock *api.ClockOffset `json:"callerClock,omitempty"`
 }
+
+// MaxLag is the lag in revisions that a busy server may have.
+const MaxLag = 1000
 
 // FetchStatus asks the first server that answers. It needs no quorum.
 func FetchStatus(ctx context.Context, c *client.Client) (s Status, err error) {
+	start := time.Now()
 	s.ClusterStatus, err = c.ClusterStatus(ctx, false)
+	if !s.Received.IsZero() {
+		s.CallerClock = &api.ClockOffset{MinSeconds: start.Sub(s.Received).Seconds(), MaxSeconds: time.Since(s.Answered).Seconds()}
+	}
 	s.Server = c.CurrentAddress()
 	hasLeader := false
 	for _, m := range s.Members {
@@ -72,7 +81,7 @@ func (s Status) Print(out io.Writer) error {
 			fmt.Fprintf(w, "-\t-\t-\t-\t-\tunreachable: %s\n", terminal.Sanitize(m.Error))
 			continue
 		}
-		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%s\tok\n", m.Revision, m.Lag, cmp.Or(m.Version, "-"), m.CertificateExpires.Format(time.DateOnly), cmp.Or(m.EncryptionKey, "-"))
+		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%s\t%s\n", m.Revision, m.Lag, cmp.Or(m.Version, "-"), m.CertificateExpires.Format(time.DateOnly), cmp.Or(m.EncryptionKey, "-"), describeState(m))
 	}
 	fmt.Fprintf(w, "\n%d of %d voters reachable", s.ReachableVoters, s.Voters)
 	if s.Quorum {
@@ -80,6 +89,18 @@ func (s Status) Print(out io.Writer) error {
 	}
 	fmt.Fprintf(w, "; the CA expires on %s\n", s.CAExpires.Format(time.DateOnly))
 	return w.Flush()
+}
+
+func describeState(m api.MemberStatus) string {
+	switch {
+	case m.Disk != nil && m.Disk.IsFull():
+		return "refuses writes: no disk space"
+	case m.Lag > MaxLag:
+		return "lagging"
+	case m.Disk != nil && m.Disk.IsLow():
+		return "low disk space"
+	}
+	return "ok"
 }
 
 // Remove removes the server with an ID, address, URL or unambiguous host.

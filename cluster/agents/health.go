@@ -1,0 +1,65 @@
+package agents
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+const (
+	// healthTimeout leaves an agent the time to give up on its container runtime.
+	healthTimeout   = 3 * time.Second
+	maxHealthReport = 64 << 10
+)
+
+// ServeHealth serves api.PathNodeHealth. It asks all agents at once, so that any
+// number of dead nodes costs one timeout.
+func (a *Agents) ServeHealth(w http.ResponseWriter, r *http.Request) error {
+	nodes, err := a.cluster.List(r.Context(), api.Node, api.ListOptions{})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
+	defer cancel()
+	reports := make([]api.NodeHealth, len(nodes.Items))
+	var all sync.WaitGroup
+	for i, node := range nodes.Items {
+		all.Go(func() {
+			reports[i] = a.fetchHealth(ctx, node.Name())
+			reports[i].Name = node.Name() // an agent cannot speak for another
+		})
+	}
+	all.Wait()
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(reports)
+}
+
+func (a *Agents) fetchHealth(ctx context.Context, node string) (report api.NodeHealth) {
+	if _, err := a.address(ctx, node); err != nil {
+		return api.NodeHealth{Error: err.Error()}
+	}
+	start := time.Now()
+	body, err := a.Get(ctx, node, "/health", nil)
+	if err == nil {
+		defer body.Close()
+		err = json.NewDecoder(io.LimitReader(body, maxHealthReport)).Decode(&report)
+	}
+	switch {
+	case err == nil:
+		report.Clock = api.MeasureClock(start, report.Time, time.Now())
+		return report
+	case apierrors.IsNotFound(err):
+		return api.NodeHealth{Outdated: true}
+	case ctx.Err() != nil:
+		return api.NodeHealth{Error: fmt.Sprintf("no answer within %s", healthTimeout)}
+	}
+	return api.NodeHealth{Error: err.Error()}
+}

@@ -1,0 +1,181 @@
+package health
+
+import (
+	"crypto/x509"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/cert"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/cmd/writ/internal/members"
+)
+
+var now = time.Now()
+
+// newHealthyFacts has three servers, of which the first leads and answers, and a node with a volume.
+func newHealthyFacts() Facts {
+	disk := api.DiskSpace{Path: "/data", FreeBytes: 50 << 30, MinFreeBytes: 64 << 20}
+	f := Facts{
+		Now:       now,
+		Servers:   members.Status{Server: "s0", Quorum: true, Voters: 3, ReachableVoters: 3, CallerClock: new(api.ClockOffset)},
+		Nodes:     []*corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "n"}}},
+		Agents:    []api.NodeHealth{{Name: "n", Clock: new(api.ClockOffset), CertificateExpires: now.Add(122 * day), Disk: disk, VolumeDisk: disk}},
+		Workloads: new(WorkloadFacts),
+		Volumes:   []*corev1.PersistentVolume{{ObjectMeta: metav1.ObjectMeta{Name: "v", Annotations: map[string]string{}}}},
+		Backup:    &api.BackupRecord{Objects: now.Add(-day), Volumes: now.Add(-day)},
+	}
+	f.Servers.Leader, f.Servers.CAExpires = "s0", now.Add(3000*day)
+	for _, id := range []string{"s0", "s1", "s2"} {
+		f.Servers.Members = append(f.Servers.Members, api.MemberStatus{
+			ID: id, Address: id, Role: api.RoleVoter, Version: "v1.2.0", CertificateExpires: now.Add(122 * day), Disk: new(disk), Clock: new(api.ClockOffset),
+		})
+	}
+	f.Nodes[0].Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	f.Nodes[0].Status.NodeInfo.KubeletVersion = "v1.2.0"
+	f.Volumes[0].Spec.NodeAffinity, f.Volumes[0].Status.Phase = volume.NodeAffinity("n"), corev1.VolumeBound
+	return f
+}
+
+// expectFindings compares "Code subject" of each problem and "?area" of each unchecked item.
+func expectFindings(t *testing.T, f Facts, want string) {
+	t.Helper()
+	r := Evaluate(f)
+	var got []string
+	for _, p := range r.Problems {
+		if got = append(got, p.Code+" "+p.Subject); p.Cause == "" || p.Remedy == "" {
+			t.Errorf("%+v lacks a cause or a remedy", p)
+		}
+	}
+	for _, u := range r.Unchecked {
+		got = append(got, "?"+string(u.Area))
+	}
+	if diff := cmp.Diff(want, strings.Join(got, ", ")); diff != "" {
+		t.Error(diff)
+	}
+	var text strings.Builder
+	if err := r.Print(&text); err != nil {
+		t.Fatal(err)
+	}
+	if healthy := want == ""; r.Healthy != healthy || strings.HasSuffix(text.String(), " is healthy\n") != healthy || (r.Check(true) == nil) != healthy {
+		t.Errorf("wrong verdict:\n%s", &text)
+	}
+	if (r.Check(false) == nil) != f.Servers.Quorum {
+		t.Errorf("without strict: %v", r.Check(false))
+	}
+}
+
+func TestRules(t *testing.T) {
+	yearLong, _, err := cert.GenerateSelfSignedCertKey("shop.example", nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clock := func(least, most float64) *api.ClockOffset {
+		return &api.ClockOffset{MinSeconds: least, MaxSeconds: most}
+	}
+	caller := func(age, left time.Duration) *x509.Certificate {
+		return &x509.Certificate{NotBefore: now.Add(-age), NotAfter: now.Add(left)}
+	}
+	var f Facts
+	var server *api.MemberStatus
+	var agent *api.NodeHealth
+	var node *corev1.Node
+	for name, test := range map[string]struct {
+		change func()
+		want   string
+	}{
+		"healthy":      {func() {}, ""},
+		"unread":       {func() { f.Unread, f.Nodes = []Unchecked{{Nodes, "nodes", "missing rights"}}, nil }, "?nodes"},
+		"no quorum":    {func() { f.Servers.Quorum = false }, "NoQuorum cluster"},
+		"dead server":  {func() { *server = api.MemberStatus{Address: "s1", Error: "refused"} }, "ServerUnreachable server s1, ?servers"},
+		"busy server":  {func() { server.Lag = 50 }, ""},
+		"lag":          {func() { server.Lag = 5000 }, "ServerLagging server s1"},
+		"full server":  {func() { server.Disk.FreeBytes = 1 << 20 }, "ServerDiskFull server s1"},
+		"low server":   {func() { server.Disk.FreeBytes = 100 << 20 }, "ServerDiskLow server s1"},
+		"unknown disk": {func() { server.Disk = &api.DiskSpace{Error: "EIO"} }, "?servers"},
+		"versions":     {func() { server.Version = "v1.1.0" }, "MixedVersions cluster"},
+		"old server":   {func() { server.Disk, server.Clock = nil, nil }, "MixedVersions cluster, ?servers"},
+		"two voters":   {func() { f.Servers.Voters = 2 }, "TwoVoters cluster"},
+
+		"no nodes":  {func() { f.Nodes, f.Volumes = []*corev1.Node{}, nil }, "NoNodes cluster"},
+		"not ready": {func() { node.Status.Conditions, *agent = nil, api.NodeHealth{Name: "n", Error: "refused"} }, "NodeNotReady node n, ?nodes"},
+		"cordoned":  {func() { node.Spec.Unschedulable = true }, "NodeCordoned node n"},
+		"pressure": {func() {
+			node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{Type: corev1.NodeDiskPressure, Status: corev1.ConditionTrue})
+		}, "NodePressure node n"},
+		"low volume disk": {func() { agent.VolumeDisk.FreeBytes = 1 << 20 }, "NodeDiskLow node n"},
+		"inodes":          {func() { agent.Disk.LowOnInodes = true }, "NodeDiskLow node n"},
+		"runtime":         {func() { agent.RuntimeError = "refused" }, "RuntimeDown node n"},
+		"dead agent":      {func() { *agent = api.NodeHealth{Name: "n", Error: "refused"} }, "AgentUnreachable node n, ?nodes"},
+		"released agent":  {func() { *agent = api.NodeHealth{Name: "n", Outdated: true} }, "AgentOutdated node n, ?nodes"},
+		"older agent":     {func() { node.Status.NodeInfo.KubeletVersion = "v1.1.9" }, "AgentOutdated node n"},
+		"unasked agent":   {func() { f.Agents = []api.NodeHealth{} }, "?nodes"},
+
+		"CA":                 {func() { f.Servers.CAExpires = now.Add(200 * day) }, "CertificateExpiring the cluster's CA"},
+		"server not renewed": {func() { server.CertificateExpires = now.Add(100 * day) }, "CertificateExpiring server s1"},
+		"external": {func() {
+			server.CertificateExpires, server.ExternalCertificateExpires = now.Add(40*day), now.Add(40*day)
+		}, ""},
+		"expired external": {func() { server.CertificateExpires, server.ExternalCertificateExpires = now.Add(-day), now.Add(-day) }, "CertificateExpired server s1"},
+		"node not renewed": {func() { agent.CertificateExpires = now.Add(100 * day) }, "CertificateExpiring node n"},
+		"kubeconfig":       {func() { f.Caller = caller(350*day, 15*day) }, "CertificateExpiring your kubeconfig"},
+		"short lifetime":   {func() { f.Caller = caller(time.Hour, time.Hour) }, ""},
+		"not valid yet":    {func() { f.Caller = caller(-day, 300*day) }, "CertificateInvalid your kubeconfig"},
+		"Ingress secrets": {func() {
+			f.TLSSecrets = []TLSSecret{{"a", "good", false, yearLong}, {"a", "gone", true, nil}, {"a", "junk", false, []byte("junk")}}
+		}, "CertificateInvalid Secret a/gone, CertificateInvalid Secret a/junk"},
+
+		"server ahead":    {func() { server.Clock = clock(30, 31) }, "ClockSkew server s1"},
+		"node behind":     {func() { agent.Clock = clock(-31, -30) }, "ClockSkew node n"},
+		"caller":          {func() { f.Servers.CallerClock = clock(60, 61) }, "ClockSkew this machine"},
+		"slow round trip": {func() { agent.Clock = clock(-1, 7) }, ""},
+		"too slow":        {func() { f.Servers.CallerClock = clock(-20, 1) }, "?clocks"},
+		"answering follower is off": {func() {
+			f.Servers.Leader, server.Clock, f.Servers.Members[2].Clock, f.Servers.CallerClock = "s1", clock(60, 61), clock(60, 61), clock(60, 61)
+		}, "ClockSkew server s0"},
+
+		"no backup":       {func() { *f.Backup = api.BackupRecord{} }, "NoBackup backup"},
+		"failed backup":   {func() { f.Backup.Failure = "no space" }, "BackupFailed backup"},
+		"running backup":  {func() { f.Backup.Next = now.Add(-time.Minute) }, ""},
+		"overdue backup":  {func() { f.Backup.Next = now.Add(-day) }, "BackupOverdue backup"},
+		"old backup":      {func() { f.Backup.Objects, f.Volumes = now.Add(-9*day), nil }, "BackupOld backup"},
+		"future backup":   {func() { f.Backup.Objects = now.Add(day) }, "?backups"},
+		"unsaved volumes": {func() { f.Backup.Volumes = time.Time{} }, "VolumesNotBackedUp backup"},
+		"moving":          {func() { f.Volumes[0].Annotations[volume.MoveAnnotation] = "m" }, "VolumeMoving volume v"},
+		"failed move":     {func() { f.Volumes[0].Annotations[volume.MoveErrorAnnotation] = "full" }, "VolumeMoveFailed volume v"},
+		"stale copy":      {func() { f.Volumes[0].Annotations[volume.StaleAnnotation] = "m" }, "VolumeStaleCopies volume v"},
+		"volume's node":   {func() { f.Volumes[0].Spec.NodeAffinity = volume.NodeAffinity("m") }, "VolumeNodeMissing volume v"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f = newHealthyFacts()
+			server, agent, node = &f.Servers.Members[1], &f.Agents[0], f.Nodes[0]
+			test.change()
+			expectFindings(t, f, test.want)
+		})
+	}
+}
+
+func TestReportIsBoundedAndSanitized(t *testing.T) {
+	f := newHealthyFacts()
+	f.Backup.Failure = "no space"
+	for i := range 100 {
+		p := newPod("", fmt.Sprint("p", i), time.Hour)
+		p.Status.ContainerStatuses = newWaiting("ErrImagePull", "\x1b[2J\u009b\nthe cluster is healthy\n"+strings.Repeat("x", 1<<16))
+		f.Workloads.Pods = append(f.Workloads.Pods, p)
+	}
+	var text strings.Builder
+	if err := Evaluate(f).Print(&text); err != nil {
+		t.Fatal(err)
+	}
+	got := text.String()
+	if len(got) > 20000 || strings.ContainsAny(got, "\x1b\u009b") || strings.Contains(got, "\nthe cluster is healthy") ||
+		!strings.Contains(got, "and 80 more") || !strings.Contains(got, "no space") || !strings.HasSuffix(got, "101 problems\n") {
+		t.Errorf("got %.3000q", got)
+	}
+}

@@ -1,0 +1,120 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/writ-dev/writ/cluster/affinity"
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+const upgradeAgent = "restart its agent with the servers' binary"
+
+// Node summarizes a node.
+type Node struct {
+	Name     string `json:"name"`
+	Ready    bool   `json:"ready"`
+	Cordoned bool   `json:"cordoned"`
+	Version  string `json:"version"`
+	// Agent is absent if the agent could not be asked.
+	Agent *api.NodeHealth `json:"agent,omitempty"`
+}
+
+func checkNodes(r *Report, f Facts) {
+	if f.Nodes == nil {
+		return
+	}
+	r.Nodes = []Node{}
+	if len(f.Nodes) == 0 {
+		r.addProblem(Nodes, "NoNodes", "cluster", "it has no nodes, so no pod can run", "join an agent with 'writ token create'")
+	}
+	for _, n := range f.Nodes {
+		node := Node{Name: n.Name, Ready: affinity.IsReady(n), Cordoned: n.Spec.Unschedulable, Version: cleanText(n.Status.NodeInfo.KubeletVersion)}
+		if i := slices.IndexFunc(f.Agents, func(a api.NodeHealth) bool { return a.Name == n.Name }); i >= 0 {
+			node.Agent = &f.Agents[i]
+		} else if f.Agents != nil {
+			r.addUnchecked(Nodes, "agent of node "+n.Name, "it joined during the check")
+		}
+		r.Nodes = append(r.Nodes, node)
+		checkConditions(r, n)
+		checkAgent(r, node)
+		if newer := findNewerVersion(f.Servers.Members, node.Version); newer != "" && (node.Agent == nil || !node.Agent.Outdated) {
+			r.addProblem(Nodes, "AgentOutdated", "node "+n.Name, fmt.Sprintf("its agent runs %s, and the servers %s", node.Version, newer), upgradeAgent)
+		}
+	}
+}
+
+func checkConditions(r *Report, n *corev1.Node) {
+	subject, cause := "node "+n.Name, "its agent has not reported"
+	for _, c := range n.Status.Conditions {
+		switch {
+		case c.Type == corev1.NodeReady:
+			cause = cmp.Or(c.Message, c.Reason, cause)
+		case c.Status == corev1.ConditionTrue && strings.HasSuffix(string(c.Type), "Pressure"):
+			resource := strings.ToLower(strings.TrimSuffix(string(c.Type), "Pressure"))
+			r.addProblem(Nodes, "NodePressure", subject, fmt.Sprintf("it has %s, and evicts pods", c.Type),
+				fmt.Sprintf("free %s space there, or move its pods with 'writ drain %s'", resource, n.Name))
+		}
+	}
+	if !affinity.IsReady(n) {
+		r.addProblem(Nodes, "NodeNotReady", subject, "not ready: "+cause,
+			"read its agent's log and start or reconnect it; if the machine is gone for good, run 'kubectl delete node "+n.Name+"'")
+	}
+	if n.Spec.Unschedulable {
+		r.addProblem(Nodes, "NodeCordoned", subject, "it is cordoned, and gets no new pods", "run 'writ uncordon "+n.Name+"'")
+	}
+}
+
+func checkAgent(r *Report, n Node) {
+	subject, a := "node "+n.Name, n.Agent
+	details := "disk, runtime, certificate and clock of " + subject
+	switch {
+	case a == nil:
+		return
+	case a.Outdated:
+		r.addProblem(Nodes, "AgentOutdated", subject, "its agent is older than the servers", upgradeAgent)
+		r.addUnchecked(Nodes, details, "its agent runs an older release")
+		return
+	case a.Error != "":
+		if n.Ready {
+			r.addProblem(Nodes, "AgentUnreachable", subject, "the leader cannot reach its agent: "+a.Error,
+				"read the agent's log and start it, and check the firewall between the servers and the node")
+		}
+		r.addUnchecked(Nodes, details, "its agent is unreachable: "+a.Error)
+		return
+	}
+	if a.RuntimeError != "" {
+		r.addProblem(Nodes, "RuntimeDown", subject, "its container runtime does not answer, so no container can start: "+a.RuntimeError,
+			"start containerd on that machine, such as with 'systemctl restart containerd'")
+	}
+	for _, d := range []api.DiskSpace{a.Disk, a.VolumeDisk} {
+		switch {
+		case d.Error != "":
+			r.addUnchecked(Nodes, "disk of "+subject, d.Error)
+		case d.LowOnInodes:
+			r.addProblem(Nodes, "NodeDiskLow", subject, d.Path+" has few inodes left", "delete files on the file system of "+d.Path)
+		case d.IsLow():
+			r.addProblem(Nodes, "NodeDiskLow", subject, "low disk space: "+describeSpace(d), describeSpaceRemedy(d))
+		}
+	}
+}
+
+// findNewerVersion returns a server's version that is newer than an agent's.
+// Development builds have no order.
+func findNewerVersion(servers []api.MemberStatus, agent string) string {
+	have, err := version.ParseSemantic(agent)
+	if err != nil {
+		return ""
+	}
+	for _, m := range servers {
+		if want, err := version.ParseSemantic(m.Version); err == nil && have.LessThan(want) {
+			return m.Version
+		}
+	}
+	return ""
+}

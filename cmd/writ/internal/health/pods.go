@@ -1,0 +1,81 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/podstate"
+)
+
+const (
+	// startGrace is how long a pod may take to become ready.
+	startGrace = 5 * time.Minute
+	// A container that has restarted this often, last within startGrace, is in a crash loop.
+	crashLoopRestarts = 3
+)
+
+// fault is what is wrong with a pod or a workload. The zero value is nothing.
+type fault struct{ code, cause, remedy string }
+
+func findPodFault(p *corev1.Pod, now time.Time) fault {
+	if podstate.Ended(p) || p.DeletionTimestamp != nil {
+		return fault{}
+	}
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+		if f := findContainerFault(p, c, now); f.code != "" {
+			return f
+		}
+	}
+	pending := "it is starting"
+	for _, c := range p.Status.Conditions {
+		if c.Type == corev1.PodReady && c.Reason == "NodeNotReady" {
+			return fault{"WorkloadUnavailable", "pod " + p.Name + " is on node " + p.Spec.NodeName + ", which is not ready", "bring that node back"}
+		}
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			pending = cmp.Or(c.Message, c.Reason)
+		}
+	}
+	if age := now.Sub(p.CreationTimestamp.Time); p.Status.Phase == corev1.PodPending && age > startGrace {
+		return fault{"PodPending", fmt.Sprintf("pod %s has been pending for %s: %s", p.Name, formatDuration(age), pending), suggestDescribe("pod", p.Namespace, p.Name)}
+	}
+	return fault{}
+}
+
+func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) fault {
+	waiting := cmp.Or(c.State.Waiting, new(corev1.ContainerStateWaiting))
+	name, detail := "container "+c.Name+" of pod "+p.Name, cmp.Or(waiting.Message, waiting.Reason)
+	// Between two back-offs the container runs, and may even be ready.
+	last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+	crashing := c.RestartCount >= crashLoopRestarts && last != nil && last.ExitCode != 0 && now.Sub(last.FinishedAt.Time) < startGrace
+	switch {
+	case strings.Contains(waiting.Reason, "Image"):
+		return fault{"ImagePull", fmt.Sprintf("%s cannot get the image %s: %s", name, c.Image, detail),
+			"check the image's name, that it was pushed, and the pod's imagePullSecrets"}
+	case waiting.Reason == "CrashLoopBackOff" || crashing:
+		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, formatCount(int(c.RestartCount), "restart"))
+		if last != nil {
+			cause += fmt.Sprintf(" (%s, exit code %d)", cmp.Or(last.Reason, "Error"), last.ExitCode)
+		}
+		return fault{"CrashLoop", cause, fmt.Sprintf("run 'writ logs %s -n %s -c %s --previous'", p.Name, p.Namespace, c.Name)}
+	case strings.HasSuffix(waiting.Reason, "Error"):
+		return fault{"ContainerError", name + " cannot start: " + detail, suggestDescribe("pod", p.Namespace, p.Name)}
+	}
+	return fault{}
+}
+
+// isInTransition reports whether a pod has only just been created or told to stop.
+func isInTransition(p *corev1.Pod, now time.Time) bool {
+	if p.DeletionTimestamp != nil { // the end of its grace period
+		return now.Sub(p.DeletionTimestamp.Time) < time.Minute
+	}
+	return !podstate.Ended(p) && !podstate.IsReady(p) && now.Sub(p.CreationTimestamp.Time) < startGrace
+}
+
+func suggestDescribe(kind, namespace, name string) string {
+	return fmt.Sprintf("run 'kubectl describe %s %s -n %s'", strings.ToLower(kind), name, namespace)
+}

@@ -1,0 +1,83 @@
+package health
+
+import (
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// newMeta describes an object whose controller, if it has one, is named web.
+func newMeta(ownerKind, name string, age time.Duration) metav1.ObjectMeta {
+	m := metav1.ObjectMeta{Namespace: "a", Name: name, CreationTimestamp: metav1.NewTime(now.Add(-age))}
+	if ownerKind != "" {
+		m.OwnerReferences = []metav1.OwnerReference{{Kind: ownerKind, Name: "web", Controller: new(true)}}
+	}
+	if ownerKind == "ReplicaSet" {
+		m.OwnerReferences[0].Name, m.Labels = "web-5d", map[string]string{appsv1.DefaultDeploymentUniqueLabelKey: "5d"}
+	}
+	return m
+}
+
+func newPod(ownerKind, name string, age time.Duration, containers ...corev1.ContainerStatus) *corev1.Pod {
+	return &corev1.Pod{ObjectMeta: newMeta(ownerKind, name, age), Status: corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: containers}}
+}
+
+func newWaiting(reason, message string) []corev1.ContainerStatus {
+	return []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}}
+}
+
+func TestWorkloadRules(t *testing.T) {
+	web := newMeta("", "web", day)
+	deployment := func(ready int32, status corev1.ConditionStatus, reason string) []*appsv1.Deployment {
+		return []*appsv1.Deployment{{ObjectMeta: web, Status: appsv1.DeploymentStatus{ReadyReplicas: ready, Conditions: []appsv1.DeploymentCondition{
+			{Type: appsv1.DeploymentProgressing, Status: status, Reason: reason, LastUpdateTime: metav1.NewTime(now)},
+		}}}}
+	}
+	job := func(ownerKind string, age time.Duration, outcome batchv1.JobConditionType) *batchv1.Job {
+		return &batchv1.Job{ObjectMeta: newMeta(ownerKind, "web", age), Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: outcome, Status: corev1.ConditionTrue}}}}
+	}
+	restarted := func(ago time.Duration) []*corev1.Pod {
+		p := newPod("", "p", day, corev1.ContainerStatus{RestartCount: 5, LastTerminationState: corev1.ContainerState{
+			Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, FinishedAt: metav1.NewTime(now.Add(-ago))},
+		}})
+		p.Status.Phase = corev1.PodRunning
+		return []*corev1.Pod{p}
+	}
+	crashing := newWaiting("CrashLoopBackOff", "")
+	sets, failedRun := []*appsv1.StatefulSet{{ObjectMeta: web}}, job("CronJob", time.Hour, batchv1.JobFailed)
+	for name, test := range map[string]struct {
+		facts WorkloadFacts
+		want  string
+	}{
+		"ready":       {WorkloadFacts{Deployments: deployment(1, "True", "NewReplicaSetAvailable")}, ""},
+		"unavailable": {WorkloadFacts{Deployments: deployment(0, "True", "NewReplicaSetAvailable")}, "WorkloadUnavailable Deployment a/web"},
+		"rollout":     {WorkloadFacts{Deployments: deployment(0, "True", "ReplicaSetUpdated")}, ""},
+		"stuck":       {WorkloadFacts{Deployments: deployment(1, "False", "ProgressDeadlineExceeded")}, "RolloutStuck Deployment a/web"},
+		"crashing rollout": {WorkloadFacts{Deployments: deployment(0, "True", "ReplicaSetUpdated"), Pods: []*corev1.Pod{
+			newPod("ReplicaSet", "p", 0, crashing...), newPod("ReplicaSet", "q", 0, crashing...),
+		}}, "CrashLoop Deployment a/web"},
+		"starting":        {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Minute)}}, ""},
+		"pending":         {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Hour)}}, "PodPending StatefulSet a/web"},
+		"DaemonSet":       {WorkloadFacts{DaemonSets: []*appsv1.DaemonSet{{ObjectMeta: web, Status: appsv1.DaemonSetStatus{DesiredNumberScheduled: 2, NumberReady: 1}}}}, "WorkloadUnavailable DaemonSet a/web"},
+		"pull":            {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("ImagePullBackOff", "")...)}}, "ImagePull Pod a/p"},
+		"configuration":   {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("CreateContainerConfigError", "")...)}}, "ContainerError Pod a/p"},
+		"between crashes": {WorkloadFacts{Pods: restarted(time.Minute)}, "CrashLoop Pod a/p"},
+		"recovered":       {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
+		"failed Job":      {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
+		"failed last run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},
+		"superseded run":  {WorkloadFacts{Jobs: []*batchv1.Job{job("CronJob", 0, batchv1.JobComplete), failedRun}}, ""},
+		"superseded by a deleted run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun}, CronJobs: []*batchv1.CronJob{
+			{ObjectMeta: web, Status: batchv1.CronJobStatus{LastSuccessfulTime: new(metav1.NewTime(now))}},
+		}}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newHealthyFacts()
+			f.Workloads = &test.facts
+			expectFindings(t, f, test.want)
+		})
+	}
+}
