@@ -67,7 +67,7 @@ func (s Status) CheckQuorum() error {
 	case s.countSpareVoters() >= 0:
 		return fmt.Errorf("no leader: server %s reaches a majority, so an election is probably under way; try again", s.Server)
 	}
-	return fmt.Errorf("no quorum: server %s reaches %d of %d voters and needs %d; start or reconnect the others or, if they are lost for good, see 'writ recover --help'",
+	return fmt.Errorf("no quorum: server %s reaches %d of %d voters and needs %d; start or reconnect the others or, if they are lost for good, see 'writ recover --help'; "+api.HintMovedServers,
 		s.Server, s.ReachableVoters, s.Voters, s.Voters/2+1)
 }
 
