@@ -58,9 +58,7 @@ func explainImageError(err error) error {
 	case errors.Is(err, image.ErrArchiveTooLarge):
 		return apierrors.NewRequestEntityTooLargeError(err.Error() + "; name a registry in writ.yaml")
 	case errors.Is(err, imagestore.ErrDiskFull):
-		status := apierrors.NewInternalError(err)
-		status.ErrStatus.Code, status.ErrStatus.Message, status.ErrStatus.Details = http.StatusInsufficientStorage, err.Error(), nil
-		return status
+		return registry.NewNoSpaceError(err)
 	}
 	return err
 }

@@ -73,8 +73,9 @@ type Client struct {
 	token   string
 	agent   string
 	ca      string
-	// certificate, if set, returns the current client certificate, or nil.
-	certificate func() *x509.Certificate
+	// certificate, if set, returns the current client certificate, or nil. The pointer
+	// keeps Client comparable.
+	certificate *func() *x509.Certificate
 	// served are the kinds beside those of api.Kinds, as last seen.
 	served *atomic.Pointer[[]api.Kind]
 	// warnings, if set, collects the server's Warning headers.
@@ -112,7 +113,7 @@ func New(c Config) (*Client, error) {
 			return nil, errors.New("certificate authority: no PEM certificate found")
 		}
 	}
-	var certificate func() *x509.Certificate
+	certificate := func() *x509.Certificate { return nil }
 	if len(c.Cert) > 0 || len(c.Key) > 0 {
 		pair, err := tls.X509KeyPair(c.Cert, c.Key)
 		if err != nil {
@@ -135,7 +136,7 @@ func New(c Config) (*Client, error) {
 	}
 	return &Client{
 		base: u, servers: servers, http: newHTTPClient(newTransport(t)),
-		token: c.Token, agent: agent, ca: string(c.CA), certificate: certificate, served: new(atomic.Pointer[[]api.Kind]),
+		token: c.Token, agent: agent, ca: string(c.CA), certificate: &certificate, served: new(atomic.Pointer[[]api.Kind]),
 	}, nil
 }
 
@@ -188,7 +189,7 @@ func (c *Client) Certificate() *x509.Certificate {
 	if c.certificate == nil {
 		return nil
 	}
-	return c.certificate()
+	return (*c.certificate)()
 }
 
 // Close drops idle connections.

@@ -172,7 +172,7 @@ func (k *Kubeconfig) newConnection(loader clientcmd.ClientConfig, context string
 		return nil, err
 	}
 	if chain, err := cert.ParseCertsPEM(config.CertData); err == nil {
-		c.certificate = func() *x509.Certificate { return chain[0] }
+		c.certificate = new(func() *x509.Certificate { return chain[0] })
 	}
 	server.User = nil
 	connection := &Connection{Client: c, Context: context, Namespace: namespace, Server: strings.TrimSuffix(server.String(), "/")}

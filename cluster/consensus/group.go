@@ -91,7 +91,9 @@ func (n *Node) gather(first *proposal) (group []*proposal, held *proposal) {
 // commit hands one entry to Raft and waits until it is applied.
 func (n *Node) commit(group []*proposal) ([]store.Result, error) {
 	if err := n.dir.checkFree(n.options.MinFree); err != nil {
-		n.stopUnlessAlone(err)
+		if n.stopUnlessAlone(err); !n.isSoleVoter() { // The next leader can take the write.
+			err = fmt.Errorf("%w: %w", store.ErrNotLeader, err)
+		}
 		return nil, err
 	}
 	n.mu.RLock()

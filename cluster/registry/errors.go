@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -54,10 +55,18 @@ func proposeError(ctx context.Context, err error) error {
 		e.ErrStatus.Details = &metav1.StatusDetails{RetryAfterSeconds: 1}
 		return e
 	}
+	if errors.Is(err, store.ErrNoSpace) { // nothing was written either, and repeating does not help
+		return NewNoSpaceError(err)
+	}
 	if ctx.Err() != nil {
 		return contextError(ctx.Err())
 	}
 	return apierrors.NewServiceUnavailable(fmt.Sprintf("commit: %v", err))
+}
+
+// NewNoSpaceError returns err as a 507.
+func NewNoSpaceError(err error) error {
+	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: http.StatusInsufficientStorage, Message: err.Error()}}
 }
 
 // treeName is keyName for a tree.
