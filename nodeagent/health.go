@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -25,6 +26,12 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 	report := api.NodeHealth{
 		CertificateExpires: readExpiry(a.o.TLS),
 		Disk:               describeDisk(a.o.Dir), VolumeDisk: describeDisk(a.o.VolumeDir),
+	}
+	if entries, err := os.ReadDir(a.o.VolumeDir); err == nil || errors.Is(err, fs.ErrNotExist) {
+		report.Volumes = []string{}
+		for _, e := range entries {
+			report.Volumes = append(report.Volumes, e.Name())
+		}
 	}
 	if daemon, ok := a.o.Runtime.(pinger); ok {
 		ctx, cancel := context.WithTimeout(r.Context(), runtimePingTimeout)

@@ -17,7 +17,7 @@ import (
 const (
 	// healthTimeout leaves an agent the time to give up on its container runtime.
 	healthTimeout   = 3 * time.Second
-	maxHealthReport = 64 << 10
+	maxHealthReport = 1 << 20
 )
 
 // ServeHealth serves api.PathNodeHealth. It asks all agents at once, so that any

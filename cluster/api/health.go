@@ -20,6 +20,8 @@ type NodeHealth struct {
 	// Disk holds the agent's directory, and VolumeDisk the persistent volumes.
 	Disk       DiskSpace `json:"disk,omitzero"`
 	VolumeDisk DiskSpace `json:"volumeDisk,omitzero"`
+	// Volumes are the names in its volume directory, or nil if that cannot be read.
+	Volumes []string `json:"volumes,omitzero"`
 	// RuntimeError is why the container runtime did not answer.
 	RuntimeError string `json:"runtimeError,omitempty"`
 }

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 )
 
 // The kinds of section.
@@ -50,9 +51,10 @@ type Dump struct {
 	Path string `json:"path"`
 	// Archive means that the dump is a tar archive of the directory Path. Otherwise it is that file.
 	Archive bool `json:"archive,omitempty"`
-	// UID and GID own the file, and the directories above Path.
-	UID int `json:"uid"`
-	GID int `json:"gid"`
+	// UID and GID own Path and the directories above it. Mode is Path's, if known.
+	UID  int         `json:"uid"`
+	GID  int         `json:"gid"`
+	Mode fs.FileMode `json:"mode,omitempty"`
 }
 
 // Trailer ends a section.

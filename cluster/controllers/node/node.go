@@ -116,6 +116,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	o, err := r.Client.Get(ctx, k)
 	if apierrors.IsNotFound(err) {
 		r.forget(k.Name)
+		if err := r.Client.Delete(ctx, api.Lease.Key(leaseNamespace, k.Name), ""); err != nil && !apierrors.IsNotFound(err) {
+			return controller.Result{}, err
+		}
 		return controller.Result{}, r.evict(ctx, k.Name, "its node no longer exists", func(o object.Object) bool {
 			p, err := api.Decode[corev1.Pod](o)
 			return err == nil && awaitsAddress(p)

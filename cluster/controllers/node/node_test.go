@@ -205,5 +205,8 @@ func TestNodeIsDeleted(t *testing.T) {
 		if _, err := w.system.Get(w.t.Context(), api.Pod.Key("default", "on-n")); !apierrors.IsNotFound(err) {
 			t.Error("a pod outlives its node")
 		}
+		if _, err := w.system.Get(w.t.Context(), api.Lease.Key("kube-node-lease", "n")); !apierrors.IsNotFound(err) {
+			t.Error("a Lease outlives its node")
+		}
 	})
 }

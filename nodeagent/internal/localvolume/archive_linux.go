@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/cluster/section"
 )
 
 // Containers control the content of volumes and dumps, so every path goes through
@@ -260,4 +262,17 @@ func setAttributes(root *os.Root, h *tar.Header) error {
 		}
 	}
 	return errors.Join(f.Chmod(h.FileInfo().Mode()), root.Chtimes(h.Name, h.ModTime, h.ModTime))
+}
+
+// copyOwner gives a dump the owner and mode of what it replaces in a volume, if that exists.
+func copyOwner(d *section.Dump, dir string) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+	if info, err := root.Stat(d.Path); err == nil && info.IsDir() == d.Archive {
+		stat := info.Sys().(*syscall.Stat_t)
+		d.UID, d.GID, d.Mode = int(stat.Uid), int(stat.Gid), info.Mode().Perm()
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"os"
+
+	"github.com/writ-dev/writ/cluster/section"
 )
 
 const bufferSize = 0
@@ -15,3 +17,5 @@ func packTree(io.Writer, string) (int64, int, error) { return 0, 0, errors.ErrUn
 func unpackTree(io.Reader, *os.Root) error { return errors.ErrUnsupported }
 
 func createFile(*os.Root, string, io.Reader, []byte) error { return errors.ErrUnsupported }
+
+func copyOwner(*section.Dump, string) {}

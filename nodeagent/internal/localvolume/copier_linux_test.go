@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -117,6 +118,26 @@ func TestDumpCannotLeaveItsVolume(t *testing.T) {
 	}
 }
 
+func newDumpedVolume() *corev1.PersistentVolume {
+	v := &corev1.PersistentVolume{Spec: corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{Name: "db", UID: "1"}}}
+	v.Name = "v"
+	return v
+}
+
+func newDumpingPods(command, path, subPath string) []*corev1.Pod {
+	return []*corev1.Pod{{
+		Spec: corev1.PodSpec{
+			SecurityContext: &corev1.PodSecurityContext{RunAsUser: new(int64(os.Geteuid())), RunAsGroup: new(int64(os.Getegid()))},
+			Volumes:         []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "db"}}}},
+			Containers: []corev1.Container{{
+				Name: "c", Env: []corev1.EnvVar{{Name: dumpCommandVariable, Value: command}, {Name: dumpPathVariable, Value: path}},
+				VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: "/data/tmp"}, {Name: "data", MountPath: "/data", SubPath: subPath}},
+			}},
+		},
+		Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "c", ContainerID: "id", Started: new(true), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}},
+	}}
+}
+
 func TestDumps(t *testing.T) {
 	source := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(source, "table"), []byte("rows"), 0o600))
@@ -126,7 +147,6 @@ func TestDumps(t *testing.T) {
 		_ = cmd.Run()
 		return cmd.ProcessState.ExitCode(), nil
 	}}}
-	v := &corev1.PersistentVolume{Spec: corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{Name: "db", UID: "1"}}}
 	for _, test := range []struct{ command, path, restored, failure string }{
 		{command: "cat table", path: "/data/a/dump", restored: "sub/a/dump"},
 		{command: "tar -c table", path: "/data/pg/", restored: "sub/pg/table"},
@@ -138,17 +158,7 @@ func TestDumps(t *testing.T) {
 		{command: "cat table", path: "/data/tmp/dump", failure: "a path on a claim's volume"},
 		{path: "/data/dump", failure: "needs a value in WRIT_DUMP_COMMAND"},
 	} {
-		d, err := findDump(v, []*corev1.Pod{{
-			Spec: corev1.PodSpec{
-				SecurityContext: &corev1.PodSecurityContext{RunAsUser: new(int64(os.Geteuid())), RunAsGroup: new(int64(os.Getegid()))},
-				Volumes:         []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "db"}}}},
-				Containers: []corev1.Container{{
-					Name: "c", Env: []corev1.EnvVar{{Name: dumpCommandVariable, Value: test.command}, {Name: dumpPathVariable, Value: test.path}},
-					VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: "/data/tmp"}, {Name: "data", MountPath: "/data", SubPath: "sub"}},
-				}},
-			},
-			Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "c", ContainerID: "id", Started: new(true), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}},
-		}})
+		d, err := findDump(newDumpedVolume(), newDumpingPods(test.command, test.path, "sub"))
 		to := t.TempDir()
 		if err == nil {
 			stream := encodeVolume(&d.Dump, func(w io.Writer) error { _, err = c.runDump(t.Context(), d, w, 1<<20); return err })
@@ -161,6 +171,31 @@ func TestDumps(t *testing.T) {
 			t.Errorf("%+v: restored %q, %v", test, content, err)
 		}
 	}
+}
+
+func TestDumpsOfANamespaceShareTheirTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		check(t, os.Mkdir(filepath.Join(dir, "v"), 0o700), os.WriteFile(filepath.Join(dir, "v/dump"), nil, 0o640))
+		c := New(nil, "n", dir, nil).NewCopier(Host{
+			Measure: func(context.Context, ...string) int64 { return 0 },
+			Exec: func(ctx context.Context, _ string, _ []string, _, _ io.Writer) (int, error) {
+				<-ctx.Done()
+				return 0, ctx.Err()
+			},
+		})
+		var stream bytes.Buffer
+		start, spent := time.Now(), map[string]time.Duration{}
+		for range 10 {
+			c.sendDump(t.Context(), section.NewWriter(&stream), newDumpedVolume(), newDumpingPods("sleep inf", "/data/dump", ""), spent)
+		}
+		if took := time.Since(start); took != dumpTime {
+			t.Errorf("ten hanging dumps took %s, want %s", took, dumpTime)
+		}
+		if h, err := section.NewReader(&stream).Next(); err != nil || h.Dump.Mode != 0o640 {
+			t.Errorf("the dump does not have the mode of its file: %+v, %v", h.Dump, err)
+		}
+	})
 }
 
 func FuzzReceiveVolume(f *testing.F) {

@@ -28,7 +28,7 @@ const (
 // These keep one tenant's dump from holding up the backups of all.
 const (
 	dumpSizeFactor, dumpSizeSlack = 4, 1 << 30
-	dumpTime, dumpTimePerMiB      = 5 * time.Minute, 200 * time.Millisecond
+	dumpTime, dumpTimePerMiB      = 2 * time.Minute, 200 * time.Millisecond
 	maxDumpErrors                 = 1 << 10
 )
 
@@ -100,16 +100,24 @@ func findStartedContainer(p *corev1.Pod, name string) (id string) {
 	return ""
 }
 
-// sendDump reports whether the volume has a dump and it succeeded.
-func (c *Copier) sendDump(ctx context.Context, out *section.Writer, v *corev1.PersistentVolume, pods []*corev1.Pod) bool {
+// sendDump reports whether the volume has a dump and it succeeded. spent has the
+// part of dumpTime that each namespace has used up in this backup.
+func (c *Copier) sendDump(ctx context.Context, out *section.Writer, v *corev1.PersistentVolume, pods []*corev1.Pod, spent map[string]time.Duration) bool {
 	d, err := findDump(v, pods)
 	if err != nil {
 		return writeSection(out, section.Header{Name: v.Name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{}, err })
 	}
-	return d != nil && writeSection(out, section.Header{Name: v.Name, Dump: &d.Dump}, func(w io.Writer) (t section.Trailer, err error) {
-		size := c.host.Measure(ctx, filepath.Join(c.dir, v.Name))
-		limit := dumpTime + time.Duration(size>>20)*dumpTimePerMiB
-		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
+	if d == nil {
+		return false
+	}
+	dir, namespace := filepath.Join(c.dir, v.Name), v.Spec.ClaimRef.Namespace
+	copyOwner(&d.Dump, dir)
+	return writeSection(out, section.Header{Name: v.Name, Dump: &d.Dump}, func(w io.Writer) (t section.Trailer, err error) {
+		size := c.host.Measure(ctx, dir)
+		start, own := time.Now(), time.Duration(size>>20)*dumpTimePerMiB
+		defer func() { spent[namespace] += max(0, time.Since(start)-own) }()
+		limit := (max(0, dumpTime-spent[namespace]) + own).Round(time.Second)
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than the %s that were left for it", limit))
 		defer cancel()
 		if t.Bytes, err = c.runDump(ctx, d, w, dumpSizeFactor*size+dumpSizeSlack); err != nil {
 			err = fmt.Errorf("the dump of %s failed: %w", d.where, err)

@@ -1,6 +1,7 @@
 package localvolume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -111,7 +112,7 @@ func unpackVolume(content io.Reader, dir string, d *section.Dump) error {
 			err = createFile(root, d.Path, content, make([]byte, bufferSize))
 		}
 		if err == nil {
-			err = errors.Join(root.Chown(d.Path, d.UID, d.GID), root.Chmod(d.Path, chooseDumpMode(d)&0o666))
+			err = errors.Join(root.Chown(d.Path, d.UID, d.GID), root.Chmod(d.Path, cmp.Or(d.Mode.Perm(), chooseDumpMode(d)&0o666)))
 		}
 	}
 	return err
@@ -120,6 +121,11 @@ func unpackVolume(content io.Reader, dir string, d *section.Dump) error {
 func unpackDumpTree(content io.Reader, root *os.Root, d *section.Dump) error {
 	if err := createDumpDirs(root, d.Path, d); err != nil {
 		return err
+	}
+	if d.Mode != 0 {
+		if err := root.Chmod(d.Path, d.Mode.Perm()); err != nil {
+			return err
+		}
 	}
 	target, err := root.OpenRoot(d.Path)
 	if err != nil {

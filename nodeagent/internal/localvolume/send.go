@@ -49,6 +49,7 @@ func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var volumes []*corev1.PersistentVolume
+	spent := map[string]time.Duration{}
 	for _, name := range r.URL.Query()["name"] {
 		v, hasData, err := c.findSource(ctx, name)
 		if err == nil && unused && len(listWriters([]*corev1.PersistentVolume{v}, pods)) > 0 {
@@ -57,7 +58,7 @@ func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case err != nil || !hasData:
 			writeSection(out, section.Header{Name: name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{Absent: true}, err })
-		case unused || !c.sendDump(ctx, out, v, pods):
+		case unused || !c.sendDump(ctx, out, v, pods, spent):
 			volumes = append(volumes, v)
 		}
 	}

@@ -36,7 +36,7 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 		switch {
 		case v.Method == server.MethodDump:
 			fmt.Fprintf(&text, "dumped %s: %s, without a pause\n", describe(v), size)
-		case v.Method == server.MethodEmpty:
+		case v.Method == server.MethodEmpty && v.Warning == "":
 			fmt.Fprintf(&text, "skipped %s: it has no data\n", describe(v))
 		case v.PausedMillis > 0:
 			fmt.Fprintf(&text, "copied %s: %s, with its pods paused for %s\n", describe(v), size, time.Duration(v.PausedMillis)*time.Millisecond)

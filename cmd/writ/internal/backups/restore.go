@@ -135,8 +135,8 @@ func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupFile, v
 				err = note(volume.Describe(v), r.checkUnsaved(ctx, v.DeepCopy()))
 			}
 		}
-		if len(live)+len(volumes) == 0 {
-			r.ui.Step("note", "the cluster has no volumes")
+		if !slices.ContainsFunc(volumes, server.BackupVolume.HasData) {
+			r.ui.Step("note", "%s has the data of no volume, so nothing was restored", file.Path)
 		}
 	}
 	if len(failures) > 0 {

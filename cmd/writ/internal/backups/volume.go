@@ -162,5 +162,8 @@ func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, n
 		return nil, err
 	}
 	_, err := r.client.Transact(ctx, api.Transaction{Operations: []api.Operation{createVolume, createClaim}})
+	if err == nil && r.o.As == "" {
+		r.ui.Step("note", "the claim is new; if a project defines it, apply that with --adopt")
+	}
 	return v, err
 }

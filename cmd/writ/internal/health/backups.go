@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -68,6 +69,11 @@ func checkVolumes(r *Report, f Facts) {
 			add("VolumeStaleCopies", "an outdated copy may take space on node "+strings.Join(stale, ", "), "start the agent there, and the server deletes the copy")
 		}
 		node := volume.NodeName(v)
+		if v.Annotations[volume.StateAnnotation] == volume.StateCreated && !volume.ShouldDelete(v) && slices.ContainsFunc(f.Agents, func(a api.NodeHealth) bool {
+			return a.Name == node && a.Volumes != nil && !slices.Contains(a.Volumes, v.Name)
+		}) {
+			add("VolumeDataMissing", "its data is missing on node "+node, "run 'writ restore BACKUP --key-file FILE --volumes', or repeat the restore that was interrupted")
+		}
 		if node != "" && f.Nodes != nil && !slices.ContainsFunc(f.Nodes, func(n *corev1.Node) bool { return n.Name == node }) {
 			add("VolumeNodeMissing", "its node "+node+" is not in the cluster", "join that machine again under the same name, or restore the volume: see 'writ restore --help'")
 		}

@@ -3,6 +3,7 @@ package health
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/client-go/util/cert"
@@ -23,6 +24,8 @@ type TLSSecret struct {
 	Missing         bool
 	// Certificate is its tls.crt.
 	Certificate []byte
+	// Hosts are those for which Ingresses name it.
+	Hosts []string
 }
 
 // validity is a certificate to check. A zero start is unknown.
@@ -76,6 +79,9 @@ func checkCertificates(r *Report, f Facts) {
 			r.addProblem(Certificates, "CertificateInvalid", subject, "an Ingress names it for TLS, but its tls.crt is not a PEM certificate", remedy)
 		} else {
 			checkValidity(r, newValidity(subject, remedy, chain[0]), f.Now)
+			if i := slices.IndexFunc(s.Hosts, func(host string) bool { return chain[0].VerifyHostname(host) != nil }); i >= 0 {
+				r.addProblem(Certificates, "CertificateInvalid", subject, "an Ingress names it for "+s.Hosts[i]+", but its certificate is not valid for that host", remedy)
+			}
 		}
 	}
 }

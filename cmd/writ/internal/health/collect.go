@@ -50,7 +50,9 @@ var sources = []source{
 // Collect reads the Facts. It fails only if no server reports the servers' status.
 func Collect(ctx context.Context, c *client.Client) (Facts, error) {
 	status, err := members.FetchStatus(ctx, c)
-	if err != nil {
+	if apierrors.IsForbidden(err) {
+		return Facts{}, fmt.Errorf("%w; the cluster's status is for its administrators, and 'writ get pods' shows a namespace's", err)
+	} else if err != nil {
 		return Facts{}, err
 	}
 	f := Facts{Now: cmp.Or(status.Answered, time.Now()), Servers: status, Caller: c.Certificate()}
@@ -97,6 +99,9 @@ func readWorkloads(ctx context.Context, c *client.Client, f *Facts) error {
 	g.Go(func() error { return readList[batchv1.Job](ctx, c, api.Job, &w.Jobs) })
 	g.Go(func() error { return readList[batchv1.CronJob](ctx, c, api.CronJob, &w.CronJobs) })
 	g.Go(func() error { return readList[corev1.Pod](ctx, c, api.Pod, &w.Pods) })
+	g.Go(func() error { return readList[networkingv1.Ingress](ctx, c, api.Ingress, &w.Ingresses) })
+	g.Go(func() error { return readList[corev1.Service](ctx, c, api.Service, &w.Services) })
+	g.Go(func() error { return readList[api.Dependency](ctx, c, api.DependencyKind, &w.Dependencies) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
@@ -111,11 +116,14 @@ func readTLSSecrets(ctx context.Context, c *client.Client, f *Facts) error {
 		return err
 	}
 	var secrets []TLSSecret
-	seen := map[[2]string]bool{}
+	positions := map[[2]string]int{}
 	for _, ingress := range ingresses {
 		for _, t := range ingress.Spec.TLS {
-			if key := [2]string{ingress.Namespace, t.SecretName}; t.SecretName != "" && !seen[key] {
-				seen[key], secrets = true, append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName})
+			key := [2]string{ingress.Namespace, t.SecretName}
+			if i, seen := positions[key]; seen {
+				secrets[i].Hosts = slices.Concat(secrets[i].Hosts, t.Hosts)
+			} else if t.SecretName != "" {
+				positions[key], secrets = len(secrets), append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName, Hosts: t.Hosts})
 			}
 		}
 	}

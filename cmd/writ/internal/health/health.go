@@ -15,6 +15,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -66,6 +67,9 @@ type WorkloadFacts struct {
 	Jobs         []*batchv1.Job
 	CronJobs     []*batchv1.CronJob
 	Pods         []*corev1.Pod
+	Ingresses    []*networkingv1.Ingress
+	Services     []*corev1.Service
+	Dependencies []*api.Dependency
 }
 
 // Problem is something that needs an operator.
@@ -108,7 +112,7 @@ func Evaluate(f Facts) Report {
 	for _, u := range f.Unread {
 		r.addUnchecked(u.Area, u.Subject, u.Reason)
 	}
-	for _, check := range []func(*Report, Facts){checkServers, checkNodes, checkCertificates, checkClocks, checkWorkloads, checkVolumes, checkBackups} {
+	for _, check := range []func(*Report, Facts){checkServers, checkNodes, checkCertificates, checkClocks, checkWorkloads, checkIngresses, checkDependencies, checkVolumes, checkBackups} {
 		check(&r, f)
 	}
 	r.Healthy = len(r.Problems) == 0 && len(r.Unchecked) == 0

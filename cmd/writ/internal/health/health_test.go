@@ -128,8 +128,11 @@ func TestRules(t *testing.T) {
 		"short lifetime":   {func() { f.Caller = caller(time.Hour, time.Hour) }, ""},
 		"not valid yet":    {func() { f.Caller = caller(-day, 300*day) }, "CertificateInvalid your kubeconfig"},
 		"Ingress secrets": {func() {
-			f.TLSSecrets = []TLSSecret{{"a", "good", false, yearLong}, {"a", "gone", true, nil}, {"a", "junk", false, []byte("junk")}}
-		}, "CertificateInvalid Secret a/gone, CertificateInvalid Secret a/junk"},
+			f.TLSSecrets = []TLSSecret{
+				{"a", "good", false, yearLong, []string{"shop.example"}}, {"a", "gone", true, nil, nil}, {"a", "junk", false, []byte("junk"), nil},
+				{"a", "other", false, yearLong, []string{"blog.example"}},
+			}
+		}, "CertificateInvalid Secret a/gone, CertificateInvalid Secret a/junk, CertificateInvalid Secret a/other"},
 
 		"server ahead":    {func() { server.Clock = clock(30, 31) }, "ClockSkew server s1"},
 		"node behind":     {func() { agent.Clock = clock(-31, -30) }, "ClockSkew node n"},

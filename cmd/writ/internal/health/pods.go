@@ -17,6 +17,8 @@ const (
 	startGrace = 5 * time.Minute
 	// A container that has restarted this often, last within startGrace, is in a crash loop.
 	crashLoopRestarts = 3
+	// So is one that has failed within shortRun, until it has run for that long.
+	shortRun = time.Minute
 )
 
 // fault is what is wrong with a pod or a workload. The zero value is nothing.
@@ -51,7 +53,8 @@ func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) 
 	name, detail := "container "+c.Name+" of pod "+p.Name, cmp.Or(waiting.Message, waiting.Reason)
 	// Between two back-offs the container runs, and may even be ready.
 	last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-	crashing := c.RestartCount >= crashLoopRestarts && last != nil && last.ExitCode != 0 && now.Sub(last.FinishedAt.Time) < startGrace
+	crashing := last != nil && last.ExitCode != 0 && (c.RestartCount >= crashLoopRestarts && now.Sub(last.FinishedAt.Time) < startGrace ||
+		c.RestartCount > 0 && last.FinishedAt.Sub(last.StartedAt.Time) < shortRun && now.Sub(last.FinishedAt.Time) < shortRun)
 	switch {
 	case strings.Contains(waiting.Reason, "Image"):
 		return fault{"ImagePull", fmt.Sprintf("%s cannot get the image %s: %s", name, c.Image, detail),

@@ -66,7 +66,10 @@ func checkServer(r *Report, m api.MemberStatus) {
 }
 
 func describeSpace(d api.DiskSpace) string {
-	return fmt.Sprintf("%s has %d MiB free, and the minimum is %d MiB", d.Path, d.FreeBytes>>20, d.MinFreeBytes>>20)
+	if d.IsFull() {
+		return fmt.Sprintf("%s has %d MiB free, and the minimum is %d MiB", d.Path, d.FreeBytes>>20, d.MinFreeBytes>>20)
+	}
+	return fmt.Sprintf("%s has %d MiB free, and counts as full at %d MiB", d.Path, d.FreeBytes>>20, d.MinFreeBytes>>20)
 }
 
 func describeSpaceRemedy(d api.DiskSpace) string {

@@ -7,7 +7,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // newMeta describes an object whose controller, if it has one, is named web.
@@ -47,6 +50,19 @@ func TestWorkloadRules(t *testing.T) {
 		p.Status.Phase = corev1.PodRunning
 		return []*corev1.Pod{p}
 	}
+	restartedOnce := func(ran time.Duration) []*corev1.Pod {
+		pods := restarted(time.Second)
+		c := &pods[0].Status.ContainerStatuses[0]
+		c.RestartCount, c.LastTerminationState.Terminated.StartedAt = 1, metav1.NewTime(now.Add(-ran))
+		return pods
+	}
+	ingress := []*networkingv1.Ingress{{ObjectMeta: web, Spec: networkingv1.IngressSpec{
+		DefaultBackend: &networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{Name: "web"}},
+	}}}
+	unready := func(since time.Duration) []*api.Dependency {
+		c := metav1.Condition{Type: "Ready", Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(now.Add(-since))}
+		return []*api.Dependency{{ObjectMeta: web, Status: api.DependencyStatus{Conditions: []metav1.Condition{c}}}}
+	}
 	crashing := newWaiting("CrashLoopBackOff", "")
 	sets, failedRun := []*appsv1.StatefulSet{{ObjectMeta: web}}, job("CronJob", time.Hour, batchv1.JobFailed)
 	for name, test := range map[string]struct {
@@ -66,6 +82,12 @@ func TestWorkloadRules(t *testing.T) {
 		"pull":            {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("ImagePullBackOff", "")...)}}, "ImagePull Pod a/p"},
 		"configuration":   {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("CreateContainerConfigError", "")...)}}, "ContainerError Pod a/p"},
 		"between crashes": {WorkloadFacts{Pods: restarted(time.Minute)}, "CrashLoop Pod a/p"},
+		"first short run": {WorkloadFacts{Pods: restartedOnce(12 * time.Second)}, "CrashLoop Pod a/p"},
+		"reboot":          {WorkloadFacts{Pods: restartedOnce(day)}, ""},
+		"Ingress":         {WorkloadFacts{Ingresses: ingress, Services: []*corev1.Service{{ObjectMeta: web}}}, ""},
+		"lost Service":    {WorkloadFacts{Ingresses: ingress}, "IngressServiceMissing Ingress a/web"},
+		"new Dependency":  {WorkloadFacts{Dependencies: unready(time.Second)}, ""},
+		"lost instance":   {WorkloadFacts{Dependencies: unready(time.Hour)}, "DependencyNotReady Dependency a/web"},
 		"recovered":       {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
 		"failed Job":      {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
 		"failed last run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},

@@ -1,0 +1,25 @@
+package health
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// dependencyGrace is how long a Dependency's target may be unusable.
+const dependencyGrace = time.Minute
+
+func checkDependencies(r *Report, f Facts) {
+	if f.Workloads == nil {
+		return
+	}
+	for _, d := range f.Workloads.Dependencies {
+		c := meta.FindStatusCondition(d.Status.Conditions, "Ready")
+		if c != nil && c.Status == metav1.ConditionFalse && f.Now.Sub(c.LastTransitionTime.Time) > dependencyGrace {
+			r.addProblem(Workloads, "DependencyNotReady", "Dependency "+d.Namespace+"/"+d.Name,
+				"it has not been ready for "+formatDuration(f.Now.Sub(c.LastTransitionTime.Time))+": "+c.Message,
+				"repair its target; if a provisioned workload was deleted by hand, remove the Dependency and add it again, which keeps its claim unless deletionPolicy is delete")
+		}
+	}
+}
