@@ -52,6 +52,7 @@ type plane struct {
 
 	apiAddress atomic.Pointer[string]
 	cordoned   atomic.Bool
+	agents     presence
 
 	// lifetime ends all that is served, and serving counts it.
 	lifetime context.Context

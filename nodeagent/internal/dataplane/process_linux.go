@@ -90,6 +90,7 @@ func (p *process) run(config, predecessor string) error {
 		Report:   func(r egress.Report) { enqueue(p, &p.backlog.Reports, r) },
 		Resolved: func(from netip.Addr, service string) { enqueue(p, &p.backlog.Lookups, lookup{from, service}) },
 	})
+	p.plane.agents.add(0) // the agent may die before it connects
 	name := rand.Text()[:12] + socketSuffix
 	l, err := inDirectory(p.config.Dir, name, func(a *net.UnixAddr) (*net.UnixListener, error) { return net.ListenUnix("unix", a) })
 	if err != nil {
@@ -190,6 +191,8 @@ func (p *process) acceptCallers(l *net.UnixListener) {
 
 // serveRequests answers an agent until it goes away.
 func (p *process) serveRequests(c net.Conn) {
+	p.plane.agents.add(1)
+	defer p.plane.agents.add(-1)
 	requests, responses := json.NewDecoder(c), json.NewEncoder(c)
 	p.plane.mu.Lock()
 	hello := greeting{protocolVersion, p.config, p.plane.retired}
