@@ -121,7 +121,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("node agent: open network: %w", err)
 	}
 	err = a.run(ctx)
-	if err = errors.Join(err, a.closeNetwork(ctx, err)); err != nil {
+	if err = errors.Join(err, a.closeNetwork(ctx)); err != nil {
 		return fmt.Errorf("node agent: %w", err)
 	}
 	return nil

@@ -4,8 +4,6 @@ import (
 	"context"
 	"path/filepath"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 )
 
@@ -19,6 +17,8 @@ type processDetacher interface{ DetachProcess(pid int) error }
 
 func (o Options) networkPin() string { return filepath.Join(o.Dir, "netns") }
 
+func (o Options) proxyDir() string { return filepath.Join(o.Dir, "proxy") }
+
 func (a *agent) hasProxyProcess() bool { return a.o.KeepPods && dataplane.CanDetach() }
 
 func (a *agent) openDataPlane() (*dataplane.Client, error) {
@@ -30,19 +30,18 @@ func (a *agent) openDataPlane() (*dataplane.Client, error) {
 	if d, ok := a.o.Runtime.(processDetacher); ok {
 		detach = d.DetachProcess
 	}
-	return dataplane.Attach(o, filepath.Join(a.o.Dir, "proxy"), a.o.networkPin(), detach)
+	return dataplane.Attach(o, a.o.proxyDir(), a.o.networkPin(), detach)
 }
 
 // closeNetwork leaves the proxy and the network to the next agent if they are in use.
-// cause is the error that ended the agent.
-func (a *agent) closeNetwork(ctx context.Context, cause error) error {
+func (a *agent) closeNetwork(ctx context.Context) error {
 	if a.plane == nil {
 		if a.fabric.Adopted() {
 			return a.fabric.Leave() // a proxy may be using it
 		}
 		return a.fabric.Close()
 	}
-	keep := a.hasProxyProcess() && a.keepsPods(ctx) && !apierrors.IsUnauthorized(cause) && (a.fabric.HasPods() || a.plane.IsPublishing())
+	keep := a.hasProxyProcess() && a.keepsPods(ctx) && (a.fabric.HasPods() || a.plane.IsPublishing())
 	a.plane.Close(keep)
 	if keep {
 		return a.fabric.Leave()

@@ -148,6 +148,11 @@ func TestContainerdEveryNodeServes(t *testing.T) {
 	c.run("kubectl delete node n2 n3")
 	c.awaitPublished("n1")
 	c.awaitProxies("n3", 0)
+
+	// An agent that was down when its Node was deleted cleans up at its next start.
+	stopProcess(c.agents["n1"], syscall.SIGKILL)
+	c.run("kubectl delete node n1")
+	c.expectRemovalAtStart("n1")
 }
 
 func TestContainerdTrafficOutlivesAgent(t *testing.T) {

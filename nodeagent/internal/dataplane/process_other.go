@@ -14,3 +14,6 @@ func CanDetach() bool { return false }
 func Attach(Options, string, string, func(pid int) error) (*Client, error) {
 	return nil, network.ErrUnsupported
 }
+
+// Stop does nothing.
+func Stop(string) error { return nil }

@@ -79,6 +79,21 @@ func Attach(o Options, dir, pin string, detach func(pid int) error) (*Client, er
 	return &Client{o: o, transport: s}, nil
 }
 
+// Stop ends every writ-proxy whose socket is in dir.
+func Stop(dir string) error {
+	s := &supervisor{config: processConfig{Dir: dir}}
+	entries, _ := os.ReadDir(dir) // a proxy also ends when its socket is removed
+	for _, entry := range entries {
+		if !strings.HasSuffix(entry.Name(), socketSuffix) {
+			continue
+		}
+		if p, err := s.connect(entry.Name()); err == nil {
+			s.kill(p)
+		}
+	}
+	return os.RemoveAll(dir)
+}
+
 // adoptProxies connects to all proxies. It ends those that could not be given new
 // state, because they would carry on connections that are revoked later.
 func (s *supervisor) adoptProxies() error {

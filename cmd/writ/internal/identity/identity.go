@@ -71,10 +71,20 @@ type Identity struct {
 	// confirmed is set once the server has issued a certificate to this process.
 	confirmed bool
 	interval  time.Duration
+	// onConfirmed is called when confirmed becomes true.
+	onConfirmed func()
+}
+
+// AfterConfirmation calls f once a server has accepted the node: at once, or later
+// from Maintain. Call it before Maintain.
+func (id *Identity) AfterConfirmation(f func()) {
+	if id.onConfirmed = f; id.confirmed {
+		f()
+	}
 }
 
 // Open loads the identity in o.Dir, or joins. It waits for the server unless the
-// stored certificate is still valid.
+// stored certificate is still valid. A deleted node that cannot join again gets a RevokedError.
 func Open(ctx context.Context, o Options) (_ *Identity, err error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	id := &Identity{o: o, path: filepath.Join(o.Dir, fileName), interval: 5 * time.Second}
@@ -85,7 +95,7 @@ func Open(ctx context.Context, o Options) (_ *Identity, err error) {
 		return nil, err
 	}
 	if err := id.waitForCertificate(ctx); err != nil {
-		return nil, err
+		return nil, id.ConfirmRevocation(ctx, err)
 	}
 	config := id.newClientConfig()
 	config.GetCertificate = id.current.Load

@@ -115,8 +115,11 @@ func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err 
 		// A full disk must not stop a node: the stored key can renew again.
 		id.o.Logger.Warn("store the renewed certificate", "error", err)
 	}
-	id.stored, id.confirmed = next, true
 	id.current.Store(pair)
+	if !id.confirmed && id.onConfirmed != nil {
+		id.onConfirmed()
+	}
+	id.stored, id.confirmed = next, true
 	return nil
 }
 

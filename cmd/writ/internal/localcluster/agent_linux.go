@@ -7,12 +7,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/identity"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/nodeagent"
-	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
@@ -26,21 +24,13 @@ func RunAgent(ctx context.Context, ui *terminal.Printer, o AgentOptions) (err er
 	return runNode(ctx, o, "", func(id *identity.Identity) { ui.Step("joined", "as node %s at %s", id.Name, id.Address) })
 }
 
-// serveNode runs the agent, and calls joined once its runtime is open.
-func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volumeDir string, joined func()) error {
-	open := host.OpenImages
-	if o.ImageDir != "" {
-		open = func() (*image.Store, error) { return image.Open(o.ImageDir) }
-	}
-	images, err := open()
+// serveNode runs the agent, and calls opened once its runtime is open.
+func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volumeDir string, opened func()) error {
+	rt, err := openRuntime(ctx, o)
 	if err != nil {
 		return err
 	}
-	rt, err := openRuntime(ctx, o, images)
-	if err != nil {
-		return err
-	}
-	joined()
+	opened()
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
 		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),

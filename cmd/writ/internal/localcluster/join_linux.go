@@ -62,6 +62,7 @@ func readToken(o AgentOptions) (string, error) {
 
 // runNode joins, then runs the agent and renews its certificate until ctx ends.
 // If the certificate is revoked, that error is the cause of the agent's context.
+// It calls joined once the runtime is open and a server has accepted the node.
 func runNode(ctx context.Context, o AgentOptions, volumeDir string, joined func(*identity.Identity)) error {
 	token, err := readToken(o)
 	if err != nil {
@@ -85,12 +86,17 @@ func runNode(ctx context.Context, o AgentOptions, volumeDir string, joined func(
 	case errors.Is(err, identity.ErrNotJoined):
 		return terminal.UsageError(err.Error())
 	case err != nil:
-		return fmt.Errorf("join the cluster: %w", err)
+		return removeIfRevoked(ctx, o, fmt.Errorf("join the cluster: %w", err))
 	}
 	defer id.Client.Close()
 	o.Name, o.Address = id.Name, id.Address
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return id.Maintain(ctx) })
-	g.Go(func() error { return serveNode(ctx, o, id, volumeDir, func() { joined(id) }) })
-	return g.Wait()
+	g, running := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		return serveNode(running, o, id, volumeDir, func() {
+			id.AfterConfirmation(func() { joined(id) })
+			g.Go(func() error { return id.Maintain(running) })
+		})
+	})
+	err = g.Wait()
+	return removeIfRevoked(ctx, o, id.ConfirmRevocation(ctx, err))
 }

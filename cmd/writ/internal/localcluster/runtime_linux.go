@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
@@ -13,7 +14,15 @@ import (
 )
 
 // openRuntime opens the runtime that the flags choose.
-func openRuntime(ctx context.Context, o AgentOptions, images *image.Store) (runtime.Runtime, error) {
+func openRuntime(ctx context.Context, o AgentOptions) (runtime.Runtime, error) {
+	open := host.OpenImages
+	if o.ImageDir != "" {
+		open = func() (*image.Store, error) { return image.Open(o.ImageDir) }
+	}
+	images, err := open()
+	if err != nil {
+		return nil, err
+	}
 	if r := o.Runtime; r.Name == RuntimeContainerd {
 		return containerd.New(ctx, containerd.Options{
 			Dir: o.Dir, Images: images, Logger: o.Logger, Socket: r.ContainerdSocket, CgroupParent: r.CgroupParent, PodPidsLimit: r.PodPidsLimit,
