@@ -55,6 +55,9 @@ type Run struct {
 	Result *Result
 	// Unpruned are the objects whose deferred deletion has not happened, and why.
 	Unpruned []Progress
+	// Lag is set if nodes have not confirmed a change of Dependencies or Ingresses.
+	// It is never set with NoWait or Poll.
+	Lag *NodeLag
 
 	client  api.Client
 	options RunOptions
@@ -62,6 +65,8 @@ type Run struct {
 	// rest is what PhaseApply commits, and prepared what PhasePrepare did.
 	rest     *Plan
 	prepared []object.Object
+	// audience must confirm what PhaseApply commits.
+	audience audience
 	// next is the index of the next stage.
 	next int
 	// pruneAtOnce commits deferred deletions with the rest.
@@ -143,6 +148,7 @@ func (r *Run) commit(ctx context.Context) error {
 	if r.isIdle() {
 		return nil
 	}
+	r.audience = r.findAudience(ctx, r.rest)
 	result, err := commitPlan(ctx, r.client, r.rest, r.options.CommitOptions)
 	if stale := new(StaleError); errors.As(err, &stale) {
 		stale.afterHooks = len(r.Plan.ListHooks(PhasePre)) > 0
@@ -164,7 +170,7 @@ func (r *Run) wait(ctx context.Context) error {
 	goal := r.buildGoal()
 	unblock := newUnblocker(r)
 	if !r.options.Poll || len(r.Plan.ListHooks(PhasePost)) > 0 {
-		return r.waitFor(ctx, goal, func(p Progress) {
+		return r.waitForRelease(ctx, goal, func(p Progress) {
 			r.options.Progress(p)
 			unblock.observe(ctx, p)
 		})

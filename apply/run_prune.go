@@ -104,18 +104,25 @@ func (r *Run) prune(ctx context.Context) (err error) {
 		}
 	}
 	var p *Plan
+	var result *Result
+	var nodes audience
 	for range attempts {
 		if p, err = r.planPrune(ctx); err != nil || p.Record == nil {
 			return err
 		}
-		if _, err = commitPlan(ctx, r.client, p, r.options.CommitOptions); !errors.As(err, new(*StaleError)) {
+		nodes = r.findAudience(ctx, p)
+		if result, err = commitPlan(ctx, r.client, p, r.options.CommitOptions); !errors.As(err, new(*StaleError)) {
 			break
 		}
 	}
 	if err != nil || r.options.NoWait {
 		return err
 	}
-	return r.waitFor(ctx, p.Goal(), r.options.Progress)
+	if err := r.waitFor(ctx, p.Goal(), r.options.Progress); err != nil {
+		return err
+	}
+	r.awaitNodes(ctx, nodes, result.Revision)
+	return ctx.Err()
 }
 
 func (r *Run) keep(k object.Key, why string) {

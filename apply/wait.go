@@ -90,6 +90,9 @@ type Goal struct {
 	Expiring []object.Key
 	// NeedsCurrentInstances makes a Dependency stuck if its instance is outdated.
 	NeedsCurrentInstances bool
+
+	// spreading are the Dependencies in Done that also wait, briefly, for their nodes.
+	spreading []object.Key
 }
 
 // earlierEventDelay is how long Events up to Goal.Since are held back.
@@ -148,6 +151,7 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 		classes: classCache{}, ready: map[object.Key]bool{},
 	}
 	overdue := time.After(earlierEventDelay)
+	var nodesOverdue <-chan time.Time
 	for {
 		if w.unread == 0 {
 			for _, k := range goal.Done {
@@ -160,8 +164,18 @@ func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress))
 				return w.pending(ErrFailed)
 			}
 		}
+		if !w.awaitsOnlyNodes() {
+			nodesOverdue = nil
+		} else if nodesOverdue == nil {
+			nodesOverdue = time.After(nodePatience)
+		}
 		select {
+		case <-nodesOverdue:
+			w.nodesOverdue = true
 		case <-ctx.Done():
+			if w.nodesOverdue = nodesOverdue != nil && errors.Is(ctx.Err(), context.DeadlineExceeded); w.nodesOverdue && w.judge() {
+				return nil
+			}
 			return w.pending(ctx.Err())
 		case <-overdue:
 			w.overdue = true
@@ -189,6 +203,8 @@ type waiter struct {
 	events []object.Object
 	// overdue is set once earlierEventDelay has passed.
 	overdue bool
+	// nodesOverdue is set once nothing but nodes was pending for nodePatience.
+	nodesOverdue bool
 	// failures has the error of each scope that is not followed at present.
 	failures map[*watchScope]error
 	// unread counts the scopes that have not been listed yet.
@@ -306,7 +322,11 @@ func (w *waiter) status(k object.Key, view converge.View) converge.Status {
 	case goes:
 		return converge.Status{State: converge.Done, Message: "gone"}
 	case exists:
-		return w.goal.evaluate(o, view)
+		s := w.goal.evaluate(o, view)
+		if s.State == converge.Done && slices.Contains(w.goal.spreading, k) {
+			return evaluateSpread(o, s, w.nodesOverdue)
+		}
+		return s
 	case slices.Contains(w.goal.Expiring, k):
 		return converge.Status{State: converge.Done, Message: "removed after its TTL"}
 	}

@@ -23,7 +23,9 @@ const (
 // reportApplied keeps api.AnnotationApplied current. A change that concerns this
 // node is reported at once, and other progress with the next heartbeat.
 func (a *agent) reportApplied(ctx context.Context) error {
+	var routesReported uint64
 	for {
+		_, routeChange, routesMoved := a.publisher.ingresses.readProgress()
 		grants, grantChange, moved := a.grants.readProgress()
 		endpoints, sliceChange, slicesMoved := a.services.slices.readProgress()
 		if err := a.programs.settle(ctx); err != nil {
@@ -32,10 +34,16 @@ func (a *agent) reportApplied(ctx context.Context) error {
 		if before := a.node.applied.Swap(min(grants, endpoints)); before < grantChange || before < sliceChange && a.peers.hasPeers() {
 			a.node.renewNow.raise()
 		}
+		// An apply that changes an Ingress waits for every node.
+		if routesReported < routeChange && min(grants, endpoints) >= routeChange {
+			routesReported = routeChange
+			a.node.renewNow.raise()
+		}
 		sleep(ctx, reportPause)
 		select {
 		case <-moved:
 		case <-slicesMoved:
+		case <-routesMoved:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -143,11 +143,18 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", r.Result.Revision, describeCommit(r.Plan))
 		}
 	case phase == apply.PhaseWait && c.announces && !c.options.NoWait:
-		fmt.Fprintf(c.ui.Err, "all ready after %s\n", time.Since(c.committed).Round(time.Millisecond))
+		summary := "all ready"
+		if r.Lag != nil {
+			summary = "ready, but not on every node,"
+		}
+		fmt.Fprintf(c.ui.Err, "%s after %s\n", summary, time.Since(c.committed).Round(time.Millisecond))
 	case phase == apply.PhasePrune:
 		for _, p := range r.Unpruned {
 			c.ui.Step("warning", "%s is not deleted yet: %s; apply again to prune it", p.Key, p.Status.Message)
 		}
+	}
+	if r.Lag != nil && (err != nil || phase == apply.PhasePrune) {
+		c.ui.Step("warning", "%s", r.Lag.Describe())
 	}
 }
 
