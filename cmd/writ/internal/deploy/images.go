@@ -40,14 +40,35 @@ func newImageError(ref string, err error) error {
 
 // planBuiltImages adds the images that were built for the project to the plan.
 func (c *Change) planBuiltImages(ctx context.Context, environment string) error {
+	c.Plan.Images = c.listBuiltImages(environment)
+	return c.inspectImages(ctx)
+}
+
+// UploadImages gives a local cluster the built images that name no registry, for nodes
+// that join it and for its backups. Its own node has them, so a failure is a warning.
+func (c *Change) UploadImages(ctx context.Context, environment string) {
+	for _, i := range c.listBuiltImages(environment) {
+		if api.UploadDigest(i.Ref) == "" {
+			continue
+		}
+		err := c.inspectImage(ctx, &i)
+		if err == nil {
+			err = c.deliverImage(ctx, i, false)
+		}
+		if err != nil && ctx.Err() == nil {
+			c.ui.Step("warning", "other nodes cannot get image %s: %v", i.Ref, err)
+		}
+	}
+}
+
+func (c *Change) listBuiltImages(environment string) []apply.Image {
 	var refs []string
 	for _, i := range c.project.File.Images {
 		if ref, built := c.project.Images[i.Input()]; built {
 			refs = append(refs, c.project.File.PlaceImage(environment, i, ref))
 		}
 	}
-	c.Plan.Images = apply.ListImages(c.bundle, refs)
-	return c.inspectImages(ctx)
+	return apply.ListImages(c.bundle, refs)
 }
 
 // listRevisionImages returns the built images of a revision of the plan's release.
@@ -102,7 +123,7 @@ func (c *Change) deliverRestoredImages(ctx context.Context, plan *apply.Plan) {
 	}
 	for _, i := range images {
 		if err = back.inspectImage(ctx, &i); err == nil {
-			err = back.deliverImage(ctx, i)
+			err = back.deliverImage(ctx, i, true)
 		}
 		if err != nil {
 			back.warn("the nodes may be unable to get image %s: %v", i.Ref, err)
@@ -193,7 +214,7 @@ func (c *Change) pushesImages() bool {
 // deliverImages pushes and uploads what the plan says.
 func (c *Change) deliverImages(ctx context.Context) error {
 	for _, i := range c.Plan.Images {
-		if err := c.deliverImage(ctx, i); ctx.Err() != nil {
+		if err := c.deliverImage(ctx, i, true); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			return newImageError(i.Ref, err)
@@ -202,7 +223,7 @@ func (c *Change) deliverImages(ctx context.Context) error {
 	return nil
 }
 
-func (c *Change) deliverImage(ctx context.Context, i apply.Image) error {
+func (c *Change) deliverImage(ctx context.Context, i apply.Image, announce bool) error {
 	store, err := host.OpenImages()
 	if err != nil {
 		return err
@@ -218,7 +239,9 @@ func (c *Change) deliverImage(ctx context.Context, i apply.Image) error {
 		if err != nil {
 			return fmt.Errorf("upload for namespace %s: %w", namespace, err)
 		}
-		c.ui.Step("uploaded", "%s for namespace %s", i.Ref, namespace)
+		if announce {
+			c.ui.Step("uploaded", "%s for namespace %s", i.Ref, namespace)
+		}
 		for _, warning := range status.Warnings {
 			c.ui.Step("warning", "%s", warning)
 		}

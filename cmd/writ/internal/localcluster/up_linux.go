@@ -179,6 +179,7 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	if claims := change.Plan.DeletedClaims(); len(claims) > 0 && !o.DeleteClaims {
 		return nil, fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
 	}
+	change.UploadImages(ctx, e.Spec.Name)
 	revision, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent)
 	if err != nil {
 		return nil, err
