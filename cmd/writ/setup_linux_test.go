@@ -159,6 +159,10 @@ func TestContainerdNewAddresses(t *testing.T) {
 	m.run("kubectl logs server")
 
 	// The new addresses are stored.
+	m.await(`(?s)(172\.31\.1\.\d0:6443 +(leader|voter) +\d+ +0 .*){3}`, "writ status")
+	for _, name := range machineNames {
+		m.await(`joined[^\n]*172.31.1.\d+`, "cat "+name+".log")
+	}
 	m.env = append(m.env, "WRIT_SERVERS=")
 	restart(machineNames...)
 	m.await(`3 of 3 voters`, "writ status")

@@ -24,7 +24,7 @@ func prepareDir(dir string, isNew bool) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	case !isNew:
-		return fmt.Errorf("its data is missing from %s; run 'writ restore BACKUP --volumes', restart with the original --data or --dir, or delete the claim to start empty", dir)
+		return fmt.Errorf("its data is missing from %s; restore that directory, as 'writ restore BACKUP --volumes' does, restart with the original --data or --dir, or delete the claim to start empty", dir)
 	}
 	err = createDir(dir)
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
