@@ -1,6 +1,8 @@
 package apply_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
 func TestAdviceAfterFailedWave(t *testing.T) {
@@ -44,5 +47,27 @@ func TestAdviceAfterFailedWave(t *testing.T) {
 	wantHint(w.plan(b), "kubectl delete job work -n default")
 	if p := rollBack(); p.Rollback != 1 || strings.Contains(strings.Join(p.Warnings, ""), "resumes") {
 		t.Errorf("rolls back to revision %d with the warnings %q", p.Rollback, p.Warnings)
+	}
+}
+
+// stoppingClient stops each transaction halfway, as Kubernetes may.
+type stoppingClient struct{ api.Client }
+
+func (stoppingClient) Transact(context.Context, api.Transaction) (*api.TransactionResult, error) {
+	return nil, &api.PartialError{Done: 1, Operations: 2, Err: errors.New("connection lost")}
+}
+
+func TestAdviceAfterInterruptedDelete(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}`))
+	p, err := apply.Compute(t.Context(), w.user, render.FromObjects(nil), apply.Options{Release: "app", Forget: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = apply.Apply(t.Context(), stoppingClient{w.user}, p, apply.CommitOptions{Consent: &apply.Consent{MaxDeletes: new(-1)}})
+	const want = "run 'writ delete app -n default' to resume"
+	if list := diag.From(err); len(list) == 0 || list[len(list)-1].Hint != want {
+		t.Errorf("got %#v, want the hint %q", list, want)
 	}
 }

@@ -317,6 +317,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Held: len(p.release.spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, pruned: map[object.Key]object.Object{},
 	}
+	if p.options.Forget {
+		plan.resumeHint = fmt.Sprintf("run 'writ delete %s -n %s' to resume", plan.Release, plan.Namespace)
+	}
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending
 	}
 	return commitPlan(ctx, r.client, &Plan{
 		Release: p.Release, Namespace: p.Namespace, Target: p.Target, ServerSideApply: true, Created: p.Created, Objects: objects, Record: rec,
+		resumeHint: p.formatResumeHint(),
 	}, r.commit)
 }
 

@@ -103,6 +103,8 @@ type Plan struct {
 	bundle *render.Bundle
 	// pruned are the objects to delete, with their marks, for Options.Undoes.
 	pruned map[object.Key]object.Object
+	// resumeHint, if set, is the result of formatResumeHint.
+	resumeHint string
 }
 
 // ObjectPlan is what happens to one object.

@@ -24,7 +24,9 @@ func (p *planner) warnIfIncomplete() {
 // formatResumeHint says how to continue the plan after it has stopped. A rollback has to
 // name its revision, because by default it would undo the one that stopped.
 func (p *Plan) formatResumeHint() string {
-	if p.Rollback > 0 {
+	if p.resumeHint != "" {
+		return p.resumeHint
+	} else if p.Rollback > 0 {
 		return fmt.Sprintf("run 'writ rollback %s %d -n %s' to resume", p.Release, p.Rollback, p.Namespace)
 	}
 	return record.ResumeHint

@@ -153,6 +153,7 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.revision}
+	p.resumeHint = r.Plan.formatResumeHint()
 	for _, it := range candidates {
 		if use := blocked[it.Key]; use.required && len(r.Plan.Keys()) > 0 { // else the release is being deleted
 			r.keep(it.Key, use.user.String()+" still uses it")
