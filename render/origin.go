@@ -19,7 +19,15 @@ import (
 //
 // where a selector finds the first element whose fields have those values; a
 // field that the element lacks is taken to match.
-func (o Origin) Field(path string) diag.Position {
+//
+// Where a chart's template has a field's name and its values have the value, the
+// position is the value's.
+func (o Origin) Field(path string) diag.Position { return o.locateField(path, false) }
+
+// FieldName is Field for what concerns only the name of the field.
+func (o Origin) FieldName(path string) diag.Position { return o.locateField(path, true) }
+
+func (o Origin) locateField(path string, isAboutName bool) diag.Position {
 	pos := o.Pos
 	v := o.Value()
 	for path != "" {
@@ -29,7 +37,10 @@ func (o Origin) Field(path string) diag.Position {
 		if !ok {
 			break
 		}
-		pos = own(own(pos, next.Pos), keyPos)
+		isInTemplate := keyPos.Column == 0 && next.Pos.Column > 0 // templates have only lines
+		if pos = own(pos, next.Pos); isAboutName || !isInTemplate {
+			pos = own(pos, keyPos)
+		}
 		v = next
 	}
 	return pos

@@ -73,6 +73,11 @@ func (x valueIndex) locateFields(v *lang.Value, keys map[string]diag.Position) {
 		f := &v.Fields[i]
 		if from, ok := x.findSource(*f); ok {
 			f.Pos = copyPositions(&f.Value, []lang.Field{from}, v.Pos, nil)
+			if isScalar(f.Value) && from.Name != f.Name { // the template has the name
+				if name := cmp.Or(keys[f.Name], v.Pos); name.Column == 0 {
+					f.Pos = name
+				}
+			}
 			continue
 		}
 		f.Pos = cmp.Or(keys[f.Name], v.Pos)

@@ -300,7 +300,14 @@ func stateOf(documents []checked) access.State {
 }
 
 func diagnostic(k object.Key, origin render.Origin, p api.Problem) diag.Diagnostic {
-	return diagnosticAt(k, origin.Field(p.Path), p)
+	return diagnosticAt(k, locateProblem(origin, p), p)
+}
+
+func locateProblem(origin render.Origin, p api.Problem) diag.Position {
+	if p.Code == api.CodeUnknownField {
+		return origin.FieldName(p.Path)
+	}
+	return origin.Field(p.Path)
 }
 
 func diagnosticAt(k object.Key, pos diag.Position, p api.Problem) diag.Diagnostic {

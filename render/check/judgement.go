@@ -126,7 +126,7 @@ func (j *Judgement) locate(o render.Origin) {
 		if j.Places == nil {
 			j.Places = map[string]diag.Position{}
 		}
-		j.Places[p.Path] = o.Field(p.Path)
+		j.Places[p.Path] = locateProblem(o, p)
 	}
 }
 
