@@ -3,10 +3,12 @@ package follow
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/typo"
 )
 
@@ -31,6 +33,20 @@ func (t *tree) findRecursion(e *entry) (diag.Diagnostic, bool) {
 		return chain[len(chain)-1].describe(Code, diag.Position{}, message, "look for an object that builds a renamed copy of itself"), true
 	}
 	return diag.Diagnostic{}, false
+}
+
+// findForeignBootstrap warns if an entry point is the bootstrap Kustomization of one
+// cluster, and that of a sibling directory builds it. It is then a copy with the old path.
+func findForeignBootstrap(e *entry) diag.List {
+	if e.parent == nil || e.parent.key() != e.key() {
+		return nil
+	}
+	own, other := path.Dir(e.parent.doc.Origin.Pos.File), path.Dir(e.doc.Origin.Pos.File)
+	if own == other || path.Base(own) != bootstrapName || path.Base(other) != bootstrapName || path.Join(own, "../..") != path.Join(other, "../..") {
+		return nil
+	}
+	hint := "set the path to ./" + path.Join(path.Dir(cleanPath(e.parent.spec.Get("path").Text)), path.Base(path.Dir(own)))
+	return diag.List{e.parent.describe(render.CodeConflict, e.parent.spec.Get("path").Pos, "builds the directory of another cluster, whose Kustomization then replaces it", hint)}
 }
 
 // describeCycle takes a cycle whose first and last members are the same.

@@ -222,6 +222,7 @@ func (t *tree) addDocuments(b *render.Bundle, parent *entry) (added []*entry) {
 		if e == nil {
 			continue
 		}
+		t.warnings = append(t.warnings, findForeignBootstrap(e)...)
 		if problem, ok := t.findRecursion(e); ok {
 			t.errors = append(t.errors, problem)
 		} else if t.seen[e.key()] == nil {
