@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
+	"github.com/writ-dev/writ/cmd/writ/internal/fetch"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
@@ -86,7 +87,7 @@ document.`,
 			if err != nil {
 				return err
 			}
-			report.Fail(unfetched)
+			fetch.ReportFailures(report, unfetched)
 			report.Strict = f.strict
 			if err := a.showCheck(report, f.output); err != nil || !report.Failed(f.strict) {
 				return err

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -105,6 +106,14 @@ func All(ctx context.Context, c project.Config, o Options) error {
 // leaves errors in the projects to the command that loads them next.
 func Missing(ctx context.Context, c project.Config, paths []string, o Options) error {
 	return newFetcher(o).fetchMissing(ctx, c, paths)
+}
+
+// ReportFailures adds the errors of Missing to a report, in place of the advice to fetch.
+func ReportFailures(report *check.Report, failures diag.List) {
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return strings.HasPrefix(f.Hint, lockfile.FetchHint) && slices.ContainsFunc(failures, func(d diag.Diagnostic) bool { return d.Pos == f.Pos })
+	})
+	report.Fail(failures)
 }
 
 // Revision is Missing for a checkout of a Git revision. findHome maps a module root in it
