@@ -2,8 +2,11 @@ package project
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
@@ -193,4 +196,24 @@ func (r *Result) ListOmitted(e Environment) []string {
 	return slices.DeleteFunc(slices.Clone(r.Overlapping), func(unit string) bool {
 		return slices.ContainsFunc(e.Programs, func(p why.Rendering) bool { return p.Target.Unit == unit })
 	})
+}
+
+// SelectCluster returns what the entry points of an environment deploy to one cluster.
+// That is a root, or ROOT@NAME for a remote one.
+func (r *Result) SelectCluster(environment, name string) (Environment, error) {
+	var names []string
+	var programs []why.Rendering
+	for _, p := range r.Programs {
+		if unit := p.Target.Unit; p.Target.Environment == environment && slices.Contains(r.followed.deployed, unit) {
+			if unit = cmp.Or(unit, "."); unit == name {
+				programs = append(programs, p)
+			}
+			names = append(names, unit)
+		}
+	}
+	if len(programs) == 0 {
+		known := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
+		return Environment{}, fmt.Errorf("the entry points deploy to no cluster %s; clusters: %s", name, cmp.Or(known, "none"))
+	}
+	return r.mergePrograms(environment, programs)
 }

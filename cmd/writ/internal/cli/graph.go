@@ -16,12 +16,13 @@ import (
 
 func (a *app) graphCmd() *cobra.Command {
 	var (
-		src    sourceFlags
-		fetch  fetchFlags
-		query  graph.Query
-		output string
-		target string
-		live   bool
+		src     sourceFlags
+		fetch   fetchFlags
+		query   graph.Query
+		output  string
+		target  string
+		cluster string
+		live    bool
 	)
 	cmd := &cobra.Command{
 		Use:   "graph [DIR]",
@@ -41,15 +42,15 @@ func (a *app) graphCmd() *cobra.Command {
 			switch changed := cmd.Flags().Changed; {
 			case !slices.Contains(graph.Formats, output):
 				return terminal.Usagef("unknown output format %q; use one of %s", output, strings.Join(graph.Formats, ", "))
-			case live && (len(args) > 0 || slices.ContainsFunc([]string{"input", "input-code", "entry", "unit", "target", "fetch"}, changed)):
-				return terminal.UsageError("--live reads the cluster and takes no DIR, --entry, --unit, --target, --fetch or inputs")
+			case live && (len(args) > 0 || slices.ContainsFunc([]string{"input", "input-code", "entry", "unit", "target", "fetch", "cluster"}, changed)):
+				return terminal.UsageError("--live reads the cluster and takes no DIR, --entry, --unit, --target, --fetch, --cluster or inputs")
 			case live:
 				a.cluster.Environments = src.Environments
 				m, err = a.readLiveGraph(cmd.Context(), query.Namespace)
 			case changed("kubeconfig") || changed("context"):
 				return terminal.UsageError("add --live to read the cluster")
 			default:
-				m, err = a.readSourceGraph(cmd.Context(), &src, &fetch, cmd.Flags().Arg(0), target)
+				m, err = a.readSourceGraph(cmd.Context(), &src, &fetch, cmd.Flags().Arg(0), target, cluster)
 			}
 			if err != nil {
 				return err
@@ -68,6 +69,7 @@ func (a *app) graphCmd() *cobra.Command {
 	f.BoolVar(&live, "live", false, "read the cluster instead of sources")
 	f.StringVar(&target, "target", "", "cluster type whose access rules apply: writ or kube (default: the environment's target, or writ)")
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
+	f.StringVar(&cluster, "cluster", "", "in a Flux or Argo CD repository, show only this cluster: ROOT, or ROOT@NAME for a remote one")
 	f.StringVar(&query.From, "from", "", "show what this workload depends on, transitively")
 	f.StringVar(&query.To, "to", "", "show what depends on this workload, Service or host, transitively")
 	f.StringVarP(&query.Namespace, "namespace", "n", "", "show this namespace and its neighbors, and look up names there first (default: all that you can read)")
@@ -86,7 +88,7 @@ func (a *app) readLiveGraph(ctx context.Context, namespace string) (*graph.Model
 	return graph.ReadCluster(ctx, c, namespace)
 }
 
-func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetchFlags, path, targetFlag string) (*graph.Model, error) {
+func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetchFlags, path, targetFlag, cluster string) (*graph.Model, error) {
 	if err := validateTarget(targetFlag); err != nil {
 		return nil, err
 	}
@@ -106,13 +108,18 @@ func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetc
 	if err != nil {
 		return nil, err
 	}
-	e := result.Environments[0].DropUnknown()
+	e := result.Environments[0]
 	if slices.ContainsFunc(result.Environments, func(other project.Environment) bool { return other.Spec.Name != e.Spec.Name }) {
 		return nil, terminal.UsageError("a graph shows one environment; select it with --env")
 	}
-	if omitted := result.ListOmitted(e); len(omitted) > 0 {
-		a.ui.Warnf("a graph shows one cluster, so this leaves out %s; to show another root, pass its directory", strings.Join(omitted, ", "))
+	if cluster != "" {
+		if e, err = result.SelectCluster(e.Spec.Name, cluster); err != nil {
+			return nil, err
+		}
+	} else if omitted := result.ListOmitted(e); len(omitted) > 0 {
+		a.ui.Warnf("a graph shows one cluster, so this leaves out %s; to show another, pass its directory or use --cluster", strings.Join(omitted, ", "))
 	}
+	e = e.DropUnknown()
 	if targetFlag == "" && result.IsForController(e) {
 		e.Spec.Target = string(check.Kubernetes)
 	}
