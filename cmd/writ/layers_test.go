@@ -118,13 +118,13 @@ render/rendertest: render render/check render/test lang lang/diag render/locate 
 render/internal/typo: cluster/api
 render/internal/catalog: cluster/api cluster/structural lang render render/schema render/internal/typo cluster/expression
 render/internal/junit:
-render/internal/gitopskind: cluster/api cluster/object cluster/structural render/schema
+render/internal/gitopskind: cluster/api cluster/object cluster/structural render/schema render/internal/typo
 render/internal/schemadir: cluster/api cluster/object cluster/structural lang lang/diag render/schema
 render/internal/lifecycle:
 render/internal/lifecycle/gen:
 render/internal/unread: lang lang/cue lang/diag lang/yaml render
 render/internal/sops: lang lang/diag lang/yaml lang/confine
-render/internal/follow: cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why
+render/internal/follow: cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
 render/importer/internal/adopt: cluster/api cluster/object lang lang/diag render render/importer/internal/source

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang"
@@ -45,6 +46,9 @@ func findInflatedChart(r *lang.Reader, file string, k, item lang.Value) (dir str
 // inflateCharts does what kustomize build --enable-helm would, but offline: it replaces
 // helmCharts by resources with the charts' output.
 func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) (lang.Value, error) {
+	if err := b.validateCharts(ctx, k.Get("helmCharts")); err != nil {
+		return k, err
+	}
 	resources := lang.Value{Kind: lang.List}
 	for i, item := range k.Get("helmCharts").Items {
 		if b.request.Overrides.IsFlux {
@@ -69,6 +73,34 @@ func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) 
 		b.inflated[name], resources.Items = true, append(resources.Items, lang.NewString(ref))
 	}
 	return mergeKustomization(k.Without("helmCharts"), lang.Value{}.With("resources", resources)), nil
+}
+
+// validateCharts lets kustomize decode the items of helmCharts. It renders none of them,
+// since it runs without --enable-helm.
+func (b *builder) validateCharts(ctx context.Context, charts lang.Value) error {
+	if b.Command == nil || charts.Kind == lang.Null {
+		return nil
+	}
+	const dir = "helm-charts"
+	if err := b.writeFile(path.Join(dir, kustomizationNames[0]), lang.Value{}.With("helmCharts", charts).AppendJSON(nil)); err != nil {
+		return fmt.Errorf("write helmCharts: %w", err)
+	}
+	_, err := b.runBuild(ctx, dir, charts.Pos)
+	problems := diag.From(err)
+	isInvalid := len(problems) == 1 && strings.Contains(problems[0].Message, "invalid Kustomization")
+	for _, item := range charts.Items {
+		for _, f := range item.Fields {
+			if isInvalid && (strings.Contains(problems[0].Message, `"`+f.Name+`"`) || strings.Contains(problems[0].Message, "."+f.Name+" ")) {
+				problems[0].Pos = f.Pos
+			} else if f.Name == "valuesMerge" && !slices.Contains([]string{"", "merge", "override", "replace"}, f.Value.Text) {
+				return diag.Errorf(f.Pos, codeFailed, "valuesMerge must be merge, override or replace")
+			}
+		}
+	}
+	if isInvalid {
+		return problems
+	}
+	return ctx.Err()
 }
 
 // readInflatedChart converts an item of helmCharts.

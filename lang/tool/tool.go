@@ -100,6 +100,9 @@ func (w *workspace) writeFile(name string, data []byte) error {
 
 var outOfMemory = regexp.MustCompile(`fatal error: .*(out of memory|cannot allocate memory)|pthread_create failed`)
 
+// generatorInput matches the errors in which kustomize quotes the values of a Secret.
+var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
+
 // diagnoseFailure reports a failed run at file, with paths relative to the module.
 func (w *workspace) diagnoseFailure(file string, err error) diag.List {
 	message := err.Error()
@@ -113,6 +116,7 @@ func (w *workspace) diagnoseFailure(file string, err error) diag.List {
 		message = after // warnings come first
 	}
 	message, _, _ = strings.Cut(message, "Use --debug flag")
+	message = generatorInput.ReplaceAllString(message, "loading KV pairs: a generator has an entry that is not KEY=VALUE in UTF-8")
 	root := filepath.Join(w.Dir, moduleDir)
 	message = strings.NewReplacer(root+string(filepath.Separator), "", root, ".").Replace(message[:min(len(message), maxMessage)])
 	return newError(codeFailed, file, w.name+": "+strings.Join(strings.Fields(message), " "), "")

@@ -30,6 +30,8 @@ func (f Fallback) validate(o object.Object) (*schema.Result, error) {
 type customKind struct {
 	*structural.Definition
 	broken bool
+	// unreported are those problems, if the definition is not among the checked documents.
+	unreported []api.Problem
 }
 
 // customs are the kinds that definitions make, by kind and group. Spent is what
@@ -101,7 +103,7 @@ func definitions(documents, more []render.Document) *customs {
 	for _, d := range documents {
 		used[d.Object.Group()] = true
 	}
-	for _, d := range slices.Concat(documents, more) {
+	for i, d := range slices.Concat(documents, more) {
 		_, group, _ := strings.Cut(d.Object.Name(), ".")
 		if !used[group] || d.Object.Kind() != api.Definition.Kind || d.Object.APIVersion() != api.Definition.APIVersion() {
 			continue
@@ -109,7 +111,11 @@ func definitions(documents, more []render.Document) *customs {
 		def, problems := structural.ParseDefinition(d.Object.Tree())
 		key := groupKind(def.Group, def.Kind)
 		if _, there := out[key]; !there && def.Kind != "" {
-			out[key] = customKind{def, len(problems) > 0}
+			k := customKind{Definition: def, broken: len(problems) > 0}
+			if i >= len(documents) {
+				k.unreported = problems
+			}
+			out[key] = k
 		}
 	}
 	return &customs{kinds: out}
@@ -132,6 +138,13 @@ func (c *customs) check(ctx context.Context, k customKind, o object.Object) (sch
 			Message: fmt.Sprintf("the CRD for %s does not serve version %s", k.Kind, name), Hint: "served versions: " + strings.Join(names, ", "),
 		})
 		return found, nil
+	}
+	at := api.IndexPath(".spec.versions", slices.IndexFunc(k.Versions, func(v structural.Version) bool { return v.Name == name }))
+	if slices.ContainsFunc(k.unreported, func(p api.Problem) bool { return p.Path == at+".schema.openAPIV3Schema" }) {
+		found.Problems = append(found.Problems, api.Problem{
+			Code: schema.CodeUnknownKind, Path: ".apiVersion",
+			Message: fmt.Sprintf("the CRD for %s has no schema for version %s", k.Kind, name), Hint: "correct " + at + ".schema.openAPIV3Schema in the CRD",
+		})
 	}
 	if v.Deprecated {
 		text := v.Warning

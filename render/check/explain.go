@@ -30,18 +30,17 @@ func (r *Report) Explain(ctx context.Context, asker why.Asker, all []why.Renderi
 	if len(r.Findings) == 0 {
 		return nil
 	}
-	documents := map[document]why.Found{}
+	documents := map[document][]why.Found{}
 	for _, x := range all {
 		for _, d := range x.Bundle.Documents {
 			name := document{x.Target.Environment, d.Object.Key().String()}
-			if _, ok := documents[name]; !ok { // of programs that write the same one, the first counts
-				documents[name] = why.Found{Rendering: x, Document: d}
-			}
+			documents[name] = append(documents[name], why.Found{Rendering: x, Document: d})
 		}
 	}
 	type asked struct {
 		document
-		path string
+		program int
+		path    string
 	}
 	var questions []why.Question
 	index := map[asked]int{}
@@ -54,17 +53,19 @@ func (r *Report) Explain(ctx context.Context, asker why.Asker, all []why.Renderi
 		if len(f.Environments) > 0 {
 			where.environment = f.Environments[0]
 		}
-		found, ok := documents[where]
-		if !ok {
+		if len(documents[where]) == 0 {
 			continue
 		}
+		// Alternatives, such as overlays, each write their own document of that name.
+		program := max(0, slices.IndexFunc(documents[where], func(x why.Found) bool { return x.Document.Origin.FieldName(f.Path) == f.Pos }))
+		found := documents[where][program]
 		f.Message, f.Hint = source.AsWritten(f.Pos, f.Message, f.Hint)
 		if len(questions) == maxExplained || once && explained[placeOf(*f)] {
 			continue
 		}
 		explained[placeOf(*f)] = true
 		path, _, _ := found.Document.Origin.Concrete(f.Path)
-		key := asked{where, path}
+		key := asked{where, program, path}
 		if _, ok := index[key]; !ok {
 			index[key] = len(questions)
 			questions = append(questions, why.Question{Found: found, Path: path})

@@ -49,7 +49,7 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		}
 		isUnknown := newUnknownFilter(e)
 		if problems, ok := errors.AsType[diag.List](err); ok {
-			err = slices.DeleteFunc(problems, isUnknown).Err()
+			err = slices.DeleteFunc(problems, func(d diag.Diagnostic) bool { return isUnknown(d) || l.Tolerate != nil && l.Tolerate(e.Spec.Name, d) }).Err()
 		}
 		if err := l.handleError(e.Spec.Name, l.Locate(err)); err != nil {
 			return err
@@ -127,6 +127,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 			}
 			isUnknown := newUnknownFilter(e)
 			found.Findings = slices.DeleteFunc(found.Findings, func(f check.Finding) bool { return isUnknown(f.Diagnostic) })
+			l.explainDroppedQuotes(e, found)
 			if o.Compile != nil && target == check.Kubernetes && len(l.Units)+len(l.files) == 0 && len(failures.Findings) == 0 && !found.Failed(false) {
 				release, _ := p.Release(e.Spec)
 				found.Fail(o.Compile(e.DropUnknown().Bundle, release), strings.Fields(e.Spec.Name)...)

@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/unread"
+	"github.com/writ-dev/writ/render/why"
 )
 
 // discovery holds every program of a DIR/... entry.
@@ -22,12 +23,19 @@ type discovery struct {
 	// added has the units that the entry does not include without Discover, by
 	// name, each with the module's file that identifies it.
 	added map[string]string
+	// foreign has a warning for each file of another tool beside manifests.
+	foreign diag.List
 }
 
 // isTree reports whether the project was opened as DIR/....
 func (p *Project) isTree() bool { return p.Targets == nil && path.Base(p.Entry) == "..." }
 
 func (p *Project) isDiscovering() bool { return p.Discover && p.isTree() }
+
+// DiscoverIfDeployed sets Discover for a DIR/... project with Flux or Argo CD objects.
+func (p *Project) DiscoverIfDeployed() {
+	p.Discover = p.Discover || p.isTree() && newSubjectResolver(p.Config, false).hasEntryPoints(p.Root)
+}
 
 // resolveUnits returns the project file, with the discovered units if there are any.
 func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
@@ -54,14 +62,17 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := l.newScope()
+	s, isIgnored := l.newScope(), l.loadIgnores()
 	for _, t := range applied {
 		if l.isStandalone(path.Join(l.subdir, t.Entry)) {
-			d.units, d.names[t.Unit] = append(d.units, render.Unit{Name: t.Unit, Entry: t.Entry}), true
-			s.Programs = append(s.Programs, t.Options(s.FS, l.subdir, nil))
+			units, foreign := l.omitForeignFiles(t, isIgnored)
+			for _, u := range units {
+				d.units, d.names[u.Name] = append(d.units, u), true
+			}
+			s.Programs, d.foreign = append(s.Programs, t.Options(s.FS, l.subdir, nil)), append(d.foreign, foreign...)
 		}
 	}
-	found, isIgnored := unread.Search(s), l.loadIgnores()
+	found := unread.Search(s)
 	for _, p := range found.Programs {
 		if !p.Partial && !isIgnored(unread.Code, p.File) && (!p.Included || p.Language == render.Kustomize) {
 			d.addUnit(l.subdir, p)
@@ -180,10 +191,17 @@ func (l *loader) detectTarget(t render.Target) render.Language {
 }
 
 // findStrays warns of the manifests that are checked as units of their own, although
-// the program in their directory leaves them out.
+// the program in their directory leaves them out, and of files that are no manifests.
 func (l *loader) findStrays(r *Result) (warnings diag.List) {
 	if l.discovery == nil {
 		return nil
+	}
+	for _, d := range l.discovery.foreign { // an entry point has its own rules for them
+		if slices.ContainsFunc(r.Programs, func(p why.Rendering) bool {
+			return !isFollowed(p) && path.Dir(path.Join(l.subdir, p.Target.Entry)) == path.Dir(d.Pos.File) && yaml.HasExtension(p.Target.Entry)
+		}) {
+			warnings = append(warnings, d)
+		}
 	}
 	seen := map[string]bool{}
 	for _, p := range r.Programs {

@@ -66,6 +66,8 @@ type Config struct {
 	// OnError, if set, receives the errors of an environment ("" for all of them),
 	// and loading continues with the remaining documents.
 	OnError func(environment string, errs diag.List)
+	// Tolerate, if set, drops the validation errors that it accepts.
+	Tolerate func(environment string, d diag.Diagnostic) bool
 }
 
 // Selection chooses programs and their inputs.

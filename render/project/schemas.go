@@ -16,6 +16,8 @@ import (
 	"github.com/writ-dev/writ/render/schema"
 )
 
+const schemasHint = "specify CRDs, or a directory of JSON Schemas named GROUP/KIND_VERSION.json"
+
 // validateWithoutCRD is the project's check.Fallback. Writ's own schemas of Flux and
 // Argo CD apply only to checks and reviews: they must not block a deployment.
 func (l *loader) validateWithoutCRD(o object.Object) (*schema.Result, error) {
@@ -84,7 +86,9 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 		before := len(*into)
 		for _, entry := range entries {
 			documents, err := l.renderSchemaPath(ctx, entry, boundary)
-			if err != nil {
+			if problems := diag.From(err); len(problems) == 1 && problems[0].Code == "RENDER003" {
+				return diag.List{{Pos: problems[0].Pos, Message: "holds no CustomResourceDefinition", Hint: schemasHint}}
+			} else if err != nil {
 				return err
 			}
 			for _, d := range documents {
@@ -94,7 +98,7 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 			}
 		}
 		if len(*into) == before && dir == nil && l.Render == nil {
-			return diag.List{{Message: "no CustomResourceDefinition in " + path, Hint: "specify CRDs, or a directory of JSON Schemas named GROUP/KIND_VERSION.json"}}
+			return diag.List{{Message: "no CustomResourceDefinition in " + path, Hint: schemasHint}}
 		}
 	}
 	l.crds, l.savedCRDs = append(crds, saved...), len(saved)

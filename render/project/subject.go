@@ -52,7 +52,7 @@ type programSources struct {
 // resolveSubjects returns the distinct subjects of paths, in their order, and warnings
 // about the paths that nothing reads.
 func resolveSubjects(c Config, paths []string, changed bool) ([]subject, diag.List) {
-	r := &subjectResolver{config: c, changed: changed, sources: map[string][]programSources{}, followed: map[string]bool{}}
+	r := newSubjectResolver(c, changed)
 	for _, name := range paths {
 		info, err := os.Stat(name)
 		file, absErr := filepath.Abs(name)
@@ -104,6 +104,10 @@ func (r *subjectResolver) addFile(name, file string, exists bool) {
 	} else {
 		r.addSubject(subject{path: name})
 	}
+}
+
+func newSubjectResolver(c Config, changed bool) *subjectResolver {
+	return &subjectResolver{config: c, changed: changed, sources: map[string][]programSources{}, followed: map[string]bool{}}
 }
 
 // hasEntryPoints reports whether Flux or Argo CD objects are to be followed in a module.

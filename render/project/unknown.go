@@ -2,6 +2,7 @@ package project
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -9,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -33,6 +35,20 @@ func newUnknownFilter(e Environment) func(diag.Diagnostic) bool {
 			return lang.HasUnknown(string(v.AppendJSON(nil)))
 		}
 		return lang.HasUnknown(v.Text) || lang.HasUnknown(f.Message)
+	}
+}
+
+// explainDroppedQuotes corrects the advice to quote a value that comes from a variable.
+func (l *loader) explainDroppedQuotes(e Environment, report *check.Report) {
+	for i := range report.Findings {
+		f := &report.Findings[i]
+		if f.Code != api.CodeType || !strings.HasPrefix(f.Hint, "quote it") || !slices.ContainsFunc(e.Programs, isFollowed) {
+			continue
+		}
+		data, _ := lang.ReadSource(l.root.FS(), f.Pos.File) // then the advice stays
+		if lines := strings.Split(string(data), "\n"); f.Pos.Line > 0 && f.Pos.Line <= len(lines) && strings.Contains(lines[f.Pos.Line-1], "${") {
+			f.Fix, f.Hint = nil, `kustomize drops the quotes around a variable: write ${QUOTE}${NAME}${QUOTE}, and define QUOTE as '"'`
+		}
 	}
 }
 

@@ -64,6 +64,9 @@ func newEntry(d render.Document, parent *entry) *entry {
 		e.home = parent.cluster
 	}
 	remote := cmp.Or(e.spec.Get("kubeConfig", "secretRef", "name").Text, e.spec.Get("kubeConfig", "configMapRef", "name").Text)
+	if remote != "" {
+		remote = e.namespace() + "/" + remote
+	}
 	e.cluster = cmp.Or(remote, nameDestination(e.spec.Get("destination")), e.home)
 	return e
 }
@@ -125,14 +128,15 @@ func (r *resolution) skip(at lang.Value, message, hint string) {
 	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, "is not followed: "+message, hint))
 }
 
-// find looks up an object of the tree.
-func (r *resolution) find(key object.Key) (render.Document, bool) {
+// find looks up the object of the tree that ref names.
+func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool) {
 	d, ok := r.tree.objects[key]
 	if !ok {
 		d, ok = r.tree.root.fallback[key]
 	}
 	if !ok {
 		r.missed, r.isWaiting = append(r.missed, key), !r.force
+		r.failIfMisnamed(key, ref)
 	}
 	return d, ok
 }
@@ -141,7 +145,7 @@ func (r *resolution) find(key object.Key) (render.Document, bool) {
 // encrypted value is unknown.
 func (r *resolution) findData(ref lang.Value) (data lang.Value, name string, ok bool) {
 	key := object.Key{Kind: ref.Get("kind").Text, Namespace: r.namespace(), Name: ref.Get("name").Text}
-	d, ok := r.find(key)
+	d, ok := r.find(key, ref)
 	for _, field := range []string{"data", "stringData"} {
 		for _, f := range d.Origin.Value().Get(field).Fields {
 			v := f.Value

@@ -22,7 +22,6 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/internal/unread"
 	"github.com/writ-dev/writ/render/why"
 )
 
@@ -157,7 +156,7 @@ func (f *follower) collectResult() *Result {
 		if units = append(units, name); isRoot {
 			r.Deployed = append(r.Deployed, units...)
 		} else if f.Replace && !r.Replaced[name] {
-			r.Unreferenced = append(r.Unreferenced, units...)
+			r.Unreferenced, r.Warnings = append(r.Unreferenced, units...), append(r.Warnings, f.findUnentered(u)...)
 		}
 	}
 	r.Warnings = append(r.Warnings, f.findExcludedManifests()...)
@@ -172,34 +171,11 @@ func (r *Result) addTree(t *tree) (units []string) {
 		r.Builds, units = append(r.Builds, b), append(units, b.Target.Unit)
 	}
 	r.HasEntryPoints = r.HasEntryPoints || len(t.entries) > 0
-	r.Errors = slices.Concat(r.Errors, t.errors, t.checkOrder())
-	r.Warnings = append(r.Warnings, t.warnings...)
+	problems, warnings := t.checkOrder()
+	r.Errors, r.Warnings = slices.Concat(r.Errors, t.errors, problems), slices.Concat(r.Warnings, t.warnings, warnings)
 	r.Accounted = slices.AppendSeq(append(r.Accounted, t.accounted...), maps.Keys(t.excluded))
 	r.Charts = append(r.Charts, t.charts...)
 	return slices.Compact(units)
-}
-
-// findExcludedManifests warns of the manifests that one entry point leaves out, and that
-// no other deploys.
-func (f *follower) findExcludedManifests() (warnings diag.List) {
-	followed := slices.DeleteFunc(slices.Clone(f.units), func(u *unit) bool { return !u.isFollowed })
-	for _, u := range followed {
-		for _, name := range slices.Sorted(maps.Keys(u.tree.excluded)) {
-			data, _ := lang.ReadSource(f.FS, name) // then it is no manifest
-			if !unread.IsManifest(name, data) || slices.ContainsFunc(followed, func(other *unit) bool {
-				return other.tree.covered[name] || other.tree.namesPaths() && slices.Contains(f.listFiles(other), name) && !other.tree.replacesRoot
-			}) {
-				continue
-			}
-			e := u.tree.excluded[name]
-			warnings = append(warnings, diag.Diagnostic{
-				Code: unread.Code, Pos: diag.Position{File: name}, Message: "is not deployed, and not checked: " + e.String() + " leaves it out",
-				Notes: []diag.Note{{Pos: e.doc.Origin.Pos, Text: "its filters, or the ignore rules of its source, exclude the file"}},
-				Hint:  "if that is intended, ignore " + unread.Code + " under lint.ignore",
-			})
-		}
-	}
-	return warnings
 }
 
 // deduplicate keeps the first of the diagnostics that several clusters share.

@@ -93,7 +93,7 @@ func (r *resolution) findReleaseChart(c *chart) (ok bool) {
 // findChartSource returns the spec and the namespace of a Flux source.
 func (r *resolution) findChartSource(ref lang.Value, namespace string) (lang.Value, string, bool) {
 	key := object.Key{Group: sourceGroup, Kind: ref.Get("kind").Text, Namespace: cmp.Or(ref.Get("namespace").Text, namespace), Name: ref.Get("name").Text}
-	d, ok := r.find(key)
+	d, ok := r.find(key, ref)
 	if !ok {
 		r.skip(ref, "its source "+key.String()+" is not in the repository", "")
 	}

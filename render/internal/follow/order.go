@@ -3,12 +3,12 @@ package follow
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/typo"
 )
 
@@ -35,20 +35,6 @@ func (t *tree) findRecursion(e *entry) (diag.Diagnostic, bool) {
 	return diag.Diagnostic{}, false
 }
 
-// findForeignBootstrap warns if an entry point is the bootstrap Kustomization of one
-// cluster, and that of a sibling directory builds it. It is then a copy with the old path.
-func findForeignBootstrap(e *entry) diag.List {
-	if e.parent == nil || e.parent.key() != e.key() {
-		return nil
-	}
-	own, other := path.Dir(e.parent.doc.Origin.Pos.File), path.Dir(e.doc.Origin.Pos.File)
-	if own == other || path.Base(own) != bootstrapName || path.Base(other) != bootstrapName || path.Join(own, "../..") != path.Join(other, "../..") {
-		return nil
-	}
-	hint := "set the path to ./" + path.Join(path.Dir(cleanPath(e.parent.spec.Get("path").Text)), path.Base(path.Dir(own)))
-	return diag.List{e.parent.describe(render.CodeConflict, e.parent.spec.Get("path").Pos, "builds the directory of another cluster, whose Kustomization then replaces it", hint)}
-}
-
 // describeCycle takes a cycle whose first and last members are the same.
 func describeCycle(cycle []*entry, verb, hint string) diag.Diagnostic {
 	names := make([]string, len(cycle))
@@ -63,8 +49,8 @@ func describeCycle(cycle []*entry, verb, hint string) diag.Diagnostic {
 }
 
 // checkOrder reports the cycles and the misspelt names under dependsOn, for which Flux
-// waits forever. Another missing name may be that of an object from elsewhere.
-func (t *tree) checkOrder() (problems diag.List) {
+// waits forever. Another missing name is a warning: the object may come from elsewhere.
+func (t *tree) checkOrder() (problems, warnings diag.List) {
 	done := map[*entry]bool{}
 	var visit func(chain []*entry)
 	visit = func(chain []*entry) {
@@ -83,6 +69,8 @@ func (t *tree) checkOrder() (problems diag.List) {
 				visit(append(slices.Clip(chain), other))
 			} else if near := t.findMisspelt(e, want); near != "" {
 				problems = append(problems, e.describe(Code, ref.Pos, fmt.Sprintf("depends on %s, which does not exist", want.key), fmt.Sprintf("did you mean %q?", near)))
+			} else if t.namesPaths() && !t.hasEntryAnywhere(want.key) {
+				warnings = append(warnings, e.describe(lang.CodeNotFollowed, ref.Pos, fmt.Sprintf("depends on %s, which is not in the repository", want.key), "Flux waits until it exists"))
 			}
 		}
 		done[e] = true
@@ -92,7 +80,12 @@ func (t *tree) checkOrder() (problems diag.List) {
 			visit([]*entry{e})
 		}
 	}
-	return problems
+	return problems, warnings
+}
+
+// hasEntryAnywhere reports whether any tree has an object, or flux bootstrap creates it.
+func (f *follower) hasEntryAnywhere(key object.Key) bool {
+	return key.Name == bootstrapName || slices.ContainsFunc(f.units, func(u *unit) bool { return u.isFollowed && !u.tree.objects[key].Object.IsZero() })
 }
 
 func (t *tree) findMisspelt(from *entry, want entryKey) string {

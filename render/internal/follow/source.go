@@ -79,7 +79,7 @@ func (r *resolution) findSource(ref lang.Value, namespace string) (*source, bool
 		s.isPublished = key.Kind != "GitRepository"
 		return s, true
 	}
-	d, ok := r.find(key)
+	d, ok := r.find(key, ref)
 	spec := d.Origin.Value().Get("spec")
 	switch {
 	case !ok:

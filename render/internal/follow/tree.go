@@ -13,7 +13,6 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/internal/sops"
 	"github.com/writ-dev/writ/render/why"
 )
 
@@ -176,7 +175,7 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 		for _, r := range b.bundle.Reads {
 			t.covered[r.File] = true
 		}
-		t.errors = slices.Concat(t.errors, b.source.findExcluded(b), b.findUndecrypted())
+		t.errors = slices.Concat(t.errors, b.source.findExcluded(b), b.findUndecrypted(), b.findMissingNamespace())
 		t.builds = append(t.builds, b)
 		next = append(next, t.addDocuments(b.bundle, b.entry)...)
 	}
@@ -247,19 +246,6 @@ func (t *tree) namesPaths() bool {
 	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.kind != helmRelease })
 }
 
-// findUndecrypted reports a Secret that Flux would refuse.
-func (b *build) findUndecrypted() diag.List {
-	o := b.target.Settings.Overrides
-	for _, d := range b.bundle.Documents {
-		if o.IsFlux && !o.Decrypts && sops.HasMetadata(d.Origin.Value()) {
-			problem := b.entry.describe(Code, diag.Position{}, "has no decryption, but builds the encrypted "+d.Object.Key().String(), "set spec.decryption, with provider: sops")
-			problem.Notes = []diag.Note{{Pos: d.Origin.Pos, Text: "the Secret"}}
-			return diag.List{problem}
-		}
-	}
-	return nil
-}
-
 // conflictsWith reports whether two trees define an object differently.
 func (t *tree) conflictsWith(other *tree) bool {
 	for key, d := range t.objects {
@@ -277,7 +263,7 @@ func (t *tree) nameBuilds() (all []why.Rendering) {
 		cluster string
 		key     object.Key
 	}
-	first := map[placed]render.Document{}
+	first, builders := map[placed]render.Document{}, map[placed]string{}
 	if t.root.bundle != nil && !t.replacesRoot {
 		for _, d := range t.root.bundle.Documents {
 			first[placed{"", d.Object.Key()}] = d
@@ -295,13 +281,13 @@ func (t *tree) nameBuilds() (all []why.Rendering) {
 		for _, d := range b.bundle.Documents {
 			at := placed{b.entry.cluster, d.Object.Key()}
 			if other, ok := first[at]; !ok {
-				first[at] = d
+				first[at], builders[at] = d, ", built for "+b.entry.String()
 			} else if !bytes.Equal(d.Object.JSON(), other.Object.JSON()) {
 				r.Target.Unit = fmt.Sprintf("%s (%s)", label, b.entry)
 				t.warnings = append(t.warnings, diag.Diagnostic{
 					Code: render.CodeConflict, Pos: d.Origin.Pos, Object: d.Object.Key().String(),
 					Message: "is deployed twice with different content, so the controllers overwrite each other",
-					Notes:   []diag.Note{{Pos: b.entry.doc.Origin.Pos, Text: "built for " + b.entry.String()}, {Pos: other.Origin.Pos, Text: "the other definition"}},
+					Notes:   []diag.Note{{Pos: b.entry.doc.Origin.Pos, Text: "built for " + b.entry.String()}, {Pos: other.Origin.Pos, Text: "the other definition" + builders[at]}},
 					Hint:    "deploy it from one place",
 				})
 			}

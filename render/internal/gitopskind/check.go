@@ -6,10 +6,14 @@
 package gitopskind
 
 import (
+	"maps"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render/internal/typo"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -18,14 +22,15 @@ const (
 	hintNewer       = "if your controller is newer than Writ, supply its CRD: run 'writ schema --from-cluster', or use --crd"
 )
 
-// Check validates an object. ok is false if its kind or version is not known.
+// Check validates an object. ok is false if its kind or version is not known, and is no typo.
 func Check(o object.Object) (found schema.Result, ok bool) {
-	if !strings.Contains(o.Group(), "fluxcd.") && o.Group() != "argoproj.io" {
+	if !strings.Contains(o.Group(), "flux") && !strings.Contains(o.Group(), "argo") {
 		return found, false // without decoding the table
 	}
 	load, ok := loadSchemas()[o.APIVersion()+" "+o.Kind()]
 	if !ok {
-		return found, false
+		found.Problems = findMisspeltType(o)
+		return found, len(found.Problems) > 0
 	}
 	meta := schema.CheckMeta(o.Kind(), o.Namespace() != "", o)
 	found.Warnings = meta.Warnings
@@ -46,4 +51,19 @@ func Check(o object.Object) (found schema.Result, ok bool) {
 		found.Problems = append(found.Problems, p)
 	}
 	return found, true
+}
+
+// findMisspeltType reports a kind or a group that is almost a known one.
+func findMisspeltType(o object.Object) []api.Problem {
+	for _, name := range slices.Sorted(maps.Keys(loadSchemas())) {
+		apiVersion, kind, _ := strings.Cut(name, " ")
+		group, version := path.Split(apiVersion)
+		switch {
+		case apiVersion == o.APIVersion() && (strings.EqualFold(kind, o.Kind()) || typo.Resembles(o.Kind(), kind)):
+			return []api.Problem{{Code: schema.CodeUnknownKind, Path: ".kind", Message: o.Group() + " has no kind " + o.Kind(), Hint: api.DidYouMean(kind)}}
+		case kind == o.Kind() && version == path.Base(o.APIVersion()) && typo.Resembles(o.Group(), path.Clean(group)):
+			return []api.Problem{{Code: schema.CodeUnknownKind, Path: ".apiVersion", Message: "the group " + o.Group() + " is unknown", Hint: api.DidYouMean(apiVersion)}}
+		}
+	}
+	return nil
 }

@@ -104,6 +104,7 @@ func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetc
 	if err != nil {
 		return nil, err
 	}
+	p.DiscoverIfDeployed()
 	result, err := p.Load(ctx)
 	if err != nil {
 		return nil, err

@@ -86,16 +86,19 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	if err != nil {
 		return nil, fmt.Errorf("render %s: %w", base, err)
 	}
+	var baseErrors diag.List
+	for _, name := range slices.Sorted(maps.Keys(failures)) {
+		baseErrors = append(baseErrors, failures[name]...)
+	}
+	if old != nil && len(old.ListDeployed()) > 0 {
+		c.Tolerate = tolerateInherited(failures)
+	}
 	var next *project.Result
 	if head == "" {
 		head = "working tree"
 		next, err = loadProject(ctx, c)
 	} else if next, err = loadRevision(ctx, head, c); err != nil {
 		err = fmt.Errorf("render %s: %w", head, err)
-	}
-	var baseErrors diag.List
-	for _, name := range slices.Sorted(maps.Keys(failures)) {
-		baseErrors = append(baseErrors, failures[name]...)
 	}
 	if err != nil {
 		if list, ok := errors.AsType[diag.List](err); ok && len(baseErrors) > 0 {

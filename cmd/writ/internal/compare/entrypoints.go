@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -77,4 +78,18 @@ func dropIdleHooks(r *review.Review, next *project.Result) {
 		mayRun, isKnown := runs[h.Key]
 		return isKnown && !mayRun
 	})
+}
+
+// tolerateInherited accepts the validation errors that the base has too, and removes them
+// from its failures: its documents are all there. Flux and Argo CD deploy the rest of a
+// repository despite such errors.
+func tolerateInherited(failures map[string]diag.List) func(string, diag.Diagnostic) bool {
+	inherited := maps.Clone(failures)
+	return func(environment string, d diag.Diagnostic) bool {
+		isSame := func(old diag.Diagnostic) bool {
+			return old.Code == d.Code && old.Object == d.Object && old.Path == d.Path && old.Message == d.Message
+		}
+		failures[environment] = slices.DeleteFunc(slices.Clone(failures[environment]), isSame)
+		return slices.ContainsFunc(inherited[environment], isSame)
+	}
 }
