@@ -76,7 +76,7 @@ func (c *converter) findConnections() {
 		}
 	}
 	for _, s := range c.services {
-		if len(s.ports) > 0 || !c.isUsed(s) || s.isJob {
+		if len(s.ports) > 0 || s.isJob {
 			continue
 		}
 		if number := s.findConfiguredPort(); number > 0 {
@@ -86,6 +86,9 @@ func (c *converter) findConnections() {
 			if len(s.Command)+len(s.Entrypoint)+len(s.Configs) > 0 || slices.ContainsFunc(s.Volumes, isBindMount) {
 				c.addNote(s.key(), "is assumed to listen on %d, the default of %s; if its settings change that, list the port under expose", number, s.findProduct())
 			}
+		}
+		if len(s.ports) > 0 && !c.isUsed(s) {
+			c.addNote(s.key(), "accepts no connections, because no service names it; if one has its host name built in, add to its dependencies: {service: \"%s:%d\"}", s.app, s.ports[0].number)
 		}
 	}
 }
