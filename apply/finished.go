@@ -43,6 +43,26 @@ func (p *planner) skipFinishedJobs() {
 	})
 }
 
+const ttlPath = ".spec.ttlSecondsAfterFinished"
+
+// withholdTTL returns the change of a wave without a Job's TTL. A controller that polls
+// would miss the result of a Job that expires, and run it again. Its next plan adds the
+// TTL, with the last wave.
+func withholdTTL(o ObjectPlan) (_ ObjectPlan, err error) {
+	if findJobTTL(o.Object) == nil || o.Action == Update && findJobTTL(o.Base.Object) != nil {
+		return o, nil
+	}
+	tree := o.Object.Tree()
+	unstructured.RemoveNestedField(tree, "spec", "ttlSecondsAfterFinished")
+	o.Changes = slices.DeleteFunc(slices.Clone(o.Changes), func(c FieldChange) bool { return c.Path == ttlPath })
+	o.Object, err = object.FromTree(tree)
+	return o, err
+}
+
+func setsOnlyTTL(o ObjectPlan) bool {
+	return o.Action == Update && api.Job.Is(o.Object) && len(o.Changes) == 1 && o.Changes[0].Path == ttlPath
+}
+
 // markTransientConsumer handles a Dependency of a hook or an expiring Job. Without
 // its consumer it is never ready, and the server accepts it only if it is annotated.
 func (p *planner) markTransientConsumer(it *item) error {

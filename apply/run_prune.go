@@ -53,6 +53,13 @@ func (r *Run) splitPlan(ctx context.Context) (current *release, early []ObjectPl
 			early = append(early, o)
 			continue
 		case inWave && o.Action.isWrite():
+			if r.options.Poll && setsOnlyTTL(o) {
+				break
+			} else if r.options.Poll {
+				if o, err = withholdTTL(o); err != nil {
+					return nil, nil, err
+				}
+			}
 			r.waves[wave] = append(r.waves[wave], o)
 			continue
 		case defers && o.Action == Delete && o.Deferred:

@@ -36,7 +36,7 @@ func (p *pass) runStages(ctx context.Context) {
 		}
 	}
 	run := apply.NewRun(p.client, p.plan, p.buildRunOptions())
-	err := run.Execute(ctx)
+	err := p.executeRun(ctx, run)
 	// A pass that only resumes later stages has applied nothing new.
 	if resumes := p.plan.Record != nil && p.plan.Record.Amends && !slices.ContainsFunc(p.changes.Objects, isWrite); !resumes {
 		p.result = run.Result
@@ -59,6 +59,7 @@ func (p *pass) runStages(ctx context.Context) {
 		p.reportWave(wave)
 	case errors.As(err, &waiting):
 		p.applied, p.unready = true, waiting.Pending
+		p.source.Status.Rollout.FailedJobs = listFailedJobs(waiting.Pending)
 	case slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" }):
 		p.source.Status.PartialRevision = p.commit.String()
 		p.fail(api.SourceApplied, reasonPartial, true, fmt.Errorf("%s\n%s", describe(p.rendering.Locate(err)), p.describeProgress(ctx)))

@@ -251,6 +251,8 @@ type SourceRollout struct {
 	Pruning []object.Key `json:"pruning,omitempty"`
 	// Approved identifies the approved changes of waves that are not applied yet.
 	Approved []string `json:"approved,omitempty"`
+	// FailedJobs were seen to fail. They stay failed when their TTL removes them.
+	FailedJobs []object.Key `json:"failedJobs,omitempty"`
 	// Failure says why the manifests were rolled back.
 	Failure string `json:"failure,omitempty"`
 }
