@@ -172,6 +172,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 			return nil, err
 		}
 	}
+	p.deleteHooks = p.listChangedDeleteHooks()
 	p.skipFinishedJobs()
 	if err := p.planDocuments(ctx); err != nil {
 		return nil, err
@@ -315,7 +316,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Digest: p.bundle.Digest, Source: p.options.Source, Rollback: p.options.Rollback,
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
-		Stages: p.stages, Finished: p.finished, pruned: map[object.Key]object.Object{},
+		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
 	}
 	if p.options.Forget {
 		plan.resumeHint = fmt.Sprintf("run 'writ delete %s -n %s' to resume", plan.Release, plan.Namespace)

@@ -96,7 +96,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 	case it.live.IsZero():
 	case it.live.Meta().DeletionTimestamp != "":
 		return "APPLY003", "is being deleted", "plan again when it is gone"
-	case !p.release.holds(it.live) && !p.options.Adopt && !it.moved:
+	case !p.release.holds(it.live) && !p.options.Adopt && !it.moved && !isHookOf(it.live, p.options.Namespace, p.options.Release):
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint
 	}

@@ -28,6 +28,28 @@ func isDeleteHook(doc object.Object) bool {
 	return slices.Contains(spec.Before, annotation.Delete) || slices.Contains(spec.After, annotation.Delete)
 }
 
+// listChangedDeleteHooks returns the delete hooks that an apply adds, changes or removes.
+func (p *planner) listChangedDeleteHooks() (keys []object.Key) {
+	if p.options.Forget || p.release.spec.Digest == p.recorded.Digest {
+		return nil
+	}
+	for _, h := range p.hooks {
+		if k := h.Object.Key(); isDeleteHook(h.Object) && !matchesRecorded(h.Object, p.release.previous[k]) {
+			if keys = append(keys, k); secret.Is(k) {
+				p.warnings = append(p.warnings, k.String()+" will be missing when the delete hooks run: history keeps no Secret values; make it an ordinary object")
+			}
+		}
+	}
+	for k, doc := range p.release.previous {
+		isKept := slices.ContainsFunc(p.hooks, func(h hookDocument) bool { return h.Object.Key() == k && isDeleteHook(h.Object) })
+		if !isKept && isDeleteHook(doc) {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, compareKeys)
+	return keys
+}
+
 // loadDeleteHooks sets p.hooks to the delete hooks that the release has recorded.
 func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
 	r := p.release

@@ -215,7 +215,7 @@ func (r *hookRunner) startHook(ctx context.Context, phase Phase, h Hook) (bool, 
 	case r.isCurrent(phase, live) && secret.Is(h.Key): // the run's digest does not cover its values
 		err := r.send(ctx, api.Operation{Action: api.ActionApply, Object: h.Object, UID: live.Meta().UID, FieldManager: api.ManagerApply, Force: true})
 		return err == nil, err
-	case r.isCurrent(phase, live) && evaluateHook(live).State != converge.Failed:
+	case r.isCurrent(phase, live) && !mustRunAgain(phase, live):
 		return true, nil
 	case live.Meta().UID != h.Replaces && !isHookOf(live, r.plan.Namespace, r.plan.Release):
 		return false, errors.New("an object of that name was created outside this release")
@@ -227,6 +227,13 @@ func (r *hookRunner) startHook(ctx context.Context, phase Phase, h Hook) (bool, 
 	}
 	err = r.send(ctx, api.Operation{Action: api.ActionCreate, Object: h.Object, FieldManager: api.ManagerApply})
 	return err == nil, err
+}
+
+// mustRunAgain reports whether the result of an interrupted run cannot be used. That of a
+// pre-delete hook, such as a backup, may be of any age.
+func mustRunAgain(phase Phase, live object.Object) bool {
+	state := evaluateHook(live).State
+	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && (api.Job.Is(live) || api.Pod.Is(live))
 }
 
 func (r *hookRunner) readStatus(ctx context.Context, phase Phase, h Hook) (converge.Status, error) {

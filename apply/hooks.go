@@ -36,6 +36,8 @@ type hookPlan struct {
 	hookTrials []*item
 	// installing says that the post-install hooks have yet to succeed.
 	installing bool
+	// deleteHooks is Plan.DeleteHooks.
+	deleteHooks []object.Key
 	// hookRevision has the delete hooks, and hookBundle is its documents.
 	hookRevision Revision
 	hookBundle   *render.Bundle
@@ -208,8 +210,19 @@ func (p *planner) planHook(ctx context.Context, d hookDocument) (h Hook, it *ite
 		return h, nil, diag.List{{Code: code, Pos: it.Pos, Object: it.Key.String(), Message: message, Hint: hint}}
 	}
 	it.Object, err = prepareDocument(it.kind, d.Object)
-	h.Object = it.Object
+	if h.Object = it.Object; err == nil && h.Replaces != "" {
+		err = p.checkHookReplacement(h, live).Err()
+	}
 	return h, it, err
+}
+
+// checkHookReplacement protects an ordinary object that becomes a hook, as any replacement is.
+func (p *planner) checkHookReplacement(h Hook, live object.Object) diag.List {
+	if spec, _ := hook.Parse(live); spec.Runs() {
+		return nil // another tool ran it
+	}
+	replacement := ObjectPlan{Key: h.Key, Pos: h.Pos, Action: Replace, Object: h.Object, Why: "it becomes a hook"}
+	return replacement.checkProtection(live, Consent{Replace: p.options.AllowReplace})
 }
 
 func (p *planner) dryRunItems(ctx context.Context, items []*item) error {

@@ -67,6 +67,8 @@ type Plan struct {
 	Stages []Stage `json:"stages,omitempty"`
 	// Finished are the Jobs that their TTL has removed. They do not run again.
 	Finished []object.Key `json:"finished,omitempty"`
+	// DeleteHooks are those that are added, changed or removed. They do not run now.
+	DeleteHooks []object.Key `json:"deleteHooks,omitempty"`
 	// Opened and Closed are the connections that the plan allows and cuts.
 	Opened []Access `json:"opened,omitempty"`
 	Closed []Access `json:"closed,omitempty"`
@@ -199,10 +201,10 @@ func (p *Plan) Empty() bool {
 	return p.Count(Unchanged)+p.Count(Keep) == len(p.Objects) && len(p.Stages) == 0
 }
 
-// Asks reports whether somebody should agree to p: it changes objects, or has the
-// release take over some that stay as they are, and that it may delete later.
+// Asks reports whether somebody should agree to p: it changes objects or delete hooks,
+// or has the release take over objects that stay as they are, and that it may delete later.
 func (p *Plan) Asks() bool {
-	return !p.Empty() || slices.ContainsFunc(p.Objects, ObjectPlan.onlyTaken)
+	return !p.Empty() || len(p.DeleteHooks) > 0 || slices.ContainsFunc(p.Objects, ObjectPlan.onlyTaken)
 }
 
 // onlyTaken reports whether an object stays as it is, but becomes the release's.

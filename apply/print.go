@@ -49,6 +49,9 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	for _, k := range p.Finished {
 		out.line("", "  = %s: removed after its TTL; it runs again when its document changes", k)
 	}
+	for _, k := range p.DeleteHooks {
+		out.line(yellow, "  ~ %s: added, changed or removed as a delete hook", k)
+	}
 	p.printStages(out)
 	p.printClosures(out)
 	p.printRollouts(out)
