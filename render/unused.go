@@ -15,10 +15,13 @@ import (
 // deploy to one cluster with different content.
 const CodeConflict = "ConflictingObject"
 
+// CodeNoNamespace is the code of warnings about an object that Flux has no namespace for.
+const CodeNoNamespace = "MissingNamespace"
+
 // IsIgnorable reports whether a code is that of a warning of Render, which lint.ignore
 // in the project file can suppress.
 func IsIgnorable(code string) bool {
-	return code == lang.CodeUnused || code == lang.CodeDropped || code == codeEncryptedFile || code == lang.CodeNotFollowed || code == CodeConflict
+	return code == lang.CodeUnused || code == lang.CodeDropped || code == codeEncryptedFile || code == lang.CodeNotFollowed || code == CodeConflict || code == CodeNoNamespace
 }
 
 // appFields are the fields of the standard library's workloads, and of documents.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/object"
@@ -115,6 +116,9 @@ func (t *tree) resolve(e *entry, force bool) *resolution {
 	case resourceSet:
 		r.skip(e.spec, "its templates are not evaluated, so its resources are not built", "")
 	}
+	r.warnings = slices.DeleteFunc(r.warnings, func(w diag.Diagnostic) bool {
+		return w.Pos != e.doc.Origin.Pos && slices.ContainsFunc(r.errors, func(d diag.Diagnostic) bool { return d.Pos == w.Pos })
+	})
 	return r
 }
 

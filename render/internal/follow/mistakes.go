@@ -41,14 +41,14 @@ func (r *resolution) failIfMisnamed(want object.Key, ref lang.Value) {
 	}
 }
 
-// findMissingNamespace reports an object that Flux would refuse: unlike kubectl, it has
-// no default namespace.
+// findMissingNamespace warns of an object that Flux would refuse: unlike kubectl, it has
+// no default namespace. An admission policy may still set the targetNamespace.
 func (b *build) findMissingNamespace() diag.List {
 	for _, d := range b.bundle.Documents {
 		k, _ := schema.Lookup(d.Object.APIVersion(), d.Object.Kind())
 		isNamespaced := k.Namespaced || strings.HasSuffix(d.Object.Group(), ".toolkit.fluxcd.io")
 		if b.entry.kind == kustomization && isNamespaced && d.Origin.Value().Get("metadata", "namespace").Text == "" {
-			problem := b.entry.describe(Code, diag.Position{}, "builds "+d.Object.Kind()+" "+d.Object.Name()+" without a namespace, which Flux refuses", "set spec.targetNamespace, or a namespace in the kustomization or the object")
+			problem := b.entry.describe(render.CodeNoNamespace, diag.Position{}, "builds "+d.Object.Kind()+" "+d.Object.Name()+" without a namespace, which Flux refuses", "set spec.targetNamespace, or a namespace in the kustomization or the object")
 			problem.Notes = []diag.Note{{Pos: d.Origin.Pos, Text: "the object"}}
 			return diag.List{problem}
 		}

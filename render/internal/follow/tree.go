@@ -175,7 +175,8 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 		for _, r := range b.bundle.Reads {
 			t.covered[r.File] = true
 		}
-		t.errors = slices.Concat(t.errors, b.source.findExcluded(b), b.findUndecrypted(), b.findMissingNamespace())
+		t.errors = slices.Concat(t.errors, b.source.findExcluded(b), b.findUndecrypted())
+		t.warnings = append(t.warnings, b.findMissingNamespace()...)
 		t.builds = append(t.builds, b)
 		next = append(next, t.addDocuments(b.bundle, b.entry)...)
 	}
