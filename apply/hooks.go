@@ -222,7 +222,11 @@ func (p *planner) checkHookReplacement(h Hook, live object.Object) diag.List {
 		return nil // another tool ran it
 	}
 	replacement := ObjectPlan{Key: h.Key, Pos: h.Pos, Action: Replace, Object: h.Object, Why: "it becomes a hook"}
-	return replacement.checkProtection(live, Consent{Replace: p.options.AllowReplace})
+	problems := replacement.checkProtection(live, Consent{Replace: p.options.AllowReplace})
+	for i := range problems { // sync has no flags
+		problems[i].Hint = "give the hook another name, or accept the loss: delete the object, or pass " + formatReplaceFlag(h.Key)
+	}
+	return problems
 }
 
 func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
