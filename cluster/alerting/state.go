@@ -1,0 +1,123 @@
+package alerting
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+const (
+	// Interval is how often the server records samples and evaluates rules.
+	Interval = 15 * time.Second
+	// maxAlerts bounds the alerts of one rule that is limited to a workload.
+	maxAlerts = 100
+	// keepResolved is how long a resolved alert stays, so that a new leader can send it.
+	keepResolved = 15 * time.Minute
+)
+
+// NewEngine returns a PromQL engine that holds at most maxSamples of a query in memory.
+func NewEngine(maxSamples int, timeout time.Duration) *promql.Engine {
+	return promql.NewEngine(promql.EngineOpts{
+		MaxSamples: maxSamples, Timeout: timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: NewParser(),
+		NoStepSubqueryIntervalFn: func(int64) int64 { return Interval.Milliseconds() },
+	})
+}
+
+// State holds the alerts of one rule, by their labels. The zero State has none.
+type State map[string]api.Alert
+
+// Evaluate runs the rule at a time, and returns the state that follows previous.
+// After an error, the previous state still holds.
+func (r Rule) Evaluate(ctx context.Context, engine *promql.Engine, data storage.Queryable, previous State, now time.Time) (State, error) {
+	query, err := engine.NewInstantQuery(ctx, data, nil, r.Expr, now)
+	if err != nil {
+		return previous, err
+	}
+	defer query.Close()
+	samples, err := query.Exec(ctx).Vector()
+	if err != nil {
+		return previous, err
+	}
+	if len(samples) > maxAlerts && r.Labels[LabelWorkload] != "" {
+		return previous, fmt.Errorf("the expression has %d series, and the limit is %d; aggregate them", len(samples), maxAlerts)
+	}
+	next := State{}
+	for _, sample := range samples {
+		a := r.newAlert(sample)
+		key := labels.FromMap(a.Labels).String()
+		if _, ok := next[key]; ok {
+			return previous, fmt.Errorf("several series have the labels %s", key)
+		}
+		a.State, a.ActiveAt = api.AlertPending, now
+		if before, ok := previous[key]; ok && before.State != api.AlertResolved {
+			a.State, a.ActiveAt, a.FiredAt = before.State, before.ActiveAt, before.FiredAt
+		}
+		if a.State == api.AlertPending && now.Sub(a.ActiveAt) >= r.For {
+			a.State, a.FiredAt = api.AlertFiring, now
+		}
+		next[key] = a
+	}
+	for key, a := range previous.Resolve(now) {
+		if _, ok := next[key]; !ok {
+			next[key] = a
+		}
+	}
+	return next, nil
+}
+
+func (r Rule) newAlert(sample promql.Sample) api.Alert {
+	l := sample.Metric.Map()
+	summary, _ := expandSummary(r.Summary, l, sample.F) // Validate has parsed it
+	delete(l, LabelMetric)
+	maps.Copy(l, r.Labels)
+	l[LabelAlert] = r.Name
+	a := api.Alert{
+		Name: r.Name, Namespace: l[LabelNamespace], Severity: l[LabelSeverity], Labels: l,
+		Summary: strings.Map(replaceControl, summary), Value: strconv.FormatFloat(sample.F, 'g', -1, 64),
+	}
+	if l[LabelWorkload] != "" {
+		a.Workload = l[LabelWorkloadKind] + "/" + l[LabelWorkload]
+	}
+	return a
+}
+
+// replaceControl keeps a label's value from driving a terminal.
+func replaceControl(c rune) rune {
+	if unicode.IsControl(c) {
+		return ' '
+	}
+	return c
+}
+
+// Resolve returns the state in which the rule holds for no series.
+func (s State) Resolve(now time.Time) State {
+	next := State{}
+	for key, a := range s {
+		if a.State == api.AlertFiring {
+			a.State, a.ResolvedAt = api.AlertResolved, now
+		}
+		if a.State == api.AlertResolved && now.Sub(a.ResolvedAt) < keepResolved {
+			next[key] = a
+		}
+	}
+	return next
+}
+
+// List returns the alerts in the order of their labels.
+func (s State) List() (alerts []api.Alert) {
+	for _, key := range slices.Sorted(maps.Keys(s)) {
+		alerts = append(alerts, s[key])
+	}
+	return alerts
+}
