@@ -113,6 +113,7 @@ var (
 	StorageClass          = Kind{Group: "storage.k8s.io", Version: "v1", Kind: "StorageClass", Resource: "storageclasses", Singular: "storageclass", ShortNames: []string{"sc"}, New: func() runtime.Object { return new(storagev1.StorageClass) }}
 	DependencyKind        = Kind{Group: Group, Version: Version, Kind: "Dependency", Resource: "dependencies", Singular: "dependency", ShortNames: []string{"dep"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(Dependency) }}
 	OfferKind             = Kind{Group: Group, Version: Version, Kind: "Offer", Resource: "offers", Singular: "offer", Namespaced: true, Status: true, New: func() runtime.Object { return new(Offer) }}
+	MonitorKind           = Kind{Group: Group, Version: Version, Kind: "Monitor", Resource: "monitors", Singular: "monitor", Namespaced: true, New: func() runtime.Object { return new(Monitor) }}
 	ServiceClassKind      = Kind{Group: Group, Version: Version, Kind: "ServiceClass", Resource: "serviceclasses", Singular: "serviceclass", New: func() runtime.Object { return new(ServiceClass) }}
 	BlueprintKind         = Kind{Group: Group, Version: Version, Kind: "Blueprint", Resource: "blueprints", Singular: "blueprint", New: func() runtime.Object { return new(Blueprint) }}
 	BindingKind           = Kind{Group: Group, Version: Version, Kind: "Binding", Resource: "bindings", Singular: "binding", Namespaced: true, System: true, New: func() runtime.Object { return new(Binding) }}
@@ -126,7 +127,7 @@ var (
 var Kinds = []Kind{
 	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
 	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, Endpoints, EndpointSlice, IngressClass, Ingress,
-	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, EventKind, ReleaseKind, RevisionKind, SourceKind,
+	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, EventKind, ReleaseKind, RevisionKind, SourceKind,
 }
 
 // Lookup finds a served kind by group and kind.

@@ -12,7 +12,8 @@ import (
 type Monitor struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              MonitorSpec `json:"spec"`
+	// Spec names the workload, its endpoints and its alerts.
+	Spec MonitorSpec `json:"spec"`
 }
 
 // MonitorSpec says what is read from a workload's pods, and when to alert.
@@ -32,7 +33,8 @@ type MonitorSpec struct {
 type MonitorEndpoint struct {
 	// Port is the name or number of a container port.
 	Port intstr.IntOrString `json:"port"`
-	Path string             `json:"path,omitempty"`
+	// Path begins with a slash, and has no query.
+	Path string `json:"path,omitempty"`
 }
 
 // AlertRule is the condition of an alert.

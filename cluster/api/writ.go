@@ -334,6 +334,9 @@ type ReleaseSpec struct {
 	// Awaiting are the workloads of other releases' instances that this revision has
 	// updated, until they have been seen ready.
 	Awaiting []object.Key `json:"awaiting,omitempty"`
+	// AlertOrigins has the source position of each alert, in the form of
+	// InventoryItem.Origin, by "NAMESPACE/MONITOR/ALERT".
+	AlertOrigins map[string]string `json:"alertOrigins,omitempty"`
 }
 
 // Application records one apply of a release.

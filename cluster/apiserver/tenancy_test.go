@@ -52,6 +52,7 @@ limitranges
 localsubjectaccessreviews.authorization.k8s.io
 mutatingwebhookconfigurations.admissionregistration.k8s.io
 namespaces finalize status
+monitors.writ.dev
 networkpolicies.networking.k8s.io
 nodes access status
 nodes.metrics.k8s.io

@@ -44,7 +44,8 @@ cluster/affinity:
 cluster/podstate:
 cluster/internal/indexset:
 cluster/podsecurity:
-cluster/admission: cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
+cluster/admission: cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
+cluster/alerting: cluster/api
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
 cluster/disruption: cluster/api cluster/object cluster/podstate

@@ -89,7 +89,7 @@ var stateless = map[string][]string{
 	"scheduling.k8s.io":            {"PriorityClass"},
 	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
 	"cilium.io":                    {"CiliumNetworkPolicy"},
-	api.Group:                      {"Dependency", "Offer", "Blueprint", "ServiceClass", "Source"},
+	api.Group:                      {"Dependency", "Monitor", "Offer", "Blueprint", "ServiceClass", "Source"},
 }
 
 // DescribeDataLoss says which data is lost if an object is deleted or replaced.

@@ -516,3 +516,14 @@ kind: ControllerRevision
 metadata: {name: worker-1, namespace: guestbook}
 revision: 1
 data: {replicas: 1}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Monitor
+metadata: {name: store, namespace: default}
+spec:
+  workload: {kind: Deployment, name: store}
+  metrics: {port: http}
+  status: {port: 8080, path: /status}
+  alerts:
+    Down: {expr: up == 0, for: 1m, severity: critical, summary: "{{ $labels.pod }} is down"}
+    CrashLoop: {disabled: true}
