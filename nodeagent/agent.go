@@ -104,6 +104,7 @@ type agent struct {
 	volumes   *localvolume.Manager
 	meter     *meter
 	ledger    *ledger
+	requests  requestTotals
 }
 
 // Run runs the agent until ctx ends or something it cannot do without fails.
@@ -212,6 +213,10 @@ func (a *agent) createParts(served net.Addr) {
 	a.ledger = &ledger{
 		readEdges: a.fabric.CollectTraffic, readExternal: a.plane.CollectTraffic,
 		owners: edgeOwners{}, since: time.Now(), accounts: map[string]api.Traffic{},
+		path: filepath.Join(a.o.Dir, "traffic.json"), log: a.log,
+	}
+	if err := a.ledger.load(); err != nil {
+		a.log.Warn("traffic counts start anew", "error", err.Error())
 	}
 	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}

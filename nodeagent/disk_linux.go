@@ -34,7 +34,7 @@ func readDiskSpace(dir string) (api.DiskSpace, error) {
 		return api.DiskSpace{}, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
 	return api.DiskSpace{
-		FreeBytes: int64(s.Bavail) * s.Bsize, MinFreeBytes: min(int64(s.Blocks/20)*s.Bsize, enoughBytes),
+		FreeBytes: int64(s.Bavail) * s.Bsize, TotalBytes: int64(s.Blocks) * s.Bsize, MinFreeBytes: min(int64(s.Blocks/20)*s.Bsize, enoughBytes),
 		LowOnInodes: s.Ffree < min(s.Files/20, enoughInodes),
 	}, nil
 }

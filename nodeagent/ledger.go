@@ -2,6 +2,7 @@ package nodeagent
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
@@ -24,6 +25,9 @@ const (
 type ledger struct {
 	readEdges    func() (map[network.Edge]network.Count, error)
 	readExternal func() map[string]api.Traffic
+	// path is the file that keeps the accounts; it may be empty.
+	path string
+	log  *slog.Logger
 
 	mu sync.Mutex // guards what follows; never held while reading counters
 	// grants and pods are those of the latest program.
@@ -35,6 +39,8 @@ type ledger struct {
 	collecting sync.Mutex // guards what follows
 	since      time.Time
 	accounts   map[string]api.Traffic
+	// saved is what the file has.
+	saved map[string]api.Traffic
 	// previous has the owners at the last collection, whose edges may be gone by now.
 	previous edgeOwners
 }
@@ -125,6 +131,9 @@ func (l *ledger) collect(now time.Time) (map[string]api.Traffic, time.Time, erro
 		l.accounts[uid] = l.accounts[uid].Add(traffic)
 	}
 	l.evictAccounts()
+	if err := l.save(); err != nil { // a full disk must not hide the counts
+		l.log.Warn("save traffic counts", "error", err.Error())
+	}
 	return maps.Clone(l.accounts), l.since, err
 }
 
@@ -162,7 +171,8 @@ func (l *ledger) evictAccounts() {
 
 // watchTraffic keeps the ledger current until ctx ends.
 func (a *agent) watchTraffic(ctx context.Context) error {
-	for sleep(ctx, collectPeriod); ctx.Err() == nil; sleep(ctx, collectPeriod) {
+	for ctx.Err() == nil {
+		sleep(ctx, collectPeriod) // one more collection follows the end of ctx
 		if _, _, err := a.ledger.collect(time.Now()); err != nil {
 			a.log.Warn("collect traffic", "error", err.Error())
 		}

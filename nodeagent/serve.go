@@ -38,6 +38,7 @@ func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux.HandleFunc("GET /access", a.accessReport)
 	mux.HandleFunc("GET /usage", a.usageReport)
 	mux.HandleFunc("GET /health", a.serveHealth)
+	mux.HandleFunc("GET /metrics", a.serveMetrics)
 	copier := a.newCopier()
 	copier.Register(mux)
 	defer copier.Wait()

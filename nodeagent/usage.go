@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	metricsv1beta1 "k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -138,7 +136,7 @@ func (a *agent) usageReport(w http.ResponseWriter, r *http.Request) {
 	for _, p := range a.pods.hosted() {
 		one := metricsv1beta1.PodMetrics{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name}, Timestamp: at, Window: window}
 		for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
-			if u, ok := m.containers[strings.TrimPrefix(s.ContainerID, pod.IDPrefix)]; ok {
+			if u, ok := m.containers[getContainerID(s)]; ok {
 				one.Containers = append(one.Containers, metricsv1beta1.ContainerMetrics{Name: s.Name, Usage: u})
 			}
 		}

@@ -32,6 +32,8 @@ type DiskSpace struct {
 	// Error is why it could not be measured.
 	Error     string `json:"error,omitempty"`
 	FreeBytes int64  `json:"freeBytes"`
+	// TotalBytes is reported by agents only.
+	TotalBytes int64 `json:"totalBytes,omitempty"`
 	// MinFreeBytes is where a server refuses writes, or a node has disk pressure.
 	MinFreeBytes int64 `json:"minFreeBytes"`
 	LowOnInodes  bool  `json:"lowOnInodes,omitempty"`

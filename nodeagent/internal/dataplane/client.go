@@ -169,6 +169,14 @@ func (c *Client) CollectTraffic() map[string]api.Traffic {
 	return added
 }
 
+// CollectRequests is ingress.Proxy.CollectRequests.
+func (c *Client) CollectRequests() (added []api.RequestCount) {
+	for _, r := range c.query(request{CollectRequests: true}) {
+		added = append(added, r.Requests...)
+	}
+	return added
+}
+
 // Traffic is egress.Gateway.Traffic.
 func (c *Client) Traffic(dependencyUID, destination string) (connections, bytes uint64) {
 	for _, r := range c.query(request{Count: &countRequest{dependencyUID, destination}}) {

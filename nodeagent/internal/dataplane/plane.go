@@ -180,6 +180,9 @@ func (p *plane) handle(q request) (r response) {
 	if q.CollectTraffic {
 		r.Collected = p.egress.CollectTraffic()
 	}
+	if q.CollectRequests {
+		r.Requests = p.ingress.CollectRequests()
+	}
 	if c := q.Count; c != nil {
 		r.Traffic.Connections, r.Traffic.Bytes = p.egress.Traffic(c.DependencyUID, c.Destination)
 	}

@@ -122,7 +122,7 @@ type request struct {
 	Count    *countRequest    `json:",omitempty"`
 	Describe *network.Refusal `json:",omitempty"`
 
-	ListPorts, ResolveDeclared, Poll, CollectTraffic bool
+	ListPorts, ResolveDeclared, Poll, CollectTraffic, CollectRequests bool
 }
 
 type response struct {
@@ -130,6 +130,7 @@ type response struct {
 	Ports       []openPort
 	Refused     []dns.Refusal
 	Collected   map[string]api.Traffic
+	Requests    []api.RequestCount
 	Traffic     api.Traffic
 	Description string
 	// Backlog answers a Poll of writ-proxy.

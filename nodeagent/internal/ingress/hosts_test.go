@@ -26,11 +26,11 @@ func TestOtherNamespacesDoNotGetAHost(t *testing.T) {
 			blue.Namespace, blue.Annotations, blue.Spec.DefaultBackend = "blue", map[string]string{api.AnnotationDeniedHosts: c.denied}, toService("default")
 			green.Annotations = map[string]string{api.AnnotationShareHosts: c.share}
 			table, warnings := buildRoutes([]*networkingv1.Ingress{blue, green})
-			if got, _ := table.findBackend("shop.example", "/login"); got.Service != c.want {
-				t.Errorf("/login goes to %q, want %q", got.Service, c.want)
+			if got, _ := table.findRoute("shop.example", "/login"); got.backend.Service != c.want {
+				t.Errorf("/login goes to %q, want %q", got.backend.Service, c.want)
 			}
-			if got, _ := table.findBackend("shop.example", "/cart"); got.Service != "green" {
-				t.Errorf("/cart goes to %q", got.Service)
+			if got, _ := table.findRoute("shop.example", "/cart"); got.backend.Service != "green" {
+				t.Errorf("/cart goes to %q", got.backend.Service)
 			}
 			var reasons []string
 			for _, w := range warnings {

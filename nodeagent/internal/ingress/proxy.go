@@ -35,6 +35,7 @@ type Options struct {
 type Proxy struct {
 	o                   Options
 	http1, h2c          *http.Transport
+	requests            counter
 	buffers             bufferPool
 	draining            atomic.Bool
 	config              atomic.Pointer[config]
@@ -147,13 +148,16 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, `the path must not contain ".."`, http.StatusBadRequest)
 		return
 	}
-	backend, ok := p.config.Load().routes.findBackend((&url.URL{Host: r.Host}).Hostname(), r.URL.Path)
+	matched, ok := p.config.Load().routes.findRoute((&url.URL{Host: r.Host}).Hostname(), r.URL.Path)
 	if !ok {
 		http.Error(w, "no Ingress rule matches this host and path", http.StatusNotFound)
 		return
 	}
+	backend, start := matched.backend, time.Now()
+	count := func(status int) { p.requests.add(matched, status, start) }
 	endpoints, appProtocol := p.o.Endpoints(backend)
 	if len(endpoints) == 0 {
+		count(http.StatusServiceUnavailable)
 		http.Error(w, fmt.Sprintf("Service %s/%s has no ready endpoint on this port", backend.Namespace, backend.Service), http.StatusServiceUnavailable)
 		return
 	}
@@ -166,7 +170,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			pr.Out.URL.RawQuery = pr.In.URL.RawQuery // not interpreted here, so passed on as it is
 			pr.SetXForwarded()
 		},
-		Transport: failover{transport, endpoints}, BufferPool: &p.buffers,
+		Transport: countingTransport{failover{transport, endpoints}, count}, BufferPool: &p.buffers,
 		ErrorLog: slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),
 	}
 	proxy.ServeHTTP(w, r)

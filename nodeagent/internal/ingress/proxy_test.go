@@ -46,8 +46,8 @@ func TestRouting(t *testing.T) {
 		"b.example /w/x": "wildcard", "c.b.example /w": "default", "example /w": "default", "other /any": "any", "other /": "default",
 	} {
 		host, path, _ := strings.Cut(request, " ")
-		if got, _ := table.findBackend(host, path); got.Service != want {
-			t.Errorf("%s goes to %q, want %q", request, got.Service, want)
+		if got, _ := table.findRoute(host, path); got.backend.Service != want {
+			t.Errorf("%s goes to %q, want %q", request, got.backend.Service, want)
 		}
 	}
 }

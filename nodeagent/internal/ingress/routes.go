@@ -118,15 +118,33 @@ func describeConflict(host string, r, winner route) string {
 // ListBackends returns the Service ports that Ingresses name.
 func ListBackends(list []*networkingv1.Ingress) []Backend {
 	var backends []Backend
+	for _, r := range listDeclaredRoutes(list) {
+		backends = append(backends, r.backend)
+	}
+	return backends
+}
+
+// ListRoutes returns what requests are counted by, with duplicates.
+func ListRoutes(list []*networkingv1.Ingress) (routes []api.RequestRoute) {
+	for _, r := range listDeclaredRoutes(list) {
+		routes = append(routes, r.identify())
+	}
+	return routes
+}
+
+// listDeclaredRoutes includes routes that lose a conflict with another Ingress.
+func listDeclaredRoutes(list []*networkingv1.Ingress) (declared []route) {
 	for i := range list {
 		table, _ := buildRoutes(list[i : i+1])
 		for _, routes := range table.routes {
-			for _, r := range routes {
-				backends = append(backends, r.backend)
-			}
+			declared = append(declared, routes...)
 		}
 	}
-	return backends
+	return declared
+}
+
+func (r route) identify() api.RequestRoute {
+	return api.RequestRoute{IngressUID: string(r.owner.UID), Service: r.backend.Service}
 }
 
 // precedence is higher for a longer path, and for Exact than for Prefix.
@@ -147,8 +165,8 @@ func checkAnnotations(in *networkingv1.Ingress) []Warning {
 	return []Warning{{in, "UnsupportedAnnotation", "these annotations belong to another ingress controller and have no effect: " + strings.Join(foreign, ", ")}}
 }
 
-func (t routeTable) findBackend(host, path string) (Backend, bool) {
-	var fallback Backend
+func (t routeTable) findRoute(host, path string) (route, bool) {
+	var fallback route
 	patterns := hostPatterns(host)
 	for _, pattern := range patterns {
 		for _, r := range t.routes[pattern] {
@@ -156,11 +174,11 @@ func (t routeTable) findBackend(host, path string) (Backend, bool) {
 				continue
 			}
 			if r.fallback {
-				fallback = cmp.Or(fallback, r.backend)
+				fallback = cmp.Or(fallback, r)
 			} else if path == r.path || !r.exact && strings.HasPrefix(path, r.path+"/") {
-				return r.backend, true
+				return r, true
 			}
 		}
 	}
-	return fallback, fallback != Backend{}
+	return fallback, fallback != route{}
 }
