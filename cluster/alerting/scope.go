@@ -117,7 +117,7 @@ func validateExpr(expr string) error {
 			return fmt.Errorf("%s selects a namespace; remove that label, since an alert sees only its own", selector)
 		}
 	}
-	return nil
+	return CheckCost(tree, 0, 1)
 }
 
 // ListOwnMetrics returns the names of the metrics that an expression reads of its own

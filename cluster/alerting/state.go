@@ -52,39 +52,50 @@ func (r Rule) Evaluate(ctx context.Context, engine *promql.Engine, data storage.
 	if len(samples) > maxAlerts && r.Labels[LabelWorkload] != "" {
 		return previous, fmt.Errorf("the expression has %d series, and the limit is %d; aggregate them", len(samples), maxAlerts)
 	}
-	next := State{}
+	var active []api.Alert
 	for _, sample := range samples {
-		a := r.newAlert(sample)
+		active = append(active, r.NewAlert(sample.Metric.Map(), sample.F))
+	}
+	return previous.Advance(active, r.For, now)
+}
+
+// Advance returns the state in which these alerts hold. They fire after the duration hold.
+func (s State) Advance(active []api.Alert, hold time.Duration, now time.Time) (State, error) {
+	next := State{}
+	for _, a := range active {
 		key := labels.FromMap(a.Labels).String()
 		if _, ok := next[key]; ok {
-			return previous, fmt.Errorf("several series have the labels %s", key)
+			return s, fmt.Errorf("several series have the labels %s", key)
 		}
 		a.State, a.ActiveAt = api.AlertPending, now
-		if before, ok := previous[key]; ok && before.State != api.AlertResolved {
+		if before, ok := s[key]; ok && before.State != api.AlertResolved {
 			a.State, a.ActiveAt, a.FiredAt = before.State, before.ActiveAt, before.FiredAt
 		}
-		if a.State == api.AlertPending && now.Sub(a.ActiveAt) >= r.For {
+		if a.State == api.AlertPending && now.Sub(a.ActiveAt) >= hold {
 			a.State, a.FiredAt = api.AlertFiring, now
 		}
 		next[key] = a
 	}
-	for key, a := range previous.Resolve(now) {
-		if _, ok := next[key]; !ok {
+	for key, a := range s {
+		if a.State == api.AlertFiring {
+			a.State, a.ResolvedAt = api.AlertResolved, now
+		}
+		if _, ok := next[key]; !ok && a.State == api.AlertResolved && now.Sub(a.ResolvedAt) < keepResolved {
 			next[key] = a
 		}
 	}
 	return next, nil
 }
 
-func (r Rule) newAlert(sample promql.Sample) api.Alert {
-	l := sample.Metric.Map()
-	summary, _ := expandSummary(r.Summary, l, sample.F) // Validate has parsed it
+// NewAlert describes one series of the rule's result. It takes over l.
+func (r Rule) NewAlert(l map[string]string, value float64) api.Alert {
+	summary, _ := expandSummary(r.Summary, l, value) // Validate has parsed it
 	delete(l, LabelMetric)
 	maps.Copy(l, r.Labels)
 	l[LabelAlert] = r.Name
 	a := api.Alert{
 		Name: r.Name, Namespace: l[LabelNamespace], Severity: l[LabelSeverity], Labels: l,
-		Summary: strings.Map(replaceControl, summary), Value: strconv.FormatFloat(sample.F, 'g', -1, 64),
+		Summary: CleanText(summary), Value: strconv.FormatFloat(value, 'g', -1, 64),
 	}
 	if l[LabelWorkload] != "" {
 		a.Workload = l[LabelWorkloadKind] + "/" + l[LabelWorkload]
@@ -92,26 +103,14 @@ func (r Rule) newAlert(sample promql.Sample) api.Alert {
 	return a
 }
 
-// replaceControl keeps a label's value from driving a terminal.
-func replaceControl(c rune) rune {
-	if unicode.IsControl(c) {
-		return ' '
-	}
-	return c
-}
-
-// Resolve returns the state in which the rule holds for no series.
-func (s State) Resolve(now time.Time) State {
-	next := State{}
-	for key, a := range s {
-		if a.State == api.AlertFiring {
-			a.State, a.ResolvedAt = api.AlertResolved, now
+// CleanText bounds text from an application, and keeps it from driving a terminal.
+func CleanText(text string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) {
+			return ' '
 		}
-		if a.State == api.AlertResolved && now.Sub(a.ResolvedAt) < keepResolved {
-			next[key] = a
-		}
-	}
-	return next
+		return c
+	}, strings.ToValidUTF8(text[:min(len(text), 2*maxSummary)], "\uFFFD"))
 }
 
 // List returns the alerts in the order of their labels.

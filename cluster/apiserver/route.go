@@ -2,10 +2,13 @@ package apiserver
 
 import (
 	"net/http"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
+	"github.com/writ-dev/writ/cluster/internal/monitoring"
 )
 
 // Route is a path that another package serves. Requests are authenticated,
@@ -17,6 +20,28 @@ type Route struct {
 	AdminOnly bool
 	// Serve returns an error, which becomes a Status, only before it has written.
 	Serve func(http.ResponseWriter, *http.Request) error
+}
+
+// ServeMonitoring adds the routes for metrics and alerts, before Serve.
+func (s *Server) ServeMonitoring(m *monitoring.Service) {
+	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request, monitoring.Caller) error{
+		"GET " + api.PathAlerts: m.ServeAlerts, api.PathPrometheus + "/": m.ServeQuery,
+	} {
+		s.addRoute(Route{Pattern: pattern, Serve: func(w http.ResponseWriter, r *http.Request) error {
+			user := callOf(r).user
+			return serve(w, r, monitoring.Caller{Name: user.Name, Authorize: func(namespace string) error {
+				a := auth.Attributes{Verb: "list", Resource: api.Pod.Resource, Namespace: namespace}
+				if user.Node() != "" { // whose lists are narrowed to its own pods
+					return apierrors.NewForbidden(anyResource, "", errText("nodes may not read metrics or alerts"))
+				}
+				return s.allowed(user, a, nil)
+			}})
+		}})
+	}
+}
+
+func (i *requestInfo) monitors() bool {
+	return i.path == api.PathAlerts || strings.HasPrefix(i.path, api.PathPrometheus+"/")
 }
 
 func (s *Server) addRoute(route Route) {

@@ -254,7 +254,7 @@ func (s *Server) place(ctx context.Context, u auth.User, info *requestInfo) (rel
 	switch {
 	case auth.IsPublicPath(info.path): // anonymous clients must not take the others' seats
 		release, err = s.public.Acquire(ctx, u.Name)
-	case info.long():
+	case info.long(), info.monitors(): // the latter has seats of its own
 		release, err = s.watches.Acquire(u.Name)
 	case info.computes():
 		release, err = s.reads.Acquire(ctx, u.Name)

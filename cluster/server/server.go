@@ -11,6 +11,7 @@
 //	encryption.key     the keys they are sealed with, unless kept elsewhere
 //	pki/               the certificate authority and what it issued
 //	images/            the images that namespaces have uploaded; see imagestore
+//	metrics/           the history of metrics, and the alerts that fire; not in backups
 //	admin.kubeconfig   for people
 //	remote.kubeconfig  the same for other machines, if admin.kubeconfig names loopback
 //	node.kubeconfig    for node agents that join
@@ -115,6 +116,8 @@ type Options struct {
 	Hooks http.Handler
 	// Metrics are shown at /metrics, besides the process's own; it may be nil.
 	Metrics *metrics.Set
+	// Monitoring configures the history of metrics and the delivery of alerts.
+	Monitoring MonitoringOptions
 	// Logger may be nil.
 	Logger *slog.Logger
 }
@@ -152,6 +155,9 @@ func New(o Options) (*Server, error) {
 	}
 	if o.ElectionTimeout != 0 && (o.ElectionTimeout < 100*time.Millisecond || o.ElectionTimeout > 5*time.Second) {
 		return nil, fmt.Errorf("--election-timeout must be from 100ms to 5s, got %s", o.ElectionTimeout)
+	}
+	if err := o.Monitoring.Validate(); err != nil {
+		return nil, err
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -296,6 +302,12 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 		return err
 	}
 	front.ServeImages(images, member.ReplicateImage)
+	monitor, err := s.openMonitoring(p, nodes)
+	if err != nil {
+		return err
+	}
+	defer monitor.Close()
+	front.ServeMonitoring(monitor)
 	g, ctx := errgroup.WithContext(ctx)
 	// The API stops after the handover, and the audit log after the last request.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
@@ -331,6 +343,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 		update := func() error { return s.updateKubeconfigs(p) }
 		_ = update() // the task retries and logs
 		g.Go(func() error { return s.repeatTask(ctx, membersEvery, "update the kubeconfigs", update) })
+		g.Go(func() error { return monitor.Run(ctx) })
 		s.url, s.advertised = p.reach.local, p.reach.nodes
 		close(s.ready)
 	}

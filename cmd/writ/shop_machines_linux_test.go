@@ -66,7 +66,7 @@ func (m *machines) expectRows(want []string, after string) {
 }
 
 // TestShopOnThreeMachines takes the shop from WRIT_BASELINE, if set, through an upgrade,
-// the loss of nodes, a move of its databases and the loss of all machines.
+// an outage of its database, the loss of nodes, a move of its databases and the loss of all machines.
 func TestShopOnThreeMachines(t *testing.T) {
 	parts := findShopParts(t)
 	if !enterContainerdLab(t) {
@@ -92,6 +92,8 @@ func TestShopOnThreeMachines(t *testing.T) {
 	m.upgradeRelease(load)
 	m.spreadStateless()
 	m.restartAgents(load)
+	m.expectUsageMetrics()
+	m.stopDatabase()
 	for _, name := range machineNames[1:] {
 		m.disconnect(m.nodes[name])
 		load.expectNoFailure(time.Now().Add(5*time.Second), "without "+name)
@@ -131,7 +133,7 @@ func (m *machines) upgradeRelease(load *orderLoad) {
 	before := m.run(containers)
 	for _, name := range machineNames {
 		stopProcess(m.servers[name], syscall.SIGTERM)
-		m.startServerOn(name, "writ")
+		m.startServerOn(name, "writ", monitoringFlags...)
 		m.await(`3 of 3 voters`, "writ status")
 	}
 	for _, name := range machineNames {

@@ -33,6 +33,7 @@ func (a *app) getCmd() *cobra.Command {
   writ get pods -A
   writ get deployment/web -o yaml
   writ get dependencies
+  writ get alerts     # pending and firing, with source lines and failing dependencies
   writ get access     # declared connections, with packet counts
   writ get usage      # traffic and provisioned resources by consumer
   writ get refused    # denied connections, and how to declare them`,
@@ -55,9 +56,12 @@ func (a *app) getCmd() *cobra.Command {
 			if len(args) == 1 && args[0] == "usage" {
 				return a.getUsage(cmd, c, o)
 			}
+			if len(args) == 1 && args[0] == "alerts" {
+				return a.getAlerts(cmd, c, o)
+			}
 			return a.get(cmd, c, args, o)
 		},
-		ValidArgsFunction: a.completeObjects("all", "access", "refused", "usage"),
+		ValidArgsFunction: a.completeObjects("all", "access", "alerts", "refused", "usage"),
 	}
 	a.outputFlag(cmd, &o.output)
 	a.namespaceFlag(cmd, &o.namespace)

@@ -131,6 +131,7 @@ authorized clients at /metrics.`,
 	f.IntVar(&o.AuditMaxBackups, "audit-log-maxbackup", 10, "number of rotated audit logs to keep")
 	registerServersFlag(cmd, &o.Servers)
 	registerRangeFlags(f, &o.Networks)
+	registerMonitoringFlags(f, &o.Monitoring)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	f.BoolVar(&syncSources, "sync", true, "run GitOps sync for Sources")
 	f.BoolVar(&syncFiles, "sync-files", false, "allow Sources to use local repositories (file:///PATH)")

@@ -59,6 +59,7 @@ automatically. For kubectl, use the printed kubeconfig.`,
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	registerNotifyHostFlag(f, "sync-", &o.NotifyHosts)
 	registerRangeFlags(f, &o.Networks)
+	registerMonitoringFlags(f, &o.Monitoring)
 	registerNetworkFlags(f, &o.AgentOptions)
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")

@@ -40,7 +40,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err != nil {
 		return nil, err
 	}
-	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
+	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, Monitoring: o.Monitoring, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
 	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived(), NotifyHosts: o.NotifyHosts}
 	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
 		return nil, err

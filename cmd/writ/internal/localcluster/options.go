@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 )
@@ -36,6 +37,7 @@ type Options struct {
 	AgentOptions
 	Data, Listen                      string
 	Networks                          api.Networks
+	Monitoring                        server.MonitoringOptions
 	Timeout                           time.Duration
 	UntilReady, DeleteClaims, Observe bool
 	AllowReplace                      []string

@@ -1,0 +1,24 @@
+package api
+
+import "strings"
+
+// The reasons of the Events for an Alert.
+const (
+	ReasonAlertFiring   = "AlertFiring"
+	ReasonAlertResolved = "AlertResolved"
+)
+
+// String describes the alert in one line, without its subject.
+func (a Alert) String() string {
+	text := a.Name
+	if a.Summary != "" {
+		text += ": " + a.Summary
+	}
+	if a.Origin != "" {
+		text += " (" + a.Origin + ")"
+	}
+	if len(a.FailingDependencies) > 0 {
+		text += "; failing dependency " + strings.Join(a.FailingDependencies, "; ")
+	}
+	return text
+}

@@ -1,0 +1,202 @@
+package monitoring
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/textparse"
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/alerting"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/internal/series"
+)
+
+// Limits of scrapes.
+const (
+	maxScrapeBytes   = 2 << 20
+	maxScrapeSamples = 5000
+	maxLabelBytes    = 1024 // of one series
+	scrapeTimeout    = 5 * time.Second
+	// A namespace has scrapesAtOnce, for scrapeBudget in each round.
+	scrapesAtOnce = 32
+	scrapeBudget  = 8 * time.Second
+)
+
+// scraper reads pods' metrics through their nodes, so it needs no Dependency.
+type scraper struct{ client *http.Client }
+
+// target is a pod's port. A request carries it in its context.
+type target struct {
+	pod  *corev1.Pod
+	port int32
+}
+
+type targetKey struct{}
+
+func newScraper(nodes Nodes) *scraper {
+	return &scraper{&http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				t := ctx.Value(targetKey{}).(target)
+				return nodes.DialPod(ctx, t.pod, t.port)
+			},
+			MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
+		},
+	}}
+}
+
+// scrapeTenant returns the samples of all pods that declare metrics, with their series up.
+func (r *round) scrapeTenant(parent context.Context, t *tenant) (all []series.Sample) {
+	endpoints := map[api.WorkloadReference]*api.MonitorEndpoint{}
+	for _, m := range t.monitors {
+		endpoints[m.Spec.Workload] = cmp.Or(endpoints[m.Spec.Workload], m.Spec.Metrics)
+	}
+	ctx, cancel := context.WithTimeout(parent, scrapeBudget)
+	defer cancel()
+	var mu sync.Mutex
+	var group errgroup.Group
+	group.SetLimit(scrapesAtOnce)
+	for _, p := range t.pods {
+		endpoint := endpoints[p.workload]
+		if endpoint == nil || !access.Live(p.Pod) || p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil {
+			continue
+		}
+		group.Go(func() error {
+			own := labels.FromStrings(labelWorkload(p.workload, alerting.LabelNamespace, t.name, alerting.LabelPod, p.Name)...)
+			samples, err := r.scraper.scrape(ctx, p.Pod, *endpoint, own)
+			mu.Lock()
+			if len(all)+len(samples) > series.MaxGroupSeries {
+				samples, err = nil, fmt.Errorf("the pods of a namespace may have %d series together", series.MaxGroupSeries)
+			}
+			up := labels.NewBuilder(own).Set(alerting.LabelMetric, alerting.MetricUp).Labels()
+			all = append(append(all, series.Sample{Labels: up, Value: countTrue(err == nil)}), samples...)
+			mu.Unlock()
+			// A container that starts or crashes has Events of its own.
+			if err != nil && parent.Err() == nil && hasBeenRunning(p.Pod, r.at.Add(-r.o.Interval)) {
+				r.recordScrapeFailure(parent, p.Pod, fmt.Sprintf("read %s on port %s: %v", endpoint.Path, endpoint.Port.String(), err))
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // up says what failed
+	return all
+}
+
+func hasBeenRunning(p *corev1.Pod, since time.Time) bool {
+	return !slices.ContainsFunc(p.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
+		return s.State.Running == nil || s.State.Running.StartedAt.After(since)
+	})
+}
+
+// scrape returns all samples of a pod, or none.
+func (s *scraper) scrape(ctx context.Context, p *corev1.Pod, e api.MonitorEndpoint, own labels.Labels) ([]series.Sample, error) {
+	port, ok := access.FindTargetPort(corev1.ServicePort{TargetPort: e.Port}, &p.Spec)
+	if !ok {
+		return nil, errors.New("the pod has no such port")
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, targetKey{}, target{p, port}), scrapeTimeout)
+	defer cancel()
+	// The host keeps a connection from being reused for another pod at the same address.
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d/%s", p.UID, port, strings.TrimPrefix(e.Path, "/")), nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host = fmt.Sprintf("%s:%d", p.Status.PodIP, port)
+	request.Header.Set("Accept", "text/plain;version=0.0.4")
+	body, contentType, err := s.fetch(request)
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("no answer within %s, or within the %s that all pods of a namespace have", scrapeTimeout, scrapeBudget)
+	} else if err != nil {
+		return nil, err
+	}
+	return parseSamples(body, contentType, own)
+}
+
+func (s *scraper) fetch(request *http.Request) (body []byte, contentType string, _ error) {
+	response, err := s.client.Do(request)
+	if err != nil {
+		return nil, "", omitURL(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, "", fmt.Errorf("the answer has status %d", response.StatusCode)
+	}
+	if body, err = io.ReadAll(io.LimitReader(response.Body, maxScrapeBytes+1)); len(body) > maxScrapeBytes {
+		err = fmt.Errorf("the answer is over %d MiB", maxScrapeBytes>>20)
+	}
+	return body, response.Header.Get("Content-Type"), err
+}
+
+func omitURL(err error) error {
+	if failure, ok := errors.AsType[*url.Error](err); ok {
+		return failure.Err
+	}
+	return err
+}
+
+// parseSamples reads Prometheus' text format or OpenMetrics, and ignores timestamps.
+func parseSamples(body []byte, contentType string, own labels.Labels) (samples []series.Sample, _ error) {
+	parser := textparse.NewPromParser(body, nil, false)
+	if strings.HasPrefix(contentType, "application/openmetrics-text") {
+		parser = textparse.NewOpenMetricsParser(body, nil)
+	}
+	for {
+		entry, err := parser.Next()
+		if errors.Is(err, io.EOF) {
+			return samples, nil
+		} else if err != nil {
+			return nil, fmt.Errorf("the answer is not in Prometheus' text format: %.200s", err)
+		} else if entry != textparse.EntrySeries {
+			continue
+		}
+		text, _, value := parser.Series()
+		if len(samples) == maxScrapeSamples {
+			return nil, fmt.Errorf("the answer has over %d series", maxScrapeSamples)
+		} else if len(text) > maxLabelBytes {
+			return nil, fmt.Errorf("the labels of %.60q are over %d bytes", text, maxLabelBytes)
+		}
+		var l labels.Labels
+		parser.Labels(&l)
+		if name, repeated := l.HasDuplicateLabelNames(); repeated {
+			return nil, fmt.Errorf("%.60q has the label %s twice", text, name)
+		}
+		samples = append(samples, series.Sample{Labels: assignLabels(l, own), Value: value})
+	}
+}
+
+// assignLabels adds a pod's own labels. As in Prometheus, one that the pod set itself gets
+// the prefix exported_, and so do internal labels and the names of Writ's own metrics.
+func assignLabels(l, own labels.Labels) labels.Labels {
+	const prefix = "exported_"
+	b := labels.NewBuilder(l)
+	l.Range(func(x labels.Label) {
+		if x.Name == alerting.LabelMetric {
+			if x.Value == alerting.MetricUp || alerting.IsBuiltin(x.Value) {
+				b.Set(x.Name, prefix+x.Value)
+			}
+		} else if own.Has(x.Name) || strings.HasPrefix(x.Name, "__") {
+			name := prefix + x.Name
+			for l.Has(name) {
+				name = prefix + name
+			}
+			b.Del(x.Name).Set(name, x.Value)
+		}
+	})
+	own.Range(func(x labels.Label) { b.Set(x.Name, x.Value) })
+	return b.Labels()
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+)
+
+// registerMonitoringFlags adds the flags that writ server and writ up share.
+func registerMonitoringFlags(f *pflag.FlagSet, o *server.MonitoringOptions) {
+	f.StringArrayVar(&o.Alertmanagers, "alertmanager", nil, "`URL` of an Alertmanager that gets all alerts (repeatable; default: $WRIT_ALERTMANAGER)")
+	f.StringArrayVar(&o.Webhooks, "alert-webhook", nil, "`URL` that gets each alert when it fires and resolves (repeatable; default: $WRIT_ALERT_WEBHOOK)")
+	f.DurationVar(&o.Interval, "metrics-interval", 0, "how often metrics are recorded and alerts evaluated (default: 15s)")
+	f.Uint32Var(&o.MaxMiB, "metrics-max-size", 2048, "size in MiB above which the oldest metrics are removed")
+	// After the flags, so that the help does not show a secret as a default.
+	o.Alertmanagers, o.Webhooks = strings.Fields(os.Getenv("WRIT_ALERTMANAGER")), strings.Fields(os.Getenv("WRIT_ALERT_WEBHOOK"))
+}
+
+// getAlerts is `writ get alerts`.
+func (a *app) getAlerts(cmd *cobra.Command, c *client.Client, o getOptions) error {
+	if o.selector != "" {
+		return terminal.Usagef("alerts cannot be combined with --selector")
+	}
+	alerts, err := c.ListAlerts(cmd.Context(), o.namespace)
+	switch {
+	case err != nil:
+		return err
+	case o.output != "":
+		return a.ui.Encode(o.output, alerts)
+	case len(alerts) == 0:
+		fmt.Fprintln(a.err, "no alerts")
+		return nil
+	}
+	return inspect.PrintAlerts(a.out, alerts, o.allNamespaces, time.Now())
+}

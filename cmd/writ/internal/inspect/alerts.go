@@ -1,0 +1,40 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// PrintAlerts prints a table, and below it the failing dependencies of each workload.
+func PrintAlerts(w io.Writer, alerts []api.Alert, withNamespaces bool, now time.Time) error {
+	table := tabwriter.NewWriter(w, 0, 8, 3, ' ', 0)
+	printRow := func(namespace string, cells ...string) {
+		if withNamespaces {
+			fmt.Fprint(table, cmp.Or(namespace, "-"), "\t")
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
+	}
+	printRow("NAMESPACE", "ALERT", "WORKLOAD", "STATE", "SEVERITY", "AGE", "SOURCE", "SUMMARY")
+	var causes string
+	for i, a := range alerts {
+		printRow(a.Namespace, a.Name, cmp.Or(a.Workload, "-"), a.State, a.Severity, duration.HumanDuration(now.Sub(a.ActiveAt)), cmp.Or(a.Origin, "-"), a.Summary)
+		if i > 0 && alerts[i-1].Namespace == a.Namespace && alerts[i-1].Workload == a.Workload {
+			continue
+		}
+		for _, dependency := range a.FailingDependencies {
+			causes += fmt.Sprintf("\n%s/%s has the failing dependency %s", a.Namespace, a.Workload, dependency)
+		}
+	}
+	if causes != "" {
+		fmt.Fprintln(table, causes)
+	}
+	return table.Flush()
+}
