@@ -236,7 +236,8 @@ func (w writer) Write(b []byte) (int, error) {
 		c.show(guest, b, w.errors)
 	}
 	c.mu.Unlock()
-	return w.log.Write(b)
+	_, _ = w.log.Write(b) // a full disk must not end the container; the log records the loss
+	return len(b), nil
 }
 
 // show writes to a guest, who is gone if that fails.
