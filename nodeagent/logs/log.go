@@ -2,11 +2,13 @@ package logs
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 )
@@ -30,6 +32,8 @@ type Log struct {
 	size    int64
 	streams []*stream
 	closed  bool
+	// lostFrom is the start of a gap that could not be recorded yet.
+	lostFrom time.Time
 	// changed is closed, and replaced, whenever there is more to read.
 	changed chan struct{}
 }
@@ -103,21 +107,36 @@ func line(out *bytes.Buffer, now time.Time, stream string, mark byte, parts ...[
 	out.WriteByte('\n')
 }
 
-// append writes whole lines and tells the readers. l.mu is held.
+// append writes whole lines, or records that they are lost. l.mu is held.
 func (l *Log) append(b []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
+	err := l.write(b)
+	if err != nil {
+		first, _, _ := bytes.Cut(b, []byte{'\n'})
+		lost, _ := parseLine(first)
+		l.lostFrom = cmp.Or(l.lostFrom, lost.at)
+	}
+	if !l.lostFrom.IsZero() && recordGap(filepath.Dir(l.path), l.lostFrom, l.store.now()) {
+		l.lostFrom = time.Time{}
+	}
+	return err
+}
+
+// write writes whole lines and tells the readers. l.mu is held.
+func (l *Log) write(b []byte) error {
 	if l.size > 0 && l.size+int64(len(b)) > l.store.max {
 		if err := l.rotate(); err != nil {
 			return err
 		}
 	}
 	n, err := l.file.Write(b)
-	l.size += int64(n)
 	if err != nil {
-		return fmt.Errorf("write log: %w", err)
+		l.size += int64(bytes.LastIndexByte(b[:n], '\n') + 1) // half a line would spoil the next one
+		return fmt.Errorf("write log: %w", errors.Join(err, l.file.Truncate(l.size)))
 	}
+	l.size += int64(n)
 	l.wakeReaders()
 	return nil
 }
@@ -129,10 +148,13 @@ func (l *Log) wakeReaders() {
 
 // rotate makes the file the older half. l.mu is held.
 func (l *Log) rotate() error {
+	if err := l.store.retire(l.path + ".old"); err != nil {
+		return fmt.Errorf("rotate log: %w", err)
+	}
 	if err := os.Rename(l.path, l.path+".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("rotate log: %w", err)
 	}
-	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
+	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_TRUNC|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {
 		return fmt.Errorf("rotate log: %w", err)
 	}

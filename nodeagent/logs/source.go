@@ -94,6 +94,7 @@ func (s *source) next() (logLine, bool) {
 type logLine struct {
 	at      time.Time
 	stamp   []byte
+	stream  []byte
 	partial bool
 	text    []byte
 }
@@ -109,9 +110,9 @@ func parseLine(raw []byte) (logLine, bool) {
 	if err != nil {
 		return logLine{}, false
 	}
-	_, rest, ok = bytes.Cut(rest, []byte{' '})
+	stream, rest, ok := bytes.Cut(rest, []byte{' '})
 	if !ok || len(rest) < 2 || rest[1] != ' ' || (rest[0] != 'F' && rest[0] != 'P') {
 		return logLine{}, false
 	}
-	return logLine{at: at, stamp: stamp, partial: rest[0] == 'P', text: rest[2:]}, true
+	return logLine{at: at, stamp: stamp, stream: stream, partial: rest[0] == 'P', text: rest[2:]}, true
 }

@@ -5,7 +5,8 @@
 //	2026-12-01T07:00:00.000000001Z stdout F the text
 //
 // as the Kubernetes container runtimes write it. A log is bounded: when a file
-// is full it becomes the older half, and the former older half goes. A line
+// is full it becomes the older half, and the former older half is retired: it
+// waits, within a bound, for an archiver, and what is dropped is recorded. A line
 // reaches the file before Write returns; what a container wrote without a line
 // end is written when its log is closed.
 //
@@ -16,7 +17,6 @@ package logs
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,7 +70,7 @@ func Open(dir string, o Options) (*Store, error) {
 }
 
 // Create begins the log of a container's run; runs count from 0. The logs of
-// runs before the previous one go.
+// runs before the previous one are retired.
 func (s *Store) Create(container string, run int) (*Log, error) {
 	return s.openLog(container, run, os.O_TRUNC)
 }
@@ -95,16 +95,16 @@ func (s *Store) openLog(container string, run, flag int) (*Log, error) {
 		return nil, fmt.Errorf("create log: %w", err)
 	}
 	for _, old := range s.runs(container) {
-		if old < run-1 {
+		if old < run-1 || old == run && flag == os.O_TRUNC {
 			for _, path := range paths(dir, old) {
-				if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-					return nil, fmt.Errorf("remove old log: %w", err)
+				if err := s.retire(path); err != nil {
+					return nil, fmt.Errorf("retire old log: %w", err)
 				}
 			}
 		}
 	}
 	path := paths(dir, run)[1]
-	f, err := os.OpenFile(path, os.O_CREATE|flag|os.O_WRONLY, 0o640)
+	f, err := os.OpenFile(path, os.O_CREATE|flag|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {
 		return nil, fmt.Errorf("create log: %w", err)
 	}
