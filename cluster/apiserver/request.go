@@ -58,6 +58,7 @@ func parseRequest(r *http.Request) *requestInfo {
 		i.sub = strings.Join(parts[2:], "/")
 	}
 	i.verb = verbOf(r.Method, i)
+	i.rewriteLogSearch()
 	if i.upgrades() && i.verb == "get" {
 		i.verb = "create" // the same right, whatever the protocol
 	}
@@ -95,7 +96,7 @@ func verbOf(method string, i *requestInfo) string {
 
 // long says whether the request may last as long as its client wants.
 func (i *requestInfo) long() bool {
-	return i.verb == "watch" || i.upgrades() || i.proxies() || i.transfersImage() || i.transfersVolume() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
+	return i.verb == "watch" || i.searchesLogs() || i.upgrades() || i.proxies() || i.transfersImage() || i.transfersVolume() || i.path == api.PathBackup || (i.sub == "log" && i.query.Get("follow") == "true")
 }
 
 // transfersVolume reports whether the request may carry a volume of any size.

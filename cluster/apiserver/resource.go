@@ -48,6 +48,9 @@ func (s *Server) resources(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error {
 	i := c.info
+	if i.searchesLogs() && i.verb == "get" {
+		return s.searchLogs(w, r, c)
+	}
 	if done, err := s.virtual(w, r, c); done {
 		return err
 	}

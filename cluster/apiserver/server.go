@@ -93,6 +93,7 @@ type Server struct {
 	writes       *fair.Limiter
 	public       *fair.Limiter
 	watches      *fair.Counter
+	logSearches  *fair.Counter
 	// stop ends what would go on for long: watches and followed logs.
 	stopping context.Context
 	stop     context.CancelFunc
@@ -117,6 +118,7 @@ func New(o Options) (*Server, error) {
 		watches: fair.NewCounter(watchesAtOnce, watchesOfOneUser),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.logSearches = fair.NewCounter(logSearchesAtOnce, logSearchesPerNamespace)
 	s.descriptions.registry = o.Registry
 	if _, err := s.descriptions.now(); err != nil {
 		return nil, fmt.Errorf("build API discovery: %w", err)
@@ -145,6 +147,7 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("/writ/v1/renew", s.serveCertificate(s.requireBoundKey))
 	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
 	s.addRoute(Route{Pattern: "GET " + api.PathBindingFiles + "{namespace}/{pod}", Serve: s.serveBindingFiles})
+	s.addRoute(Route{Pattern: "GET " + api.PathLogOwner + "{namespace}/{pod}", Serve: s.serveLogOwner})
 	for _, route := range s.o.Routes {
 		s.addRoute(route)
 	}

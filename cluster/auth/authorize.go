@@ -58,7 +58,7 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 		}
 		return deny("joining requires the node join token")
 	}
-	if u.Node() != "" && strings.HasPrefix(a.Path, api.PathBindingFiles) {
+	if u.Node() != "" && (strings.HasPrefix(a.Path, api.PathBindingFiles) || strings.HasPrefix(a.Path, api.PathLogOwner)) {
 		return allow("nodes may do this for their pods") // the handler checks the pod
 	}
 	if strings.HasPrefix(a.Path, api.PathImages) {
