@@ -32,6 +32,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/console"
 	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/localvolume"
+	"github.com/writ-dev/writ/nodeagent/internal/logarchive"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/network"
 	"github.com/writ-dev/writ/nodeagent/runtime"
@@ -79,6 +80,8 @@ type Options struct {
 	// agent to adopt. It has no effect unless Runtime is a runtime.Durable.
 	// If the program calls Init, DNS, egress and published ports keep working too.
 	KeepPods bool
+	// LogMaxBytes bounds the archive of compressed logs; 1 GiB when 0.
+	LogMaxBytes int64
 	// Logger may be nil.
 	Logger *slog.Logger
 }
@@ -92,6 +95,7 @@ type agent struct {
 	fabric    *network.Fabric
 	plane     *dataplane.Client
 	logs      *logs.Store
+	archive   *logarchive.Archive
 	consoles  console.Set
 	pods      *podSet
 	grants    *grantTable
@@ -170,6 +174,7 @@ func (a *agent) run(ctx context.Context) error {
 	if a.logs, err = logs.Open(filepath.Join(a.o.Dir, "logs"), logs.Options{}); err != nil {
 		return err
 	}
+	a.archive = a.newLogArchive()
 	logListener, err := net.Listen("tcp", a.o.Listen)
 	if err != nil {
 		return fmt.Errorf("listen for API server requests: %w; check --address and --port", err)
@@ -193,7 +198,7 @@ func (a *agent) run(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
 		a.node.heartbeat, a.events.run, a.programs.run, a.afterFirstProgram(a.watchRefusals), a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
 		a.peers.run, a.afterFirstProgram(a.peers.watchLiveness), a.reportApplied, a.afterFirstProgram(a.watchTraffic), a.afterFirstProgram(a.restoreEgress),
-		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) },
+		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) }, a.archiveLogs,
 		func(ctx context.Context) error { return a.follow(ctx, api.GrantKind, a.grants.own, a.grants) },
 		func(ctx context.Context) error {
 			return a.follow(ctx, api.Node, api.ListOptions{FewBookmarks: true}, &a.peers.nodes)

@@ -50,7 +50,7 @@ func (s *podSet) removeOrphans(ctx context.Context, durable runtime.Durable) err
 		cause := durable.RemoveSandbox(ctx, uid)
 		cancel()
 		if cause == nil {
-			cause = errors.Join(os.RemoveAll(filepath.Join(s.volumeDir(), uid)), s.a.logs.Remove(uid))
+			cause = errors.Join(os.RemoveAll(filepath.Join(s.volumeDir(), uid)), s.a.archive.Retire(uid))
 		}
 		err = errors.Join(err, cause)
 	}

@@ -80,6 +80,7 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 	}
 	s.listed.Do(func() {
 		s.workers.Go(func() { s.collectOrphans(s.ctx) })
+		s.workers.Go(func() { s.trackLogOwners(s.ctx) })
 		s.workers.Go(func() { s.pressure.run(s.ctx) })
 	})
 }
@@ -148,6 +149,7 @@ func (s *podSet) open(h *hostedPod, p *corev1.Pod) {
 		s.a.log.Error("read resource version of pod", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
 		return
 	}
+	s.a.registerLogs(s.ctx, p) // before it starts: a short-lived pod may be deleted at once
 	pause := minPause
 	for {
 		err := s.a.grants.await(s.ctx, revision)
@@ -227,8 +229,9 @@ func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 		Images:     images,
 		FreeImages: func(ctx context.Context) int { return s.pruneImages(ctx, imageMinIdle) },
 		Tokens:     tokens, Bindings: bindings, CA: a.o.CA, Allocatable: *a.node.allocatable.Load(),
-		Admit:  func() error { return s.pressure.admit(p) },
-		Report: h.status.set,
+		RetireLogs: func() error { return a.archive.Retire(uid) },
+		Admit:      func() error { return s.pressure.admit(p) },
+		Report:     h.status.set,
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})
 		},

@@ -94,7 +94,7 @@ func (m *pressureMonitor) relieveDisk(ctx context.Context, durable runtime.Durab
 		return err
 	}
 	m.set(corev1.NodeDiskPressure)
-	if m.a.pods.pruneImages(ctx, imageMinIdle) > 0 {
+	if m.a.pods.pruneImages(ctx, imageMinIdle) > 0 || m.a.archive.Trim() {
 		return nil
 	}
 	return m.a.pods.evictOne(ctx, durable, corev1.ResourceEphemeralStorage, func(uid string) int64 {

@@ -29,6 +29,7 @@ const logReader = "writ-apiserver"
 func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", a.containerLogs)
+	mux.HandleFunc("GET /logSearch/{namespaceUID}", a.newLogSearchHandler())
 	for _, method := range []string{http.MethodGet, http.MethodPost} { // WebSocket and SPDY
 		mux.HandleFunc(method+" /exec/{namespace}/{pod}/{container}", a.exec)
 		mux.HandleFunc(method+" /attach/{namespace}/{pod}/{container}", a.attach)

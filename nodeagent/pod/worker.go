@@ -28,6 +28,8 @@ type Options struct {
 	Pod     *corev1.Pod
 	Runtime runtime.Runtime
 	Logs    *logs.Store
+	// RetireLogs replaces the removal of a deleted pod's logs. Optional.
+	RetireLogs func() error
 	// Consoles are where others attach to the pod's containers.
 	Consoles *console.Set
 	// Dir is where the pod's volumes are made, in a directory named by its UID.
@@ -234,6 +236,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	w.endTasks(cancel)
 	if ctx.Err() != nil && w.machine.pod.DeletionTimestamp == nil {
 		return os.RemoveAll(w.dir())
+	}
+	if w.o.RetireLogs != nil {
+		return errors.Join(os.RemoveAll(w.dir()), w.o.RetireLogs())
 	}
 	return errors.Join(os.RemoveAll(w.dir()), w.o.Logs.Remove(string(w.pod.UID)))
 }
