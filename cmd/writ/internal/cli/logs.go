@@ -5,22 +5,28 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 )
 
 func (a *app) logsCmd() *cobra.Command {
 	var (
-		namespace string
-		o         client.LogOptions
-		since     time.Duration
-		tail      int64
+		o     inspect.LogRequest
+		since time.Duration
+		tail  int64
 	)
 	cmd := &cobra.Command{
 		Use:   "logs POD | KIND/NAME",
 		Short: "Print the logs of a pod, or of all pods of a workload",
+		Long: `Print the current logs of existing pods.
+
+With --since, --grep or --with-dependencies, or if there are no pods, search the logs that
+the nodes keep for 7 days: those of deleted pods and earlier runs too, merged by time. An
+incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, and with
+--follow or --previous, only existing pods are read.`,
 		Example: `  writ logs web-5d9f7-x2x4k
-  writ logs -f deployment/web`,
+  writ logs -f deployment/web
+  writ logs deployment/web --since 2d --grep timeout
+  writ logs deployment/web --since 1h --with-dependencies -E --grep 'status=5\d\d'`,
 		ValidArgsFunction: a.completePods,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -30,25 +36,43 @@ func (a *app) logsCmd() *cobra.Command {
 			if since > 0 {
 				o.Since = time.Now().Add(-since)
 			}
-			c, err := a.connect(&namespace)
+			c, err := a.connect(&o.Namespace)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			pods, err := inspect.FindPods(cmd.Context(), c, namespace, args[0])
-			if err != nil {
-				return err
-			}
-			return inspect.StreamLogs(cmd.Context(), a.ui, c, pods, o)
+			o.Target = args[0]
+			return inspect.PrintLogs(cmd.Context(), a.ui, c, o)
 		},
 	}
-	a.namespaceFlag(cmd, &namespace)
+	a.namespaceFlag(cmd, &o.Namespace)
 	f := cmd.Flags()
 	f.BoolVarP(&o.Follow, "follow", "f", false, "stream logs until the containers exit")
 	f.BoolVarP(&o.Previous, "previous", "p", false, "print the logs of the previous container instance")
 	f.BoolVar(&o.Timestamps, "timestamps", false, "prefix each line with a timestamp")
 	f.StringVarP(&o.Container, "container", "c", "", "container name (default: all containers)")
-	f.DurationVar(&since, "since", 0, "only lines newer than this, such as 5m")
+	f.Var((*ageValue)(&since), "since", "only lines newer than this, such as 5m, 2d or 1w")
+	f.StringVar(&o.Grep, "grep", "", "only lines that contain this `text`")
+	f.BoolVarP(&o.Regexp, "regexp", "E", false, "read --grep as an RE2 regular expression")
+	f.BoolVar(&o.WithDependencies, "with-dependencies", false, "include the workloads that it depends on, directly or not")
 	f.Int64Var(&tail, "tail", -1, "number of recent lines to show per container; -1 means all")
 	return cmd
+}
+
+// ageValue is a duration flag that also takes days and weeks.
+type ageValue time.Duration
+
+func (v *ageValue) Type() string { return "duration" }
+
+func (v *ageValue) String() string {
+	if *v == 0 {
+		return "0" // so that the help shows no default
+	}
+	return time.Duration(*v).String()
+}
+
+func (v *ageValue) Set(text string) error {
+	age, err := inspect.ParseAge(text)
+	*v = ageValue(age)
+	return err
 }

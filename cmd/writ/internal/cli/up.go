@@ -61,6 +61,7 @@ automatically. For kubectl, use the printed kubeconfig.`,
 	registerRangeFlags(f, &o.Networks)
 	registerMonitoringFlags(f, &o.Monitoring)
 	registerNetworkFlags(f, &o.AgentOptions)
+	registerLogSizeFlag(f, &o.LogMaxBytes)
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")
 	return cmd

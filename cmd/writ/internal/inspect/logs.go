@@ -2,43 +2,52 @@ package inspect
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"sync"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
+
+var errNoPods = errors.New("has no pods")
+
+// parseLogTarget reads POD or KIND/NAME.
+func parseLogTarget(target string) (api.Kind, string, error) {
+	if !strings.Contains(target, "/") {
+		target = "pod/" + target
+	}
+	kinds, names, err := ParseResources([]string{target})
+	if err != nil {
+		return api.Kind{}, "", err
+	}
+	return kinds[0], names[0], nil
+}
 
 // FindPods resolves POD, pod/POD or a workload's KIND/NAME to pods.
 func FindPods(ctx context.Context, c api.Client, namespace, target string) ([]*corev1.Pod, error) {
-	kind, name, ok := strings.Cut(target, "/")
-	if !ok {
-		kind, name = "pod", target
-	}
-	kinds, _, err := ParseResources([]string{kind})
+	kind, name, err := parseLogTarget(target)
 	if err != nil {
 		return nil, err
 	}
-	o, err := c.Get(ctx, kinds[0].Key(namespace, name))
+	o, err := c.Get(ctx, kind.Key(namespace, name))
 	if err != nil {
 		return nil, err
 	}
-	if kinds[0].Kind == api.Pod.Kind {
+	if kind.Kind == api.Pod.Kind {
 		pod, err := api.Decode[corev1.Pod](o)
 		return []*corev1.Pod{pod}, err
 	}
 	owned, err := listOwnedPods(ctx, c, o)
 	if err == nil && len(owned) == 0 {
-		err = fmt.Errorf("%s has no pods", o.Key())
+		err = fmt.Errorf("%s %w", o.Key(), errNoPods)
 	}
 	return owned, err
 }
@@ -74,64 +83,51 @@ func listOwnedPods(ctx context.Context, c api.Client, o object.Object) ([]*corev
 	return pods, nil
 }
 
-// StreamLogs prints container logs line by line, with a prefix if there are several.
-func StreamLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, pods []*corev1.Pod, o client.LogOptions) error {
-	type source struct{ namespace, pod, container string }
-	var sources []source
+func findLogSources(ctx context.Context, c api.Client, q api.LogQuery) ([]api.LogSource, error) {
+	pods, err := FindPods(ctx, c, q.Namespace, q.Target())
+	if err != nil {
+		return nil, err
+	}
+	return listLogSources(pods, q.Container, q.InitContainers)
+}
+
+// listLogSources returns the named container of each pod, or else all of them.
+func listLogSources(pods []*corev1.Pod, container string, withInit bool) (sources []api.LogSource, err error) {
 	for _, p := range pods {
-		for _, ct := range p.Spec.Containers {
-			if o.Container == "" || o.Container == ct.Name {
-				sources = append(sources, source{p.Namespace, p.Name, ct.Name})
+		containers := p.Spec.Containers
+		if withInit || container != "" {
+			containers = slices.Concat(p.Spec.InitContainers, containers)
+		}
+		for _, c := range containers {
+			if container == "" || container == c.Name {
+				sources = append(sources, api.LogSource{Namespace: p.Namespace, Pod: p.Name, Container: c.Name})
 			}
 		}
 	}
 	if len(sources) == 0 {
-		return fmt.Errorf("no container named %q", o.Container)
+		return nil, fmt.Errorf("no container named %q", container)
 	}
-	var mu sync.Mutex
-	g, ctx := errgroup.WithContext(ctx)
-	for _, s := range sources {
-		prefix := ""
-		if len(sources) > 1 {
-			prefix = terminal.Paint(ui.Color, terminal.Dim, s.pod+"/"+s.container+" ")
-		}
-		g.Go(func() error {
-			o := o
-			o.Container = s.container
-			r, err := c.Logs(ctx, s.namespace, s.pod, o)
-			if err != nil {
-				return err
-			}
-			defer r.Close()
-			return copyLines(ui.Out, r, prefix, &mu)
-		})
-	}
-	if err := g.Wait(); err != nil && !errors.Is(err, context.Canceled) {
-		return err
-	}
-	return nil
+	return sources, nil
 }
 
-func copyLines(w io.Writer, r io.Reader, prefix string, mu *sync.Mutex) error {
-	br := bufio.NewReaderSize(r, 64<<10)
-	for {
-		line, err := br.ReadString('\n')
-		if line != "" {
-			if !strings.HasSuffix(line, "\n") {
-				line += "\n"
+// readLogLines passes each line of a container's log, without its line end, to use.
+func readLogLines(ctx context.Context, c *client.Client, source api.LogSource, o client.LogOptions, use func(line []byte) error) error {
+	o.Container = source.Container
+	r, err := c.Logs(ctx, source.Namespace, source.Pod, o)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for lines := bufio.NewReaderSize(r, 64<<10); err == nil; {
+		var line []byte
+		if line, err = lines.ReadBytes('\n'); len(line) > 0 {
+			if err := use(bytes.TrimSuffix(line, []byte{'\n'})); err != nil {
+				return err
 			}
-			mu.Lock()
-			_, werr := io.WriteString(w, prefix+line)
-			mu.Unlock()
-			if werr != nil {
-				return werr
-			}
-		}
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
 		}
 	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
 }

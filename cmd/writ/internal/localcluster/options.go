@@ -21,6 +21,7 @@ type AgentOptions struct {
 	Port, HTTPPort, HTTPSPort       uint16
 	MTU                             int
 	DNSServer                       netip.AddrPort
+	LogMaxBytes                     int64
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
 
