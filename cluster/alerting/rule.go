@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -53,6 +54,11 @@ func Compile(s Subject, name string, r api.AlertRule) (Rule, error) {
 	return Rule{Name: name, Expr: expr, Summary: r.Summary, For: time.Duration(hold), Labels: labels}, nil
 }
 
+// ListWorkloadDefaults returns those of ListDefaults that a Monitor can replace or disable.
+func ListWorkloadDefaults() []Rule {
+	return slices.DeleteFunc(ListDefaults(), func(r Rule) bool { return !strings.Contains(r.Expr, LabelWorkloadKind) })
+}
+
 // Validate returns the problems of a rule. Their paths are relative to it, such as ".expr".
 func Validate(name string, r api.AlertRule) (problems []api.Problem) {
 	add := func(path, hint, format string, args ...any) {
@@ -98,7 +104,7 @@ func expandSummary(summary string, labels map[string]string, value float64) (str
 			return out.String(), nil
 		}
 		action, rest, closed := strings.Cut(rest, "}}")
-		action = strings.TrimSpace(action)
+		action = strings.Trim(action, " ")
 		switch label, isLabel := strings.CutPrefix(action, "$labels."); {
 		case !closed:
 			return "", errors.New("{{ is not closed")

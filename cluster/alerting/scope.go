@@ -67,38 +67,47 @@ func (s Subject) listMatchers(selector *parser.VectorSelector) ([]*labels.Matche
 		w = api.WorkloadReference{Name: named.Value}
 		selector.LabelMatchers = slices.DeleteFunc(selector.LabelMatchers, func(m *labels.Matcher) bool { return m.Name == LabelWorkload || m.Name == LabelWorkloadKind })
 	}
-	name := regexp.QuoteMeta(w.Name)
 	switch source {
 	case fromCgroups: // which also has a series for the whole pod
-		return []*labels.Matcher{newRegexp(LabelPod, name+formatPodSuffix(w.Kind)), labels.MustNewMatcher(labels.MatchNotEqual, LabelContainer, "")}, nil
+		return []*labels.Matcher{newRegexp(LabelPod, formatPodPattern(w)), labels.MustNewMatcher(labels.MatchNotEqual, LabelContainer, "")}, nil
 	case fromPod:
-		return []*labels.Matcher{newRegexp(LabelPod, name+formatPodSuffix(w.Kind))}, nil
+		return []*labels.Matcher{newRegexp(LabelPod, formatPodPattern(w))}, nil
 	case fromWorkload:
 		return []*labels.Matcher{newEqual(strings.Split(getMetricName(selector), "_")[1], w.Name)}, nil
 	case fromClaim:
 		if findMatcher(selector, LabelClaim) != nil {
 			return nil, nil
 		} else if w.Kind == "" || w.Kind == api.StatefulSet.Kind {
-			return []*labels.Matcher{newRegexp(LabelClaim, ".+-"+name+"-[0-9]+")}, nil
+			name := regexp.QuoteMeta(w.Name)
+			return []*labels.Matcher{newRegexp(LabelClaim, name+"|.+-"+name+"-[0-9]+")}, nil
 		}
 	}
 	return nil, unavailable
 }
 
-// formatPodSuffix returns a pattern for what follows a workload's name in those of its pods.
-func formatPodSuffix(kind string) string {
-	const random = "-[a-z0-9]{5}"
-	switch kind {
-	case api.Pod.Kind:
-		return ""
-	case api.StatefulSet.Kind:
-		return "-[0-9]+"
-	case api.Deployment.Kind, api.CronJob.Kind:
-		return "-[a-z0-9]{6,10}" + random
-	case "":
-		return "(-[0-9]+|(-[a-z0-9]{6,10})?" + random + ")"
+// formatPodPattern returns a pattern for the names of a workload's pods. Its kind may be unknown.
+func formatPodPattern(w api.WorkloadReference) string {
+	const (
+		// Kubernetes generates suffixes without vowels, and shortens what precedes them.
+		character, maxPrefix = "[bcdfghjklmnpqrstvwxz0-9]", 58
+		random, hash, index  = "-" + character + "{5}", "-" + character + "{5,10}", "-[0-9]+"
+	)
+	name := regexp.QuoteMeta(w.Name)
+	switch {
+	case w.Kind == api.Pod.Kind:
+		return name
+	case w.Kind == api.StatefulSet.Kind:
+		return name + index
+	case len(w.Name)+len("-0123456789-") > maxPrefix:
+		return regexp.QuoteMeta((w.Name + "-")[:min(len(w.Name)+1, maxPrefix)]) + "(" + character + "|-)+"
+	case w.Kind == api.Deployment.Kind, w.Kind == api.CronJob.Kind:
+		return name + hash + random
+	case w.Kind == api.Job.Kind:
+		return name + "(" + index + ")?" + random
+	case w.Kind == "":
+		return name + "(" + index + "|(" + hash + ")?" + random + ")"
 	}
-	return random
+	return name + random
 }
 
 // NewParser returns a parser for the PromQL that Writ accepts, which has no experimental features.
@@ -122,13 +131,25 @@ func validateExpr(expr string) error {
 
 // ListOwnMetrics returns the names of the metrics that an expression reads of its own
 // workload. It returns none for an invalid expression.
-func ListOwnMetrics(expr string) (names []string) {
+func ListOwnMetrics(expr string) []string {
+	return listMetrics(expr, func(s *parser.VectorSelector) bool {
+		return getMetricName(s) != "" && findMatcher(s, LabelWorkload) == nil
+	})
+}
+
+// ListMetrics returns the names of all metrics that an expression reads, with "" for a
+// selector that has no fixed name.
+func ListMetrics(expr string) []string {
+	return listMetrics(expr, func(*parser.VectorSelector) bool { return true })
+}
+
+func listMetrics(expr string, keep func(*parser.VectorSelector) bool) (names []string) {
 	tree, err := NewParser().ParseExpr(expr)
 	if err != nil {
 		return nil
 	}
 	for _, selector := range listSelectors(tree) {
-		if name := getMetricName(selector); name != "" && findMatcher(selector, LabelWorkload) == nil && !slices.Contains(names, name) {
+		if name := getMetricName(selector); keep(selector) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -81,3 +81,8 @@ func IsBuiltin(metric string) bool {
 
 // ListBuiltins returns the metrics for which IsBuiltin holds.
 func ListBuiltins() []string { return slices.Concat(builtins[:]...) }
+
+// IsOfWorkload reports whether the series of a built-in metric belong to workloads.
+func IsOfWorkload(metric string) bool {
+	return !slices.Contains([]string{MetricDiskFree, MetricDiskSize, MetricNodeUp, MetricSyncFailing}, metric)
+}

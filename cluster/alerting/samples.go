@@ -1,0 +1,109 @@
+package alerting
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+)
+
+// maxSamples bounds a Samples.
+const maxSamples = 100_000
+
+// Samples holds series for a test of rules. They start at Unix time 0.
+type Samples struct {
+	series []promql.Series // sorted by labels
+	count  int
+}
+
+// Add parses a series in promtool's notation, such as `up{pod="a"}` and "1+1x10 _ stale",
+// and returns its metric's name. It gets the subject's labels unless it has its own.
+func (s *Samples) Add(subject Subject, series, values string, step time.Duration) (metric string, err error) {
+	if strings.Contains(values, "{") {
+		return "", errors.New("native histograms are not supported")
+	}
+	// The parser allocates whatever a repetition asks for.
+	for word := range strings.FieldsSeq(values) {
+		s.count++
+		for _, times := range strings.Split(word, "x")[1:] {
+			n, err := strconv.ParseUint(times, 10, 64)
+			if err != nil {
+				return "", fmt.Errorf("%q needs a decimal count after x", word)
+			}
+			s.count += int(min(n, maxSamples))
+		}
+		if s.count > maxSamples {
+			return "", fmt.Errorf("a test has at most %d samples", maxSamples)
+		}
+	}
+	own, err := NewParser().ParseMetric(series)
+	if err != nil {
+		return "", err
+	}
+	_, sequence, err := NewParser().ParseSeriesDesc("{} " + values)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("invalid values: %w", err)
+	case len(sequence) == 0 || !own.Has(LabelMetric):
+		return "", errors.New("a series needs a metric name and values")
+	}
+	b := labels.NewBuilder(own)
+	for name, value := range subject.Labels() {
+		if isForeign := own.Has(LabelWorkload) && own.Get(LabelWorkload) != subject.Workload.Name; !own.Has(name) && (name == LabelNamespace || !isForeign) {
+			b.Set(name, value)
+		}
+	}
+	added := promql.Series{Metric: b.Labels()}
+	for i, v := range sequence {
+		if !v.Omitted {
+			added.Floats = append(added.Floats, promql.FPoint{T: int64(i) * step.Milliseconds(), F: v.Value})
+		}
+	}
+	i, exists := slices.BinarySearchFunc(s.series, added, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	if exists {
+		return "", fmt.Errorf("another series also has the labels %s", added.Metric)
+	}
+	s.series = slices.Insert(s.series, i, added)
+	return own.Get(LabelMetric), nil
+}
+
+// Querier implements storage.Queryable.
+func (s *Samples) Querier(from, to int64) (storage.Querier, error) {
+	byTime := func(p promql.FPoint, t int64) int { return cmp.Compare(p.T, t) }
+	return &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+		set := &seriesSet{}
+		for _, series := range s.series {
+			if labels.Selector(matchers).Matches(series.Metric) {
+				first, _ := slices.BinarySearchFunc(series.Floats, from, byTime)
+				series.Floats = series.Floats[first:] // its iterator seeks linearly
+				set.rest = append(set.rest, series)
+			}
+		}
+		return set
+	}}, nil
+}
+
+type seriesSet struct {
+	current promql.Series
+	rest    []promql.Series
+}
+
+func (s *seriesSet) Next() bool {
+	if len(s.rest) == 0 {
+		return false
+	}
+	s.current, s.rest = s.rest[0], s.rest[1:]
+	return true
+}
+
+func (s *seriesSet) At() storage.Series              { return promql.NewStorageSeries(s.current) }
+func (*seriesSet) Err() error                        { return nil }
+func (*seriesSet) Warnings() annotations.Annotations { return nil }
