@@ -6,6 +6,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	smd "sigs.k8s.io/structured-merge-diff/v6/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -54,7 +55,7 @@ func (r *reader) goRef(t reflect.Type) smd.TypeRef {
 		return smd.TypeRef{NamedType: &name}
 	case reflect.TypeFor[runtime.RawExtension]():
 		return smd.TypeRef{Inlined: deduced(smd.Atomic)}
-	case reflect.TypeFor[metav1.Time](), reflect.TypeFor[api.PortName](), reflect.TypeFor[[]byte]():
+	case reflect.TypeFor[metav1.Time](), reflect.TypeFor[api.PortName](), reflect.TypeFor[intstr.IntOrString](), reflect.TypeFor[[]byte]():
 		return scalar(smd.Untyped)
 	}
 	switch t.Kind() {
