@@ -128,8 +128,18 @@ var (
 		}, map[string][]string{"ports": append([]string{`{"80": {"port": 80}}`, `{"a-name-too-long1": {"port": 80}}`}, badPorts...)}),
 		brief.with("Worker", "worker", nil, map[string][]string{
 			"replicas": {`0`, `3`},
+			"metrics":  {`{"port": 9090}`},
 			"probes":   {`{}`, `{"http": {"port": 80}}`, `{"exec": {"command": ["x"]}}`, `{"live": {"tcp": {"port": 80}}}`},
-		}, map[string][]string{"replicas": {`-1`}, "probes": append([]string{`{"http": {}}`, `{"tcp": {}}`}, badProbes...), "ports": {`{}`}}),
+		}, map[string][]string{"replicas": {`-1`}, "probes": append([]string{`{"http": {}}`, `{"tcp": {}}`}, badProbes...), "ports": {`{}`}, "metrics": {`{"port": "http"}`}}),
+		twin{}.with("App", "app", []string{`"image": "x:1"`, `"ports": {"http": {"port": 80}, "admin": {"port": 9}}`}, map[string][]string{
+			"metrics": {`{"port": "admin"}`, `{"port": 9090, "path": "/m"}`},
+			"status":  {`{}`, `{"port": "http", "path": "/s"}`},
+			"alerts":  {`{}`, `{"CrashLoop": {"disabled": true}, "Slow": {"expr": "x > 1", "for": "1m", "severity": "info", "summary": "{{ $value }}"}}`},
+		}, map[string][]string{
+			"metrics": {`{}`, `{"port": "nope"}`, `{"port": 0}`, `{"port": 80, "path": "m"}`, `"http"`},
+			"status":  {`{"port": "nope"}`, `{"pth": "/"}`},
+			"alerts":  {`{"A": "up"}`, `{"A": {"exp": "up"}}`, `{"A": {"expr": "up", "for": 5}}`, `{"A": {"expr": "up", "severity": "page"}}`},
+		}),
 		brief.with("Job", "job", nil, task, badTask),
 		brief.with("CronJob", "cronJob", []string{`"schedule": "*/5 0-3 * * 1,2"`}, cron(task, map[string][]string{
 			"schedule":         {`"0 3 * * *"`, `"@daily"`, `"@every 1h30m"`, `" 0  3\t* * MON "`},
@@ -173,7 +183,7 @@ var (
 		}),
 	}
 	task = map[string][]string{
-		"retries": {`0`, `6`}, "timeout": {`600`}, "completions": {`3`}, "parallelism": {`0`, `2`}, "restart": {`"Never"`, `"OnFailure"`},
+		"retries": {`0`, `6`}, "timeout": {`600`}, "completions": {`3`}, "parallelism": {`0`, `2`}, "restart": {`"Never"`, `"OnFailure"`}, "status": {`{"port": 1}`},
 	}
 	badTask = map[string][]string{
 		"retries": {`-1`, `"3"`}, "timeout": {`-1`, `"10m"`}, "completions": {`-1`}, "parallelism": {`-1`, `1.5`}, "restart": {`"Always"`, `true`}, "replicas": {`1`},

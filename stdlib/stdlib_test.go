@@ -102,7 +102,7 @@ func TestMistakes(t *testing.T) {
 		name, cue, jsonnet string
 		wantCUE, want      string
 	}{
-		{"unknown field", `replica: 2`, `replica: 2`, "replica: field not allowed", "has no field replica; it has args"},
+		{"unknown field", `replica: 2`, `replica: 2`, "replica: field not allowed", "has no field replica; it has alerts, args"},
 		{"bad name of a port", `ports: "HTTP": port: 80`, `ports: { HTTP: { port: 80 } }`, "ports.HTTP: field not allowed", "ports.HTTP: the name of a port is lower-case"},
 		{"port that is no number", `ports: http: port: "80"`, `ports: { http: { port: '80' } }`, `ports.http.port`, `ports.http.port: must be an integer from 1 to 65535, not "80"`},
 		{"negative replicas", `replicas: -1`, `replicas: -1`, "replicas must be an integer, 0 or more", "replicas: must be an integer"},

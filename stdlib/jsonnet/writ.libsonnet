@@ -63,7 +63,7 @@ local replicated(at, kind, name, given, ports) =
     },
   };
 
-local replicatedFields(name, ports) = workload.fields(name) {
+local replicatedFields(name, spec, ports) = workload.fields(name, spec, ports) {
   replicas(at, v): if v == null then v else c.count(at, v),
   autoscale: scaling.autoscale,
   disruptionBudget: scaling.budget,
@@ -74,7 +74,7 @@ local replicatedFields(name, ports) = workload.fields(name) {
 local server(at, kind, name, spec) =
   local stateful = kind == 'StatefulSet';
   local ports = c.map(c.portName, service.port(named=false))(at + '.ports', service.get(c.object(at, spec), 'ports', {}));
-  local s = c.record(replicatedFields(name, ports) {
+  local s = c.record(replicatedFields(name, spec, ports) {
     ports(at, v): ports,
     offer: service.offerTerms,
     ingress: ingress.check(std.objectFields(ports)),
@@ -89,7 +89,7 @@ local server(at, kind, name, spec) =
   });
 
 local taskDefaults = { retries: 3, restart: 'Never' };
-local taskFields(name) = workload.fields(name) {
+local taskFields(name, spec) = workload.fields(name, spec) {
   retries: c.count,
   timeout: c.seconds,
   completions: c.count,
@@ -120,13 +120,13 @@ local task(s, template) = {
   // worker is a Deployment without a Service: an app without ports.
   worker(name, spec)::
     local at = 'worker ' + std.toString(name);
-    local s = c.record(replicatedFields(name, {}), ['image'])(at, spec);
+    local s = c.record(replicatedFields(name, spec, {}), ['image'])(at, spec);
     checked(at, s, replicated(at, 'Deployment', c.workloadName(at + '.name', name), s, {}).documents),
 
   // job runs pods to completion.
   job(name, spec)::
     local at = 'job ' + std.toString(name);
-    local s = taskDefaults + c.record(taskFields(name), ['image'])(at, spec);
+    local s = taskDefaults + c.record(taskFields(name, spec), ['image'])(at, spec);
     local named = c.workloadName(at + '.name', name);
     local w = workload.of('Job', named, s);
     checked(at, s, w.documents {
@@ -136,7 +136,7 @@ local task(s, template) = {
   // cronJob runs a Job on a schedule.
   cronJob(name, spec)::
     local at = 'cronJob ' + std.toString(name);
-    local s = taskDefaults { concurrency: 'Forbid', suspend: false } + c.record(taskFields(name) {
+    local s = taskDefaults { concurrency: 'Forbid', suspend: false } + c.record(taskFields(name, spec) {
       schedule: c.schedule,
       timeZone: c.timeZone,
       concurrency: c.oneOf(['Forbid', 'Allow', 'Replace']),

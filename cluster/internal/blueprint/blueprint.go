@@ -49,7 +49,7 @@ func Expand(b *api.Blueprint, v Values) ([]object.Object, *api.Problem) {
 // kinds are those that a Blueprint can create, in order. None gives rights in the API.
 var kinds = []api.Kind{
 	api.ServiceAccount, api.Secret, api.ConfigMap, api.PersistentVolumeClaim, api.NetworkPolicy, api.DisruptionBudget,
-	api.Service, api.OfferKind, api.DependencyKind, api.Deployment, api.StatefulSet, api.CronJob,
+	api.Service, api.OfferKind, api.DependencyKind, api.Deployment, api.StatefulSet, api.CronJob, api.MonitorKind,
 }
 
 func findKind(o object.Object) int {

@@ -123,9 +123,7 @@ package app
 	// (start) probes.
 	probes?: #Probes
 
-	// _ports are what the pods listen on, by name.
-	_ports: {...}
-
+	_ports:    _
 	_kind:     _
 	_meta:     _
 	_selector: _

@@ -30,6 +30,14 @@ import (
 	// All other connections are denied.
 	dependencies: [#Name]: #Dependency
 
+	// metrics is where the pods serve Prometheus metrics.
+	metrics?: #Metrics
+	// status is where the pods serve a status message.
+	status?: #Status
+	// alerts are by name, such as HighErrorRate. One with the name of a default
+	// alert replaces it.
+	alerts?: [string]: #Alert
+
 	// sidecars start first and run as long as the main container.
 	sidecars?: [#Name]: #Sidecar
 	// initContainers run to completion in order, after the sidecars have started.
@@ -61,6 +69,8 @@ import (
 		if _compat.selector == _|_ {"labels": {labels, _selector}}
 		if _compat.selector != _|_ if len(labels) > 0 {"labels": labels}
 	}
+	// _ports are what the pods listen on, by name.
+	_ports: {...}
 	// _claims are a StatefulSet's volume claim templates.
 	_claims: {...}
 	_container: {
@@ -148,6 +158,25 @@ import (
 				kind:       "ConfigMap"
 				metadata: _meta & {"name": "\(name)-config"}
 				data: config
+			}
+		}
+		if metrics != _|_ || status != _|_ || alerts != _|_ {
+			monitor: {
+				apiVersion: "writ.dev/v1alpha1"
+				kind:       "Monitor"
+				metadata: _meta & {"name": name}
+				spec: {
+					...
+					workload: {kind: _kind, "name": name}
+					if metrics != _|_ {
+						"metrics": (_#Endpoint & {#at: "metrics", #spec: metrics, #port: metrics.port, #ports: _ports, #compat: _compat}).out
+					}
+					if status != _|_ {
+						let Port = [if status.port != _|_ {status.port}, if metrics != _|_ {metrics.port}, "http"][0]
+						"status": (_#Endpoint & {#at: "status", #spec: status, #port: Port, #ports: _ports, #compat: _compat}).out
+					}
+					if alerts != _|_ {"alerts": alerts}
+				}
 			}
 		}
 		if rbac != _|_ {

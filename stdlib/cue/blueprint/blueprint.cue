@@ -21,6 +21,7 @@ package blueprint
 	// documents are the ServiceClass and the Blueprint.
 	documents: (_#Server & {
 		class:   "postgres"
+		title:   "Postgres"
 		"image": image
 		"uid":   uid
 		gid:     uid
@@ -38,6 +39,7 @@ package blueprint
 	// documents are the ServiceClass and the Blueprint.
 	documents: (_#Server & {
 		class:   "redis"
+		title:   "Redis"
 		"image": image
 		uid:     999
 		gid: [if image =~ _alpine {1000}, 999][0]
@@ -51,6 +53,7 @@ package blueprint
 
 _#Server: {
 	class:  string
+	title:  string
 	image:  string
 	uid:    int
 	gid:    int
@@ -84,7 +87,17 @@ _#Server: {
 			{apiVersion: "v1", kind: "Service", spec: {selector: Labels, ports: [{name: class, "port": port}]}},
 			{apiVersion: "writ.dev/v1alpha1", kind: "Offer", spec: backend: workload: {kind: "StatefulSet", name: Name}},
 			{apiVersion: "apps/v1", kind: "StatefulSet", spec: {serviceName: Name, selector: matchLabels: Labels, template: {metadata: labels: Labels, spec: Pod}}},
+			{apiVersion: "writ.dev/v1alpha1", kind: "Monitor", spec: {workload: {kind: "StatefulSet", name: Name}, alerts: Alerts}},
 		] {o, metadata: name: Name}]
+	}
+	let Alerts = {
+		"\(title)Down": {expr: "max(kube_statefulset_status_replicas_ready) == 0", "for": "1m", severity: "critical", summary: "the server is not ready"}
+		"\(title)Restarted": {expr: "sum(changes(kube_pod_container_status_restarts_total[15m])) > 0", summary: "the server restarted in the last 15 minutes"}
+		"\(title)MemoryHigh": {
+			expr:    #"max(container_memory_working_set_bytes) > 0.9 * max(kube_pod_container_resource_limits{resource="memory"})"#
+			"for":   "5m"
+			summary: "the server uses over 90% of its memory limit"
+		}
 	}
 	let Pod = {
 		automountServiceAccountToken: false

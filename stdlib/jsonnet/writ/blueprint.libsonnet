@@ -257,6 +257,16 @@ local dumps = {
   },
 };
 
+local alerts(title) = {
+  [title + 'Down']: { expr: 'max(kube_statefulset_status_replicas_ready) == 0', 'for': '1m', severity: 'critical', summary: 'the server is not ready' },
+  [title + 'Restarted']: { expr: 'sum(changes(kube_pod_container_status_restarts_total[15m])) > 0', summary: 'the server restarted in the last 15 minutes' },
+  [title + 'MemoryHigh']: {
+    expr: 'max(container_memory_working_set_bytes) > 0.9 * max(kube_pod_container_resource_limits{resource="memory"})',
+    'for': '5m',
+    summary: 'the server uses over 90% of its memory limit',
+  },
+};
+
 local server(class, image, uid, gid, port, binding, script) = {
   local pod = {
     automountServiceAccountToken: false,
@@ -293,6 +303,7 @@ local server(class, image, uid, gid, port, binding, script) = {
       document('v1', 'Service', name, { selector: labels, ports: [{ name: class, port: port }] }),
       document('writ.dev/v1alpha1', 'Offer', name, { backend: { workload: { kind: 'StatefulSet', name: name } } }),
       document('apps/v1', 'StatefulSet', name, { serviceName: name, selector: { matchLabels: labels }, template: { metadata: { labels: labels }, spec: pod } }),
+      document('writ.dev/v1alpha1', 'Monitor', name, { workload: { kind: 'StatefulSet', name: name }, alerts: alerts(std.asciiUpper(class[0]) + class[1:]) }),
     ],
   }),
 };

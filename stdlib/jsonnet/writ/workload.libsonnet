@@ -3,6 +3,7 @@
 
 local c = import 'check.libsonnet';
 local container = import 'container.libsonnet';
+local monitor = import 'monitor.libsonnet';
 local override = import 'override.libsonnet';
 local security = import 'security.libsonnet';
 local service = import 'service.libsonnet';
@@ -14,13 +15,17 @@ local sha256 = if 'sha256' in std then std.sha256 else import 'sha256.libsonnet'
 local label = 'app.kubernetes.io/name';
 
 {
-  // fields are those that every workload has, with the check of each.
-  fields(name):: container.fields {
+  // fields are those that every workload has, with the check of each. spec is
+  // the workload's, and ports are its ports by name.
+  fields(name, spec={}, ports={}):: container.fields {
     namespace: c.name,
     config: c.map(c.fileName, c.string),
     configDir: c.path,
     mounts: c.map(c.name, volume.mount),
     dependencies: c.map(c.name, service.dependency),
+    metrics(at, v): monitor.endpoint(std.objectFields(ports), at, v),
+    status(at, v): monitor.status(std.objectFields(ports), spec, at, v),
+    alerts: monitor.alerts,
     sidecars: c.map(c.name, container.sidecar),
     initContainers: c.list(container.init),
     securityContext: security.context,
@@ -83,6 +88,7 @@ local label = 'app.kubernetes.io/name';
       documents:: {
         serviceAccount: { apiVersion: 'v1', kind: 'ServiceAccount', metadata: w.meta(name) },
         [if hasConfig then 'configMap']: { apiVersion: 'v1', kind: 'ConfigMap', metadata: w.meta(name + '-config'), data: config },
+        [if 'metrics' in s || 'status' in s || 'alerts' in s then 'monitor']: monitor.document(w.meta(name), { kind: kind, name: name }, s),
       } + service.edges({ kind: kind, name: name }, name, w.meta, dependencies) + (
         if 'rbac' in s then security.documents(s.rbac, kind, name, w.meta, dependencies) else {}
       ),
