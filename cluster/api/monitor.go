@@ -6,6 +6,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Monitor declares the metrics, status message and alerts of one workload.
@@ -50,6 +52,16 @@ type AlertRule struct {
 	Summary string `json:"summary,omitempty"`
 	// Disabled turns the alert off, also a default one.
 	Disabled bool `json:"disabled,omitempty"`
+}
+
+// WorkloadKey returns the key of the Monitor's workload.
+func (m *Monitor) WorkloadKey() object.Key {
+	for _, k := range Workloads {
+		if k.Kind == m.Spec.Workload.Kind {
+			return k.Key(m.Namespace, m.Spec.Workload.Name)
+		}
+	}
+	return object.Key{}
 }
 
 // DeepCopyObject copies through JSON.

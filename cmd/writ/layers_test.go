@@ -106,13 +106,13 @@ render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib 
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/api cluster/object
-render/check: render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
+render/check: cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag render/internal/mention
 render/locate: lang/diag lang
-render/test: render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project render/internal/catalog
+render/test: cluster/access cluster/alerting cluster/object render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project render/internal/catalog
 render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
@@ -147,7 +147,7 @@ apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/record: cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
-apply/internal/lower: cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
+apply/internal/lower: cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
 apply/diagram: apply/internal/display

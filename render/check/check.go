@@ -85,13 +85,16 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 		c.findings(unconnected(b.Documents))
 	}
 	ofPods := o.Policies != nil || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return limitsOthers(d.Object) })
-	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) }) {
+	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool {
+		return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) || api.MonitorKind.Is(d.Object)
+	}) {
 		all := servedOf(b.Documents, judged)
 		var pods pods
 		if ofPods {
 			pods = podsOf(b.Documents)
 		}
 		c.findings(dependencies(all))
+		c.findings(checkMonitors(all))
 		if !o.Anywhere {
 			c.findings(atOdds(all))
 		}

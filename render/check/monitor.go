@@ -1,0 +1,176 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/alerting"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// codeIneffective is an alert that cannot fire, or that disables nothing.
+const codeIneffective = "IneffectiveAlert"
+
+// monitorChecker applies the rules of Monitors that depend on other documents.
+type monitorChecker struct {
+	state access.State
+	// declared has the first Monitor that sets a path for a workload.
+	declared map[monitorField]string
+	found    []Finding
+}
+
+type monitorField struct {
+	namespace string
+	workload  api.WorkloadReference
+	path      string
+}
+
+func checkMonitors(documents []checked) []Finding {
+	var monitors []checked
+	for _, g := range documents {
+		if api.MonitorKind.Is(g.object) {
+			monitors = append(monitors, g)
+		}
+	}
+	if len(monitors) == 0 {
+		return nil
+	}
+	c := &monitorChecker{state: stateOf(documents), declared: map[monitorField]string{}}
+	for _, step := range []func(checked, *api.Monitor){c.checkDuplicates, c.checkWorkload, c.checkAlerts} {
+		for _, g := range monitors {
+			if m, err := api.Decode[api.Monitor](g.object); err == nil {
+				step(g, m)
+			}
+		}
+	}
+	return c.found
+}
+
+// add ignores a document that is invalid by itself, since its errors come first.
+func (c *monitorChecker) add(s Severity, g checked, code, path, hint, format string, args ...any) {
+	if g.good {
+		c.found = append(c.found, finding(s, g.object.Key(), g.origin, api.Problem{Code: code, Path: path, Hint: hint, Message: fmt.Sprintf(format, args...)}))
+	}
+}
+
+func (c *monitorChecker) checkDuplicates(g checked, m *api.Monitor) {
+	declare := func(path string) {
+		field := monitorField{m.Namespace, m.Spec.Workload, path}
+		if other, ok := c.declared[field]; ok {
+			c.add(Error, g, api.CodeDuplicate, path, "keep one of them", "Monitor %s also declares this for %s %s", other, m.Spec.Workload.Kind, m.Spec.Workload.Name)
+		} else {
+			c.declared[field] = m.Name
+		}
+	}
+	if m.Spec.Metrics != nil {
+		declare(".spec.metrics")
+	}
+	if m.Spec.Status != nil {
+		declare(".spec.status")
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
+		declare(api.FieldPath(".spec.alerts", name))
+	}
+}
+
+func (c *monitorChecker) checkWorkload(g checked, m *api.Monitor) {
+	k := m.WorkloadKey()
+	o, ok := c.state.Get(k)
+	if !ok {
+		if !c.isProvisioned(k) { // it may be in the cluster already
+			var names []string
+			for o := range c.state.List(k.Group, k.Kind, k.Namespace) {
+				names = append(names, o.Name())
+			}
+			hint := "name a workload of the Monitor's namespace"
+			if near := api.Nearest(k.Name, names); near != "" {
+				hint = api.DidYouMean(near)
+			}
+			c.add(Warning, g, api.CodeNotFound, ".spec.workload.name", hint, "%s %s/%s does not exist in these documents", k.Kind, k.Namespace, k.Name)
+		}
+		return
+	}
+	template, _ := api.PodTemplate(o)
+	if template == nil {
+		return
+	}
+	var names []string
+	for _, container := range slices.Concat(template.Spec.InitContainers, template.Spec.Containers) {
+		for _, p := range container.Ports {
+			if p.Name != "" && (p.Protocol == "" || p.Protocol == corev1.ProtocolTCP) {
+				names = append(names, p.Name)
+			}
+		}
+	}
+	check := func(path string, e *api.MonitorEndpoint) {
+		if e != nil && e.Port.Type == intstr.String && !slices.Contains(names, e.Port.StrVal) {
+			c.add(Error, g, api.CodePort, path, "use a number, or one of: ["+strings.Join(names, ", ")+"]", "%s %s/%s has no TCP port %s", k.Kind, k.Namespace, k.Name, e.Port.StrVal)
+		}
+	}
+	check(".spec.metrics.port", m.Spec.Metrics)
+	check(".spec.status.port", m.Spec.Status)
+}
+
+// isProvisioned reports whether a workload has the name of an instance of a class.
+func (c *monitorChecker) isProvisioned(k object.Key) bool {
+	return slices.ContainsFunc(access.ListDependencies(c.state, k.Namespace), func(d *api.Dependency) bool {
+		return d.Spec.Target.Provisions() && strings.HasPrefix(k.Name+"-", d.TargetService().Name+"-")
+	})
+}
+
+func (c *monitorChecker) checkAlerts(g checked, m *api.Monitor) {
+	_, isScraped := c.declared[monitorField{m.Namespace, m.Spec.Workload, ".spec.metrics"}]
+	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
+		rule, path := m.Spec.Alerts[name], api.FieldPath(".spec.alerts", name)
+		if rule.Disabled {
+			var defaults []string
+			for _, r := range alerting.ListWorkloadDefaults() {
+				defaults = append(defaults, r.Name)
+			}
+			if rule.Expr == "" && !slices.Contains(defaults, name) {
+				c.add(Warning, g, codeIneffective, path, "use one of: "+strings.Join(defaults, ", "), "%s is no default alert of a workload, so nothing is disabled", name)
+			}
+			continue
+		}
+		for _, metric := range alerting.ListOwnMetrics(rule.Expr) {
+			if hint := explainMissingMetric(metric, isScraped); hint != "" {
+				c.add(Warning, g, codeIneffective, path+".expr", hint, "alert %s reads %s, which %s %s does not have", name, metric, m.Spec.Workload.Kind, m.Spec.Workload.Name)
+			}
+		}
+	}
+}
+
+// explainMissingMetric returns a hint if a workload cannot have a metric, and else "".
+func explainMissingMetric(metric string, isScraped bool) string {
+	near := api.Nearest(metric, alerting.ListBuiltins())
+	switch {
+	case alerting.IsBuiltin(metric) && alerting.IsOfWorkload(metric):
+		return ""
+	case alerting.IsBuiltin(metric):
+		return "it describes a node or a Source, and has a default alert"
+	case near != "" && (!isScraped || isTypo(metric, near)):
+		return fmt.Sprintf("the nearest built-in metric is %s", near)
+	case !isScraped:
+		return `declare where the pods serve their metrics, as in metrics: {port: "http"}`
+	}
+	return ""
+}
+
+// isTypo reports whether two names differ in at most two adjacent characters. An
+// application's own metric may well resemble a built-in one more loosely.
+func isTypo(a, b string) bool {
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return max(len(a), len(b)) <= 2
+}
