@@ -142,7 +142,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p := newPlanner(c, kinds, b, o)
-	p.release, p.given, p.warnings = r, given, r.warnings
+	p.release, p.given, p.warnings, p.alertOrigins = r, given, r.warnings, listAlertOrigins(b)
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
@@ -249,6 +249,8 @@ type planner struct {
 	finished, expiring []object.Key
 	// awaited is api.ReleaseSpec.Awaiting.
 	awaited []object.Key
+	// alertOrigins is api.ReleaseSpec.AlertOrigins.
+	alertOrigins map[string]string
 	// dropsLeftovers says that an object which was left for later is gone.
 	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.

@@ -176,7 +176,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
-	}}
+	}, AlertOrigins: p.alertOrigins}
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {
 		if p.Action == Delete || p.Action == Orphan {
@@ -230,6 +230,7 @@ func (r *release) tells(spec api.ReleaseSpec, finished []object.Key) bool {
 	return r.spec.Digest == spec.Digest &&
 		r.spec.PendingHooks == spec.PendingHooks &&
 		slices.Equal(inventory, spec.Inventory) &&
+		maps.Equal(r.spec.AlertOrigins, spec.AlertOrigins) &&
 		maps.Equal(r.spec.Inputs, spec.Inputs)
 }
 
