@@ -37,6 +37,18 @@ type Kubernetes struct {
 	DNS string
 	// Services describes Services outside the documents, by "namespace/name".
 	Services map[string]ForeignService
+	// Prometheus is nil if Monitors are left out.
+	Prometheus *Prometheus
+}
+
+// Prometheus describes a server that the Prometheus Operator runs.
+type Prometheus struct {
+	// Service is "namespace/name:port". The server's pods are in that namespace.
+	Service string
+	// Selector has the labels of the server's pods.
+	Selector map[string]string
+	// Labels are those by which it selects PodMonitors and PrometheusRules.
+	Labels map[string]string
 }
 
 // ForeignService says where a Service leads: to pods, to addresses, or to both.
@@ -58,6 +70,7 @@ func (k *Kubernetes) Override(over *Kubernetes) *Kubernetes {
 	}
 	merged := *over
 	merged.Dependencies, merged.Hosts, merged.DNS = cmp.Or(over.Dependencies, k.Dependencies), cmp.Or(over.Hosts, k.Hosts), cmp.Or(over.DNS, k.DNS)
+	merged.Prometheus = cmp.Or(over.Prometheus, k.Prometheus)
 	if over.ClusterCIDRs == nil {
 		merged.ClusterCIDRs = k.ClusterCIDRs
 	}
@@ -69,7 +82,7 @@ func (k *Kubernetes) Override(over *Kubernetes) *Kubernetes {
 
 func (r *projectReader) readKubernetes(n *yaml.Node, at string) *Kubernetes {
 	k := &Kubernetes{Services: map[string]ForeignService{}}
-	r.fields(n, at, []string{"dependencies", "hosts", "clusterCIDRs", "dns", "services"}, func(key string, v *yaml.Node) {
+	r.fields(n, at, []string{"dependencies", "hosts", "clusterCIDRs", "dns", "services", "prometheus"}, func(key string, v *yaml.Node) {
 		switch at := at + "." + key; key {
 		case "dependencies":
 			k.Dependencies = r.readChoice(v, at, DependenciesEnforce, DependenciesProvision, DependenciesSkip)
@@ -80,6 +93,8 @@ func (r *projectReader) readKubernetes(n *yaml.Node, at string) *Kubernetes {
 		case "dns":
 			k.DNS = r.text(v, at)
 			r.checkServiceName(k.DNS, v, at)
+		case "prometheus":
+			k.Prometheus = r.readPrometheus(v, at)
 		case "services":
 			r.fields(v, at, nil, func(name string, v *yaml.Node) {
 				r.checkServiceName(name, v, at+"."+name)
@@ -88,6 +103,44 @@ func (r *projectReader) readKubernetes(n *yaml.Node, at string) *Kubernetes {
 		}
 	})
 	return k
+}
+
+func (r *projectReader) readPrometheus(n *yaml.Node, at string) *Prometheus {
+	p := &Prometheus{Service: "monitoring/prometheus-operated:9090", Selector: map[string]string{"app.kubernetes.io/name": "prometheus"}}
+	r.fields(n, at, []string{"service", "selector", "labels"}, func(key string, v *yaml.Node) {
+		switch at := at + "." + key; key {
+		case "service":
+			p.Service = r.text(v, at)
+			if name, port, _ := strings.Cut(p.Service, ":"); isPort(port) {
+				r.checkServiceName(name, v, at)
+			} else {
+				r.fail(nodePos(v), at, fmt.Sprintf("%q has no valid port", p.Service), "write NAMESPACE/NAME:PORT")
+			}
+		case "selector":
+			if p.Selector = r.readLabels(v, at, "copy labels of Prometheus' pods"); len(p.Selector) == 0 {
+				r.fail(nodePos(v), at, "is empty, which would admit every pod of the namespace", "copy labels of Prometheus' pods")
+			}
+		case "labels":
+			p.Labels = r.readLabels(v, at, "copy the matchLabels of Prometheus' podMonitorSelector and ruleSelector")
+		}
+	})
+	return p
+}
+
+func (r *projectReader) readLabels(n *yaml.Node, at, hint string) map[string]string {
+	labels := map[string]string{}
+	r.fields(n, at, nil, func(name string, v *yaml.Node) {
+		labels[name] = r.text(v, at+"."+name)
+		if problems := append(validation.IsQualifiedName(name), validation.IsValidLabelValue(labels[name])...); len(problems) > 0 {
+			r.fail(nodePos(v), at+"."+name, "is not a valid label: "+problems[0], hint)
+		}
+	})
+	return labels
+}
+
+func isPort(s string) bool {
+	number, err := strconv.ParseUint(s, 10, 16)
+	return err == nil && number > 0 || len(validation.IsValidPortName(s)) == 0
 }
 
 func (r *projectReader) readChoice(n *yaml.Node, at string, choices ...string) string {
@@ -121,12 +174,7 @@ func (r *projectReader) readForeignService(n *yaml.Node, at string) ForeignServi
 	r.fields(n, at, []string{"selector", "cidrs", "ports"}, func(key string, v *yaml.Node) {
 		switch at := at + "." + key; key {
 		case "selector":
-			r.fields(v, at, nil, func(name string, v *yaml.Node) {
-				s.Selector[name] = r.text(v, at+"."+name)
-				if problems := append(validation.IsQualifiedName(name), validation.IsValidLabelValue(s.Selector[name])...); len(problems) > 0 {
-					r.fail(nodePos(v), at+"."+name, "is not a valid label: "+problems[0], "copy the Service's spec.selector")
-				}
-			})
+			s.Selector = r.readLabels(v, at, "copy the Service's spec.selector")
 		case "cidrs":
 			s.CIDRs = r.readCIDRs(v, at)
 		case "ports":
@@ -142,10 +190,6 @@ func (r *projectReader) readForeignService(n *yaml.Node, at string) ForeignServi
 }
 
 func (r *projectReader) readForeignPort(n *yaml.Node, at string) ForeignPort {
-	isPort := func(s string) bool {
-		number, err := strconv.ParseUint(s, 10, 16)
-		return err == nil && number > 0 || len(validation.IsValidPortName(s)) == 0
-	}
 	ports, protocol, _ := strings.Cut(resolved(n).Value, "/")
 	port, target, _ := strings.Cut(ports, ":")
 	p := ForeignPort{port, cmp.Or(target, port), cmp.Or(protocol, "TCP")}

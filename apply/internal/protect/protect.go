@@ -89,6 +89,7 @@ var stateless = map[string][]string{
 	"scheduling.k8s.io":            {"PriorityClass"},
 	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
 	"cilium.io":                    {"CiliumNetworkPolicy"},
+	"monitoring.coreos.com":        {"PodMonitor", "PrometheusRule"},
 	api.Group:                      {"Dependency", "Monitor", "Offer", "Blueprint", "ServiceClass", "Source"},
 }
 
