@@ -63,6 +63,15 @@ api: app.#App & {
 		cache: {class: "redis", start: "ready"}
 		supplier: service: "example.com:80"
 	}
+	metrics: port: "http"
+	status: path:  "/statusz"
+	// shop_test.cue tests it.
+	alerts: DatabaseUnreachable: {
+		expr:     "count(shop_database_up == 0)"
+		for:      "15s"
+		severity: "critical"
+		summary:  "{{ $value }} pods cannot reach the database"
+	}
 }
 
 // On a shared cluster an administrator applies these once, for all teams.

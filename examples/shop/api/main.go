@@ -26,12 +26,15 @@ func main() {
 	defer stop()
 	s := shop{db: sql.OpenDB(boundPostgres{})}
 	s.db.SetConnMaxLifetime(5 * time.Minute) // well within the overlap of a rotation
+	m := &monitor{ping: s.db.PingContext}
 	mux := http.NewServeMux()
 	mux.Handle("GET /healthz", handler(s.ensureSchema))
-	mux.Handle("GET /api/orders", handler(s.listOrders))
-	mux.Handle("POST /api/orders", handler(s.addOrder))
-	mux.Handle("GET /api/supplier", callExternal(os.Getenv("SUPPLIER_URL")))
-	mux.Handle("GET /api/tracker", callExternal(os.Getenv("TRACKER_URL")))
+	mux.HandleFunc("GET /metrics", m.serveMetrics)
+	mux.HandleFunc("GET /statusz", m.serveStatus)
+	mux.Handle("GET /api/orders", m.count(handler(s.listOrders)))
+	mux.Handle("POST /api/orders", m.count(handler(s.addOrder)))
+	mux.Handle("GET /api/supplier", m.count(callExternal(os.Getenv("SUPPLIER_URL"))))
+	mux.Handle("GET /api/tracker", m.count(callExternal(os.Getenv("TRACKER_URL"))))
 
 	server := &http.Server{Addr: ":8080", Handler: http.TimeoutHandler(mux, 20*time.Second, "timeout"), ReadTimeout: 20 * time.Second}
 	go func() {
