@@ -35,6 +35,7 @@ type spec struct {
 	entry    string
 	inputs   map[string]string
 	expect   []expectation
+	alerts   *alertSpec
 	snapshot string // the golden file's name without extension, or ""
 }
 
@@ -51,10 +52,11 @@ type expectation struct {
 // The fields of a test. A fact has some of facts, a rendering of renderings.
 var (
 	facts      = []string{"holds", "got", "want", "value"}
-	renderings = []string{"unit", "entry", "values", "expect", "snapshot"}
+	renderings = append([]string{"unit", "entry", "values", "expect", "snapshot"}, alertFields...)
 	anyTest    = []string{"env", "inputs", "fail", "message"}
 	allFields  = slices.Concat(facts, renderings, anyTest)
 
+	alertFields  = []string{"workload", "series", "interval", "alerts"}
 	expectFields = []string{"apiVersion", "kind", "name", "namespace", "count", "absent", "match", "fields", "rejectedBy"}
 )
 
@@ -100,6 +102,7 @@ func readSpec(name string, v lang.Value) (spec, diag.List) {
 	for _, f := range v.Fields {
 		r.field(&s, f, name)
 	}
+	s.alerts = r.readAlerts(&s, v)
 	return s, r.errs
 }
 
@@ -139,7 +142,7 @@ func (r *reader) combination(s *spec, v lang.Value) {
 		r.fail(s.fields[rendering[0]].Pos, "split it into two tests", "a test cannot have both %s and %s", fact[0], rendering[0])
 	case !slices.Contains([]string{"", "holds", "got+want", "value+fail"}, shape):
 		r.fail(s.fields[fact[0]].Pos, "write {holds: BOOL}, {got: X, want: Y} or {value: X, fail: REGEXP}", "invalid combination of test fields: %s", strings.ReplaceAll(shape, "+", ", "))
-	case s.has("fail") && (s.has("expect") || s.has("snapshot")):
+	case s.has("fail") && (s.has("expect") || s.has("snapshot") || s.has("alerts")):
 		r.fail(s.fields["fail"].Pos, "split it into two tests", "a test that expects failure cannot check documents")
 	case s.has("unit") && s.has("entry"):
 		r.fail(s.fields["entry"].Pos, "remove one", "unit and entry are mutually exclusive")

@@ -297,6 +297,7 @@ func (r *runner) rendering(ctx context.Context, c *testCase) diag.List {
 			problems = append(problems, c.expect(b, e, r.newConstraintChecker(ctx, c.suite))...)
 		}
 		problems = append(problems, r.checkRejections(ctx, c, b)...)
+		problems = append(problems, c.checkAlerts(ctx, b)...)
 	}
 	problems = r.relocate(problems, p.module.dir)
 	if err == nil && c.spec.snapshot != "" {

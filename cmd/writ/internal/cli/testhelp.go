@@ -32,6 +32,11 @@ const testHelp = `Run the tests in the *_test.cue and *_test.jsonnet files under
       unit: "cache", values: {image: tag: "latest"}
       expect: [{kind: "Deployment", rejectedBy: "pinned-images"}]
     }
+    // all alerts of a workload that fire at a time, given series with a sample each minute
+    "errors": {
+      workload: "api", series: {errors_total: "0+60x10"}
+      alerts: [{at: "1m", firing: []}, {at: "10m", firing: ["HighErrorRate"]}]
+    }
   }
 
 Jsonnet tests have the same structure. A CUE test file is part of the package it declares;
