@@ -166,6 +166,7 @@ nodeagent/internal/ingress: cluster/api
 nodeagent/internal/relay:
 nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume cluster/atomicfile cluster/section
 nodeagent/internal/dataplane: cluster/api nodeagent/dns nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/network
+nodeagent/internal/logarchive: cluster/api cluster/atomicfile nodeagent/logs
 nodeagent/network: cluster/api
 nodeagent/dns:
 nodeagent/probe: nodeagent/runtime
@@ -173,7 +174,7 @@ nodeagent/logs:
 nodeagent/console: nodeagent/runtime
 nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
-nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile
+nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
 cmd/writ/internal/cli: cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile
@@ -189,7 +190,7 @@ cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/ac
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
 cmd/writ/internal/crash:
 cmd/writ/internal/hello:
-cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access
+cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access cmd/writ/internal/graph
 cmd/writ/internal/identity: cluster/api cluster/auth cluster/client cluster/jointoken cmd/writ/internal/setup
 cmd/writ/internal/setup: cluster/server
 cmd/writ/internal/localcluster: apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine cluster/atomicfile
