@@ -25,7 +25,7 @@ MULTI_NODE     := TwoNodesOnOneMachine|EnforcementInCluster
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
 BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress
-SYSTEM_SCRIPTS := join|server_agent|server_backup|server_failover|server_members|up_user|volume_backup
+SYSTEM_SCRIPTS := join|logs_search|server_agent|server_backup|server_failover|server_members|up_user|volume_backup
 SYSTEM         := ^Test($(SYSTEM_TESTS))$$|^Test($(BOTH_RUNTIMES))$$/^containerd$$|^TestScripts$$/^($(SYSTEM_SCRIPTS))$$
 
 # findPackages lists the packages that have a test whose name, without Test, matches $(1).
@@ -97,7 +97,7 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 	$(SHOP_IMAGES)/build.sh $(BIN)/shop
 
 .PHONY: shop
-shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap and containerd).
+shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap, containerd and Alertmanager).
 	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
 
 # Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
@@ -247,7 +247,7 @@ $(TOOLS)/jb: | $(TOOLS)/helm
 	GOBIN=$(TOOLS) $(GO) install github.com/jsonnet-bundler/jsonnet-bundler/cmd/jb@v0.6.0
 
 .PHONY: tools
-tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder and a NetworkPolicy analyser (needs micromamba).
+tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser and Prometheus (needs micromamba and Debian's prometheus).
 	WRIT_TOOLS=$(TOOLS) WRIT_KUBE=$(PREBUILT)/bin WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" \
 	  $(GO) test -count=1 -timeout 20m -run TestTools $$(git grep -l '^func TestTools' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 

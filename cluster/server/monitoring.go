@@ -18,8 +18,8 @@ import (
 type MonitoringOptions struct {
 	// Alertmanagers are base URLs. Each gets all alerts, and so does each of the Webhooks.
 	Alertmanagers, Webhooks []string
-	// MaxMiB bounds the history on disk; 2048 when 0.
-	MaxMiB uint32
+	// MaxBytes bounds the history on disk; 2 GiB when 0.
+	MaxBytes int64
 	// Interval is how often metrics are recorded; 15 seconds when 0.
 	Interval time.Duration
 }
@@ -46,7 +46,7 @@ func (s *Server) openMonitoring(p *parts, nodes *agents.Agents) (*monitoring.Ser
 		return err == nil && api.DiskSpace{FreeBytes: int64(free), MinFreeBytes: int64(minimum)}.IsLow()
 	}
 	return monitoring.Open(monitoring.Options{
-		Store:    series.Options{Dir: filepath.Join(s.o.Data, "metrics"), MaxBytes: int64(o.MaxMiB) << 20, IsDiskLow: isDiskLow},
+		Store:    series.Options{Dir: filepath.Join(s.o.Data, "metrics"), MaxBytes: o.MaxBytes, IsDiskLow: isDiskLow},
 		Interval: o.Interval, Alertmanagers: o.Alertmanagers, Webhooks: o.Webhooks, State: p.state, Nodes: nodes,
 		Env: controller.Env{Client: p.registry.As(registry.System), Logger: s.o.Logger.With("component", "monitoring")},
 		IsLeader: func() bool {

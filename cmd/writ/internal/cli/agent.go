@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/crash"
 	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
@@ -61,16 +60,6 @@ adopts them.`,
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
-}
-
-func registerLogSizeFlag(f *pflag.FlagSet, bytes *int64) {
-	f.Func("log-max-size", "`size` limit of the node's compressed logs, which are kept for 7 days (default: 1Gi)", func(text string) error {
-		size, err := resource.ParseQuantity(text)
-		if *bytes = size.Value(); err != nil || *bytes < 1<<20 {
-			return errors.New("must be a size of at least 1Mi, such as 500Mi or 10Gi")
-		}
-		return nil
-	})
 }
 
 const observeUsage = "allow and record undeclared connections, except in namespaces labeled writ.dev/access-mode=enforce; see 'writ suggest'"

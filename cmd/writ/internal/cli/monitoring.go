@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/server"
@@ -20,9 +22,23 @@ func registerMonitoringFlags(f *pflag.FlagSet, o *server.MonitoringOptions) {
 	f.StringArrayVar(&o.Alertmanagers, "alertmanager", nil, "`URL` of an Alertmanager that gets all alerts (repeatable; default: $WRIT_ALERTMANAGER)")
 	f.StringArrayVar(&o.Webhooks, "alert-webhook", nil, "`URL` that gets each alert when it fires and resolves (repeatable; default: $WRIT_ALERT_WEBHOOK)")
 	f.DurationVar(&o.Interval, "metrics-interval", 0, "how often metrics are recorded and alerts evaluated (default: 15s)")
-	f.Uint32Var(&o.MaxMiB, "metrics-max-size", 2048, "size in MiB above which the oldest metrics are removed")
+	f.Func("metrics-max-size", "`size` limit of the server's metrics, which are kept for 8 days (default: 2Gi)", newSizeParser(&o.MaxBytes))
 	// After the flags, so that the help does not show a secret as a default.
 	o.Alertmanagers, o.Webhooks = strings.Fields(os.Getenv("WRIT_ALERTMANAGER")), strings.Fields(os.Getenv("WRIT_ALERT_WEBHOOK"))
+}
+
+func registerLogSizeFlag(f *pflag.FlagSet, bytes *int64) {
+	f.Func("log-max-size", "`size` limit of the node's compressed logs, which are kept for 7 days (default: 1Gi)", newSizeParser(bytes))
+}
+
+func newSizeParser(bytes *int64) func(string) error {
+	return func(text string) error {
+		size, err := resource.ParseQuantity(text)
+		if *bytes = size.Value(); err != nil || *bytes < 1<<20 {
+			return errors.New("must be a size of at least 1Mi, such as 500Mi or 10Gi")
+		}
+		return nil
+	}
 }
 
 // getAlerts is `writ get alerts`.
