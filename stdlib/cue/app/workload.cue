@@ -161,7 +161,8 @@ import (
 			}
 		}
 		if metrics != _|_ || status != _|_ || alerts != _|_ {
-			monitor: {
+			// The list keeps CUE from preparing these fields for apps without a Monitor.
+			[{monitor: {
 				apiVersion: "writ.dev/v1alpha1"
 				kind:       "Monitor"
 				metadata: _meta & {"name": name}
@@ -177,7 +178,7 @@ import (
 					}
 					if alerts != _|_ {"alerts": alerts}
 				}
-			}
+			}}][0]
 		}
 		if rbac != _|_ {
 			if !_hasAccount {error("rbac needs a ServiceAccount: remove compat.serviceAccount")}
