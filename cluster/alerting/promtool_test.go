@@ -50,7 +50,7 @@ func TestToolsPromtoolAgrees(t *testing.T) {
 		}
 		compiled = append(compiled, r)
 	}
-	engine := NewEngine(1000, time.Hour)
+	engine := NewEngine(time.Hour)
 	for _, r := range compiled {
 		rules = append(rules, object{"alert": r.Name, "expr": r.Expr, "for": model.Duration(r.For), "labels": r.Labels, "annotations": object{"summary": r.Summary}})
 		state, fired := State{}, 0

@@ -110,7 +110,7 @@ func TestRuleSeesOnlyItsNamespace(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		state, err := r.Evaluate(t.Context(), NewEngine(100, time.Hour), &samples, nil, time.Unix(0, 0))
+		state, err := r.Evaluate(t.Context(), NewEngine(time.Hour), &samples, nil, time.Unix(0, 0))
 		if list := state.List(); err != nil || len(list) != 1 || list[0].Value != want || list[0].Namespace != "shop" {
 			t.Errorf("%s: %+v, %v", expr, list, err)
 		}

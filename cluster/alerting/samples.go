@@ -79,24 +79,30 @@ func (s *Samples) Add(subject Subject, series, values string, step time.Duration
 func (s *Samples) Querier(from, to int64) (storage.Querier, error) {
 	byTime := func(p promql.FPoint, t int64) int { return cmp.Compare(p.T, t) }
 	return &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-		set := &seriesSet{}
+		var found []storage.Series
 		for _, series := range s.series {
 			if labels.Selector(matchers).Matches(series.Metric) {
 				first, _ := slices.BinarySearchFunc(series.Floats, from, byTime)
 				series.Floats = series.Floats[first:] // its iterator seeks linearly
-				set.rest = append(set.rest, series)
+				found = append(found, promql.NewStorageSeries(series))
 			}
 		}
-		return set
+		return NewSeriesSet(found)
 	}}, nil
 }
 
-type seriesSet struct {
-	current promql.Series
-	rest    []promql.Series
+type sortedSet struct {
+	rest    []storage.Series
+	current storage.Series
 }
 
-func (s *seriesSet) Next() bool {
+// NewSeriesSet sorts series, and returns them as the result of a selector.
+func NewSeriesSet(series []storage.Series) storage.SeriesSet {
+	slices.SortFunc(series, func(a, b storage.Series) int { return labels.Compare(a.Labels(), b.Labels()) })
+	return &sortedSet{rest: series}
+}
+
+func (s *sortedSet) Next() bool {
 	if len(s.rest) == 0 {
 		return false
 	}
@@ -104,6 +110,6 @@ func (s *seriesSet) Next() bool {
 	return true
 }
 
-func (s *seriesSet) At() storage.Series              { return promql.NewStorageSeries(s.current) }
-func (*seriesSet) Err() error                        { return nil }
-func (*seriesSet) Warnings() annotations.Annotations { return nil }
+func (s *sortedSet) At() storage.Series              { return s.current }
+func (*sortedSet) Err() error                        { return nil }
+func (*sortedSet) Warnings() annotations.Annotations { return nil }

@@ -20,16 +20,18 @@ import (
 const (
 	// Interval is how often the server records samples and evaluates rules.
 	Interval = 15 * time.Second
+	// MaxScrapeSamples bounds the series of a pod, and MaxQuerySamples what a query holds in memory.
+	MaxScrapeSamples, MaxQuerySamples = 5000, 1_000_000
 	// maxAlerts bounds the alerts of one rule that is limited to a workload.
 	maxAlerts = 100
 	// keepResolved is how long a resolved alert stays, so that a new leader can send it.
 	keepResolved = 15 * time.Minute
 )
 
-// NewEngine returns a PromQL engine that holds at most maxSamples of a query in memory.
-func NewEngine(maxSamples int, timeout time.Duration) *promql.Engine {
+// NewEngine returns a PromQL engine.
+func NewEngine(timeout time.Duration) *promql.Engine {
 	return promql.NewEngine(promql.EngineOpts{
-		MaxSamples: maxSamples, Timeout: timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: NewParser(),
+		MaxSamples: MaxQuerySamples, Timeout: timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: NewParser(),
 		NoStepSubqueryIntervalFn: func(int64) int64 { return Interval.Milliseconds() },
 	})
 }

@@ -55,10 +55,13 @@ type AlertRule struct {
 }
 
 // WorkloadKey returns the key of the Monitor's workload.
-func (m *Monitor) WorkloadKey() object.Key {
+func (m *Monitor) WorkloadKey() object.Key { return m.Spec.Workload.Key(m.Namespace) }
+
+// Key returns the zero Key if w's kind is not one of Workloads.
+func (w WorkloadReference) Key(namespace string) object.Key {
 	for _, k := range Workloads {
-		if k.Kind == m.Spec.Workload.Kind {
-			return k.Key(m.Namespace, m.Spec.Workload.Name)
+		if k.Kind == w.Kind {
+			return k.Key(namespace, w.Name)
 		}
 	}
 	return object.Key{}

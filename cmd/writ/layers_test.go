@@ -99,7 +99,7 @@ cluster/internal/index: cluster/api cluster/object
 cluster/internal/transfer: cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
 cluster/internal/imagestore: cluster/api cluster/atomicfile cluster/object nodeagent/image
 cluster/internal/monitoring: cluster/access cluster/alerting cluster/api cluster/atomicfile cluster/controller cluster/fair cluster/internal/series cluster/object cluster/podstate cluster/rbac cluster/store
-cluster/internal/series: cluster/atomicfile
+cluster/internal/series: cluster/atomicfile cluster/alerting
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
 render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile

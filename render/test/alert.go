@@ -19,11 +19,8 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// Limits of one test's evaluation.
-const (
-	maxQuerySamples = 1_000_000
-	alertTimeout    = time.Minute
-)
+// alertTimeout bounds one test's evaluation.
+const alertTimeout = time.Minute
 
 // checkAlerts evaluates the rules of the test's workload on its series.
 func (c *testCase) checkAlerts(ctx context.Context, b *render.Bundle) (problems diag.List) {
@@ -69,7 +66,7 @@ func (c *testCase) checkAlerts(ctx context.Context, b *render.Bundle) (problems 
 func (c *testCase) simulate(ctx context.Context, subject alerting.Subject, rules []alerting.Rule, samples *alerting.Samples) (problems diag.List) {
 	ctx, cancel := context.WithTimeoutCause(ctx, alertTimeout, errors.New("a test of alerts may take at most one minute"))
 	defer cancel()
-	engine, states, next := alerting.NewEngine(maxQuerySamples, alertTimeout), make([]alerting.State, len(rules)), time.Duration(0)
+	engine, states, next := alerting.NewEngine(alertTimeout), make([]alerting.State, len(rules)), time.Duration(0)
 	for _, m := range c.spec.alerts.moments {
 		for ; next <= m.at; next += alerting.Interval {
 			for i, r := range rules {

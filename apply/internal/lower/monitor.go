@@ -21,11 +21,8 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-const (
-	// annotationPrometheus on a PodMonitor or PrometheusRule is kubernetes.prometheus.service.
-	annotationPrometheus = "writ.dev/prometheus"
-	sampleLimit          = 5000
-)
+// annotationPrometheus on a PodMonitor or PrometheusRule is kubernetes.prometheus.service.
+const annotationPrometheus = "writ.dev/prometheus"
 
 var (
 	podMonitorKind = api.Kind{Group: "monitoring.coreos.com", Version: "v1", Kind: "PodMonitor"}
@@ -152,7 +149,7 @@ func (c *compiler) addPodMonitor(k object.Key, m *api.Monitor) {
 	endpoint.Relabelings = append(endpoint.Relabelings,
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkload, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkloadKind, Replacement: w.Kind})
-	generate(c, k, podMonitorKind, &operatorObject[podMonitorSpec]{c.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, sampleLimit, []scrapeEndpoint{endpoint}}})
+	generate(c, k, podMonitorKind, &operatorObject[podMonitorSpec]{c.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})
 	if c.Settings.Dependencies == render.DependenciesEnforce {
 		namespace, _, _ := strings.Cut(c.Settings.Prometheus.Service, "/")
 		c.addPolicy(policy{cause: k, namespace: m.Namespace, name: "writ-scrape-" + m.Name, pods: pods, ingress: []ingressRule{{

@@ -51,12 +51,9 @@ func (d *describer) describe(key string, a api.Alert) api.Alert {
 // findSubject returns the object that an alert is about.
 func findSubject(a api.Alert) object.Key {
 	kind, name, _ := strings.Cut(a.Workload, "/")
-	for _, k := range api.Workloads {
-		if k.Kind == kind {
-			return k.Key(a.Namespace, name)
-		}
-	}
-	if name := a.Labels[labelSource]; name != "" {
+	if a.Workload != "" {
+		return api.WorkloadReference{Kind: kind, Name: name}.Key(a.Namespace)
+	} else if name := a.Labels[labelSource]; name != "" {
 		return api.SourceKind.Key(a.Namespace, name)
 	} else if a.Namespace != "" {
 		return api.Namespace.Key("", a.Namespace)

@@ -27,11 +27,10 @@ import (
 
 // Limits of queries.
 const (
-	maxQueryBytes   = 4096
-	maxQuerySamples = 1_000_000
-	maxQuerySeries  = 30_000
-	maxQueryPoints  = 11_000
-	queryTimeout    = 10 * time.Second
+	maxQueryBytes  = 4096
+	maxQuerySeries = 30_000
+	maxQueryPoints = 11_000
+	queryTimeout   = 10 * time.Second
 )
 
 // Caller is the user of a request.
@@ -157,7 +156,7 @@ func (q *query) evaluate(ctx context.Context, engine *promql.Engine, isRange boo
 	case ctx.Err() != nil:
 		return queryError{fmt.Errorf("the query took over %s", queryTimeout), http.StatusServiceUnavailable, "timeout"}
 	case errors.As(result.Err, new(promql.ErrTooManySamples)):
-		return fmt.Errorf("the query needs over %d samples at once; use a larger step, or aggregate", maxQuerySamples)
+		return fmt.Errorf("the query needs over %d samples at once; use a larger step, or aggregate", alerting.MaxQuerySamples)
 	case result.Err != nil:
 		return result.Err
 	}

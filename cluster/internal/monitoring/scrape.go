@@ -27,10 +27,9 @@ import (
 
 // Limits of scrapes.
 const (
-	maxScrapeBytes   = 2 << 20
-	maxScrapeSamples = 5000
-	maxLabelBytes    = 1024 // of one series
-	scrapeTimeout    = 5 * time.Second
+	maxScrapeBytes = 2 << 20
+	maxLabelBytes  = 1024 // of one series
+	scrapeTimeout  = 5 * time.Second
 	// A namespace has scrapesAtOnce, for scrapeBudget in each round.
 	scrapesAtOnce = 32
 	scrapeBudget  = 8 * time.Second
@@ -165,8 +164,8 @@ func parseSamples(body []byte, contentType string, own labels.Labels) (samples [
 			continue
 		}
 		text, _, value := parser.Series()
-		if len(samples) == maxScrapeSamples {
-			return nil, fmt.Errorf("the answer has over %d series", maxScrapeSamples)
+		if len(samples) == alerting.MaxScrapeSamples {
+			return nil, fmt.Errorf("the answer has over %d series", alerting.MaxScrapeSamples)
 		} else if len(text) > maxLabelBytes {
 			return nil, fmt.Errorf("the labels of %.60q are over %d bytes", text, maxLabelBytes)
 		}

@@ -39,7 +39,7 @@ func TestCounterResetsAndEndedSeries(t *testing.T) {
 
 func TestBadScrapesAreReported(t *testing.T) {
 	var many strings.Builder
-	for i := range maxScrapeSamples + 1 {
+	for i := range alerting.MaxScrapeSamples + 1 {
 		fmt.Fprintf(&many, "n{i=\"%d\"} 1\n", i)
 	}
 	write := func(text string) http.HandlerFunc {

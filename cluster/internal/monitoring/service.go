@@ -75,7 +75,7 @@ func Open(o Options) (*Service, error) {
 	}
 	return &Service{
 		o: o, store: history, scraper: newScraper(o.Nodes), alerts: loadAlerts(o.Store.Dir, o.Env.Logger), receivers: newReceivers(o),
-		ruleEngine: alerting.NewEngine(maxQuerySamples, ruleBudget), queryEngine: alerting.NewEngine(maxQuerySamples, queryTimeout),
+		ruleEngine: alerting.NewEngine(ruleBudget), queryEngine: alerting.NewEngine(queryTimeout),
 		evaluations: semaphore.NewWeighted(2),
 		queries:     fair.New(fair.Options{Seats: 2, PerFlow: 1, Queue: 256, Wait: 2 * queryTimeout}),
 	}, nil

@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/writ-dev/writ/cluster/alerting"
 )
 
 // View is the series of some tenants.
@@ -63,11 +65,11 @@ func (q *querier) Select(ctx context.Context, _ bool, hints *storage.SelectHints
 		s.first, s.last = hints.Start, hints.End
 	}
 	found, err := q.head.selectSeries(ctx, s, q.Store.mu.RLocker())
-	sets, most := []storage.SeriesSet{newSortedSet(found)}, len(found)
+	sets, most := []storage.SeriesSet{alerting.NewSeriesSet(found)}, len(found)
 	for _, b := range q.blocks {
 		if err == nil && s.overlaps(b.first, b.last) {
 			found, err = b.selectSeries(ctx, s)
-			sets, most = append(sets, newSortedSet(found)), max(most, len(found))
+			sets, most = append(sets, alerting.NewSeriesSet(found)), max(most, len(found))
 		}
 	}
 	if err != nil {
@@ -123,26 +125,3 @@ func (q *querier) Close() error {
 	q.blocks = nil
 	return nil
 }
-
-// sortedSet is a storage.SeriesSet.
-type sortedSet struct {
-	rest    []storage.Series
-	current storage.Series
-}
-
-func newSortedSet(series []storage.Series) *sortedSet {
-	slices.SortFunc(series, func(a, b storage.Series) int { return labels.Compare(a.Labels(), b.Labels()) })
-	return &sortedSet{rest: series}
-}
-
-func (s *sortedSet) Next() bool {
-	if len(s.rest) == 0 {
-		return false
-	}
-	s.current, s.rest = s.rest[0], s.rest[1:]
-	return true
-}
-
-func (s *sortedSet) At() storage.Series              { return s.current }
-func (*sortedSet) Err() error                        { return nil }
-func (*sortedSet) Warnings() annotations.Annotations { return nil }

@@ -45,7 +45,7 @@ func count(s *Store, from, to int) {
 // expect compares a query's result, without times, or its error.
 func expect(t *testing.T, v View, expr string, round int, want string) {
 	t.Helper()
-	q, err := alerting.NewEngine(1e6, time.Minute).NewInstantQuery(t.Context(), v, nil, expr, getTime(round))
+	q, err := alerting.NewEngine(time.Minute).NewInstantQuery(t.Context(), v, nil, expr, getTime(round))
 	if err != nil {
 		t.Fatal(err)
 	}
