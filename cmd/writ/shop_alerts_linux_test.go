@@ -21,7 +21,7 @@ var monitoringFlags = []string{"--alertmanager=http://" + alertmanagerAddress, "
 func (m *machines) expectUsageMetrics() {
 	for _, expr := range []string{
 		`rate(container_cpu_usage_seconds_total{workload="api"}[1m])`, `container_memory_working_set_bytes{workload="api-db"}`,
-		`rate(writ_ingress_requests_total{workload="web",code="2xx"}[1m])`, `rate(writ_dependency_bytes_total{workload="api",dependency="api-db"}[1m])`,
+		`rate(writ_ingress_requests_total{workload="web",code="3xx"}[1m])`, `rate(writ_dependency_bytes_total{workload="api",dependency="api-db"}[1m])`,
 		`rate(shop_requests_total[1m])`, `count(up==1)==2`, `kubelet_volume_stats_available_bytes{workload="api-db"}`,
 	} {
 		m.await(`"result":\[\{`, "kubectl get --raw /writ/v1/prometheus/api/v1/query?query="+url.QueryEscape("("+expr+")>0"))
