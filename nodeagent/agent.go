@@ -16,6 +16,7 @@
 package nodeagent
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -47,6 +48,8 @@ type Options struct {
 	Runtime runtime.Runtime
 	// Dir holds the pods' logs and volumes.
 	Dir string
+	// HistoryDir holds the logs and the traffic counts instead; Dir when empty.
+	HistoryDir string
 	// VolumeDir holds persistent volumes; Dir/persistent-volumes when empty.
 	VolumeDir string
 	// TLS is how the node serves logs: its certificate, and in ClientCAs the
@@ -163,6 +166,7 @@ func (o Options) withDefaults() (Options, error) {
 	// Runtimes mount volumes from these.
 	var dirErr, volumeErr error
 	o.Dir, dirErr = filepath.Abs(o.Dir)
+	o.HistoryDir = cmp.Or(o.HistoryDir, o.Dir)
 	o.VolumeDir, volumeErr = filepath.Abs(o.VolumeDir)
 	return o, errors.Join(dirErr, volumeErr)
 }
@@ -171,7 +175,7 @@ func (o Options) withDefaults() (Options, error) {
 // The workers are waited for last, while nothing else runs any more.
 func (a *agent) run(ctx context.Context) error {
 	var err error
-	if a.logs, err = logs.Open(filepath.Join(a.o.Dir, "logs"), logs.Options{}); err != nil {
+	if a.logs, err = logs.Open(filepath.Join(a.o.HistoryDir, "logs"), logs.Options{}); err != nil {
 		return err
 	}
 	a.archive = a.newLogArchive()
@@ -218,7 +222,7 @@ func (a *agent) createParts(served net.Addr) {
 	a.ledger = &ledger{
 		readEdges: a.fabric.CollectTraffic, readExternal: a.plane.CollectTraffic,
 		owners: edgeOwners{}, since: time.Now(), accounts: map[string]api.Traffic{},
-		path: filepath.Join(a.o.Dir, "traffic.json"), log: a.log,
+		path: filepath.Join(a.o.HistoryDir, "traffic.json"), log: a.log,
 	}
 	if err := a.ledger.load(); err != nil {
 		a.log.Warn("traffic counts start anew", "error", err.Error())

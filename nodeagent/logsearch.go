@@ -34,8 +34,8 @@ type logOwnerSource interface {
 
 func (a *agent) newLogArchive() *logarchive.Archive {
 	return logarchive.New(logarchive.Options{
-		Dir: filepath.Join(a.o.Dir, "log-archive"), Live: a.logs, MaxBytes: a.o.LogMaxBytes, Logger: a.log,
-		SpareBytes: func() (int64, error) { return readSpareBytes(a.o.Dir) },
+		Dir: filepath.Join(a.o.HistoryDir, "log-archive"), Live: a.logs, MaxBytes: a.o.LogMaxBytes, Logger: a.log,
+		SpareBytes: func() (int64, error) { return readSpareBytes(a.o.HistoryDir) },
 	})
 }
 

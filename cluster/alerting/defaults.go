@@ -16,12 +16,14 @@ func ListDefaults() []Rule {
 	nearlyFull := func(by, free, size string) string {
 		return "min by (" + by + ") (" + free + " < 0.1 * " + size + " and " + free + " < 4 * 2^30)"
 	}
+	// The pod may be gone by now.
+	const oomTime = "(" + MetricTerminatedAt + " and on (namespace, pod, container) " + MetricTerminated + `{reason="OOMKilled"})`
 	return []Rule{
 		newRule("CrashLoop", Critical, 0,
 			"max by ("+workload+", container) ("+MetricRestarts+" >= 3 and on (namespace, pod, container) max_over_time("+MetricWaiting+`{reason="CrashLoopBackOff"}[2m]))`,
 			"container {{ $labels.container }} keeps crashing, and has restarted {{ $value }} times"),
 		newRule("OOMKilled", Warning, 0,
-			"count by ("+workload+", container) (time() - "+MetricTerminatedAt+" < 600 and on (namespace, pod, container) "+MetricTerminated+`{reason="OOMKilled"})`,
+			"count by ("+workload+", container) (time() - max_over_time("+oomTime+"[10m:15s]) < 600 or time() - "+oomTime+" < 600)",
 			"container {{ $labels.container }} ran out of memory in the last 10 minutes"),
 		newRule("WorkloadUnavailable", Critical, 2*time.Minute,
 			noneReady(MetricDeploymentWanted, MetricDeploymentReady)+" or "+noneReady(MetricStatefulWanted, MetricStatefulReady)+" or "+noneReady(MetricDaemonWanted, MetricDaemonReady),

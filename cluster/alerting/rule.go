@@ -4,14 +4,18 @@ package alerting
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/template"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -89,10 +93,14 @@ func Validate(name string, r api.AlertRule) (problems []api.Problem) {
 	if len(r.Summary) > maxSummary || strings.ContainsFunc(r.Summary, unicode.IsControl) {
 		add(".summary", "", "a summary must be one line of at most %d bytes", maxSummary)
 	} else if _, err := expandSummary(r.Summary, nil, 0); err != nil {
-		add(".summary", "use {{ $value }} or {{ $labels.NAME }}", "%v", err)
+		add(".summary", "use {{ $value }}, {{ $value | humanize }} or {{ $labels.NAME }}", "%v", err)
 	}
 	return problems
 }
+
+var valueFormat = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^\$value( *\| *(humanize(1024|Duration|Percentage)?|printf "%\.[0-9]f"))?$`)
+})
 
 // expandSummary supports a subset of Prometheus' templates that cannot loop or query.
 func expandSummary(summary string, labels map[string]string, value float64) (string, error) {
@@ -108,8 +116,11 @@ func expandSummary(summary string, labels map[string]string, value float64) (str
 		switch label, isLabel := strings.CutPrefix(action, "$labels."); {
 		case !closed:
 			return "", errors.New("{{ is not closed")
-		case action == "$value":
-			fmt.Fprint(&out, value)
+		case valueFormat().MatchString(action):
+			text, err := template.NewTemplateExpander(context.Background(), "{{ $value := . }}{{ "+action+" }}", "summary", value, 0, nil, nil, nil).Expand()
+			if out.WriteString(text); err != nil {
+				return "", err
+			}
 		case isLabel && model.LegacyValidation.IsValidLabelName(label):
 			out.WriteString(labels[label])
 		default:

@@ -45,12 +45,26 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+func TestSummaryFormatsValues(t *testing.T) {
+	const summary, want = `{{ $value }} {{ $value | humanize }} {{$value|humanize1024}} {{ $value | printf "%.0f" }}`, "3.1e+07 31M 29.56Mi 31000000"
+	if got, err := expandSummary(summary, nil, 31e6); err != nil || got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+	if _, err := expandSummary(`{{ $value | printf "%9999999f" }}`, nil, 1); err == nil {
+		t.Error("an unbounded format is accepted")
+	}
+}
+
 func TestScope(t *testing.T) {
 	for _, c := range []struct{ expr, writ, kubernetes string }{
 		{`rate(a[5m]) > 1`, `rate(a{namespace="shop",workload="web",workload_kind="Deployment"}[5m]) > 1`, "same"},
 		{`a{workload="db"}`, `a{namespace="shop",workload="db"}`, "same"},
 		{MetricDeploymentReady, "", MetricDeploymentReady + `{deployment="web",namespace="shop"}`},
 		{MetricStatefulReady + `{workload="db"}`, "", MetricStatefulReady + `{namespace="shop",statefulset="db"}`},
+		{"kube_deployment_status_condition", "", `kube_deployment_status_condition{deployment="web",namespace="shop"}`},
+		{MetricJobFailures, "", MetricJobFailures + `{job_name=~"web(-[0-9]+)?",namespace="shop"}`},
+		{"kube_node_info", "", ""},
+		{"a / on (workload) " + MetricDeploymentWanted, "", ""},
 		{MetricIngressRequests, "", ""},
 		{MetricVolumeFree, "", ""},
 		{MetricMemory + `{workload=~"d.*"}`, "", ""},

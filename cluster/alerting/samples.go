@@ -61,6 +61,9 @@ func (s *Samples) Add(subject Subject, series, values string, step time.Duration
 			b.Set(name, value)
 		}
 	}
+	if !own.Has(LabelJob) && !IsOfPlatform(own.Get(LabelMetric)) {
+		b.Set(LabelJob, b.Get(LabelWorkload))
+	}
 	added := promql.Series{Metric: b.Labels()}
 	for i, v := range sequence {
 		if !v.Omitted {

@@ -38,6 +38,11 @@ func (s Subject) Scope(expr string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if s.Kubernetes {
+		if join := findWorkloadJoin(tree); join != nil {
+			return "", UnavailableError{"matching by workload in " + join.String()}
+		}
+	}
 	for _, selector := range listSelectors(tree) {
 		added, err := s.listMatchers(selector)
 		if err != nil {
@@ -48,12 +53,28 @@ func (s Subject) Scope(expr string) (string, error) {
 	return tree.String(), nil
 }
 
+// findWorkloadJoin returns an operation that matches the platform's series with an
+// application's on a label that only the latter have on Kubernetes.
+func findWorkloadJoin(tree parser.Expr) (join *parser.BinaryExpr) {
+	readsPlatform := func(e parser.Expr) bool {
+		return slices.ContainsFunc(listSelectors(e), func(s *parser.VectorSelector) bool { return IsOfPlatform(getMetricName(s)) })
+	}
+	parser.Inspect(tree, func(n parser.Node, _ []parser.Node) error {
+		if b, ok := n.(*parser.BinaryExpr); ok && b.VectorMatching != nil && b.VectorMatching.On && readsPlatform(b.LHS) != readsPlatform(b.RHS) &&
+			slices.ContainsFunc(b.VectorMatching.MatchingLabels, func(l string) bool { return l == LabelWorkload || l == LabelWorkloadKind }) {
+			join = b
+		}
+		return nil
+	})
+	return join
+}
+
 // listMatchers returns the matchers that select the workload. On Kubernetes it removes
 // those that they replace.
 func (s Subject) listMatchers(selector *parser.VectorSelector) ([]*labels.Matcher, error) {
 	named := findMatcher(selector, LabelWorkload)
-	source, isBuiltin := findSource(getMetricName(selector))
-	if !s.Kubernetes || !isBuiltin {
+	metric := getMetricName(selector)
+	if !s.Kubernetes || !IsOfPlatform(metric) {
 		if named != nil {
 			return nil, nil
 		}
@@ -67,14 +88,16 @@ func (s Subject) listMatchers(selector *parser.VectorSelector) ([]*labels.Matche
 		w = api.WorkloadReference{Name: named.Value}
 		selector.LabelMatchers = slices.DeleteFunc(selector.LabelMatchers, func(m *labels.Matcher) bool { return m.Name == LabelWorkload || m.Name == LabelWorkloadKind })
 	}
-	switch source {
-	case fromCgroups: // which also has a series for the whole pod
+	switch family := strings.Split(metric+"_", "_")[1]; {
+	case strings.HasPrefix(metric, "container_"): // which also has a series for the whole pod
 		return []*labels.Matcher{newRegexp(LabelPod, formatPodPattern(w)), labels.MustNewMatcher(labels.MatchNotEqual, LabelContainer, "")}, nil
-	case fromPod:
+	case strings.HasPrefix(metric, "kube_pod_"):
 		return []*labels.Matcher{newRegexp(LabelPod, formatPodPattern(w))}, nil
-	case fromWorkload:
-		return []*labels.Matcher{newEqual(strings.Split(getMetricName(selector), "_")[1], w.Name)}, nil
-	case fromClaim:
+	case strings.HasPrefix(metric, "kube_job_"):
+		return []*labels.Matcher{newRegexp(LabelJobName, regexp.QuoteMeta(w.Name)+"(-[0-9]+)?")}, nil
+	case strings.HasPrefix(metric, "kube_") && slices.Contains([]string{"deployment", "statefulset", "daemonset", "cronjob", "horizontalpodautoscaler"}, family):
+		return []*labels.Matcher{newEqual(family, w.Name)}, nil
+	case strings.HasPrefix(metric, "kubelet_volume_"):
 		if findMatcher(selector, LabelClaim) != nil {
 			return nil, nil
 		} else if w.Kind == "" || w.Kind == api.StatefulSet.Kind {
@@ -129,31 +152,33 @@ func validateExpr(expr string) error {
 	return CheckCost(tree, 0, 1)
 }
 
-// ListOwnMetrics returns the names of the metrics that an expression reads of its own
-// workload. It returns none for an invalid expression.
-func ListOwnMetrics(expr string) []string {
-	return listMetrics(expr, func(s *parser.VectorSelector) bool {
-		return getMetricName(s) != "" && findMatcher(s, LabelWorkload) == nil
-	})
+// Selector is what one selector of an expression asks for.
+type Selector struct {
+	// Metric is empty if the selector has no fixed name.
+	Metric string
+	// Labels are those that a series must have, with the value if only one will do.
+	Labels map[string]string
 }
 
-// ListMetrics returns the names of all metrics that an expression reads, with "" for a
-// selector that has no fixed name.
-func ListMetrics(expr string) []string {
-	return listMetrics(expr, func(*parser.VectorSelector) bool { return true })
-}
-
-func listMetrics(expr string, keep func(*parser.VectorSelector) bool) (names []string) {
+// ListSelectors returns none for an invalid expression.
+func ListSelectors(expr string) (list []Selector) {
 	tree, err := NewParser().ParseExpr(expr)
 	if err != nil {
 		return nil
 	}
 	for _, selector := range listSelectors(tree) {
-		if name := getMetricName(selector); keep(selector) && !slices.Contains(names, name) {
-			names = append(names, name)
+		s := Selector{getMetricName(selector), map[string]string{}}
+		for _, m := range selector.LabelMatchers {
+			if m.Type == labels.MatchEqual && m.Value != "" {
+				s.Labels[m.Name] = m.Value
+			} else if !m.Matches("") || m.Name == LabelWorkload {
+				s.Labels[m.Name] = ""
+			}
 		}
+		delete(s.Labels, LabelMetric)
+		list = append(list, s)
 	}
-	return names
+	return list
 }
 
 func listSelectors(tree parser.Expr) (selectors []*parser.VectorSelector) {

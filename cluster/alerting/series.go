@@ -1,6 +1,9 @@
 package alerting
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // The labels that Writ sets.
 const (
@@ -12,6 +15,9 @@ const (
 	LabelWorkloadKind = "workload_kind"
 	LabelPod          = "pod"
 	LabelContainer    = "container"
+	LabelJob          = "job"
+	LabelInstance     = "instance"
+	LabelJobName      = "job_name"
 	LabelNode         = "node"
 	LabelClaim        = "persistentvolumeclaim"
 )
@@ -34,6 +40,7 @@ const (
 	MetricStatefulReady    = "kube_statefulset_status_replicas_ready"
 	MetricDaemonWanted     = "kube_daemonset_status_desired_number_scheduled"
 	MetricDaemonReady      = "kube_daemonset_status_number_available"
+	MetricJobFailures      = "kube_job_status_failed"
 	MetricVolumeFree       = "kubelet_volume_stats_available_bytes"
 	MetricVolumeSize       = "kubelet_volume_stats_capacity_bytes"
 	MetricDiskFree         = "node_filesystem_avail_bytes"
@@ -49,38 +56,49 @@ const (
 // MetricUp is 1 if a pod's declared metrics were read, and else 0.
 const MetricUp = "up"
 
-// source is where Kubernetes gets a built-in metric from.
-type source int
-
-const (
-	fromCgroups source = iota
-	fromPod
-	fromWorkload
-	fromClaim
-	fromWrit
-)
-
-var builtins = [...][]string{
-	fromCgroups:  {MetricCPU, MetricMemory},
-	fromPod:      {MetricRestarts, MetricReady, MetricWaiting, MetricTerminated, MetricTerminatedAt, MetricRequests, MetricLimits},
-	fromWorkload: {MetricDeploymentWanted, MetricDeploymentReady, MetricStatefulWanted, MetricStatefulReady, MetricDaemonWanted, MetricDaemonReady},
-	fromClaim:    {MetricVolumeFree, MetricVolumeSize},
-	fromWrit:     {MetricDiskFree, MetricDiskSize, MetricNodeUp, MetricIngressRequests, MetricIngressSeconds, MetricDependencyBytes, MetricDependencyReady, MetricSyncFailing},
+// builtins lists the metrics that have the same labels, besides those of their workload.
+var builtins = []struct{ labels, metrics []string }{
+	{[]string{LabelPod, LabelContainer, LabelNode}, []string{MetricCPU, MetricMemory}},
+	{[]string{LabelPod, LabelContainer}, []string{MetricRestarts, MetricReady, MetricTerminatedAt}},
+	{[]string{LabelPod, LabelContainer, "reason"}, []string{MetricWaiting, MetricTerminated}},
+	{[]string{LabelPod, LabelContainer, "resource"}, []string{MetricRequests, MetricLimits}},
+	{[]string{"deployment"}, []string{MetricDeploymentWanted, MetricDeploymentReady}},
+	{[]string{"statefulset"}, []string{MetricStatefulWanted, MetricStatefulReady}},
+	{[]string{"daemonset"}, []string{MetricDaemonWanted, MetricDaemonReady}},
+	{[]string{LabelJobName}, []string{MetricJobFailures}},
+	{[]string{LabelClaim}, []string{MetricVolumeFree, MetricVolumeSize}},
+	{[]string{LabelNode}, []string{MetricDiskFree, MetricDiskSize, MetricNodeUp}},
+	{[]string{"ingress", "service", LabelNode, "code"}, []string{MetricIngressRequests, MetricIngressSeconds}},
+	{[]string{"dependency", LabelNode}, []string{MetricDependencyBytes, MetricDependencyReady}},
+	{[]string{"source"}, []string{MetricSyncFailing}},
 }
 
-func findSource(metric string) (source, bool) {
-	i := slices.IndexFunc(builtins[:], func(names []string) bool { return slices.Contains(names, metric) })
-	return source(i), i >= 0
+// ListLabels returns the labels of a built-in metric besides those of its workload, or else nil.
+func ListLabels(metric string) []string {
+	for _, group := range builtins {
+		if slices.Contains(group.metrics, metric) {
+			return slices.Clone(group.labels)
+		}
+	}
+	return nil
 }
 
 // IsBuiltin reports whether Writ records a metric without a declaration.
-func IsBuiltin(metric string) bool {
-	_, ok := findSource(metric)
-	return ok
-}
+func IsBuiltin(metric string) bool { return ListLabels(metric) != nil }
 
 // ListBuiltins returns the metrics for which IsBuiltin holds.
-func ListBuiltins() []string { return slices.Concat(builtins[:]...) }
+func ListBuiltins() (metrics []string) {
+	for _, group := range builtins {
+		metrics = append(metrics, group.metrics...)
+	}
+	return metrics
+}
+
+// IsOfPlatform reports whether a metric is built in, or named like those of Kubernetes' exporters.
+func IsOfPlatform(metric string) bool {
+	prefix, _, _ := strings.Cut(metric, "_")
+	return IsBuiltin(metric) || prefix == "container" || prefix == "kube" || prefix == "kubelet"
+}
 
 // IsOfWorkload reports whether the series of a built-in metric belong to workloads.
 func IsOfWorkload(metric string) bool {

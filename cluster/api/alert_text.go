@@ -1,12 +1,20 @@
 package api
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // The reasons of the Events for an Alert.
 const (
 	ReasonAlertFiring   = "AlertFiring"
 	ReasonAlertResolved = "AlertResolved"
 )
+
+// Subject returns "namespace/Kind/name", or as much of that as the alert has.
+func (a Alert) Subject() string {
+	return cmp.Or(strings.Trim(a.Namespace+"/"+a.Workload, "/"), "cluster")
+}
 
 // String describes the alert in one line, without its subject.
 func (a Alert) String() string {

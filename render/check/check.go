@@ -94,7 +94,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 			pods = podsOf(b.Documents)
 		}
 		c.findings(dependencies(all))
-		c.findings(checkMonitors(all))
+		c.findings(checkMonitors(all, o.Anywhere))
 		if !o.Anywhere {
 			c.findings(atOdds(all))
 		}

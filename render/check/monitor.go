@@ -20,7 +20,8 @@ const codeIneffective = "IneffectiveAlert"
 
 // monitorChecker applies the rules of Monitors that depend on other documents.
 type monitorChecker struct {
-	state access.State
+	state         access.State
+	forKubernetes bool
 	// declared has the first Monitor that sets a path for a workload.
 	declared map[monitorField]string
 	found    []Finding
@@ -32,7 +33,7 @@ type monitorField struct {
 	path      string
 }
 
-func checkMonitors(documents []checked) []Finding {
+func checkMonitors(documents []checked, forKubernetes bool) []Finding {
 	var monitors []checked
 	for _, g := range documents {
 		if api.MonitorKind.Is(g.object) {
@@ -42,7 +43,7 @@ func checkMonitors(documents []checked) []Finding {
 	if len(monitors) == 0 {
 		return nil
 	}
-	c := &monitorChecker{state: stateOf(documents), declared: map[monitorField]string{}}
+	c := &monitorChecker{state: stateOf(documents), forKubernetes: forKubernetes, declared: map[monitorField]string{}}
 	for _, step := range []func(checked, *api.Monitor){c.checkDuplicates, c.checkWorkload, c.checkAlerts} {
 		for _, g := range monitors {
 			if m, err := api.Decode[api.Monitor](g.object); err == nil {
@@ -126,7 +127,6 @@ func (c *monitorChecker) isProvisioned(k object.Key) bool {
 }
 
 func (c *monitorChecker) checkAlerts(g checked, m *api.Monitor) {
-	_, isScraped := c.declared[monitorField{m.Namespace, m.Spec.Workload, ".spec.metrics"}]
 	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
 		rule, path := m.Spec.Alerts[name], api.FieldPath(".spec.alerts", name)
 		if rule.Disabled {
@@ -139,12 +139,45 @@ func (c *monitorChecker) checkAlerts(g checked, m *api.Monitor) {
 			}
 			continue
 		}
-		for _, metric := range alerting.ListOwnMetrics(rule.Expr) {
-			if hint := explainMissingMetric(metric, isScraped); hint != "" {
-				c.add(Warning, g, codeIneffective, path+".expr", hint, "alert %s reads %s, which %s %s does not have", name, metric, m.Spec.Workload.Kind, m.Spec.Workload.Name)
+		reported := map[string]bool{}
+		for _, s := range alerting.ListSelectors(rule.Expr) {
+			if problem, hint := c.explainMismatch(m, s); hint != "" && !reported[problem] {
+				reported[problem] = true
+				c.add(Warning, g, codeIneffective, path+".expr", hint, "alert %s reads %s", name, problem)
 			}
 		}
 	}
+}
+
+// explainMismatch returns what a selector reads and a hint, if no series can match it.
+func (c *monitorChecker) explainMismatch(m *api.Monitor, s alerting.Selector) (problem, hint string) {
+	own := m.Spec.Workload
+	if other, isNamed := s.Labels[alerting.LabelWorkload]; isNamed {
+		if other == "" || slices.ContainsFunc(api.Workloads, func(k api.Kind) bool {
+			_, exists := c.state.Get(k.Key(m.Namespace, other))
+			return exists || c.isProvisioned(k.Key(m.Namespace, other))
+		}) {
+			return "", ""
+		}
+		return "workload " + other + ", which does not exist in these documents", "name a workload of the Monitor's namespace"
+	}
+	if s.Metric == "" || c.forKubernetes && alerting.IsOfPlatform(s.Metric) && !alerting.IsBuiltin(s.Metric) { // which has many more
+		return "", ""
+	}
+	_, isScraped := c.declared[monitorField{m.Namespace, own, ".spec.metrics"}]
+	if hint := explainMissingMetric(s.Metric, isScraped); hint != "" {
+		return fmt.Sprintf("%s, which %s %s does not have", s.Metric, own.Kind, own.Name), hint
+	}
+	known := alerting.ListLabels(s.Metric)
+	if job := s.Labels[alerting.LabelJob]; known == nil && job != "" && job != own.Name {
+		return fmt.Sprintf("job %s, but the series of %s %s have the job %[3]s", job, own.Kind, own.Name), "remove the label job"
+	}
+	for _, label := range slices.Sorted(maps.Keys(s.Labels)) {
+		if known != nil && !c.forKubernetes && label != alerting.LabelWorkloadKind && !slices.Contains(known, label) {
+			return fmt.Sprintf("the label %s, which %s does not have", label, s.Metric), "remove it, or use one of: " + strings.Join(known, ", ")
+		}
+	}
+	return "", ""
 }
 
 // explainMissingMetric returns a hint if a workload cannot have a metric, and else "".
@@ -157,6 +190,8 @@ func explainMissingMetric(metric string, isScraped bool) string {
 		return "it describes a node or a Source, and has a default alert"
 	case near != "" && (!isScraped || isTypo(metric, near)):
 		return fmt.Sprintf("the nearest built-in metric is %s", near)
+	case alerting.IsOfPlatform(metric):
+		return "Writ's cluster records only the built-in metrics of docs/metrics.md"
 	case !isScraped:
 		return `declare where the pods serve their metrics, as in metrics: {port: "http"}`
 	}

@@ -39,7 +39,10 @@ func (c *testCase) checkAlerts(ctx context.Context, b *render.Bundle) (problems 
 	}
 	var names, metrics []string
 	for _, r := range rules {
-		names, metrics = append(names, r.Name), append(metrics, alerting.ListMetrics(r.Expr)...)
+		names = append(names, r.Name)
+		for _, s := range alerting.ListSelectors(r.Expr) {
+			metrics = append(metrics, s.Metric)
+		}
 	}
 	var samples alerting.Samples
 	for _, f := range a.series {

@@ -147,6 +147,7 @@ func (c *compiler) addPodMonitor(k object.Key, m *api.Monitor) {
 	}
 	endpoint := buildScrapeEndpoint(&template.Spec, m.Spec.Metrics)
 	endpoint.Relabelings = append(endpoint.Relabelings,
+		relabeling{Action: "replace", TargetLabel: alerting.LabelJob, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkload, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkloadKind, Replacement: w.Kind})
 	generate(c, k, podMonitorKind, &operatorObject[podMonitorSpec]{c.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})

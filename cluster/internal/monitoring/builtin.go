@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -167,6 +168,12 @@ func (r *round) addReplicas(t *tenant) {
 	}
 	for _, s := range listTyped[appsv1.StatefulSet](r.state, api.StatefulSet, t.name) {
 		add(api.StatefulSet, s.Name, alerting.MetricStatefulWanted, alerting.MetricStatefulReady, s.Spec.Replicas, s.Status.ReadyReplicas)
+	}
+	for o := range r.state.List(api.Job.Group, api.Job.Kind, t.name) {
+		job, err := api.Decode[batchv1.Job](o)
+		if w, ok := access.WorkloadOf(r.state, o); ok && err == nil {
+			t.add(alerting.MetricJobFailures, float64(job.Status.Failed), labelWorkload(api.WorkloadReference{Kind: w.Kind, Name: w.Name}, alerting.LabelJobName, job.Name))
+		}
 	}
 	for _, d := range listTyped[appsv1.DaemonSet](r.state, api.DaemonSet, t.name) {
 		add(api.DaemonSet, d.Name, alerting.MetricDaemonWanted, alerting.MetricDaemonReady, &d.Status.DesiredNumberScheduled, d.Status.NumberAvailable)

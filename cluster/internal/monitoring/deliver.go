@@ -49,9 +49,12 @@ type notification struct {
 }
 
 type webhookMessage struct {
-	Version string         `json:"version"`
-	Status  string         `json:"status"`
-	Alerts  []notification `json:"alerts"`
+	Version           string            `json:"version"`
+	Status            string            `json:"status"`
+	Receiver          string            `json:"receiver"`
+	Alerts            []notification    `json:"alerts"`
+	CommonLabels      map[string]string `json:"commonLabels"`
+	CommonAnnotations map[string]string `json:"commonAnnotations"`
 	// Text is what chat servers show.
 	Text string `json:"text"`
 }
@@ -152,7 +155,7 @@ func computeFingerprint(a api.Alert) string {
 }
 
 func (r *receiver) encode(alerts []api.Alert) ([]byte, error) {
-	message := webhookMessage{Version: "4", Status: api.AlertResolved}
+	message := webhookMessage{Version: "4", Receiver: "writ", Status: api.AlertResolved}
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b") // no links or mentions in a chat
 	for _, a := range alerts {
 		n := notification{Labels: a.Labels, StartsAt: a.FiredAt, EndsAt: a.ResolvedAt, Annotations: map[string]string{
@@ -167,13 +170,23 @@ func (r *receiver) encode(alerts []api.Alert) ([]byte, error) {
 		if a.State == api.AlertFiring {
 			message.Status = a.State
 		}
+		message.CommonLabels, message.CommonAnnotations = intersect(message.CommonLabels, n.Labels), intersect(message.CommonAnnotations, n.Annotations)
 		message.Alerts = append(message.Alerts, n)
-		message.Text += escape.Replace(fmt.Sprintf("[%s] %s: %s\n", a.State, strings.Trim(a.Namespace+"/"+a.Workload, "/"), a))
+		message.Text += escape.Replace(fmt.Sprintf("[%s] %s: %s\n", a.State, a.Subject(), a))
 	}
 	if r.isWebhook {
 		return json.Marshal(message)
 	}
 	return json.Marshal(message.Alerts)
+}
+
+// intersect narrows common, which is nil at first.
+func intersect(common, next map[string]string) map[string]string {
+	if common == nil {
+		return maps.Clone(next)
+	}
+	maps.DeleteFunc(common, func(name, value string) bool { return next[name] != value })
+	return common
 }
 
 func (r *receiver) post(ctx context.Context, body []byte) error {

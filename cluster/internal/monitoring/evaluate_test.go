@@ -73,7 +73,10 @@ func TestDefaultAlerts(t *testing.T) {
 	f.expectAlerts("", "DiskFull  firing", "NodeUnreachable  firing",
 		"WorkloadUnavailable Deployment/down firing", "CrashLoop Pod/crash firing", "OOMKilled Pod/oom firing", "SyncFailed  firing", "VolumeFull Pod/db firing")
 	f.expectEvent("b", api.ReasonAlertFiring, "Source repo fails to sync: no such branch")
-	f.runRounds(32)
+	f.setContainer("a", "oom", "state: {running: {}}") // as if a new pod had replaced it
+	f.runRounds(2)
+	f.expectAlerts("a", "WorkloadUnavailable Deployment/down firing", "CrashLoop Pod/crash firing", "OOMKilled Pod/oom firing")
+	f.runRounds(30)
 	f.expectAlerts("a", "WorkloadUnavailable Deployment/down firing", "CrashLoop Pod/crash firing")
 }
 

@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,30 +17,34 @@ const (
 	// maxEvents bounds the Events for the alerts of a namespace in one round.
 	maxEvents = 50
 	// repeatEvent is how often a pod's failing scrape is recorded.
-	repeatEvent  = 10 * time.Minute
+	repeatEvent = 10 * time.Minute
+	// maxCauses bounds the different failures of a pod in that time.
+	maxCauses    = 5
 	eventTimeout = 2 * time.Second
 )
 
-// eventLog has the pods whose failure was recorded in the present period.
+// eventLog has the failures of each pod that were recorded in the present period.
 type eventLog struct {
 	mu     sync.Mutex
 	period time.Time
-	pods   map[string]bool
+	pods   map[string][]string
 }
 
-func (l *eventLog) isDue(uid string, now time.Time) bool {
+func (l *eventLog) isDue(uid, message string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.period).Abs() >= repeatEvent {
-		l.period, l.pods = now, map[string]bool{}
+		l.period, l.pods = now, map[string][]string{}
 	}
-	due := !l.pods[uid]
-	l.pods[uid] = true
-	return due
+	if len(l.pods[uid]) == maxCauses || slices.Contains(l.pods[uid], message) {
+		return false
+	}
+	l.pods[uid] = append(l.pods[uid], message)
+	return true
 }
 
 func (r *round) recordScrapeFailure(ctx context.Context, p *corev1.Pod, message string) {
-	if r.o.IsLeader() && r.events.isDue(string(p.UID), r.at) {
+	if r.o.IsLeader() && r.events.isDue(string(p.UID), message, r.at) {
 		r.recordEvent(ctx, api.Pod.Key(p.Namespace, p.Name), corev1.EventTypeWarning, "ScrapeFailed", alerting.CleanText(message))
 	}
 }

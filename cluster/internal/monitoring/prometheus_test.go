@@ -20,6 +20,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/common/model"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 )
 
 // TestToolsPrometheusAgrees gives Writ and a real Prometheus the same samples, and compares
@@ -75,10 +79,12 @@ func (f *fixture) recordRandomSamples(rounds int) string {
 	}
 	for range rounds {
 		for _, pod := range pods {
+			live, err := controller.Get[corev1.Pod](f.t.Context(), f.client, api.Pod.Key("a", pod))
+			f.check(err)
 			var text string
 			add := func(name, labels string, value int) {
 				text += fmt.Sprintf("%s{%s} %d\n", name, labels, value)
-				id := fmt.Sprintf(`%s{namespace="a",pod=%q,workload=%[2]q,workload_kind="Pod",%s}`, name, pod, labels)
+				id := fmt.Sprintf(`%s{job=%q,namespace="a",pod=%[2]q,workload=%[2]q,workload_kind="Pod",%s,instance="%s:80"}`, name, pod, labels, live.Status.PodIP)
 				history[name] += fmt.Sprintln(id, value, f.now.Unix()+15)
 			}
 			for _, code := range []string{"200", "500"} {

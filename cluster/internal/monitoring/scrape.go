@@ -76,8 +76,10 @@ func (r *round) scrapeTenant(parent context.Context, t *tenant) (all []series.Sa
 			continue
 		}
 		group.Go(func() error {
-			own := labels.FromStrings(labelWorkload(p.workload, alerting.LabelNamespace, t.name, alerting.LabelPod, p.Name)...)
-			samples, err := r.scraper.scrape(ctx, p.Pod, *endpoint, own)
+			port, _ := access.FindTargetPort(corev1.ServicePort{TargetPort: endpoint.Port}, &p.Spec)
+			own := labels.FromStrings(labelWorkload(p.workload, alerting.LabelNamespace, t.name, alerting.LabelPod, p.Name,
+				alerting.LabelJob, p.workload.Name, alerting.LabelInstance, fmt.Sprintf("%s:%d", p.Status.PodIP, port))...)
+			samples, err := r.scraper.scrape(ctx, target{p.Pod, port}, endpoint.Path, own)
 			mu.Lock()
 			if len(all)+len(samples) > series.MaxGroupSeries {
 				samples, err = nil, fmt.Errorf("the pods of a namespace may have %d series together", series.MaxGroupSeries)
@@ -103,19 +105,18 @@ func hasBeenRunning(p *corev1.Pod, since time.Time) bool {
 }
 
 // scrape returns all samples of a pod, or none.
-func (s *scraper) scrape(ctx context.Context, p *corev1.Pod, e api.MonitorEndpoint, own labels.Labels) ([]series.Sample, error) {
-	port, ok := access.FindTargetPort(corev1.ServicePort{TargetPort: e.Port}, &p.Spec)
-	if !ok {
+func (s *scraper) scrape(ctx context.Context, t target, path string, own labels.Labels) ([]series.Sample, error) {
+	if t.port == 0 {
 		return nil, errors.New("the pod has no such port")
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, targetKey{}, target{p, port}), scrapeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, targetKey{}, t), scrapeTimeout)
 	defer cancel()
 	// The host keeps a connection from being reused for another pod at the same address.
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d/%s", p.UID, port, strings.TrimPrefix(e.Path, "/")), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d/%s", t.pod.UID, t.port, strings.TrimPrefix(path, "/")), nil)
 	if err != nil {
 		return nil, err
 	}
-	request.Host = fmt.Sprintf("%s:%d", p.Status.PodIP, port)
+	request.Host = own.Get(alerting.LabelInstance)
 	request.Header.Set("Accept", "text/plain;version=0.0.4")
 	body, contentType, err := s.fetch(request)
 	if ctx.Err() != nil {

@@ -18,7 +18,7 @@ func TestForgedLabelsAreRenamed(t *testing.T) {
 	f.addPod("a", "web", "")
 	f.serve("a/web", `forged{namespace="b",exported_namespace="x",workload="db",__tenant__="cluster"} 1 1000`+"\nup 0\nwrit_node_up 0\n")
 	f.runRounds(1)
-	f.expectQuery("a", `forged{namespace="a",workload="web",exported_namespace="x",exported_exported_namespace="b",exported_workload="db"}`, "1")
+	f.expectQuery("a", `forged{namespace="a",workload="web",job="web",instance=~"10.+:80",exported_namespace="x",exported_exported_namespace="b",exported_workload="db"}`, "1")
 	f.expectQuery("b", "forged", "")
 	f.expectQuery("", "up or writ_node_up", "1 1 1")
 	f.expectQuery("a", "exported_up", "0")
@@ -62,6 +62,8 @@ func TestBadScrapesAreReported(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			f := newFixture(t)
 			f.addPod("a", "web", "")
+			f.serve("a/web", "an earlier cause")
+			f.runRounds(1)
 			f.handle("a/web", handler)
 			f.runRounds(10)
 			f.expectQuery("a", "up or n", "0")

@@ -202,10 +202,10 @@ func listTyped[T any](state store.Snapshot, k api.Kind, namespace string) (list 
 }
 
 func (r *round) record(t *tenant, declared bool, samples []series.Sample) {
-	if dropped := r.store.Append(series.Group{Tenant: t.uid, Declared: declared}, r.at, samples); dropped > 0 {
+	if dropped := r.store.Append(series.Group{Tenant: t.uid, Declared: declared}, r.at, samples); len(dropped) > 0 {
 		t.addProblem("SeriesDropped", map[string]string{"metrics": map[bool]string{true: "declared", false: "built-in"}[declared]},
-			fmt.Sprintf("%d series are not recorded: in two hours a namespace may have %d, and all applications %d; remove labels that have many values",
-				dropped, series.MaxGroupSeries, series.MaxDeclaredSeries))
+			fmt.Sprintf("%d series are not recorded, the last of them %.200s: in two hours a namespace may have %d, and all applications %d; remove labels that have many values",
+				len(dropped), dropped[len(dropped)-1], series.MaxGroupSeries, series.MaxDeclaredSeries))
 	}
 }
 

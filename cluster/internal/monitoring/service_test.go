@@ -132,7 +132,7 @@ func (f *fixture) addPod(namespace, name, alerts string) (uid string) {
 
 func (f *fixture) setContainer(namespace, name, status string) {
 	f.t.Helper()
-	f.setStatus(api.Pod, namespace, name, "phase: Running, podIP: 10.42.0.9, containerStatuses: [{name: main, image: v1, "+status+"}]")
+	f.setStatus(api.Pod, namespace, name, "phase: Running, containerStatuses: [{name: main, image: v1, "+status+"}]")
 }
 
 func (f *fixture) serve(pod, metrics string) {

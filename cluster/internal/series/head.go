@@ -43,7 +43,7 @@ type batch struct {
 	series  []record.RefSeries
 	samples []record.RefSample
 	live    []labels.Labels
-	dropped int
+	dropped []labels.Labels
 }
 
 func newHead() *head {
@@ -73,7 +73,7 @@ func (h *head) appendGroup(g Group, t int64, samples []Sample, previous []labels
 			builder.Set(labelDeclared, "1")
 		}
 		if s := add(builder.Labels(), sample.Value); s == nil {
-			b.dropped++
+			b.dropped = append(b.dropped, sample.Labels)
 		} else {
 			b.live = append(b.live, s.labels)
 		}

@@ -106,12 +106,12 @@ func Open(o Options) (*Store, error) {
 }
 
 // Append records all series of a group at one time, and ends those that it no longer
-// has. It returns how many new series it dropped for a limit.
-func (s *Store) Append(g Group, at time.Time, samples []Sample) (dropped int) {
+// has. It returns the new series that it dropped for a limit.
+func (s *Store) Append(g Group, at time.Time, samples []Sample) (dropped []labels.Labels) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if len(samples)+len(s.live[g]) == 0 {
-		return 0
+		return nil
 	}
 	t := at.UnixMilli()
 	// A clock that was set back starts a block too.

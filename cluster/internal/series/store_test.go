@@ -104,10 +104,10 @@ func TestSeriesAreLimited(t *testing.T) {
 	for i := range MaxGroupSeries + 7 {
 		flood = append(flood, newSample("flood", 1, "id", fmt.Sprint(i)))
 	}
-	if dropped := s.Append(Group{"a", true}, start, flood); dropped != 7 {
+	if dropped := len(s.Append(Group{"a", true}, start, flood)); dropped != 7 {
 		t.Errorf("dropped %d series, want 7", dropped)
 	}
-	if dropped := s.Append(Group{"a", false}, start, flood[:1]) + s.Append(Group{"b", true}, start, flood[:1]); dropped != 0 {
+	if dropped := len(s.Append(Group{"a", false}, start, flood[:1])) + len(s.Append(Group{"b", true}, start, flood[:1])); dropped != 0 {
 		t.Errorf("the flood displaced %d series of other groups", dropped)
 	}
 	expect(t, View{s, []string{"a"}, 30}, `count(flood{id=~"1."}) + count(flood{id=~"2."})`, 0, "{} 20")

@@ -56,8 +56,8 @@ func (a *app) getCmd() *cobra.Command {
 			if len(args) == 1 && args[0] == "usage" {
 				return a.getUsage(cmd, c, o)
 			}
-			if len(args) == 1 && args[0] == "alerts" {
-				return a.getAlerts(cmd, c, o)
+			if args[0] == "alerts" || args[0] == "alert" {
+				return a.getAlerts(cmd, c, args[1:], o)
 			}
 			return a.get(cmd, c, args, o)
 		},

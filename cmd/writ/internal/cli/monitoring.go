@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
@@ -42,18 +44,19 @@ func newSizeParser(bytes *int64) func(string) error {
 }
 
 // getAlerts is `writ get alerts`.
-func (a *app) getAlerts(cmd *cobra.Command, c *client.Client, o getOptions) error {
+func (a *app) getAlerts(cmd *cobra.Command, c *client.Client, names []string, o getOptions) error {
 	if o.selector != "" {
 		return terminal.Usagef("alerts cannot be combined with --selector")
 	}
 	alerts, err := c.ListAlerts(cmd.Context(), o.namespace)
+	alerts = slices.DeleteFunc(alerts, func(a api.Alert) bool { return len(names) > 0 && !slices.Contains(names, a.Name) })
 	switch {
 	case err != nil:
 		return err
 	case o.output != "":
 		return a.ui.Encode(o.output, alerts)
 	case len(alerts) == 0:
-		fmt.Fprintln(a.err, "no alerts")
+		fmt.Fprintln(a.err, strings.TrimSuffix("no alerts named "+strings.Join(names, " or "), " named "))
 		return nil
 	}
 	return inspect.PrintAlerts(a.out, alerts, o.allNamespaces, time.Now())

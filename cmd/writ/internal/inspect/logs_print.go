@@ -126,7 +126,11 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	if q.Container != "" {
 		return fmt.Errorf("no logs of a container named %q in %s in namespace %s", q.Container, q.Target(), q.Namespace)
 	}
-	return fmt.Errorf("logs of %s not found in namespace %s: no pod of it ran in the last 7 days; check the name and -n", q.Target(), q.Namespace)
+	q.InitContainers, q.Grep, q.Tail = true, "", 1
+	if all, err := SearchLogs(ctx, p.client, q); err == nil && len(all.Lines) > 0 {
+		return fmt.Errorf("only init containers of %s have logs; add -c %s", q.Target(), terminal.Sanitize(all.Lines[len(all.Lines)-1].Container))
+	}
+	return fmt.Errorf("logs of %s not found in namespace %s: no pod of it has written a line in the last 7 days; check the name and -n", q.Target(), q.Namespace)
 }
 
 // printNotes returns an error if lines may be missing.

@@ -35,8 +35,13 @@ func SearchLogs(ctx context.Context, c *client.Client, q api.LogQuery) (api.LogR
 		return result, err
 	}
 	reason := "this cluster does not keep the logs of deleted pods"
-	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Details != nil && status.ErrStatus.Details.Kind == api.Pod.Resource {
-		reason = "searching deleted pods takes the right to get pods/log of all pods in namespace " + q.Namespace
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Details != nil {
+		switch status.ErrStatus.Details.Kind {
+		case api.Namespace.Resource:
+			return result, err
+		case api.Pod.Resource:
+			reason = "searching deleted pods takes the right to get pods/log of all pods in namespace " + q.Namespace
+		}
 	}
 	found := &api.LogCollector{Query: q}
 	found.Note(api.LogNote{Message: "only existing pods were searched: " + reason})

@@ -77,7 +77,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
 	o.Address, o.embedded = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
-	o.Runtime.ephemeral = true
+	o.Runtime.ephemeral, o.historyDir = true, filepath.Join(data, "node-history")
 	joined := make(chan struct{})
 	err = start("node agent", 15*time.Second, joined, func(ctx context.Context) error {
 		return runNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func(*identity.Identity) { close(joined) })

@@ -31,6 +31,8 @@ type AgentOptions struct {
 	// embedded and waiting are those of identity.Options.
 	embedded bool
 	waiting  func(error)
+	// historyDir is that of nodeagent.Options.
+	historyDir string
 }
 
 // Options are the flags of writ up.

@@ -64,6 +64,7 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	printCluster(ui, cluster.client, o, time.Since(begin))
+	defer runUntilStopped(ctx, "alert printer", time.Second, func(ctx context.Context) { followAlerts(ctx, ui, cluster.client) })()
 	if o.Observe {
 		defer suggestAtExit(ctx, ui, cluster.client)
 	}
@@ -242,29 +243,12 @@ func formatAttempts(n int32) string {
 	return fmt.Sprintf("tried %d times", n)
 }
 
-// printAlert prints each time that an alert fires or resolves.
-func printAlert(ui *terminal.Printer, event *corev1.Event, shown map[string]int32) {
-	if shown[string(event.UID)] == event.Count {
-		return
-	}
-	shown[string(event.UID)] = event.Count
-	label, color := "alert", terminal.Red
-	if event.Reason == api.ReasonAlertResolved {
-		label, color = "resolved", terminal.Green
-	}
-	fmt.Fprintf(ui.Err, "%s %s/%s: %s\n", terminal.Paint(ui.ErrColor, color, fmt.Sprintf("%-9s", label)), strings.ToLower(event.InvolvedObject.Kind), event.InvolvedObject.Name, event.Message)
-}
-
 func printEvent(ctx context.Context, ui *terminal.Printer, c *client.Client, e api.Event, shown map[string]int32) {
 	if e.Type != api.Added && e.Type != api.Modified {
 		return
 	}
 	event, err := api.Decode[corev1.Event](e.Object)
-	if err == nil && (event.Reason == api.ReasonAlertFiring || event.Reason == api.ReasonAlertResolved) {
-		printAlert(ui, event, shown)
-		return
-	}
-	if err != nil || event.Type != corev1.EventTypeWarning {
+	if err != nil || event.Type != corev1.EventTypeWarning || event.Reason == api.ReasonAlertFiring { // see followAlerts
 		return
 	}
 	where, err := undeclared.ReadOrigins(ctx, c)
