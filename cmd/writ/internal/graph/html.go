@@ -14,11 +14,19 @@ var (
 	pageTemplate string
 	//go:embed page.js
 	pageScript string
+	//go:embed draw.js
+	drawScript string
 	//go:embed dagre/dagre.min.js
 	dagreScript string
 	//go:embed dagre/LICENSE
 	dagreLicense string
 )
+
+// BuildScript returns JavaScript that defines drawGraph; see draw.js.
+func BuildScript() string {
+	library, _, _ := strings.Cut(dagreScript, "//# sourceMappingURL")
+	return "/* dagre\n" + dagreLicense + "*/\n" + library + drawScript
+}
 
 // writeHTML writes a page whose content security policy lets it load nothing, and
 // run only its own script.
@@ -27,13 +35,12 @@ func (g *Graph) writeHTML(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	library, _, _ := strings.Cut(dagreScript, "//# sourceMappingURL")
 	// Browsers normalize line endings before they hash a script.
-	script := strings.ReplaceAll("/* dagre\n"+dagreLicense+"*/\n"+library+pageScript, "\r", "")
+	script := strings.ReplaceAll(BuildScript()+pageScript, "\r", "")
 	sum := sha256.Sum256([]byte(script))
 	captions := make([]string, len(g.Edges))
 	for i, e := range g.Edges {
-		captions[i] = e.formatCaption()
+		captions[i] = e.FormatCaption()
 	}
 	return page.Execute(w, struct {
 		Graph            *Graph

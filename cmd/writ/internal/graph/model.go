@@ -99,6 +99,14 @@ func (m *Model) listBackends(service string) (backends []Node) {
 	return backends
 }
 
+// FindOwner returns the workload of a pod, or the zero Node.
+func (m *Model) FindOwner(namespace, pod string) Node {
+	if o, ok := m.state.Get(api.Pod.Key(namespace, pod)); ok {
+		return m.owners[o.Meta().UID]
+	}
+	return Node{}
+}
+
 func isWorkload(kind string) bool {
 	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == kind })
 }

@@ -50,8 +50,8 @@ func (e Edge) formatLabel() string {
 	return cmp.Or(label, "all ports")
 }
 
-// formatCaption adds to the label whatever needs attention.
-func (e Edge) formatCaption() string {
+// FormatCaption adds to the label whatever needs attention.
+func (e Edge) FormatCaption() string {
 	switch label := e.formatLabel(); {
 	case e.Attempts > 0:
 		return fmt.Sprintf("%s, denied ×%d", label, e.Attempts)
@@ -98,8 +98,8 @@ func (g *Graph) formatText() (lines []string) {
 		}
 		lines = append(lines, title)
 		for _, e := range outgoing[n.ID] {
-			lines = append(lines, fmt.Sprintf("  → %s (%s)", e.To, e.formatCaption()))
-			if e.formatCaption() != e.formatLabel() {
+			lines = append(lines, fmt.Sprintf("  → %s (%s)", e.To, e.FormatCaption()))
+			if e.FormatCaption() != e.formatLabel() {
 				lines = append(lines, "      "+e.Reason)
 			}
 		}
@@ -114,7 +114,7 @@ func (g *Graph) buildDiagram() *diagram.Diagram {
 	}
 	styles := map[Verdict]diagram.Style{Denied: diagram.Blocked, Unknown: diagram.Uncertain}
 	for _, e := range g.Edges {
-		d.AddArrow(e.From, e.To, e.formatCaption(), styles[e.Verdict])
+		d.AddArrow(e.From, e.To, e.FormatCaption(), styles[e.Verdict])
 	}
 	if a := g.Answer; a != nil {
 		d.AddNode(a.formatText()[0])
