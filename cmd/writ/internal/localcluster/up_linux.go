@@ -70,6 +70,13 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 	}
 
 	change, err := commitEnvironment(ctx, ui, cluster.client, p, e, o, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
+	if err == nil && !o.UntilReady { // before the wait, which the page can explain
+		w.applied.Store(e.Bundle)
+		var stop func()
+		if stop, err = startPage(ctx, ui, cluster.client, &w.applied); err == nil {
+			defer stop()
+		}
+	}
 	if err == nil && o.Watch {
 		w.client = cluster.client
 		w.trackReads(e.Bundle)

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/ui"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/project"
+)
+
+func (a *app) uiCmd() *cobra.Command {
+	var (
+		src    sourceFlags
+		o      ui.Options
+		listen string
+	)
+	cmd := &cobra.Command{
+		Use:   "ui [DIR]",
+		Short: "Serve a read-only web page of workloads, alerts, charts and logs",
+		Long: `Serve a read-only web page on loopback, and print its URL. The page reads the cluster with
+your credentials, so keep the URL to yourself.
+
+The project in DIR (default: the current directory, if it has a writ.yaml) selects the
+cluster, and supplies the source line of each setting.`,
+		Example: `  writ ui
+  writ ui examples/shop -n shop
+  writ ui --target kube --prometheus monitoring/prometheus-operated:9090`,
+		ValidArgsFunction: completeDirs,
+		Args:              cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Arg(0) == "-" {
+				return terminal.UsageError("the page cannot read a project from standard input; pass a directory")
+			}
+			quickstart.Stay()
+			var config *project.Config
+			if _, err := os.Stat(render.ProjectFile); err == nil || len(args)+len(src.Environments) > 0 {
+				c, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+				if err != nil {
+					return err
+				}
+				config = &c
+			}
+			if err := o.Connect(cmd.Context(), a.cluster, config); err != nil {
+				return err
+			}
+			defer o.Direct.Close()
+			url, stop, err := ui.Start(cmd.Context(), listen, o)
+			if err != nil {
+				return err
+			}
+			defer stop()
+			a.ui.Step("ui", "%s", url)
+			<-cmd.Context().Done()
+			return nil
+		},
+	}
+	src.register(cmd)
+	a.targetFlag(cmd)
+	f := cmd.Flags()
+	f.StringVar(&listen, "listen", ui.DefaultAddress, "loopback address to serve on; port 0 picks a free port")
+	f.StringVarP(&o.Namespace, "namespace", "n", "", "show this namespace and its neighbors (default: all that you can read)")
+	f.StringVar(&o.Prometheus, "prometheus", "", "on Kubernetes, the Service of Prometheus as NAMESPACE/NAME:PORT (default: from writ.yaml)")
+	a.completeNamespace(cmd)
+	return cmd
+}

@@ -1,0 +1,78 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/graph"
+	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+)
+
+func (s *server) readDependencies(ctx context.Context, r request) (view, error) {
+	return s.readEdges(ctx, r, func(e graph.Edge) (near, far string) { return e.From, e.To })
+}
+
+func (s *server) readDependents(ctx context.Context, r request) (view, error) {
+	return s.readEdges(ctx, r, func(e graph.Edge) (near, far string) { return e.To, e.From })
+}
+
+func (s *server) readEdges(ctx context.Context, r request, orient func(graph.Edge) (near, far string)) (view, error) {
+	o, err := s.getOverview(ctx)
+	if err != nil {
+		return view{}, err
+	}
+	find := func(id string) (int, bool) {
+		return slices.BinarySearchFunc(o.Nodes, id, func(n graph.Node, id string) int { return cmp.Compare(n.ID, id) })
+	}
+	id := formatPath(r.Key)
+	if _, ok := find(id); !ok {
+		return view{}, fmt.Errorf("%s is not in the graph that you may read", id)
+	}
+	v := view{Empty: "None was found.", Notes: slices.Clone(o.Notes)}
+	for _, e := range o.Edges {
+		if near, far := orient(e); near == id && !e.Undeclared {
+			i, _ := find(far)
+			n, port := s.describeNode(o.Nodes[i], nil), cell{Text: e.FormatCaption(), Class: "code"}
+			if tone := chooseEdgeTone(e); tone != toneGood {
+				port.Class, port.Detail = tone, e.Reason
+			}
+			v.addRow(n.name, port, n.health)
+		}
+	}
+	return v.limitRows(maxRows), nil
+}
+
+// readRefused takes the attempts from the graph, which needs no cluster-wide rights.
+func (s *server) readRefused(ctx context.Context, r request) (view, error) {
+	if s.Kubernetes {
+		return view{Empty: "Kubernetes does not report refused connections."}, nil
+	}
+	if _, err := listVisible[corev1.Event](ctx, s, api.EventKind, r.Namespace); err != nil {
+		return view{}, err // the graph would only lack them
+	}
+	o, err := s.getOverview(ctx)
+	if err != nil {
+		return view{}, err
+	}
+	v := view{Head: []string{"Target", "Why", "Attempts", "Last"}, Empty: "No recent connection was refused."}
+	id := formatPath(r.Key)
+	for _, e := range o.Edges {
+		if e.From == id && e.Attempts > 0 {
+			v.addRow(linkNode(e.To), cell{Text: e.Reason}, cell{Text: fmt.Sprint(e.Attempts)}, formatAge(e.LastAttempt))
+		}
+	}
+	if len(v.Rows) > 0 {
+		attempts, _ := undeclared.ListRefused(ctx, s.Client, r.Namespace) // only for the fixes, which take more rights
+		for _, a := range attempts {
+			if note := "Fix: " + a.Fix; a.Consumer == r.Kind+"/"+r.Name && len(v.Notes) < len(v.Rows) && !slices.Contains(v.Notes, note) {
+				v.Notes = append(v.Notes, note)
+			}
+		}
+	}
+	return v, nil
+}

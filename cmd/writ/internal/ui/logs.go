@@ -1,0 +1,72 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
+)
+
+const maxDeletedPods, maxLineBytes = 10, 4096
+
+func (s *server) searchLogs(ctx context.Context, q api.LogQuery) (lines []api.LogLine, v view, err error) {
+	q.InitContainers = true
+	result, err := inspect.SearchLogs(ctx, s.Direct, q)
+	for _, n := range result.Notes {
+		v.addNote("%s", n.Message)
+	}
+	return result.Lines, v, err
+}
+
+func formatLine(text []byte) string {
+	if len(text) > maxLineBytes {
+		text = fmt.Appendf(slices.Clip(text[:maxLineBytes]), "… (%d more bytes)", len(text)-maxLineBytes)
+	}
+	return strings.ToValidUTF8(string(text), "\uFFFD")
+}
+
+func (s *server) readLogs(ctx context.Context, r request) (view, error) {
+	q := api.LogQuery{Namespace: r.Namespace, Kind: r.Kind, Name: r.Name, Tail: maxRows, Grep: r.query.Get("grep")}
+	if pod := r.query.Get("pod"); pod != "" {
+		q.Kind, q.Name = api.Pod.Kind, pod
+	}
+	lines, v, err := s.searchLogs(ctx, q)
+	if v.Empty = "No line was found."; len(lines) == maxRows {
+		v.addNote("These are the last %d lines. Search, or use 'writ logs', for older ones.", maxRows)
+	}
+	for _, l := range lines {
+		v.addRow(cell{Text: l.Time.Local().Format(time.Stamp), Class: "dim"}, linkPod(r.Key, l.Pod), cell{Text: formatLine(l.Text)})
+	}
+	return v, err
+}
+
+// readDeletedPods links to the logs that outlive their pods, newest first.
+func (s *server) readDeletedPods(ctx context.Context, r request) (view, error) {
+	if s.Kubernetes {
+		return view{Empty: "Kubernetes does not keep the logs of deleted pods."}, nil
+	}
+	lines, v, err := s.searchLogs(ctx, api.LogQuery{Namespace: r.Namespace, Kind: r.Kind, Name: r.Name, Tail: 1, PerContainer: true})
+	if err != nil {
+		return v, err
+	}
+	pods, err := s.Client.List(ctx, api.Pod, api.ListOptions{Namespace: r.Namespace})
+	if err != nil {
+		return v, err
+	}
+	skipped := map[string]bool{}
+	for _, p := range pods.Items {
+		skipped[p.Name()] = true
+	}
+	v.Empty = "No log of a deleted pod was found."
+	for _, l := range slices.Backward(lines) {
+		if c := linkPod(r.Key, l.Pod); !skipped[l.Pod] {
+			c.Detail, skipped[l.Pod] = fmt.Sprintf("%.160s", formatLine(l.Text)), true
+			v.addRow(c, formatAge(l.Time))
+		}
+	}
+	return v.limitRows(maxDeletedPods), nil
+}

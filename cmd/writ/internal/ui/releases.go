@@ -1,0 +1,162 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+var compileURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(://)(?:\S*@)?([^\s?]*)(?:\?\S*)?`) })
+
+// hideCredentials removes the user, password and query of each URL in a text.
+func hideCredentials(text string) string {
+	// An "@" also separates a branch from its commit.
+	parts := strings.Split(text, "@sha")
+	for i := range parts {
+		parts[i] = compileURL().ReplaceAllString(parts[i], "$1$2")
+	}
+	return strings.Join(parts, "@sha")
+}
+
+func describeApplication(a api.Application) []cell {
+	change := cell{Text: a.Summary.String()}
+	if a.Rollback > 0 {
+		change.Detail = fmt.Sprintf("back to revision %d", a.Rollback)
+	}
+	return []cell{{Text: fmt.Sprint(a.Revision)}, change, {Text: hideCredentials(a.Source), Class: "code"}, {Text: a.AppliedBy}, formatAge(a.AppliedAt.Time)}
+}
+
+func linkObject(k object.Key) cell {
+	return cell{Text: k.Name, Detail: k.Namespace, Link: formatPath(k)}
+}
+
+func (s *server) readReleases(ctx context.Context, _ request) (view, error) {
+	releases, err := listVisible[api.Release](ctx, s, api.ReleaseKind, s.Namespace)
+	v := view{Head: []string{"Release", "Revision", "Changes", "Source", "By", "Applied"}, Empty: "No release was found."}
+	for _, r := range releases {
+		name := linkObject(api.ReleaseKind.Key(r.Namespace, r.Name))
+		if r.Annotations[api.AnnotationIncomplete] != "" || r.Spec.PendingHooks != "" {
+			name.Class, name.Detail = toneWarning, name.Detail+" · the last apply has not finished"
+		}
+		v.addRow(append([]cell{name}, describeApplication(r.Spec.Application)...)...)
+	}
+	return v.limitRows(maxRows), err
+}
+
+// findRelease returns the release that owns an object, or the zero key, and the object's origin.
+func (s *server) findRelease(ctx context.Context, k object.Key) (release object.Key, origin string, err error) {
+	releases, err := listVisible[api.Release](ctx, s, api.ReleaseKind, "")
+	for _, r := range releases {
+		for _, i := range r.Spec.Inventory {
+			if k == (object.Key{Group: i.Group, Kind: i.Kind, Namespace: i.Namespace, Name: i.Name}) {
+				return api.ReleaseKind.Key(r.Namespace, r.Name), i.Origin, nil
+			}
+		}
+	}
+	return release, "", err
+}
+
+// readRevisions returns the history of a release, or of a Source's or a workload's.
+func (s *server) readRevisions(ctx context.Context, r request) (v view, err error) {
+	v = view{Head: []string{"Release", "Revision", "Changes", "Source", "By", "Applied"}, Empty: "No release that you may read has a revision of it."}
+	release := r.Key
+	if r.Kind == api.SourceKind.Kind {
+		source, err := s.getSource(ctx, r.Key)
+		if err != nil {
+			return v, err
+		}
+		namespace, name, _ := strings.Cut(source.Status.Release, "/")
+		release = api.ReleaseKind.Key(namespace, name)
+	} else if r.Kind != api.ReleaseKind.Kind {
+		release, _, err = s.findRelease(ctx, r.Key)
+	}
+	if release.Name == "" {
+		return v, err
+	}
+	history, err := apply.History(ctx, s.Client, release.Namespace, release.Name)
+	for _, revision := range history {
+		v.addRow(append([]cell{{Text: release.Name, Link: formatPath(release)}}, describeApplication(revision.Spec.Application)...)...)
+	}
+	return v, err
+}
+
+func (s *server) getSource(ctx context.Context, k object.Key) (*api.Source, error) {
+	o, err := s.Client.Get(ctx, k)
+	if err != nil {
+		return nil, err
+	}
+	return api.Decode[api.Source](o)
+}
+
+func describeSync(source *api.Source) cell {
+	ready := meta.FindStatusCondition(source.Status.Conditions, api.SourceReady)
+	switch {
+	case source.Spec.Suspend:
+		return cell{Text: "Suspended", Class: toneUnknown}
+	case source.Status.Pending != nil:
+		return cell{Text: "A plan awaits approval", Class: toneWarning}
+	case ready == nil || source.Status.ObservedGeneration < source.Generation:
+		return cell{Text: "Not synced yet", Class: toneUnknown}
+	}
+	tone := map[metav1.ConditionStatus]string{metav1.ConditionTrue: toneGood, metav1.ConditionFalse: toneBad}[ready.Status]
+	return cell{Text: ready.Reason, Detail: hideCredentials(ready.Message), Class: cmp.Or(tone, toneWarning)}
+}
+
+func describeRepository(source *api.Source) cell {
+	return cell{Text: hideCredentials(source.Spec.Repo), Detail: strings.TrimSpace(source.Spec.Ref + " " + source.Spec.Path)}
+}
+
+func (s *server) readSources(ctx context.Context, _ request) (view, error) {
+	sources, err := listVisible[api.Source](ctx, s, api.SourceKind, s.Namespace)
+	if apierrors.IsNotFound(err) && s.Kubernetes {
+		return view{Empty: "The cluster has no sync controller; see 'writ sync install'."}, nil
+	}
+	v := view{Head: []string{"Source", "State", "Repository", "Applied"}, Empty: "No Source was found."}
+	for _, x := range sources {
+		v.addRow(linkObject(api.SourceKind.Key(x.Namespace, x.Name)), describeSync(x), describeRepository(x), formatAge(x.Status.AppliedAt.Time))
+	}
+	return v.limitRows(maxRows), err
+}
+
+func (s *server) readSync(ctx context.Context, r request) (v view, err error) {
+	source, err := s.getSource(ctx, r.Key)
+	if err != nil {
+		return v, err
+	}
+	v.addRow(cell{Text: "State", Class: "dim"}, describeSync(source))
+	v.addRow(cell{Text: "Repository", Class: "dim"}, describeRepository(source))
+	add := func(name string, texts ...string) {
+		for _, text := range texts {
+			v.addRow(cell{Text: name, Class: "dim"}, cell{Text: cmp.Or(hideCredentials(text), "nothing")})
+		}
+	}
+	add("Fetched", source.Status.FetchedRevision)
+	add("Applied", source.Status.AppliedRevision)
+	add("Drift", source.Status.Drift...)
+	add("Warning", source.Status.Warnings...)
+	return v, nil
+}
+
+func (s *server) readPending(ctx context.Context, r request) (view, error) {
+	source, err := s.getSource(ctx, r.Key)
+	v := view{Empty: "No plan awaits approval."}
+	if err != nil || source.Status.Pending == nil {
+		return v, err
+	}
+	for _, reason := range source.Status.Pending.Reasons {
+		v.addRow(cell{Text: hideCredentials(reason), Detail: source.Status.Pending.Revision, Class: toneWarning})
+	}
+	v.addRow(cell{Text: fmt.Sprintf("writ sync approve %s %s -n %s", r.Name, source.Status.Pending.Approval, r.Namespace), Class: "code"})
+	return v, nil
+}

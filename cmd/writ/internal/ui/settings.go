@@ -1,0 +1,102 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+)
+
+// readSettings lists the fields of a workload's document. It shows no live text, since
+// the inputs that the cluster's values came from are unknown.
+func (s *server) readSettings(ctx context.Context, r request) (v view, err error) {
+	if s.LoadProject == nil {
+		return s.readOrigin(ctx, r, "Run 'writ ui DIR' with the project's directory to see the source line of each setting.")
+	}
+	b, err := s.getProject(ctx)
+	if err != nil {
+		return s.readOrigin(ctx, r, err.Error())
+	}
+	d, ok := b.Find(r.Key)
+	if !ok {
+		return s.readOrigin(ctx, r, "The project has no document of this workload.")
+	}
+	o, err := s.Client.Get(ctx, r.Key)
+	if err != nil {
+		return v, err
+	}
+	live, err := lang.ParseJSON("", o.JSON())
+	if err != nil {
+		return v, err
+	}
+	isExposed := slices.ContainsFunc(b.Warnings, func(w diag.Diagnostic) bool { return w.Code == "SecretInputExposed" && w.Object == r.Key.String() })
+	if isExposed {
+		v.addNote("Values are hidden, because an input that flows into a Secret also reaches this document.")
+	}
+	v.Head = []string{"Setting", "Value in the project", "Source"}
+	walkFields("", d.Origin.Value(), func(path string, value lang.Value) {
+		if !strings.HasPrefix(path, ".spec.") || strings.Contains(path, ".matchLabels") || strings.Contains(path, ".metadata.labels") {
+			return
+		}
+		shown := cell{Text: value.Text, Class: "code"}
+		if isExposed || isFreeText(path) {
+			shown = cell{Text: "hidden", Class: "dim"}
+		}
+		if actual, ok := render.Lookup(live, path); strings.HasSuffix(value.Text, ":unbuilt") {
+			shown = cell{Text: "built when applied", Class: "dim"}
+		} else if !isSame(path, value.Text, actual.Text, ok) {
+			if shown.Class, shown.Detail = toneWarning, "differs from the cluster"; actual.Kind == lang.Number && shown.Text == value.Text {
+				shown.Detail += ", which has " + actual.Text
+			}
+		}
+		name := strings.ReplaceAll(strings.TrimPrefix(strings.TrimPrefix(path, ".spec."), "template.spec."), "[name=", "[")
+		v.addRow(cell{Text: name, Class: "code"}, shown, cell{Text: d.Origin.Field(path).String(), Class: "code"})
+	})
+	return v, nil
+}
+
+// isFreeText reports whether a field is one in which people put credentials.
+func isFreeText(path string) bool {
+	return strings.HasSuffix(path, ".value") || slices.ContainsFunc([]string{".args[", ".command[", ".annotations"}, func(part string) bool { return strings.Contains(path, part) })
+}
+
+// isSame allows for the server's dropping of zero values and rewriting of quantities.
+func isSame(path, want, got string, isPresent bool) bool {
+	if !isPresent {
+		return want == "" || want == "false" || want == "0"
+	}
+	a, errA := resource.ParseQuantity(want)
+	b, errB := resource.ParseQuantity(got)
+	return want == got || !isFreeText(path) && errA == nil && errB == nil && a.Equal(b)
+}
+
+// walkFields visits each scalar. It selects list elements by name, since a server may add some.
+func walkFields(path string, v lang.Value, visit func(string, lang.Value)) {
+	if v.Text != "" || v.Kind == lang.String {
+		visit(path, v)
+	}
+	for _, f := range v.Fields {
+		if f.Name != "name" || !strings.HasSuffix(path, "[name="+f.Value.Text+"]") {
+			walkFields(lang.JoinField(path, f.Name), f.Value, visit)
+		}
+	}
+	for i, item := range v.Items {
+		at, name := lang.JoinIndex(path, i), item.Get("name").Text
+		if name != "" && !strings.ContainsAny(name, `,]"`) && slices.IndexFunc(v.Items, func(x lang.Value) bool { return x.Get("name").Text == name }) == i {
+			at = path + "[name=" + name + "]"
+		}
+		walkFields(at, item, visit)
+	}
+}
+
+// readOrigin returns the position that the workload's release records.
+func (s *server) readOrigin(ctx context.Context, r request, note string) (view, error) {
+	_, origin, err := s.findRelease(ctx, r.Key)
+	return view{Notes: []string{note}, Rows: [][]cell{{{Text: "Recorded origin", Class: "dim"}, {Text: cmp.Or(origin, "none"), Class: "code"}}}}, err
+}
