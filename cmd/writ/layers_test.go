@@ -188,7 +188,7 @@ cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/in
 cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
-cmd/writ/internal/ui: apply apply/converge cluster/access cluster/alerting cluster/api cluster/client cluster/object cluster/podstate cmd/writ/internal/deploy cmd/writ/internal/graph cmd/writ/internal/inspect cmd/writ/internal/undeclared lang lang/diag render render/project
+cmd/writ/internal/ui: apply apply/converge cluster/access cluster/alerting cluster/api cluster/client cluster/object cluster/podstate cmd/writ/internal/deploy cmd/writ/internal/graph cmd/writ/internal/inspect cmd/writ/internal/undeclared lang lang/diag render render/project render/why
 cmd/writ/internal/crash:
 cmd/writ/internal/hello:
 cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access cmd/writ/internal/graph

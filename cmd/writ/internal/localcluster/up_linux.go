@@ -71,9 +71,9 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 
 	change, err := commitEnvironment(ctx, ui, cluster.client, p, e, o, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
 	if err == nil && !o.UntilReady { // before the wait, which the page can explain
-		w.applied.Store(e.Bundle)
+		w.page.setProject(p, e)
 		var stop func()
-		if stop, err = startPage(ctx, ui, cluster.client, &w.applied); err == nil {
+		if stop, err = w.page.start(ctx, ui, cluster.client); err == nil {
 			defer stop()
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
@@ -35,8 +34,8 @@ type watcher struct {
 	// urls and events are those that have been printed.
 	urls   []string
 	events map[string]int32
-	// applied has the documents of the last commit, for the web page.
-	applied atomic.Pointer[render.Bundle]
+
+	page webPage
 }
 
 // takeSnapshot records the project's sources before they are built.
@@ -144,7 +143,7 @@ func (w *watcher) applySave(ctx context.Context) (*deploy.Change, *render.Bundle
 	w.trackReads(e.Bundle)
 	change, err := commitEnvironment(ctx, w.ui, w.client, p, e, w.options, apply.Consent{MaxDeletes: w.options.MaxDeletes})
 	if err == nil {
-		w.applied.Store(e.Bundle)
+		w.page.setProject(p, e)
 	}
 	return change, e.Bundle, err
 }

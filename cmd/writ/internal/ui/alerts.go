@@ -28,8 +28,13 @@ func (s *server) queryPrometheus(ctx context.Context, path string, query url.Val
 	return warnings, err
 }
 
-// listAlerts returns the active alerts of a namespace, or all if it is empty.
+// listAlerts returns the active alerts of a namespace, or all if it is empty, the most urgent first.
 func (s *server) listAlerts(ctx context.Context, namespace string) (alerts []api.Alert, err error) {
+	defer func() {
+		slices.SortFunc(alerts, func(a, b api.Alert) int {
+			return cmp.Or(rankTone(chooseAlertTone(a))-rankTone(chooseAlertTone(b)), a.ActiveAt.Compare(b.ActiveAt), cmp.Compare(a.Workload+a.String(), b.Workload+b.String()))
+		})
+	}()
 	limited, cancel := context.WithTimeout(ctx, alertsTimeout)
 	defer cancel()
 	if !s.Kubernetes {
@@ -85,9 +90,6 @@ func chooseAlertTone(a api.Alert) string {
 func (s *server) readAlerts(ctx context.Context, r request) (view, error) {
 	alerts, err := s.listAlerts(ctx, cmp.Or(r.Namespace, s.Namespace))
 	v := view{Empty: "No alert is firing."}
-	slices.SortFunc(alerts, func(a, b api.Alert) int {
-		return cmp.Or(rankTone(chooseAlertTone(a))-rankTone(chooseAlertTone(b)), a.ActiveAt.Compare(b.ActiveAt), cmp.Compare(a.Workload+a.String(), b.Workload+b.String()))
-	})
 	for _, a := range alerts {
 		if r.Name == "" && a.State != api.AlertFiring || r.Name != "" && a.Workload != r.Kind+"/"+r.Name {
 			continue

@@ -37,11 +37,13 @@ func (s *server) readEdges(ctx context.Context, r request, orient func(graph.Edg
 	for _, e := range o.Edges {
 		if near, far := orient(e); near == id && !e.Undeclared {
 			i, _ := find(far)
-			n, port := s.describeNode(o.Nodes[i], nil), cell{Text: e.FormatCaption(), Class: "code"}
-			if tone := chooseEdgeTone(e); tone != toneGood {
-				port.Class, port.Detail = tone, e.Reason
+			n, port := s.describeNode(o.Nodes[i], nil), cell{Text: e.FormatCaption(), Class: chooseEdgeTone(e)}
+			if port.Class != toneGood {
+				port.Detail = e.Reason
+			} else if n.Href != "" {
+				port.Detail = n.health.Text
 			}
-			v.addRow(n.name, port, n.health)
+			v.addRow(n.name, port)
 		}
 	}
 	return v.limitRows(maxRows), nil

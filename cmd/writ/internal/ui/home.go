@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ func chooseEdgeTone(e graph.Edge) string {
 func (s *server) describeNode(n graph.Node, alerts []api.Alert) *node {
 	d := &node{ID: n.ID, Tone: chooseTone(n.Health.State), Round: n.Namespace == "", name: linkNode(n.ID)}
 	d.health = cell{Text: cmp.Or(n.Health.Message, string(n.Health.State), "no live state"), Class: d.Tone}
+	if d.Tone == toneGood && strings.HasPrefix(d.health.Text, "0 of 0 ") {
+		d.Tone, d.health = toneUnknown, cell{Text: "has no replicas", Class: toneUnknown}
+	}
 	if d.name.Link != "" {
 		d.Href = s.root + d.name.Link
 	}
@@ -72,14 +76,15 @@ func (s *server) describeNode(n graph.Node, alerts []api.Alert) *node {
 	}
 	d.isProblem = d.Tone == toneBad || d.Tone == toneWarning
 	d.Lines, d.Title = []string{n.Name, d.name.Detail}, n.ID+"\n"+d.health.Text
+	if n.Health.State.Trouble() && n.Health.Reason != "" {
+		d.health.Text, d.health.Detail = n.Health.Reason, n.Health.Message
+	}
 	summary := d.health.Text
 	if d.isProblem && len(d.alerts) > 0 {
-		summary = strings.Join(d.alerts, ", ")
-	} else if n.Health.State.Trouble() {
-		summary = cmp.Or(n.Health.Reason, summary)
+		summary = strings.TrimSuffix(fmt.Sprintf("%s +%d", d.alerts[0], len(d.alerts)-1), " +0")
 	}
-	if symbol := map[string]string{toneBad: "✕ ", toneWarning: "▲ ", toneGood: "✓ "}[d.Tone]; symbol != "" {
-		d.Lines = append(d.Lines, symbol+summary)
+	if d.Href != "" {
+		d.Lines = append(d.Lines, map[string]string{toneBad: "✕ ", toneWarning: "▲ ", toneGood: "✓ ", toneUnknown: "○ "}[d.Tone]+summary)
 	}
 	return d
 }
@@ -114,7 +119,7 @@ func (s *server) readWorkloads(ctx context.Context, r request) (view, error) {
 	search, onlyProblems := strings.ToLower(strings.TrimSpace(r.query.Get("search"))), r.query.Has("problems")
 	matches := slices.DeleteFunc(slices.Collect(maps.Values(nodes)), func(n *node) bool {
 		return s.Namespace != "" && !strings.HasPrefix(n.ID, s.Namespace+"/") || onlyProblems && !n.isProblem ||
-			!strings.Contains(strings.ToLower(n.ID+" "+strings.Join(n.Lines, " ")), search)
+			!strings.Contains(strings.ToLower(n.ID+" "+strings.Join(slices.Concat(n.Lines, n.alerts), " ")), search)
 	})
 	slices.SortFunc(matches, func(a, b *node) int {
 		return cmp.Or(rankTone(a.Tone)-rankTone(b.Tone), strings.Compare(a.ID, b.ID))
@@ -127,7 +132,7 @@ func (s *server) readWorkloads(ctx context.Context, r request) (view, error) {
 		if len(n.alerts) > 0 {
 			alert.Class = chooseAlertTone(firing[n.ID][0])
 		}
-		v.addRow(n.name, n.health, alert, cell{Text: encodeJSON(n.uses), Class: "dim"}, cell{Text: encodeJSON(n.usedBy), Class: "dim"})
+		v.addRow(n.name, n.health, alert, cell{Text: fmt.Sprint(n.uses), Class: "dim"}, cell{Text: fmt.Sprint(n.usedBy), Class: "dim"})
 	}
 	v.addGraph(matches, nodes, o.Edges)
 	return v.limitRows(maxRows), nil
@@ -142,7 +147,9 @@ func (v *view) addGraph(matches []*node, nodes map[string]*node, all []graph.Edg
 		if len(focus) == 0 {
 			focus, which = []*node{slices.MaxFunc(matches, func(a, b *node) int { return a.uses + a.usedBy - b.uses - b.usedBy })}, "most connected workload"
 		}
-		focus = focus[:min(len(focus), maxDrawnNodes/2)]
+		if len(focus) > maxDrawnNodes/2 {
+			focus, which = focus[:maxDrawnNodes/2], fmt.Sprintf("first %d of %d problems", maxDrawnNodes/2, len(focus))
+		}
 	}
 	var drawing struct {
 		Nodes []*node `json:"nodes"`

@@ -31,9 +31,13 @@ type Options struct {
 	// Prometheus is "namespace/name:port" of a Service on Kubernetes, or empty.
 	Prometheus string
 	// LoadProject is nil without a project. Its bundle must have classified inputs.
-	LoadProject func(context.Context) (*render.Bundle, error)
-	// Release is the project's. Only Kubernetes needs it.
-	Release string
+	LoadProject func(context.Context) (*Project, error)
+}
+
+// Project is a rendered environment of a project.
+type Project struct {
+	project.Environment
+	Source *project.Project
 }
 
 // Connect opens the cluster that the flags and the project select, and completes o.
@@ -65,14 +69,13 @@ func (o *Options) Connect(ctx context.Context, flags deploy.Connector, config *p
 		return errors.New("--prometheus needs --target kube; Writ's cluster has its own metrics")
 	}
 	if config != nil {
-		o.Release, _ = p.Release(e)
 		config.FallbackNamespace = o.Home
-		o.LoadProject = func(ctx context.Context) (*render.Bundle, error) { return loadBundle(ctx, *config) }
+		o.LoadProject = func(ctx context.Context) (*Project, error) { return loadProject(ctx, *config) }
 	}
 	return nil
 }
 
-func loadBundle(ctx context.Context, config project.Config) (*render.Bundle, error) {
+func loadProject(ctx context.Context, config project.Config) (*Project, error) {
 	config.Mode, config.ClassifyInputs = project.SkipChecks, true
 	config.Runtime = project.Runtime{Workers: config.Workers, OpenCache: config.OpenCache} // prints nothing
 	p, err := project.Open(config)
@@ -86,7 +89,7 @@ func loadBundle(ctx context.Context, config project.Config) (*render.Bundle, err
 	if err != nil {
 		return nil, fmt.Errorf("render the project: %w", err)
 	}
-	return r.Environments[0].Bundle, nil
+	return &Project{r.Environments[0], p}, nil
 }
 
 // listVisible lists a kind in a namespace. An empty one means all, or else the user's.

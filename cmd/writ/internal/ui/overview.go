@@ -33,42 +33,46 @@ func (s *server) getOverview(ctx context.Context) (*overview, error) {
 	})
 }
 
-// addDocumentEdges adds the edges of the project, since Kubernetes has no Dependencies.
-// Without one, the releases' documents have what they were compiled to.
+// addDocumentEdges adds the edges of documents, since Kubernetes has no Dependencies.
 func (s *server) addDocumentEdges(ctx context.Context, o *overview) error {
-	load, origin := s.loadReleases, "On Kubernetes, edges are what the releases' NetworkPolicies allow. Pass the project's directory to see its Dependencies."
+	read, origin := s.readReleaseGraph, "On Kubernetes, edges are what the releases' NetworkPolicies allow. Pass the project's directory to see its Dependencies."
 	if s.LoadProject != nil {
-		load, origin = s.getProject, "On Kubernetes, edges are the project's Dependencies, and have no live state."
+		read, origin = s.readProjectGraph, "On Kubernetes, edges are the project's Dependencies, and have no live state."
 	}
-	b, err := load(ctx)
+	g, err := read(ctx)
 	if err != nil {
 		return err
 	}
-	m, err := graph.ReadKubernetes(b, s.Release)
-	if err != nil {
-		return err
-	}
-	g, err := m.Select(graph.Query{})
-	if err != nil {
-		return err
-	}
-	if o.Notes = append(o.Notes, origin); s.LoadProject != nil {
-		o.Notes = append(o.Notes, g.Notes...)
-	}
-	o.Edges, o.Nodes = g.Edges, append(o.Nodes, g.Nodes...)
+	o.Edges, o.Nodes, o.Notes = g.Edges, append(o.Nodes, g.Nodes...), slices.Concat(o.Notes, []string{origin}, g.Notes)
 	slices.SortStableFunc(o.Nodes, func(a, b graph.Node) int { return cmp.Compare(a.ID, b.ID) })
 	o.Nodes = slices.CompactFunc(o.Nodes, func(a, b graph.Node) bool { return a.ID == b.ID })
 	return nil
 }
 
-func (s *server) getProject(ctx context.Context) (*render.Bundle, error) {
+func (s *server) getProject(ctx context.Context) (*Project, error) {
 	return s.project.get(ctx, s.LoadProject)
 }
 
-// loadReleases returns the current documents of all releases. Secrets have no values there.
-func (s *server) loadReleases(ctx context.Context) (*render.Bundle, error) {
+func (s *server) readProjectGraph(ctx context.Context) (*graph.Graph, error) {
+	p, err := s.getProject(ctx)
+	if err != nil {
+		return nil, err
+	}
+	release, _ := p.Source.Release(p.Spec)
+	m, err := graph.ReadKubernetes(p.Bundle, release)
+	if err != nil {
+		return nil, err
+	}
+	return m.Select(graph.Query{})
+}
+
+// readReleaseGraph reads the current documents of all releases. Secrets have no values there.
+func (s *server) readReleaseGraph(ctx context.Context) (*graph.Graph, error) {
 	releases, err := listVisible[api.Release](ctx, s, api.ReleaseKind, s.Namespace)
-	all := new(render.Bundle)
+	if err != nil {
+		return nil, err
+	}
+	var documents []render.Document
 	for _, r := range releases {
 		history, err := apply.History(ctx, s.Client, r.Namespace, r.Name)
 		if err != nil {
@@ -80,9 +84,9 @@ func (s *server) loadReleases(ctx context.Context) (*render.Bundle, error) {
 		if err != nil {
 			return nil, err
 		}
-		all.Documents = append(all.Documents, b.Documents...)
+		documents = append(documents, b.Documents...)
 	}
-	return all, err
+	return graph.ReadCompiled(documents)
 }
 
 // linkNode returns the name of a node, as a link if it is a workload.

@@ -17,17 +17,10 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-var compileURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(://)(?:\S*@)?([^\s?]*)(?:\?\S*)?`) })
+var compileURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`://(?:[^/\s]*@)?([^\s?]*)(?:\?\S*)?`) })
 
 // hideCredentials removes the user, password and query of each URL in a text.
-func hideCredentials(text string) string {
-	// An "@" also separates a branch from its commit.
-	parts := strings.Split(text, "@sha")
-	for i := range parts {
-		parts[i] = compileURL().ReplaceAllString(parts[i], "$1$2")
-	}
-	return strings.Join(parts, "@sha")
-}
+func hideCredentials(text string) string { return compileURL().ReplaceAllString(text, "://$1") }
 
 func describeApplication(a api.Application) []cell {
 	change := cell{Text: a.Summary.String()}

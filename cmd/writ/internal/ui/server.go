@@ -23,7 +23,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/graph"
-	"github.com/writ-dev/writ/render"
 )
 
 // DefaultAddress is a free port on loopback.
@@ -52,7 +51,7 @@ type server struct {
 	root      string
 	templates *template.Template
 	overview  memo[*overview]
-	project   memo[*render.Bundle]
+	project   memo[*Project]
 }
 
 // Start serves the page on a loopback address until stop is called. The URL has the token.

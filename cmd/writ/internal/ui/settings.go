@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/why"
 )
 
 // readSettings lists the fields of a workload's document. It shows no live text, since
@@ -40,6 +41,7 @@ func (s *server) readSettings(ctx context.Context, r request) (v view, err error
 		v.addNote("Values are hidden, because an input that flows into a Secret also reaches this document.")
 	}
 	v.Head = []string{"Setting", "Value in the project", "Source"}
+	var paths []string
 	walkFields("", d.Origin.Value(), func(path string, value lang.Value) {
 		if !strings.HasPrefix(path, ".spec.") || strings.Contains(path, ".matchLabels") || strings.Contains(path, ".metadata.labels") {
 			return
@@ -56,9 +58,45 @@ func (s *server) readSettings(ctx context.Context, r request) (v view, err error
 			}
 		}
 		name := strings.ReplaceAll(strings.TrimPrefix(strings.TrimPrefix(path, ".spec."), "template.spec."), "[name=", "[")
-		v.addRow(cell{Text: name, Class: "code"}, shown, cell{Text: d.Origin.Field(path).String(), Class: "code"})
+		v.addRow(cell{Text: name, Class: "code"}, shown)
+		paths = append(paths, path)
 	})
+	positions, err := b.locateFields(ctx, d, paths)
+	if err != nil { // it may quote an input
+		v.addNote("Some lines are missing, because the project could not be evaluated again; see 'writ why'.")
+	}
+	for i, at := range positions {
+		v.Rows[i] = append(v.Rows[i], cell{Text: at.String(), Class: "code"})
+	}
 	return v, nil
+}
+
+// locateFields returns where each field was written, even with an error. Jsonnet's values
+// lose their lines in library functions, so it traces those as writ why does.
+func (p *Project) locateFields(ctx context.Context, d render.Document, paths []string) (positions []diag.Position, err error) {
+	program := slices.IndexFunc(p.Programs, func(r why.Rendering) bool { _, ok := r.Bundle.Find(d.Object.Key()); return ok })
+	var questions []why.Question
+	var asked []int
+	for i, path := range paths {
+		if positions = append(positions, d.Origin.Field(path)); positions[i].Line == 0 && program >= 0 {
+			questions, asked = append(questions, why.Question{Found: why.Found{Rendering: p.Programs[program], Document: d}, Path: path}), append(asked, i)
+		}
+	}
+	if len(questions) == 0 {
+		return positions, nil
+	}
+	err = p.Source.Explain(func(asker why.Asker) error {
+		answers, err := asker.AskAll(ctx, questions)
+		for i := 0; i < len(answers) && err == nil; i++ {
+			for _, step := range answers[i].Steps {
+				if step.Pos.Line > 0 && !lang.IsLibrary(step.Pos.File) {
+					positions[asked[i]] = step.Pos
+				}
+			}
+		}
+		return err
+	})
+	return positions, err
 }
 
 // isFreeText reports whether a field is one in which people put credentials.
