@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
@@ -35,13 +36,17 @@ func (s *snapshot) canRead(namespace string) bool {
 
 // load reads the kinds that it does not have yet, and skips the forbidden ones.
 func (s *snapshot) load(ctx context.Context, namespace string, kinds ...api.Kind) error {
-	for _, k := range kinds {
-		if s.canList(k, namespace) {
-			continue
-		}
-		objects, err := s.list(ctx, k, namespace)
-		if err == nil {
-			s.objects, s.listed[k.Key(namespace, "")] = append(s.objects, objects...), true
+	kinds = filter(kinds, func(k api.Kind) bool { return !s.canList(k, namespace) })
+	lists, errs := make([][]object.Object, len(kinds)), make([]error, len(kinds))
+	var group errgroup.Group
+	group.SetLimit(4)
+	for i, k := range kinds {
+		group.Go(func() error { lists[i], errs[i] = s.list(ctx, k, namespace); return nil })
+	}
+	_ = group.Wait() // errs says what failed
+	for i, k := range kinds {
+		if err := errs[i]; err == nil {
+			s.objects, s.listed[k.Key(namespace, "")] = append(s.objects, lists[i]...), true
 		} else if !apierrors.IsForbidden(err) {
 			return fmt.Errorf("read %s: %w", k.Resource, err)
 		}
@@ -76,6 +81,8 @@ func ReadCluster(ctx context.Context, c api.Client, home string) (*Model, error)
 	for i := 0; i < len(namespaces); i++ {
 		if err := s.load(ctx, namespaces[i], kinds...); err != nil {
 			return nil, err
+		} else if s.canRead("") {
+			break
 		}
 		state := access.NewObjects(s.objects)
 		for _, d := range access.ListDependencies(state, namespaces[i]) {
@@ -89,7 +96,9 @@ func ReadCluster(ctx context.Context, c api.Client, home string) (*Model, error)
 	if !s.canList(api.DependencyKind, home) {
 		return nil, fmt.Errorf("listing Dependencies in namespace %s is forbidden; select your namespace with -n", home)
 	}
-	m := &Model{cluster: s, options: inferOptions(access.NewObjects(s.objects))}
+	m := &Model{cluster: s, options: inferOptions(access.NewObjects(filter(s.objects, func(o object.Object) bool {
+		return api.GrantKind.Is(o) || api.Namespace.Is(o)
+	})))}
 	if !s.canRead("") {
 		complete := slices.DeleteFunc(namespaces, func(n string) bool { return !s.canRead(n) })
 		m.notes = append(m.notes, fmt.Sprintf("partial graph: fully readable namespaces are [%s]; other edges come from the status of Dependencies and Offers", strings.Join(complete, ", ")))
