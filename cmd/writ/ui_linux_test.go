@@ -41,7 +41,7 @@ func main() {
 func startWrit(t *testing.T, dir string, args ...string) (pid int, capture func(pattern string) string) {
 	goroot, gomod, gocache := goEnv()
 	pid, ended := startProgram(t, dir, "env", append([]string{"HOME=" + dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "XDG_RUNTIME_DIR=", "NO_COLOR=1", "GOFLAGS=-buildvcs=false", "GOMODCACHE=" + gomod, "GOCACHE=" + gocache,
-		"PATH=" + goroot + "/bin:" + os.Getenv("PATH"), "WRIT_REGISTRY_MIRRORS=*=" + mirror, filepath.Join(binDir, "writ")}, args...)...)
+		"PATH=" + goroot + "/bin:" + os.Getenv("PATH"), "WRIT_REGISTRY_MIRRORS=*=127.0.0.1:1", filepath.Join(binDir, "writ")}, args...)...)
 	return pid, func(pattern string) string {
 		t.Helper()
 		for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); {

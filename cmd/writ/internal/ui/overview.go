@@ -18,10 +18,20 @@ type overview struct {
 	model *graph.Model
 }
 
+// withoutGrants skips a large list. The graph needs it only to explain access in observe mode.
+type withoutGrants struct{ api.Client }
+
+func (c withoutGrants) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
+	if k.Kind == api.GrantKind.Kind {
+		return new(api.List), nil
+	}
+	return c.Client.List(ctx, k, o)
+}
+
 func (s *server) getOverview(ctx context.Context) (*overview, error) {
 	return s.overview.get(ctx, func(ctx context.Context) (o *overview, err error) {
 		o = new(overview)
-		if o.model, err = graph.ReadCluster(ctx, s.Client, s.Home); err != nil {
+		if o.model, err = graph.ReadCluster(ctx, withoutGrants{s.Client}, s.Home); err != nil {
 			return nil, err
 		}
 		if o.Graph, err = o.model.Select(graph.Query{}); err == nil && s.Kubernetes {

@@ -89,7 +89,7 @@ func (p *Project) locateFields(ctx context.Context, d render.Document, paths []s
 		answers, err := asker.AskAll(ctx, questions)
 		for i := 0; i < len(answers) && err == nil; i++ {
 			for _, step := range answers[i].Steps {
-				if step.Pos.Line > 0 && !lang.IsLibrary(step.Pos.File) {
+				if (step.Effect == lang.Gives || step.Effect == lang.Uses) && step.Pos.Line > 0 && !lang.IsLibrary(step.Pos.File) {
 					positions[asked[i]] = step.Pos
 				}
 			}

@@ -299,7 +299,13 @@ func BenchmarkPage(b *testing.B) {
 	for len(must(f.client.List(b.Context(), api.GrantKind, api.ListOptions{})).Items) < 6000 {
 		time.Sleep(time.Second)
 	}
-	time.Sleep(5 * time.Second) // for the controllers' last writes
+	for last := uint64(0); ; time.Sleep(time.Second) { // until the controllers rest
+		now := must(f.client.List(b.Context(), api.Namespace, api.ListOptions{})).Revision
+		if now == last {
+			break
+		}
+		last = now
+	}
 	for name, path := range map[string]string{"home": "", "workload": "default/Deployment/s500"} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
