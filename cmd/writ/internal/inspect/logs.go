@@ -52,35 +52,36 @@ func FindPods(ctx context.Context, c api.Client, namespace, target string) ([]*c
 	return owned, err
 }
 
-// listOwnedPods lists the pods that o controls, directly or through ReplicaSets or Jobs.
-func listOwnedPods(ctx context.Context, c api.Client, o object.Object) ([]*corev1.Pod, error) {
-	owners := map[string]bool{o.Meta().UID: true}
-	for _, k := range []api.Kind{api.ReplicaSet, api.Job} {
-		between, err := c.List(ctx, k, api.ListOptions{Namespace: o.Namespace()})
+// ListOwned returns the pods that a workload controls, and the ReplicaSets or Jobs between them.
+func ListOwned(ctx context.Context, c api.Client, workload object.Object) (owned []object.Object, _ error) {
+	between := map[string][]api.Kind{api.Deployment.Kind: {api.ReplicaSet}, api.CronJob.Kind: {api.Job}}[workload.Kind()]
+	owners := map[string]bool{workload.Meta().UID: true}
+	for _, kind := range append(between, api.Pod) {
+		list, err := c.List(ctx, kind, api.ListOptions{Namespace: workload.Namespace()})
 		if err != nil {
 			return nil, err
 		}
-		for _, b := range between.Items {
-			if r := b.Controller(); r != nil && owners[r.UID] {
-				owners[b.Meta().UID] = true
+		for _, o := range list.Items {
+			if r := o.Controller(); r != nil && owners[r.UID] {
+				owned, owners[o.Meta().UID] = append(owned, o), true
 			}
 		}
 	}
-	list, err := c.List(ctx, api.Pod, api.ListOptions{Namespace: o.Namespace()})
-	if err != nil {
-		return nil, err
-	}
-	var pods []*corev1.Pod
-	for _, p := range list.Items {
-		if r := p.Controller(); r != nil && owners[r.UID] {
-			pod, err := api.Decode[corev1.Pod](p)
+	return owned, nil
+}
+
+func listOwnedPods(ctx context.Context, c api.Client, workload object.Object) (pods []*corev1.Pod, _ error) {
+	owned, err := ListOwned(ctx, c, workload)
+	for _, o := range owned {
+		if api.Pod.Is(o) {
+			pod, err := api.Decode[corev1.Pod](o)
 			if err != nil {
 				return nil, err
 			}
 			pods = append(pods, pod)
 		}
 	}
-	return pods, nil
+	return pods, err
 }
 
 func findLogSources(ctx context.Context, c api.Client, q api.LogQuery) ([]api.LogSource, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 )
 
 const maxStatusPods, statusTimeout = 20, 3 * time.Second
@@ -27,20 +28,8 @@ func (s *server) listOwned(ctx context.Context, k object.Key) ([]object.Object, 
 	if err != nil {
 		return nil, err
 	}
-	kinds := map[string][]api.Kind{api.Deployment.Kind: {api.ReplicaSet}, api.CronJob.Kind: {api.Job}}[k.Kind]
-	owned, owners := []object.Object{workload}, map[string]bool{workload.Meta().UID: true}
-	for _, kind := range append(kinds, api.Pod) {
-		list, err := s.Client.List(ctx, kind, api.ListOptions{Namespace: k.Namespace})
-		if err != nil {
-			return nil, err
-		}
-		for _, o := range list.Items {
-			if c := o.Controller(); c != nil && owners[c.UID] {
-				owned, owners[o.Meta().UID] = append(owned, o), true
-			}
-		}
-	}
-	return owned, nil
+	owned, err := inspect.ListOwned(ctx, s.Client, workload)
+	return append([]object.Object{workload}, owned...), err
 }
 
 func linkPod(k object.Key, pod string) cell {
