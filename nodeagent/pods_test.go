@@ -294,6 +294,7 @@ func testPodFailures(t *testing.T, c *cluster) {
 		"deadline": {"activeDeadlineSeconds: 1\ncontainers: [{name: app, args: [serve]}]", "DeadlineExceeded"},
 		"hook":     {"containers: [{name: app, args: [serve], lifecycle: {postStart: {exec: {command: [APP, do, exit 1]}}}}]", "Phase:Failed"},
 		"gate":     {"readinessGates: [{conditionType: a.test/b}]\ncontainers: [{name: app, args: [serve]}]", "ReadinessGatesNotReady"},
+		"variable": {"containers: [{name: app, env: [{name: P, value: hunter2}], command: ['/absent-$(P)']}]", "/absent-$(P)"},
 		"never":    {"containers: [{name: app, image: registry.test/absent, imagePullPolicy: Never}]", "ErrImageNeverPull"},
 		"name":     {"containers: [{name: app, image: 'registry.test/a@md5:" + strings.Repeat("0", 32) + "'}]", "InvalidImageName"},
 	} {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,8 +55,9 @@ func (w *Worker) start(ctx, setup context.Context, c *container) {
 			return // The next agent starts it.
 		}
 		if err != nil {
-			w.o.Event(corev1.EventTypeWarning, eventFailed, fmt.Sprintf("start container %s: %v", c.spec.Name, err))
-			exit := runtime.Exit{Code: 128, At: w.o.Now(), Message: err.Error()}
+			message := hideExpansion(err.Error(), slices.Concat(c.spec.Command, c.spec.Args), slices.Concat(config.Command, config.Args))
+			w.o.Event(corev1.EventTypeWarning, eventFailed, fmt.Sprintf("start container %s: %s", c.spec.Name, message))
+			exit := runtime.Exit{Code: 128, At: w.o.Now(), Message: message}
 			w.saveExit(begun, exit, reasonStartError)
 			w.ended(c, exit, reasonStartError)
 			return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -122,6 +123,17 @@ func valueOf[T any](p *T) (value T) {
 		value = *p
 	}
 	return value
+}
+
+// hideExpansion shows a command in a message as it was written, since its variables may
+// come from a Secret. A runtime may have quoted it.
+func hideExpansion(message string, written, expanded []string) string {
+	for i, word := range expanded[:min(len(expanded), len(written))] {
+		if word != written[i] && word != "" {
+			message = strings.NewReplacer(strconv.Quote(word), strconv.Quote(written[i]), word, written[i]).Replace(message)
+		}
+	}
+	return message
 }
 
 // expandStrictly is expand, but an undefined or empty variable is an error.

@@ -96,7 +96,7 @@ func execCommand(ctx context.Context, a *corev1.ExecAction, t Target) error {
 	out := &limited{}
 	code, err := t.Exec(ctx, a.Command, out)
 	if err != nil {
-		return fmt.Errorf("run %s: %w", strings.Join(a.Command, " "), err)
+		return fmt.Errorf("run %s: %w", strings.Join(a.Command[:min(1, len(a.Command))], ""), err) // arguments may hold a secret
 	}
 	if code != 0 {
 		return fmt.Errorf("command exited with %d: %s", code, out)
@@ -194,6 +194,9 @@ func (t Target) get(req *http.Request, address string) error {
 		return nil
 	}}
 	resp, err := client.Do(req)
+	if failure, ok := errors.AsType[*url.Error](err); ok { // the query may hold a secret
+		failure.URL, _, _ = strings.Cut(failure.URL, "?")
+	}
 	if err != nil {
 		return err
 	}

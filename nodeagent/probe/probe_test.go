@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -123,6 +124,23 @@ func TestExec(t *testing.T) {
 		t.Errorf("message of %d bytes", len(err.Error()))
 	}
 	expect(t, Check(t.Context(), &corev1.Probe{}, to), "unsupported probe type")
+}
+
+func TestFailuresOmitArguments(t *testing.T) {
+	broken := errors.New("broken")
+	to := Target{
+		IP:   "127.0.0.1",
+		Exec: func(context.Context, []string, io.Writer) (int, error) { return 0, broken },
+		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, broken },
+	}
+	for _, h := range []corev1.ProbeHandler{
+		{Exec: &corev1.ExecAction{Command: []string{"ping", "hunter2"}}},
+		{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(80), Path: "/?token=hunter2"}},
+	} {
+		if err := Check(t.Context(), &corev1.Probe{ProbeHandler: h}, to); !errors.Is(err, broken) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("got %v", err)
+		}
+	}
 }
 
 func TestTally(t *testing.T) {
