@@ -16,10 +16,10 @@ import (
 )
 
 const pageApp = `local app = import 'writ.libsonnet';
-function(image_api) app.app('api', {
+function(image_api) { api: app.app('api', {
   image: image_api, ports: { http: { port: 8080 } }, status: { path: '/statusz' },
   alerts: { Broken: { expr: 'count(kube_pod_container_status_ready)', severity: 'critical' } },
-})
+}) }
 `
 
 const pageProgram = `package main

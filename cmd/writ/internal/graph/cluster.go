@@ -135,7 +135,25 @@ func (m *Model) addHealth() {
 		for _, w := range workloads {
 			n := m.nodes[newNode(namespace, w.Kind(), w.Name()).ID]
 			n.Health = converge.Of(w, converge.View{Objects: owned[n.ID]})
+			if failure := findLastFailure(w, owned[n.ID]); failure.State.Trouble() {
+				n.Health = failure
+			}
 			m.nodes[n.ID] = n
 		}
 	}
+}
+
+// findLastFailure returns the status of a CronJob's last finished Job, if that failed.
+func findLastFailure(workload object.Object, owned []object.Object) (status converge.Status) {
+	last := ""
+	for _, o := range owned {
+		if !api.CronJob.Is(workload) || !api.Job.Is(o) || o.Meta().CreationTimestamp < last {
+			continue
+		}
+		if s := converge.Of(o, converge.View{Objects: owned}); s.State.Trouble() || s.State == converge.Done {
+			status, last = s, o.Meta().CreationTimestamp
+		}
+	}
+	status.Message = "its last run failed: " + status.Message
+	return status
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/term"
@@ -189,10 +190,20 @@ func (p *logPrinter) stream(ctx context.Context, sources []api.LogSource) error 
 
 var colorCodes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("\x1b\\[[0-9;]*m") })
 
+// CleanLogLine removes colors, and replaces what could move or reorder the text around it.
+func CleanLogLine(line []byte) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.Is(unicode.Bidi_Control, c) {
+			return unicode.ReplacementChar
+		}
+		return c
+	}, terminal.Sanitize(colorCodes().ReplaceAllString(strings.TrimSuffix(string(line), "\r"), "")))
+}
+
 func (p *logPrinter) writeLine(w io.Writer, source api.LogSource, line []byte) error {
 	text, prefix := string(line), ""
 	if p.sanitize {
-		text = terminal.Sanitize(colorCodes().ReplaceAllString(strings.TrimSuffix(text, "\r"), ""))
+		text = CleanLogLine(line)
 	}
 	if p.prefix {
 		if prefix = source.Pod + "/" + source.Container + " "; source.Namespace != p.request.Namespace {

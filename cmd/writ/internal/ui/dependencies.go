@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,18 +25,15 @@ func (s *server) readEdges(ctx context.Context, r request, orient func(graph.Edg
 	if err != nil {
 		return view{}, err
 	}
-	find := func(id string) (int, bool) {
-		return slices.BinarySearchFunc(o.Nodes, id, func(n graph.Node, id string) int { return cmp.Compare(n.ID, id) })
-	}
 	id := formatPath(r.Key)
-	if _, ok := find(id); !ok {
+	if _, ok := o.findNode(id); !ok {
 		return view{}, fmt.Errorf("%s is not in the graph that you may read", id)
 	}
 	v := view{Empty: "None was found.", Notes: slices.Clone(o.Notes)}
 	for _, e := range o.Edges {
 		if near, far := orient(e); near == id && !e.Undeclared {
-			i, _ := find(far)
-			n, port := s.describeNode(o.Nodes[i], nil), cell{Text: e.FormatCaption(), Class: chooseEdgeTone(e)}
+			other, _ := o.findNode(far)
+			n, port := s.describeNode(other, nil), cell{Text: e.FormatCaption(), Class: chooseEdgeTone(e)}
 			if port.Class != toneGood {
 				port.Detail = e.Reason
 			} else if n.Href != "" {
@@ -61,11 +57,11 @@ func (s *server) readRefused(ctx context.Context, r request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	v := view{Head: []string{"Target", "Why", "Attempts", "Last"}, Empty: "No recent connection was refused."}
+	v := view{Head: []string{"From", "To", "Why", "Attempts", "Last"}, Empty: "No recent connection was refused."}
 	id := formatPath(r.Key)
 	for _, e := range o.Edges {
-		if e.From == id && e.Attempts > 0 {
-			v.addRow(linkNode(e.To), cell{Text: e.Reason}, cell{Text: fmt.Sprint(e.Attempts)}, formatAge(e.LastAttempt))
+		if (e.From == id || e.To == id) && e.Attempts > 0 {
+			v.addRow(linkNode(e.From), linkNode(e.To), cell{Text: e.Reason}, cell{Text: fmt.Sprint(e.Attempts)}, formatAge(e.LastAttempt))
 		}
 	}
 	if len(v.Rows) > 0 {

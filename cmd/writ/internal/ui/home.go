@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/validation"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/graph"
 )
@@ -89,6 +91,16 @@ func (s *server) describeNode(n graph.Node, alerts []api.Alert) *node {
 	return d
 }
 
+// noteEdge marks a workload whose pods are fine, but whose connection is not.
+func (n *node) noteEdge(e graph.Edge) {
+	trouble := map[string]string{toneBad: "a connection is denied", toneWarning: "a dependency is not ready"}[chooseEdgeTone(e)]
+	if trouble != "" && n.Tone == toneGood {
+		n.Tone, n.health = toneWarning, cell{Text: trouble, Detail: n.health.Text + "; " + e.Reason, Class: toneWarning}
+		n.Lines[len(n.Lines)-1] = "▲ " + trouble
+	}
+	n.isProblem = n.isProblem || n.Tone == toneWarning || e.Verdict == graph.Denied
+}
+
 // readWorkloads returns the graph and the list of what matches the search, problems first.
 func (s *server) readWorkloads(ctx context.Context, r request) (view, error) {
 	o, err := s.getOverview(ctx)
@@ -110,7 +122,7 @@ func (s *server) readWorkloads(ctx context.Context, r request) (view, error) {
 		nodes[n.ID] = s.describeNode(n, firing[n.ID])
 	}
 	for _, e := range o.Edges {
-		nodes[e.From].isProblem = nodes[e.From].isProblem || e.Verdict == graph.Denied
+		nodes[e.From].noteEdge(e)
 		if !e.Undeclared {
 			nodes[e.From].uses++
 			nodes[e.To].usedBy++
@@ -133,6 +145,12 @@ func (s *server) readWorkloads(ctx context.Context, r request) (view, error) {
 			alert.Class = chooseAlertTone(firing[n.ID][0])
 		}
 		v.addRow(n.name, n.health, alert, cell{Text: fmt.Sprint(n.uses), Class: "dim"}, cell{Text: fmt.Sprint(n.usedBy), Class: "dim"})
+	}
+	if len(v.Rows) == 0 && !s.Kubernetes && len(validation.IsDNS1123Subdomain(search)) == 0 {
+		for _, k := range []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet, api.CronJob, api.Job} {
+			v.addRow(cell{Text: "Logs of a deleted " + k.Kind + " " + search, Link: formatPath(k.Key(s.Home, search)) + "#logs"})
+		}
+		v.Head, v.Notes = nil, append(v.Notes, v.Empty)
 	}
 	v.addGraph(matches, nodes, o.Edges)
 	return v.limitRows(maxRows), nil

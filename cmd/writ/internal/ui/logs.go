@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -26,7 +25,7 @@ func formatLine(text []byte) string {
 	if len(text) > maxLineBytes {
 		text = fmt.Appendf(slices.Clip(text[:maxLineBytes]), "… (%d more bytes)", len(text)-maxLineBytes)
 	}
-	return strings.ToValidUTF8(string(text), "\uFFFD")
+	return inspect.CleanLogLine(text)
 }
 
 func (s *server) readLogs(ctx context.Context, r request) (view, error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/graph"
 	"github.com/writ-dev/writ/render"
@@ -47,7 +48,7 @@ func (s *server) getOverview(ctx context.Context) (*overview, error) {
 func (s *server) addDocumentEdges(ctx context.Context, o *overview) error {
 	read, origin := s.readReleaseGraph, "On Kubernetes, edges are what the releases' NetworkPolicies allow. Pass the project's directory to see its Dependencies."
 	if s.LoadProject != nil {
-		read, origin = s.readProjectGraph, "On Kubernetes, edges are the project's Dependencies, and have no live state."
+		read, origin = s.readProjectGraph, "On Kubernetes, edges are the project's Dependencies."
 	}
 	g, err := read(ctx)
 	if err != nil {
@@ -56,7 +57,19 @@ func (s *server) addDocumentEdges(ctx context.Context, o *overview) error {
 	o.Edges, o.Nodes, o.Notes = g.Edges, append(o.Nodes, g.Nodes...), slices.Concat(o.Notes, []string{origin}, g.Notes)
 	slices.SortStableFunc(o.Nodes, func(a, b graph.Node) int { return cmp.Compare(a.ID, b.ID) })
 	o.Nodes = slices.CompactFunc(o.Nodes, func(a, b graph.Node) bool { return a.ID == b.ID })
+	for i, e := range o.Edges {
+		if to, _ := o.findNode(e.To); strings.HasPrefix(to.Health.Message, "0 of ") {
+			o.Edges[i].Phase, o.Edges[i].Reason = access.Pending, to.Name+": "+to.Health.Message
+		}
+	}
 	return nil
+}
+
+func (o *overview) findNode(id string) (graph.Node, bool) {
+	if i, ok := slices.BinarySearchFunc(o.Nodes, id, func(n graph.Node, id string) int { return cmp.Compare(n.ID, id) }); ok {
+		return o.Nodes[i], true
+	}
+	return graph.Node{}, false
 }
 
 func (s *server) getProject(ctx context.Context) (*Project, error) {

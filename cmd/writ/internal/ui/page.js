@@ -77,7 +77,7 @@ async function refresh(section) {
   section.request?.abort();
   const {signal} = section.request = new AbortController();
   try {
-    const response = await fetch(`?section=${section.id}&${query}`, {signal: AbortSignal.any([signal, AbortSignal.timeout(60000)])});
+    const response = await fetch(`?section=${section.id}&${query}`, {signal: AbortSignal.any([signal, AbortSignal.timeout(section.id === "cluster" ? 10000 : 60000)])});
     if (!response.ok) throw new Error(await response.text());
     show(section, await response.text());
     section.classList.remove("stale");

@@ -62,7 +62,7 @@ func (s *server) findRelease(ctx context.Context, k object.Key) (release object.
 
 // readRevisions returns the history of a release, or of a Source's or a workload's.
 func (s *server) readRevisions(ctx context.Context, r request) (v view, err error) {
-	v = view{Head: []string{"Release", "Revision", "Changes", "Source", "By", "Applied"}, Empty: "No release that you may read has a revision of it."}
+	v = view{Head: []string{"Release", "Revision", "Changes", "Source", "By", "Applied"}, Empty: "It is not part of a release that you may read."}
 	release := r.Key
 	if r.Kind == api.SourceKind.Kind {
 		source, err := s.getSource(ctx, r.Key)

@@ -168,7 +168,7 @@ func (s *server) checkCluster(ctx context.Context, _ request) (view, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	if _, err := s.Direct.Version(ctx); err != nil {
-		return view{}, fmt.Errorf("the cluster does not answer: %w", err)
+		return view{}, fmt.Errorf("the cluster cannot be read: %w", err)
 	}
 	return view{}, nil
 }

@@ -78,7 +78,8 @@ func (p *Project) locateFields(ctx context.Context, d render.Document, paths []s
 	var questions []why.Question
 	var asked []int
 	for i, path := range paths {
-		if positions = append(positions, d.Origin.Field(path)); positions[i].Line == 0 && program >= 0 {
+		at := d.Origin.Field(path)
+		if positions = append(positions, at); program >= 0 && (at.Line == 0 || at == d.Origin.Field("") && strings.HasSuffix(at.File, "sonnet")) {
 			questions, asked = append(questions, why.Question{Found: why.Found{Rendering: p.Programs[program], Document: d}, Path: path}), append(asked, i)
 		}
 	}

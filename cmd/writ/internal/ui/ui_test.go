@@ -260,7 +260,7 @@ func TestFailuresAreNotShownAsHealth(t *testing.T) {
 	f.answer(api.PathAlerts, 500, "broken")
 	expect(t, getPage(root, ""), "Unavailable", "Alerts could not be read", "!No alert")
 	f.answer("/version", 503, "")
-	expect(t, get(root+"?section=cluster"), "the cluster does not answer")
+	expect(t, get(root+"?section=cluster"), "the cluster cannot be read")
 }
 
 // createServices creates workloads without replicas, with six Dependencies each.
