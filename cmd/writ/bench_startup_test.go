@@ -16,7 +16,11 @@ func BenchmarkStartup(b *testing.B) {
 	if baseline == "" {
 		b.Skip("set WRIT_BASELINE to an older writ")
 	}
-	for _, args := range [][]string{{"version"}, {"render", "../../examples/guestbook"}} {
+	program := filepath.Join(b.TempDir(), "app.jsonnet")
+	if err := os.WriteFile(program, []byte(`(import 'writ.libsonnet').app('api', { image: 'api:1' })`), 0o600); err != nil {
+		b.Fatal(err)
+	}
+	for _, args := range [][]string{{"version"}, {"render", program}} {
 		b.Run(args[0], func(b *testing.B) {
 			b.Setenv("WRIT_CACHE", b.TempDir())
 			var times [2][]time.Duration

@@ -10,6 +10,14 @@ import (
 
 var stays atomic.Bool
 
+// Libraries allocate 8 MB while they initialize, which would take two collections before
+// main. This package has few imports, so it is initialized before most of them.
+func init() {
+	if len(os.Args) > 0 && os.Args[0] != "writ-proxy" && os.Args[0] != "writ-logger" { // these stay
+		Start()
+	}
+}
+
 // Start trades memory for fewer collections.
 func Start() { setGCPercent(400) }
 
