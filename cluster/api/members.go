@@ -76,3 +76,6 @@ type ServerToken struct {
 
 // HintMovedServers is the remedy for servers and agents that cannot find the servers.
 const HintMovedServers = "if the servers have new addresses, restart every server and agent with --servers IP,IP,IP or $WRIT_SERVERS; see docs/servers.md"
+
+// MessageLeaderLost is the message of a 503 for a request whose outcome is unknown.
+const MessageLeaderLost = "the leader was lost during the request, which may or may not have been applied"

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 const (
@@ -32,7 +34,7 @@ func newFailoverTransport(config *tls.Config) *http.Transport {
 }
 
 // sendToAny tries the servers in turn, as long as r cannot take effect twice. It
-// begins another round only if a server has answered that it has no leader.
+// begins another round only if a server has answered that it has no leader, or lost it.
 func (c *Client) sendToAny(ctx context.Context, r request) (*http.Response, error) {
 	deadline := time.Now().Add(failoverTimeout)
 	for {
@@ -44,7 +46,7 @@ func (c *Client) sendToAny(ctx context.Context, r request) (*http.Response, erro
 			}
 			// Also after the caller's deadline, which may be shorter than any timeout here.
 			c.servers.skipServer(server)
-			if first = cmp.Or(first, err); hadNoEffect(err) {
+			if first = cmp.Or(first, err); hadNoEffect(err) || r.isRepeatable() && err.Error() == api.MessageLeaderLost {
 				leaderless = err
 			} else if sent && !r.isRepeatable() {
 				return nil, err

@@ -163,3 +163,21 @@ func TestFailoverReportsConfiguredServer(t *testing.T) {
 		}
 	}
 }
+
+func TestDryRunOutlastsLostLeaders(t *testing.T) {
+	a, b, connect := startPair(t, trustCA)
+	c := connect()
+	if err := c.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range []*member{a, b} {
+		m.fault.Store(new(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			m.fault.Store(nil)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			fmt.Fprintf(w, `{"kind": "Status", "status": "Failure", "reason": "ServiceUnavailable", "code": 503, "message": %q}`, api.MessageLeaderLost)
+		})))
+	}
+	if _, err := c.Transact(t.Context(), api.Transaction{DryRun: true}); err != nil {
+		t.Error(err)
+	}
+}

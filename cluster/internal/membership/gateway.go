@@ -25,7 +25,7 @@ func newNoLeaderError() error {
 }
 
 func newLostLeaderError() error {
-	return apierrors.NewServiceUnavailable("the leader was lost during the request, which may or may not have been applied")
+	return apierrors.NewServiceUnavailable(api.MessageLeaderLost)
 }
 
 // Wrap puts the Member in front of the API's handler.
