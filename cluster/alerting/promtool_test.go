@@ -23,7 +23,7 @@ func TestToolsPromtoolAgrees(t *testing.T) {
 	type object = map[string]any
 	var samples Samples
 	var inputs, rules, expected []object
-	const own = `namespace="shop",workload="web",workload_kind="Deployment"`
+	const own = `job="web",namespace="shop",workload="web",workload_kind="Deployment"`
 	for series, values := range map[string]string{
 		`up{pod="a",` + own + `}`:                                         "1 1 0x3 1 0 _x7 0 stale 1",
 		`up{pod="b",` + own + `}`:                                         "1x5 0x4 stale",
@@ -42,7 +42,7 @@ func TestToolsPromtoolAgrees(t *testing.T) {
 		"Down":   {Expr: "up == 0", For: "100s", Severity: Critical, Summary: "{{ $labels.pod }} has {{$value}}{{ $labels.none }}"},
 		"Errors": {Expr: "round(rate(errors_total[5m]), 0.25) > 0.3", For: "1m", Summary: "{{ $value }}/s"},
 		"Absent": {Expr: "absent(up)", Summary: "gone"},
-		"Large":  {Expr: "errors_total * 1e19 > 0", Summary: "{{ $value }}"},
+		"Large":  {Expr: "errors_total * 1e19 > 0", Summary: "{{ $value }} {{ $value | humanize }}"},
 	} {
 		r, err := Compile(webSubject, name, rule)
 		if err != nil {
