@@ -225,7 +225,7 @@ func (a *agent) createParts(served net.Addr) {
 		path: filepath.Join(a.o.HistoryDir, "traffic.json"), log: a.log,
 	}
 	if err := a.ledger.load(); err != nil {
-		a.log.Warn("traffic counts start anew", "error", err.Error())
+		a.log.Warn("reset traffic counts", "error", err.Error())
 	}
 	a.events = newRecorder(a.o.Client, a.o.Name, a.log)
 	a.meter = &meter{machine: inspectUsage, containers: a.o.Runtime.Usage}

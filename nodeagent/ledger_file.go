@@ -22,7 +22,7 @@ type ledgerFile struct {
 	Accounts map[string]api.Traffic `json:"accounts"`
 }
 
-// load continues the counts of an earlier run. After an error they start anew.
+// load continues the counts of an earlier run. After an error they start at zero.
 func (l *ledger) load() error {
 	b, err := os.ReadFile(l.path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -69,14 +69,19 @@ func (d *describer) readOrigins(namespace string) {
 			if i.Namespace != namespace {
 				continue
 			}
-			if o, ok := d.state.Get(object.Key{Group: i.Group, Kind: i.Kind, Namespace: namespace, Name: i.Name}); !ok || o.Meta().UID != i.UID {
+			o, ok := d.state.Get(object.Key{Group: i.Group, Kind: i.Kind, Namespace: namespace, Name: i.Name})
+			if !ok || o.Meta().UID != i.UID {
 				continue
-			} else if m, err := api.Decode[api.Monitor](o); api.MonitorKind.Is(o) && err == nil {
+			}
+			d.origins[i.Kind+"/"+i.Name] = alerting.CleanText(i.Origin)
+			if !api.MonitorKind.Is(o) {
+				continue
+			}
+			if m, err := api.Decode[api.Monitor](o); err == nil {
 				for name := range m.Spec.Alerts {
 					d.origins["Monitor/"+i.Name+"/"+name] = alerting.CleanText(r.Spec.AlertOrigins[namespace+"/"+i.Name+"/"+name])
 				}
 			}
-			d.origins[i.Kind+"/"+i.Name] = alerting.CleanText(i.Origin)
 		}
 	}
 	// What was provisioned has the position of the Dependency that asked for it.

@@ -41,7 +41,7 @@ func loadAlerts(dir string, log *slog.Logger) *alertTable {
 		t.saved, err = b, json.Unmarshal(b, &t.tenants)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		log.Warn("alerts start anew", "path", t.path, "error", err)
+		log.Warn("discard unreadable alert state", "path", t.path, "error", err)
 	}
 	if err != nil || t.tenants == nil {
 		t.tenants = map[string]ruleStates{}

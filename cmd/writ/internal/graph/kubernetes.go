@@ -171,7 +171,7 @@ func (m *Model) explainPolicies(a *Answer, from Node, to target) {
 // listBackendPorts returns the workloads that a target stands for, each with the port
 // of its pods unless any port will do.
 func (m *Model) listBackendPorts(consumer access.Connection, to target) []access.Connection {
-	if isWorkload(to.Kind) {
+	if IsWorkload(to.Kind) {
 		backend := access.Connection{Namespace: to.Namespace, Consumer: to.Kind + "/" + to.Name}.FindConsumer()
 		return []access.Connection{{Backend: backend, TargetPort: to.port.Number, Protocol: cmp.Or(to.port.Protocol, "TCP")}}
 	}

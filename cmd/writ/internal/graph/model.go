@@ -107,6 +107,7 @@ func (m *Model) FindOwner(namespace, pod string) Node {
 	return Node{}
 }
 
-func isWorkload(kind string) bool {
+// IsWorkload reports whether a kind is one of api.Workloads.
+func IsWorkload(kind string) bool {
 	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == kind })
 }

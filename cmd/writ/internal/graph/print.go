@@ -89,7 +89,7 @@ func (g *Graph) formatText() (lines []string) {
 		outgoing[e.From] = append(outgoing[e.From], e)
 	}
 	for _, n := range g.Nodes {
-		if !isWorkload(n.Kind) && len(outgoing[n.ID]) == 0 && len(g.Edges) > 0 {
+		if !IsWorkload(n.Kind) && len(outgoing[n.ID]) == 0 && len(g.Edges) > 0 {
 			continue
 		}
 		title := n.ID

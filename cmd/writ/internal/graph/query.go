@@ -31,7 +31,7 @@ func (m *Model) Select(q Query) (*Graph, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.From != "" && !isWorkload(from.Kind) {
+	if q.From != "" && !IsWorkload(from.Kind) {
 		return nil, fmt.Errorf("%q is not a workload in the graph", q.From)
 	}
 	name, port := splitPort(q.To)
@@ -99,7 +99,7 @@ func (m *Model) findNode(name, namespace string) (Node, error) {
 	}
 	for _, prefer := range []func(string) bool{
 		func(id string) bool { return namespace != "" && all[id].Namespace == namespace },
-		func(id string) bool { return isWorkload(all[id].Kind) },
+		func(id string) bool { return IsWorkload(all[id].Kind) },
 	} {
 		if slices.ContainsFunc(found, prefer) {
 			found = filter(found, prefer)

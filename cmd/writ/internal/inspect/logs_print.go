@@ -21,6 +21,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/graph"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
@@ -73,7 +74,7 @@ func PrintLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, r Lo
 	if r.WithDependencies {
 		p.dependencies, p.notes = listDependencyQueries(ctx, c, q)
 	}
-	canSearch := isWorkloadKind(q.Kind) && !r.Follow && !r.Previous && (r.TailLines == nil || q.Tail > 0)
+	canSearch := graph.IsWorkload(q.Kind) && !r.Follow && !r.Previous && (r.TailLines == nil || q.Tail > 0)
 	if canSearch && (r.Grep != "" || !r.Since.IsZero() || r.WithDependencies) {
 		return p.search(ctx, q)
 	}

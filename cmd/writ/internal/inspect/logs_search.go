@@ -111,7 +111,7 @@ func listDependencyQueries(ctx context.Context, c api.Client, q api.LogQuery) (q
 	for _, n := range g.Nodes {
 		switch declared := slices.ContainsFunc(g.Edges, func(e graph.Edge) bool { return e.To == n.ID && !e.Undeclared }); {
 		case !declared || n.ID == from || n.Namespace == "": // external hosts have no logs
-		case isWorkloadKind(n.Kind):
+		case graph.IsWorkload(n.Kind):
 			q.Namespace, q.Kind, q.Name, q.Container = n.Namespace, n.Kind, n.Name, ""
 			queries = append(queries, q)
 		default:
@@ -123,8 +123,4 @@ func listDependencyQueries(ctx context.Context, c api.Client, q api.LogQuery) (q
 
 func noteUnreadDependency(q api.LogQuery, err error) api.LogNote {
 	return api.NoteMissingLogs(time.Time{}, "logs of dependency %s/%s are missing: %v", q.Namespace, q.Target(), err)
-}
-
-func isWorkloadKind(kind string) bool {
-	return slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == kind })
 }

@@ -120,7 +120,7 @@ func linkNode(id string) cell {
 		return cell{Text: name, Detail: kind}
 	}
 	c := cell{Text: parts[2], Detail: parts[0] + " · " + parts[1]}
-	if slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Kind == parts[1] }) {
+	if graph.IsWorkload(parts[1]) {
 		c.Link = id
 	}
 	return c
