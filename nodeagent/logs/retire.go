@@ -101,7 +101,8 @@ func ParseLine(raw []byte) (at time.Time, text []byte, ok bool) {
 
 // OpenFiles opens the retired files of a container, and with current those of its runs
 // too. The caller closes them, also after an error. Files are opened in the order in
-// which rotation renames them, so none is missed, but one may be there twice.
+// which rotation renames them, so none is missed, but one may be there twice,
+// and longer the second time.
 func (s *Store) OpenFiles(container string, current bool) (files []*File, err error) {
 	dir := filepath.Join(s.dir, container)
 	open := func(path string) {

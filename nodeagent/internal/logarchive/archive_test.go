@@ -210,6 +210,31 @@ func TestRotationDuringSearch(t *testing.T) {
 	}
 }
 
+// A search opens the current file first. By the time it lists the others, that file
+// may have grown and moved on, and newer ones may follow it.
+func TestFileGrowsAfterSearchOpenedIt(t *testing.T) {
+	for _, archived := range []bool{false, true} {
+		n := newNode(t, 1000, 0)
+		l := n.start("a", "web", "p", 0)
+		w := l.Stdout()
+		fmt.Fprintln(w, 0)
+		current := n.glob("logs/a-p/app/0.log")[0]
+		opened, err := os.ReadFile(current)
+		check(t, err)
+		want := []string{"0"}
+		for len(n.glob("logs/a-p/app/*.retired")) == 0 {
+			want = append(want, strconv.Itoa(len(want)))
+			fmt.Fprintln(w, want[len(want)-1])
+		}
+		if archived {
+			n.sweep()
+		}
+		// This replaces the newest file, which has only the last line.
+		check(t, os.WriteFile(current, opened, 0o600))
+		n.expect("a", api.LogQuery{}, want[:len(want)-1]...)
+	}
+}
+
 // The states are those that a kill leaves before and after the compressed file is in place.
 func TestKillDuringCompression(t *testing.T) {
 	for _, published := range []bool{false, true} {

@@ -38,8 +38,8 @@ type search struct {
 	pattern      api.LogPattern
 	found        api.LogCollector
 	inputs       []input
-	// seen has the first times of inputs, by POD-UID/CONTAINER.
-	seen map[string]map[int64]bool
+	// seen has the indexes of inputs, by POD-UID/CONTAINER and first time.
+	seen map[string]map[int64]int
 	// gaps has the lost lines by "container C of pod P", and workloads those of the selected pods.
 	gaps      map[string]span
 	workloads map[string]bool
@@ -55,7 +55,7 @@ func (a *Archive) Search(ctx context.Context, namespaceUID string, q api.LogQuer
 	a.load()
 	s := &search{
 		namespaceUID: namespaceUID, pattern: pattern, found: api.LogCollector{Query: q},
-		seen: map[string]map[int64]bool{}, gaps: map[string]span{}, workloads: map[string]bool{q.Target(): true},
+		seen: map[string]map[int64]int{}, gaps: map[string]span{}, workloads: map[string]bool{q.Target(): true},
 	}
 	// Files move from pods to the archive, so they are listed in that order.
 	defer closeFiles(s.listLive(a))
@@ -83,14 +83,19 @@ func (s *search) selectContainer(uid string, owner api.LogOwner, container strin
 		return false
 	}
 	if s.workloads[getWorkload(owner)] = true; s.seen[uid+"/"+container] == nil {
-		s.seen[uid+"/"+container] = map[int64]bool{}
+		s.seen[uid+"/"+container] = map[int64]int{}
 	}
 	return true
 }
 
+// addInput replaces an earlier view of the same file, which may have grown since. Keeping
+// that one would leave out lines between it and the next file.
 func (s *search) addInput(uid string, in input) {
-	if seen := s.seen[uid+"/"+in.source.Container]; !seen[in.First.UnixNano()] {
-		seen[in.First.UnixNano()], s.inputs = true, append(s.inputs, in)
+	seen := s.seen[uid+"/"+in.source.Container]
+	if i, ok := seen[in.First.UnixNano()]; ok {
+		s.inputs[i] = in
+	} else {
+		seen[in.First.UnixNano()], s.inputs = len(s.inputs), append(s.inputs, in)
 	}
 }
 
