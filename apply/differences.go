@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/secret"
@@ -32,4 +33,34 @@ func (p *Plan) Differences() []string {
 		}
 	}
 	return all
+}
+
+// ListChanges returns a line for each object that p changes and each hook that it runs.
+// The lines name fields, and have no values. Creations come last, as the least risky.
+func (p *Plan) ListChanges() []string {
+	var lines, created []string
+	for _, o := range p.Objects {
+		if o.Action == Unchanged || o.Action == Keep {
+			continue
+		}
+		var paths []string
+		for _, c := range o.alignChanges() {
+			paths = append(paths, c.Path)
+		}
+		line := fmt.Sprintf("%s %s", o.Action, o.Key)
+		if len(paths) > 0 {
+			line += ": " + some(slices.Compact(paths))
+		}
+		if o.Action == Create {
+			created = append(created, display.Escape(line))
+		} else {
+			lines = append(lines, display.Escape(line))
+		}
+	}
+	for _, s := range p.Stages {
+		for _, h := range s.Hooks {
+			lines = append(lines, fmt.Sprintf("run the %s hook %s", s.Phase, h.Key))
+		}
+	}
+	return append(lines, created...)
 }

@@ -1,8 +1,8 @@
 package gitsync
 
 import (
+	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,12 +10,12 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// hold returns what has to be approved before the plan is applied, or nil. The
-// approval is for these documents and these reasons: when either changes, it is
-// another.
+// hold returns what has to be approved before the plan is applied, or nil. An approval
+// is for these documents and these reasons, and is used once.
 func (p *pass) hold() *api.SourcePending {
 	reasons := reasons(p.changes, p.source.Spec.Gates)
 	if retry := p.describeRetry(); retry != "" {
@@ -24,26 +24,51 @@ func (p *pass) hold() *api.SourcePending {
 	if p.revertsRollback() {
 		reasons = slices.Insert(reasons, 0, "reverts "+p.describeManualChange())
 	}
+	given, status := p.source.Annotations[api.AnnotationApprove], &p.source.Status
 	if len(reasons) == 0 {
+		// The annotation stays, and must not match the same plan after a revert.
+		status.ApprovalHandled = cmp.Or(given, status.ApprovalHandled)
 		return nil
 	}
-	sum := sha256.New()
-	fmt.Fprintf(sum, "%q %q %q", p.made.release, p.plan.Digest, reasons)
 	var uids []string
 	for _, o := range p.plan.Objects {
 		if o.Action == apply.Replace || len(listLostData(o)) > 0 { // an approval does not extend to the object's successor
-			fmt.Fprint(sum, o.Base.UID)
 			uids = append(uids, o.Base.UID)
 		}
 	}
-	approval := hex.EncodeToString(sum.Sum(nil)[:6])
-	if digests := p.digestReasons(reasons, uids); p.source.Annotations[api.AnnotationApprove] == approval || p.isApproved(digests) {
-		if p.plan.HasWaves() {
-			p.approved = digests[:min(len(digests), maxApproved)]
-		}
-		return nil
+	computeApproval := func(scope string) string {
+		return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s %q%s%s", scope, reasons, strings.Join(uids, ""), status.ApprovalHandled)))
 	}
-	return &api.SourcePending{Revision: p.commit.String(), Approval: approval, Reasons: bounded(reasons)}
+	scopes := p.listApprovalScopes()
+	if !slices.ContainsFunc(scopes, func(scope string) bool {
+		return given == computeApproval(scope) || p.isApproved(p.digestReasons(scope, reasons, uids))
+	}) {
+		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: bounded(reasons), Changes: bounded(p.changes.ListChanges())}
+	}
+	if p.plan.HasWaves() {
+		digests := p.digestReasons(scopes[0], reasons, uids)
+		p.approved = digests[:min(len(digests), maxApproved)]
+	}
+	return nil
+}
+
+// listApprovalScopes returns what an approval may be tied to, the widest first. The
+// documents' digest omits the values of Secrets, and a hash of those would let readers of
+// the status test guesses. So a plan that writes a Secret is approved for its commit only.
+func (p *pass) listApprovalScopes() []string {
+	documents := fmt.Sprintf("%q %q", p.made.release, p.plan.Digest)
+	commit := documents + p.commit.ID
+	if writesSecret(p.plan) {
+		return []string{commit}
+	}
+	return []string{documents, commit} // an earlier stage may have written the Secrets
+}
+
+func writesSecret(plan *apply.Plan) bool {
+	return slices.ContainsFunc(plan.Objects, func(o apply.ObjectPlan) bool { return secret.Is(o.Key) && isWrite(o) && o.Action != apply.Delete }) ||
+		slices.ContainsFunc(plan.Stages, func(s apply.Stage) bool {
+			return slices.ContainsFunc(s.Hooks, func(h apply.Hook) bool { return secret.Is(h.Key) })
+		})
 }
 
 // consentTo allows all that a plan destroys, once hold has let it pass.

@@ -3,6 +3,7 @@ package gitsync_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -147,11 +148,14 @@ func TestGates(t *testing.T) {
 	none := int32(0)
 	w.source("shop", func(s *api.SourceSpec) { s.Gates = api.SourceGates{MaxDeletes: &none, OpenAccess: "approve"} })
 
-	w.commit(configMap("a", "blue") + configMap("b", "red"))
+	w.commit(configMap("0-new", "new") + configMap("a", "blue") + configMap("b", "red"))
 	s := w.sync("shop", unchanged)
 	wantReady(t, s, false, "ApprovalNeeded", "deletes ConfigMap default/c")
 	if s.Status.Pending == nil || w.color("a") != "red" {
 		t.Fatalf("a is %q, status %+v", w.color("a"), s.Status)
+	}
+	if got, want := s.Status.Pending.Changes, []string{"update ConfigMap default/a: .data.color", "delete ConfigMap default/c", "create ConfigMap default/0-new"}; !slices.Equal(got, want) {
+		t.Errorf("got the changes %q, want %q", got, want)
 	}
 	old := s.Status.Pending.Approval
 

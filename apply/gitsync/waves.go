@@ -44,10 +44,10 @@ const maxApproved = 1000
 
 // digestReasons identifies each thing that an approval covers. The plan of a later wave
 // has only some of them, and another count of objects.
-func (p *pass) digestReasons(reasons, uids []string) (digests []string) {
+func (p *pass) digestReasons(scope string, reasons, uids []string) (digests []string) {
 	for _, text := range slices.Concat(reasons, uids) {
 		if text != describeDeleteCount(p.changes) {
-			digests = append(digests, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", p.made.release, p.plan.Digest, text))))
+			digests = append(digests, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s %q", scope, text))))
 		}
 	}
 	return digests

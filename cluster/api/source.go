@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -221,6 +222,9 @@ type SourceStatus struct {
 	Failures int64 `json:"failures,omitempty"`
 	// SyncHandled is the last handled value of the writ.dev/sync annotation.
 	SyncHandled string `json:"syncHandled,omitempty"`
+	// ApprovalHandled is the last used value of the writ.dev/approve annotation. Later
+	// approvals depend on it, so that none is valid twice.
+	ApprovalHandled string `json:"approvalHandled,omitempty"`
 	// Author is the last user who changed the spec, apart from suspend. Writ's API server
 	// sets it, and clients cannot. It is unused on Kubernetes.
 	Author *SourceUser `json:"author,omitempty"`
@@ -264,6 +268,23 @@ type SourcePending struct {
 	Revision string   `json:"revision"`
 	Approval string   `json:"approval"`
 	Reasons  []string `json:"reasons"`
+	// Changes lists the objects and fields that the plan changes, without their values.
+	Changes []string `json:"changes,omitempty"`
+}
+
+// DescribeFailure returns "" unless the last sync failed. It omits the error's text, which
+// may quote a Secret.
+func (s *Source) DescribeFailure() string {
+	ready := meta.FindStatusCondition(s.Status.Conditions, SourceReady)
+	if ready == nil || s.Spec.Suspend || s.Status.Failures == 0 && !meta.IsStatusConditionTrue(s.Status.Conditions, SourceStalled) {
+		return ""
+	}
+	return ready.Reason + "; see 'writ sync status " + s.Name + " -n " + s.Namespace + "'"
+}
+
+// IsApproved reports whether the pending plan has been approved, and only awaits a sync.
+func (s *Source) IsApproved() bool {
+	return s.Status.Pending != nil && s.Annotations[AnnotationApprove] == s.Status.Pending.Approval
 }
 
 // PrunesRemoved reports whether what is no longer in the documents is deleted.

@@ -273,7 +273,14 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 	}
 	if p := s.Status.Pending; p != nil {
 		line("waits", "%s", strings.Join(p.Reasons, "\n"))
-		line("approve", "writ sync approve %s%s", s.Name, FormatNamespaceFlag(s.Namespace))
+		if len(p.Changes) > 0 {
+			line("plan", "%s", strings.Join(p.Changes, "\n"))
+		}
+		if s.IsApproved() {
+			line("approved", "the next sync applies it")
+		} else {
+			line("approve", "writ sync approve %s%s", s.Name, FormatNamespaceFlag(s.Namespace))
+		}
 	}
 	if r := s.Status.Rollout; r != nil {
 		for _, k := range r.Pruning {
