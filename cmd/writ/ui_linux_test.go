@@ -142,6 +142,7 @@ func TestKubePage(t *testing.T) {
 			awaitSection(t, url+"?section=workloads", "default/Deployment/api", "Alerts could not be read")
 			awaitSection(t, url+"releases?section=releases", "default/Release/page")
 			awaitSection(t, url+"releases?section=sources", "no sync controller")
+			awaitSection(t, url+"default/Release/page?section=pending", "No Source that you may read")
 			for section, want := range map[string]string{
 				"pods": "?pod=web-", "events": "ScalingReplicaSet", "dependencies": "default/Deployment/api", "revisions": "created", "logs": "deleted pods",
 				"alerts": c.metrics, "charts": c.metrics, "settings": c.settings, "refused": "Kubernetes does not report",

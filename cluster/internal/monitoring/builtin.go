@@ -91,7 +91,7 @@ func (r *round) collectBuiltins(reports map[string]api.MetricsReport) {
 		r.addDependencies(t, reports)
 		r.addRequests(t, requests)
 		for _, s := range listTyped[api.Source](r.state, api.SourceKind, t.name) {
-			t.add(alerting.MetricSyncFailing, countTrue(describeSyncFailure(s) != ""), []string{labelSource, s.Name})
+			t.add(alerting.MetricSyncFailing, countTrue(s.DescribeFailure() != ""), []string{labelSource, s.Name})
 		}
 	}
 }

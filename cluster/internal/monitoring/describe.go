@@ -41,8 +41,8 @@ func (d *describer) describe(key string, a api.Alert) api.Alert {
 		a.Origin = cmp.Or(d.origins["Monitor/"+key], d.origins["Monitor/"+monitor], a.Origin)
 	}
 	if o, ok := d.state.Get(subject); ok && api.SourceKind.Is(o) && a.Workload == "" {
-		if source, err := api.Decode[api.Source](o); err == nil && describeSyncFailure(source) != "" {
-			a.Summary = alerting.CleanText("Source " + source.Name + " fails to sync: " + describeSyncFailure(source))
+		if source, err := api.Decode[api.Source](o); err == nil && source.DescribeFailure() != "" {
+			a.Summary = alerting.CleanText("Source " + source.Name + " fails to sync: " + source.DescribeFailure())
 		}
 	}
 	return a
@@ -101,13 +101,4 @@ func (d *describer) readFailing(namespace string) {
 			d.failing[consumer] = append(d.failing[consumer], alerting.CleanText(dependency.Name+": "+c.Message))
 		}
 	}
-}
-
-// describeSyncFailure returns "" unless the last sync of a Source failed.
-func describeSyncFailure(s *api.Source) string {
-	ready := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady)
-	if ready == nil || s.Spec.Suspend || s.Status.Failures == 0 && !meta.IsStatusConditionTrue(s.Status.Conditions, api.SourceStalled) {
-		return ""
-	}
-	return cmp.Or(ready.Message, ready.Reason)
 }

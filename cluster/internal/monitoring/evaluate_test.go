@@ -65,14 +65,17 @@ func TestDefaultAlerts(t *testing.T) {
 	f.create(api.Deployment, "a", "down", "spec: {"+template+"}")
 	f.create(api.StatefulSet, "a", "stopped", "spec: {replicas: 0, "+template+"}")
 	f.create(api.SourceKind, "b", "repo", `spec: {repo: "https://git.invalid/x"}`)
-	f.setStatus(api.SourceKind, "b", "repo", `failures: 1, conditions: [{type: Ready, status: "False", reason: R, message: no such branch, lastTransitionTime: "2020-01-01T00:00:00Z"}]`)
+	f.setStatus(api.SourceKind, "b", "repo", `failures: 1, conditions: [{type: Ready, status: "False", reason: RenderFailed, message: conflicting values hunter2, lastTransitionTime: "2020-01-01T00:00:00Z"}]`)
 	f.create(api.Pod, "b", "db", `spec: {nodeName: n1, containers: [{name: main, image: v1}], volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]}`)
 	full := api.DiskSpace{FreeBytes: 1 << 30, TotalBytes: 20 << 30}
 	f.reports = map[string]api.MetricsReport{"n1": {Disk: full, VolumeDisk: full}}
 	f.runRounds(9)
 	f.expectAlerts("", "DiskFull  firing", "NodeUnreachable  firing",
 		"WorkloadUnavailable Deployment/down firing", "CrashLoop Pod/crash firing", "OOMKilled Pod/oom firing", "SyncFailed  firing", "VolumeFull Pod/db firing")
-	f.expectEvent("b", api.ReasonAlertFiring, "Source repo fails to sync: no such branch")
+	f.expectEvent("b", api.ReasonAlertFiring, "Source repo fails to sync: RenderFailed; see 'writ sync status repo -n b'")
+	if alerts := fmt.Sprint(f.listAlerts("b")); strings.Contains(alerts, "hunter2") {
+		t.Errorf("an alert quotes the error of a sync: %s", alerts)
+	}
 	f.setContainer("a", "oom", "state: {running: {}}") // as if a new pod had replaced it
 	f.runRounds(2)
 	f.expectAlerts("a", "WorkloadUnavailable Deployment/down firing", "CrashLoop Pod/crash firing", "OOMKilled Pod/oom firing")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,6 +22,14 @@ var compileURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompil
 
 // hideCredentials removes the user, password and query of each URL in a text.
 func hideCredentials(text string) string { return compileURL().ReplaceAllString(text, "://$1") }
+
+// hideDriftValues removes the values from a line of a Source's drift.
+func hideDriftValues(line string) string {
+	if field, values, _ := strings.Cut(line, " is "); strings.Contains(values, ", not ") {
+		return field + " differs from the documents"
+	}
+	return line
+}
 
 func describeApplication(a api.Application) []cell {
 	change := cell{Text: a.Summary.String()}
@@ -99,11 +108,17 @@ func describeSync(source *api.Source) cell {
 		return cell{Text: "Suspended", Class: toneUnknown}
 	case source.Status.Pending != nil:
 		return cell{Text: "A plan awaits approval", Class: toneWarning}
+	case source.DescribeFailure() != "":
+		return cell{Text: "Failed", Detail: source.DescribeFailure(), Class: toneBad}
 	case ready == nil || source.Status.ObservedGeneration < source.Generation:
 		return cell{Text: "Not synced yet", Class: toneUnknown}
 	}
 	tone := map[metav1.ConditionStatus]string{metav1.ConditionTrue: toneGood, metav1.ConditionFalse: toneBad}[ready.Status]
-	return cell{Text: ready.Reason, Detail: hideCredentials(ready.Message), Class: cmp.Or(tone, toneWarning)}
+	message := ready.Message
+	if len(source.Status.Drift) > 0 && ready.Status == metav1.ConditionTrue {
+		message, _, _ = strings.Cut(message, ": ") // the rest is the drift, with its values
+	}
+	return cell{Text: ready.Reason, Detail: hideCredentials(message), Class: cmp.Or(tone, toneWarning)}
 }
 
 func describeRepository(source *api.Source) cell {
@@ -136,20 +151,55 @@ func (s *server) readSync(ctx context.Context, r request) (v view, err error) {
 	}
 	add("Fetched", source.Status.FetchedRevision)
 	add("Applied", source.Status.AppliedRevision)
-	add("Drift", source.Status.Drift...)
+	for _, line := range source.Status.Drift {
+		add("Drift", hideDriftValues(line))
+	}
 	add("Warning", source.Status.Warnings...)
 	return v, nil
 }
 
+// readPending returns the plans that await approval, of a Source or for a release.
 func (s *server) readPending(ctx context.Context, r request) (view, error) {
-	source, err := s.getSource(ctx, r.Key)
+	sources, err := s.findSources(ctx, r.Key)
 	v := view{Empty: "No plan awaits approval."}
-	if err != nil || source.Status.Pending == nil {
-		return v, err
+	if len(sources) == 0 {
+		v.Empty = "No Source that you may read syncs this release. 'writ plan DIR' shows what an apply would change."
 	}
-	for _, reason := range source.Status.Pending.Reasons {
-		v.addRow(cell{Text: hideCredentials(reason), Detail: source.Status.Pending.Revision, Class: toneWarning})
+	add := func(name, class string, texts ...string) {
+		for _, text := range texts {
+			v.addRow(cell{Text: name, Class: "dim"}, cell{Text: hideCredentials(text), Class: class})
+			name = ""
+		}
 	}
-	v.addRow(cell{Text: fmt.Sprintf("writ sync approve %s %s -n %s", r.Name, source.Status.Pending.Approval, r.Namespace), Class: "code"})
-	return v, nil
+	for _, source := range sources {
+		if plan := source.Status.Pending; plan != nil {
+			v.addRow(cell{Text: "Source", Class: "dim"}, linkObject(api.SourceKind.Key(source.Namespace, source.Name)))
+			add("Commit", "code", plan.Revision)
+			add("Waits because it", toneWarning, plan.Reasons...)
+			add("Changes", "code", plan.Changes...)
+			if source.IsApproved() {
+				add("Approved", "", "The next sync applies it.")
+			} else {
+				add("To approve", "code", fmt.Sprintf("writ sync approve %s %s -n %s", source.Name, plan.Approval, source.Namespace))
+			}
+		}
+	}
+	return v.limitRows(maxRows), err
+}
+
+// findSources returns a Source, or all that claim a release. Any tenant's Source can claim
+// one, and must not hide the real one.
+func (s *server) findSources(ctx context.Context, k object.Key) ([]*api.Source, error) {
+	if k.Kind == api.SourceKind.Kind {
+		source, err := s.getSource(ctx, k)
+		if err != nil {
+			return nil, err
+		}
+		return []*api.Source{source}, nil
+	}
+	sources, err := listVisible[api.Source](ctx, s, api.SourceKind, "")
+	if apierrors.IsNotFound(err) && s.Kubernetes { // the CRD is not installed
+		return nil, nil
+	}
+	return slices.DeleteFunc(sources, func(x *api.Source) bool { return x.Status.Release != k.Namespace+"/"+k.Name }), err
 }

@@ -145,7 +145,7 @@ func (s *server) findPage(path string) (p page, ok bool) {
 	p = page{Title: parts[2], Key: kinds[i].Key(parts[0], parts[2])}
 	switch p.Key.Kind {
 	case api.ReleaseKind.Kind:
-		p.Sections = []section{{"revisions", "Revisions", "", s.readRevisions}}
+		p.Sections = []section{{"pending", "Pending plan", "", s.readPending}, {"revisions", "Revisions", "", s.readRevisions}}
 	case api.SourceKind.Kind:
 		p.Sections = []section{{"pending", "Pending plan", "", s.readPending}, {"sync", "Sync", "", s.readSync}, {"revisions", "Revisions", "", s.readRevisions}}
 	default:

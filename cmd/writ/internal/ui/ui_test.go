@@ -201,14 +201,22 @@ func TestSecretsAreNotShown(t *testing.T) {
 		formatDeployment("default", "web", 3, fmt.Sprintf(container, "web:2")) + "\n---\n" + secret + "\n---\n" + formatDeployment("default", "exposed", 0, "image: hunter2"))}}}))
 	b.Warnings = diag.List{{Code: "SecretInputExposed", Object: api.Deployment.Key("default", "exposed").String()}}
 	source := `{apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: default}, spec: {repo: "https://u:hunter2@git.example/r?token=hunter2", inputs: {a: hunter2}},
-  status: {warnings: ["fetch https://u:sha@hunter2@git.example/r"], pending: {revision: "main@sha1:12", approval: abc, reasons: [deletes a claim]}}}`
+  status: {drift: ['Deployment.apps default/web .spec.env[name=A].value is "hunter2", not "a; b is hunter2"', ConfigMap default/c is missing],
+    conditions: [{type: Ready, status: "True", reason: Drifted, message: 'main is applied, and has drifted: Pod default/p .a is "hunter2", not "b"'}],
+    warnings: ["fetch https://u:sha@hunter2@git.example/r"], pending: {revision: "main@sha1:12", approval: abc, reasons: [deletes a claim]}}}`
 	f.answer("/sources/s", 200, string(parseObject(source).JSON()))
 	root := f.start(Options{LoadProject: func(context.Context) (*Project, error) {
 		return &Project{Environment: project.Environment{Bundle: b}}, nil
 	}})
 	expect(t, getPage(root, "default/Deployment/web"), "!hunter2", "env[PASSWORD].value", "web:2<small>differs", "3<small>differs from the cluster, which has 0", "/work</td>", "app.yaml:2:")
 	expect(t, getPage(root, "default/Deployment/exposed"), "!hunter2", "Values are hidden")
-	expect(t, getPage(root, "default/Source/s"), "!hunter2", "https://git.example/r", "deletes a claim", "writ sync approve s abc -n default")
+	expect(t, getPage(root, "default/Source/s"), "!hunter2", "https://git.example/r", "deletes a claim", "writ sync approve s abc -n default",
+		".spec.env[name=A].value differs", "ConfigMap default/c is missing")
+	f.answer("/sources/s", 200, string(parseObject(strings.Replace(source, "pending:", "former:", 1)).JSON()))
+	expect(t, getPage(root, "default/Source/s"), "!hunter2", "main is applied, and has drifted")
+	f.answer("/sources/s", 200, string(parseObject(`{apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: default},
+  status: {failures: 1, conditions: [{type: Ready, status: "False", reason: RenderFailed, message: conflicting values hunter2}]}}`).JSON()))
+	expect(t, getPage(root, "default/Source/s"), "!hunter2", "RenderFailed", "writ sync status s -n default")
 	for text, want := range map[string]string{
 		"https://u:shadow@shared.example/r":          "https://shared.example/r",
 		"https://git.example/r main@sha1:12":         "https://git.example/r main@sha1:12",
@@ -218,6 +226,22 @@ func TestSecretsAreNotShown(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
+}
+
+func TestReleaseShowsItsPendingPlan(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	root := f.start(Options{})
+	expect(t, get(root+"default/Release/shop?section=pending"), "No Source that you may read")
+	f.answer("/sources", 200, string(must(yaml.YAMLToJSON([]byte(`{apiVersion: writ.dev/v1alpha1, kind: SourceList, metadata: {resourceVersion: "1"}, items: [
+  {apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: calm, namespace: default}, status: {release: default/blog}},
+  {apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: forged, namespace: guest}, status: {release: default/shop}},
+  {apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: ops},
+   status: {release: default/shop, pending: {revision: "main@sha1:12", approval: abc, reasons: [deletes a claim], changes: ["update ConfigMap default/a: .data.color"]}}}]}`)))))
+	expect(t, get(root+"default/Release/shop?section=pending"), "main@sha1:12", "deletes a claim", "update ConfigMap default/a: .data.color", "writ sync approve s abc -n ops")
+	expect(t, get(root+"default/Release/blog?section=pending"), "No plan awaits")
+	f.answer("/sources", 500, "broken")
+	expect(t, get(root+"default/Release/shop?section=pending"), "Unavailable", "!No Source")
 }
 
 func TestTenantSeesItsNamespace(t *testing.T) {
