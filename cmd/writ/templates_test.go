@@ -143,7 +143,9 @@ func (r *ciRunner) checkJobs(updates bool, job func() (review, stats string)) {
 	if !strings.Contains(review, "55") || strings.Contains(review, "77") || !strings.HasPrefix(review, "### writ: 0 added, 1 changed") {
 		r.t.Errorf("the review does not show just the proposed change:\n%s", review)
 	}
-	if _, second := job(); second != first || strings.Contains(first, `"entries": 0`) {
+	// A hit may add bytes: it rewrites its entry once the files' times are old enough to trust.
+	size := regexp.MustCompile(`"bytes": \d+`)
+	if _, second := job(); size.ReplaceAllString(second, "") != size.ReplaceAllString(first, "") || strings.Contains(first, `"entries": 0`) {
 		r.t.Errorf("a repeated job missed the cache: it had %s, and now has %s", first, second)
 	}
 }
