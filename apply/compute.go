@@ -59,6 +59,8 @@ type Options struct {
 	// hooks of the last revision, unless SkipHooks or Orphan is set.
 	Forget    bool
 	SkipHooks bool
+	// SkipCanaries replaces the pods of a Deployment without its canary.
+	SkipCanaries bool
 	// Defaulted lists every default among the drift, instead of counting them.
 	Defaulted bool
 	// IgnoreFields adds to the documents' api.AnnotationIgnoreFields.
@@ -188,6 +190,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	if err := p.planWaves(ctx); err != nil {
+		return nil, err
+	}
+	if err := p.planCanaries(ctx); err != nil {
 		return nil, err
 	}
 	if err := p.verifyRollback(ctx); err != nil {
@@ -326,6 +331,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err
 	}
+	p.describeLiveConfigs()
 	plan.Objects = slices.Grow(plan.Objects, len(p.items))
 	for _, it := range p.items {
 		plan.Objects = append(plan.Objects, it.ObjectPlan)

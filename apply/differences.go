@@ -58,6 +58,9 @@ func (p *Plan) ListChanges() []string {
 		}
 	}
 	for _, s := range p.Stages {
+		for _, c := range s.Canaries {
+			lines = append(lines, "run the canary of "+c.Key.String())
+		}
 		for _, h := range s.Hooks {
 			lines = append(lines, fmt.Sprintf("run the %s hook %s", s.Phase, h.Key))
 		}

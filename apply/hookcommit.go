@@ -14,17 +14,28 @@ import (
 // plan resumes an interrupted apply.
 
 // amendRelease commits objects and the phase of the pending hooks, without a new revision.
-func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending Phase, objects []ObjectPlan) (_ *Result, err error) {
-	spec, p := current.spec, r.plan
-	if spec.PendingHooks == string(pending) && len(objects) == 0 {
+func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending Phase, objects []ObjectPlan) (*Result, error) {
+	if current.spec.PendingHooks == string(pending) && len(objects) == 0 {
 		return &Result{}, nil
 	}
+	return r.commitAmendment(ctx, current, r.amendSpec(current, pending, objects), objects)
+}
+
+// amendSpec returns the current record with a phase, with objects in its inventory, and without a canary.
+func (r *hookRunner) amendSpec(current *release, pending Phase, objects []ObjectPlan) api.ReleaseSpec {
+	spec := current.spec
+	spec.Canary = nil
 	spec.PendingHooks, spec.Installing, spec.Inventory = string(pending), pending != "" && r.next.Installing, slices.Clone(spec.Inventory)
 	for _, entry := range r.next.Inventory {
 		if k := itemKey(entry); slices.ContainsFunc(objects, func(o ObjectPlan) bool { return o.Key == k }) {
 			spec.Inventory = append(slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return itemKey(i) == k }), entry)
 		}
 	}
+	return spec
+}
+
+func (r *hookRunner) commitAmendment(ctx context.Context, current *release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
+	p := r.plan
 	rec, err := current.buildUpdate(p.Namespace, p.Release, spec)
 	if err != nil {
 		return nil, err

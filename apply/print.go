@@ -134,10 +134,18 @@ func (p *Plan) printObjects(out *printer) {
 		more  []string
 	}
 	var order []*group
-	same := map[string]*group{}
+	same, replaced := map[string]*group{}, map[object.Key]ObjectPlan{}
+	for _, o := range p.Objects {
+		if stem, ok := display.TrimHash(o.Key); ok && o.Action == Delete && o.Base != nil {
+			replaced[stem] = o
+		}
+	}
 	for _, o := range p.Objects {
 		if !o.isPrintedLater() {
 			continue
+		}
+		if stem, ok := display.TrimHash(o.Key); ok && o.Action == Create && replaced[stem].Base != nil {
+			o = o.compareWith(replaced[stem])
 		}
 		id := o.likeness()
 		if g := same[id]; g != nil && id != "" {
@@ -150,6 +158,17 @@ func (p *Plan) printObjects(out *printer) {
 	for _, g := range order {
 		out.object(g.first, g.more)
 	}
+}
+
+// compareWith adds to a new ConfigMap how its content differs from that of the one it replaces.
+func (o ObjectPlan) compareWith(old ObjectPlan) ObjectPlan {
+	o.Why = "replaces " + old.Key.Name
+	for _, c := range diff.Compare(api.ConfigMap, old.Base.Object.Tree(), o.Object.Tree()) {
+		if !diff.Contains(".metadata", c.Path) {
+			o.Changes = append(o.Changes, FieldChange{Change: c})
+		}
+	}
+	return o
 }
 
 // likeness is equal for objects that change alike, and empty for one that is

@@ -16,6 +16,8 @@ func (p *planner) warnIfIncomplete() {
 	case !p.release.isIncomplete(), o.Forget, o.Poll:
 	case o.Rollback > 0:
 		p.warnings = append(p.warnings, fmt.Sprintf(text+"this rollback restores revision %d", o.Rollback))
+	case p.release.spec.Canary != nil && p.release.spec.Canary.Failure == "":
+		p.warnings = append(p.warnings, "the last apply of this release is held at a canary; this one takes over")
 	default:
 		p.warnings = append(p.warnings, text+"this one resumes it")
 	}

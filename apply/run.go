@@ -46,9 +46,11 @@ type RunOptions struct {
 	Report func(ctx context.Context, r *Run, phase Phase, err error)
 	// Rollback, if set, restores an earlier revision after a failure.
 	Rollback *RollbackOptions
+	// Canary is optional.
+	Canary CanaryOptions
 }
 
-// Run takes a plan through its stages: prepare, pre-apply hooks, waves, apply, wait,
+// Run takes a plan through its stages: prepare, pre-apply hooks, waves and canaries, apply, wait,
 // post-apply hooks, prune and, after a failure, roll back.
 type Run struct {
 	Plan *Plan
@@ -56,6 +58,8 @@ type Run struct {
 	Result *Result
 	// Unpruned are the objects whose deferred deletion has not happened, and why.
 	Unpruned []Progress
+	// Unconfirmed are the live ConfigMaps whose arrival in a pod could not be verified, and why.
+	Unconfirmed []Progress
 	// Lag is set if nodes have not confirmed a change of Dependencies or Ingresses.
 	// It is never set with NoWait or Poll.
 	Lag *NodeLag
@@ -120,7 +124,7 @@ func (r *Run) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if len(p.ListHooks(PhasePre)) == 0 && !r.defersDeletions() && !p.HasWaves() {
+	if len(p.ListHooks(PhasePre)) == 0 && !r.defersDeletions() && !p.HasWaves() && !p.HasCanaries() {
 		return nil
 	}
 	current, early, err := r.splitPlan(ctx)
@@ -158,6 +162,9 @@ func (r *Run) commit(ctx context.Context) error {
 	if stale := new(StaleError); errors.As(err, &stale) {
 		stale.afterHooks = len(r.Plan.ListHooks(PhasePre)) > 0
 	}
+	if err != nil && r.Plan.HasCanaries() && !r.Plan.HasWaves() {
+		return r.explainPromotion(err)
+	}
 	if err != nil && r.Plan.HasWaves() {
 		return r.explainWaves(0, err)
 	} else if err != nil {
@@ -172,8 +179,8 @@ func (r *Run) commit(ctx context.Context) error {
 }
 
 func (r *Run) wait(ctx context.Context) error {
-	if r.options.NoWait {
-		return nil
+	if err := r.deliverConfigs(ctx); err != nil || r.options.NoWait {
+		return err
 	}
 	return r.awaitGoal(ctx, r.buildGoal(), r.options.Poll && len(r.Plan.ListHooks(PhasePost)) == 0, r.waitForRelease)
 }

@@ -52,6 +52,9 @@ func (r *Run) splitPlan(ctx context.Context) (current *release, early []ObjectPl
 		case r.Plan.isPrepared(o.Key):
 			early = append(early, o)
 			continue
+		case o.Action == Create && r.Plan.precedesCanary(o.Key):
+			r.canaryObjects = append(r.canaryObjects, o)
+			continue
 		case inWave && o.Action.isWrite():
 			if r.options.Poll && setsOnlyTTL(o) {
 				break

@@ -66,6 +66,9 @@ func (e *RollbackError) Describe() string {
 // IsPartial reports whether an error of the plan's Run, before its commit completed,
 // has left some of its objects applied.
 func (p *Plan) IsPartial(err error) bool {
+	if e, ok := errors.AsType[*CanaryError](err); ok {
+		return e.Partial
+	}
 	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool {
 		return d.Code == "PARTIAL" || d.Code == "HOOK" && len(p.Stages) > 0 && p.Stages[0].Phase == PhasePrepare
 	})
@@ -79,7 +82,8 @@ func (r *Run) rollBack(ctx context.Context, failed Phase, cause error) error {
 	// If only deletions have failed, the new revision is ready and the old one is incomplete.
 	var waiting *WaitError
 	onlyDeletions := failed == PhasePrune || errors.As(cause, &waiting) && !slices.ContainsFunc(waiting.Pending, func(p Progress) bool { return p.Status.Reason != reasonDeleting })
-	if o == nil || ctx.Err() != nil || !applied || onlyDeletions || !permanent && time.Now().Before(o.NotBefore) {
+	canary, isCanary := errors.AsType[*CanaryError](cause)
+	if o == nil || isCanary && (canary.Failure == "" || !canary.Partial) || ctx.Err() != nil || !applied || onlyDeletions || !permanent && time.Now().Before(o.NotBefore) {
 		return cause
 	}
 	e := &RollbackError{Cause: cause, Revision: o.Revision}

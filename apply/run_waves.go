@@ -84,6 +84,8 @@ func (e *WaveError) buildDiagnostics() diag.List {
 type waveState struct {
 	// waves has, by number, the changes that PhaseWave commits.
 	waves map[int][]ObjectPlan
+	// canaryObjects are those that PhaseCanary creates.
+	canaryObjects []ObjectPlan
 	// appliedWaves are in the cluster, and partial is WaveError.Partial.
 	appliedWaves []int
 	partial      bool
@@ -107,13 +109,19 @@ func (p *Plan) indexWaves() map[object.Key]int {
 	return waves
 }
 
-// runWaves commits each wave and waits until it is ready, even with RunOptions.NoWait.
+// runWaves runs each canary, and commits each wave and waits until it is ready, even
+// with RunOptions.NoWait.
 func (r *Run) runWaves(ctx context.Context) error {
-	if !r.Plan.HasWaves() {
+	if !r.Plan.HasWaves() && !r.Plan.HasCanaries() {
 		return nil
 	}
 	r.audience = r.findAudience(ctx, r.Plan)
 	for _, s := range r.Plan.Stages {
+		if s.Phase == PhaseCanary {
+			if err := r.runCanaries(ctx, s); err != nil {
+				return err
+			}
+		}
 		if s.Phase != PhaseWave {
 			continue
 		}
@@ -127,10 +135,11 @@ func (r *Run) runWaves(ctx context.Context) error {
 		}
 	}
 	var err error
-	if r.rest.Record, err = r.hooks.rebaseRecord(ctx, r.rest.Record, slices.Concat(slices.Collect(maps.Values(r.waves))...)); err != nil {
+	committed := append(slices.Concat(slices.Collect(maps.Values(r.waves))...), r.canaryObjects...)
+	if r.rest.Record, err = r.hooks.rebaseRecord(ctx, r.rest.Record, committed); err != nil && r.Plan.HasWaves() {
 		return r.explainWaves(0, err)
 	}
-	return nil
+	return err
 }
 
 func (r *Run) commitWave(ctx context.Context, wave int) error {

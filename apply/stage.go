@@ -13,11 +13,13 @@ import (
 // Phase names a stage of a Run.
 type Phase string
 
-// The phases, in order.
+// The phases, in order. PhaseCanary precedes the wave or the apply that has its Deployments,
+// and a Run reports it as part of PhaseWave.
 const (
 	PhasePrepare  Phase = "prepare"
 	PhasePre      Phase = "pre-apply"
 	PhaseWave     Phase = "wave"
+	PhaseCanary   Phase = "canary"
 	PhaseApply    Phase = "apply"
 	PhaseWait     Phase = "wait"
 	PhasePost     Phase = "post-apply"
@@ -31,7 +33,7 @@ const (
 	PhasePostDelete Phase = "post-delete"
 )
 
-// Stage is one step of a plan that has hooks or waves. Plans list only the phases that have
+// Stage is one step of a plan that has hooks, waves or canaries. Plans list only the phases that have
 // objects or hooks.
 type Stage struct {
 	Phase  Phase `json:"phase"`
@@ -44,6 +46,9 @@ type Stage struct {
 	Members []object.Key `json:"members,omitempty"`
 	// Hooks run one at a time.
 	Hooks []Hook `json:"hooks,omitempty"`
+	// Canaries run together, and Created names those of Plan.Objects that are created before them.
+	Canaries []Canary     `json:"canaries,omitempty"`
+	Created  []object.Key `json:"created,omitempty"`
 }
 
 // Hook is an object that is recreated before or after an apply. A Job or Pod
@@ -96,12 +101,19 @@ func (p *Plan) isPrepared(k object.Key) bool {
 	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return slices.Contains(s.Objects, k) })
 }
 
+// precedesCanary reports whether an object is created before a canary.
+func (p *Plan) precedesCanary(k object.Key) bool {
+	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return slices.Contains(s.Created, k) })
+}
+
 func (p *Plan) describeStage(s Stage) string {
 	switch pre, _ := p.findHookPhases(); {
 	case s.Phase == PhasePrepare:
 		return "apply what the hooks need"
 	case s.Phase == PhaseWave:
 		return fmt.Sprintf("wave %d, then wait until it is ready", s.Weight)
+	case s.Phase == PhaseCanary:
+		return "canary; a failure removes the new pods and stops the apply"
 	case s.Phase != PhaseApply:
 		return fmt.Sprintf("%s hooks, weight %d", s.Phase, s.Weight)
 	case len(s.Members) > 0:
@@ -125,12 +137,15 @@ func (p *Plan) printStages(out *printer) {
 	for i, s := range p.Stages {
 		out.line("", "  %d. %s", i+1, p.describeStage(s))
 		for _, k := range s.Members {
-			if actions[k].isWrite() && !p.isPrepared(k) {
+			if actions[k].isWrite() && !p.isPrepared(k) && !p.precedesCanary(k) {
 				out.line("", "       %s", k)
 			}
 		}
-		for _, k := range s.Objects {
+		for _, k := range slices.Concat(s.Objects, s.Created) {
 			out.line("", "       %s", k)
+		}
+		for _, c := range s.Canaries {
+			out.line(green, "       %s", c.Describe(p.Target))
 		}
 		for _, h := range s.Hooks {
 			notes := ""

@@ -45,7 +45,7 @@ func (p *pass) hold() *api.SourcePending {
 	}) {
 		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: bounded(reasons), Changes: bounded(p.changes.ListChanges())}
 	}
-	if p.plan.HasWaves() {
+	if p.plan.HasWaves() || p.plan.HasCanaries() {
 		digests := p.digestReasons(scopes[0], reasons, uids)
 		p.approved = digests[:min(len(digests), maxApproved)]
 	}

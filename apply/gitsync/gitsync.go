@@ -131,6 +131,8 @@ type memory struct {
 	settled      *settled
 	// undone is the plan that began the current rollout, for its rollback.
 	undone *apply.Plan
+	// observed is when a pass last left a canary running.
+	observed time.Time
 	// awaited are the dependencies of a Source that is blocked; guarded by Loop.mu.
 	awaited map[object.Key]bool
 	// outbox is guarded by Loop.mu.

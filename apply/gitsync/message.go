@@ -37,6 +37,8 @@ func (p *pass) buildMessage() (m notify.Message, ok bool) {
 		m.State, m.Text = notify.Success, "applied and ready"
 	case ready.Reason == ApprovalNeeded && rolledBack && p.describeRetry() != "":
 		m.State, m.Text = notify.Failure, reasonRolledBack+"; see 'writ sync status "+target+"'"
+	case ready.Reason == ApprovalNeeded && p.release != nil && p.plan != nil && p.describeRetry() != "":
+		m.State, m.Text = notify.Failure, reasonCanaryFailed+"; see 'writ sync status "+target+"'"
 	case ready.Reason == ApprovalNeeded:
 		m.State, m.Text = notify.Waiting, "waiting for approval: writ sync approve "+target
 	case ready.Reason == Progressing:

@@ -112,6 +112,7 @@ const (
 	reasonStuck     = "Unhealthy"
 	reasonSucceeded = "Succeeded"
 
+	reasonCanaryFailed   = "CanaryFailed"
 	reasonRolledBack     = "RolledBack"
 	reasonRollbackFailed = "RollbackFailed"
 )
@@ -311,6 +312,9 @@ func (p *pass) again() time.Duration {
 		}
 		// Often at first, then ever less: it may take long, or for ever.
 		return min(every, max(time.Second, time.Since(p.source.Status.AppliedAt.Time)/4))
+	}
+	if p.memory.observed.After(p.began) {
+		return min(every, canaryInterval)
 	}
 	if r := p.source.Status.Rollout; p.failure != nil && p.failure.reason == Progressing && r != nil && p.plan.HasWaves() {
 		return min(every, max(time.Second, time.Since(r.StartedAt.Time)/4))

@@ -90,6 +90,9 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 // endRollout records a Run that has completed all its stages.
 func (p *pass) endRollout(run *apply.Run) {
 	p.source.Status.Rollout, p.memory.undone = nil, nil
+	for _, x := range run.Unconfirmed {
+		p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, fmt.Sprintf("%s is not confirmed: %s", x.Key, x.Status.Message)))
+	}
 	if len(run.Unpruned) == 0 {
 		return
 	}
@@ -147,6 +150,9 @@ func describeFailure(err error) string {
 
 // describeRetry returns a reason for approval if the plan repeats a failed rollout.
 func (p *pass) describeRetry() string {
+	if c := p.release.Spec.Canary; c != nil && c.Failure != "" && c.Digest == p.plan.Digest && p.plan.HasCanaries() {
+		return "retries the failed canary of " + c.Failure
+	}
 	rollout := p.before.Rollout
 	if rollout == nil || rollout.Failure == "" || rollout.Digest != p.made.digest {
 		return ""

@@ -35,7 +35,9 @@ func (p *pass) runStages(ctx context.Context) {
 			return
 		}
 	}
-	run := apply.NewRun(p.client, p.plan, p.buildRunOptions())
+	options := p.buildRunOptions()
+	options.Canary = p.buildCanaryOptions(ctx)
+	run := apply.NewRun(p.client, p.plan, options)
 	err := p.executeRun(ctx, run)
 	// A pass that only resumes later stages has applied nothing new.
 	if resumes := p.plan.Record != nil && p.plan.Record.Amends && !slices.ContainsFunc(p.changes.Objects, isWrite); !resumes {
@@ -45,6 +47,7 @@ func (p *pass) runStages(ctx context.Context) {
 	var wave *apply.WaveError
 	var waiting *apply.WaitError
 	var rollback *apply.RollbackError
+	var canary *apply.CanaryError
 	switch {
 	case err == nil:
 		p.applied = true
@@ -53,6 +56,8 @@ func (p *pass) runStages(ctx context.Context) {
 		}
 	case errors.As(err, &rollback):
 		p.reportRollback(rollback)
+	case errors.As(err, &canary):
+		p.reportCanary(canary)
 	case errors.As(err, &hook):
 		p.reportHook(hook)
 	case errors.As(err, &wave):

@@ -139,7 +139,7 @@ func (p *pass) judge(s *api.SourceStatus) {
 	case p.failure == nil:
 	case reason == Progressing:
 		s.Failures = 0
-		p.set(s, api.SourceReconciling, metav1.ConditionTrue, reason, "waiting for a hook or a wave")
+		p.set(s, api.SourceReconciling, metav1.ConditionTrue, reason, "waiting for a hook, a wave or a canary")
 	case p.failure.passing:
 		p.set(s, api.SourceReconciling, metav1.ConditionTrue, "ProgressingWithRetry", fmt.Sprintf("failed %d times; retrying", s.Failures))
 	default:

@@ -207,11 +207,23 @@ func (c *comparison) environment(p Pair) error {
 	for _, d := range documents(p.Old) {
 		was[d.Object.Key()] = d
 	}
-	is := map[object.Key]bool{}
+	is, replaced := map[object.Key]bool{}, map[object.Key]render.Document{}
 	for _, d := range documents(p.New) {
-		k := d.Object.Key()
-		is[k] = true
-		old, ok := was[k]
+		is[d.Object.Key()] = true
+	}
+	for _, d := range documents(p.Old) {
+		if stem, ok := display.TrimHash(d.Object.Key()); ok && !is[d.Object.Key()] {
+			replaced[stem] = d
+		}
+	}
+	for _, d := range documents(p.New) {
+		old, ok := was[d.Object.Key()]
+		if stem, isHashed := display.TrimHash(d.Object.Key()); !ok && isHashed {
+			if old, ok = replaced[stem]; ok {
+				is[old.Object.Key()] = true
+				delete(replaced, stem)
+			}
+		}
 		switch {
 		case !ok:
 			e.Added++

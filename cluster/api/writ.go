@@ -337,6 +337,8 @@ type ReleaseSpec struct {
 	// AlertOrigins has the source position of each alert, in the form of
 	// InventoryItem.Origin, by "NAMESPACE/MONITOR/ALERT".
 	AlertOrigins map[string]string `json:"alertOrigins,omitempty"`
+	// Canary is set while the next revision has a canary, and after that has failed.
+	Canary *ReleaseCanary `json:"canary,omitempty"`
 }
 
 // Application records one apply of a release.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -37,6 +38,8 @@ type request struct {
 	noRetry bool
 	// repeatable marks a write that is safe to send twice.
 	repeatable bool
+	// upgrade has the headers of a WebSocket handshake.
+	upgrade http.Header
 }
 
 // maxThrottled is how often a request is repeated after a 429.
@@ -70,6 +73,7 @@ func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, 
 	if err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
+	maps.Copy(req.Header, r.upgrade)
 	req.Header.Set("User-Agent", c.agent)
 	req.Header.Set("Accept", "application/json")
 	if r.accept != "" {
@@ -102,7 +106,7 @@ func (c *Client) sendOnce(ctx context.Context, h *http.Client, server *url.URL, 
 			*c.warnings = append(*c.warnings, h.Text)
 		}
 	}
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
+	if resp.StatusCode < 200 && r.upgrade == nil || resp.StatusCode > 299 {
 		defer resp.Body.Close()
 		return nil, statusError(resp, r)
 	}

@@ -105,7 +105,7 @@ cluster/section:
 render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
-render/annotation: cluster/api cluster/object
+render/annotation: cluster/alerting cluster/api cluster/object
 render/check: cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
@@ -137,7 +137,7 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile
 apply/converge: cluster/object cluster/api
 apply/git: cluster/atomicfile
 apply/git/gittest:
-apply: cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
+apply: apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
 apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation
@@ -150,6 +150,7 @@ apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac c
 apply/internal/lower: cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
+apply/internal/canary: apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime

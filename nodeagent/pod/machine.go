@@ -128,6 +128,8 @@ type machine struct {
 	stage      stage
 	granted    bool
 	containers []*container
+	// configVersion is the api.AnnotationConfigVersion that the pod's files have.
+	configVersion string
 
 	// reattaching holds back starts and probes until an adopted sandbox is connected.
 	reattaching     bool

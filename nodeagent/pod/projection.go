@@ -12,6 +12,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 const (
@@ -44,6 +46,9 @@ func asProjection(v *corev1.Volume) *corev1.ProjectedVolumeSource {
 // refreshVolumes keeps projected files current until ctx ends. A volume whose
 // source is unavailable keeps its files.
 func (w *Worker) refreshVolumes(ctx context.Context) {
+	if w.latest.Load().Annotations[api.AnnotationConfigVersion] != "" {
+		w.volumes.requestRefresh()
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -51,6 +56,7 @@ func (w *Worker) refreshVolumes(ctx context.Context) {
 		case <-w.volumes.stale:
 		case <-time.After(refreshPeriod):
 		}
+		version := w.latest.Load().Annotations[api.AnnotationConfigVersion]
 		w.volumes.mu.Lock()
 		for name, v := range w.volumes.byName {
 			if v.projection == nil {
@@ -58,9 +64,13 @@ func (w *Worker) refreshVolumes(ctx context.Context) {
 			}
 			if err := w.writeProjection(ctx, v); err != nil && ctx.Err() == nil {
 				w.o.Event(corev1.EventTypeWarning, eventFailedMount, fmt.Sprintf("refresh volume %s: %v", name, err))
+				version = ""
 			}
 		}
 		w.volumes.mu.Unlock()
+		if version != "" && ctx.Err() == nil {
+			w.send(func(m *machine) { m.configVersion = version })
+		}
 	}
 }
 

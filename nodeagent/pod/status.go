@@ -168,6 +168,9 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 		condition(corev1.ContainersReady, readyReason == "", readyReason),
 		condition(corev1.PodScheduled, true, ""),
 	}
+	if m.configVersion != "" {
+		own = append(own, corev1.PodCondition{Type: api.ConditionConfigUpdated, Status: corev1.ConditionTrue, Message: m.configVersion})
+	}
 	list := make([]corev1.PodCondition, 0, len(own)+1)
 	for _, c := range own {
 		c.LastTransitionTime, c.ObservedGeneration = metav1.NewTime(now), m.observed
@@ -210,7 +213,7 @@ func hasCondition(p *corev1.Pod, t corev1.PodConditionType) bool {
 
 // ownConditions are the conditions that the node agent writes.
 var ownConditions = []corev1.PodConditionType{
-	corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.PodReady, corev1.ContainersReady, corev1.PodScheduled,
+	corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.PodReady, corev1.ContainersReady, corev1.PodScheduled, api.ConditionConfigUpdated,
 }
 
 // Merge returns the status that an object with status old shall get when the

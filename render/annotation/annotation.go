@@ -1,5 +1,5 @@
 // Package annotation parses the annotations by which a document says how it is
-// applied: hooks, waves and ignored fields. Checks and plans share it.
+// applied: hooks, waves, canaries and ignored fields. Checks and plans share it.
 package annotation
 
 import (
@@ -18,6 +18,12 @@ func Validate(doc object.Object) (problems, warnings []api.Problem) {
 		if _, err := ParseFieldPath(path); err != nil {
 			problems = append(problems, api.Problem{Code: "IGNORE", Path: api.FieldPath(at, api.AnnotationIgnoreFields), Message: err.Error(), Hint: FieldPathHint})
 		}
+	}
+	if _, err := ParseCanary(doc); err != nil {
+		problems = append(problems, api.Problem{Code: "CANARY", Path: api.FieldPath(at, api.AnnotationCanary), Message: err.Error()})
+	}
+	if mode, ok := doc.Meta().Annotations[api.AnnotationConfigUpdate]; ok && (mode != api.ConfigUpdateLive || !api.ConfigMap.Is(doc)) {
+		problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: api.FieldPath(at, api.AnnotationConfigUpdate), Message: `it must be "live", and on a ConfigMap`})
 	}
 	switch hook, err := ParseHook(doc); {
 	case err == nil:

@@ -16,6 +16,7 @@
 // dependency-NAME: use +: to set fields that the spec does not cover. Each spec
 // has the fields of the CUE definition of the same name.
 
+local canary = import 'writ/canary.libsonnet';
 local c = import 'writ/check.libsonnet';
 local ingress = import 'writ/ingress.libsonnet';
 local override = import 'writ/override.libsonnet';
@@ -46,7 +47,7 @@ local replicated(at, kind, name, given, ports) =
       [if stateful then 'statefulSet' else 'deployment']: {
         apiVersion: 'apps/v1',
         kind: kind,
-        metadata: $.meta(name),
+        metadata: $.meta(name) + { [if 'canary' in s then 'annotations']: canary.annotations(at, kind, s.canary) },
         spec: {
           [if !('autoscale' in s) && s.replicas != null then 'replicas']: s.replicas,
           selector: { matchLabels: $.selector },
@@ -67,6 +68,7 @@ local replicatedFields(name, spec, ports) = workload.fields(name, spec, ports) {
   replicas(at, v): if v == null then v else c.count(at, v),
   autoscale: scaling.autoscale,
   disruptionBudget: scaling.budget,
+  canary: canary.check,
   probes: probe.check(std.objectFields(ports)),
 };
 

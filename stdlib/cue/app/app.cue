@@ -119,6 +119,10 @@ package app
 	// disruptionBudget adds a PodDisruptionBudget.
 	disruptionBudget?: #DisruptionBudget
 
+	// canary tests a few pods of each new version before the old ones are replaced.
+	// A #StatefulApp cannot have one.
+	canary?: #Canary
+
 	// probes is the readiness probe, with optional liveness (live) and startup
 	// (start) probes.
 	probes?: #Probes
@@ -129,6 +133,7 @@ package app
 	_selector: _
 	_template: _
 	_compat:   _
+	_canary: {if canary != _|_ {enabled: true}, ...}
 	_container: {
 		...
 		if len(_ports) > 0 && _compat.containerPorts == _|_ {
@@ -149,6 +154,7 @@ package app
 			apiVersion: "apps/v1"
 			kind:       _kind
 			metadata: _meta & {"name": name}
+			if canary != _|_ {metadata: annotations: {"writ.dev/canary": (_#CanaryText & {#spec: canary, #kind: _kind}).out, ...}}
 			spec: {
 				...
 				if autoscale == _|_ if replicas != null {"replicas": replicas}

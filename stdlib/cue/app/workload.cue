@@ -18,10 +18,12 @@ import (
 	// environment's or the project's.
 	namespace?: #Name
 
-	// config are files by name, mounted read-only in configDir. The pods are
-	// replaced when the content changes.
+	// config are files by name, mounted read-only in configDir.
 	config: [#FileName]: string
 	configDir: *"/etc/\(name)" | (string & !="") | error("a path must be a non-empty string")
+	// configUpdate says what a change of config does. "restart", the default, replaces
+	// the pods. With "live" they get the new files, and must read them again.
+	configUpdate?: "restart" | "live" | error("configUpdate must be \"restart\" or \"live\"")
 	// mounts are volumes by name: Secrets, ConfigMaps, claims or emptyDirs.
 	// The volume of the config files is named "config".
 	mounts: [#Name]: #Mount
@@ -71,6 +73,11 @@ import (
 	}
 	// _ports are what the pods listen on, by name.
 	_ports: {...}
+	_isLive: (configUpdate & "live") != _|_
+	_digest: hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), "")))
+	// _configName has the digest in it if old and new pods run together in a canary.
+	_configName: [if !_isLive if _canary.enabled != _|_ {"\(name)-config-\(strings.SliceRunes(_digest, 0, 10))"}, "\(name)-config"][0]
+	_canary: {...}
 	// _claims are a StatefulSet's volume claim templates.
 	_claims: {...}
 	_container: {
@@ -111,7 +118,7 @@ import (
 		}
 		if len(config)+len(mounts) > 0 {
 			volumes: [
-				if len(config) > 0 {"name": "config", configMap: {"name": "\(name)-config", ...}},
+				if len(config) > 0 {"name": "config", configMap: {"name": _configName, ...}},
 				for n in (_#Keys & {#of: mounts, #compat: _compat}).out {
 					"name": n
 					(_#Volume & {mount: mounts[n], at: "mounts.\(n)"}).out
@@ -129,9 +136,7 @@ import (
 				...
 				"labels": {labels, _selector}
 				for _, d in dependencies if d.class != _|_ {annotations: {"writ.dev/bindings": "true", ...}}
-				if len(config) > 0 {
-					annotations: {"config-digest": hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), ""))), ...}
-				}
+				if len(config) > 0 if !_isLive {annotations: {"config-digest": _digest, ...}}
 			}
 		}
 		if pod == _|_ {spec: _pod}
@@ -156,7 +161,8 @@ import (
 				...
 				apiVersion: "v1"
 				kind:       "ConfigMap"
-				metadata: _meta & {"name": "\(name)-config"}
+				metadata: _meta & {"name": _configName}
+				if _isLive {metadata: annotations: {"writ.dev/config-update": "live", ...}}
 				data: config
 			}
 		}

@@ -21,6 +21,7 @@ local label = 'app.kubernetes.io/name';
     namespace: c.name,
     config: c.map(c.fileName, c.string),
     configDir: c.path,
+    configUpdate: c.oneOf(['restart', 'live']),
     mounts: c.map(c.name, volume.mount),
     dependencies: c.map(c.name, service.dependency),
     metrics(at, v): monitor.endpoint(std.objectFields(ports), at, v),
@@ -44,6 +45,11 @@ local label = 'app.kubernetes.io/name';
     local config = service.get(s, 'config', {});
     local mounts = service.get(s, 'mounts', {});
     local hasConfig = std.length(config) > 0;
+    local isLive = service.get(s, 'configUpdate', 'restart') == 'live';
+    local hasDigest = hasConfig && !isLive;
+    local digest = sha256(std.join('', std.sort(['%s=%s\n' % [f, config[f]] for f in std.objectFields(config)])));
+    // In a canary, old and new pods need a ConfigMap each.
+    local configName = name + '-config' + (if hasDigest && 'canary' in s then '-' + digest[:10] else '');
     local hasBindings = std.length([d for d in std.objectValues(service.get(s, 'dependencies', {})) if 'class' in d]) > 0;
     local claims = service.get(s, 'volumes', {});
     local context = if 'securityContext' in s then security.container(s.securityContext) else {};
@@ -65,16 +71,16 @@ local label = 'app.kubernetes.io/name';
       template:: {
         metadata: {
           labels: w.labels,
-          [if hasConfig || hasBindings then 'annotations']: {
+          [if hasDigest || hasBindings then 'annotations']: {
             [if hasBindings then 'writ.dev/bindings']: 'true',
-            [if hasConfig then 'config-digest']: sha256(std.join('', std.sort(['%s=%s\n' % [f, config[f]] for f in std.objectFields(config)]))),
+            [if hasDigest then 'config-digest']: digest,
           },
         },
         spec: override.extend({
           serviceAccountName: name,
           containers: [w.container],
           [if hasConfig || std.length(mounts) > 0 then 'volumes']:
-            (if hasConfig then [{ name: 'config', configMap: { name: name + '-config' } }] else [])
+            (if hasConfig then [{ name: 'config', configMap: { name: configName } }] else [])
             + [volume.source(m, mounts[m]) for m in std.objectFields(mounts)],
           [if std.objectHas(s, 'gracePeriod') then 'terminationGracePeriodSeconds']: s.gracePeriod,
           [if 'restart' in s then 'restartPolicy']: s.restart,
@@ -87,7 +93,12 @@ local label = 'app.kubernetes.io/name';
 
       documents:: {
         serviceAccount: { apiVersion: 'v1', kind: 'ServiceAccount', metadata: w.meta(name) },
-        [if hasConfig then 'configMap']: { apiVersion: 'v1', kind: 'ConfigMap', metadata: w.meta(name + '-config'), data: config },
+        [if hasConfig then 'configMap']: {
+          apiVersion: 'v1',
+          kind: 'ConfigMap',
+          metadata: w.meta(configName) + { [if isLive then 'annotations']: { 'writ.dev/config-update': 'live' } },
+          data: config,
+        },
         [if 'metrics' in s || 'status' in s || 'alerts' in s then 'monitor']: monitor.document(w.meta(name), { kind: kind, name: name }, s),
       } + service.edges({ kind: kind, name: name }, name, w.meta, dependencies) + (
         if 'rbac' in s then security.documents(s.rbac, kind, name, w.meta, dependencies) else {}

@@ -84,6 +84,7 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f.BoolVar(&o.Adopt, "adopt", false, "adopt existing objects and their fields from kubectl, Helm or another release")
 	f.StringArrayVar(&o.ForceFields, "force-field", nil, "force ownership of a conflicting field, such as .spec.replicas, or all (repeatable)")
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
+	f.BoolVar(&o.SkipCanaries, "skip-canaries", false, "replace pods without running their canaries")
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
 	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")

@@ -91,7 +91,12 @@ func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
 func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
 	c.options, c.shown = o, newProgress(c.ui)
 	options := apply.RunOptions{
-		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Progress: func(p apply.Progress) { c.shown.update(p) },
+		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait,
+		Progress: func(p apply.Progress) {
+			if c.shown.update(p); p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Failed {
+				printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
+			}
+		},
 		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},
 		Report:        c.reportStage,
 	}
@@ -151,11 +156,18 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 		summary := "all ready"
 		if r.Lag != nil {
 			summary = "ready, but not on every node,"
+		} else if len(r.Unconfirmed) > 0 {
+			summary = "ready, but with unconfirmed files,"
 		}
 		fmt.Fprintf(c.ui.Err, "%s after %s\n", summary, time.Since(c.committed).Round(time.Millisecond))
 	case phase == apply.PhasePrune:
 		for _, p := range r.Unpruned {
 			c.ui.Step("warning", "%s is not deleted yet: %s; apply again to prune it", p.Key, p.Status.Message)
+		}
+	}
+	if phase == apply.PhaseWait {
+		for _, p := range r.Unconfirmed {
+			c.ui.Step("warning", "%s is not confirmed: %s", p.Key, p.Status.Message)
 		}
 	}
 	if r.Lag != nil && (err != nil || phase == apply.PhasePrune) {
@@ -176,6 +188,9 @@ func describeCommit(p *apply.Plan) string {
 	}
 	if p.HasWaves() {
 		return ", wave by wave"
+	}
+	if p.HasCanaries() {
+		return ", after its canary"
 	}
 	return " in one transaction"
 }
@@ -200,7 +215,7 @@ func (c *Change) explainRunError(err error) error {
 		return pending.Diagnostic("will not be ready" + remainsApplied)
 	case pending != nil:
 		return pending.Diagnostic(fmt.Sprintf("not ready after %s%s", c.options.Timeout, remainsApplied))
-	case errors.As(err, new(*apply.WaveError)):
+	case errors.As(err, new(*apply.WaveError)), errors.As(err, new(*apply.CanaryError)):
 		return c.project.Locate(diag.From(err))
 	case err == nil || errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)):
 		return err

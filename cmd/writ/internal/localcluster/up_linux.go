@@ -177,7 +177,7 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	if err := createNamespace(ctx, c, e.Bundle, namespace); err != nil {
 		return nil, err
 	}
-	change, err := deploy.NewLocalCluster(ui, c).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe})
+	change, err := deploy.NewLocalCluster(ui, c).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe, SkipCanaries: true})
 	if err != nil {
 		return nil, err
 	}

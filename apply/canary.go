@@ -1,0 +1,298 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/alerting"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/annotation"
+)
+
+// Canary is the test of one Deployment's new pods, in PhaseCanary.
+type Canary struct {
+	Key object.Key    `json:"key"`
+	Pos diag.Position `json:"pos,omitzero"`
+	api.Canary
+	// Alerts are the workloads whose new alerts fail it: the Deployment and its consumers.
+	Alerts []object.Key `json:"alerts,omitempty"`
+	// Prometheus is the Service that has the metrics on Kubernetes.
+	Prometheus string `json:"prometheus,omitempty"`
+}
+
+// HasCanaries reports whether the plan tests new pods before it replaces old ones.
+func (p *Plan) HasCanaries() bool {
+	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return s.Phase == PhaseCanary })
+}
+
+// DescribeCanary returns the step and state of a live Deployment's canary, or "" if it has none.
+func DescribeCanary(live object.Object) string {
+	if s := canary.ReadState(live); s != nil {
+		return alerting.CleanText(s.Message)
+	}
+	return ""
+}
+
+// planCanaries adds a stage before each commit that has Deployments with a canary.
+// A rollback and a drift correction have none.
+func (p *planner) planCanaries(ctx context.Context) error {
+	if p.options.Rollback > 0 || !slices.ContainsFunc(p.items, (*item).declaresCanary) {
+		return nil
+	}
+	due := map[object.Key]Canary{}
+	for _, it := range p.items {
+		if c, err := p.planCanary(ctx, it); err != nil {
+			return err
+		} else if c != nil {
+			due[it.Key] = *c
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	if len(p.stages) == 0 {
+		p.stages = []Stage{{Phase: PhaseApply}}
+	}
+	planned := &Plan{Stages: p.stages}
+	waves := planned.indexWaves()
+	p.stages = nil
+	var committed []*item
+	for _, next := range planned.Stages {
+		members := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
+			_, isInWave := waves[it.Key]
+			if planned.isPrepared(it.Key) {
+				return next.Phase != PhasePrepare
+			}
+			return !it.Action.isWrite() || !slices.Contains(next.Members, it.Key) && (isInWave || next.Phase != PhaseApply)
+		})
+		if s, created := p.buildCanaryStage(members, due); len(s.Canaries) > 0 {
+			if err := p.dryRunCanary(ctx, slices.Concat(committed, created)); err != nil {
+				return err
+			}
+			p.stages = append(p.stages, s)
+		}
+		p.stages, committed = append(p.stages, next), append(committed, members...)
+	}
+	return nil
+}
+
+func (it *item) declaresCanary() bool {
+	if it.doc.IsZero() {
+		return false
+	}
+	_, ok := it.doc.Meta().Annotations[api.AnnotationCanary]
+	return ok
+}
+
+// planCanary returns nil if an item needs no canary, or cannot have one.
+func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
+	if !it.declaresCanary() || it.Action == Create {
+		return nil, nil
+	}
+	fail := func(err error, hint string) (*Canary, error) {
+		return nil, diag.List{{Code: codeCanary, Pos: it.Pos, Object: it.Key.String(), Message: err.Error(), Hint: hint}}
+	}
+	spec, err := annotation.ParseCanary(it.doc)
+	if err != nil {
+		return fail(err, "")
+	}
+	held := canary.ReadState(it.live)
+	if it.Action != Replace && held == nil && restarts(it) == "" {
+		p.warnAboutUntested(it, nil, "reaches %s without a canary; rename it with each change, as the library's config does")
+		return nil, nil
+	}
+	why, err := p.explainSkippedCanary(ctx, it, held)
+	if err != nil {
+		return fail(err, "")
+	} else if why != "" {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because %s", it.Key, why))
+		return nil, nil
+	}
+	c := &Canary{Key: it.Key, Pos: it.Pos, Canary: *spec}
+	if k := p.given.Kubernetes; !p.backend.servesWritKinds() && k != nil && k.Prometheus != nil {
+		c.Prometheus = k.Prometheus.Service
+	}
+	if p.backend.servesWritKinds() || c.Prometheus != "" {
+		if c.Alerts, err = p.listConsumers(ctx, it); err != nil {
+			return nil, err
+		}
+	} else if len(c.Checks) > 0 {
+		return fail(errors.New("the checks of its canary need Prometheus"), "set kubernetes.prometheus in writ.yaml")
+	}
+	for name, check := range c.Checks {
+		subject := alerting.Subject{Workload: api.WorkloadReference{Kind: it.Key.Kind, Name: it.Key.Name}, Kubernetes: c.Prometheus != ""}
+		if _, err := subject.Scope(check.Expr); err != nil {
+			return fail(fmt.Errorf("canary.checks.%s: %w", name, err), "")
+		}
+	}
+	if last := p.release.spec.Canary; last != nil && last.Failure != "" && last.Digest == p.bundle.Digest && strings.HasPrefix(last.Failure, it.Key.String()+":") {
+		p.warnings = append(p.warnings, "the last canary of these documents failed: "+last.Failure)
+	}
+	p.warnAboutUntested(it, c, "changes only after the canary of %s; to test the change, give it a new name")
+	return c, nil
+}
+
+func (p *planner) explainSkippedCanary(ctx context.Context, it *item, held *canary.State) (string, error) {
+	_, running := pods(it.live)
+	_, wanted := pods(it.result)
+	switch live, err := api.Decode[appsv1.Deployment](it.live); {
+	case err != nil:
+		return "", err
+	case p.options.SkipCanaries:
+		return "canaries are skipped", nil
+	case it.Action == Replace:
+		return "it is deleted and recreated", nil
+	case it.Why == whyAdopted || it.From != "" || !canary.IsOwned(it.live):
+		return "the release has yet to own its fields", nil
+	case running == 0 || wanted == 0:
+		return "it has no replicas", nil
+	case p.repeatsRevision():
+		return "this plan corrects drift", nil
+	case live.Spec.Paused:
+		return "", errors.New("it is paused, so its canary cannot start; resume it with 'kubectl rollout resume'")
+	}
+	sets, err := canary.ListSets(ctx, p.client, it.live)
+	if s := canary.FindSet(sets, it.result); s != nil && (s.Status.AvailableReplicas > 0 || held != nil && held.Stable == s.Name) {
+		return "it returns to the version that is serving", nil
+	}
+	return "", err
+}
+
+// warnAboutUntested names the changes that reach a Deployment's pods, but not in a canary.
+func (p *planner) warnAboutUntested(deployment *item, c *Canary, format string) {
+	spec, _ := pods(deployment.doc)
+	if spec == nil {
+		return
+	}
+	references := api.ListPodReferences(deployment.Key.Namespace, spec)
+	for _, it := range p.items {
+		if it.Action != Update || api.ServiceAccount.Is(it.doc) || isLiveConfig(it.doc) {
+			continue
+		}
+		isRead := slices.ContainsFunc(references, func(r api.PodReference) bool { return r.Key == it.Key }) && !api.PersistentVolumeClaim.Is(it.doc)
+		if isRead || c != nil && givesAccessTo(it.doc, c.Key) && changesSpec(it.ObjectPlan) {
+			p.warnings = append(p.warnings, it.Key.String()+" "+fmt.Sprintf(format, deployment.Key))
+		}
+	}
+}
+
+// listConsumers returns a Deployment and the workloads that declare one of its Services,
+// in the documents or, as far as the user may read them, in the cluster.
+func (p *planner) listConsumers(ctx context.Context, it *item) ([]object.Key, error) {
+	given, err := p.kinds.place(ctx, p.given, p.options.Namespace, p.options.Target)
+	if err != nil {
+		return nil, err
+	}
+	objects := slices.Collect(documentsOf(given))
+	if p.backend.servesWritKinds() {
+		for _, scope := range []struct {
+			kind      api.Kind
+			namespace string
+		}{{api.Service, it.Key.Namespace}, {api.DependencyKind, it.Key.Namespace}, {api.DependencyKind, ""}} {
+			live, err := listVisible(ctx, p.client, scope.kind, scope.namespace)
+			if err != nil {
+				return nil, err
+			}
+			objects = append(objects, live...)
+		}
+	}
+	template, _ := api.PodTemplate(it.result)
+	state, consumers := access.NewObjects(objects), map[object.Key]bool{}
+	for _, o := range objects {
+		if d, _ := dependency(o); d != nil && d.TargetService() != nil {
+			s := access.Find[corev1.Service](state, access.FindDestination(state, d).Key)
+			if s != nil && s.Namespace == it.Key.Namespace && len(s.Spec.Selector) > 0 && labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(template.Labels)) {
+				consumers[access.ConsumerKey(d)] = true
+			}
+		}
+	}
+	delete(consumers, it.Key)
+	return append([]object.Key{it.Key}, slices.SortedFunc(maps.Keys(consumers), compareKeys)...), nil
+}
+
+// buildCanaryStage returns the stage that precedes the commit of members, and the items that it creates.
+func (p *planner) buildCanaryStage(members []*item, due map[object.Key]Canary) (s Stage, created []*item) {
+	s.Phase = PhaseCanary
+	for _, it := range members {
+		if c, ok := due[it.Key]; ok {
+			s.Canaries = append(s.Canaries, c)
+		}
+	}
+	var waiting []object.Key // workloads whose access changes with them
+	for _, it := range p.items {
+		_, isTested := due[it.Key]
+		if spec, _ := pods(it.doc); spec != nil && !isTested && (it.Action != Create || !mayPrecedeCanary(it.Key)) {
+			waiting = append(waiting, it.Key)
+		}
+	}
+	for _, it := range members {
+		if it.Action == Create && mayPrecedeCanary(it.Key) && !slices.ContainsFunc(waiting, func(w object.Key) bool { return givesAccessTo(it.doc, w) }) {
+			s.Created, created = append(s.Created, it.Key), append(created, it)
+		}
+	}
+	return s, created
+}
+
+// mayPrecedeCanary reports whether new pods may need a new object. Those that run once,
+// route traffic or restrict others can wait.
+func mayPrecedeCanary(k object.Key) bool {
+	return k.Group != api.Job.Group && k.Group != api.Autoscaler.Group && k.Group != "admissionregistration.k8s.io" &&
+		!slices.Contains([]string{"Pod", "Ingress", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Workflow", "Source"}, k.Kind)
+}
+
+// dryRunCanary validates what exists during a canary, on a cluster whose admission compares objects.
+func (p *planner) dryRunCanary(ctx context.Context, items []*item) error {
+	if !p.backend.isTransactional() {
+		return nil
+	}
+	err := p.dryRunItems(ctx, items)
+	if err == nil || errors.Is(err, errMoved) {
+		return err
+	}
+	return append(diag.From(err), diag.Diagnostic{
+		Code: codeCanary, Message: "the new objects are created before the canary, and are not valid without the other changes",
+		Hint: "apply what they refer to first, or move it into an earlier wave with " + annotation.Wave,
+	})
+}
+
+// Describe lists the steps and checks.
+func (c Canary) Describe(target Target) string {
+	checks := []string{"readiness", "restarts", "OOM kills"}
+	if target.ServesWritKinds() {
+		checks = append(checks, "refused connections")
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Checks)) {
+		check := c.Checks[name]
+		if check.Min != nil {
+			name = fmt.Sprintf("%g <= %s", *check.Min, name)
+		}
+		if check.Max != nil {
+			name = fmt.Sprintf("%s <= %g", name, *check.Max)
+		}
+		checks = append(checks, name)
+	}
+	var steps, workloads []string
+	for _, n := range c.ListSteps() {
+		steps = append(steps, fmt.Sprint(n))
+	}
+	for _, k := range c.Alerts {
+		workloads = append(workloads, k.String())
+	}
+	if len(workloads) > 0 {
+		checks = append(checks, "alerts of "+some(workloads))
+	}
+	duration, _ := c.ParseDurations()
+	return fmt.Sprintf("%s: %s of the new pods for %s; checks %s", c.Key, strings.Join(steps, ", then "), canary.FormatDuration(duration), strings.Join(checks, ", "))
+}

@@ -1,0 +1,230 @@
+package canary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/alerting"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// queryTimeout bounds the reading of alerts and metrics, once.
+const queryTimeout = 15 * time.Second
+
+// Metrics reads metrics and alerts. *client.Client implements it.
+type Metrics interface {
+	QueryPrometheus(ctx context.Context, service, path string, query url.Values, data any) (warnings []string, err error)
+	ListAlerts(ctx context.Context, namespace string) ([]api.Alert, error)
+}
+
+// Observer reads what the checks of one Deployment need.
+type Observer struct {
+	Client api.Client
+	// Metrics may be nil. The checks that need it then have no data.
+	Metrics    Metrics
+	Kubernetes bool
+	// Prometheus is its Service on Kubernetes.
+	Prometheus string
+	Checks     map[string]api.CanaryCheck
+	// Alerts are the workloads whose alerts count.
+	Alerts []object.Key
+}
+
+// Observation is one reading of a held Deployment.
+type Observation struct {
+	Replicas int32
+	// Set is the ReplicaSet of the Deployment's template, if it exists yet.
+	Set *appsv1.ReplicaSet
+	// Pods are those of Set that are not being deleted.
+	Pods []*corev1.Pod
+	// Refusals describe the connections that were refused to Pods, but not to the old ones.
+	Refusals []string
+	// Alerts have become active since the first of Pods was created.
+	Alerts []api.Alert
+	// Values has the results of each check, without NaN.
+	Values map[string][]float64
+	// Unread says why alerts or metrics could not be read.
+	Unread error
+}
+
+// ListSets returns the ReplicaSets of a Deployment.
+func ListSets(ctx context.Context, c api.Client, live object.Object) ([]*appsv1.ReplicaSet, error) {
+	d, err := api.Decode[appsv1.Deployment](live)
+	if err != nil {
+		return nil, err
+	}
+	return listControlled[appsv1.ReplicaSet](ctx, c, api.ReplicaSet, d, d.Spec.Selector)
+}
+
+func listControlled[T appsv1.ReplicaSet | corev1.Pod](ctx context.Context, c api.Client, k api.Kind, owner metav1.Object, selector *metav1.LabelSelector) (items []*T, err error) {
+	list, err := c.List(ctx, k, api.ListOptions{Namespace: owner.GetNamespace(), LabelSelector: metav1.FormatLabelSelector(selector)})
+	if err != nil {
+		return nil, fmt.Errorf("a canary needs to list %s: %w", k.Resource, err)
+	}
+	for _, o := range list.Items {
+		if ref := o.Controller(); ref == nil || ref.UID != string(owner.GetUID()) || o.Meta().DeletionTimestamp != "" {
+			continue
+		}
+		item, err := api.Decode[T](o)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+// FindSet returns the ReplicaSet that has the template of a Deployment, or nil.
+func FindSet(sets []*appsv1.ReplicaSet, deployment object.Object) *appsv1.ReplicaSet {
+	d, err := api.Decode[appsv1.Deployment](deployment)
+	for _, s := range sets {
+		if err == nil && equality.Semantic.DeepEqual(stripHash(s.Spec.Template), stripHash(d.Spec.Template)) {
+			return s
+		}
+	}
+	return nil
+}
+
+func stripHash(t corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
+	t.Labels = maps.Clone(t.Labels)
+	delete(t.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
+	return &t
+}
+
+// Observe reads the new pods of a held Deployment, and what is known about them.
+func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o Observation, err error) {
+	d, err := api.Decode[appsv1.Deployment](live)
+	if err != nil {
+		return o, err
+	}
+	sets, err := ListSets(ctx, r.Client, live)
+	if o.Replicas, o.Set = *d.Spec.Replicas, FindSet(sets, live); err != nil || o.Set == nil {
+		return o, err
+	}
+	if o.Pods, err = listControlled[corev1.Pod](ctx, r.Client, api.Pod, o.Set, o.Set.Spec.Selector); err != nil {
+		return o, err
+	}
+	o.Pods = slices.DeleteFunc(o.Pods, func(p *corev1.Pod) bool { // an earlier attempt may have left them
+		return s.Ready[p.Name] == 0 && (p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded)
+	})
+	if len(o.Pods) == 0 {
+		return o, nil
+	}
+	if !r.Kubernetes {
+		if o.Refusals, err = r.listRefusals(ctx, o.Pods, s.Stable); err != nil {
+			return o, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	if r.Metrics == nil && len(r.Alerts)+len(r.Checks) > 0 {
+		o.Unread = errors.New("this client cannot read metrics")
+	} else if o.Values, o.Unread = r.queryChecks(ctx, d, o.Pods); o.Unread == nil {
+		o.Alerts, o.Unread = r.listNewAlerts(ctx, o.Pods)
+	}
+	return o, nil
+}
+
+func (r Observer) listRefusals(ctx context.Context, pods []*corev1.Pod, stable string) ([]string, error) {
+	const maxPrefix = 58 // of a generated name
+	refused, known := map[string]string{}, map[string]bool{}
+	for _, reason := range []string{api.ReasonUndeclared, api.ReasonClosed, api.ReasonDenied} {
+		list, err := r.Client.List(ctx, api.EventKind, api.ListOptions{Namespace: pods[0].Namespace, FieldSelector: "reason=" + reason})
+		if err != nil {
+			return nil, fmt.Errorf("a canary needs to list events: %w", err)
+		}
+		for _, item := range list.Items {
+			e, err := api.Decode[corev1.Event](item)
+			if err != nil {
+				return nil, err
+			}
+			if target := e.Annotations[api.AnnotationTo]; slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p.UID == e.InvolvedObject.UID }) {
+				refused[target] = alerting.CleanText(e.Message)
+			} else if strings.HasPrefix(e.InvolvedObject.Name, (stable + "-")[:min(len(stable)+1, maxPrefix)]) {
+				known[target] = true
+			}
+		}
+	}
+	maps.DeleteFunc(refused, func(target, _ string) bool { return known[target] })
+	return slices.Sorted(maps.Values(refused)), nil
+}
+
+func (r Observer) queryChecks(ctx context.Context, d *appsv1.Deployment, pods []*corev1.Pod) (map[string][]float64, error) {
+	subject := alerting.Subject{Namespace: d.Namespace, Workload: api.WorkloadReference{Kind: api.Deployment.Kind, Name: d.Name}, Kubernetes: r.Kubernetes}
+	var names []string
+	for _, p := range pods {
+		names = append(names, p.Name)
+	}
+	values := map[string][]float64{}
+	for _, name := range slices.Sorted(maps.Keys(r.Checks)) {
+		var data struct {
+			Result []struct{ Value [2]sampleField }
+		}
+		expr, err := subject.ScopeToPods(r.Checks[name].Expr, names)
+		if err == nil {
+			_, err = r.Metrics.QueryPrometheus(ctx, r.Prometheus, "query", url.Values{"query": {expr}}, &data)
+		}
+		if err != nil {
+			return values, fmt.Errorf("check %s: query Prometheus: %w", name, err)
+		}
+		for _, sample := range data.Result {
+			if v := float64(sample.Value[1]); !math.IsNaN(v) {
+				values[name] = append(values[name], v)
+			}
+		}
+	}
+	return values, nil
+}
+
+// sampleField is a sample's time, which is a number, or its value, which is a string.
+type sampleField float64
+
+func (f *sampleField) UnmarshalJSON(text []byte) error {
+	v, err := strconv.ParseFloat(strings.Trim(string(text), `"`), 64)
+	*f = sampleField(v)
+	return err
+}
+
+func (r Observer) listNewAlerts(ctx context.Context, pods []*corev1.Pod) ([]api.Alert, error) {
+	if len(r.Alerts) == 0 {
+		return nil, nil
+	}
+	alerts, err := r.listAlerts(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("check alerts: %w", err)
+	}
+	first := slices.MinFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	return slices.DeleteFunc(alerts, func(a api.Alert) bool {
+		counts := slices.ContainsFunc(r.Alerts, func(k object.Key) bool { return k.Namespace == a.Namespace && k.Kind+"/"+k.Name == a.Workload })
+		return !counts || a.Severity == alerting.Info || a.State == api.AlertResolved || a.ActiveAt.Before(first.CreationTimestamp.Time)
+	}), nil
+}
+
+func (r Observer) listAlerts(ctx context.Context) (alerts []api.Alert, err error) {
+	if !r.Kubernetes {
+		return r.Metrics.ListAlerts(ctx, "")
+	}
+	var data struct{ Alerts []api.Alert }
+	_, err = r.Metrics.QueryPrometheus(ctx, r.Prometheus, "alerts", nil, &data)
+	for _, a := range data.Alerts {
+		l := a.Labels
+		a.Name, a.Namespace, a.Severity = l[alerting.LabelAlert], l[alerting.LabelNamespace], l[alerting.LabelSeverity]
+		a.Workload = l[alerting.LabelWorkloadKind] + "/" + l[alerting.LabelWorkload]
+		alerts = append(alerts, a)
+	}
+	return alerts, err
+}

@@ -1,0 +1,152 @@
+// Package canary holds a Deployment's rollout at a few new pods, and evaluates them.
+//
+// The new template goes into the Deployment itself, with no unavailable pods, a surge of
+// the step's size, and a minReadySeconds that never passes. The new pods are then ready
+// endpoints, but the controller replaces no old one. The state is an annotation of the
+// same write, so any process can continue. This package only reads the cluster.
+package canary
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
+)
+
+const holdSeconds int64 = 365 * 24 * 60 * 60
+
+// State is the value of api.AnnotationCanaryState.
+type State struct {
+	// ID identifies the template and the settings that are tested.
+	ID string `json:"id"`
+	// Stable is the ReplicaSet to return to, and Tested that of the new pods.
+	Stable string `json:"stable"`
+	Tested string `json:"tested,omitempty"`
+	// Saved has the release's own values of the fields that hold the rollout.
+	Saved map[string]json.RawMessage `json:"saved,omitempty"`
+	// Step counts from 0.
+	Step int `json:"step"`
+	// Ready has, by pod, when it became ready. It is set once the step has all its pods.
+	Ready map[string]int64 `json:"ready,omitempty"`
+	// Observing says which of the step's two clocks has been running since Since.
+	Observing bool          `json:"observing,omitempty"`
+	Since     time.Time     `json:"since"`
+	Observed  time.Duration `json:"observed,omitempty"`
+	Waited    time.Duration `json:"waited,omitempty"`
+	// Message is for people.
+	Message string `json:"message,omitempty"`
+}
+
+// ReadState returns nil unless a Deployment is held.
+func ReadState(o object.Object) *State {
+	s := new(State)
+	if o.IsZero() || !api.Deployment.Is(o) || json.Unmarshal([]byte(o.Meta().Annotations[api.AnnotationCanaryState]), s) != nil || s.Stable == "" || s.Step < 0 {
+		return nil
+	}
+	// 'kubectl rollout undo' can bring the annotation back from a ReplicaSet.
+	if d, err := api.Decode[appsv1.Deployment](o); err != nil || int64(d.Spec.MinReadySeconds) != holdSeconds {
+		return nil
+	}
+	return s
+}
+
+// Identify returns the State.ID for a document.
+func Identify(doc object.Object) string {
+	template, _, _ := unstructured.NestedFieldNoCopy(doc.Tree(), "spec", "template")
+	text, _ := object.Marshal(template) // it was decoded from JSON
+	return fmt.Sprintf("%.8x", sha256.Sum256(append(text, doc.Meta().Annotations[api.AnnotationCanary]...)))
+}
+
+// Restart returns the state at the beginning of a step.
+func (s State) Restart(step int, now time.Time) State {
+	return State{ID: s.ID, Stable: s.Stable, Tested: s.Tested, Saved: s.Saved, Step: step, Since: now}
+}
+
+// IsOwned reports whether Writ has applied a Deployment, so that Hold can work on it.
+func IsOwned(live object.Object) bool {
+	_, spec, err := extractOwned(live)
+	return err == nil && spec["selector"] != nil
+}
+
+// extractOwned returns a document whose apply changes nothing, and its spec.
+func extractOwned(live object.Object) (doc, spec map[string]any, err error) {
+	if doc, err = ownership.ExtractApplied(api.Deployment, live, api.ManagerApply); err != nil {
+		return nil, nil, err
+	}
+	spec, ok := doc["spec"].(map[string]any)
+	if !ok {
+		return nil, nil, fmt.Errorf("%s has no fields of this release", live.Key())
+	}
+	return doc, spec, nil
+}
+
+// Hold returns the document that runs n pods of doc's template beside the old ones.
+// It sets s.Saved unless live is held already.
+func Hold(live, doc object.Object, s *State, n int32) (object.Object, error) {
+	held, spec, err := extractOwned(live)
+	if err != nil {
+		return doc, err
+	}
+	isHeld := ReadState(live) != nil
+	if !isHeld {
+		s.Saved = map[string]json.RawMessage{}
+	}
+	for name, v := range listHoldingFields(n) {
+		if own, ok := spec[name]; ok && !isHeld {
+			if s.Saved[name], err = object.Marshal(own); err != nil {
+				return doc, err
+			}
+		}
+		spec[name] = v
+	}
+	spec["template"], _, _ = unstructured.NestedFieldNoCopy(doc.Tree(), "spec", "template")
+	text, err := json.Marshal(s)
+	if err != nil {
+		return doc, err
+	}
+	if err := unstructured.SetNestedField(held, string(text), "metadata", "annotations", api.AnnotationCanaryState); err != nil {
+		return doc, err
+	}
+	return object.FromTree(held)
+}
+
+func listHoldingFields(surge int32) map[string]any {
+	return map[string]any{
+		"strategy":                map[string]any{"type": "RollingUpdate", "rollingUpdate": map[string]any{"maxSurge": int64(surge), "maxUnavailable": int64(0)}},
+		"minReadySeconds":         holdSeconds,
+		"progressDeadlineSeconds": holdSeconds + 1,
+	}
+}
+
+// Restore returns the document that ends a hold. Its template is that of the stable
+// ReplicaSet, with any manual edits, so no old pod restarts.
+func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Object, error) {
+	doc, spec, err := extractOwned(live)
+	if err != nil {
+		return live, err
+	}
+	for name := range listHoldingFields(0) {
+		if delete(spec, name); s.Saved[name] != nil {
+			if spec[name], err = object.Unmarshal(s.Saved[name]); err != nil {
+				return live, err
+			}
+		}
+	}
+	if spec["template"], err = runtime.DefaultUnstructuredConverter.ToUnstructured(stripHash(stable.Spec.Template)); err != nil {
+		return live, err
+	}
+	object.DropNulls(spec)
+	unstructured.RemoveNestedField(doc, "metadata", "annotations", api.AnnotationCanaryState)
+	if annotations, _, _ := unstructured.NestedStringMap(doc, "metadata", "annotations"); len(annotations) == 0 {
+		unstructured.RemoveNestedField(doc, "metadata", "annotations")
+	}
+	return object.FromTree(doc)
+}

@@ -1,0 +1,313 @@
+package apply
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Nodes refresh a pod's files about once a minute, and at once when its annotations
+// change. Writ's agent then confirms that in a condition. A kubelet reports nothing, so
+// there the files are read in the container, and the annotation records that it is done.
+
+const (
+	reasonLiveConfig = "LiveConfig"
+	checkedSuffix    = " checked"
+	// deliveryPatience is how long a Run with Poll waits for pods to get their files.
+	deliveryPatience = 3 * time.Second
+)
+
+// commandClient runs commands in containers. *client.Client implements it.
+type commandClient interface {
+	ReadOutput(ctx context.Context, namespace, pod, container string, command ...string) ([]byte, error)
+}
+
+func isLiveConfig(o object.Object) bool {
+	return !o.IsZero() && api.ConfigMap.Is(o) && o.Meta().Annotations[api.AnnotationConfigUpdate] == api.ConfigUpdateLive
+}
+
+// configMount is a container's mount of a ConfigMap.
+type configMount struct {
+	container, configMap string
+	corev1.VolumeMount
+	items []corev1.KeyToPath
+}
+
+func (m configMount) hasSubPath() bool { return m.SubPath+m.SubPathExpr != "" }
+
+// listConfigMounts returns those of a pod's containers and sidecars.
+func listConfigMounts(spec *corev1.PodSpec) (mounts []configMount) {
+	sources := map[string][]corev1.ConfigMapProjection{}
+	for _, v := range spec.Volumes {
+		if c := v.ConfigMap; c != nil {
+			sources[v.Name] = []corev1.ConfigMapProjection{{LocalObjectReference: c.LocalObjectReference, Items: c.Items}}
+		}
+		for _, s := range cmp.Or(v.Projected, &corev1.ProjectedVolumeSource{}).Sources {
+			if s.ConfigMap != nil {
+				sources[v.Name] = append(sources[v.Name], *s.ConfigMap)
+			}
+		}
+	}
+	sidecars := slices.DeleteFunc(slices.Clone(spec.InitContainers), func(c corev1.Container) bool { return c.RestartPolicy == nil })
+	for _, c := range slices.Concat(spec.Containers, sidecars) {
+		for _, m := range c.VolumeMounts {
+			for _, s := range sources[m.Name] {
+				mounts = append(mounts, configMount{c.Name, s.Name, m, s.Items})
+			}
+		}
+	}
+	return mounts
+}
+
+// describeLiveConfigs says what a change of a live ConfigMap does, and where it does not arrive.
+func (p *planner) describeLiveConfigs() {
+	for _, source := range p.items {
+		if source.Action != Update || !isLiveConfig(source.doc) {
+			continue
+		}
+		source.Why = cmp.Or(source.Why, "running pods get the new files")
+		for _, it := range p.items {
+			spec, n := pods(it.result)
+			if n > 0 && it.Action != Create && restarts(it) == "" && it.Key.Namespace == source.Key.Namespace &&
+				slices.ContainsFunc(listConfigMounts(spec), func(m configMount) bool { return m.configMap == source.Key.Name && m.hasSubPath() }) {
+				p.warnings = append(p.warnings, fmt.Sprintf("%s mounts %s with subPath, which gets no update until its pods restart; mount the directory", it.Key, source.Key))
+			}
+		}
+	}
+}
+
+// deliverConfigs refreshes the pods that mount a live ConfigMap of the release, and waits
+// until they have its files. It also completes what an earlier apply began.
+func (r *Run) deliverConfigs(ctx context.Context) error {
+	configs := map[string]map[string]*corev1.ConfigMap{} // by namespace and name
+	for _, o := range r.Plan.Objects {
+		if o.Action == Delete || o.Action == Orphan || o.NoWait || !isLiveConfig(cmp.Or(o.Object, o.baseObject())) {
+			continue
+		}
+		live, err := r.client.Get(ctx, o.Key)
+		if err != nil {
+			return err
+		}
+		if configs[o.Key.Namespace] == nil {
+			configs[o.Key.Namespace] = map[string]*corev1.ConfigMap{}
+		}
+		if configs[o.Key.Namespace][o.Key.Name], err = api.Decode[corev1.ConfigMap](live); err != nil {
+			return err
+		}
+	}
+	deadline := time.Now().Add(r.options.Timeout)
+	if r.options.Poll {
+		deadline = time.Now().Add(deliveryPatience)
+	}
+	waited := map[object.Key]converge.Status{}
+	for pause := minLeasePause; len(configs) > 0; pause = min(2*pause, maxLeasePause) {
+		pending, err := r.refreshPods(ctx, configs)
+		if err != nil || r.options.NoWait {
+			return cmp.Or(ctx.Err(), err)
+		}
+		r.reportDelivery(waited, pending)
+		if len(pending) == 0 {
+			break
+		} else if time.Now().After(deadline) {
+			return &WaitError{Pending: pending, Cause: context.DeadlineExceeded}
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// reportDelivery reports the ConfigMaps whose status differs from that in shown.
+func (r *Run) reportDelivery(shown map[object.Key]converge.Status, pending []Progress) {
+	current := map[object.Key]converge.Status{}
+	for k := range shown {
+		if !slices.ContainsFunc(r.Unconfirmed, func(p Progress) bool { return p.Key == k }) {
+			current[k] = converge.Status{State: converge.Done, Reason: reasonLiveConfig, Message: "its pods have the new files"}
+		}
+	}
+	for _, p := range pending {
+		current[p.Key] = p.Status
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(current), compareKeys) {
+		if current[k] != shown[k] {
+			shown[k] = current[k]
+			r.options.Progress(Progress{Key: k, Status: current[k]})
+		}
+	}
+}
+
+// delivery is one pod that may lack the files of live ConfigMaps.
+type delivery struct {
+	object object.Object
+	pod    *corev1.Pod
+	mounts []configMount
+	// version is the api.AnnotationConfigVersion that the pod should have.
+	version string
+	done    bool
+	// unconfirmed is why the files could not be read.
+	unconfirmed error
+}
+
+// refreshPods advances each delivery once, and returns the ConfigMaps that pods still lack.
+func (r *Run) refreshPods(ctx context.Context, configs map[string]map[string]*corev1.ConfigMap) (pending []Progress, err error) {
+	var deliveries []*delivery
+	for _, namespace := range slices.Sorted(maps.Keys(configs)) {
+		list, err := r.client.List(ctx, api.Pod, api.ListOptions{Namespace: namespace})
+		if err != nil {
+			return nil, fmt.Errorf("live configuration needs to list pods: %w", err)
+		}
+		for _, o := range list.Items {
+			if d := planDelivery(o, configs[namespace]); d != nil {
+				deliveries = append(deliveries, d)
+			}
+		}
+	}
+	var group errgroup.Group
+	group.SetLimit(16)
+	for _, d := range deliveries {
+		group.Go(func() error { return r.advanceDelivery(ctx, d, configs[d.pod.Namespace]) })
+	}
+	if err := group.Wait(); err != nil {
+		return nil, fmt.Errorf("live configuration needs to annotate pods: %w", err)
+	}
+	lacking := map[object.Key][]string{}
+	for _, d := range deliveries {
+		for _, m := range d.mounts {
+			k := api.ConfigMap.Key(d.pod.Namespace, m.configMap)
+			if d.unconfirmed != nil && !slices.ContainsFunc(r.Unconfirmed, func(p Progress) bool { return p.Key == k }) {
+				message := fmt.Sprintf("pod %s was told to refresh its files, but they could not be read with cat: %v", d.pod.Name, d.unconfirmed)
+				r.Unconfirmed = append(r.Unconfirmed, Progress{Key: k, Status: converge.Status{State: converge.Moving, Reason: reasonLiveConfig, Message: message}})
+			} else if !d.done && !slices.Contains(lacking[k], d.pod.Name) {
+				lacking[k] = append(lacking[k], d.pod.Name)
+			}
+		}
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(lacking), compareKeys) {
+		pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Message: "the new files have yet to reach " + some(lacking[k])}})
+	}
+	return pending, nil
+}
+
+// planDelivery returns nil if a pod is known to have the files, or needs none.
+func planDelivery(o object.Object, configs map[string]*corev1.ConfigMap) *delivery {
+	pod, err := api.Decode[corev1.Pod](o)
+	if err != nil || pod.DeletionTimestamp != nil || pod.Spec.NodeName == "" || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
+		return nil
+	}
+	d := &delivery{object: o, pod: pod}
+	sum, predates := sha256.New(), false
+	for _, m := range listConfigMounts(&pod.Spec) {
+		if c := configs[m.configMap]; c != nil && !m.hasSubPath() {
+			d.mounts, predates = append(d.mounts, m), predates || mayPredate(pod, c)
+			fmt.Fprintf(sum, "%q%q", c.Data, c.BinaryData)
+		}
+	}
+	d.version = fmt.Sprintf("%.8x", sum.Sum(nil))
+	annotated := pod.Annotations[api.AnnotationConfigVersion]
+	if !predates || annotated == d.version+checkedSuffix || annotated == d.version && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == api.ConditionConfigUpdated && c.Message == d.version
+	}) {
+		return nil
+	}
+	return d
+}
+
+// mayPredate reports whether a pod may have read an earlier version. Times have whole seconds.
+func mayPredate(pod *corev1.Pod, c *corev1.ConfigMap) bool {
+	for _, entry := range c.ManagedFields {
+		if entry.Time == nil || !pod.CreationTimestamp.After(entry.Time.Time) {
+			return true
+		}
+	}
+	return len(c.ManagedFields) == 0
+}
+
+func (r *Run) advanceDelivery(ctx context.Context, d *delivery, configs map[string]*corev1.ConfigMap) error {
+	if d.pod.Annotations[api.AnnotationConfigVersion] != d.version {
+		return r.annotatePod(ctx, d, d.version)
+	}
+	if r.Plan.Target.ServesWritKinds() {
+		return nil
+	}
+	if d.done, d.unconfirmed = r.compareFiles(ctx, d, configs); !d.done || ctx.Err() != nil {
+		return nil
+	}
+	return r.annotatePod(ctx, d, d.version+checkedSuffix)
+}
+
+func (r *Run) annotatePod(ctx context.Context, d *delivery, version string) error {
+	tree := d.object.Tree()
+	if err := unstructured.SetNestedField(tree, version, "metadata", "annotations", api.AnnotationConfigVersion); err != nil {
+		return err
+	}
+	o, err := object.FromTree(tree)
+	if err == nil {
+		_, err = r.client.Update(ctx, o)
+	}
+	if overtaken(err) { // the next round reads it again
+		d.done = false
+		return nil
+	}
+	return err
+}
+
+// compareFiles reads the files in the running containers. If that is impossible, it
+// returns true and the reason.
+func (r *Run) compareFiles(ctx context.Context, d *delivery, configs map[string]*corev1.ConfigMap) (done bool, _ error) {
+	commands, ok := r.client.(commandClient)
+	if !ok {
+		return true, errors.New("this client cannot run commands")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	statuses := slices.Concat(d.pod.Status.ContainerStatuses, d.pod.Status.InitContainerStatuses)
+	for _, m := range d.mounts {
+		paths, want := listMountedFiles(m, configs[m.configMap])
+		if len(paths) == 0 || !slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == m.container && s.State.Running != nil }) {
+			continue // the kubelet refreshes the files before it starts the container
+		}
+		got, err := commands.ReadOutput(ctx, d.pod.Namespace, d.pod.Name, m.container, append([]string{"cat"}, paths...)...)
+		if apierrors.IsForbidden(err) || err != nil && strings.Contains(err.Error(), "executable file not found") {
+			return true, err
+		} else if err != nil || !bytes.Equal(got, want) { // a new file is missing at first
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// listMountedFiles returns the paths of a ConfigMap's files in a container, and their contents joined.
+func listMountedFiles(m configMount, c *corev1.ConfigMap) (paths []string, contents []byte) {
+	items := m.items
+	if len(items) == 0 {
+		for _, key := range slices.Concat(slices.Sorted(maps.Keys(c.Data)), slices.Sorted(maps.Keys(c.BinaryData))) {
+			items = append(items, corev1.KeyToPath{Key: key, Path: key})
+		}
+	}
+	for _, item := range items {
+		if text, ok := c.Data[item.Key]; ok || c.BinaryData[item.Key] != nil {
+			paths, contents = append(paths, path.Join("/", m.MountPath, item.Path)), slices.Concat(contents, []byte(text), c.BinaryData[item.Key])
+		}
+	}
+	return paths, contents
+}

@@ -1,0 +1,434 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/annotation"
+)
+
+// Like a wave, each write of a canary adds no revision and marks the release as
+// incomplete, so the next plan resumes it. Package canary has the mechanism.
+
+const (
+	codeCanary = "CANARY"
+	// ReasonCanary is that of a Deployment's Progress during its canary.
+	ReasonCanary = "Canary"
+	// MaxCanaryGap is how long a canary may go unobserved before its step starts over.
+	MaxCanaryGap = time.Minute
+)
+
+// MetricsClient reads metrics and alerts. *client.Client implements it.
+type MetricsClient = canary.Metrics
+
+// CanaryOptions control PhaseCanary.
+type CanaryOptions struct {
+	// Metrics defaults to the Run's client.
+	Metrics MetricsClient
+	// Continues says that a Run with Poll has observed the canary within MaxCanaryGap.
+	// Otherwise the current step starts over.
+	Continues bool
+}
+
+// CanaryError means that an apply stopped in PhaseCanary. Either the canary has failed
+// and is removed, or it is still held and the next apply continues it.
+type CanaryError struct {
+	// Key and Pos are the Deployment's.
+	Key object.Key
+	Pos diag.Position
+	// Failure names the check that failed. It is empty while the canary is held.
+	Failure string
+	// Err is why a held canary stopped. With RunOptions.Poll it wraps
+	// context.DeadlineExceeded if the canary only needs more time.
+	Err error
+	// State is the step of a held canary.
+	State string
+	// Kept are the objects that were created for a failed canary and remain.
+	Kept []object.Key
+	// Partial says that the release has changes that are in no revision.
+	Partial bool
+}
+
+// Error gives the cause and the state of the Deployment.
+func (e *CanaryError) Error() string { return e.buildDiagnostics().Error() }
+
+// Unwrap returns the error as diagnostics.
+func (e *CanaryError) Unwrap() error { return e.buildDiagnostics() }
+
+// Is matches the cause, which is ErrFailed for a failed canary.
+func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
+
+func (e *CanaryError) buildDiagnostics() (list diag.List) {
+	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
+	if e.Failure == "" {
+		if !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
+			list = diag.From(e.Err)
+		}
+		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
+		d.Hint = "apply again to continue, or run 'writ rollback' to remove the new pods"
+		return append(slices.Clone(list), d)
+	}
+	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
+	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
+	if len(e.Kept) > 0 {
+		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
+	}
+	if list = (diag.List{d}); e.Partial {
+		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: "'writ rollback' reverts them"})
+	}
+	return list
+}
+
+// trial is one Deployment of a running PhaseCanary.
+type trial struct {
+	Canary
+	doc, live object.Object
+	state     canary.State
+	result    canary.Result
+}
+
+// runCanaries takes a stage's Deployments through their steps. All pass, or all are restored.
+func (r *Run) runCanaries(ctx context.Context, s Stage) error {
+	trials, err := r.startTrials(ctx, s)
+	if err != nil {
+		return err
+	}
+	pause, patience := 5*time.Second, time.Duration(0)
+	for _, t := range trials {
+		duration, timeout := t.ParseDurations()
+		pause, patience = min(pause, max(duration/30, hookPollInterval)), max(patience, timeout)
+	}
+	for observed := time.Now(); ; {
+		pending, err := r.advanceTrials(ctx, trials, time.Since(observed) > MaxCanaryGap)
+		switch {
+		case err == nil && pending == nil:
+			r.ignoreScaling()
+			return nil
+		case err == nil && pending.result.Failure != "":
+			if err = r.abortTrials(context.WithoutCancel(ctx), pending); errors.Is(err, ErrFailed) {
+				return err
+			}
+			err = fmt.Errorf("%s, but the new pods could not be removed: %w", pending.result.Failure, err)
+		case err == nil && r.options.Poll:
+			err = context.DeadlineExceeded
+		case err == nil:
+			observed = time.Now()
+		case errors.Is(err, errTakenOver):
+			return diag.List{{Code: "STALE", Pos: pending.Pos, Object: pending.Key.String(), Message: err.Error(), Hint: "see 'writ history'"}}
+		case !r.options.Poll && time.Since(observed) < patience && (unanswered(err) || apierrors.IsInternalError(err)):
+			err = nil // a leader is being elected
+		}
+		if err == nil {
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+		}
+		if err = cmp.Or(ctx.Err(), err); err != nil {
+			return &CanaryError{Key: pending.Key, Pos: pending.Pos, Err: err, State: pending.state.Message, Partial: true}
+		}
+	}
+}
+
+// startTrials commits the stage's new objects, and holds its Deployments at their first step.
+// One that is held for the same template continues at its step. Others that are held are restored.
+func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err error) {
+	changes := slices.DeleteFunc(slices.Clone(r.canaryObjects), func(o ObjectPlan) bool { return !slices.Contains(s.Created, o.Key) })
+	for _, c := range s.Canaries {
+		planned := r.findPending(c.Key)
+		if planned == nil || planned.Action != Update || annotation.ValidateCanary(c.Canary) != nil {
+			return nil, lie(c.Key.String(), "", "the plan has an invalid canary")
+		}
+		t := &trial{Canary: c, doc: planned.Object}
+		if t.live, err = r.client.Get(ctx, c.Key); err != nil {
+			return nil, err
+		}
+		if t.state, err = r.findFirstState(ctx, t); err != nil {
+			return nil, err
+		}
+		if held := canary.ReadState(t.live); held == nil || !reflect.DeepEqual(*held, t.state) {
+			hold, err := t.planHold()
+			if hold.Base = planned.Base; err != nil { // so that a change since the plan is found
+				return nil, err
+			}
+			changes = append(changes, hold)
+		}
+		trials = append(trials, t)
+	}
+	if len(trials) == 0 {
+		return nil, lie("", "", "the plan has an empty canary")
+	}
+	restored, err := r.planRestores(ctx, func(k object.Key) bool {
+		return !slices.ContainsFunc(s.Canaries, func(c Canary) bool { return c.Key == k })
+	})
+	if err != nil {
+		return nil, err
+	}
+	return trials, r.commitTrials(ctx, trials, append(changes, restored...))
+}
+
+func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error) {
+	id, now := canary.Identify(t.doc), time.Now().UTC()
+	switch held := canary.ReadState(t.live); {
+	case held == nil:
+	case held.ID != id || held.Step >= len(t.ListSteps()):
+		held.ID, held.Tested = id, ""
+		return held.Restart(0, now), nil
+	case r.options.Canary.Continues:
+		return *held, nil
+	default:
+		return held.Restart(held.Step, now), nil
+	}
+	sets, err := canary.ListSets(ctx, r.client, t.live)
+	stable := canary.FindSet(sets, t.live)
+	if err != nil || stable == nil {
+		return canary.State{}, cmp.Or(err, fmt.Errorf("%s has no ReplicaSet to return to yet; apply again when it has", t.Key))
+	}
+	return canary.State{ID: id, Stable: stable.Name, Since: now}, nil
+}
+
+func (t *trial) planHold() (ObjectPlan, error) {
+	t.state.Message = cmp.Or(t.state.Message, fmt.Sprintf("canary step %d of %d: starting", t.state.Step+1, len(t.ListSteps())))
+	doc, err := canary.Hold(t.live, t.doc, &t.state, t.ListSteps()[t.state.Step])
+	return planUpdate(t.live, doc), err
+}
+
+const pathReplicas = ".spec.replicas"
+
+func planUpdate(live, doc object.Object) ObjectPlan {
+	return ObjectPlan{Key: live.Key(), Action: Update, Base: newBase(live), Object: doc, Ignored: []string{pathReplicas}}
+}
+
+func newBase(live object.Object) *Base {
+	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: live}
+}
+
+// listPending returns the objects that PhaseWave and PhaseApply commit.
+func (r *Run) listPending() (pending []*ObjectPlan) {
+	lists := [][]ObjectPlan{r.rest.Objects}
+	for wave, objects := range r.waves {
+		if !slices.Contains(r.appliedWaves, wave) {
+			lists = append(lists, objects)
+		}
+	}
+	for _, objects := range lists {
+		for i := range objects {
+			pending = append(pending, &objects[i])
+		}
+	}
+	return pending
+}
+
+func (r *Run) findPending(k object.Key) *ObjectPlan {
+	for _, o := range r.listPending() {
+		if o.Key == k {
+			return o
+		}
+	}
+	return nil
+}
+
+// commitTrials commits changes of a running canary, and records what they create.
+func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []ObjectPlan) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
+	if err != nil {
+		return err
+	}
+	created := slices.DeleteFunc(slices.Clone(changes), func(o ObjectPlan) bool { return o.Action != Create })
+	running := api.ReleaseCanary{Digest: r.Plan.Digest, PendingHooks: current.spec.PendingHooks}
+	if last := current.spec.Canary; last != nil && last.Failure == "" {
+		running.Created, running.PendingHooks = slices.Clone(last.Created), last.PendingHooks
+	} else if current.isIncomplete() {
+		running.PendingHooks = string(PhasePre)
+	}
+	for _, o := range created {
+		running.Created = append(running.Created, o.Key)
+	}
+	spec := r.hooks.amendSpec(current, PhasePre, created)
+	spec.Canary = &running
+	result, err := r.hooks.commitAmendment(ctx, current, spec, changes)
+	if err != nil {
+		return err
+	}
+	for _, o := range result.Objects {
+		if planned := r.findPending(o.Key()); planned == nil {
+			r.prepared = append(r.prepared, o)
+		} else {
+			planned.Base = newBase(o)
+		}
+		for _, t := range trials {
+			if t.Key == o.Key() {
+				t.live = o
+			}
+		}
+	}
+	return nil
+}
+
+var errTakenOver = errors.New("its canary was ended or taken over by another apply, so the remaining stages did not run")
+
+// advanceTrials evaluates each trial once. It returns one that has failed, or else one
+// that has not passed, or else nil.
+func (r *Run) advanceTrials(ctx context.Context, trials []*trial, restart bool) (pending *trial, err error) {
+	for _, t := range trials {
+		if err := r.advanceTrial(ctx, t, restart); err != nil || t.result.Failure != "" {
+			return t, err
+		} else if !t.result.Passed {
+			pending = cmp.Or(pending, t)
+		}
+	}
+	return pending, nil
+}
+
+func (r *Run) advanceTrial(ctx context.Context, t *trial, restart bool) error {
+	live, err := get(ctx, r.client, t.Key)
+	if err != nil {
+		return err
+	}
+	// A write whose response was lost has left t.state.
+	held := canary.ReadState(live)
+	if held == nil || !reflect.DeepEqual(held, canary.ReadState(t.live)) && !reflect.DeepEqual(*held, t.state) {
+		return errTakenOver
+	}
+	if t.live, t.state = live, *held; restart {
+		t.state = held.Restart(held.Step, time.Now().UTC())
+	}
+	observer := canary.Observer{
+		Client: r.client, Metrics: r.options.Canary.Metrics, Kubernetes: !r.Plan.Target.ServesWritKinds(),
+		Prometheus: t.Prometheus, Checks: t.Checks, Alerts: t.Alerts,
+	}
+	if observer.Metrics == nil {
+		observer.Metrics, _ = r.client.(MetricsClient)
+	}
+	seen, err := observer.Observe(ctx, live, t.state)
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return err
+	}
+	t.state, t.result = canary.Evaluate(t.Canary.Canary, t.state, seen, time.Now().UTC())
+	status := converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: t.state.Message}
+	if t.result.Passed {
+		status.State, status.Message = converge.Done, "canary passed"
+	} else if t.result.Failure != "" {
+		status.State, status.Message = converge.Failed, "canary: "+t.result.Failure
+	}
+	if r.options.Progress(Progress{Key: t.Key, Status: status}); t.result.Failure != "" || reflect.DeepEqual(*held, t.state) {
+		return nil
+	}
+	hold, err := t.planHold()
+	if err != nil {
+		return err
+	}
+	return r.commitTrials(ctx, []*trial{t}, []ObjectPlan{hold})
+}
+
+// ignoreScaling keeps what autoscalers did during a canary from making the plan stale.
+func (r *Run) ignoreScaling() {
+	for _, o := range r.listPending() {
+		if o.Key.Group == api.Deployment.Group && (o.Object.IsZero() || number(o.Object, "spec", "replicas", -1) < 0) {
+			o.Ignored = append(slices.Clone(o.Ignored), pathReplicas)
+		}
+	}
+}
+
+// explainPromotion adds to the error of the commit after a canary that this is still held.
+func (r *Run) explainPromotion(err error) error {
+	if stale, ok := errors.AsType[*StaleError](err); ok {
+		stale.betweenWaves = true
+	}
+	c := r.Plan.Stages[slices.IndexFunc(r.Plan.Stages, func(s Stage) bool { return s.Phase == PhaseCanary })].Canaries[0]
+	return &CanaryError{Key: c.Key, Pos: c.Pos, Err: err, State: "the end of its canary", Partial: true}
+}
+
+// planRestores plans the end of the hold for the release's Deployments that match.
+func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (changes []ObjectPlan, err error) {
+	for _, o := range r.listPending() {
+		if o.Base == nil || canary.ReadState(o.Base.Object) == nil || !matches(o.Key) {
+			continue
+		}
+		live, err := get(ctx, r.client, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		held := canary.ReadState(live)
+		if held == nil {
+			continue
+		}
+		sets, err := canary.ListSets(ctx, r.client, live)
+		i := slices.IndexFunc(sets, func(s *appsv1.ReplicaSet) bool { return s.Name == held.Stable })
+		if err != nil || i < 0 {
+			return nil, cmp.Or(err, fmt.Errorf("ReplicaSet %s of the old pods is gone", held.Stable))
+		}
+		doc, err := canary.Restore(live, held, sets[i])
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, planUpdate(live, doc))
+	}
+	return changes, nil
+}
+
+// abortTrials restores the held Deployments, deletes what was created for them, and records the failure.
+func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
+	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
+	if err != nil {
+		return err
+	}
+	changes, err := r.planRestores(ctx, func(object.Key) bool { return true })
+	if err != nil {
+		return err
+	}
+	running := cmp.Or(current.spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
+	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
+	if err != nil {
+		return err
+	}
+	spec := r.hooks.amendSpec(current, Phase(running.PendingHooks), nil)
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool {
+		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == itemKey(i) })
+	})
+	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
+	if _, err := r.hooks.commitAmendment(ctx, current, spec, append(changes, deletions...)); err != nil {
+		return err
+	}
+	return &CanaryError{Key: failed.Key, Pos: failed.Pos, Failure: failed.result.Failure, Err: ErrFailed, Kept: kept, Partial: running.PendingHooks == string(PhasePre)}
+}
+
+// planCleanup plans the deletion of a failed canary's objects. If one may hold data all
+// are kept, since it may need the others.
+func (r *Run) planCleanup(ctx context.Context, current *release, created []object.Key) (deletions []ObjectPlan, kept []object.Key, err error) {
+	keeps := false
+	for _, k := range slices.Backward(created) {
+		live, err := get(ctx, r.client, k)
+		if err != nil {
+			return nil, nil, err
+		}
+		if live.IsZero() || slices.Contains(kept, k) || !current.holds(live) || !current.backend.trustsRecord(k, r.Plan.Namespace) && !record.IsMarkedBy(live, current.name()) {
+			continue
+		}
+		d, _ := dependency(live)
+		keeps = keeps || protect.DescribeDataLoss(k) != "" || protect.FindKeepMarker(live) != "" || d != nil && d.Spec.Target.Class != ""
+		deletions, kept = append(deletions, ObjectPlan{Key: k, Action: Delete, Base: newBase(live)}), append(kept, k)
+	}
+	if keeps {
+		return nil, kept, nil
+	}
+	return deletions, nil, nil
+}

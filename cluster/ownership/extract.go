@@ -1,0 +1,34 @@
+package ownership
+
+import (
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/structured-merge-diff/v6/typed"
+	"sigs.k8s.io/structured-merge-diff/v6/value"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// ExtractApplied returns the document with the fields that a manager has applied and
+// still owns. Applying it changes nothing.
+func ExtractApplied(k api.Kind, live object.Object, manager string) (map[string]any, error) {
+	f, err := Find(k)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := ReadEntries(live)
+	if err != nil {
+		return nil, err
+	}
+	var whole unstructured.Unstructured
+	if err := whole.UnmarshalJSON(live.JSON()); err != nil {
+		return nil, err
+	}
+	// A newer Kubernetes may have fields that the schema lacks.
+	tree := typed.AsTypedUnvalidated(value.NewValueInterface(whole.Object), f.typ.Schema, f.typ.TypeRef)
+	whole.Object, _ = tree.ExtractItems(FindApplied(entries, manager).Leaves()).AsValue().Unstructured().(map[string]any)
+	whole.SetGroupVersionKind(k.GVK())
+	whole.SetNamespace(live.Namespace())
+	whole.SetName(live.Name())
+	return whole.Object, nil
+}
