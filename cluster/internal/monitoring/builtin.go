@@ -107,9 +107,14 @@ func (t *tenant) addContainers(p workloadPod, used map[[3]string]api.ContainerUs
 	specs := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
 	for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		subject := labelWorkload(p.workload, alerting.LabelPod, p.Name, alerting.LabelContainer, s.Name)
+		i := slices.IndexFunc(specs, func(c corev1.Container) bool { return c.Name == s.Name })
 		if ended := findLastExit(s); ended != nil {
 			t.add(alerting.MetricTerminated, 1, subject, "reason", ended.Reason)
 			t.add(alerting.MetricTerminatedAt, float64(ended.FinishedAt.Unix()), subject)
+			// A Job's pod may be killed before its first sample, and sizing needs the limit that it hit.
+			if ended.Reason == "OOMKilled" && podstate.Ended(p.Pod) && i >= 0 {
+				t.addResources(alerting.MetricLimits, specs[i].Resources.Limits, subject)
+			}
 		}
 		if podstate.Ended(p.Pod) {
 			continue
@@ -123,7 +128,7 @@ func (t *tenant) addContainers(p workloadPod, used map[[3]string]api.ContainerUs
 			t.add(alerting.MetricCPU, u.CPUSeconds, subject, alerting.LabelNode, p.Spec.NodeName)
 			t.add(alerting.MetricMemory, float64(u.MemoryBytes), subject, alerting.LabelNode, p.Spec.NodeName)
 		}
-		if i := slices.IndexFunc(specs, func(c corev1.Container) bool { return c.Name == s.Name }); i >= 0 {
+		if i >= 0 {
 			t.addResources(alerting.MetricRequests, specs[i].Resources.Requests, subject)
 			t.addResources(alerting.MetricLimits, specs[i].Resources.Limits, subject)
 		}

@@ -233,3 +233,13 @@ func TestNodesAreBelievedOnlyAboutTheirPods(t *testing.T) {
 	f.expectQuery("a", "writ_node_up", "")
 	f.expectQuery("", "writ_node_up", "1 1")
 }
+
+func TestKilledPodKeepsItsLimit(t *testing.T) {
+	f := newFixture(t)
+	for name, reason := range map[string]string{"killed": "OOMKilled", "failed": "Error"} {
+		f.create(api.Pod, "a", name, `spec: {nodeName: n1, restartPolicy: Never, containers: [{name: main, image: v1, resources: {limits: {memory: 1Ki}}}]}`)
+		f.setStatus(api.Pod, "a", name, `phase: Failed, containerStatuses: [{name: main, state: {terminated: {exitCode: 137, reason: `+reason+`}}}]`)
+	}
+	f.runRounds(1)
+	f.expectQuery("a", "sum("+alerting.MetricLimits+")", "1024")
+}

@@ -52,6 +52,7 @@ type server struct {
 	templates *template.Template
 	overview  memo[*overview]
 	project   memo[*Project]
+	sizing    sizingCache
 }
 
 // Start serves the page on a loopback address until stop is called. The URL has the token.
@@ -152,7 +153,7 @@ func (s *server) findPage(path string) (p page, ok bool) {
 		p.Sections = []section{
 			{"alerts", "Alerts", "", s.readAlerts}, {"pods", "Pods", "", s.readPods},
 			{"status", "Status messages", "half", s.readStatus}, {"deleted", "Deleted pods", "half slow", s.readDeletedPods},
-			{"charts", "Charts", "slow", s.readCharts},
+			{"charts", "Charts", "slow", s.readCharts}, {"sizing", "Requests and limits", "slow", s.readSizing},
 			{"dependencies", "Dependencies", "half", s.readDependencies}, {"dependents", "Dependents", "half", s.readDependents},
 			{"logs", "Logs", "", s.readLogs}, {"events", "Events", "", s.readEvents}, {"refused", "Refused connections", "slow", s.readRefused},
 			{"revisions", "Revisions", "slow", s.readRevisions}, {"settings", "Settings", "slow", s.readSettings},

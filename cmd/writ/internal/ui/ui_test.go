@@ -17,6 +17,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -337,4 +338,25 @@ func BenchmarkPage(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestSizing(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	web := formatDeployment("default", "web", 0, "image: a, resources: {requests: {memory: 64Mi}}")
+	f.create(web)
+	b := must(render.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: render.FrontEnds(), FS: fstest.MapFS{"app.yaml": {Data: []byte(web)}}}))
+	const section, proxy = "default/Deployment/web?section=sizing", "/services/prometheus:9090/proxy/api/v1/"
+	expect(t, get(f.start(Options{})+section), "requests.memory", "no-data", "!fits")
+	root := f.start(Options{Kubernetes: true, Prometheus: "monitoring/prometheus:9090", LoadProject: func(context.Context) (*Project, error) {
+		return &Project{Environment: project.Environment{Bundle: b}}, nil
+	}})
+	f.answer(proxy+"query", 503, "")
+	expect(t, get(root+section), "the recorded usage is unavailable")
+	f.answer(proxy+"query", 200, `{"status": "success", "data": {}}`)
+	f.answer(proxy+"query_range", 200, `{"status": "success", "warnings": ["a store is down"], "data": {}}`)
+	expect(t, get(root+section), "may be incomplete: a store is down", "!no-data")
+	name := must(api.Decode[appsv1.Deployment](parseObject(web))).Spec.Template.Spec.Containers[0].Name
+	f.answer(proxy+"query_range", 200, fmt.Sprintf(`{"status": "success", "data": {"result": [{"metric": {"container": %q}, "values": [[%d, "104857600"]]}]}}`, name, time.Now().Unix()))
+	expect(t, get(root+section), "125Mi", "OOM-killed at 100Mi", "app.yaml:", "writ recommend --write")
 }

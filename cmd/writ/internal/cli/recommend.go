@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/recommend"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/ui"
+	"github.com/writ-dev/writ/render/project"
+)
+
+func (a *app) recommendCmd() *cobra.Command {
+	var (
+		src     sourceFlags
+		cluster ui.Options
+		output  string
+		write   bool
+	)
+	formats := []string{"json", "yaml", "markdown"}
+	cmd := &cobra.Command{
+		Use:   "recommend [DIR]",
+		Short: "Propose requests and limits from the recorded usage",
+		Long: `Propose the CPU request and the memory request and limit of each container in DIR (default:
+the current directory) from the last 8 days of usage, with the evidence, the saving and the
+source line. A value that stays as it is gets a reason.
+
+--write replaces a literal only if rendering all environments again shows that no other field
+changes. The cluster is never changed. If usage cannot be read, or no workload has any,
+nothing is written and the exit code is 1.`,
+		Example: `  writ recommend --env prod
+  writ recommend config --env prod --write -o markdown >description.md
+  writ recommend --target kube --prometheus monitoring/prometheus-operated:9090`,
+		ValidArgsFunction: completeDirs,
+		Args:              cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if output != "" && !slices.Contains(formats, output) {
+				return terminal.Usagef("unknown output format %q: use json, yaml or markdown", output)
+			} else if cmd.Flags().Arg(0) == "-" {
+				return terminal.UsageError("recommend cannot read a project from standard input; pass a directory")
+			}
+			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+			if err != nil {
+				return err
+			}
+			if err := cluster.Connect(cmd.Context(), a.cluster, &config); err != nil {
+				return err
+			}
+			defer cluster.Direct.Close()
+			p, err := project.Open(config)
+			if err != nil {
+				return err
+			}
+			r := recommend.Recommender{Client: cluster.Direct, Kubernetes: cluster.Kubernetes, Prometheus: cluster.Prometheus, Now: time.Now()}
+			report, err := r.Run(cmd.Context(), p, write)
+			switch {
+			case report == nil:
+			case output == "":
+				fmt.Fprint(a.out, report.FormatText())
+			case output == "markdown":
+				fmt.Fprint(a.out, report.FormatMarkdown())
+			default:
+				err = cmp.Or(err, a.ui.Encode(output, report))
+			}
+			return err
+		},
+	}
+	src.register(cmd)
+	a.targetFlag(cmd)
+	f := cmd.Flags()
+	f.BoolVar(&write, "write", false, "write the proposed values to the source files")
+	f.StringVar(&cluster.Prometheus, "prometheus", "", "on Kubernetes, the Service of Prometheus as NAMESPACE/NAME:PORT (default: from writ.yaml)")
+	f.StringVarP(&output, "output", "o", "", "output format: json, yaml or markdown (default: human-readable text)")
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	return cmd
+}
