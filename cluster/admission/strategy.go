@@ -61,7 +61,7 @@ var strategies = []*strategy{
 	&claimStrategy, &persistentVolumeStrategy, &storageClassStrategy,
 	&roleStrategy, &clusterRoleStrategy, &roleBindingStrategy, &clusterRoleBindingStrategy,
 	&admissionPolicyStrategy, &policyBindingStrategy,
-	&serviceClassStrategy, &blueprintStrategy, &bindingStrategy, &offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy, &monitorStrategy,
+	&serviceClassStrategy, &blueprintStrategy, &bindingStrategy, &offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy, &monitorStrategy, &workflowStrategy,
 	// Not served by Writ; validated for Kubernetes only.
 	&validatingWebhookStrategy, &mutatingWebhookStrategy, &ipAddressStrategy,
 }

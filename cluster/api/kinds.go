@@ -114,6 +114,7 @@ var (
 	DependencyKind        = Kind{Group: Group, Version: Version, Kind: "Dependency", Resource: "dependencies", Singular: "dependency", ShortNames: []string{"dep"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(Dependency) }}
 	OfferKind             = Kind{Group: Group, Version: Version, Kind: "Offer", Resource: "offers", Singular: "offer", Namespaced: true, Status: true, New: func() runtime.Object { return new(Offer) }}
 	MonitorKind           = Kind{Group: Group, Version: Version, Kind: "Monitor", Resource: "monitors", Singular: "monitor", Namespaced: true, New: func() runtime.Object { return new(Monitor) }}
+	WorkflowKind          = Kind{Group: Group, Version: Version, Kind: "Workflow", Resource: "workflows", Singular: "workflow", Namespaced: true, Status: true, New: func() runtime.Object { return new(Workflow) }}
 	ServiceClassKind      = Kind{Group: Group, Version: Version, Kind: "ServiceClass", Resource: "serviceclasses", Singular: "serviceclass", New: func() runtime.Object { return new(ServiceClass) }}
 	BlueprintKind         = Kind{Group: Group, Version: Version, Kind: "Blueprint", Resource: "blueprints", Singular: "blueprint", New: func() runtime.Object { return new(Blueprint) }}
 	BindingKind           = Kind{Group: Group, Version: Version, Kind: "Binding", Resource: "bindings", Singular: "binding", Namespaced: true, System: true, New: func() runtime.Object { return new(Binding) }}
@@ -127,7 +128,7 @@ var (
 var Kinds = []Kind{
 	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
 	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, Endpoints, EndpointSlice, IngressClass, Ingress,
-	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, EventKind, ReleaseKind, RevisionKind, SourceKind,
+	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, WorkflowKind, EventKind, ReleaseKind, RevisionKind, SourceKind,
 }
 
 // Lookup finds a served kind by group and kind.

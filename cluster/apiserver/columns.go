@@ -95,6 +95,7 @@ var printers = map[string]printer{
 	"ServiceClass": {[]column{colName, text("Blueprint"), colAge}, typed(serviceClassCells)},
 	"Blueprint":    {[]column{colName, text("Objects"), colAge}, typed(blueprintCells)},
 	"Monitor":      {[]column{colName, text("Workload"), text("Metrics"), text("Alerts"), colAge}, typed(monitorCells)},
+	"Workflow":     {[]column{colName, text("Schedule"), text("Run"), text("Steps"), text("Status"), colAge}, typed(workflowCells)},
 	"Offer":        {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
 	"Dependency":   {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
 	"Grant": {[]column{colName, text("Consumer"), text("Service"), text("Cluster-IP"), count("From"), count("Endpoints"), colAge}, typed(func(v *api.Grant, o object.Object, now time.Time) []any {

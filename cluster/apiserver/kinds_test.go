@@ -41,6 +41,7 @@ func sampleBodies() map[string]string {
 		"ReplicationController":            `spec: {template: ` + template + `}`,
 		"CronJob":                          fmt.Sprintf(`spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: %q}]}}}}}`, image),
 		"Monitor":                          `spec: {workload: {kind: Deployment, name: a}}`,
+		"Workflow":                         `spec: {steps: {a: {cronJob: a}}}`,
 		"Offer":                            `spec: {backend: {workload: {kind: Deployment, name: a}}}`,
 		"Blueprint":                        `spec: {objects: [{apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}, {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}]}`,
 		"Dependency":                       `spec: {consumer: {kind: Deployment, name: a}, target: {service: {name: a, ports: ["80"]}}}`,

@@ -87,6 +87,7 @@ transactions.writ.dev
 validatingadmissionpolicies.admissionregistration.k8s.io status
 validatingadmissionpolicybindings.admissionregistration.k8s.io
 validatingwebhookconfigurations.admissionregistration.k8s.io
+workflows.writ.dev status
 widgets.acme.example scale status
 `
 

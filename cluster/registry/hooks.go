@@ -62,6 +62,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{prepare: func(t *tx, _ map[string]any) error { t.ensureSeed(); return nil }}
 	case is(&api.SourceKind):
 		return hooks{allocate: (*tx).recordSourceAuthor}
+	case is(&api.WorkflowKind):
+		return hooks{validate: (*tx).authorizeWorkflow}
 	case is(&api.Ingress):
 		return hooks{prepare: (*tx).setDefaultIngressClass, carry: carryAnnotation(api.AnnotationDeniedHosts)}
 	case is(&api.RevisionKind):

@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controllers/replicaset"
 	"github.com/writ-dev/writ/cluster/controllers/statefulset"
 	"github.com/writ-dev/writ/cluster/controllers/storage"
+	"github.com/writ-dev/writ/cluster/controllers/workflow"
 	"github.com/writ-dev/writ/cluster/scheduler"
 )
 
@@ -39,6 +40,7 @@ func controllers(env controller.Env, usage autoscaler.Usage, mode access.Options
 		storage.New,
 		job.New,
 		cronjob.New,
+		workflow.New,
 		endpoint.New,
 		endpoint.NewEndpoints,
 		offer.New,

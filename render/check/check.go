@@ -86,7 +86,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	}
 	ofPods := o.Policies != nil || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return limitsOthers(d.Object) })
 	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool {
-		return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) || api.MonitorKind.Is(d.Object)
+		return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) || api.MonitorKind.Is(d.Object) || api.WorkflowKind.Is(d.Object)
 	}) {
 		all := servedOf(b.Documents, judged)
 		var pods pods
@@ -95,6 +95,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 		}
 		c.findings(dependencies(all))
 		c.findings(checkMonitors(all, o.Anywhere))
+		c.findings(checkWorkflows(all))
 		if !o.Anywhere {
 			c.findings(atOdds(all))
 		}

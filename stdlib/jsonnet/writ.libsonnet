@@ -167,6 +167,11 @@ local task(s, template) = {
       },
     }),
 
+  // workflow runs steps in dependency order, on request or on a schedule. The result
+  // has the document workflow, and each step's documents in steps.NAME.
+  workflow(name, spec)::
+    (import 'writ/workflow.libsonnet')(name, spec, { defaults: taskDefaults, fields: taskFields, job: task, checked: checked }),
+
   // config is a ConfigMap that several workloads share. For files of one workload,
   // set that workload's config. The result's hidden field ref has a reference
   // to each key of data: env: { LEVEL: settings.ref.LEVEL }

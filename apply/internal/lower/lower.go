@@ -1,6 +1,6 @@
 // Package lower compiles Writ's own kinds to Kubernetes objects: Dependencies and
-// Offers to NetworkPolicies, Blueprints to their instances, bindings to Secrets, and
-// Monitors to the Prometheus Operator's kinds.
+// Offers to NetworkPolicies, Blueprints to their instances, bindings to Secrets,
+// Workflows to ConfigMaps, and Monitors to the Prometheus Operator's kinds.
 // The rules come from package access, as on Writ's cluster.
 //
 // Compile is deterministic and knows no secret. Its Secrets hold templates, which
@@ -86,7 +86,7 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	default:
 		steps = []func(){c.warnOfSkipped}
 	}
-	for _, step := range append(steps, func() { c.compileMonitors(len(documents)) }) {
+	for _, step := range append(steps, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
 		if step(); len(errs) == 0 {
 			errs = slices.Clip(c.errs)
 		}
@@ -223,7 +223,7 @@ func (c *compiler) pinNamespaces() {
 func (c *compiler) warnOfSkipped() {
 	skipped := 0
 	for _, doc := range c.documents {
-		if IsDeclaration(doc.Object) && !api.MonitorKind.Is(doc.Object) {
+		if IsDeclaration(doc.Object) && !api.MonitorKind.Is(doc.Object) && !api.WorkflowKind.Is(doc.Object) {
 			skipped++
 		}
 	}

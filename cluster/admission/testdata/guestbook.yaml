@@ -527,3 +527,16 @@ spec:
   alerts:
     Down: {expr: up == 0, for: 1m, severity: critical, summary: "{{ $labels.pod }} is down"}
     CrashLoop: {disabled: true}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Workflow
+metadata: {name: nightly, namespace: default}
+spec:
+  schedule: "0 3 * * *"
+  timeZone: Europe/Berlin
+  timeoutSeconds: 3600
+  historyLimit: 2
+  params: {DAY: today}
+  steps:
+    extract: {cronJob: extract}
+    load: {cronJob: load, after: [extract]}

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/runner"
+)
+
+func (a *app) runCmd() *cobra.Command {
+	var o runner.Options
+	cmd := &cobra.Command{
+		Use: "run WORKFLOW", Short: "Run a workflow, and print its progress and logs",
+		Long: `Start a run of an applied workflow, or attach to the active one. The exit code is 0 only if
+every step succeeds. With -o, the run is printed when it ends, and logs go to stderr.
+
+Ctrl-C does not stop the run. On Kubernetes this command starts the steps, so the
+remaining ones wait until it is run again.`,
+		Example: "  writ run nightly --param DAY=2026-01-31\n  writ run nightly --retry", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			connect := a.cluster.ConnectToTarget
+			if len(a.cluster.Environments) > 0 {
+				connect = func() (*deploy.Cluster, error) {
+					return a.cluster.ConnectToRelease(cmd.Context(), &o.Namespace, args[0])
+				}
+			}
+			c, err := connect()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			o.Name, o.Namespace, o.Kubernetes = args[0], cmp.Or(o.Namespace, c.Namespace), c.IsKubernetes()
+			o.Command = "writ run " + o.Name
+			for _, name := range []string{"namespace", "target", "context", "kubeconfig"} {
+				if f := cmd.Flag(name); f.Changed {
+					o.Command += " --" + name + " " + f.Value.String()
+				}
+			}
+			for _, name := range a.cluster.Environments {
+				o.Command += " --env " + name
+			}
+			return runner.Run(cmd.Context(), a.ui, c.Direct, o)
+		},
+	}
+	cmd.Flags().StringArrayVar(&o.Params, "param", nil, "set a declared parameter, as `KEY=VALUE`; repeatable")
+	cmd.Flags().BoolVar(&o.Retry, "retry", false, "resume the latest run, which failed: steps that succeeded are kept")
+	a.namespaceFlag(cmd, &o.Namespace)
+	a.targetFlag(cmd)
+	a.envFlag(cmd)
+	a.outputFlag(cmd, &o.Output)
+	return cmd
+}
