@@ -56,6 +56,8 @@ func plan(in input) *decision {
 	due := p.readSchedule(in)
 	if run := findLatest(&p.status); run.Phase.IsActive() {
 		p.advanceRun(in, run)
+	} else if in.workflow.DeletionTimestamp != nil {
+		return p
 	} else if r, ok := findRequest(in.workflow); ok {
 		p.startRun(in, r)
 	} else if !due.IsZero() {

@@ -60,7 +60,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 		}
 	}
 	c.notServed()
-	for _, f := range slices.Concat(dependencies(c.served), checkMonitors(c.served, c.subject.Target == Kubernetes), room(c.served, c.pods), admissionPolicies(ctx, c.served)) {
+	for _, f := range slices.Concat(dependencies(c.served), checkMonitors(c.served, c.subject.Target == Kubernetes), checkWorkflows(c.served), room(c.served, c.pods), admissionPolicies(ctx, c.served)) {
 		c.add(f)
 	}
 	if c.subject.Target != Kubernetes {

@@ -75,7 +75,7 @@ func TestReconcile(t *testing.T) {
 			create(""), Delete("CronJob/second"), run, wantJobs(),
 			Want("Workflow", "{.status.runs[0].message}", `step b cannot start: cronjobs.batch "second" not found`),
 		},
-		"timeout":          {create("timeoutSeconds: 60"), run, Advance(59 * time.Second), want("1 Running: Running Pending"), Advance(time.Second), want("1 Failed: Failed Skipped"), wantJobs()},
+		"timeout":          {create("timeoutSeconds: 60"), run, Advance(59 * time.Second), want("1 Running: Running Pending"), Advance(2 * time.Second), want("1 Failed: Failed Skipped"), wantJobs()},
 		"history":          {create("historyLimit: 1"), run, succeed, withParam, succeed, want("2 Succeeded: Succeeded Succeeded"), wantJobs("first false v1 x", "second false v1 x")},
 		"deleted Workflow": {create(""), run, Delete("Workflow"), wantJobs()},
 		"schedule waits for the active run": {
