@@ -25,6 +25,7 @@ package app
 	steps: [Step=string]: {
 		"name": "\(name)-\(Step)"
 		if namespace != _|_ {"namespace": namespace}
+		if namespace == _|_ {"namespace"?: error("set the namespace of the workflow, not of a step")}
 		_keep: keep
 	}
 
@@ -79,7 +80,6 @@ package app
 	_job: {
 		...
 		if fanOut != _|_ {
-			if completions != _|_ {error("fanOut excludes completions")}
 			completionMode: "Indexed"
 			"completions":  fanOut
 			if parallelism == _|_ {"parallelism": fanOut}
@@ -87,6 +87,7 @@ package app
 	}
 	documents: {
 		...
+		if fanOut != _|_ if completions != _|_ {error("fanOut excludes completions")}
 		cronJob: {
 			...
 			apiVersion: "batch/v1"
