@@ -137,7 +137,7 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 			return fail(fmt.Errorf("canary.checks.%s: %w", name, err), "")
 		}
 	}
-	if last := p.release.spec.Canary; last != nil && last.Failure != "" && last.Digest == p.bundle.Digest && strings.HasPrefix(last.Failure, it.Key.String()+":") {
+	if last := p.release.spec.Canary; last.HasFailed(it.Key) && last.Digest == p.bundle.Digest {
 		p.warnings = append(p.warnings, "the last canary of these documents failed: "+last.Failure)
 	}
 	p.warnAboutUntested(it, c, "changes only after the canary of %s; to test the change, give it a new name")

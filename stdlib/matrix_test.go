@@ -140,6 +140,13 @@ var (
 			"status":  {`{"port": "nope"}`, `{"pth": "/"}`},
 			"alerts":  {`{"A": "up"}`, `{"A": {"exp": "up"}}`, `{"A": {"expr": "up", "for": 5}}`, `{"A": {"expr": "up", "severity": "page"}}`},
 		}),
+		twin{}.with("Worker", "worker", []string{`"image": "x:1"`, `"config": {"a": "b"}`}, map[string][]string{
+			"canary":       {`{}`, `{"pods": [1, 3], "duration": "1m", "timeout": "9s", "checks": {"no": {"expr": "x{a=~\"<ü>&\"}\n/ y", "min": -1, "max": 0.01}, "b": {"expr": "z", "max": 1000000.1}}}`},
+			"configUpdate": {`"live"`, `"restart"`},
+		}, map[string][]string{
+			"canary":       {`true`, `{"pods": [0]}`, `{"duration": 60}`, `{"checks": {"a": {"max": 1}}}`, `{"checks": {"a": {"expr": "x", "max": "1"}}}`, `{"check": {}}`},
+			"configUpdate": {`"Live"`, `true`},
+		}),
 		brief.with("Job", "job", nil, task, badTask),
 		brief.with("CronJob", "cronJob", []string{`"schedule": "*/5 0-3 * * 1,2"`}, cron(task, map[string][]string{
 			"schedule":         {`"0 3 * * *"`, `"@daily"`, `"@every 1h30m"`, `" 0  3\t* * MON "`},

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -62,4 +63,9 @@ type ReleaseCanary struct {
 	// Failure names the Deployment and the check, and FailedAt is when it failed.
 	Failure  string      `json:"failure,omitempty"`
 	FailedAt metav1.Time `json:"failedAt,omitempty,omitzero"`
+}
+
+// HasFailed reports whether c, which may be nil, records the failure of a Deployment.
+func (c *ReleaseCanary) HasFailed(deployment object.Key) bool {
+	return c != nil && strings.HasPrefix(c.Failure, deployment.String()+": ")
 }

@@ -85,7 +85,7 @@ func TestShopOnThreeMachines(t *testing.T) {
 	// The databases stay on n1, and the rest is spread over n2 and n3.
 	m.startServerOn("n1", "released/writ")
 	m.join("n1", "released/writ")
-	m.runOnPath(copyShopWithoutMonitor(t), "released/writ", "apply", "-y", "--timeout=7m")
+	m.runOnPath(copyReleasedShop(t), "released/writ", "apply", "-y", "--timeout=7m")
 	m.join("n2", "released/writ")
 	m.join("n3", "released/writ")
 	load, stop := startOrderLoad(t, addresses)
@@ -127,17 +127,10 @@ func TestShopOnThreeMachines(t *testing.T) {
 	}
 }
 
-// copyShopWithoutMonitor returns the shop as the released version can render it.
-func copyShopWithoutMonitor(t *testing.T) string {
-	root := t.TempDir()
-	must(t, os.CopyFS(filepath.Join(root, "examples/shop"), os.DirFS("../../examples/shop")))
-	monitor := regexp.MustCompile(`(?s)\tmetrics: .*?\n\t}\n`)
-	for _, name := range []string{"go.mod", "go.sum", "examples/shop/shop.cue"} {
-		text, err := os.ReadFile(filepath.Join("../..", name))
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(root, name), monitor.ReplaceAll(text, nil), 0o644))
-	}
-	return filepath.Join(root, "examples/shop")
+// copyReleasedShop returns the shop as the released version can render it.
+func copyReleasedShop(t *testing.T) string {
+	newer := regexp.MustCompile(`(?s)\tmetrics: .*?\n}\n.*?\nreport: .*?\n}\n`)
+	return copyShop(t, func(text string) string { return newer.ReplaceAllString(text, "}\n") })
 }
 
 func (m *machines) upgradeRelease(load *orderLoad) {

@@ -78,9 +78,10 @@ func TestShopOnThreeNodes(t *testing.T) {
 	}
 	startShopServices(t, parts)
 	c := newLabCluster(t)
-	c.startServer(labAddress)
+	c.startServer(labAddress, "--metrics-interval=1s")
 	c.joinNodes("n1")
 	curl := c.deployShop()
+	c.expectCanaries(t)
 	const stateless = "kubectl get pods -l app.kubernetes.io/name!=api-db,app.kubernetes.io/name!=api-cache -o jsonpath={.items[*].spec.nodeName}"
 
 	// The Ingress, PostgreSQL and Redis stay on n1. The rest rolls to n2, which is drained.

@@ -51,6 +51,8 @@ api: app.#App & {
 	disruptionBudget: maxUnavailable: 1
 	ports: http: port: 8080
 	probes: {http: path: "/healthz", period: 2}
+	// Kubernetes still sends requests for a moment after it has begun to stop a pod.
+	container: lifecycle: preStop: sleep: seconds: 2
 	env: {
 		SUPPLIER_URL: "http://example.com/"
 		TRACKER_URL:  "http://example.net/"
@@ -71,6 +73,37 @@ api: app.#App & {
 		for:      "15s"
 		severity: "critical"
 		summary:  "{{ $value }} pods cannot reach the database"
+	}
+	// A new version first serves from one pod, and needs requests to pass. `writ up` skips this.
+	canary: {
+		duration: "1m"
+		checks: errors: {
+			expr: #"sum(rate(shop_requests_total{status="5xx"}[1m])) / sum(rate(shop_requests_total[1m]))"#
+			max:  0.01
+		}
+	}
+}
+
+// `writ run report` starts it at once. Each step reaches only what it declares.
+report: app.#Workflow & {
+	name:     "report"
+	schedule: "0 3 * * *"
+	timeout:  600
+	steps: [_]: image: _apiImage
+	steps: {
+		tally: {
+			args: ["POST", "http://api:8080/report"]
+			dependencies: shop: service: "api:8080"
+		}
+		check: {
+			args: ["GET", "http://example.com/"]
+			dependencies: supplier: service: "example.com:80"
+		}
+		send: {
+			after: ["tally", "check"]
+			args: ["GET", "http://api:8080/report", "POST", "http://example.com/"]
+			dependencies: {shop: service: "api:8080", supplier: service: "example.com:80"}
+		}
 	}
 }
 

@@ -22,6 +22,12 @@ import (
 )
 
 func main() {
+	if len(os.Args) > 1 { // a step of the report
+		if err := runStep(os.Args[1:]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s := shop{db: sql.OpenDB(boundPostgres{})}
@@ -31,6 +37,8 @@ func main() {
 	mux.Handle("GET /healthz", handler(s.ensureSchema))
 	mux.HandleFunc("GET /metrics", m.serveMetrics)
 	mux.HandleFunc("GET /statusz", m.serveStatus)
+	mux.Handle("POST /report", handler(s.tallyOrders))
+	mux.Handle("GET /report", handler(s.serveReport))
 	mux.Handle("GET /api/orders", m.count(handler(s.listOrders)))
 	mux.Handle("POST /api/orders", m.count(handler(s.addOrder)))
 	mux.Handle("GET /api/supplier", m.count(callExternal(os.Getenv("SUPPLIER_URL"))))

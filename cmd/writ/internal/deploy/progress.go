@@ -59,7 +59,7 @@ func (p *progress) update(change apply.Progress) {
 	if !known && change.Status.State == converge.Done && change.Status.Reason == "" && !isAlwaysListed(change.Key) {
 		return
 	}
-	if known && old == change.Status {
+	if known && (old == change.Status || old.State == converge.Done && change.Status == converge.Status{State: converge.Done}) {
 		return
 	}
 	if !known {

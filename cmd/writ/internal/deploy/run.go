@@ -108,7 +108,7 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	if o.RollbackOnFailure {
 		options.Rollback = &apply.RollbackOptions{Options: c.completeOptions(o.Options)}
 	}
-	c.run = apply.NewRun(c.Cluster, c.Plan, options)
+	c.run = apply.NewRun(c.Cluster.Client, c.Plan, options)
 	err := c.explainRunError(c.run.ExecuteThrough(ctx, apply.PhaseApply))
 	if c.run.Result == nil {
 		return 0, err

@@ -48,7 +48,11 @@ func (s *server) readReleases(ctx context.Context, _ request) (view, error) {
 	v := view{Head: []string{"Release", "Revision", "Changes", "Source", "By", "Applied"}, Empty: "No release was found."}
 	for _, r := range releases {
 		name := linkObject(api.ReleaseKind.Key(r.Namespace, r.Name))
-		if r.Annotations[api.AnnotationIncomplete] != "" || r.Spec.PendingHooks != "" {
+		if c := r.Spec.Canary; c != nil && c.Failure != "" {
+			name.Class, name.Detail = toneBad, name.Detail+" · the last canary failed: "+c.Failure
+		} else if c != nil {
+			name.Class, name.Detail = toneWarning, name.Detail+" · a canary is running or held"
+		} else if r.Annotations[api.AnnotationIncomplete] != "" || r.Spec.PendingHooks != "" {
 			name.Class, name.Detail = toneWarning, name.Detail+" · the last apply has not finished"
 		}
 		v.addRow(append([]cell{name}, describeApplication(r.Spec.Application)...)...)

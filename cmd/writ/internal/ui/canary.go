@@ -1,0 +1,35 @@
+package ui
+
+import (
+	"context"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// readCanary returns a Deployment's canary: its settings, its current step, and the last failure.
+func (s *server) readCanary(ctx context.Context, r request) (view, error) {
+	v := view{Empty: "None is declared. Add the field canary to the app."}
+	live, err := s.Client.Get(ctx, r.Key)
+	if err != nil {
+		return v, err
+	}
+	if state := apply.DescribeCanary(live); state != "" {
+		v.addRow(cell{Text: "Held at", Class: "dim"}, cell{Text: state, Detail: "It advances only while an apply or sync is running.", Class: toneWarning})
+	}
+	k, _, err := s.findRelease(ctx, r.Key)
+	if k.Name != "" {
+		stored, err := s.Client.Get(ctx, k)
+		if err != nil {
+			return v, err
+		}
+		if release, err := api.Decode[api.Release](stored); err == nil && release.Spec.Canary.HasFailed(r.Key) {
+			c := release.Spec.Canary
+			v.addRow(cell{Text: "Failed", Class: "dim"}, cell{Text: c.Failure, Detail: formatAge(c.FailedAt.Time).Text, Class: toneBad})
+		}
+	}
+	if text, ok := live.Meta().Annotations[api.AnnotationCanary]; ok {
+		v.addRow(cell{Text: "Settings", Class: "dim"}, cell{Text: text, Class: "code"})
+	}
+	return v, err
+}
