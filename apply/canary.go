@@ -248,8 +248,9 @@ func (p *planner) buildCanaryStage(members []*item, due map[object.Key]Canary) (
 // mayPrecedeCanary reports whether new pods may need a new object. Those that run once,
 // route traffic or restrict others can wait.
 func mayPrecedeCanary(k object.Key) bool {
-	return k.Group != api.Job.Group && k.Group != api.Autoscaler.Group && k.Group != "admissionregistration.k8s.io" &&
-		!slices.Contains([]string{"Pod", "Ingress", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Workflow", "Source"}, k.Kind)
+	isWorkflow := hasKind(k, api.WorkflowKind) || hasKind(k, api.ConfigMap) && strings.HasPrefix(k.Name, api.WorkflowConfigMapPrefix)
+	return !isWorkflow && k.Group != api.Job.Group && k.Group != api.Autoscaler.Group && k.Group != "admissionregistration.k8s.io" &&
+		!slices.Contains([]string{"Pod", "Ingress", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Source"}, k.Kind)
 }
 
 // dryRunCanary validates what exists during a canary, on a cluster whose admission compares objects.

@@ -166,7 +166,7 @@ var (
 		production.with("App", "app", nil, nil, nil),
 		production.with("StatefulApp", "statefulApp", nil, map[string][]string{
 			"volumes": {`{}`, `{"data": {"path": "/data", "size": "1Gi"}, "a": {"path": "/a", "subPath": "b", "size": 1000, "class": "fast", "accessMode": "ReadWriteOncePod"}}`},
-		}, map[string][]string{"volumes": {`{"data": {"path": "/data"}}`, `{"data": {"size": "1Gi"}}`}}),
+		}, map[string][]string{"volumes": {`{"data": {"path": "/data"}}`, `{"data": {"size": "1Gi"}}`}, "canary": {`{}`}}),
 		twin{}.with("Claim", "claim", []string{`"size": "1Gi"`}, map[string][]string{
 			"namespace": {`"shop"`}, "class": {`""`, `"fast"`}, "accessMode": {`"ReadWriteMany"`, `"ReadOnlyMany"`}, "labels": {`{"a": "b"}`},
 		}, map[string][]string{"size": {`"1GB"`}, "accessMode": {`"RWO"`}}),

@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"time"
 )
@@ -29,7 +31,7 @@ func (s shop) serveReport(w http.ResponseWriter, r *http.Request) error {
 // runStep sends requests, given as pairs of method and URL. Each response is printed, and
 // is the body of the next request.
 func runStep(args []string) error {
-	client, body := &http.Client{Timeout: time.Minute}, []byte{}
+	client, body := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dialPatiently}}, []byte{}
 	for ; len(args) >= 2; args = args[2:] {
 		request, err := http.NewRequest(args[0], args[1], bytes.NewReader(body))
 		if err != nil {
@@ -49,4 +51,14 @@ func runStep(args []string) error {
 		}
 	}
 	return nil
+}
+
+// dialPatiently retries, because Kubernetes' network policies admit a new pod only after a moment.
+func dialPatiently(ctx context.Context, network, address string) (net.Conn, error) {
+	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(250 * time.Millisecond) {
+		conn, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, address)
+		if err == nil || time.Now().After(deadline) {
+			return conn, err
+		}
+	}
 }
