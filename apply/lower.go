@@ -49,6 +49,7 @@ func addSettings(o lower.Options, b *render.Bundle) lower.Options {
 func (p *planner) lowerDocuments(ctx context.Context) error {
 	documents, warnings, err := compileDocuments(p.bundle, lower.Options{
 		Release: p.options.Release,
+		Synced:  p.options.Poll,
 		GetService: func(k object.Key) (object.Object, error) {
 			if _, pruned := p.release.uids[k]; pruned {
 				return object.Object{}, nil

@@ -24,6 +24,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
@@ -256,14 +257,21 @@ func (l *Loop) wanted(m *memory) time.Time {
 	return m.asked
 }
 
-// Run syncs all Sources that c sees, until ctx ends.
+// Run syncs all Sources that c sees, until ctx ends. On Kubernetes it also drives
+// their Workflows.
 func (l *Loop) Run(ctx context.Context, c api.Client, log *slog.Logger) error {
 	run, err := l.Controller(controller.Env{Client: c, Logger: log})
 	if err != nil {
 		return err
 	}
 	defer l.senders.Wait()
-	return run.Run(ctx)
+	if l.o.Target.ServesWritKinds() {
+		return run.Run(ctx)
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return run.Run(ctx) })
+	group.Go(func() error { return l.driveWorkflows(ctx, controller.Env{Client: c, Logger: log}.WithDefaults()) })
+	return group.Wait()
 }
 
 // Sync syncs one Source, once. Its notifications are sent until ctx ends: see FlushNotifications.

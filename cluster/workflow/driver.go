@@ -41,6 +41,10 @@ var errRefused = errors.New("cannot start")
 type Options struct {
 	// Schedules makes Advance start scheduled runs.
 	Schedules bool
+	// RequireConsent refuses a step unless its CronJob names the Workflow and the run's
+	// parameters: see api.AnnotationStepPrefix. It is for a driver on Kubernetes that has
+	// more rights than those who can write the Workflow's ConfigMaps.
+	RequireConsent bool
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
@@ -63,6 +67,12 @@ func NewKubernetesDriver(c *client.Client, o Options) *Driver { return &Driver{c
 func (d *Driver) Get(ctx context.Context, namespace, name string) (*api.Workflow, error) {
 	r, err := d.store.load(ctx, namespace, name)
 	return r.workflow, err
+}
+
+// List reads the Workflows of a namespace, or of all if it is empty. They must not be
+// changed. With an error it still returns those that could be decoded.
+func (d *Driver) List(ctx context.Context, namespace string) ([]*api.Workflow, error) {
+	return d.store.list(ctx, namespace)
 }
 
 // Advance makes all transitions that are possible now, and returns the Workflow after
@@ -202,10 +212,14 @@ func (d *Driver) resumeJob(ctx context.Context, job object.Object) error {
 func (d *Driver) createJob(ctx context.Context, w *api.Workflow, step api.StepStatus) error {
 	c, err := controller.Get[batchv1.CronJob](ctx, d.client, api.CronJob.Key(w.Namespace, step.CronJob))
 	if err == nil {
-		if err := api.ValidateStepTemplate(c); err != nil {
+		params := findLatest(&w.Status).Params
+		if err = api.ValidateStepTemplate(c); err == nil && d.options.RequireConsent {
+			err = checkConsent(c, w.Name, params)
+		}
+		if err != nil {
 			return fmt.Errorf("%w: %w", errRefused, err)
 		}
-		err = write(ctx, d.client.Create, api.Job, buildJob(c, w.Name, step.Job, findLatest(&w.Status).Params))
+		err = write(ctx, d.client.Create, api.Job, buildJob(c, w.Name, step.Job, params))
 	}
 	if apierrors.IsAlreadyExists(err) {
 		other, getErr := d.client.Get(ctx, api.Job.Key(w.Namespace, step.Job))

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -39,6 +40,21 @@ func buildJob(c *batchv1.CronJob, workflow, name string, params map[string]strin
 		}
 	}
 	return job
+}
+
+// checkConsent fails unless the author of c has agreed to run it in a Workflow with params.
+func checkConsent(c *batchv1.CronJob, workflow string, params map[string]string) error {
+	key := api.AnnotationStepPrefix + workflow
+	allowed, ok := c.Annotations[key]
+	if !ok {
+		return fmt.Errorf("CronJob %s lacks the annotation %s; apply it in one release with the workflow", c.Name, key)
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if !slices.Contains(strings.Split(allowed, ","), name) {
+			return fmt.Errorf("the annotation %s of CronJob %s does not list the parameter %q", key, c.Name, name)
+		}
+	}
+	return nil
 }
 
 // findOutcome returns the condition Complete or Failed, or nil.

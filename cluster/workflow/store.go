@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,6 +19,9 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
+// runsPrefix and a Workflow's name are the name of the ConfigMap with its runs.
+const runsPrefix = "writ-runs-"
+
 // record is a Workflow as it was read. Both fields are shared and must not be changed.
 type record struct {
 	// workflow has the UID and resourceVersion of the object that holds its status.
@@ -28,6 +33,7 @@ type record struct {
 // store has what differs between the targets. A save fails if the record has changed.
 type store interface {
 	load(ctx context.Context, namespace, name string) (record, error)
+	list(ctx context.Context, namespace string) ([]*api.Workflow, error)
 	saveRequest(ctx context.Context, r record, request string) error
 	saveStatus(ctx context.Context, r record, status api.WorkflowStatus) error
 	// deleteJob deletes its pods too, which is not the default for Jobs.
@@ -40,6 +46,10 @@ type writStore struct{ client api.Client }
 func (s writStore) load(ctx context.Context, namespace, name string) (record, error) {
 	w, err := controller.Get[api.Workflow](ctx, s.client, api.WorkflowKind.Key(namespace, name))
 	return record{workflow: w}, err
+}
+
+func (s writStore) list(ctx context.Context, namespace string) ([]*api.Workflow, error) {
+	return controller.List[api.Workflow](ctx, s.client, api.WorkflowKind, namespace)
 }
 
 func (s writStore) saveRequest(ctx context.Context, r record, request string) error {
@@ -72,7 +82,7 @@ func (s kubeStore) load(ctx context.Context, namespace, name string) (record, er
 	} else if err != nil {
 		return record{}, err
 	}
-	key := api.ConfigMap.Key(namespace, "writ-runs-"+name)
+	key := api.ConfigMap.Key(namespace, runsPrefix+name)
 	runs, err := controller.Get[corev1.ConfigMap](ctx, s.client, key)
 	if apierrors.IsNotFound(err) {
 		runs = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{
@@ -81,14 +91,51 @@ func (s kubeStore) load(ctx context.Context, namespace, name string) (record, er
 	} else if err != nil {
 		return record{}, err
 	}
-	w := &api.Workflow{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: runs.UID, ResourceVersion: runs.ResourceVersion, Annotations: runs.Annotations}}
+	w, err := decodeWorkflow(name, spec, runs)
+	return record{w, runs}, err
+}
+
+func decodeWorkflow(name string, spec, runs *corev1.ConfigMap) (*api.Workflow, error) {
+	w := &api.Workflow{ObjectMeta: metav1.ObjectMeta{Namespace: spec.Namespace, Name: name, UID: runs.UID, ResourceVersion: runs.ResourceVersion, Annotations: runs.Annotations}}
 	if err := json.Unmarshal([]byte(spec.Data["spec"]), &w.Spec); err != nil {
-		return record{}, fmt.Errorf("decode ConfigMap %s: %w", spec.Name, err)
+		return nil, fmt.Errorf("decode ConfigMap %s: %w", spec.Name, err)
 	}
-	if err := json.Unmarshal([]byte(cmp.Or(runs.Data["status"], "{}")), &w.Status); err != nil {
-		return record{}, fmt.Errorf("decode ConfigMap %s: %w", runs.Name, err)
+	if err := decodeStatus(cmp.Or(runs.Data["status"], "{}"), &w.Status); err != nil {
+		return nil, fmt.Errorf("decode ConfigMap %s: %w", runs.Name, err)
 	}
-	return record{w, runs}, nil
+	return w, nil
+}
+
+// decodeStatus also rejects a time that is out of range in UTC, for which a copy would panic.
+func decodeStatus(text string, status *api.WorkflowStatus) error {
+	if err := json.Unmarshal([]byte(text), status); err != nil {
+		return err
+	}
+	again, err := json.Marshal(status)
+	return cmp.Or(err, json.Unmarshal(again, new(api.WorkflowStatus)))
+}
+
+func (s kubeStore) list(ctx context.Context, namespace string) (all []*api.Workflow, errs error) {
+	list, err := s.client.List(ctx, api.ConfigMap, api.ListOptions{Namespace: namespace, LabelSelector: api.LabelWorkflow})
+	if err != nil {
+		return nil, err
+	}
+	found := map[object.Key]*corev1.ConfigMap{}
+	for _, o := range list.Items {
+		if found[o.Key()], err = api.Decode[corev1.ConfigMap](o); err != nil {
+			return nil, err
+		}
+	}
+	for _, o := range list.Items {
+		if name, ok := strings.CutPrefix(o.Name(), api.WorkflowConfigMapPrefix); ok {
+			runs := cmp.Or(found[api.ConfigMap.Key(o.Namespace(), runsPrefix+name)], new(corev1.ConfigMap))
+			w, err := decodeWorkflow(name, found[o.Key()], runs)
+			if errs = errors.Join(errs, err); err == nil {
+				all = append(all, w)
+			}
+		}
+	}
+	return all, errs
 }
 
 func (s kubeStore) saveRequest(ctx context.Context, r record, request string) error {
@@ -108,6 +155,7 @@ func (s kubeStore) saveStatus(ctx context.Context, r record, status api.Workflow
 }
 
 func (s kubeStore) save(ctx context.Context, runs *corev1.ConfigMap) error {
+	metav1.SetMetaDataLabel(&runs.ObjectMeta, api.LabelWorkflow, strings.TrimPrefix(runs.Name, runsPrefix))
 	if runs.UID == "" {
 		return write(ctx, s.client.Create, api.ConfigMap, runs)
 	}

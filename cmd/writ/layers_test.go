@@ -144,7 +144,7 @@ apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation
 apply/internal/notify: cluster/api
-apply/gitsync: apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
+apply/gitsync: apply/kube cluster/workflow apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/record: cluster/api cluster/object cluster/ownership cluster/rbac
@@ -193,7 +193,7 @@ cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/ac
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
 cluster/metricstest: cluster/internal/series
 cmd/writ/internal/recommend: cluster/alerting cluster/api cluster/atomicfile cluster/client cluster/object cmd/writ/internal/terminal lang lang/diag render render/locate render/project render/why
-cmd/writ/internal/ui: cmd/writ/internal/recommend apply apply/converge cluster/access cluster/alerting cluster/api cluster/client cluster/object cluster/podstate cmd/writ/internal/deploy cmd/writ/internal/graph cmd/writ/internal/inspect cmd/writ/internal/undeclared lang lang/diag render render/project render/why
+cmd/writ/internal/ui: cluster/workflow cmd/writ/internal/recommend apply apply/converge cluster/access cluster/alerting cluster/api cluster/client cluster/object cluster/podstate cmd/writ/internal/deploy cmd/writ/internal/graph cmd/writ/internal/inspect cmd/writ/internal/undeclared lang lang/diag render render/project render/why
 cmd/writ/internal/crash:
 cmd/writ/internal/hello:
 cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access cmd/writ/internal/graph

@@ -44,6 +44,8 @@ const (
 type Options struct {
 	Release  string
 	Settings render.Kubernetes
+	// Synced says that the sync controller applies the result, and so runs its schedules.
+	Synced bool
 	// GetService reads a Service from the cluster, and returns the zero Object if it
 	// does not exist. It is nil without a cluster.
 	GetService func(object.Key) (object.Object, error)

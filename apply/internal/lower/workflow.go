@@ -1,6 +1,10 @@
 package lower
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -21,9 +25,10 @@ func (c *compiler) compileWorkflows() {
 			c.reject(k, "", "%v", err)
 			continue
 		}
-		if w.Spec.Schedule != "" && !w.Spec.Suspend {
-			c.warn("the schedule of %s has no effect on Kubernetes; start its runs with 'writ run'", k)
+		if w.Spec.Schedule != "" && !w.Spec.Suspend && !c.Synced {
+			c.warn("the schedule of %s has no effect on Kubernetes unless the sync controller applies it; add a Source, or start its runs with 'writ run'", k)
 		}
+		c.annotateSteps(w)
 		o, err := encodeWorkflow(w)
 		switch {
 		case err != nil:
@@ -32,6 +37,18 @@ func (c *compiler) compileWorkflows() {
 			c.reject(o.Key(), "rename one of them", "has the name of an object that is generated for Kubernetes")
 		default:
 			c.documents[i].Object, c.index[o.Key()] = o, i
+		}
+	}
+}
+
+// annotateSteps records on the CronJobs what w may do with them, where those who can
+// write only ConfigMaps cannot change it.
+func (c *compiler) annotateSteps(w *api.Workflow) {
+	for _, step := range w.Spec.Steps {
+		if k := api.CronJob.Key(w.Namespace, step.CronJob); c.has(k) {
+			c.edit(k, func(tree map[string]any) {
+				descend(tree, "metadata.annotations")[api.AnnotationStepPrefix+w.Name] = strings.Join(slices.Sorted(maps.Keys(w.Spec.Params)), ",")
+			})
 		}
 	}
 }

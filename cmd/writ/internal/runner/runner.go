@@ -78,7 +78,7 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options)
 	if run == nil && ctx.Err() != nil {
 		state := "goes on"
 		if o.Kubernetes {
-			state = "stays active: its running steps go on, and the others wait"
+			state = "stays active: its running steps go on, and the others wait unless the sync controller drives it"
 		}
 		ui.Step("detached", "run %d %s; attach with '%s'", ticket.Run, state, o.Command)
 		return terminal.ExitError(1)
