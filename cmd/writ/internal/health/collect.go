@@ -102,6 +102,12 @@ func readWorkloads(ctx context.Context, c *client.Client, f *Facts) error {
 	g.Go(func() error { return readList[networkingv1.Ingress](ctx, c, api.Ingress, &w.Ingresses) })
 	g.Go(func() error { return readList[corev1.Service](ctx, c, api.Service, &w.Services) })
 	g.Go(func() error { return readList[api.Dependency](ctx, c, api.DependencyKind, &w.Dependencies) })
+	g.Go(func() error {
+		if err := readList(ctx, c, api.WorkflowKind, &w.Workflows); !apierrors.IsNotFound(err) { // an older server has none
+			return err
+		}
+		return nil
+	})
 	if err := g.Wait(); err != nil {
 		return err
 	}

@@ -70,6 +70,7 @@ type WorkloadFacts struct {
 	Ingresses    []*networkingv1.Ingress
 	Services     []*corev1.Service
 	Dependencies []*api.Dependency
+	Workflows    []*api.Workflow
 }
 
 // Problem is something that needs an operator.
@@ -112,7 +113,7 @@ func Evaluate(f Facts) Report {
 	for _, u := range f.Unread {
 		r.addUnchecked(u.Area, u.Subject, u.Reason)
 	}
-	for _, check := range []func(*Report, Facts){checkServers, checkNodes, checkCertificates, checkClocks, checkWorkloads, checkIngresses, checkDependencies, checkVolumes, checkBackups} {
+	for _, check := range []func(*Report, Facts){checkServers, checkNodes, checkCertificates, checkClocks, checkWorkloads, checkIngresses, checkDependencies, checkWorkflows, checkVolumes, checkBackups} {
 		check(&r, f)
 	}
 	r.Healthy = len(r.Problems) == 0 && len(r.Unchecked) == 0

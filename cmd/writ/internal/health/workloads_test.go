@@ -63,6 +63,13 @@ func TestWorkloadRules(t *testing.T) {
 		c := metav1.Condition{Type: "Ready", Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(now.Add(-since))}
 		return []*api.Dependency{{ObjectMeta: web, Status: api.DependencyStatus{Conditions: []metav1.Condition{c}}}}
 	}
+	workflow := func(schedule string, phases ...api.RunPhase) []*api.Workflow {
+		w := &api.Workflow{ObjectMeta: web, Spec: api.WorkflowSpec{Schedule: schedule}}
+		for _, phase := range phases {
+			w.Status.Runs = append(w.Status.Runs, api.WorkflowRun{Phase: phase})
+		}
+		return []*api.Workflow{w}
+	}
 	crashing := newWaiting("CrashLoopBackOff", "")
 	sets, failedRun := []*appsv1.StatefulSet{{ObjectMeta: web}}, job("CronJob", time.Hour, batchv1.JobFailed)
 	for name, test := range map[string]struct {
@@ -88,6 +95,9 @@ func TestWorkloadRules(t *testing.T) {
 		"lost Service":    {WorkloadFacts{Ingresses: ingress}, "IngressServiceMissing Ingress a/web"},
 		"new Dependency":  {WorkloadFacts{Dependencies: unready(time.Second)}, ""},
 		"lost instance":   {WorkloadFacts{Dependencies: unready(time.Hour)}, "DependencyNotReady Dependency a/web"},
+		"failed workflow": {WorkloadFacts{Workflows: workflow("@daily", api.RunRunning, api.RunFailed)}, "WorkflowFailed Workflow a/web"},
+		"later success":   {WorkloadFacts{Workflows: workflow("@daily", api.RunSucceeded, api.RunFailed)}, ""},
+		"manual workflow": {WorkloadFacts{Workflows: workflow("", api.RunFailed)}, ""},
 		"recovered":       {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
 		"failed Job":      {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
 		"failed last run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},

@@ -129,16 +129,18 @@ func (s *server) servePage(w http.ResponseWriter, r *http.Request, path string) 
 	_ = s.templates.ExecuteTemplate(w, "view", v)
 }
 
-// findPage takes "", "releases" or "NAMESPACE/Kind/NAME".
+// findPage takes "", "releases", "workflows" or "NAMESPACE/Kind/NAME".
 func (s *server) findPage(path string) (p page, ok bool) {
 	switch path {
 	case "":
 		return page{Title: "Workloads", Sections: []section{{"alerts", "Alerts", "", s.readAlerts}, {"workloads", "Workloads", "", s.readWorkloads}}}, true
+	case "workflows":
+		return page{Title: "Workflows", Sections: []section{{"workflows", "Workflows", "", s.readWorkflows}}}, true
 	case "releases":
 		return page{Title: "Releases", Sections: []section{{"releases", "Releases", "", s.readReleases}, {"sources", "Sources", "", s.readSources}}}, true
 	}
 	parts := strings.Split(path, "/")
-	kinds := append([]api.Kind{api.ReleaseKind, api.SourceKind}, api.Workloads...)
+	kinds := append([]api.Kind{api.ReleaseKind, api.SourceKind, api.WorkflowKind}, api.Workloads...)
 	i := slices.IndexFunc(kinds, func(k api.Kind) bool { return len(parts) == 3 && k.Kind == parts[1] })
 	if i < 0 || slices.ContainsFunc(parts, func(part string) bool { return strings.Trim(part, ".") == "" }) {
 		return p, false
@@ -149,6 +151,8 @@ func (s *server) findPage(path string) (p page, ok bool) {
 		p.Sections = []section{{"pending", "Pending plan", "", s.readPending}, {"revisions", "Revisions", "", s.readRevisions}}
 	case api.SourceKind.Kind:
 		p.Sections = []section{{"pending", "Pending plan", "", s.readPending}, {"sync", "Sync", "", s.readSync}, {"revisions", "Revisions", "", s.readRevisions}}
+	case api.WorkflowKind.Kind:
+		p.Sections = []section{{"runs", "Runs", "", s.readRuns}, {"steps", "Steps", "", s.readSteps}}
 	default:
 		p.Sections = []section{
 			{"alerts", "Alerts", "", s.readAlerts}, {"pods", "Pods", "", s.readPods},
@@ -157,6 +161,9 @@ func (s *server) findPage(path string) (p page, ok bool) {
 			{"dependencies", "Dependencies", "half", s.readDependencies}, {"dependents", "Dependents", "half", s.readDependents},
 			{"logs", "Logs", "", s.readLogs}, {"events", "Events", "", s.readEvents}, {"refused", "Refused connections", "slow", s.readRefused},
 			{"revisions", "Revisions", "slow", s.readRevisions}, {"settings", "Settings", "slow", s.readSettings},
+		}
+		if p.Key.Kind == api.CronJob.Kind || p.Key.Kind == api.Job.Kind {
+			p.Sections = slices.Insert(p.Sections, 1, section{"workflows", "Workflows", "slow", s.readParentWorkflows})
 		}
 	}
 	return p, true
