@@ -60,6 +60,8 @@ $(BIN)/writ-%:
 RUN.script  := TestScripts/^%$$
 RUN.apply   := ^Test(Apply|Kube)$$/^%$$
 RUN.kube    := $(RUN.apply)
+RUN.kubesync := TestKubeSyncWorkflows/^%$$
+RUN.recommend := TestRecommend/^%$$
 RUN.kubenode := TestKubeNode/^%$$
 RUN.outside := TestOutside/^%$$
 RUN.runtime := TestRuntimeScripts/^%.txtar$$

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -43,6 +44,13 @@ func DescribeCanary(live object.Object) string {
 		return alerting.CleanText(s.Message)
 	}
 	return ""
+}
+
+// IsCanaryAbandoned reports whether a live Deployment's canary is past the end of its
+// step, so that no apply can be evaluating it.
+func IsCanaryAbandoned(live object.Object, now time.Time) bool {
+	s := canary.ReadState(live)
+	return s != nil && now.Sub(s.Due) > MaxCanaryGap
 }
 
 // planCanaries adds a stage before each commit that has Deployments with a canary.

@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -194,12 +195,18 @@ func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error
 	default:
 		return held.Restart(held.Step, now), nil
 	}
+	if err := r.newObserver(t.Canary).CheckMetrics(ctx); err != nil {
+		return canary.State{}, diag.List{{
+			Code: codeCanary, Pos: t.Pos, Object: t.Key.String(), Message: "its canary did not start, because the metrics cannot be read: " + alerting.CleanText(err.Error()),
+			Hint: "apply again when they can; --skip-canaries replaces the pods without a check",
+		}}
+	}
 	sets, err := canary.ListSets(ctx, r.client, t.live)
 	stable := canary.FindSet(sets, t.live)
 	if err != nil || stable == nil {
 		return canary.State{}, cmp.Or(err, fmt.Errorf("%s has no ReplicaSet to return to yet; apply again when it has", t.Key))
 	}
-	return canary.State{ID: id, Stable: stable.Name, Since: now}, nil
+	return canary.State{ID: id, Stable: stable.Name, Since: now, Due: now}, nil
 }
 
 func (t *trial) planHold() (ObjectPlan, error) {
@@ -283,6 +290,17 @@ func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []Objec
 	return nil
 }
 
+func (r *Run) newObserver(c Canary) canary.Observer {
+	o := canary.Observer{
+		Client: r.client, Metrics: r.options.Canary.Metrics, Kubernetes: !r.Plan.Target.ServesWritKinds(),
+		Prometheus: c.Prometheus, Checks: c.Checks, Alerts: c.Alerts,
+	}
+	if o.Metrics == nil {
+		o.Metrics, _ = r.client.(MetricsClient)
+	}
+	return o
+}
+
 var errTakenOver = errors.New("its canary was ended or taken over by another apply, so the remaining stages did not run")
 
 // advanceTrials evaluates each trial once. It returns one that has failed, or else one
@@ -311,14 +329,7 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial, restart bool) error {
 	if t.live, t.state = live, *held; restart {
 		t.state = held.Restart(held.Step, time.Now().UTC())
 	}
-	observer := canary.Observer{
-		Client: r.client, Metrics: r.options.Canary.Metrics, Kubernetes: !r.Plan.Target.ServesWritKinds(),
-		Prometheus: t.Prometheus, Checks: t.Checks, Alerts: t.Alerts,
-	}
-	if observer.Metrics == nil {
-		observer.Metrics, _ = r.client.(MetricsClient)
-	}
-	seen, err := observer.Observe(ctx, live, t.state)
+	seen, err := r.newObserver(t.Canary).Observe(ctx, live, t.state)
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}

@@ -209,7 +209,7 @@ cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal
 cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
-cmd/writ/internal/health: cluster/affinity cluster/api cluster/client cluster/controller cluster/podstate cluster/volume cmd/writ/internal/members cmd/writ/internal/terminal
+cmd/writ/internal/health: apply cluster/affinity cluster/api cluster/client cluster/controller cluster/podstate cluster/volume cmd/writ/internal/members cmd/writ/internal/terminal
 cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
 examples/guestbook/api:

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -44,7 +45,7 @@ func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Resul
 	if missing == "" {
 		s.Ready, missing = ready, describeMissingData(c, o)
 	}
-	s = s.switchClock(missing == "", now)
+	s, missing = s.switchClock(missing == "", now), alerting.CleanText(missing)
 	duration, timeout := c.ParseDurations()
 	switch elapsed := now.Sub(s.Since); {
 	case !s.Observing && s.Waited+elapsed >= timeout:
@@ -55,6 +56,9 @@ func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Resul
 		next := s.Restart(s.Step+1, now)
 		next.Ready = s.Ready
 		return Evaluate(c, next, o, now)
+	}
+	if s.Due = s.Since.Add(timeout - s.Waited); s.Observing {
+		s.Due = s.Since.Add(duration - s.Observed)
 	}
 	s.Message = fmt.Sprintf("canary step %d of %d: %s", s.Step+1, len(steps), cmp.Or(missing, fmt.Sprintf("observing %s for %s", countPods(want), FormatDuration(duration))))
 	return s, Result{}

@@ -105,6 +105,21 @@ func stripHash(t corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	return &t
 }
 
+var errNoMetrics = errors.New("this client cannot read metrics")
+
+// CheckMetrics returns an error if new pods would serve without being checked.
+func (r Observer) CheckMetrics(ctx context.Context) error {
+	if len(r.Alerts)+len(r.Checks) == 0 {
+		return nil
+	} else if r.Metrics == nil {
+		return errNoMetrics
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	_, err := r.listAlerts(ctx)
+	return err
+}
+
 // Observe reads the new pods of a held Deployment, and what is known about them.
 func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o Observation, err error) {
 	d, err := api.Decode[appsv1.Deployment](live)
@@ -132,7 +147,7 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if r.Metrics == nil && len(r.Alerts)+len(r.Checks) > 0 {
-		o.Unread = errors.New("this client cannot read metrics")
+		o.Unread = errNoMetrics
 	} else if o.Values, o.Unread = r.queryChecks(ctx, d, o.Pods); o.Unread == nil {
 		o.Alerts, o.Unread = r.listNewAlerts(ctx, o.Pods)
 	}

@@ -41,8 +41,9 @@ type State struct {
 	Since     time.Time     `json:"since"`
 	Observed  time.Duration `json:"observed,omitempty"`
 	Waited    time.Duration `json:"waited,omitempty"`
-	// Message is for people.
-	Message string `json:"message,omitempty"`
+	// Due is when the running clock ends. It and Message are for people.
+	Due     time.Time `json:"due"`
+	Message string    `json:"message,omitempty"`
 }
 
 // ReadState returns nil unless a Deployment is held.
@@ -67,7 +68,7 @@ func Identify(doc object.Object) string {
 
 // Restart returns the state at the beginning of a step.
 func (s State) Restart(step int, now time.Time) State {
-	return State{ID: s.ID, Stable: s.Stable, Tested: s.Tested, Saved: s.Saved, Step: step, Since: now}
+	return State{ID: s.ID, Stable: s.Stable, Tested: s.Tested, Saved: s.Saved, Step: step, Since: now, Due: now}
 }
 
 // IsOwned reports whether Writ has applied a Deployment, so that Hold can work on it.

@@ -16,8 +16,8 @@ func (a *app) runCmd() *cobra.Command {
 		Long: `Start a run of an applied workflow, or attach to the active one. The exit code is 0 only if
 every step succeeds. With -o, the run is printed when it ends, and logs go to stderr.
 
-Ctrl-C does not stop the run. On Kubernetes this command starts the steps, so the
-remaining ones wait until it is run again.`,
+Ctrl-C does not stop the run. On Kubernetes, unless sync applies the workflow, this
+command starts the steps, so the remaining ones wait until it is run again.`,
 		Example: "  writ run nightly --param DAY=2026-01-31\n  writ run nightly --retry", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			connect := a.cluster.ConnectToTarget

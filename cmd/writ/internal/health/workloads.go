@@ -13,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/podstate"
 )
 
@@ -80,6 +82,11 @@ func checkWorkloads(r *Report, f Facts) {
 }
 
 func (w *workload) readConditions(d *appsv1.Deployment, now time.Time) {
+	if d.Annotations[api.AnnotationCanaryState] != "" {
+		if live, err := api.Encode(api.Deployment, d.DeepCopy()); err == nil && apply.IsCanaryAbandoned(live, now) {
+			w.failure = fault{"CanaryHeld", "its new pods serve, but no apply is checking them: " + apply.DescribeCanary(live), "apply again to continue, or run 'writ rollback'"}
+		}
+	}
 	for _, c := range d.Status.Conditions {
 		stuck := c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionFalse
 		if stuck || c.Type == appsv1.DeploymentReplicaFailure && c.Status == corev1.ConditionTrue {

@@ -162,6 +162,9 @@ func (s *server) findPage(path string) (p page, ok bool) {
 			{"logs", "Logs", "", s.readLogs}, {"events", "Events", "", s.readEvents}, {"refused", "Refused connections", "slow", s.readRefused},
 			{"revisions", "Revisions", "slow", s.readRevisions}, {"settings", "Settings", "slow", s.readSettings},
 		}
+		if p.Key.Kind == api.Deployment.Kind {
+			p.Sections = slices.Insert(p.Sections, 2, section{"canary", "Canary", "slow", s.readCanary})
+		}
 		if p.Key.Kind == api.CronJob.Kind || p.Key.Kind == api.Job.Kind {
 			p.Sections = slices.Insert(p.Sections, 1, section{"workflows", "Workflows", "slow", s.readParentWorkflows})
 		}
