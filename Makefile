@@ -285,6 +285,7 @@ bench-scale: $(BIN)/writ-$(RELEASE) $(KUBE)/etcd $(PREBUILT)/bin/kube-apiserver 
 .PHONY: bench-nodes
 bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).
 	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network
+	$(GO) test -run '^$$' -bench Reclaim -benchtime 1x ./nodeagent
 	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory|VolumeBackup|Ingress' ./cmd/writ
 
 .PHONY: clean

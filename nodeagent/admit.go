@@ -68,7 +68,13 @@ func checkFit(n *corev1.Node, p *corev1.Pod, others []*corev1.Pod) rejection {
 	free := corev1.ResourceList{}
 	maps.Copy(free, n.Status.Allocatable.DeepCopy())
 	for _, other := range others {
+		// Between the tiers the reclaimer decides, by use. A rejection would count as the
+		// pod's own failure, although the scheduler only acted on an older amount.
+		overlaps := api.CanReclaim(n) && api.IsBatch(other) != api.IsBatch(p)
 		for name, used := range resourcehelpers.PodRequests(other, resourcehelpers.PodResourcesOptions{}) {
+			if overlaps && (name == corev1.ResourceCPU || name == corev1.ResourceMemory) {
+				continue
+			}
 			left := free[name]
 			left.Sub(used)
 			free[name] = left

@@ -87,6 +87,9 @@ type Options struct {
 	LogMaxBytes int64
 	// Logger may be nil.
 	Logger *slog.Logger
+
+	// reclaimWarmUp replaces defaultWarmUp in tests.
+	reclaimWarmUp time.Duration
 }
 
 // agent is a running node agent.

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
@@ -29,9 +30,7 @@ type evictionCandidate struct {
 	used, requested int64
 }
 
-func podPriority(p *corev1.Pod) int32 { return *cmp.Or(p.Spec.Priority, new(int32)) }
-
-// rankWorkload is lowest for batch pods, then for other BestEffort pods.
+// rankWorkload is lowest for pods that run to completion, then for other BestEffort pods.
 func rankWorkload(p *corev1.Pod) int {
 	switch {
 	case p.Spec.RestartPolicy == corev1.RestartPolicyNever, p.Spec.RestartPolicy == corev1.RestartPolicyOnFailure:
@@ -45,7 +44,7 @@ func rankWorkload(p *corev1.Pod) int {
 // compareCandidates puts the pod to evict first.
 func compareCandidates(a, b evictionCandidate) int {
 	return cmp.Or(
-		cmp.Compare(podPriority(a.pod), podPriority(b.pod)),
+		cmp.Compare(api.GetPriority(a.pod), api.GetPriority(b.pod)),
 		cmp.Compare(rankWorkload(a.pod), rankWorkload(b.pod)),
 		cmp.Compare(b.used-b.requested, a.used-a.requested),
 	)
@@ -56,7 +55,7 @@ func (s *podSet) evictOne(ctx context.Context, engine runtime.Engine, scarce cor
 	sandboxes, err := engine.ListSandboxes(ctx)
 	var candidates []evictionCandidate
 	for _, p := range s.hosted() {
-		if podPriority(p) >= criticalPriority || !slices.ContainsFunc(sandboxes, func(s runtime.SandboxStatus) bool { return s.ID == string(p.UID) }) {
+		if api.GetPriority(p) >= criticalPriority || !slices.ContainsFunc(sandboxes, func(s runtime.SandboxStatus) bool { return s.ID == string(p.UID) }) {
 			continue
 		}
 		requested := resourcehelper.PodRequests(p, resourcehelper.PodResourcesOptions{})[scarce]
@@ -68,13 +67,18 @@ func (s *podSet) evictOne(ctx context.Context, engine runtime.Engine, scarce cor
 		return err
 	}
 	victim := slices.MinFunc(candidates, compareCandidates)
+	s.evict(ctx, victim.pod, fmt.Sprintf("the node was low on %s; the pod used %d MiB and requested %d MiB", scarce, victim.used>>20, victim.requested>>20))
+	return nil
+}
+
+// evict ends a pod and waits until its resources are free.
+func (s *podSet) evict(ctx context.Context, p *corev1.Pod, message string) {
 	s.mu.Lock()
-	h := s.pods[string(victim.pod.UID)]
+	h := s.pods[string(p.UID)]
 	s.mu.Unlock()
 	if h != nil {
 		ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 		defer cancel()
-		h.worker.Evict(ctx, fmt.Sprintf("the node was low on %s; the pod used %d MiB and requested %d MiB", scarce, victim.used>>20, victim.requested>>20))
+		h.worker.Evict(ctx, message)
 	}
-	return nil
 }

@@ -172,6 +172,8 @@ type cluster struct {
 	plainRuntime bool
 	// daemon, if set, runs the pods, and they outlive the agent.
 	daemon *containerdtest.Daemon
+	// reclaimWarmUp applies at the next start.
+	reclaimWarmUp time.Duration
 }
 
 const nodeName = "n1"
@@ -229,6 +231,7 @@ func (c *cluster) start(client api.Client) {
 		done <- Run(ctx, Options{
 			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: offered, Dir: filepath.Join(c.dir, "agent"),
 			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()}, KeepPods: c.daemon != nil,
+			reclaimWarmUp: c.reclaimWarmUp,
 		})
 	}()
 	c.stop = sync.OnceFunc(func() {

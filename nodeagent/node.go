@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
 // Heartbeat: the lease is renewed often, because it also carries the applied revision.
@@ -173,13 +174,17 @@ func (n *node) object() (*corev1.Node, error) {
 		corev1.ResourcePods:   *resource.NewQuantity(int64(n.o.MaxPods), resource.DecimalSI),
 	}
 	n.allocatable.Store(new(resources.DeepCopy()))
+	allocatable := resources
+	if _, ok := n.o.Runtime.(runtime.Durable); ok {
+		allocatable = mergeResources(resources, reclaimOffer{}.listResources())
+	}
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.o.Name, Labels: map[string]string{
 			corev1.LabelHostname: n.o.Name, corev1.LabelOSStable: goruntime.GOOS, corev1.LabelArchStable: goruntime.GOARCH,
 			"beta.kubernetes.io/os": goruntime.GOOS, "beta.kubernetes.io/arch": goruntime.GOARCH,
 		}},
 		Status: corev1.NodeStatus{
-			Capacity: resources, Allocatable: resources,
+			Capacity: resources, Allocatable: allocatable,
 			Addresses: []corev1.NodeAddress{
 				{Type: corev1.NodeInternalIP, Address: n.address()},
 				{Type: corev1.NodeHostName, Address: n.o.Name},

@@ -82,6 +82,7 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 		s.workers.Go(func() { s.collectOrphans(s.ctx) })
 		s.workers.Go(func() { s.trackLogOwners(s.ctx) })
 		s.workers.Go(func() { s.pressure.run(s.ctx) })
+		s.workers.Go(func() { newReclaimer(s.a).run(s.ctx) })
 	})
 }
 

@@ -54,7 +54,7 @@ func (m *pressureMonitor) set(t corev1.NodeConditionType) {
 // admit returns why a new pod must wait.
 func (m *pressureMonitor) admit(p *corev1.Pod) error {
 	switch {
-	case podPriority(p) >= criticalPriority:
+	case api.GetPriority(p) >= criticalPriority:
 	case m.has(corev1.NodeDiskPressure):
 		return fmt.Errorf("the node has DiskPressure; free space on the file system of %s", m.a.o.Dir)
 	case m.has(corev1.NodeMemoryPressure) && podstate.QOSClass(p) == corev1.PodQOSBestEffort:

@@ -56,7 +56,7 @@ func isReserved(key string) bool {
 		key != api.AnnotationTunnel && key != api.AnnotationApplied && key != api.AnnotationBindings && key != api.AnnotationRotate &&
 		key != api.AnnotationIgnoreFields && key != api.AnnotationHookRun && key != api.AnnotationTransient && key != api.AnnotationRelease && key != api.AnnotationShareHosts &&
 		key != api.AnnotationCanary && key != api.AnnotationCanaryState && key != api.AnnotationConfigUpdate && key != api.AnnotationConfigVersion &&
-		key != api.AnnotationRun && key != api.LabelWorkflow
+		key != api.AnnotationRun && key != api.LabelWorkflow && key != api.AnnotationTier
 }
 
 func (p *problems) reservedKeys(at string, now, was map[string]string) {
@@ -94,14 +94,34 @@ func (p *problems) reservedTemplate(new, old object.Object) {
 	}
 	p.reservedKeys(at+".metadata.labels", now.Labels, was.Labels)
 	p.reservedKeys(at+".metadata.annotations", now.Annotations, was.Annotations)
+	p.validateTier(at, now.Annotations, &now.Spec)
+}
+
+// validateTier checks api.AnnotationTier on the pod or template at a path.
+func (p *problems) validateTier(at string, annotations map[string]string, spec *corev1.PodSpec) {
+	tier, ok := annotations[api.AnnotationTier]
+	if !ok {
+		return
+	}
+	switch at = api.FieldPath(at+".metadata.annotations", api.AnnotationTier); {
+	case tier != api.TierBatch:
+		p.invalid(at, "the tier must be %q, got %q", api.TierBatch, tier)
+	case spec.RestartPolicy != corev1.RestartPolicyNever && spec.RestartPolicy != corev1.RestartPolicyOnFailure:
+		p.invalid(at, "the batch tier is for pods that run to completion, such as those of a Job")
+	}
 }
 
 func (p *problems) reservedPod(pod *corev1.Pod, old object.Object) {
 	if old.IsZero() {
+		p.validateTier("", pod.Annotations, &pod.Spec)
 		return
 	}
 	was := &corev1.Pod{}
 	decode(p, old, func(o *corev1.Pod) { was = o })
+	// Otherwise a pod could be placed in reclaimed capacity and then keep it.
+	if pod.Annotations[api.AnnotationTier] != was.Annotations[api.AnnotationTier] {
+		p.add(api.CodeImmutable, api.FieldPath(".metadata.annotations", api.AnnotationTier), recreate, "the tier of a pod cannot be changed")
+	}
 	if pod.Spec.NodeName != "" && was.Spec.NodeName == "" {
 		p.add(api.CodeImmutable, ".spec.nodeName", recreate, "only the scheduler binds an existing pod to a node")
 	}

@@ -94,7 +94,7 @@ func (c *cache) refreshPods(ctx context.Context, client api.Client) ([]Pod, erro
 		waiting = append(waiting, c.pods[k])
 	}
 	slices.SortFunc(waiting, func(a, b Pod) int {
-		return cmp.Or(cmp.Compare(priority(b.Pod), priority(a.Pod)), a.CreationTimestamp.Compare(b.CreationTimestamp.Time), compareNames(a, b))
+		return cmp.Or(cmp.Compare(api.GetPriority(b.Pod), api.GetPriority(a.Pod)), a.CreationTimestamp.Compare(b.CreationTimestamp.Time), compareNames(a, b))
 	})
 	return waiting, nil
 }

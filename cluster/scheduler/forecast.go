@@ -51,7 +51,7 @@ func (f *NodeForecast) Explain(spec *corev1.PodSpec) string {
 	for _, r := range rooms {
 		if why := affinity.Refuse(r.node, &pod.Spec); why != "" {
 			refusals = append(refusals, refusal(why))
-		} else if lacks := r.full(need); len(lacks) > 0 && r.allocatable.cpu > 0 { // else it has not reported yet
+		} else if lacks := r.full(need, false); len(lacks) > 0 && r.allocatable.cpu > 0 { // else it has not reported yet
 			refusals = append(refusals, lacks...)
 		} else {
 			return ""

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/disruption"
 )
 
@@ -20,19 +21,23 @@ type holder struct {
 	need    []request
 	terms   podTerms
 	leaving bool
+	batch   bool
 	// nominated is set for a pod that waits for preemption on the node.
 	nominated bool
 }
 
 func newHolder(p Pod) holder {
-	return holder{Pod: p, need: listRequests(p.Pod), leaving: p.DeletionTimestamp != nil}
+	return holder{Pod: p, need: listRequests(p.Pod), leaving: p.DeletionTimestamp != nil, batch: api.IsBatch(p.Pod)}
 }
 
-func priority(p *corev1.Pod) int32 {
-	if p.Spec.Priority == nil {
-		return 0
-	}
-	return *p.Spec.Priority
+// mayPreempt reports whether h may take the place of victim. Batch pods give way
+// even to a pod whose policy is never to preempt.
+func (h *holder) mayPreempt(victim *holder) bool {
+	return api.GetPriority(victim.Pod.Pod) < api.GetPriority(h.Pod.Pod) && (victim.batch || !neverPreempts(h.Pod.Pod))
+}
+
+func neverPreempts(p *corev1.Pod) bool {
+	return p.Spec.PreemptionPolicy != nil && *p.Spec.PreemptionPolicy == corev1.PreemptNever
 }
 
 // budgets count what preemption may still take of each disruption budget.
@@ -91,12 +96,12 @@ func (o *offer) better(than *offer) bool {
 // keeps that room for it.
 func preempt(nodes []*room, b *budgets, c *candidate, d *Decision) {
 	p := d.Pod
-	if p.Spec.PreemptionPolicy != nil && *p.Spec.PreemptionPolicy == corev1.PreemptNever {
+	if c.batch {
 		return
 	}
 	var best *offer
 	for _, r := range nodes {
-		if r.exclude(p.Pod) != "" {
+		if neverPreempts(p.Pod) && r.batch.pods == 0 || r.exclude(p.Pod) != "" {
 			continue
 		}
 		if o := r.makeRoom(c, b); o != nil && (best == nil || o.better(best)) {
@@ -124,9 +129,9 @@ func preempt(nodes []*room, b *budgets, c *candidate, d *Decision) {
 // makeRoom says which pods of lower priority must go for p to fit; nil when it
 // would not fit without all of them.
 func (r *room) makeRoom(p *candidate, b *budgets) *offer {
-	after := &room{allocatable: r.allocatable, used: r.used, pods: r.pods, addresses: r.addresses, maxPods: r.maxPods}
+	after := &room{allocatable: r.allocatable, used: r.used, batch: r.batch, pods: r.pods, addresses: r.addresses, maxPods: r.maxPods}
 	after.used.others = maps.Clone(r.used.others)
-	fits := func() bool { return len(after.full(p.need)) == 0 && p.filter(r.node) == "" }
+	fits := func() bool { return len(after.full(p.need, p.batch)) == 0 && p.filter(r.node) == "" }
 	removed := map[int]bool{}
 	remove := func(i int) {
 		after.count(&r.holders[i], -1)
@@ -145,7 +150,7 @@ func (r *room) makeRoom(p *candidate, b *budgets) *offer {
 	}()
 	var lower []int
 	for i, h := range r.holders {
-		if priority(h.Pod.Pod) >= priority(p.Pod.Pod) {
+		if !p.mayPreempt(&h) {
 			continue
 		}
 		if remove(i); !h.leaving {
@@ -165,7 +170,7 @@ func (r *room) makeRoom(p *candidate, b *budgets) *offer {
 	}
 	slices.SortStableFunc(lower, func(i, j int) int {
 		a, c := r.holders[i].Pod, r.holders[j].Pod
-		return cmp.Or(cmp.Compare(promised(i), promised(j)), cmp.Compare(priority(c.Pod), priority(a.Pod)), a.CreationTimestamp.Compare(c.CreationTimestamp.Time))
+		return cmp.Or(cmp.Compare(promised(i), promised(j)), cmp.Compare(api.GetPriority(c.Pod), api.GetPriority(a.Pod)), a.CreationTimestamp.Compare(c.CreationTimestamp.Time))
 	})
 	o := &offer{room: r}
 	for _, i := range lower {
@@ -177,10 +182,10 @@ func (r *room) makeRoom(p *candidate, b *budgets) *offer {
 		if o.victims = append(o.victims, i); promised(i) == 0 {
 			o.violations++
 		}
-		if n := priority(h.Pod.Pod); len(o.victims) == 1 || n > o.highest {
+		if n := api.GetPriority(h.Pod.Pod); len(o.victims) == 1 || n > o.highest {
 			o.highest = n
 		}
-		o.sum += int64(priority(h.Pod.Pod)) + 1<<31 // each counts, whatever its priority
+		o.sum += int64(api.GetPriority(h.Pod.Pod)) + 1<<31 // each counts, whatever its priority
 		if h.CreationTimestamp.After(o.youngest) {
 			o.youngest = h.CreationTimestamp.Time
 		}

@@ -90,6 +90,7 @@ type room struct {
 	node        *corev1.Node
 	allocatable amounts
 	used        amounts
+	batch       batchShare
 	// pods have not ended; addresses are held by all.
 	pods, addresses, maxPods int
 	workloads                map[string]int
@@ -106,7 +107,7 @@ func newRoom(n *corev1.Node, bound []holder, namespaces []*corev1.Namespace) *ro
 	if len(offer) == 0 {
 		offer = n.Status.Capacity
 	}
-	r := &room{node: n, allocatable: toAmounts(offer), used: toAmounts(nil), maxPods: defaultPods, workloads: map[string]int{}}
+	r := &room{node: n, allocatable: toAmounts(offer), used: toAmounts(nil), batch: newBatchShare(n), maxPods: defaultPods, workloads: map[string]int{}}
 	r.ready, r.diskPressure, r.memoryPressure = affinity.IsReady(n), hasCondition(n, corev1.NodeDiskPressure), hasCondition(n, corev1.NodeMemoryPressure)
 	if q, ok := offer[corev1.ResourcePods]; ok {
 		r.maxPods = int(q.Value())
@@ -124,6 +125,9 @@ func (r *room) count(h *holder, delta int) {
 	r.pods += delta
 	for _, n := range h.need {
 		r.used.add(n.name, int64(delta)*n.amount)
+	}
+	if h.batch {
+		r.batch.count(h.need, delta)
 	}
 }
 
@@ -146,7 +150,7 @@ func (r *room) refuse(c *candidate) []refusal {
 	if why := cmp.Or(r.exclude(c.Pod.Pod), c.filter(r.node)); why != "" {
 		return []refusal{why}
 	}
-	return r.full(c.need)
+	return r.full(c.need, c.batch)
 }
 
 // exclude returns why the node is not for the pod, however much room it has.
@@ -174,8 +178,8 @@ func toleratesPressure(p *corev1.Pod, key string) bool {
 	return ok
 }
 
-// full returns what the node has too little of.
-func (r *room) full(need []request) []refusal {
+// full returns what the node has too little of for a batch pod, or a service.
+func (r *room) full(need []request, batch bool) []refusal {
 	var why []refusal
 	if r.pods >= r.maxPods {
 		why = append(why, "too many pods")
@@ -183,8 +187,8 @@ func (r *room) full(need []request) []refusal {
 		why = append(why, "no free pod IP")
 	}
 	for _, n := range need {
-		if n.amount > 0 && n.amount > r.allocatable.get(n.name)-r.used.get(n.name) {
-			why = append(why, refusal("insufficient "+string(n.name)))
+		if n.amount > 0 && n.amount > r.computeFree(n.name, batch) {
+			why = append(why, r.describeShortage(n.name, batch))
 		}
 	}
 	return why
@@ -206,7 +210,7 @@ func (r *room) score(need []request, owner string, most int) float64 {
 					left -= n.amount
 				}
 			}
-			free += float64(left) / float64(total)
+			free += float64(max(left, 0)) / float64(total) // batch pods may overcommit
 			kinds++
 		}
 	}

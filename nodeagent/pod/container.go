@@ -13,7 +13,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/console"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/probe"
@@ -201,7 +200,7 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id, image s
 		Command: env.expandAll(spec.Command), Args: env.expandAll(spec.Args),
 		Env: env.list(), WorkingDir: spec.WorkingDir, Mounts: mounts,
 	}
-	c.Resources = convertResources(spec.Resources, podstate.QOSClass(w.pod), w.o.Allocatable.Memory().Value())
+	c.Resources = convertResources(spec.Resources, w.pod, w.o.Allocatable.Memory().Value())
 	applySecurity(&c, valueOf(w.pod.Spec.SecurityContext), valueOf(spec.SecurityContext))
 	return c, nil
 }

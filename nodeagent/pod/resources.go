@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -14,6 +16,9 @@ import (
 func sumPodResources(p *corev1.Pod) runtime.Resources {
 	requests, limits := resourcehelper.PodRequests(p, resourcehelper.PodResourcesOptions{}), resourcehelper.PodLimits(p, resourcehelper.PodResourcesOptions{})
 	r := runtime.Resources{RequestMilliCPU: requests.Cpu().MilliValue(), MemoryBytes: limits.Memory().Value()}
+	if api.IsBatch(p) {
+		r.RequestMilliCPU = 0 // the lowest weight
+	}
 	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
 		if c.Resources.Limits.Memory().IsZero() {
 			r.MemoryBytes = 0
@@ -22,14 +27,15 @@ func sumPodResources(p *corev1.Pod) runtime.Resources {
 	return r
 }
 
-// convertResources ranks containers for the OOM killer as Kubernetes does.
-func convertResources(c corev1.ResourceRequirements, class corev1.PodQOSClass, nodeMemory int64) runtime.Resources {
+// convertResources ranks containers for the OOM killer as Kubernetes does, and
+// those of batch pods first.
+func convertResources(c corev1.ResourceRequirements, p *corev1.Pod, nodeMemory int64) runtime.Resources {
 	r := runtime.Resources{MilliCPU: c.Limits.Cpu().MilliValue(), MemoryBytes: c.Limits.Memory().Value(), RequestMilliCPU: c.Requests.Cpu().MilliValue()}
-	switch class {
-	case corev1.PodQOSGuaranteed:
-		r.OOMScoreAdj = -997
-	case corev1.PodQOSBestEffort:
+	switch class := podstate.QOSClass(p); {
+	case class == corev1.PodQOSBestEffort || api.IsBatch(p):
 		r.OOMScoreAdj = 1000
+	case class == corev1.PodQOSGuaranteed:
+		r.OOMScoreAdj = -997
 	default:
 		r.OOMScoreAdj = int(min(max(1000-1000*c.Requests.Memory().Value()/max(1, nodeMemory), 3), 999))
 	}

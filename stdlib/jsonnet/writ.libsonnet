@@ -97,6 +97,7 @@ local taskFields(name, spec) = workload.fields(name, spec) {
   completions: c.count,
   parallelism: c.count,
   restart: c.oneOf(['Never', 'OnFailure']),
+  tier: c.oneOf(['batch']),
 };
 
 // task is the spec of a job.
@@ -105,7 +106,7 @@ local task(s, template) = {
   [if std.objectHas(s, 'timeout') then 'activeDeadlineSeconds']: s.timeout,
   [if std.objectHas(s, 'completions') then 'completions']: s.completions,
   [if std.objectHas(s, 'parallelism') then 'parallelism']: s.parallelism,
-  template: template,
+  template: if std.objectHas(s, 'tier') then template { metadata+: { annotations+: { 'writ.dev/tier': s.tier } } } else template,
 };
 
 {

@@ -46,7 +46,7 @@ type Options struct {
 	Settings render.Kubernetes
 	// Synced says that the sync controller applies the result, and so runs its schedules.
 	Synced bool
-	// GetService reads a Service from the cluster, and returns the zero Object if it
+	// GetService reads a Service or a PriorityClass from the cluster, and returns the zero Object if it
 	// does not exist. It is nil without a cluster.
 	GetService func(object.Key) (object.Object, error)
 }
@@ -88,7 +88,7 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	default:
 		steps = []func(){c.warnOfSkipped}
 	}
-	for _, step := range append(steps, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
+	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
 		if step(); len(errs) == 0 {
 			errs = slices.Clip(c.errs)
 		}

@@ -11,6 +11,9 @@ import (
 // matchFailurePolicy returns the action of the first rule that a failed pod matches,
 // and a description of the match. Without a match the action is Count.
 func matchFailurePolicy(job *batchv1.Job, q pod) (batchv1.PodFailurePolicyAction, string) {
+	if isDisruptedBatch(q.Pod) {
+		return batchv1.PodFailurePolicyActionIgnore, ""
+	}
 	if policy := job.Spec.PodFailurePolicy; policy != nil {
 		for i, rule := range policy.Rules {
 			if match := matchFailureRule(rule, q); match != "" {

@@ -11,6 +11,16 @@ import (
 	"time"
 )
 
+func burnCPU(total time.Duration) {
+	read := func() time.Duration {
+		var u syscall.Rusage
+		check(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	for end := read() + total; read() < end; {
+	}
+}
+
 // runSteps runs commands such as "append FILE TEXT" and exits if one fails.
 func runSteps(steps []string) {
 	signals := make(chan os.Signal, 1)
@@ -46,6 +56,16 @@ func runSteps(steps []string) {
 			mebibytes, err := strconv.Atoi(w[1])
 			check(err)
 			defer goruntime.KeepAlive(strings.Repeat("x", mebibytes<<20))
+		case "burn": // for this much CPU time
+			total, err := time.ParseDuration(w[1])
+			check(err)
+			burnCPU(total)
+		case "load": // this many millicores, without end
+			millicores, err := strconv.Atoi(w[1])
+			check(err)
+			for range time.Tick(100 * time.Millisecond) {
+				burnCPU(time.Duration(millicores) * 100 * time.Microsecond)
+			}
 		case "exit":
 			code, err := strconv.Atoi(w[1])
 			check(err)

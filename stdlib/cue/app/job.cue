@@ -90,6 +90,9 @@ package app
 	// restart is the restart policy: "Never" replaces a failed pod and keeps
 	// its logs; "OnFailure" restarts the container in the same pod.
 	restart: *"Never" | "OnFailure" | error("restart must be \"Never\" or \"OnFailure\"")
+	// tier "batch" runs the pods in what services request and do not use. They
+	// have the lowest priority and are evicted first, which costs no retry.
+	tier?: "batch" | error("tier must be \"batch\"")
 
 	_pod: {restartPolicy: restart, ...}
 	_template: _
@@ -101,5 +104,6 @@ package app
 		if completions != _|_ {"completions": completions}
 		if parallelism != _|_ {"parallelism": parallelism}
 		template: _template
+		if tier != _|_ {template: {metadata: {annotations: {"writ.dev/tier": tier, ...}, ...}, ...}}
 	}
 }

@@ -46,7 +46,11 @@ func (s *server) readPods(ctx context.Context, r request) (view, error) {
 		known.Objects = slices.Concat(owned, events.Items) // they add detail; readEvents reports a failure
 	}
 	v.addNote("%s: %s", r.Kind, converge.Of(owned[0], known).Message)
+	if t, _ := api.PodTemplate(owned[0]); t != nil && t.Annotations[api.AnnotationTier] == api.TierBatch {
+		v.addNote("Tier: batch. Its pods have the lowest priority and are evicted first.")
+	}
 	v.Empty = "It has no pods."
+	reclaimable := map[string]string{} // by node
 	for _, o := range slices.DeleteFunc(slices.Clone(owned), func(o object.Object) bool { return !api.Pod.Is(o) }) {
 		p, err := api.Decode[corev1.Pod](o)
 		if err != nil {
@@ -60,10 +64,28 @@ func (s *server) readPods(ctx context.Context, r request) (view, error) {
 		if status.State != converge.Done {
 			state.Detail = status.Message
 		}
-		v.addRow(linkPod(r.Key, p.Name), state, cell{Text: fmt.Sprint(restarts)}, cell{Text: p.Spec.NodeName, Class: "dim"}, formatAge(p.CreationTimestamp.Time))
+		node := p.Spec.NodeName
+		if _, ok := reclaimable[node]; !ok && node != "" && api.IsBatch(p) && !s.Kubernetes {
+			reclaimable[node] = s.describeReclaimable(ctx, node)
+		}
+		v.addRow(linkPod(r.Key, p.Name), state, cell{Text: fmt.Sprint(restarts)}, cell{Text: node, Detail: reclaimable[node], Class: "dim"}, formatAge(p.CreationTimestamp.Time))
 	}
 	slices.SortStableFunc(v.Rows, func(a, b []cell) int { return rankTone(a[1].Class) - rankTone(b[1].Class) })
 	return v.limitRows(maxRows), nil
+}
+
+// describeReclaimable is empty if the node does not reclaim, or the user may not read it.
+func (s *server) describeReclaimable(ctx context.Context, node string) string {
+	o, err := s.Client.Get(ctx, api.Node.Key("", node))
+	if err != nil {
+		return ""
+	}
+	n, err := api.Decode[corev1.Node](o)
+	if err != nil || !api.CanReclaim(n) {
+		return ""
+	}
+	cpu, memory := n.Status.Allocatable[api.ResourceReclaimableCPU], n.Status.Allocatable[api.ResourceReclaimableMemory]
+	return fmt.Sprintf("reclaimable: %s CPU, %s memory", &cpu, &memory)
 }
 
 // findStatusEndpoint returns nil if no Monitor declares one.
