@@ -30,14 +30,7 @@ func (s *podSet) admit(p *corev1.Pod) rejection {
 	if p.Status.StartTime != nil || p.DeletionTimestamp != nil || podstate.Ended(p) {
 		return rejection{}
 	}
-	var others []*corev1.Pod
-	s.mu.Lock()
-	for _, h := range s.pods {
-		if h.isActive() && !h.removed {
-			others = append(others, h.pod)
-		}
-	}
-	s.mu.Unlock()
+	others := s.listAdmitted()
 	if checkFit(s.a.node.latest.Load(), p, others) == (rejection{}) {
 		return rejection{}
 	}
@@ -48,6 +41,18 @@ func (s *podSet) admit(p *corev1.Pod) rejection {
 		s.a.log.Warn("get node", "error", err.Error())
 	}
 	return checkFit(s.a.node.latest.Load(), p, others)
+}
+
+// listAdmitted returns the admitted pods that have neither ended nor been removed.
+func (s *podSet) listAdmitted() (pods []*corev1.Pod) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.pods {
+		if h.isActive() && !h.removed {
+			pods = append(pods, h.pod)
+		}
+	}
+	return pods
 }
 
 // isActive reports whether the pod may have containers. podSet.mu is held.

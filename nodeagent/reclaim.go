@@ -24,9 +24,10 @@ const (
 	// reclaimPeriod is the time between samples on a node with batch pods.
 	reclaimPeriod = time.Second
 	// defaultWarmUp is how long a service counts with its request after a container
-	// starts. It is also the least time from a write of the Node to an increase.
+	// starts. It is also the least time between increases of the amounts.
 	defaultWarmUp = time.Minute
 	// warmUpSamples is the number of samples per warm-up on a node without batch pods.
+	// CPU is averaged over the same time on all nodes.
 	warmUpSamples = 6
 	// maxSampleAge is when usage becomes stale.
 	maxSampleAge = 30 * time.Second
@@ -50,7 +51,8 @@ func (o reclaimOffer) listResources() corev1.ResourceList {
 // podHistory is what the reclaimer remembers of a pod.
 type podHistory struct {
 	cpu, memory peakWindow
-	// containers are the IDs of those that were measured, unchanged since since.
+	cpuMean     cpuAverage
+	// containers are the IDs of those that were measured, and since is when they last changed.
 	containers     []string
 	created, since time.Time
 	// evicted is set before the pod's status says so.
@@ -88,7 +90,7 @@ func (r *reclaimer) run(ctx context.Context) {
 	// Sharing the agent's meter would shorten the window of the metrics API.
 	m := &meter{machine: inspectUsage, containers: r.a.o.Runtime.Usage}
 	for ; ctx.Err() == nil; sleep(ctx, reclaimPeriod) {
-		pods := slices.DeleteFunc(r.a.pods.hosted(), podstate.Ended)
+		pods := r.a.pods.listAdmitted()
 		if !slices.ContainsFunc(pods, api.IsBatch) && time.Since(r.offer.Load().at) < r.warmUp/warmUpSamples {
 			continue
 		}
@@ -142,7 +144,8 @@ func (r *reclaimer) recordSample(pods []*corev1.Pod, sample *metered) (cpu, memo
 			h.containers, h.since = measured, sample.at
 		}
 		age, settled := sample.at.Sub(h.created), sample.at.Sub(h.since) >= r.warmUp
-		c.peak, m.peak, c.settled, m.settled = h.cpu.record(age, c.used), h.memory.record(age, m.used), settled, settled
+		c.peak, c.settled = h.cpu.record(age, h.cpuMean.record(c.used, sample.window, r.warmUp/warmUpSamples)), settled
+		m.peak, m.settled = h.memory.record(age, m.used), settled
 		if api.IsBatch(p) {
 			cpu.batch, memory.batch = append(cpu.batch, c), append(memory.batch, m)
 		} else {
@@ -173,14 +176,15 @@ func (r *reclaimer) chooseEvictions(cpu, memory nodeLoad, now time.Time) (corev1
 
 // advertise keeps the reclaimable amounts in the Node's status.
 func (r *reclaimer) advertise(ctx context.Context) {
-	var writtenAt time.Time
+	// Decreases do not set raisedAt, or those of one resource could hold back the other.
+	var raisedAt time.Time
 	for ; ctx.Err() == nil; sleep(ctx, reclaimPeriod) {
 		offer := *r.offer.Load()
 		if time.Since(offer.at) > maxSampleAge || r.a.pods.pressure.has(corev1.NodeMemoryPressure) {
 			offer = reclaimOffer{}
 		}
 		live := r.a.node.latest.Load()
-		changes := listOfferChanges(live.Status.Allocatable, offer, time.Since(writtenAt) >= r.warmUp)
+		changes, rises := listOfferChanges(live.Status.Allocatable, offer, time.Since(raisedAt) >= r.warmUp)
 		if len(changes) == 0 {
 			continue
 		}
@@ -188,19 +192,23 @@ func (r *reclaimer) advertise(ctx context.Context) {
 			r.a.log.Debug("write reclaimable resources", "error", err.Error())
 			continue // The next heartbeat resolves a write conflict.
 		}
-		writtenAt = time.Now()
+		if rises {
+			raisedAt = time.Now()
+		}
 	}
 }
 
 // listOfferChanges returns the amounts to write: all that fall or are missing, and
 // those that rise if mayRise is set.
-func listOfferChanges(advertised corev1.ResourceList, offer reclaimOffer, mayRise bool) corev1.ResourceList {
-	changes := offer.listResources()
-	maps.DeleteFunc(changes, func(name corev1.ResourceName, want resource.Quantity) bool {
+func listOfferChanges(advertised corev1.ResourceList, offer reclaimOffer, mayRise bool) (changes corev1.ResourceList, rises bool) {
+	changes = corev1.ResourceList{}
+	for name, want := range offer.listResources() {
 		have, ok := advertised[name]
-		return ok && (want.Cmp(have) == 0 || want.Cmp(have) > 0 && !mayRise)
-	})
-	return changes
+		if order := want.Cmp(have); !ok || order < 0 || order > 0 && mayRise {
+			changes[name], rises = want, rises || order > 0
+		}
+	}
+	return changes, rises
 }
 
 func (r *reclaimer) writeAllocatable(ctx context.Context, n *corev1.Node, changes corev1.ResourceList) error {

@@ -2,6 +2,7 @@ package nodeagent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -107,7 +108,12 @@ func TestContainerdReclaim(t *testing.T) {
 	c := newReclaimCluster(t, time.Second)
 	web := c.createService("web", "await /v/grow, allocate 300, wait", "{cpu: 500m, memory: 768Mi}")
 	c.createJob("crunch", true, 1, "cat /proc/self/oom_score_adj, allocate 20, wait", "{cpu: 500m, memory: 760Mi}")
-	c.eventually("the Job has a pod", func() error { return containsAll(fmt.Sprint(len(c.listPods("crunch"))), []string{"1"}) })
+	c.eventually("the Job has a pod", func() error {
+		if len(c.listPods("crunch")) == 0 {
+			return errors.New("there is none")
+		}
+		return nil
+	})
 	batch := c.listPods("crunch")[0]
 	c.awaitStatus(batch, "insufficient free or reclaimable memory")
 	c.running(batch)
@@ -144,7 +150,7 @@ func BenchmarkReclaim(b *testing.B) {
 	for _, name := range []string{"service-a", "service-b"} {
 		c.createService(name, "allocate 150, load 150", "{cpu: 300m, memory: 300Mi}")
 	}
-	time.Sleep(defaultWarmUp / 2)
+	time.Sleep(defaultWarmUp * 9 / 4) // the service that warms up last may need a second increase
 	c.awaitReclaimable(api.ResourceReclaimableCPU, "1m")
 	jobs := 0
 	countCompleted := func(batch bool) float64 {
@@ -153,6 +159,9 @@ func BenchmarkReclaim(b *testing.B) {
 		c.createJob(name, batch, 12, "burn 200ms", "{cpu: 100m, memory: 32Mi}")
 		time.Sleep(phase)
 		completed := c.readJobStatus(name).Succeeded
+		n, err := get[corev1.Node](b.Context(), c.system, api.Node.Key("", nodeName))
+		c.must(err)
+		b.Logf("batch tier %v: %d pods completed, %s CPU reclaimable", batch, completed, new(n.Status.Allocatable[api.ResourceReclaimableCPU]))
 		c.must(c.system.Delete(b.Context(), api.Job.Key("default", name), ""))
 		c.eventually("the Job's pods have ended", func() (err error) {
 			for _, p := range c.listPods(name + "-") {

@@ -42,6 +42,22 @@ func (w *peakWindow) record(age time.Duration, used int64) (peak int64) {
 	return peak
 }
 
+// cpuAverage turns samples of any length into means over at least a fixed time. A shorter
+// burst would inflate a peak, although CPU weights let it through without help.
+type cpuAverage struct {
+	sum, mean int64
+	length    time.Duration
+}
+
+// record adds a sample, and returns the last complete mean.
+func (a *cpuAverage) record(used int64, length, least time.Duration) int64 {
+	a.sum, a.length = a.sum+used*length.Milliseconds(), a.length+length
+	if a.length >= least {
+		*a = cpuAverage{mean: a.sum / max(a.length.Milliseconds(), 1)}
+	}
+	return a.mean
+}
+
 // podLoad is what a pod requests and uses.
 type podLoad struct {
 	pod                   *corev1.Pod

@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ const batchClass = "writ-batch"
 // counting as a Job's failures. Their requests stay.
 func (c *compiler) compileBatchTier() {
 	for _, d := range c.documents {
+		if !bytes.Contains(d.Object.JSON(), []byte(api.AnnotationTier)) {
+			continue // without decoding it
+		}
 		template, path := api.PodTemplate(d.Object)
 		if template == nil || template.Annotations[api.AnnotationTier] != api.TierBatch {
 			continue
