@@ -147,6 +147,7 @@ func BenchmarkReclaim(b *testing.B) {
 	}
 	const phase = 30 * time.Second
 	c := newReclaimCluster(b, 0)
+	c.daemon.PrioritizeCPU() // or the node may not get the one CPU that it offers
 	for _, name := range []string{"service-a", "service-b"} {
 		c.createService(name, "allocate 150, load 150", "{cpu: 300m, memory: 300Mi}")
 	}

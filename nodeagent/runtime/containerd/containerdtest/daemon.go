@@ -136,6 +136,12 @@ func (d *Daemon) LimitMemory(limit int64) {
 	d.check(d.cgroup.Create(&specs.LinuxResources{Memory: &specs.LinuxMemory{Limit: &limit}}))
 }
 
+// PrioritizeCPU gives all pods together the highest CPU weight, so that a benchmark
+// depends less on the machine's other work. Its pods must bound their own use.
+func (d *Daemon) PrioritizeCPU() {
+	d.check(d.cgroup.Create(&specs.LinuxResources{CPU: &specs.LinuxCPU{Shares: new(uint64(1 << 18))}}))
+}
+
 // RemovePods purges every agent directory that has used the daemon. Call it
 // before deleting one that is outside Dir.
 func (d *Daemon) RemovePods() {
