@@ -170,3 +170,16 @@ func TestSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestHashedConfigMapsAreOneChange(t *testing.T) {
+	version := func(name, color string) string {
+		return fmt.Sprintf(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":%q,"namespace":"shop"},"data":{"color":%q,"size":"same"}}`, name, color)
+	}
+	r := compare(t, review.Pair{
+		Old: bundle(t, version("web-0123456789", "red"), version("flags-production", "red")),
+		New: bundle(t, version("web-abcdef0123", "blue"), version("flags-regression", "red")),
+	})
+	if text, _ := r.Markdown(review.MaxComment); r.Summary() != "1 added, 1 changed, 1 removed" || !strings.Contains(text, "+ .data.color: blue") {
+		t.Errorf("got:\n%s", text)
+	}
+}

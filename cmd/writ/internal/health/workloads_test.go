@@ -40,6 +40,12 @@ func TestWorkloadRules(t *testing.T) {
 			{Type: appsv1.DeploymentProgressing, Status: status, Reason: reason, LastUpdateTime: metav1.NewTime(now)},
 		}}}}
 	}
+	held := func(overdue time.Duration) []*appsv1.Deployment {
+		d := deployment(1, "True", "ReplicaSetUpdated")
+		d[0].Annotations = map[string]string{api.AnnotationCanaryState: `{"stable": "web-1", "due": "` + now.Add(-overdue).Format(time.RFC3339) + `"}`}
+		d[0].Spec.MinReadySeconds = 365 * 24 * 3600
+		return d
+	}
 	job := func(ownerKind string, age time.Duration, outcome batchv1.JobConditionType) *batchv1.Job {
 		return &batchv1.Job{ObjectMeta: newMeta(ownerKind, "web", age), Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: outcome, Status: corev1.ConditionTrue}}}}
 	}
@@ -80,6 +86,8 @@ func TestWorkloadRules(t *testing.T) {
 		"unavailable": {WorkloadFacts{Deployments: deployment(0, "True", "NewReplicaSetAvailable")}, "WorkloadUnavailable Deployment a/web"},
 		"rollout":     {WorkloadFacts{Deployments: deployment(0, "True", "ReplicaSetUpdated")}, ""},
 		"stuck":       {WorkloadFacts{Deployments: deployment(1, "False", "ProgressDeadlineExceeded")}, "RolloutStuck Deployment a/web"},
+		"canary":      {WorkloadFacts{Deployments: held(time.Second)}, ""},
+		"held canary": {WorkloadFacts{Deployments: held(2 * time.Minute)}, "CanaryHeld Deployment a/web"},
 		"crashing rollout": {WorkloadFacts{Deployments: deployment(0, "True", "ReplicaSetUpdated"), Pods: []*corev1.Pod{
 			newPod("ReplicaSet", "p", 0, crashing...), newPod("ReplicaSet", "q", 0, crashing...),
 		}}, "CrashLoop Deployment a/web"},
