@@ -50,12 +50,13 @@ func DescribeCanary(live object.Object) string {
 // step, so that no apply can be evaluating it.
 func IsCanaryAbandoned(live object.Object, now time.Time) bool {
 	s := canary.ReadState(live)
-	return s != nil && now.Sub(s.Due) > MaxCanaryGap
+	return s != nil && now.Sub(s.Due) > maxAbsence
 }
 
 // planCanaries adds a stage before each commit that has Deployments with a canary.
 // A rollback and a drift correction have none.
 func (p *planner) planCanaries(ctx context.Context) error {
+	p.describeHolds(ctx)
 	if p.options.Rollback > 0 || !slices.ContainsFunc(p.items, (*item).declaresCanary) {
 		return nil
 	}
@@ -118,7 +119,7 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 	}
 	held := canary.ReadState(it.live)
 	if it.Action != Replace && held == nil && restarts(it) == "" {
-		p.warnAboutUntested(it, nil, "reaches %s without a canary; rename it with each change, as the library's config does")
+		p.warnAboutUntested(it, false)
 		return nil, nil
 	}
 	why, err := p.explainSkippedCanary(ctx, it, held)
@@ -148,7 +149,10 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 	if last := p.release.spec.Canary; last.HasFailed(it.Key) && last.Digest == p.bundle.Digest {
 		p.warnings = append(p.warnings, "the last canary of these documents failed: "+last.Failure)
 	}
-	p.warnAboutUntested(it, c, "changes only after the canary of %s; to test the change, give it a new name")
+	if _, n := pods(it.live); int64(slices.Max(c.ListSteps())) > n {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s has %d replicas, so no step of its canary has more new pods", it.Key, n))
+	}
+	p.warnAboutUntested(it, true)
 	return c, nil
 }
 
@@ -179,19 +183,41 @@ func (p *planner) explainSkippedCanary(ctx context.Context, it *item, held *cana
 }
 
 // warnAboutUntested names the changes that reach a Deployment's pods, but not in a canary.
-func (p *planner) warnAboutUntested(deployment *item, c *Canary, format string) {
+func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 	spec, _ := pods(deployment.doc)
 	if spec == nil {
 		return
 	}
 	references := api.ListPodReferences(deployment.Key.Namespace, spec)
 	for _, it := range p.items {
-		if it.Action != Update || api.ServiceAccount.Is(it.doc) || isLiveConfig(it.doc) {
-			continue
+		isRead := it.Action == Update && (api.ConfigMap.Is(it.doc) || api.Secret.Is(it.doc)) &&
+			slices.ContainsFunc(references, func(r api.PodReference) bool { return r.Key == it.Key })
+		format := ""
+		switch {
+		case !hasCanary && isRead && !isLiveConfig(it.doc):
+			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
+		case !hasCanary:
+		case isRead && isLiveConfig(it.doc):
+			format = "%s changes only after the canary of %s; apply the two changes one after the other"
+		case isRead, it.Action == Update && givesAccessTo(it.doc, deployment.Key) && changesSpec(it.ObjectPlan):
+			format = "%s changes only after the canary of %s; to test the change, give it a new name"
+		case it.Action == Delete && givesAccessTo(it.live, deployment.Key):
+			format = "%s is deleted only after the canary of %s, which still has that access"
 		}
-		isRead := slices.ContainsFunc(references, func(r api.PodReference) bool { return r.Key == it.Key }) && !api.PersistentVolumeClaim.Is(it.doc)
-		if isRead || c != nil && givesAccessTo(it.doc, c.Key) && changesSpec(it.ObjectPlan) {
-			p.warnings = append(p.warnings, it.Key.String()+" "+fmt.Sprintf(format, deployment.Key))
+		if format != "" {
+			p.warnings = append(p.warnings, fmt.Sprintf(format, it.Key, deployment.Key))
+		}
+	}
+}
+
+// describeHolds explains the changes that return a held Deployment to its old pods.
+func (p *planner) describeHolds(ctx context.Context) {
+	for _, it := range p.items {
+		if held := canary.ReadState(it.live); held != nil && it.Action == Update {
+			sets, _ := canary.ListSets(ctx, p.client, it.live) // without them the plan counts all pods
+			if s := canary.FindSet(sets, it.result); s != nil && s.Name == held.Stable {
+				it.Why, it.endsCanary = "the pods of its canary are removed, and the old ones stay", true
+			}
 		}
 	}
 }

@@ -283,6 +283,8 @@ type item struct {
 	retainedFor int64
 	// moved says that Options.Mover lets the release adopt the object.
 	moved bool
+	// endsCanary says that a held Deployment returns to the template of its old pods.
+	endsCanary bool
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.
@@ -331,7 +333,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err
 	}
-	p.describeLiveConfigs()
+	if err := p.planLiveConfigs(ctx); err != nil {
+		return nil, err
+	}
 	plan.Objects = slices.Grow(plan.Objects, len(p.items))
 	for _, it := range p.items {
 		plan.Objects = append(plan.Objects, it.ObjectPlan)

@@ -21,6 +21,7 @@ import (
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 )
 
 // Nodes refresh a pod's files about once a minute, and at once when its annotations
@@ -76,10 +77,20 @@ func listConfigMounts(spec *corev1.PodSpec) (mounts []configMount) {
 	return mounts
 }
 
-// describeLiveConfigs says what a change of a live ConfigMap does, and where it does not arrive.
-func (p *planner) describeLiveConfigs() {
+// planLiveConfigs says what a change of a live ConfigMap does, and where it does not arrive.
+func (p *planner) planLiveConfigs(ctx context.Context) error {
+	checked := map[string]bool{}
 	for _, source := range p.items {
-		if source.Action != Update || !isLiveConfig(source.doc) {
+		if !isLiveConfig(source.doc) {
+			continue
+		}
+		if namespace := source.Key.Namespace; !checked[namespace] {
+			checked[namespace] = true
+			if _, err := p.client.List(ctx, api.Pod, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=none"}); apierrors.IsForbidden(err) {
+				return diag.List{{Code: "FORBIDDEN", Pos: source.Pos, Object: source.Key.String(), Message: "live configuration needs the rights to list and update pods", Hint: "ask for the role edit"}}
+			}
+		}
+		if source.Action != Update {
 			continue
 		}
 		source.Why = cmp.Or(source.Why, "running pods get the new files")
@@ -91,6 +102,7 @@ func (p *planner) describeLiveConfigs() {
 			}
 		}
 	}
+	return nil
 }
 
 // deliverConfigs refreshes the pods that mount a live ConfigMap of the release, and waits

@@ -6,6 +6,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/risk"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -29,6 +30,9 @@ func (o ObjectPlan) alignChanges() []FieldChange {
 	var out []FieldChange
 	for _, c := range display.AlignLists(o.baseObject(), changes) {
 		shown := o.Changes[c.Source]
+		if c.New == nil && c.Path == api.FieldPath(".metadata.annotations", api.AnnotationCanaryState) {
+			continue // Writ's own bookkeeping
+		}
 		for _, shown.Change = range lower.ExplainChange(c.Change) {
 			out = append(out, shown)
 		}

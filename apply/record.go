@@ -26,7 +26,11 @@ func (cm *commit) records(ctx context.Context) error {
 	}
 	if !cm.same(rec, cm.release.object) {
 		m := Moved{Key: k, What: "was applied again"}
-		if !cm.release.object.IsZero() {
+		if c := cm.release.spec.Canary; c != nil && c.Failure != "" {
+			m.What = "had a canary that failed"
+		} else if c != nil {
+			m.What = "began a canary"
+		} else if !cm.release.object.IsZero() {
 			m.By = fmt.Sprintf("%s (revision %d, at %s)", orSomebody(cm.release.spec.AppliedBy), cm.release.spec.Revision, cm.release.spec.AppliedAt.UTC().Format("2006-01-02 15:04:05"))
 		}
 		cm.moved = append(cm.moved, m)

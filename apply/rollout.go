@@ -115,6 +115,9 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 func (it *item) planRollout() Rollout {
 	_, had := pods(it.live)
 	_, has := pods(it.result)
+	if it.endsCanary {
+		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + number(it.live, "status", "updatedReplicas", 0)}
+	}
 	if it.Action == Replace {
 		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: strings.TrimSuffix(it.Why, inPlace), Pos: it.Pos}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -30,20 +31,22 @@ const (
 	codeCanary = "CANARY"
 	// ReasonCanary is that of a Deployment's Progress during its canary.
 	ReasonCanary = "Canary"
-	// MaxCanaryGap is how long a canary may go unobserved before its step starts over.
-	MaxCanaryGap = time.Minute
+	// A longer time between two observations counts as waiting. A controller plans in between.
+	maxObservationGap, maxPollGap = 15 * time.Second, 30 * time.Second
+	// maxAbsence is how long a controller may be away before the step starts over.
+	maxAbsence = time.Minute
 )
 
-// MetricsClient reads metrics and alerts. *client.Client implements it.
+// MetricsClient reads metrics, alerts and logs. *client.Client implements it.
 type MetricsClient = canary.Metrics
 
 // CanaryOptions control PhaseCanary.
 type CanaryOptions struct {
 	// Metrics defaults to the Run's client.
 	Metrics MetricsClient
-	// Continues says that a Run with Poll has observed the canary within MaxCanaryGap.
-	// Otherwise the current step starts over.
-	Continues bool
+	// ObservedAt is when a Run with Poll last left the canary running. Unless that is
+	// recent, the current step starts over.
+	ObservedAt time.Time
 }
 
 // CanaryError means that an apply stopped in PhaseCanary. Either the canary has failed
@@ -86,6 +89,12 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	}
 	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
 	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
+	switch {
+	case strings.HasSuffix(e.Failure, "has no data"):
+		d.Hint = "the new pods need requests, and a successful scrape that has the series; 'writ get alerts' shows failed scrapes"
+	case strings.HasPrefix(e.Failure, "inconclusive"):
+		d.Hint = "fix the cause, or raise the canary's timeout, and apply again"
+	}
 	if len(e.Kept) > 0 {
 		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
 	}
@@ -101,6 +110,9 @@ type trial struct {
 	doc, live object.Object
 	state     canary.State
 	result    canary.Result
+	// observedAt is the time of the last evaluation, and interrupted is set by an error since.
+	observedAt  time.Time
+	interrupted bool
 }
 
 // runCanaries takes a stage's Deployments through their steps. All pass, or all are restored.
@@ -115,7 +127,7 @@ func (r *Run) runCanaries(ctx context.Context, s Stage) error {
 		pause, patience = min(pause, max(duration/30, hookPollInterval)), max(patience, timeout)
 	}
 	for observed := time.Now(); ; {
-		pending, err := r.advanceTrials(ctx, trials, time.Since(observed) > MaxCanaryGap)
+		pending, err := r.advanceTrials(ctx, trials)
 		switch {
 		case err == nil && pending == nil:
 			r.ignoreScaling()
@@ -132,7 +144,11 @@ func (r *Run) runCanaries(ctx context.Context, s Stage) error {
 		case errors.Is(err, errTakenOver):
 			return diag.List{{Code: "STALE", Pos: pending.Pos, Object: pending.Key.String(), Message: err.Error(), Hint: "see 'writ history'"}}
 		case !r.options.Poll && time.Since(observed) < patience && (unanswered(err) || apierrors.IsInternalError(err)):
-			err = nil // a leader is being elected
+			for _, t := range trials { // a leader may be on its way
+				t.interrupted = true
+			}
+			r.options.Progress(Progress{Key: pending.Key, Status: converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: "canary: the cluster cannot be read: " + err.Error()}})
+			err = nil
 		}
 		if err == nil {
 			select {
@@ -155,7 +171,7 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 		if planned == nil || planned.Action != Update || annotation.ValidateCanary(c.Canary) != nil {
 			return nil, lie(c.Key.String(), "", "the plan has an invalid canary")
 		}
-		t := &trial{Canary: c, doc: planned.Object}
+		t := &trial{Canary: c, doc: planned.Object, observedAt: r.options.Canary.ObservedAt}
 		if t.live, err = r.client.Get(ctx, c.Key); err != nil {
 			return nil, err
 		}
@@ -190,7 +206,7 @@ func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error
 	case held.ID != id || held.Step >= len(t.ListSteps()):
 		held.ID, held.Tested = id, ""
 		return held.Restart(0, now), nil
-	case r.options.Canary.Continues:
+	case time.Since(r.options.Canary.ObservedAt) < maxAbsence:
 		return *held, nil
 	default:
 		return held.Restart(held.Step, now), nil
@@ -305,9 +321,9 @@ var errTakenOver = errors.New("its canary was ended or taken over by another app
 
 // advanceTrials evaluates each trial once. It returns one that has failed, or else one
 // that has not passed, or else nil.
-func (r *Run) advanceTrials(ctx context.Context, trials []*trial, restart bool) (pending *trial, err error) {
+func (r *Run) advanceTrials(ctx context.Context, trials []*trial) (pending *trial, err error) {
 	for _, t := range trials {
-		if err := r.advanceTrial(ctx, t, restart); err != nil || t.result.Failure != "" {
+		if err := r.advanceTrial(ctx, t); err != nil || t.result.Failure != "" {
 			return t, err
 		} else if !t.result.Passed {
 			pending = cmp.Or(pending, t)
@@ -316,7 +332,7 @@ func (r *Run) advanceTrials(ctx context.Context, trials []*trial, restart bool) 
 	return pending, nil
 }
 
-func (r *Run) advanceTrial(ctx context.Context, t *trial, restart bool) error {
+func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
 	live, err := get(ctx, r.client, t.Key)
 	if err != nil {
 		return err
@@ -326,14 +342,17 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial, restart bool) error {
 	if held == nil || !reflect.DeepEqual(held, canary.ReadState(t.live)) && !reflect.DeepEqual(*held, t.state) {
 		return errTakenOver
 	}
-	if t.live, t.state = live, *held; restart {
-		t.state = held.Restart(held.Step, time.Now().UTC())
-	}
+	t.live, t.state = live, *held
 	seen, err := r.newObserver(t.Canary).Observe(ctx, live, t.state)
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
-	t.state, t.result = canary.Evaluate(t.Canary.Canary, t.state, seen, time.Now().UTC())
+	now := time.Now().UTC()
+	if gap := now.Sub(t.observedAt); t.interrupted || gap > maxPollGap || gap > maxObservationGap && !r.options.Poll {
+		t.state = t.state.Interrupt(t.observedAt.UTC())
+	}
+	t.state, t.result = canary.Evaluate(t.Canary.Canary, t.state, seen, now)
+	t.observedAt, t.interrupted = now, false
 	status := converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: t.state.Message}
 	if t.result.Passed {
 		status.State, status.Message = converge.Done, "canary passed"
@@ -391,7 +410,11 @@ func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (
 		if err != nil {
 			return nil, err
 		}
-		changes = append(changes, planUpdate(live, doc))
+		restore := planUpdate(live, doc)
+		if restore.Transfer, err = canary.TakeAdditions(live, doc); err != nil {
+			return nil, err
+		}
+		changes = append(changes, restore)
 	}
 	return changes, nil
 }

@@ -18,7 +18,7 @@ import (
 const canaryInterval = 3 * time.Second
 
 func (p *pass) buildCanaryOptions(ctx context.Context) apply.CanaryOptions {
-	o := apply.CanaryOptions{Continues: time.Since(p.memory.observed) < apply.MaxCanaryGap}
+	o := apply.CanaryOptions{ObservedAt: p.memory.observed}
 	// The server's own client has no route to the metrics. Only administrators' Sources use it.
 	if _, ok := p.client.(apply.MetricsClient); !ok && p.client == p.env.Client && p.plan.HasCanaries() && p.loop.o.Impersonate != nil {
 		admin := cmp.Or(p.source.Status.Author, &api.SourceUser{Username: "system:sync", Groups: []string{"system:masters"}})

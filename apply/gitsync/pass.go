@@ -313,6 +313,9 @@ func (p *pass) again() time.Duration {
 		// Often at first, then ever less: it may take long, or for ever.
 		return min(every, max(time.Second, time.Since(p.source.Status.AppliedAt.Time)/4))
 	}
+	if p.failure != nil && p.failure.reason == reasonCanaryFailed {
+		return time.Millisecond // the next pass offers the approval of a retry
+	}
 	if p.memory.observed.After(p.began) {
 		return min(every, canaryInterval)
 	}

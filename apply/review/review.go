@@ -302,7 +302,9 @@ func (c *comparison) changed(environment string, old, new render.Document) bool 
 	g := c.group(Changed, k, string(text))
 	g.Changes, g.base = changes, old.Object
 	g.Objects = append(g.Objects, Object{environment, k, pos})
-	c.recordRisks(g, old.Object, new.Object)
+	if old.Object.Key() == k { // else they are two versions of a hashed ConfigMap
+		c.recordRisks(g, old.Object, new.Object)
+	}
 	return true
 }
 

@@ -179,7 +179,7 @@ func TestHashedConfigMapsAreOneChange(t *testing.T) {
 		Old: bundle(t, version("web-0123456789", "red"), version("flags-production", "red")),
 		New: bundle(t, version("web-abcdef0123", "blue"), version("flags-regression", "red")),
 	})
-	if text, _ := r.Markdown(review.MaxComment); r.Summary() != "1 added, 1 changed, 1 removed" || !strings.Contains(text, "+ .data.color: blue") {
+	if text, _ := r.Markdown(review.MaxComment); r.Summary() != "1 added, 1 changed, 1 removed" || !strings.Contains(text, "+ .data.color: blue") || strings.Contains(text, "immutable") {
 		t.Errorf("got:\n%s", text)
 	}
 }

@@ -152,7 +152,7 @@ apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac c
 apply/internal/lower: cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
-apply/internal/canary: apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
+apply/internal/canary: cluster/client apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime

@@ -64,6 +64,14 @@ func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Resul
 	return s, Result{}
 }
 
+// Interrupt returns the state in which the time since the last observation counts as waiting.
+func (s State) Interrupt(last time.Time) State {
+	if last.Before(s.Since) {
+		last = s.Since
+	}
+	return s.switchClock(false, last)
+}
+
 // switchClock starts one of the two clocks, unless it is running.
 func (s State) switchClock(observing bool, now time.Time) State {
 	switch {

@@ -102,6 +102,15 @@ func TestEvaluate(t *testing.T) {
 	}
 }
 
+func TestOutageIsNoObservation(t *testing.T) {
+	c, o := api.Canary{Duration: "1m"}, observe(nil, newPod("a"))
+	s, _ := Evaluate(c, State{Since: start}, o, start)
+	s, result := Evaluate(c, s.Interrupt(start.Add(10*time.Second)), o, start.Add(2*time.Minute))
+	if result.Passed || s.Observed != 10*time.Second || s.Waited != 110*time.Second {
+		t.Errorf("got %+v and %+v, want 10 s observed and 110 s waited", result, s)
+	}
+}
+
 func TestFormatDuration(t *testing.T) {
 	for _, text := range []string{"2s", "30s", "5m", "1m30s", "1h", "1h30m", "1.5s"} {
 		if d, _ := time.ParseDuration(text); FormatDuration(d) != text {

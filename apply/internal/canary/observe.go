@@ -1,9 +1,11 @@
 package canary
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math"
 	"net/url"
@@ -15,18 +17,21 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// queryTimeout bounds the reading of alerts and metrics, once.
-const queryTimeout = 15 * time.Second
+// queryTimeout bounds one reading of alerts and metrics, and nodeTimeout the answer of a node.
+const queryTimeout, nodeTimeout = 15 * time.Second, 5 * time.Second
 
-// Metrics reads metrics and alerts. *client.Client implements it.
+// Metrics reads metrics, alerts and logs. *client.Client implements it.
 type Metrics interface {
+	Logs(ctx context.Context, namespace, pod string, o client.LogOptions) (io.ReadCloser, error)
 	QueryPrometheus(ctx context.Context, service, path string, query url.Values, data any) (warnings []string, err error)
 	ListAlerts(ctx context.Context, namespace string) ([]api.Alert, error)
 }
@@ -34,7 +39,7 @@ type Metrics interface {
 // Observer reads what the checks of one Deployment need.
 type Observer struct {
 	Client api.Client
-	// Metrics may be nil. The checks that need it then have no data.
+	// Metrics may be nil. The checks then have no data.
 	Metrics    Metrics
 	Kubernetes bool
 	// Prometheus is its Service on Kubernetes.
@@ -57,7 +62,7 @@ type Observation struct {
 	Alerts []api.Alert
 	// Values has the results of each check, without NaN.
 	Values map[string][]float64
-	// Unread says why alerts or metrics could not be read.
+	// Unread says why alerts or metrics could not be read, or the pods' status may be stale.
 	Unread error
 }
 
@@ -109,10 +114,10 @@ var errNoMetrics = errors.New("this client cannot read metrics")
 
 // CheckMetrics returns an error if new pods would serve without being checked.
 func (r Observer) CheckMetrics(ctx context.Context) error {
-	if len(r.Alerts)+len(r.Checks) == 0 {
-		return nil
-	} else if r.Metrics == nil {
+	if r.Metrics == nil {
 		return errNoMetrics
+	} else if len(r.Alerts)+len(r.Checks) == 0 {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -146,12 +151,37 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	if r.Metrics == nil && len(r.Alerts)+len(r.Checks) > 0 {
+	if r.Metrics == nil {
 		o.Unread = errNoMetrics
-	} else if o.Values, o.Unread = r.queryChecks(ctx, d, o.Pods); o.Unread == nil {
-		o.Alerts, o.Unread = r.listNewAlerts(ctx, o.Pods)
+		return o, nil
 	}
+	var checksErr, alertsErr error
+	o.Values, checksErr = r.queryChecks(ctx, d, o.Pods)
+	o.Alerts, alertsErr = r.listNewAlerts(ctx, o.Pods)
+	o.Unread = cmp.Or(r.pingNodes(ctx, o.Pods), checksErr, alertsErr)
 	return o, nil
+}
+
+// pingNodes reads a byte of a log on each node, because the pods of a dead node keep their
+// last status for a while. Unlike a Lease, a tenant may read that.
+func (r Observer) pingNodes(ctx context.Context, pods []*corev1.Pod) error {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	ready, answered := listReady(pods), map[string]bool{}
+	for _, p := range pods {
+		if ready[p.Name] == 0 || answered[p.Spec.NodeName] {
+			continue
+		}
+		log, err := r.Metrics.Logs(ctx, p.Namespace, p.Name, client.LogOptions{Container: p.Spec.Containers[0].Name, TailLines: new(int64(1)), LimitBytes: 1})
+		if apierrors.IsForbidden(err) {
+			return fmt.Errorf("a canary needs to read the logs of pods: %w", err)
+		} else if err != nil {
+			return fmt.Errorf("node %s does not answer for pod %s", p.Spec.NodeName, p.Name)
+		}
+		log.Close()
+		answered[p.Spec.NodeName] = true
+	}
+	return nil
 }
 
 func (r Observer) listRefusals(ctx context.Context, pods []*corev1.Pod, stable string) ([]string, error) {

@@ -10,11 +10,14 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -128,7 +131,7 @@ func listHoldingFields(surge int32) map[string]any {
 }
 
 // Restore returns the document that ends a hold. Its template is that of the stable
-// ReplicaSet, with any manual edits, so no old pod restarts.
+// ReplicaSet, with any earlier manual edits, so no old pod restarts. See TakeAdditions.
 func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Object, error) {
 	doc, spec, err := extractOwned(live)
 	if err != nil {
@@ -150,4 +153,27 @@ func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Ob
 		unstructured.RemoveNestedField(doc, "metadata", "annotations")
 	}
 	return object.FromTree(doc)
+}
+
+// TakeAdditions returns the transfer with which applying doc also removes what others have
+// added to the live template, or nil if there is nothing.
+func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
+	entries, err := ownership.ReadEntries(live)
+	if err != nil {
+		return nil, err
+	}
+	t, added, tree := new(api.FieldTransfer), fieldpath.NewSet(), doc.Tree()
+	for _, e := range entries {
+		e.Fields.Iterate(func(path fieldpath.Path) {
+			if _, kept := ownership.FindValue(tree, path); !kept && e.Manager != api.ManagerApply && strings.HasPrefix(path.String(), ".spec.template.") {
+				added.Insert(path)
+				t.From = slices.Compact(append(t.From, e.Manager))
+			}
+		})
+	}
+	if added.Empty() {
+		return nil, nil
+	}
+	t.Take, err = ownership.EncodeSet(added)
+	return t, err
 }
