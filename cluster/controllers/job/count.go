@@ -35,7 +35,7 @@ func (p *decision) count(job *batchv1.Job, pods []pod) {
 			return
 		}
 		p.counted = append(p.counted, q)
-		if q.Status.Phase == corev1.PodSucceeded {
+		if q.phase() == corev1.PodSucceeded {
 			p.status.Succeeded++
 		} else if isCountedFailure(job, q) {
 			p.status.Failed++

@@ -79,7 +79,7 @@ func (p *decision) isOpen(index int) bool {
 // endIndexes records the indexes that ended pods complete or fail. Success goes first.
 func (p *decision) endIndexes(job *batchv1.Job, ended []pod) {
 	for _, q := range ended {
-		if index := findIndex(job, q); q.Status.Phase == corev1.PodSucceeded && p.isOpen(index) {
+		if index := findIndex(job, q); q.phase() == corev1.PodSucceeded && p.isOpen(index) {
 			p.completed.Add(index)
 		}
 	}
@@ -130,7 +130,7 @@ func findRetries(in input) map[int]retry {
 		r := retry{attempt: readAttempt(in.job, q)}
 		// A deleted pod without the finalizer may have been stopped by the controller.
 		deleted := q.DeletionTimestamp != nil
-		if deleted && q.tracked() && q.Status.Phase != corev1.PodSucceeded || !deleted && q.Status.Phase == corev1.PodFailed {
+		if deleted && q.tracked() && q.phase() != corev1.PodSucceeded || !deleted && q.phase() == corev1.PodFailed {
 			r.attempt = followAttempt(in.job, q)
 			r.at = podstate.EndTime(q.Pod).Add(computeDelay(r.number()))
 		}

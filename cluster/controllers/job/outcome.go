@@ -20,7 +20,7 @@ func (p *decision) findOutcome() *batchv1.JobCondition {
 // applyFailJob must see each failed pod no later than the step that counts it.
 func (p *decision) applyFailJob(in input, ended []pod) {
 	for _, q := range ended {
-		if action, match := matchFailurePolicy(in.job, q); action == batchv1.PodFailurePolicyActionFailJob && q.Status.Phase != corev1.PodSucceeded {
+		if action, match := matchFailurePolicy(in.job, q); action == batchv1.PodFailurePolicyActionFailJob && q.phase() != corev1.PodSucceeded {
 			p.condition(in, batchv1.JobFailureTarget, corev1.ConditionTrue, batchv1.JobReasonPodFailurePolicy, match)
 			return
 		}

@@ -11,7 +11,7 @@ import (
 // matchFailurePolicy returns the action of the first rule that a failed pod matches,
 // and a description of the match. Without a match the action is Count.
 func matchFailurePolicy(job *batchv1.Job, q pod) (batchv1.PodFailurePolicyAction, string) {
-	if isDisruptedBatch(q.Pod) {
+	if findBatchDisruption(q.Pod) != nil {
 		return batchv1.PodFailurePolicyActionIgnore, ""
 	}
 	if policy := job.Spec.PodFailurePolicy; policy != nil {

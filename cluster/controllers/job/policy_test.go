@@ -165,3 +165,19 @@ func TestFailurePolicy(t *testing.T) {
 		},
 	}.Run(t, job.New)
 }
+
+func TestDisruptedBatchPodThatExitsWithZero(t *testing.T) {
+	const batch = `backoffLimit: 0, template: {metadata: {annotations: {writ.dev/tier: batch}}}`
+	preempt := func(finished string) Step {
+		return Patch("Pod", `status: {phase: Succeeded, conditions: [{type: DisruptionTarget, status: "True", lastTransitionTime: "2000-01-01T00:01:00Z"}], `+
+			`containerStatuses: [{name: main, state: {terminated: {exitCode: 0, finishedAt: "2000-01-01T`+finished+`Z"}}}]}`)
+	}
+	later, replaced := Advance(10*time.Minute), Want("Job", "{.status.active}", "1")
+	Cases{
+		"stopped":                {createJob(batch), preempt("00:01:00"), later, wantCounts("ok=[] failed=[]"), replaced},
+		"node's clock is behind": {createJob(batch), preempt("00:00:59"), later, wantCounts("ok=[] failed=[]"), replaced},
+		"indexed":                {createJob(indexed + `completions: 1, backoffLimitPerIndex: 0, ` + batch), preempt("00:01:05"), later, wantCounts("ok=[] failed=[]"), replaced},
+		"finished before":        {createJob(batch), preempt("00:00:30"), wantCounts("ok=1[] failed=[]")},
+		"outside the tier":       {createJob(`backoffLimit: 0`), preempt("00:01:00"), wantCounts("ok=1[] failed=[]")},
+	}.Run(t, job.New)
+}

@@ -96,13 +96,13 @@ func progress(p *corev1.Pod) int {
 func backoff(in input) time.Duration {
 	var success, last time.Time
 	for _, p := range in.pods {
-		if p.Status.Phase == corev1.PodSucceeded && podstate.EndTime(p.Pod).After(success) {
+		if p.phase() == corev1.PodSucceeded && podstate.EndTime(p.Pod).After(success) {
 			success = podstate.EndTime(p.Pod)
 		}
 	}
 	n := 0
 	for _, p := range in.pods {
-		if t := podstate.EndTime(p.Pod); p.Status.Phase == corev1.PodFailed && (p.DeletionTimestamp == nil || p.tracked()) && t.After(success) {
+		if t := podstate.EndTime(p.Pod); p.phase() == corev1.PodFailed && (p.DeletionTimestamp == nil || p.tracked()) && t.After(success) {
 			n++
 			if t.After(last) {
 				last = t
