@@ -92,6 +92,19 @@ func TestScopeSelectsNamesOnKubernetes(t *testing.T) {
 		{"Deployment", "web", MetricRestarts, "web-migrate-x2k4p", false},
 		{"Deployment", long, MetricRestarts, long + "-5d78cx2k4p", true},
 		{"CronJob", "web", MetricRestarts, "web-29130310-x2k4p", true},
+		{"CronJob", "web", MetricRestarts, "web-29972955-0-9s5fh", true},
+		{"CronJob", "dia-b", MetricRestarts, "dia-b-3-d0c23-g8cl6", true},
+		{"CronJob", "dia-c", MetricRestarts, "dia-c-3-a0e23-0-lrxc8", true},
+		{"", "dia-c", MetricRestarts, "dia-c-3-a0e23-0-lrxc8", true},
+		{"CronJob", "dia", MetricRestarts, "dia-b-3-d0c23-g8cl6", false},
+		{"CronJob", "dia", MetricRestarts, "dia-2-3-d0c23-g8cl6", false},
+		{"CronJob", "web", MetricRestarts, "web-2-29972955-9s5fh", false},
+		{"CronJob", "web", MetricRestarts, "web-2-5d78c9869d-x2k4p", false},
+		{"Deployment", "dia-b", MetricRestarts, "dia-b-3-d0c23-g8cl6", false},
+		{"CronJob", "dia-b", MetricJobFailures, "dia-b-3-d0c23", true},
+		{"CronJob", "dia-b", MetricJobFailures, "dia-b-29972955", true},
+		{"CronJob", "dia", MetricJobFailures, "dia-b-3-d0c23", false},
+		{"Job", "dia-b", MetricJobFailures, "dia-b-3-d0c23", false},
 		{"Job", "web", MetricRestarts, "web-3-x2k4p", true},
 		{"DaemonSet", "web", MetricRestarts, "web-x2k4p", true},
 		{"StatefulSet", "db", MetricRestarts, "db-0", true},
@@ -102,7 +115,7 @@ func TestScopeSelectsNamesOnKubernetes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pattern := regexp.MustCompile(`=~"(.*)"`).FindStringSubmatch(expr)[1]
+		pattern := regexp.MustCompile(`=~"([^"]*)"`).FindStringSubmatch(expr)[1]
 		if got := regexp.MustCompile("^(" + pattern + ")$").MatchString(c.object); got != c.want {
 			t.Errorf("%s selects %s: %v", expr, c.object, got)
 		}

@@ -94,7 +94,11 @@ func (s Subject) listMatchers(selector *parser.VectorSelector) ([]*labels.Matche
 	case strings.HasPrefix(metric, "kube_pod_"):
 		return []*labels.Matcher{newRegexp(LabelPod, formatPodPattern(w))}, nil
 	case strings.HasPrefix(metric, "kube_job_"):
-		return []*labels.Matcher{newRegexp(LabelJobName, regexp.QuoteMeta(w.Name)+"(-[0-9]+)?")}, nil
+		suffix := "-[0-9]+"
+		if w.Kind == "" || w.Kind == api.CronJob.Kind {
+			suffix += "|" + stepSuffix
+		}
+		return []*labels.Matcher{newRegexp(LabelJobName, regexp.QuoteMeta(w.Name)+"("+suffix+")?")}, nil
 	case strings.HasPrefix(metric, "kube_") && slices.Contains([]string{"deployment", "statefulset", "daemonset", "cronjob", "horizontalpodautoscaler"}, family):
 		return []*labels.Matcher{newEqual(family, w.Name)}, nil
 	case strings.HasPrefix(metric, "kubelet_volume_"):
@@ -108,12 +112,17 @@ func (s Subject) listMatchers(selector *parser.VectorSelector) ([]*labels.Matche
 	return nil, unavailable
 }
 
+// stepSuffix is the run and the hash in the name of a workflow step's Job.
+const stepSuffix = "-[0-9]+-[0-9a-f]{5}"
+
 // formatPodPattern returns a pattern for the names of a workload's pods. Its kind may be unknown.
 func formatPodPattern(w api.WorkloadReference) string {
 	const (
 		// Kubernetes generates suffixes without vowels, and shortens what precedes them.
 		character, maxPrefix = "[bcdfghjklmnpqrstvwxz0-9]", 58
 		random, hash, index  = "-" + character + "{5}", "-" + character + "{5,10}", "-[0-9]+"
+		// A CronJob's Job has a time in minutes, which an index may shorten, or is a step.
+		ofCronJob = "(-[0-9]{6,10}|" + stepSuffix + ")(" + index + ")?" + random
 	)
 	name := regexp.QuoteMeta(w.Name)
 	switch {
@@ -123,12 +132,14 @@ func formatPodPattern(w api.WorkloadReference) string {
 		return name + index
 	case len(w.Name)+len("-0123456789-") > maxPrefix:
 		return regexp.QuoteMeta((w.Name + "-")[:min(len(w.Name)+1, maxPrefix)]) + "(" + character + "|-)+"
-	case w.Kind == api.Deployment.Kind, w.Kind == api.CronJob.Kind:
+	case w.Kind == api.CronJob.Kind:
+		return name + "(" + hash + random + "|" + ofCronJob + ")"
+	case w.Kind == api.Deployment.Kind:
 		return name + hash + random
 	case w.Kind == api.Job.Kind:
 		return name + "(" + index + ")?" + random
 	case w.Kind == "":
-		return name + "(" + index + "|(" + hash + ")?" + random + ")"
+		return name + "(" + index + "|(" + hash + ")?" + random + "|" + ofCronJob + ")"
 	}
 	return name + random
 }
