@@ -3,6 +3,7 @@ package admission
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -27,6 +28,7 @@ var workflowStrategy = strategy{
 	plainFinalizers: true,
 	validate:        typed((*problems).validateWorkflow),
 	reserved:        (*problems).reserveWorkflowStatus,
+	warnings:        warnImpossibleSchedule,
 	supported:       allFields,
 }
 
@@ -52,6 +54,9 @@ func (p *problems) validateWorkflow(w *api.Workflow) {
 	for _, name := range sortedKeys(s.Params) {
 		at := api.FieldPath(".spec.params", name)
 		p.check(at, name, limitLength(validation.DNS1123LabelMaxLength, validation.IsCIdentifier)(name))
+		if name == "JOB_COMPLETION_INDEX" || name == api.BindingRootVariable {
+			p.add(api.CodeInvalid, at, "rename the parameter", "%s is reserved: a parameter would replace the value that the cluster gives each pod", name)
+		}
 		if err := api.ValidateParam(s.Params[name]); err != nil {
 			p.invalid(at, "%v", err)
 		}
@@ -63,6 +68,15 @@ func (p *problems) validateWorkflow(w *api.Workflow) {
 		p.invalid(".spec.steps", "has %d steps, and the limit is %d", n, maxWorkflowSteps)
 	default:
 		p.validateSteps(w)
+	}
+}
+
+func warnImpossibleSchedule(w *warnings, o object.Object) {
+	if workflow, err := api.Decode[api.Workflow](o); err == nil {
+		// Next searches five years, which from this start include a leap day.
+		if s, err := schedule.Parse(workflow.Spec.Schedule, ""); err == nil && s.Next(time.Unix(0, 0)).IsZero() {
+			w.add(".spec.schedule", "%q never fires, because there is no such date", workflow.Spec.Schedule)
+		}
 	}
 }
 

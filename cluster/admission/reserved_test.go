@@ -18,6 +18,7 @@ func TestReserved(t *testing.T) {
 		{"plain", aPod, ``, ``, true, nil},
 		{"label", aPod, ``, `metadata: {labels: {writ.dev/workload: web}}`, true, []string{`DEP012 .metadata.labels["writ.dev/workload"]`}},
 		{"annotation of a subdomain", aPod, ``, `metadata: {annotations: {x.writ.dev/a: b}}`, true, []string{`DEP012 .metadata.annotations["x.writ.dev/a"]`}},
+		{"step of a workflow", aPod, ``, `metadata: {annotations: {step.writ.dev/nightly: DAY}}`, true, nil},
 		{"someone else's", aPod, ``, `metadata: {annotations: {notwrit.dev/a: b, writ.dev: c}}`, true, nil},
 		{"template label", aDeployment, ``, `spec: {template: {metadata: {labels: {app: w, writ.dev/x: z}}}}`, true, []string{`DEP012 .spec.template.metadata.labels["writ.dev/x"]`}},
 		{"kept", aPod, `metadata: {labels: {writ.dev/a: b}}`, `metadata: {labels: {writ.dev/a: b}}`, false, nil},

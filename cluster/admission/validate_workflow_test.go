@@ -21,6 +21,8 @@ func TestWorkflowValidation(t *testing.T) {
 		step + `timeoutSeconds: 0`:                               ".spec.timeoutSeconds",
 		step + `historyLimit: 0`:                                 "from 1 to 10",
 		step + `params: {"a=b": c}`:                              ".spec.params",
+		step + `params: {JOB_COMPLETION_INDEX: "7"}`:             "is reserved",
+		step + `params: {SERVICE_BINDING_ROOT: /a}`:              "is reserved",
 		step + `params: {A: "\0"}`:                               "without NUL",
 		`steps: {` + strings.Repeat("a", 43) + `: {cronJob: a}}`: "the limit is 44",
 		`steps: {a: {cronJob: a, after: [b]}, b: {cronJob: a, after: [c]}, c: {cronJob: a, after: [b]}}`: "cycle: b → c → b",

@@ -16,6 +16,7 @@ func Warnings(k api.Kind, o object.Object) []string {
 	w := &warnings{}
 	if t, at := api.PodTemplate(o); t != nil {
 		w.podSpec(at+".spec", &t.Spec)
+		w.warnMisplacedTier(o, at, t)
 	}
 	if s := findStrategy(k); s.warnings != nil {
 		s.warnings(w, o)

@@ -195,6 +195,11 @@ func (c *checker) cluster(d render.Document, known bool, found *schema.Result, a
 	k, ok := served(d.Object)
 	switch {
 	case ok && c.subject.elsewhere(k):
+		problems, warnings := admission.CheckTier(d.Object)
+		found.Problems = append(found.Problems, problems...)
+		for _, text := range warnings {
+			found.Warnings = append(found.Warnings, warning(text))
+		}
 		// The dependency rules see the document as Writ would store it.
 		full, err := admission.Default(k, d.Object)
 		if err != nil {
