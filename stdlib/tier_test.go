@@ -35,3 +35,16 @@ b: writ.cronJob('b', {image: 'x:1', tier: "batch", schedule: '@daily', config: {
 		t.Errorf("want equal documents with both annotations, got:\n%s\n%s", rendered[0], rendered[1])
 	}
 }
+
+func TestUnknownTierIsQuoted(t *testing.T) {
+	for _, text := range []string{
+		`w: app.#Workflow & {name: "w", steps: a: {image: "p", tier: "Batch"}}`,
+		`j: app.#Job & {name: "j", image: "p", tier: "Batch"}`,
+	} {
+		files := fstest.MapFS{"a.cue": {Data: []byte("import \"writ.dev/app\"\n" + text)}}
+		_, err := render.Render(t.Context(), render.Options{FS: files, Entry: "a.cue", Evaluators: evaluators})
+		if err == nil || !strings.Contains(err.Error(), `tier must be "batch", not "Batch"`) {
+			t.Errorf("%s: got %v", text, err)
+		}
+	}
+}

@@ -146,7 +146,8 @@ func (l *loader) describeRejected(v cue.Value, path []string, pos diag.Position)
 			if c.Kind()&(cue.StringKind|cue.NumberKind|cue.BoolKind) == 0 {
 				continue
 			}
-			if data, err := c.MarshalJSON(); err == nil {
+			// A constraint of the library may be concrete too, and is not the rejected value.
+			if data, err := c.MarshalJSON(); err == nil && (text == "" || !lang.IsLibrary(position(c.Pos()).File)) {
 				text = string(data)
 			}
 		}
