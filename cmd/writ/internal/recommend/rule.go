@@ -124,7 +124,7 @@ func (r rule) decideMemory(u usage, request, limit int64) (forRequest, forLimit 
 	peak, killedAt := findPeak(u.memory), findPeak(u.kills)
 	hold, evidence := r.checkHistory(u, u.memory), ""
 	if len(u.memory) > 0 {
-		evidence = fmt.Sprintf("peak %s in %s", MemoryLimit.Format(int64(peak)), formatDuration(u.measureHistory(u.memory)))
+		evidence = fmt.Sprintf("peak %s in %s", MemoryLimit.Format(int64(peak)), formatHistory(u.measureHistory(u.memory)))
 	} else if len(u.kills) > 0 {
 		killedAt, evidence = cmp.Or(killedAt, float64(limit)), "no samples"
 	}
@@ -177,7 +177,7 @@ func (r rule) decideCPU(u usage, request, limit int64) decision {
 	slices.Sort(values)
 	p95 := values[roundUp(0.95*float64(len(values)))-1]
 	target := max(roundUp(p95*(1+cpuMargin)), minCPU)
-	evidence := fmt.Sprintf("p95 %s in %s", CPURequest.Format(roundUp(p95)), formatDuration(history))
+	evidence := fmt.Sprintf("p95 %s in %s", CPURequest.Format(roundUp(p95)), formatHistory(history))
 	if limit > 0 && target > limit {
 		target, evidence = limit, evidence+", capped by the CPU limit"
 	}
@@ -215,7 +215,11 @@ func (r rule) checkHistory(u usage, samples []sample) decision {
 		maxAge = max(maxAge, 2*samples[i].at.Sub(samples[i-1].at))
 	}
 	if history := u.measureHistory(samples); history < day {
-		return decision{state: ShortHistory, reason: "only " + formatDuration(history) + " of usage is recorded, and a day is needed"}
+		amount := formatHistory(history)
+		if history >= time.Hour {
+			amount = "only " + amount
+		}
+		return decision{state: ShortHistory, reason: amount + " of usage is recorded, and a day is needed"}
 	} else if age := r.now.Sub(samples[len(samples)-1].at); age > maxAge {
 		return decision{state: Stale, reason: "the last sample is " + formatDuration(age) + " old"}
 	}
@@ -239,6 +243,14 @@ func findPeak(samples []sample) (peak float64) {
 
 // roundUp ignores the error of floating-point products.
 func roundUp(x float64) int64 { return int64(math.Ceil(x - 1e-6)) }
+
+// formatHistory marks a short history as an upper bound: a sample counts as a whole interval.
+func formatHistory(d time.Duration) string {
+	if d < time.Hour {
+		return "at most " + formatDuration(d)
+	}
+	return formatDuration(d)
+}
 
 func formatDuration(d time.Duration) string {
 	switch {

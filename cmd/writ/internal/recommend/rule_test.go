@@ -96,3 +96,11 @@ func TestCPURule(t *testing.T) {
 		}
 	}
 }
+
+func TestShortHistoryIsAnUpperBound(t *testing.T) {
+	now := time.Now()
+	got, _ := rule{now: now}.decideMemory(usage{memory: []sample{{now, 32 * mebibyte}}}, 512*mebibyte, 0)
+	if got.evidence != "peak 32Mi in at most 5m" || got.reason != "at most 5m of usage is recorded, and a day is needed" {
+		t.Errorf("got %+v", got)
+	}
+}
