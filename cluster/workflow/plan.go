@@ -102,7 +102,7 @@ func (p *decision) readSchedule(in input) time.Time {
 func stampTime(t time.Time) *metav1.Time { return &metav1.Time{Time: t.UTC().Truncate(time.Second)} }
 
 // startRun records a run of the present spec. A retry replaces its run, and keeps
-// the parameters and the steps that have succeeded.
+// the parameters and the steps that have succeeded, unless a predecessor is to run.
 func (p *decision) startRun(in input, r request) {
 	w := in.workflow
 	run := api.WorkflowRun{Number: r.Run, Attempt: r.Attempt, Phase: api.RunPending, Params: maps.Clone(w.Spec.Params), StartTime: *stampTime(in.now)}
@@ -128,7 +128,7 @@ func (p *decision) startRun(in input, r request) {
 			Name: name, CronJob: w.Spec.Steps[name].CronJob, After: w.Spec.Steps[name].After, Attempt: r.Attempt,
 			Job: fmt.Sprintf("%s-%s-%d-%.5s", w.Name, name, r.Run, hash), Phase: api.RunPending,
 		}
-		if done := findStep(&previous, name); done.Phase == api.RunSucceeded {
+		if done := findStep(&previous, name); done.Phase == api.RunSucceeded && haveSucceeded(&run, step.After) {
 			step = done
 		}
 		run.Steps = append(run.Steps, step)
@@ -145,6 +145,10 @@ func findStep(run *api.WorkflowRun, name string) api.StepStatus {
 		return run.Steps[i]
 	}
 	return api.StepStatus{}
+}
+
+func haveSucceeded(run *api.WorkflowRun, steps []string) bool {
+	return !slices.ContainsFunc(steps, func(name string) bool { return findStep(run, name).Phase != api.RunSucceeded })
 }
 
 func (p *decision) advanceRun(in input, run *api.WorkflowRun) {
@@ -165,7 +169,7 @@ func (p *decision) advanceRun(in input, run *api.WorkflowRun) {
 	}
 	for i := range run.Steps {
 		s := &run.Steps[i]
-		if s.Phase == api.RunPending && !slices.ContainsFunc(s.After, func(name string) bool { return findStep(run, name).Phase != api.RunSucceeded }) {
+		if s.Phase == api.RunPending && haveSucceeded(run, s.After) {
 			s.Phase = api.RunRunning
 		}
 		if s.Phase == api.RunRunning && isSuspended(in.jobs[s.Job]) {

@@ -80,6 +80,10 @@ func TestPlan(t *testing.T) {
 		"request":              {"Failed", "Succeeded Failed Succeeded Skipped", "Complete Failed - -", ask(`{"run":2,"attempt":1}`), "2.1 Pending: " + pending},
 		"served request":       {"Failed", "Succeeded Failed Succeeded Skipped", "Complete Failed - -", ask(`{"run":1,"attempt":1}`), "1.1 Failed: Succeeded Failed Succeeded Skipped"},
 		"retry":                {"Failed", "Succeeded Failed Succeeded Skipped", "Complete Failed - -", ask(`{"run":1,"attempt":2}`), "1.2 Pending: Succeeded Pending Succeeded Pending; delete b"},
+		"retry with a new first step": {"Failed", "Succeeded Failed Succeeded Skipped", "- - - -", func(in *input) {
+			ask(`{"run":1,"attempt":2}`)(in)
+			in.workflow.Spec.Steps["pre"], in.workflow.Spec.Steps["a"] = api.WorkflowStep{}, api.WorkflowStep{After: []string{"pre"}}
+		}, "1.2 Pending: Pending " + pending},
 		"undeclared parameter": {"Failed", "Failed Skipped Skipped Skipped", "- - - -", ask(`{"run":2,"attempt":1,"params":{"LD_PRELOAD":"x"}}`),
 			`2.1 Failed: Skipped Skipped Skipped Skipped; unknown parameter "LD_PRELOAD"; the workflow declares P`},
 	} {
