@@ -13,7 +13,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -96,10 +95,6 @@ func (w lineWriter) Write(lines []byte) (int, error) {
 		}
 	}
 	return len(lines), nil
-}
-
-func isOfStep(pod *corev1.Pod, s api.StepStatus) bool {
-	return s.JobUID != "" && pod.Labels[batchv1.ControllerUidLabel] == s.JobUID
 }
 
 // explainWait returns what keeps a pod from starting, unless that is routine.

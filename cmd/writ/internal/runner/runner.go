@@ -49,6 +49,10 @@ type follower struct {
 	logs   *logStreams
 	// shown has the last line that was printed for each step, and for the run under "".
 	shown map[string]string
+	// failures has the last pod failure of each Job, since the pod may be deleted.
+	failures map[string]string
+	// eventsRead is when Events were last listed.
+	eventsRead time.Time
 }
 
 // Run returns nil only if every step has succeeded.
@@ -57,7 +61,7 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options)
 	if err != nil {
 		return err
 	}
-	f := &follower{Options: o, ui: ui, client: c, driver: workflow.NewDriver(c, workflow.Options{}), shown: map[string]string{}}
+	f := &follower{Options: o, ui: ui, client: c, driver: workflow.NewDriver(c, workflow.Options{}), shown: map[string]string{}, failures: map[string]string{}}
 	if o.Kubernetes {
 		f.driver = workflow.NewKubernetesDriver(c, workflow.Options{})
 	}
@@ -178,6 +182,11 @@ func (f *follower) printProgress(ctx context.Context, run *api.WorkflowRun) {
 	if run.Phase == api.RunPending && run.Message != "" {
 		f.printOnce("", "pending", run.Message)
 	}
+	var refusals map[string]string
+	if err == nil && time.Since(f.eventsRead) >= pollInterval {
+		refusals, _ = f.driver.ExplainRefusals(ctx, f.Namespace, run, pods) // the right to list Events is optional
+		f.eventsRead = time.Now()
+	}
 	for _, s := range run.Steps {
 		if s.Attempt < run.Attempt {
 			f.printOnce(s.Name, "kept", fmt.Sprintf("%s, which succeeded in attempt %d", s.Name, s.Attempt))
@@ -186,8 +195,17 @@ func (f *follower) printProgress(ctx context.Context, run *api.WorkflowRun) {
 		if s.Phase == api.RunRunning {
 			f.printOnce(s.Name, "running", s.Name+" (job/"+s.Job+")")
 		}
+		if cause := refusals[s.Name]; cause != "" {
+			f.printOnce(s.Name+"/", "waiting", s.Name+": "+cause)
+		}
+		if cause := workflow.ExplainFailure(s, pods); cause != "" {
+			f.failures[s.Job] = cause
+		}
+		if cause := f.failures[s.Job]; cause != "" && s.Phase == api.RunFailed {
+			s.Message += "; " + cause
+		}
 		for _, pod := range pods {
-			if isOfStep(pod, s) {
+			if workflow.IsOfStep(pod, s) {
 				f.logs.followPod(ctx, s.Name, pod)
 				if reason := explainWait(pod); reason != "" {
 					f.printOnce(s.Name+"/"+pod.Name, "waiting", fmt.Sprintf("%s: pod %s: %s", s.Name, pod.Name, reason))

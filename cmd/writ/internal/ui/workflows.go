@@ -107,8 +107,21 @@ func (s *server) readSteps(ctx context.Context, r request) (view, error) {
 	if err != nil {
 		v.addNote("Durations are missing: %v", err)
 	}
+	var refusals map[string]string
+	pods, err := s.newDriver().ListPods(ctx, w.Namespace, w.Name)
+	if err == nil {
+		refusals, err = s.newDriver().ExplainRefusals(ctx, w.Namespace, &w.Status.Runs[0], pods)
+	}
+	if err != nil {
+		v.addNote("Causes may be missing: %v", err)
+	}
 	for _, run := range w.Status.Runs {
 		for _, step := range run.Steps {
+			if step.Phase == api.RunRunning {
+				step.Message = refusals[step.Name]
+			} else if cause := workflow.ExplainFailure(step, pods); cause != "" && step.Phase == api.RunFailed {
+				step.Message += "; " + cause
+			}
 			var took, logs cell
 			if step.Phase != api.RunPending && step.Phase != api.RunSkipped {
 				logs = cell{Text: step.Job, Link: formatPath(api.Job.Key(w.Namespace, step.Job)) + "#logs"}

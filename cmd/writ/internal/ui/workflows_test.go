@@ -39,6 +39,10 @@ func TestWorkflowPages(t *testing.T) {
 		}
 		expect(t, getPage(root, "workflows"), path, "@yearly", "Running")
 		expect(t, getPage(root, path), "Running", "Pending", "default/CronJob/first", "default/Job/"+job+"#logs", "!hidden", "!Unavailable")
+		uid := must(f.client.Get(t.Context(), api.Job.Key("default", job))).Meta().UID
+		f.create(`{apiVersion: v1, kind: Event, metadata: {name: ` + name + `, namespace: default}, type: Warning, reason: FailedCreate, lastTimestamp: "2100-01-01T00:00:00Z",
+  message: 'Error creating: exceeded quota: q', involvedObject: {kind: Job, namespace: default, name: ` + job + `, uid: "` + uid + `"}}`)
+		expect(t, getPage(root, path), "cannot create pods: exceeded quota: q")
 		expect(t, get(root+"default/CronJob/second?section=workflows"), path, "step b")
 		expect(t, get(root+"default/Job/"+job+"?section=workflows"), path, "step a of run 1")
 	}
