@@ -3,6 +3,7 @@ package apply_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -114,6 +115,10 @@ func FuzzPlanAfterApply(f *testing.F) {
 			for i, d := range docs {
 				if round > 0 && r.IntN(3) == 0 {
 					next[i] = vary(r, d, 0).(map[string]any)
+				}
+				// A policy that fails closed on a changed parameter would deny the next plan.
+				if text := fmt.Sprint(next[i]); strings.Contains(text, "kind:ValidatingAdmissionPolicy ") && !strings.Contains(text, "failurePolicy:Ignore") {
+					next[i] = d
 				}
 				// As in Kubernetes, the update that changes a Service's type drops a leftover
 				// nodePort, which is invalid from then on. writ check rejects such a document.

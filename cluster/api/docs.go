@@ -15,7 +15,7 @@ import (
 // The kinds are described where they are declared: kubectl explain shows these
 // comments.
 //
-//go:embed binding.go class.go definition.go monitor.go network.go offer.go source.go workflow.go writ.go
+//go:embed binding.go canary.go class.go definition.go monitor.go network.go offer.go source.go workflow.go writ.go
 var sources embed.FS
 
 // Docs returns what the comments say of a struct of this package: of each field by

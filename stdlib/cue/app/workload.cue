@@ -73,10 +73,17 @@ import (
 	}
 	// _ports are what the pods listen on, by name.
 	_ports: {...}
-	_isLive: (configUpdate & "live") != _|_
-	_digest: hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), "")))
-	// _configName has the digest in it if old and new pods run together in a canary.
-	_configName: [if !_isLive if _canary.enabled != _|_ {"\(name)-config-\(strings.SliceRunes(_digest, 0, 10))"}, "\(name)-config"][0]
+	// _config describes the ConfigMap. Its name has the digest if old and new pods run
+	// together in a canary.
+	_config: {
+		if len(config) > 0 {
+			[{
+				isLive: (configUpdate & "live") != _|_
+				digest: hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), "")))
+				suffix: [if !isLive if _canary.enabled != _|_ {"-\(strings.SliceRunes(digest, 0, 10))"}, ""][0]
+			}][0]
+		}
+	}
 	_canary: {...}
 	// _claims are a StatefulSet's volume claim templates.
 	_claims: {...}
@@ -118,7 +125,7 @@ import (
 		}
 		if len(config)+len(mounts) > 0 {
 			volumes: [
-				if len(config) > 0 {"name": "config", configMap: {"name": _configName, ...}},
+				if len(config) > 0 {"name": "config", configMap: {"name": "\(name)-config\(_config.suffix)", ...}},
 				for n in (_#Keys & {#of: mounts, #compat: _compat}).out {
 					"name": n
 					(_#Volume & {mount: mounts[n], at: "mounts.\(n)"}).out
@@ -136,7 +143,7 @@ import (
 				...
 				"labels": {labels, _selector}
 				for _, d in dependencies if d.class != _|_ {annotations: {"writ.dev/bindings": "true", ...}}
-				if len(config) > 0 if !_isLive {annotations: {"config-digest": _digest, ...}}
+				if len(config) > 0 if !_config.isLive {annotations: {"config-digest": _config.digest, ...}}
 			}
 		}
 		if pod == _|_ {spec: _pod}
@@ -161,8 +168,8 @@ import (
 				...
 				apiVersion: "v1"
 				kind:       "ConfigMap"
-				metadata: _meta & {"name": _configName}
-				if _isLive {metadata: annotations: {"writ.dev/config-update": "live", ...}}
+				metadata: _meta & {"name": "\(name)-config\(_config.suffix)"}
+				if _config.isLive {metadata: annotations: {"writ.dev/config-update": "live", ...}}
 				data: config
 			}
 		}
