@@ -144,7 +144,11 @@ func (r *reclaimer) recordSample(pods []*corev1.Pod, sample *metered) (cpu, memo
 			h.containers, h.since = measured, sample.at
 		}
 		age, settled := sample.at.Sub(h.created), sample.at.Sub(h.since) >= r.warmUp
-		c.peak, c.settled = h.cpu.record(age, h.cpuMean.record(c.used, sample.window, r.warmUp/warmUpSamples)), settled
+		window := sample.window
+		if started := p.Status.StartTime; started != nil { // a new container's rate covers only its own life
+			window = max(0, min(window, sample.at.Sub(started.Time)))
+		}
+		c.peak, c.settled = h.cpu.record(age, h.cpuMean.record(c.used, window, r.warmUp/warmUpSamples)), settled
 		m.peak, m.settled = h.memory.record(age, m.used), settled
 		if api.IsBatch(p) {
 			cpu.batch, memory.batch = append(cpu.batch, c), append(memory.batch, m)

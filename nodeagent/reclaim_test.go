@@ -99,6 +99,16 @@ func TestReclaimHistory(t *testing.T) {
 	}
 }
 
+// A container's first reading covers only its own life, however long ago the last sample was.
+func TestReclaimAveragesTheStartOfAPod(t *testing.T) {
+	now, p := time.Now(), newTierPod("short", "", "100m")
+	p.Status = corev1.PodStatus{Phase: corev1.PodRunning, StartTime: new(metav1.NewTime(now.Add(-time.Second))), ContainerStatuses: []corev1.ContainerStatus{{ContainerID: "a"}}}
+	sample := &metered{at: now, window: 10 * time.Second, containers: map[string]corev1.ResourceList{"a": {"cpu": resource.MustParse("900m")}}}
+	if cpu, _ := newReclaimer(&agent{}).recordSample([]*corev1.Pod{p}, sample); cpu.services[0].peak != 0 {
+		t.Errorf("one second of a new pod gives a peak of %d", cpu.services[0].peak)
+	}
+}
+
 func TestReclaimWaitsOutCPUBursts(t *testing.T) {
 	r, start := newReclaimer(&agent{}), time.Now()
 	for _, step := range []struct{ second, used, victims int }{{0, 800, 0}, {9, 800, 0}, {10, 100, 0}, {11, 800, 0}, {20, 800, 0}, {21, 800, 1}} {
