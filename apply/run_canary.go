@@ -7,16 +7,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/canary"
-	"github.com/writ-dev/writ/apply/internal/protect"
-	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -49,61 +45,6 @@ type CanaryOptions struct {
 	ObservedAt time.Time
 }
 
-// CanaryError means that an apply stopped in PhaseCanary. Either the canary has failed
-// and is removed, or it is still held and the next apply continues it.
-type CanaryError struct {
-	// Key and Pos are the Deployment's.
-	Key object.Key
-	Pos diag.Position
-	// Failure names the check that failed. It is empty while the canary is held.
-	Failure string
-	// Err is why a held canary stopped. With RunOptions.Poll it wraps
-	// context.DeadlineExceeded if the canary only needs more time.
-	Err error
-	// State is the step of a held canary.
-	State string
-	// Kept are the objects that were created for a failed canary and remain.
-	Kept []object.Key
-	// Partial says that the release has changes that are in no revision.
-	Partial bool
-}
-
-// Error gives the cause and the state of the Deployment.
-func (e *CanaryError) Error() string { return e.buildDiagnostics().Error() }
-
-// Unwrap returns the error as diagnostics.
-func (e *CanaryError) Unwrap() error { return e.buildDiagnostics() }
-
-// Is matches the cause, which is ErrFailed for a failed canary.
-func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
-
-func (e *CanaryError) buildDiagnostics() (list diag.List) {
-	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
-	if e.Failure == "" {
-		if !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
-			list = diag.From(e.Err)
-		}
-		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
-		d.Hint = "apply again to continue, or run 'writ rollback' to remove the new pods"
-		return append(slices.Clone(list), d)
-	}
-	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
-	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
-	switch {
-	case strings.HasSuffix(e.Failure, "has no data"):
-		d.Hint = "the new pods need requests, and a successful scrape that has the series; 'writ get alerts' shows failed scrapes"
-	case strings.HasPrefix(e.Failure, "inconclusive"):
-		d.Hint = "fix the cause, or raise the canary's timeout, and apply again"
-	}
-	if len(e.Kept) > 0 {
-		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
-	}
-	if list = (diag.List{d}); e.Partial {
-		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: "'writ rollback' reverts them"})
-	}
-	return list
-}
-
 // trial is one Deployment of a running PhaseCanary.
 type trial struct {
 	Canary
@@ -133,7 +74,12 @@ func (r *Run) runCanaries(ctx context.Context, s Stage) error {
 			r.ignoreScaling()
 			return nil
 		case err == nil && pending.result.Failure != "":
-			if err = r.abortTrials(context.WithoutCancel(ctx), pending); errors.Is(err, ErrFailed) {
+			for range attempts {
+				if err = r.abortTrials(context.WithoutCancel(ctx), pending); !errors.As(err, new(*StaleError)) {
+					break
+				}
+			}
+			if errors.Is(err, ErrFailed) {
 				return err
 			}
 			err = fmt.Errorf("%s, but the new pods could not be removed: %w", pending.result.Failure, err)
@@ -143,6 +89,8 @@ func (r *Run) runCanaries(ctx context.Context, s Stage) error {
 			observed = time.Now()
 		case errors.Is(err, errTakenOver):
 			return diag.List{{Code: "STALE", Pos: pending.Pos, Object: pending.Key.String(), Message: err.Error(), Hint: "see 'writ history'"}}
+		case !r.options.Poll && time.Since(observed) < patience && errors.As(err, new(*StaleError)):
+			err = nil // the next evaluation sees the other write
 		case !r.options.Poll && time.Since(observed) < patience && (unanswered(err) || apierrors.IsInternalError(err)):
 			for _, t := range trials { // a leader may be on its way
 				t.interrupted = true
@@ -376,93 +324,4 @@ func (r *Run) ignoreScaling() {
 			o.Ignored = append(slices.Clone(o.Ignored), pathReplicas)
 		}
 	}
-}
-
-// explainPromotion adds to the error of the commit after a canary that this is still held.
-func (r *Run) explainPromotion(err error) error {
-	if stale, ok := errors.AsType[*StaleError](err); ok {
-		stale.betweenWaves = true
-	}
-	c := r.Plan.Stages[slices.IndexFunc(r.Plan.Stages, func(s Stage) bool { return s.Phase == PhaseCanary })].Canaries[0]
-	return &CanaryError{Key: c.Key, Pos: c.Pos, Err: err, State: "the end of its canary", Partial: true}
-}
-
-// planRestores plans the end of the hold for the release's Deployments that match.
-func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (changes []ObjectPlan, err error) {
-	for _, o := range r.listPending() {
-		if o.Base == nil || canary.ReadState(o.Base.Object) == nil || !matches(o.Key) {
-			continue
-		}
-		live, err := get(ctx, r.client, o.Key)
-		if err != nil {
-			return nil, err
-		}
-		held := canary.ReadState(live)
-		if held == nil {
-			continue
-		}
-		sets, err := canary.ListSets(ctx, r.client, live)
-		i := slices.IndexFunc(sets, func(s *appsv1.ReplicaSet) bool { return s.Name == held.Stable })
-		if err != nil || i < 0 {
-			return nil, cmp.Or(err, fmt.Errorf("ReplicaSet %s of the old pods is gone", held.Stable))
-		}
-		doc, err := canary.Restore(live, held, sets[i])
-		if err != nil {
-			return nil, err
-		}
-		restore := planUpdate(live, doc)
-		if restore.Transfer, err = canary.TakeAdditions(live, doc); err != nil {
-			return nil, err
-		}
-		changes = append(changes, restore)
-	}
-	return changes, nil
-}
-
-// abortTrials restores the held Deployments, deletes what was created for them, and records the failure.
-func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
-	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
-	if err != nil {
-		return err
-	}
-	changes, err := r.planRestores(ctx, func(object.Key) bool { return true })
-	if err != nil {
-		return err
-	}
-	running := cmp.Or(current.spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
-	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
-	if err != nil {
-		return err
-	}
-	spec := r.hooks.amendSpec(current, Phase(running.PendingHooks), nil)
-	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool {
-		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == itemKey(i) })
-	})
-	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
-	if _, err := r.hooks.commitAmendment(ctx, current, spec, append(changes, deletions...)); err != nil {
-		return err
-	}
-	return &CanaryError{Key: failed.Key, Pos: failed.Pos, Failure: failed.result.Failure, Err: ErrFailed, Kept: kept, Partial: running.PendingHooks == string(PhasePre)}
-}
-
-// planCleanup plans the deletion of a failed canary's objects. If one may hold data all
-// are kept, since it may need the others.
-func (r *Run) planCleanup(ctx context.Context, current *release, created []object.Key) (deletions []ObjectPlan, kept []object.Key, err error) {
-	keeps := false
-	for _, k := range slices.Backward(created) {
-		live, err := get(ctx, r.client, k)
-		if err != nil {
-			return nil, nil, err
-		}
-		if live.IsZero() || slices.Contains(kept, k) || !current.holds(live) || !current.backend.trustsRecord(k, r.Plan.Namespace) && !record.IsMarkedBy(live, current.name()) {
-			continue
-		}
-		d, _ := dependency(live)
-		keeps = keeps || protect.DescribeDataLoss(k) != "" || protect.FindKeepMarker(live) != "" || d != nil && d.Spec.Target.Class != ""
-		deletions, kept = append(deletions, ObjectPlan{Key: k, Action: Delete, Base: newBase(live)}), append(kept, k)
-	}
-	if keeps {
-		return nil, kept, nil
-	}
-	return deletions, nil, nil
 }

@@ -1,0 +1,77 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// CanaryError means that an apply stopped in PhaseCanary. Either the canary has failed
+// and is removed, or it is still held and the next apply continues it.
+type CanaryError struct {
+	// Key and Pos are the Deployment's.
+	Key object.Key
+	Pos diag.Position
+	// Failure names the check that failed. It is empty while the canary is held.
+	Failure string
+	// Err is why a held canary stopped. With RunOptions.Poll it wraps
+	// context.DeadlineExceeded if the canary only needs more time.
+	Err error
+	// State is the step of a held canary.
+	State string
+	// Kept are the objects that were created for a failed canary and remain.
+	Kept []object.Key
+	// Partial says that the release has changes that are in no revision.
+	Partial bool
+}
+
+// Error gives the cause and the state of the Deployment.
+func (e *CanaryError) Error() string { return e.buildDiagnostics().Error() }
+
+// Unwrap returns the error as diagnostics.
+func (e *CanaryError) Unwrap() error { return e.buildDiagnostics() }
+
+// Is matches the cause, which is ErrFailed for a failed canary.
+func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
+
+func (e *CanaryError) buildDiagnostics() (list diag.List) {
+	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
+	if e.Failure == "" {
+		if !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
+			list = diag.From(e.Err)
+		}
+		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
+		d.Hint = "apply again to continue, or run 'writ rollback' to remove the new pods"
+		return append(slices.Clone(list), d)
+	}
+	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
+	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
+	switch {
+	case strings.HasSuffix(e.Failure, "has no data"):
+		d.Hint = "the new pods need requests, and a successful scrape that has the series; 'writ get alerts' shows failed scrapes"
+	case strings.HasPrefix(e.Failure, "inconclusive"):
+		d.Hint = "fix the cause, or raise the canary's timeout, and apply again"
+	}
+	if len(e.Kept) > 0 {
+		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
+	}
+	if list = (diag.List{d}); e.Partial {
+		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: "'writ rollback' reverts them"})
+	}
+	return list
+}
+
+// explainPromotion adds to the error of the commit after a canary that this is still held.
+func (r *Run) explainPromotion(err error) error {
+	if stale, ok := errors.AsType[*StaleError](err); ok {
+		stale.betweenWaves = true
+	}
+	c := r.Plan.Stages[slices.IndexFunc(r.Plan.Stages, func(s Stage) bool { return s.Phase == PhaseCanary })].Canaries[0]
+	return &CanaryError{Key: c.Key, Pos: c.Pos, Err: err, State: "the end of its canary", Partial: true}
+}

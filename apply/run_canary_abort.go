@@ -1,0 +1,96 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// planRestores plans the end of the hold for the release's Deployments that match.
+func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (changes []ObjectPlan, err error) {
+	for _, o := range r.listPending() {
+		if o.Base == nil || canary.ReadState(o.Base.Object) == nil || !matches(o.Key) {
+			continue
+		}
+		live, err := get(ctx, r.client, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		held := canary.ReadState(live)
+		if held == nil {
+			continue
+		}
+		sets, err := canary.ListSets(ctx, r.client, live)
+		i := slices.IndexFunc(sets, func(s *appsv1.ReplicaSet) bool { return s.Name == held.Stable })
+		if err != nil || i < 0 {
+			return nil, cmp.Or(err, fmt.Errorf("ReplicaSet %s of the old pods is gone", held.Stable))
+		}
+		doc, err := canary.Restore(live, held, sets[i])
+		if err != nil {
+			return nil, err
+		}
+		restore := planUpdate(live, doc)
+		if restore.Transfer, err = canary.TakeAdditions(live, doc); err != nil {
+			return nil, err
+		}
+		changes = append(changes, restore)
+	}
+	return changes, nil
+}
+
+// abortTrials restores the held Deployments, deletes what was created for them, and records the failure.
+func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
+	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
+	if err != nil {
+		return err
+	}
+	changes, err := r.planRestores(ctx, func(object.Key) bool { return true })
+	if err != nil {
+		return err
+	}
+	running := cmp.Or(current.spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
+	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
+	if err != nil {
+		return err
+	}
+	spec := r.hooks.amendSpec(current, Phase(running.PendingHooks), nil)
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool {
+		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == itemKey(i) })
+	})
+	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
+	if _, err := r.hooks.commitAmendment(ctx, current, spec, append(changes, deletions...)); err != nil {
+		return err
+	}
+	return &CanaryError{Key: failed.Key, Pos: failed.Pos, Failure: failed.result.Failure, Err: ErrFailed, Kept: kept, Partial: running.PendingHooks == string(PhasePre)}
+}
+
+// planCleanup plans the deletion of a failed canary's objects. If one may hold data all
+// are kept, since it may need the others.
+func (r *Run) planCleanup(ctx context.Context, current *release, created []object.Key) (deletions []ObjectPlan, kept []object.Key, err error) {
+	keeps := false
+	for _, k := range slices.Backward(created) {
+		live, err := get(ctx, r.client, k)
+		if err != nil {
+			return nil, nil, err
+		}
+		if live.IsZero() || slices.Contains(kept, k) || !current.holds(live) || !current.backend.trustsRecord(k, r.Plan.Namespace) && !record.IsMarkedBy(live, current.name()) {
+			continue
+		}
+		d, _ := dependency(live)
+		keeps = keeps || protect.DescribeDataLoss(k) != "" || protect.FindKeepMarker(live) != "" || d != nil && d.Spec.Target.Class != ""
+		deletions, kept = append(deletions, ObjectPlan{Key: k, Action: Delete, Base: newBase(live)}), append(kept, k)
+	}
+	if keeps {
+		return nil, kept, nil
+	}
+	return deletions, nil, nil
+}
