@@ -87,7 +87,7 @@ func (p *planner) planLiveConfigs(ctx context.Context) error {
 		if namespace := source.Key.Namespace; !checked[namespace] {
 			checked[namespace] = true
 			if _, err := p.client.List(ctx, api.Pod, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=none"}); apierrors.IsForbidden(err) {
-				return diag.List{{Code: "FORBIDDEN", Pos: source.Pos, Object: source.Key.String(), Message: "live configuration needs the rights to list and update pods", Hint: "ask for the role edit"}}
+				return diag.List{{Code: "LIVE", Pos: source.Pos, Object: source.Key.String(), Message: "live configuration needs the rights to list and update pods", Hint: "ask for the role edit"}}
 			}
 		}
 		if source.Action != Update {
