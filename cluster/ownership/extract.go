@@ -24,7 +24,7 @@ func ExtractApplied(k api.Kind, live object.Object, manager string) (map[string]
 	if err := whole.UnmarshalJSON(live.JSON()); err != nil {
 		return nil, err
 	}
-	// A newer Kubernetes may have fields that the schema lacks.
+	//lint:ignore SA1019 AsTyped rejects fields that the schema lacks, which a newer Kubernetes may have
 	tree := typed.AsTypedUnvalidated(value.NewValueInterface(whole.Object), f.typ.Schema, f.typ.TypeRef)
 	whole.Object, _ = tree.ExtractItems(FindApplied(entries, manager).Leaves()).AsValue().Unstructured().(map[string]any)
 	whole.SetGroupVersionKind(k.GVK())
