@@ -140,7 +140,7 @@ func (r *ciRunner) checkJobs(updates bool, job func() (review, stats string)) {
 	}
 	r.proposeUpdate()
 	review, first := job()
-	if !strings.Contains(review, "55") || strings.Contains(review, "77") || !strings.HasPrefix(review, "### writ: 0 added, 1 changed") {
+	if !strings.Contains(review, "replicas: 55") || strings.Contains(review, "replicas: 77") || !strings.HasPrefix(review, "### writ: 0 added, 1 changed") {
 		r.t.Errorf("the review does not show just the proposed change:\n%s", review)
 	}
 	// A hit may add bytes: it rewrites its entry once the files' times are old enough to trust.
