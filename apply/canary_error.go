@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -53,6 +54,11 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
 	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
 	switch {
+	case e.Failure == canary.FailureReleased:
+		d.Message = fmt.Sprintf("the canary was stopped: %s; the old version is restored", e.Failure)
+		fallthrough
+	case e.Failure == canary.FailureTemplate || e.Failure == canary.FailurePaused:
+		d.Hint = "apply again, and do not edit the Deployment until its canary ends"
 	case strings.HasSuffix(e.Failure, "has no data"):
 		d.Hint = "the new pods need requests, and a successful scrape that has the series; 'writ get alerts' shows failed scrapes"
 	case strings.HasPrefix(e.Failure, "inconclusive"):

@@ -286,8 +286,8 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
 		return err
 	}
 	// A write whose response was lost has left t.state.
-	held := canary.ReadState(live)
-	if held == nil || !reflect.DeepEqual(held, canary.ReadState(t.live)) && !reflect.DeepEqual(*held, t.state) {
+	held := canary.ReadAnnotation(live)
+	if held == nil || !reflect.DeepEqual(held, canary.ReadAnnotation(t.live)) && !reflect.DeepEqual(*held, t.state) {
 		return errTakenOver
 	}
 	t.live, t.state = live, *held

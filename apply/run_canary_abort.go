@@ -25,7 +25,7 @@ func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (
 		if err != nil {
 			return nil, err
 		}
-		held := canary.ReadState(live)
+		held := canary.ReadAnnotation(live)
 		if held == nil {
 			continue
 		}

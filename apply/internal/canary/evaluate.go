@@ -119,8 +119,10 @@ func listReady(pods []*corev1.Pod) map[string]int64 {
 
 // findFailure returns the first check that fails. Causes come before their effects.
 func findFailure(c api.Canary, s State, o Observation) string {
-	if s.Tested != "" && (o.Set == nil || o.Set.Name != s.Tested) {
-		return "inconclusive: the pod template was changed during the canary"
+	if o.Edit != "" {
+		return o.Edit
+	} else if s.Tested != "" && (o.Set == nil || o.Set.Name != s.Tested) {
+		return FailureTemplate
 	}
 	if len(o.Refusals) > 0 {
 		return "check refused connections failed: " + o.Refusals[0]

@@ -51,6 +51,8 @@ type Observer struct {
 
 // Observation is one reading of a held Deployment.
 type Observation struct {
+	// Edit is the failure if the hold was edited. Nothing else is then read.
+	Edit     string
 	Replicas int32
 	// Set is the ReplicaSet of the Deployment's template, if it exists yet.
 	Set *appsv1.ReplicaSet
@@ -130,6 +132,8 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 	d, err := api.Decode[appsv1.Deployment](live)
 	if err != nil {
 		return o, err
+	} else if o.Edit = findEdit(d); o.Edit != "" {
+		return o, nil
 	}
 	sets, err := ListSets(ctx, r.Client, live)
 	if o.Replicas, o.Set = *d.Spec.Replicas, FindSet(sets, live); err != nil || o.Set == nil {

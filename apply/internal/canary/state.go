@@ -51,8 +51,8 @@ type State struct {
 
 // ReadState returns nil unless a Deployment is held.
 func ReadState(o object.Object) *State {
-	s := new(State)
-	if o.IsZero() || !api.Deployment.Is(o) || json.Unmarshal([]byte(o.Meta().Annotations[api.AnnotationCanaryState]), s) != nil || s.Stable == "" || s.Step < 0 {
+	s := ReadAnnotation(o)
+	if s == nil {
 		return nil
 	}
 	// 'kubectl rollout undo' can bring the annotation back from a ReplicaSet.
@@ -60,6 +60,34 @@ func ReadState(o object.Object) *State {
 		return nil
 	}
 	return s
+}
+
+// ReadAnnotation is ReadState for a Deployment that was held, even if an edit has ended the hold.
+func ReadAnnotation(o object.Object) *State {
+	s := new(State)
+	if o.IsZero() || !api.Deployment.Is(o) || json.Unmarshal([]byte(o.Meta().Annotations[api.AnnotationCanaryState]), s) != nil || s.Stable == "" || s.Step < 0 {
+		return nil
+	}
+	return s
+}
+
+// The failures that an edit of a held Deployment causes.
+const (
+	FailureTemplate = "inconclusive: the pod template was changed during the canary"
+	FailurePaused   = "inconclusive: the Deployment was paused during the canary"
+	FailureReleased = "inconclusive: minReadySeconds or the strategy was changed during the canary, which may have replaced old pods"
+)
+
+// findEdit returns the failure for an edit of the fields that hold a rollout, or "".
+func findEdit(d *appsv1.Deployment) string {
+	rolling := d.Spec.Strategy.RollingUpdate
+	switch {
+	case int64(d.Spec.MinReadySeconds) != holdSeconds || rolling == nil || rolling.MaxUnavailable.String() != "0":
+		return FailureReleased
+	case d.Spec.Paused:
+		return FailurePaused
+	}
+	return ""
 }
 
 // Identify returns the State.ID for a document.
@@ -156,7 +184,7 @@ func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Ob
 }
 
 // TakeAdditions returns the transfer with which applying doc also removes what others have
-// added to the live template, or nil if there is nothing.
+// added to the live template, and their pause or minReadySeconds, or nil if there is nothing.
 func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
 	entries, err := ownership.ReadEntries(live)
 	if err != nil {
@@ -165,7 +193,9 @@ func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
 	t, added, tree := new(api.FieldTransfer), fieldpath.NewSet(), doc.Tree()
 	for _, e := range entries {
 		e.Fields.Iterate(func(path fieldpath.Path) {
-			if _, kept := ownership.FindValue(tree, path); !kept && e.Manager != api.ManagerApply && strings.HasPrefix(path.String(), ".spec.template.") {
+			name := path.String()
+			isUndone := strings.HasPrefix(name, ".spec.template.") || name == ".spec.paused" || name == ".spec.minReadySeconds"
+			if _, kept := ownership.FindValue(tree, path); !kept && e.Manager != api.ManagerApply && isUndone {
 				added.Insert(path)
 				t.From = slices.Compact(append(t.From, e.Manager))
 			}
