@@ -13,6 +13,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -55,17 +57,36 @@ restartPolicy: Never
 containers: [{name: app, args: [do, allocate 200], resources: {limits: {cpu: 1, memory: 32Mi}}}]`)
 	idle := c.launch("idle", `containers: [{name: app, args: [do, cat /proc/self/oom_score_adj, wait]}]`)
 	c.awaitStatus(hog, "Phase:Failed", "OOMKilled", "ExitCode:137", "Guaranteed")
-	c.eventually("an Event names the limit", func() error {
-		events, err := c.client().List(t.Context(), api.EventKind, api.ListOptions{})
-		if err == nil && !slices.ContainsFunc(events.Items, func(e object.Object) bool {
-			return strings.Contains(string(e.JSON()), "killed at its memory limit of 32Mi")
-		}) {
+	c.awaitEventText("killed at its memory limit of 32Mi")
+	c.awaitStatus(idle, "BestEffort")
+	c.awaitLog(idle, "oom_score_adj=1000")
+}
+
+func (c *cluster) awaitEventText(text string) {
+	c.eventually("an Event says "+text, func() error {
+		events, err := c.client().List(c.t.Context(), api.EventKind, api.ListOptions{})
+		if err == nil && !slices.ContainsFunc(events.Items, func(e object.Object) bool { return strings.Contains(string(e.JSON()), text) }) {
 			err = errors.New("there is none")
 		}
 		return err
 	})
-	c.awaitStatus(idle, "BestEffort")
-	c.awaitLog(idle, "oom_score_adj=1000")
+}
+
+// The kernel weighs oom_score_adj against the limit that is reached, not the machine's memory.
+func TestContainerdParentLimit(t *testing.T) {
+	c := newContainerdCluster(t)
+	c.daemon.LimitMemory(300 << 20)
+	web := c.launch("web", `containers: [{name: app, args: [do, cat /proc/self/oom_score_adj, wait], resources: {requests: {memory: 150Mi}}}]`)
+	c.awaitLog(web, "oom_score_adj=500")
+
+	// Its class keeps the agent from evicting it first.
+	c.create(api.PriorityClass, &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "system-cluster-critical"}, Value: criticalPriority})
+	hog := c.launch("hog", `
+restartPolicy: Never
+priorityClassName: system-cluster-critical
+containers: [{name: app, args: [do, allocate 400], resources: {requests: {memory: 1Mi}, limits: {memory: 1Gi}}}]`)
+	c.awaitStatus(hog, "Phase:Failed", "OOMKilled")
+	c.awaitEventText("of its limit of 1Gi")
 }
 
 func TestContainerdAdoption(t *testing.T) {

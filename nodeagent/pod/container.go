@@ -166,7 +166,7 @@ func (w *Worker) ended(c *container, e runtime.Exit, reason string) {
 			e.Message = w.addUserRemedy(c, e.Message)
 		}
 		if e.OOMKilled {
-			w.o.Event(corev1.EventTypeWarning, reasonOOMKilled, describeOOMKill(c.spec))
+			w.o.Event(corev1.EventTypeWarning, reasonOOMKilled, describeOOMKill(c.spec, e.PeakMemory))
 		}
 		m.exit(c, e, reason, w.o.Now())
 		if c.reason == reasonCrashLoop && c.phase == waiting {
@@ -175,11 +175,15 @@ func (w *Worker) ended(c *container, e runtime.Exit, reason string) {
 	})
 }
 
-func describeOOMKill(c *corev1.Container) string {
-	if limit := c.Resources.Limits.Memory(); !limit.IsZero() {
+func describeOOMKill(c *corev1.Container, peak int64) string {
+	switch limit := c.Resources.Limits.Memory(); {
+	case limit.IsZero():
+		return "container " + c.Name + " was killed because the node ran out of memory; it has no memory limit"
+	case peak > 0 && peak < limit.Value()/10*9:
+		return fmt.Sprintf("container %s was killed because the node or its pod ran out of memory; it had used %dMi of its limit of %s", c.Name, peak>>20, limit)
+	default:
 		return "container " + c.Name + " was killed at its memory limit of " + limit.String()
 	}
-	return "container " + c.Name + " was killed because the node ran out of memory; it has no memory limit"
 }
 
 // config is what the runtime needs to know.
@@ -200,7 +204,12 @@ func (w *Worker) config(ctx context.Context, spec *corev1.Container, id, image s
 		Command: env.expandAll(spec.Command), Args: env.expandAll(spec.Args),
 		Env: env.list(), WorkingDir: spec.WorkingDir, Mounts: mounts,
 	}
-	c.Resources = convertResources(spec.Resources, w.pod, w.o.Allocatable.Memory().Value())
+	// The kernel weighs a container's OOM score against the limit that is reached.
+	memory := w.o.Allocatable.Memory().Value()
+	if limiter, ok := w.o.Runtime.(runtime.MemoryLimiter); ok {
+		memory = min(memory, limiter.ReadMemoryLimit())
+	}
+	c.Resources = convertResources(spec.Resources, w.pod, memory)
 	applySecurity(&c, valueOf(w.pod.Spec.SecurityContext), valueOf(spec.SecurityContext))
 	return c, nil
 }

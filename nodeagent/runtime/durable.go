@@ -24,6 +24,12 @@ type Durable interface {
 	WritableDir(id string) string
 }
 
+// MemoryLimiter is a runtime that may limit the memory of all pods together.
+type MemoryLimiter interface {
+	// ReadMemoryLimit returns that limit in bytes, or math.MaxInt64 if there is none.
+	ReadMemoryLimit() int64
+}
+
 // LogConfig names a log of package nodeagent/logs.
 type LogConfig struct {
 	// Dir is the store's directory.

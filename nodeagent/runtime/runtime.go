@@ -117,6 +117,8 @@ type Exit struct {
 	Message string
 	// OOMKilled means that the container failed after it ran out of memory.
 	OOMKilled bool
+	// PeakMemory is the most memory that it used, in bytes, or 0 if that is unknown.
+	PeakMemory int64
 }
 
 // Usage is what a running container has used and uses.

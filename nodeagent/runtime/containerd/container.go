@@ -128,6 +128,7 @@ func (r *Runtime) awaitExit(ctx context.Context, c *container) (runtime.Exit, er
 			// Unlike containerd's OOM event, the counter cannot be missed during a restart.
 			stats, _ := c.cgroup().ReadStats()
 			exit.OOMKilled = exit.Code != 0 && stats.OOMKills > 0
+			exit.PeakMemory = int64(stats.PeakMemory)
 			return exit, nil
 		case ignoreNotFound(err) == nil:
 			return runtime.Exit{Code: killed, At: time.Now(), Message: "containerd lost the container's task; its exit code is unknown"}, nil

@@ -27,11 +27,22 @@ func (r *Runtime) Usage() (map[string]runtime.Usage, error) {
 
 // MemoryHeadroom returns what is left of the cgroup parent's memory limit.
 func (r *Runtime) MemoryHeadroom() int64 {
+	limit, used := r.readParentMemory()
+	return limit - used
+}
+
+// ReadMemoryLimit returns the cgroup parent's memory limit.
+func (r *Runtime) ReadMemoryLimit() int64 {
+	limit, _ := r.readParentMemory()
+	return limit
+}
+
+func (r *Runtime) readParentMemory() (limit, used int64) {
 	stats, err := r.cgroup.Parent().ReadStats()
 	if err != nil || stats.MemoryLimit == 0 || stats.MemoryLimit > math.MaxInt64/2 {
-		return math.MaxInt64 // The cgroup appears with the first pod.
+		return math.MaxInt64, 0 // The cgroup appears with the first pod.
 	}
-	return int64(stats.MemoryLimit) - stats.WorkingSet
+	return int64(stats.MemoryLimit), stats.WorkingSet
 }
 
 // SandboxMemory returns the working set of a pod's cgroup.
