@@ -49,9 +49,9 @@ func (r *room) computeFree(name corev1.ResourceName, batch bool) int64 {
 }
 
 // describeShortage says what a pod lacks on the node.
-func (r *room) describeShortage(name corev1.ResourceName, batch bool) refusal {
-	if batch && r.batch.covers(name) {
-		return refusal("insufficient free or reclaimable " + name + " (waiting for pods to end or services to use less)")
+func (r *room) describeShortage(n request, batch bool) refusal {
+	if batch && r.batch.covers(n.name) && n.amount <= r.allocatable.get(n.name) {
+		return refusal("insufficient free or reclaimable " + n.name + " (waiting for pods to end or services to use less)")
 	}
-	return refusal("insufficient " + name)
+	return refusal("insufficient " + n.name)
 }

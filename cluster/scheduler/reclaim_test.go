@@ -31,6 +31,7 @@ func TestBatchTier(t *testing.T) {
 		want, message     string
 	}{
 		{"free and reclaimable add up", "1500m", pods{service("s", "n", "3")}, pods{batch("a", "", "2500m"), batch("b", "", "1m")}, "n -", "insufficient free or reclaimable cpu (waiting for"},
+		{"no wait helps a pod that exceeds the node", "1", pods{service("s", "n", "3")}, pods{batch("a", "", "5")}, "-", "nodes: insufficient cpu"},
 		{"services cannot borrow", "2", pods{service("s", "n", "3")}, pods{service("p", "", "2")}, "-", "nodes: insufficient cpu"},
 		{"a new service counts with its request", "1", pods{service("s", "n", "2")}, pods{service("p", "", "2"), batch("a", "", "2"), batch("b", "", "1")}, "n - n", ""},
 		{"the service has left", "3", nil, pods{batch("a", "", "5"), batch("b", "", "4")}, "- n", ""},

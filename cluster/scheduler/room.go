@@ -188,7 +188,7 @@ func (r *room) full(need []request, batch bool) []refusal {
 	}
 	for _, n := range need {
 		if n.amount > 0 && n.amount > r.computeFree(n.name, batch) {
-			why = append(why, r.describeShortage(n.name, batch))
+			why = append(why, r.describeShortage(n, batch))
 		}
 	}
 	return why

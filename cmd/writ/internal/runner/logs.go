@@ -102,6 +102,8 @@ func explainWait(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Message
+		} else if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
+			return "disrupted: " + c.Message
 		}
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
