@@ -1,18 +1,22 @@
 package apply_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -31,47 +35,107 @@ func (c *racingClient) Transact(ctx context.Context, t api.Transaction) (*api.Tr
 	return c.Client.Transact(ctx, t)
 }
 
-// No controller runs here, so the canary is inconclusive. An edit just before any of
-// its later writes must not leave the Deployment held.
+var canaryKey = api.Deployment.Key("default", "web")
+
+// runInconclusiveCanary applies a second version through c. No controller runs here,
+// so its canary must end as inconclusive, with the first version restored.
+func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOptions) {
+	buildVersion := func(image string) *render.Bundle {
+		return bundle(t, strings.Replace(deployment("web", image, ""), `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{timeout: 5s}"}`, 1))
+	}
+	readDeployment := func() *appsv1.Deployment {
+		d, err := api.Decode[appsv1.Deployment](w.get(canaryKey))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return d
+	}
+	w.apply(buildVersion("web:1"))
+	old := readDeployment()
+	set, err := json.Marshal(appsv1.ReplicaSet{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "ReplicaSet"},
+		ObjectMeta: metav1.ObjectMeta{Name: "web-1", Labels: old.Spec.Template.Labels, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(old, api.Deployment.GVK())}},
+		Spec:       appsv1.ReplicaSetSpec{Selector: old.Spec.Selector, Template: old.Spec.Template},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.create(string(set))
+
+	o.Bundle, o.Canary.Metrics = buildVersion("web:2"), noMetrics{}
+	err = apply.NewRun(c, w.plan(o.Bundle), o).Execute(t.Context())
+	if !errors.Is(err, apply.ErrFailed) || !strings.Contains(fmt.Sprint(err), "inconclusive") {
+		t.Errorf("got %v, want an inconclusive canary", err)
+	}
+	if image, held := readDeployment().Spec.Template.Spec.Containers[0].Image, apply.DescribeCanary(w.get(canaryKey)); image != "web:1" || held != "" {
+		t.Errorf("the Deployment has the image %s and the canary %q", image, held)
+	}
+}
+
+// An edit just before any of a canary's later writes must not leave the Deployment held.
 func TestCanaryRetriesRacedWrite(t *testing.T) {
 	for name, raced := range map[string]int{"progress": 2, "restore": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w, key := newWorld(t), api.Deployment.Key("default", "web")
-			buildVersion := func(image string) *render.Bundle {
-				return bundle(t, strings.Replace(deployment("web", image, ""), `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{timeout: 2s}"}`, 1))
-			}
-			readDeployment := func() *appsv1.Deployment {
-				d, err := api.Decode[appsv1.Deployment](w.get(key))
-				if err != nil {
-					t.Fatal(err)
-				}
-				return d
-			}
-			w.apply(buildVersion("web:1"))
-			old := readDeployment()
-			set, err := json.Marshal(appsv1.ReplicaSet{
-				TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "ReplicaSet"},
-				ObjectMeta: metav1.ObjectMeta{Name: "web-1", Labels: old.Spec.Template.Labels, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(old, api.Deployment.GVK())}},
-				Spec:       appsv1.ReplicaSetSpec{Selector: old.Spec.Selector, Template: old.Spec.Template},
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			w.create(string(set))
-
+			w := newWorld(t)
 			c := &racingClient{Client: w.user, race: func(n int) {
 				if n == raced {
-					w.change(w.system, key, func(tree map[string]any) { tree["spec"].(map[string]any)["revisionHistoryLimit"] = 4 })
+					w.change(w.system, canaryKey, func(tree map[string]any) { tree["spec"].(map[string]any)["revisionHistoryLimit"] = 4 })
 				}
 			}}
-			next := buildVersion("web:2")
-			err = apply.NewRun(c, w.plan(next), apply.RunOptions{CommitOptions: apply.CommitOptions{Bundle: next}, Canary: apply.CanaryOptions{Metrics: noMetrics{}}}).Execute(t.Context())
-			if !errors.Is(err, apply.ErrFailed) || !strings.Contains(fmt.Sprint(err), "inconclusive") || c.count <= raced {
-				t.Errorf("after %d transactions: %v", c.count, err)
+			if runInconclusiveCanary(t, w, c, apply.RunOptions{}); c.count <= raced {
+				t.Errorf("there were only %d transactions", c.count)
 			}
-			if image := readDeployment().Spec.Template.Spec.Containers[0].Image; image != "web:1" || apply.DescribeCanary(w.get(key)) != "" {
-				t.Errorf("the Deployment has the image %s and the canary %q", image, apply.DescribeCanary(w.get(key)))
+		})
+	}
+}
+
+// crashingClient loses the response to its second transaction, and then answers nothing while isDown.
+type crashingClient struct {
+	api.Client
+	count           int
+	commits, isDown bool
+}
+
+var errDown = apierrors.NewServiceUnavailable("connection refused")
+
+func (c *crashingClient) Get(ctx context.Context, k object.Key) (object.Object, error) {
+	if c.isDown {
+		return object.Object{}, errDown
+	}
+	return c.Client.Get(ctx, k)
+}
+
+func (c *crashingClient) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	if c.isDown {
+		return nil, errDown
+	} else if !t.DryRun {
+		if c.count++; c.count == 2 {
+			c.isDown, t.DryRun = true, !c.commits
+			_, err := c.Client.Transact(ctx, t)
+			return nil, cmp.Or[error](err, errDown)
+		}
+	}
+	return c.Client.Transact(ctx, t)
+}
+
+// An outage during a write of the state is waited for like any other. Progress reports only stored states.
+func TestCanaryOutlastsLostWrite(t *testing.T) {
+	for name, commits := range map[string]bool{"committed": true, "dropped": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			c, outages := &crashingClient{Client: w.user, commits: commits}, 0
+			runInconclusiveCanary(t, w, c, apply.RunOptions{CommitOptions: apply.CommitOptions{Patience: time.Millisecond}, Progress: func(p apply.Progress) {
+				if stored := apply.DescribeCanary(w.get(canaryKey)); strings.HasPrefix(p.Status.Message, "canary step") && !strings.Contains(stored, p.Status.Message) {
+					t.Errorf("reported %q while the stored state is %q", p.Status.Message, stored)
+				} else if strings.Contains(p.Status.Message, "the cluster cannot be read") {
+					c.isDown = false
+					outages++
+				}
+			}})
+			if outages != 1 {
+				t.Errorf("%d outages were reported, want 1", outages)
 			}
 		})
 	}

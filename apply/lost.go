@@ -15,6 +15,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
+const codeUnknown = "UNKNOWN"
+
 // patience is how long a lost server is waited for.
 const patience = 30 * time.Second
 
@@ -62,7 +64,7 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 		}
 	}
 	return nil, diag.List{{
-		Code:    "UNKNOWN",
+		Code:    codeUnknown,
 		Notes:   last,
 		Message: fmt.Sprintf("the connection was lost during the commit, and it is unknown whether the plan was applied: %v", cause),
 		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s -n %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.Namespace, cm.release.spec.Revision+1, cm.transaction),

@@ -301,20 +301,33 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
 	}
 	t.state, t.result = canary.Evaluate(t.Canary.Canary, t.state, seen, now)
 	t.observedAt, t.interrupted = now, false
+	if t.result.Failure == "" && !reflect.DeepEqual(*held, t.state) {
+		if err := r.saveState(ctx, t); err != nil {
+			return err
+		}
+	}
 	status := converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: t.state.Message}
 	if t.result.Passed {
 		status.State, status.Message = converge.Done, "canary passed"
 	} else if t.result.Failure != "" {
 		status.State, status.Message = converge.Failed, "canary: "+t.result.Failure
 	}
-	if r.options.Progress(Progress{Key: t.Key, Status: status}); t.result.Failure != "" || reflect.DeepEqual(*held, t.state) {
-		return nil
-	}
+	r.options.Progress(Progress{Key: t.Key, Status: status})
+	return nil
+}
+
+// saveState treats a write whose outcome is unknown as an outage, because the next
+// evaluation continues from either outcome.
+func (r *Run) saveState(ctx context.Context, t *trial) error {
 	hold, err := t.planHold()
 	if err != nil {
 		return err
 	}
-	return r.commitTrials(ctx, []*trial{t}, []ObjectPlan{hold})
+	err = r.commitTrials(ctx, []*trial{t}, []ObjectPlan{hold})
+	if slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == codeUnknown }) {
+		return apierrors.NewServiceUnavailable("the connection was lost during a write of the canary's state")
+	}
+	return err
 }
 
 // ignoreScaling keeps what autoscalers did during a canary from making the plan stale.
