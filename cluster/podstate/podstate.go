@@ -27,6 +27,16 @@ func MarkDisrupted(s *corev1.PodStatus, reason, message string, now time.Time) {
 	}
 }
 
+// FindDisruption returns a pod's condition DisruptionTarget, or nil unless that is true.
+func FindDisruption(p *corev1.Pod) *corev1.PodCondition {
+	for i, c := range p.Status.Conditions {
+		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
+			return &p.Status.Conditions[i]
+		}
+	}
+	return nil
+}
+
 // ReadySince returns since when a pod is ready; false when it is not.
 func ReadySince(p *corev1.Pod) (time.Time, bool) {
 	for _, c := range p.Status.Conditions {

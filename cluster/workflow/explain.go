@@ -64,10 +64,8 @@ func ExplainFailure(s api.StepStatus, pods []*corev1.Pod) (text string) {
 }
 
 func describeFailure(p *corev1.Pod) string {
-	for _, c := range p.Status.Conditions {
-		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
-			return c.Reason + ": " + c.Message
-		}
+	if c := podstate.FindDisruption(p); c != nil {
+		return c.Reason + ": " + c.Message
 	}
 	if p.Status.Phase == corev1.PodFailed && p.Status.Reason != "" {
 		return p.Status.Reason + ": " + p.Status.Message

@@ -206,7 +206,7 @@ cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal 
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal
-cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
+cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/podstate cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
 cmd/writ/internal/health: apply cluster/affinity cluster/api cluster/client cluster/controller cluster/podstate cluster/volume cmd/writ/internal/members cmd/writ/internal/terminal

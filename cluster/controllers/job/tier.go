@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // maxClockSkew allows for a node's clock that is behind the server's, and for times in whole seconds.
@@ -15,12 +16,10 @@ const maxClockSkew = 2 * time.Second
 // findBatchDisruption returns the condition with which the cluster ended a pod of the
 // batch tier, or nil. That is routine there, so it is never a failure of the Job.
 func findBatchDisruption(p *corev1.Pod) *corev1.PodCondition {
-	for i, c := range p.Status.Conditions {
-		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue && api.IsBatch(p) {
-			return &p.Status.Conditions[i]
-		}
+	if !api.IsBatch(p) {
+		return nil
 	}
-	return nil
+	return podstate.FindDisruption(p)
 }
 
 // phase is the pod's phase for its Job. A batch pod that a disruption stopped has

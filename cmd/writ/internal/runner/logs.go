@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -97,14 +98,15 @@ func (w lineWriter) Write(lines []byte) (int, error) {
 	return len(lines), nil
 }
 
-// explainWait returns what keeps a pod from starting, unless that is routine.
+// explainWait returns what keeps a pod from starting or has disrupted it, unless that is routine.
 func explainWait(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Message
-		} else if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
-			return "disrupted: " + c.Message
 		}
+	}
+	if c := podstate.FindDisruption(pod); c != nil {
+		return "disrupted: " + c.Message
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
