@@ -1,21 +1,16 @@
 package deploy
 
 import (
-	"bufio"
-	"cmp"
-	"context"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -147,88 +142,4 @@ func (p *progress) formatLine(k object.Key) string {
 		text = text[:97] + "..."
 	}
 	return fmt.Sprintf("  %s %-28s %s", mark, k.Kind+"/"+k.Name, terminal.Paint(p.ErrColor, terminal.Dim, terminal.Sanitize(text)))
-}
-
-// Limits on the logs that are shown after a failed wait.
-const failingPods, failingLines = 3, 10
-
-// printFailingContainers prints recent logs of the pending objects' failing containers, as
-// far as they are readable. It lists per namespace, since the user may lack cluster-wide
-// access.
-func printFailingContainers(ctx context.Context, ui *terminal.Printer, c *client.Client, pending []apply.Progress) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	wanted := map[object.Key]bool{}
-	listed := map[string]bool{"": true}
-	var pods []object.Object
-	for _, p := range pending {
-		wanted[p.Key] = true
-		if !listed[p.Key.Namespace] {
-			listed[p.Key.Namespace] = true
-			if list, err := c.List(ctx, api.Pod, api.ListOptions{Namespace: p.Key.Namespace}); err == nil {
-				pods = append(pods, list.Items...)
-			}
-		}
-	}
-	shown := 0
-	for _, o := range pods {
-		if shown >= failingPods {
-			return
-		}
-		if pod, err := api.Decode[corev1.Pod](o); err == nil && belongsTo(ctx, c, o, wanted) {
-			for _, s := range pod.Status.ContainerStatuses {
-				if isFailing(s) && printLogTail(ctx, ui, c, pod, s) {
-					shown++
-				}
-			}
-		}
-	}
-}
-
-// belongsTo reports whether o is one of the wanted objects, or controlled by one.
-func belongsTo(ctx context.Context, c *client.Client, o object.Object, wanted map[object.Key]bool) bool {
-	for range 3 { // a Pod, its ReplicaSet, its Deployment
-		if wanted[o.Key()] {
-			return true
-		}
-		owner := o.Controller()
-		if owner == nil {
-			return false
-		}
-		i := slices.IndexFunc(api.Kinds, func(k api.Kind) bool { return k.Kind == owner.Kind && k.APIVersion() == owner.APIVersion })
-		if i < 0 {
-			return false
-		}
-		var err error
-		if o, err = c.Get(ctx, api.Kinds[i].Key(o.Namespace(), owner.Name)); err != nil {
-			return false
-		}
-	}
-	return false
-}
-
-func isFailing(s corev1.ContainerStatus) bool {
-	t := s.State.Terminated
-	return s.RestartCount > 0 && !s.Ready || t != nil && t.ExitCode != 0
-}
-
-// printLogTail prints the end of the log of a container, or of its previous instance.
-func printLogTail(ctx context.Context, ui *terminal.Printer, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) bool {
-	tail := int64(failingLines)
-	log, err := c.Logs(ctx, pod.Namespace, pod.Name, client.LogOptions{
-		Container: s.Name, TailLines: &tail, LimitBytes: 16 << 10, Previous: s.State.Waiting != nil && s.RestartCount > 0,
-	})
-	if err != nil {
-		return false
-	}
-	defer log.Close()
-	exit := ""
-	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil {
-		exit = fmt.Sprintf(", exit code %d", t.ExitCode)
-	}
-	fmt.Fprintf(ui.Err, "  the last lines of pod/%s, container %s%s, started %d times:\n", pod.Name, s.Name, exit, s.RestartCount+1)
-	for lines := bufio.NewScanner(log); lines.Scan(); {
-		fmt.Fprintf(ui.Err, "    %s\n", terminal.Sanitize(lines.Text()))
-	}
-	return true
 }

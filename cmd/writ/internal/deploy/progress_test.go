@@ -1,10 +1,6 @@
 package deploy
 
 import (
-	"encoding/pem"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,7 +10,6 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
@@ -25,33 +20,6 @@ func TestProgressLogIsCompleteAndPrintable(t *testing.T) {
 	newProgress(&terminal.Printer{Err: &out}).update(apply.Progress{Key: api.Pod.Key("default", "db"), Status: converge.Status{State: converge.Stuck, Message: message}})
 	if got := out.String(); !strings.HasSuffix(got, "remedy\n") || strings.Contains(got, "\x1b") {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestFailingContainersNeedOnlyNamespaceAccess(t *testing.T) {
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/api/v1/namespaces/shop/pods":
-			fmt.Fprint(w, `{"metadata":{"resourceVersion":"1"},"items":[{"apiVersion":"v1","kind":"Pod",
-				"metadata":{"namespace":"shop","name":"db"},"status":{"containerStatuses":[{"name":"db","restartCount":1}]}}]}`)
-		case "/api/v1/namespaces/shop/pods/db/log":
-			fmt.Fprintln(w, "disk full")
-		default:
-			w.WriteHeader(http.StatusForbidden)
-		}
-	}))
-	defer server.Close()
-	c, err := client.New(client.Config{Server: server.URL, CA: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	var out strings.Builder
-	printFailingContainers(t.Context(), &terminal.Printer{Err: &out}, c, []apply.Progress{
-		{Key: api.Pod.Key("forbidden", "db")}, {Key: api.Pod.Key("shop", "db")}, {Key: api.Pod.Key("shop", "web")},
-	})
-	if strings.Count(out.String(), "disk full") != 1 {
-		t.Errorf("got %q, want the log once", &out)
 	}
 }
 
