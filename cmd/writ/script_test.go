@@ -272,13 +272,26 @@ func fetch(ts *testscript.TestScript, neg bool, args []string) {
 func family(ts *testscript.TestScript, neg bool, args []string) {
 	var lines []string
 	for _, p := range descendants(ts.Getenv("WORK")) {
-		lines = append(lines, fmt.Sprintf("%d %s %s", p.pid, p.start, p.netns))
+		lines = append(lines, fmt.Sprintf("%d %s %s", p.pid, p.start, holdNetworkNamespace(ts, p.pid)))
 	}
 	if (len(lines) == 0) != neg {
 		ts.Fatalf("processes below this script: %d", len(lines))
 	}
 	ts.Logf("%d processes", len(lines))
 	ts.Check(os.WriteFile(ts.MkAbs("family"), []byte(strings.Join(lines, "\n")), 0o644))
+}
+
+// holdNetworkNamespace keeps a process's network namespace open until the script ends, and
+// returns its name. Linux would otherwise give that name to the next pod of another test.
+func holdNetworkNamespace(ts *testscript.TestScript, pid int) string {
+	f, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
+	if err != nil {
+		return "none" // the process has ended
+	}
+	ts.Defer(func() { f.Close() })
+	name, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", f.Fd()))
+	ts.Check(err)
+	return name
 }
 
 // nothing checks that the processes remembered by family are gone, that no
