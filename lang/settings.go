@@ -18,6 +18,8 @@ type Settings struct {
 	// Code is the inputs whose text is an expression of Jsonnet and not a
 	// string, sorted. Other languages read an input's text in their own way.
 	Code []string `json:"code,omitempty"`
+	// ReferenceJsonnet evaluates Jsonnet with go-jsonnet alone.
+	ReferenceJsonnet bool `json:"referenceJsonnet,omitempty"`
 	// Modules is a cache of CUE modules, as the cue command keeps one where
 	// CUE_CACHE_DIR says; "" is .writ/cue beside cue.mod.
 	Modules string `json:"modules,omitempty"`

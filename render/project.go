@@ -46,6 +46,8 @@ type Project struct {
 	// Search is where Jsonnet looks for imports, relative to the directory; see
 	// lang.Settings.
 	Search []string
+	// ReferenceJsonnet selects go-jsonnet instead of Writ's evaluator.
+	ReferenceJsonnet bool
 	// Images are built before evaluation; the reference of image "web" is
 	// offered to every program as input "image_web".
 	Images []Image
@@ -237,6 +239,7 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	}
 	s := lang.Settings{Search: above.Search, Modules: above.Modules}.Below(up)
 	p.Search, p.Modules, p.Limits, p.Kubernetes = s.Search, s.Modules, above.Limits, above.Kubernetes
+	p.ReferenceJsonnet = above.ReferenceJsonnet
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
 	}
@@ -306,7 +309,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "modcache", "lint", "kubernetes"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -332,6 +335,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Modules = r.path(v, ".modcache")
 		case "jpath":
 			r.p.Search = r.paths(v, ".jpath")
+		case "jsonnet":
+			r.readJsonnetEvaluator(v)
 		case "limits":
 			r.limits(v)
 		case "kubernetes":

@@ -17,10 +17,10 @@ const layers = `
 lang/diag:
 lang: lang/diag lang/internal/command
 lang/cue: lang lang/diag lang/lockfile
-lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/tracer lang/tanka lang/tool
+lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool
 lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
-lang/jsonnet/internal/tracer: lang lang/diag lang/jsonnet/internal/syntax
+lang/jsonnet/internal/engine: lang lang/diag lang/jsonnet/internal/syntax
 lang/yaml: lang lang/diag
 lang/worker: lang lang/diag lang/internal/command lang/confine
 lang/langtest: lang lang/diag

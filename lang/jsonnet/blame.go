@@ -22,10 +22,8 @@ func (e *evaluation) blame(d *diag.Diagnostic, err error) {
 		return // a file is wrong, whoever needs it
 	}
 	way := printed(err)
-	if d.Code == missingCode {
-		if missing, fields := e.describeProgram().FindMissingField(way); len(fields) > 0 && strings.HasSuffix(d.Message, ": "+missing) {
-			d.Hint = "use one of " + lang.Instead(fields, missing)
-		}
+	if f := e.failure; d.Code == missingCode && f != nil && len(f.Fields) > 0 && strings.HasSuffix(d.Message, ": "+f.Missing) {
+		d.Hint = "use one of " + lang.Instead(f.Fields, f.Missing)
 	}
 	fields := e.resolver.way(e.node, way)
 	d.Path = lang.JoinPath(way)

@@ -40,22 +40,17 @@ func (e *evaluation) expression() (*lang.Result, error) {
 	if err := s.problems.Err(); err != nil {
 		return nil, inSource(diag.From(err), source)
 	}
-	out, err := e.run(node)
+	pair, err := e.run(node)
 	if err != nil {
 		return nil, inSource(diagnose(lang.ExpressionFile, err), source)
 	}
-	pair, err := e.parse(out)
-	if err != nil || len(pair.Items) != 2 {
-		return nil, fmt.Errorf("read the value of the expression: %w", err)
-	}
-	e.resolver.locate(&pair, node, lang.ExpressionFile)
 	moveValue(&pair)
 	r := &lang.Result{Value: pair.Items[1], Reads: e.reader.Reads(), Inputs: e.inputs.text, Shape: lang.Shape{Type: pair.Items[0].Text}}
 	if r.Shape.Type == "function" {
 		r.Shape.Source = "function"
 		return r, nil
 	}
-	if err := exact(&r.Value, "", s.large); err != nil {
+	if err := exact(&r.Value, s.large); err != nil {
 		return nil, err
 	}
 	return r, nil

@@ -18,9 +18,37 @@ import (
 // maxOptionDepth is the depth of sidecars.NAME.container.resources.limits.cpu.
 const maxOptionDepth = 6
 
-// warnOfIgnoredOptions reports the options of the recorded library calls that have no effect.
-func (e *evaluation) warnOfIgnoredOptions() {
+// recordCalls follows the expressions that make v down to its documents, and so records
+// the library calls on the way.
+func (r *resolver) recordCalls(v lang.Value, candidates []thunk) {
+	if len(candidates) == 0 || isDocument(v) {
+		return
+	}
+	isFromLibrary := !slices.ContainsFunc(candidates, func(t thunk) bool { return own(*t.node.Loc()) })
+	for _, f := range v.Fields {
+		if !isFromLibrary || !isDocument(f.Value) {
+			r.recordCalls(f.Value, r.followField(candidates, f.Name))
+		}
+	}
+	if len(v.Items) > 0 {
+		for i, found := range r.followItems(len(v.Items), candidates) {
+			r.recordCalls(v.Items[i], found)
+		}
+	}
+}
+
+// isDocument excludes lists and Tanka's environments, which contain documents.
+func isDocument(v lang.Value) bool {
+	return v.Get("kind").Kind == lang.String && v.Get("apiVersion").Kind == lang.String && v.Get("items").Kind != lang.List && v.Get("kind").Text != "Environment"
+}
+
+// warnOfIgnoredOptions reports the options of library calls that have no effect on the result v.
+func (e *evaluation) warnOfIgnoredOptions(v lang.Value) {
+	if !e.usesLibrary {
+		return
+	}
 	r := e.resolver
+	r.recordCalls(v, r.result(e.node))
 	seen := map[diag.Position]bool{}
 	isNew := func(pos diag.Position) bool { // calls may share options
 		wasSeen := seen[pos]

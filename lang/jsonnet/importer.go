@@ -34,8 +34,6 @@ type importer struct {
 	same map[string]bool
 	// changed says that a file is not what it was for a program before.
 	changed bool
-	// meter answers the imports that it put into a program; nil without one.
-	meter *meter
 }
 
 type content struct {
@@ -67,9 +65,6 @@ func (i *importer) libraries() []string {
 
 // Import finds what the file from calls name.
 func (i *importer) Import(from, name string) (jsonnet.Contents, string, error) {
-	if i.meter != nil && from == meterFile {
-		return i.meter.answer(name)
-	}
 	candidates := i.candidates(from, name)
 	if len(candidates) == 0 {
 		return jsonnet.Contents{}, "", fmt.Errorf("%s is outside of the module root", name)

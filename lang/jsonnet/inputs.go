@@ -18,12 +18,14 @@ type bound struct {
 	text map[string]string
 	// code is the trees of those that are expressions.
 	code map[string]ast.Node
+	// arguments names those that are also parameters of the program.
+	arguments []string
 }
 
 // bind gives a program its arguments. Parameters is those of the function that
 // the program is, if it is one.
 func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound, error) {
-	inputs, have := program.Given(), bound{map[string]string{}, map[string]ast.Node{}}
+	inputs, have := program.Given(), bound{text: map[string]string{}, code: map[string]ast.Node{}}
 	code, wrong := s.expressions(inputs, program.Settings.Code)
 	known := maps.Clone(s.external)
 	arguments := map[string]bool{}
@@ -53,11 +55,12 @@ func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound
 			have.code[name] = code[name]
 		}
 		problems = append(problems, wrong[name]...)
-		switch {
-		case !arguments[name]:
-		case have.code[name] != nil:
+		if !arguments[name] {
+			continue
+		}
+		if have.arguments = append(have.arguments, name); have.code[name] != nil {
 			s.vm.TLACode(name, inputs[name])
-		default:
+		} else {
 			s.vm.TLAVar(name, inputs[name])
 		}
 	}

@@ -63,7 +63,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/jsonnet/internal/tracer"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 )
 
 // mainFile is the program of a directory.
@@ -102,7 +102,7 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 	if err != nil {
 		return nil, err
 	}
-	e := evaluation{program: p, entry: entry, reader: reader, vm: k.vm, kept: k, traced: traces{left: lang.MaxTraced}}
+	e := evaluation{ctx: ctx, program: p, entry: entry, reader: reader, vm: k.vm, kept: k, traced: traces{left: lang.MaxTraced}}
 	k.resetTools(ctx, reader)
 	e.vm.MaxStack = cmp.Or(p.Stack, lang.DefaultStack)
 	if err := e.load(); err != nil {
@@ -115,7 +115,7 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 	if p.Expression != "" {
 		return e.expression()
 	}
-	r, err := e.result(ctx)
+	r, err := e.result()
 	if e.meter == nil {
 		return r, err
 	}
@@ -127,7 +127,6 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 }
 
 func newVM() *jsonnet.VM {
-	shorten()
 	vm := jsonnet.MakeVM()
 	vm.SetTraceOut(io.Discard)
 	for _, f := range nativeFunctions {
@@ -138,20 +137,24 @@ func newVM() *jsonnet.VM {
 
 // evaluation is one program being evaluated.
 type evaluation struct {
-	program  lang.Program
-	entry    string
-	reader   *lang.Reader
-	vm       *jsonnet.VM
-	kept     *kept
-	node     ast.Node
-	resolver *resolver
-	inputs   bound
-	external bound           // inputs and the Tanka environment
-	written  map[string]bool // see surveyor.large
-	natives  []diag.Note     // see surveyor.natives
-	inexact  diag.List       // see surveyor.inexact
-	meter    *meter          // nil when coverage is not asked for
-	traced   traces
+	ctx         context.Context
+	program     lang.Program
+	entry       string
+	reader      *lang.Reader
+	vm          *jsonnet.VM
+	kept        *kept
+	node        ast.Node
+	resolver    *resolver
+	inputs      bound
+	external    bound           // inputs and the Tanka environment
+	written     map[string]bool // see surveyor.large
+	natives     []diag.Note     // see surveyor.natives
+	inexact     diag.List       // see surveyor.inexact
+	meter       *meter          // nil when coverage is not asked for
+	traced      traces
+	usesLibrary bool
+	// failure is the engine's, if it failed in the last run.
+	failure *engine.Failure
 }
 
 // load parses the program, checks what can be checked without evaluating it,
@@ -176,25 +179,25 @@ func (e *evaluation) load() error {
 		return err
 	}
 	e.written, e.natives, e.inexact = s.large, s.natives, s.inexact
+	e.usesLibrary = s.files[libraryDir+"/writ.libsonnet"]
 	if e.external, err = e.bindTanka(s); err != nil {
 		return err
 	}
 	e.kept.give(e.external)
 	if e.program.Cover {
-		e.meter = newMeter()
-		e.kept.importer.meter = e.meter
-		e.meter.attach(e.vm, s.files)
+		e.meter = newMeter(e.vm, s.files)
+		e.kept.machine = engine.New(engine.Options{VM: e.vm, Natives: e.kept.natives, Covered: e.meter.flags()})
 	}
 	return nil
 }
 
 // result evaluates the loaded program.
-func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
+func (e *evaluation) result() (*lang.Result, error) {
 	value, faults, err := e.evaluate()
-	if e.meter != nil {
-		e.meter.detach()
-	}
 	if err != nil {
+		if e.ctx.Err() != nil {
+			return nil, e.ctx.Err()
+		}
 		l := diagnose(e.entry, err)
 		if problems := e.kept.tools.restoreFailure(l[0]); problems != nil {
 			return nil, problems
@@ -202,10 +205,8 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 		if l[0].Code == stackCode {
 			l[0].Message = fmt.Sprintf("stack depth exceeds %d", e.vm.MaxStack)
 		}
-		if ctx.Err() == nil {
-			e.blame(&l[0], err)
-			e.blameArgument(&l[0], err)
-		}
+		e.blame(&l[0], err)
+		e.blameArgument(&l[0], err)
 		if l[0].Code == stackCode {
 			e.importCycle(&l[0], err)
 			nesting(&l[0])
@@ -216,8 +217,7 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 	if err := e.verifyCharts(value); err != nil {
 		return nil, err
 	}
-	e.resolver.locate(&value, e.node, e.entry)
-	if err := exact(&value, "", e.written); err != nil {
+	if err := exact(&value, e.written); err != nil {
 		return nil, err
 	}
 	if e.program.Tests {
@@ -226,32 +226,19 @@ func (e *evaluation) result(ctx context.Context) (*lang.Result, error) {
 		}
 		faults = append(faults, e.findHiddenExpectations(value)...)
 	} else {
-		e.warnOfIgnoredOptions()
+		e.warnOfIgnoredOptions(value)
 	}
-	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Warnings: e.reader.Warnings(), Explained: e.describeProgram().Explain(value, e.program.Explain)}, nil
+	explained := engine.Explain(e.ctx, engine.Options{VM: e.vm, Natives: e.kept.natives}, e.describe(e.node), value, e.program.Explain)
+	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Warnings: e.reader.Warnings(), Explained: explained}, nil
 }
 
-// evaluate is the value of the program, without positions. When that is one of
-// tests, parts of it may be missing.
+// evaluate returns the value of the program. In a file of tests, parts may be missing.
 func (e *evaluation) evaluate() (lang.Value, []lang.Fault, error) {
-	out, err := e.run(e.node)
-	if err != nil && e.program.Tests {
+	value, err := e.run(e.node)
+	if err != nil && e.program.Tests && e.ctx.Err() == nil {
 		return e.tests(err)
 	}
-	if err != nil {
-		return lang.Value{}, nil, err
-	}
-	value, err := e.parse(out)
 	return value, nil, err
-}
-
-// parse reads what the evaluator printed.
-func (e *evaluation) parse(out string) (lang.Value, error) {
-	value, err := lang.ParseJSON(e.entry, []byte(out))
-	if err != nil {
-		return value, fmt.Errorf("read the result of %s: %w", e.entry, err)
-	}
-	return value, nil
 }
 
 func entryFile(reader *lang.Reader, entry string) (string, error) {
@@ -273,8 +260,4 @@ func entryFile(reader *lang.Reader, entry string) (string, error) {
 		return "", lang.Failure(diag.Position{}, entry, err)
 	}
 	return entry, checkNesting(entry, data)
-}
-
-func (e *evaluation) describeProgram() tracer.Program {
-	return tracer.Program{VM: e.vm, Node: e.node, File: e.entry, Inputs: e.external.text, Code: e.external.code, Natives: e.kept.natives}
 }

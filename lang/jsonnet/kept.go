@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 )
 
 // maxPrograms is after how many programs what is kept is made anew: a
@@ -73,6 +74,7 @@ func (e *reusing) Lint(ctx context.Context, p lang.Program) (found diag.List, re
 // kept is what programs of one process share.
 type kept struct {
 	vm       *jsonnet.VM
+	machine  *engine.Machine
 	importer *importer
 	programs int
 	// external is the external variables of the program before, and code those
@@ -89,6 +91,7 @@ func newKept() *kept {
 	k := &kept{vm: newVM(), importer: newImporter(), surveys: map[string]*findings{}}
 	k.vm.Importer(k.importer)
 	k.registerTools()
+	k.machine = engine.New(engine.Options{VM: k.vm, Natives: k.natives})
 	return k
 }
 
@@ -125,6 +128,7 @@ func (k *kept) begin(r *lang.Reader, entry string, search []string) {
 // forget forgets the values of imported files: whoever needs them makes them again.
 func (k *kept) forget() {
 	k.vm.ExtReset()
+	k.machine.Forget()
 	k.external, k.code = nil, nil
 }
 
@@ -134,7 +138,7 @@ func (k *kept) give(have bound) {
 	if maps.Equal(k.external, external) && slices.Equal(k.code, code) {
 		return
 	}
-	k.vm.ExtReset()
+	k.forget()
 	for name, value := range external {
 		if have.code[name] != nil {
 			k.vm.ExtCode(name, value)

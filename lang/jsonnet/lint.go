@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
@@ -133,7 +134,7 @@ type collector struct {
 // standard notes where members of std are used that there are.
 func (c *collector) standard(node ast.Node) {
 	if i, ok := node.(*ast.Index); ok {
-		if v, ok := i.Target.(*ast.Var); ok && v.Id == "std" && inStd(syntax.ReadString(i.Index)) {
+		if v, ok := i.Target.(*ast.Var); ok && v.Id == "std" && engine.IsStdMember(syntax.ReadString(i.Index)) {
 			c.std[syntax.Position(i.Loc())] = true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
-// locate gives v, the result of the program node, its positions.
+// locate infers the positions of v, which is go-jsonnet's value of node.
 func (r *resolver) locate(v *lang.Value, node ast.Node, entry string) {
 	r.place(v, r.result(node), diag.Position{File: entry})
 }
@@ -61,25 +61,32 @@ func (r *resolver) placeField(f *lang.Field, objects []thunk, around diag.Positi
 }
 
 func (r *resolver) placeItems(v *lang.Value, candidates []thunk) {
+	for i, found := range r.followItems(len(v.Items), candidates) {
+		r.place(&v.Items[i], found, v.Pos)
+	}
+}
+
+// followItems returns the candidates for each of n elements, given those for the list.
+func (r *resolver) followItems(n int, candidates []thunk) [][]thunk {
 	var items []thunk
 	every := false
 	for _, c := range candidates {
 		items, every = r.elements(c, 0)
-		if every || len(items) == len(v.Items) {
+		if every || len(items) == n {
 			break
 		}
 		items = nil
 	}
-	for i := range v.Items {
-		var found []thunk
+	found := make([][]thunk, n)
+	for i := range found {
 		switch {
 		case every && len(items) > 0:
-			found = r.follow(items[0], 0)
+			found[i] = r.follow(items[0], 0)
 		case i < len(items):
-			found = r.follow(items[i], 0)
+			found[i] = r.follow(items[i], 0)
 		}
-		r.place(&v.Items[i], found, v.Pos)
 	}
+	return found
 }
 
 // fits reports whether an expression may have made a value of this kind.

@@ -4,7 +4,7 @@ import "strings"
 
 // skim finds what a source imports without parsing it, which takes many times as long:
 // of a large library, programs evaluate a small part. It reports false of a source that
-// may say more that a survey needs, or that has a rare kind of string.
+// may say more that a survey needs.
 func skim(file, src string) (imports []location, ok bool) {
 	importing := false
 	for i := 0; i < len(src); {
@@ -14,18 +14,13 @@ func skim(file, src string) (imports []location, ok bool) {
 			i = after(src, i, "\n")
 		case strings.HasPrefix(src[i:], "/*"):
 			i = after(src, i+2, "*/")
-		case c == '@' || strings.HasPrefix(src[i:], "|||"):
-			return nil, false
-		case c == '\'' || c == '"':
-			for i++; i < len(src) && src[i] != c; i++ {
-				if src[i] == '\\' {
-					i++
-				}
-			}
-			text := src[begin+1 : min(i, len(src))]
-			i++
-			if telling(text) || strings.Contains(text, `\u`) || importing && strings.Contains(text, `\`) {
-				return nil, false // an escaped letter may be one of such a name
+		case c == '@' || c == '\'' || c == '"' || strings.HasPrefix(src[i:], "|||"):
+			var text string
+			text, i = skimString(src, i)
+			isEscaped := c != '@' && c != '|' && strings.Contains(text, `\`)
+			// An escaped letter may be one of a name that matters.
+			if telling(text) || isEscaped && len(text) <= maxEscapedWord && strings.Contains(text, `\u`) || importing && (isEscaped || c == '@') {
+				return nil, false
 			}
 			if importing {
 				imports = append(imports, location{from: file, name: text})
@@ -51,6 +46,40 @@ func skim(file, src string) (imports []location, ok bool) {
 		}
 	}
 	return imports, true
+}
+
+// maxEscapedWord is the length of the longest telling word with all its letters escaped.
+const maxEscapedWord = len("importstr") * len(`\u0000`)
+
+// skimString returns the content of the string at i, still escaped, and where it ends.
+func skimString(src string, i int) (text string, end int) {
+	switch src[i] {
+	case '|':
+		return skimTextBlock(src, i)
+	case '@':
+		quote := src[i+1 : min(i+2, len(src))]
+		for end = after(src, i+2, quote); end < len(src) && src[end:end+1] == quote; {
+			end = after(src, end+1, quote)
+		}
+		return strings.TrimSuffix(src[min(i+2, end):end], quote), end
+	}
+	for end = i + 1; end < len(src) && src[end] != src[i]; end++ {
+		if src[end] == '\\' {
+			end++
+		}
+	}
+	return src[i+1 : min(end, len(src))], end + 1
+}
+
+// skimTextBlock skips the lines that are empty or have the indentation of the first.
+func skimTextBlock(src string, i int) (text string, end int) {
+	body := strings.TrimLeft(src[after(src, i, "\n"):], "\n")
+	indent := body[:len(body)-len(strings.TrimLeft(body, " \t"))]
+	end = len(src) - len(body)
+	for end < len(src) && (src[end] == '\n' || strings.HasPrefix(src[end:], indent)) {
+		end = after(src, end, "\n")
+	}
+	return strings.TrimSpace(src[len(src)-len(body) : end]), after(src, end, "|||")
 }
 
 // telling reports whether a word is one that findings are about, but for an import.

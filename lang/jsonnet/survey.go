@@ -244,41 +244,32 @@ func (f *findings) call(n *ast.Apply) {
 
 // exact makes every number of a result canonical and refuses those that may
 // have lost digits: whole ones from 2^53 on that are not among the written ones.
-func exact(v *lang.Value, path string, written map[string]bool) error {
-	switch v.Kind {
-	case lang.Number:
-		if large(v.Text) {
-			if written[strings.TrimPrefix(v.Text, "-")] {
-				return nil
-			}
-			// 2^53 itself may be what 2^53+1 was rounded to.
-			return diag.List{{
-				Code: "JSONNET002", Pos: v.Pos, Path: path,
-				Message: "number " + v.Text + " may have been rounded: from 2^53 on Jsonnet's numbers are not exact",
-				Hint:    "compute with smaller numbers, or make it a string",
-			}}
+func exact(v *lang.Value, written map[string]bool) diag.List {
+	for i := range v.Items {
+		if l := exact(&v.Items[i], written); l != nil {
+			l[0].Path = lang.JoinIndex("", i) + l[0].Path
+			return l
 		}
-		// go-jsonnet prints 17 digits; the shortest text of the same float64
-		// is what was meant.
-		f, err := strconv.ParseFloat(v.Text, 64)
-		if err != nil {
-			return diag.Errorf(v.Pos, "JSONNET002", "number %s is out of range", v.Text)
+	}
+	for i := range v.Fields {
+		if l := exact(&v.Fields[i].Value, written); l != nil {
+			l[0].Path = lang.JoinField("", v.Fields[i].Name) + l[0].Path
+			return l
 		}
-		if v.Text, err = lang.CanonicalNumber(strconv.FormatFloat(f, 'g', -1, 64)); err != nil {
-			return diag.Errorf(v.Pos, "JSONNET002", "%s", err)
-		}
-	case lang.List:
-		for i := range v.Items {
-			if err := exact(&v.Items[i], lang.JoinIndex(path, i), written); err != nil {
-				return err
-			}
-		}
-	case lang.Object:
-		for i := range v.Fields {
-			if err := exact(&v.Fields[i].Value, lang.JoinField(path, v.Fields[i].Name), written); err != nil {
-				return err
-			}
-		}
+	}
+	switch {
+	case v.Kind != lang.Number:
+	case large(v.Text) && !written[strings.TrimPrefix(v.Text, "-")]:
+		// 2^53 itself may be what 2^53+1 was rounded to.
+		return diag.List{{
+			Code: "JSONNET002", Pos: v.Pos,
+			Message: "number " + v.Text + " may have been rounded: from 2^53 on Jsonnet's numbers are not exact",
+			Hint:    "compute with smaller numbers, or make it a string",
+		}}
+	case strings.Contains(v.Text, "."):
+		// go-jsonnet prints 17 digits of a float64; its shortest text is what was meant.
+		f, _ := strconv.ParseFloat(v.Text, 64)
+		v.Text = strconv.FormatFloat(f, 'f', -1, 64)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (e *evaluation) bindTanka(s *surveyor) (bound, error) {
 	if err != nil {
 		return bound{}, err
 	}
-	all := bound{maps.Clone(e.inputs.text), maps.Clone(e.inputs.code)}
+	all := bound{text: maps.Clone(e.inputs.text), code: maps.Clone(e.inputs.code)}
 	all.text[tanka.Key] = code
 	all.code[tanka.Key], err = jsonnet.SnippetToAST("<input "+tanka.Key+">", code)
 	return all, err

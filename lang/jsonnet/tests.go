@@ -28,6 +28,7 @@ func (e *evaluation) tests(whole error) (lang.Value, []lang.Fault, error) {
 	}
 	lang.SortFields(tests.Fields)
 	file := lang.Value{Kind: lang.Object, Fields: []lang.Field{{Name: lang.TestsField, Value: tests}}}
+	e.resolver.locate(&file, e.node, e.entry)
 	return file, faults, nil
 }
 
@@ -86,11 +87,7 @@ func (e *evaluation) snippet(expr string) (lang.Value, error) {
 	if err != nil {
 		return lang.Value{}, err
 	}
-	out, err := e.run(node)
-	if err != nil {
-		return lang.Value{}, err
-	}
-	return e.parse(out)
+	return e.run(node)
 }
 
 // members is the names of the fields of the object that an expression is.

@@ -1,12 +1,9 @@
 package jsonnet
 
 import (
-	"io"
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -21,27 +18,23 @@ type traces struct {
 var traceLine = regexp.MustCompile(`(?s)^TRACE: (.*?):(\d+) (.*)\n$`)
 
 func (t *traces) Write(line []byte) (int, error) {
-	m := traceLine.FindSubmatch(line)
-	if m == nil || t.left < 0 {
-		return len(line), nil
+	if m := traceLine.FindSubmatch(line); m != nil {
+		n, _ := strconv.Atoi(string(m[2]))
+		t.add(lang.Trace{Pos: diag.Position{File: string(m[1]), Line: n}, Text: string(m[3])})
 	}
-	text := string(m[3])
-	if len(text) >= t.left {
-		text = strings.ToValidUTF8(text[:t.left], "") + " … further traces are omitted"
-	}
-	t.left -= len(m[3]) + 1
-	n, _ := strconv.Atoi(string(m[2]))
-	t.all = append(t.all, lang.Trace{Pos: diag.Position{File: string(m[1]), Line: n}, Text: text})
 	return len(line), nil
 }
 
-// run evaluates a part of the program for its value. Other evaluations, such as for
-// where an error comes from, repeat it and trace nothing.
-func (e *evaluation) run(node ast.Node) (string, error) {
-	e.vm.SetTraceOut(&e.traced)
-	defer e.vm.SetTraceOut(io.Discard)
-	out, err := e.vm.Evaluate(node)
-	return out, e.literal(err)
+func (t *traces) add(trace lang.Trace) {
+	if t.left < 0 {
+		return
+	}
+	size := len(trace.Text)
+	if size >= t.left {
+		trace.Text = strings.ToValidUTF8(trace.Text[:t.left], "") + " … further traces are omitted"
+	}
+	t.left -= size + 1
+	t.all = append(t.all, trace)
 }
 
 // tellTraces passes on what was traced.

@@ -8,10 +8,11 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 )
 
 // These tests pin undocumented behaviour of go-jsonnet. When an upgrade breaks
-// one, its message names the code to adapt. TestShortcuts covers std.go.
+// one, its message names the code to adapt.
 
 func mustDesugar(t *testing.T, source string) ast.Node {
 	t.Helper()
@@ -27,7 +28,7 @@ func TestUpstreamDesugaring(t *testing.T) {
 		"[x for x in []]": "$flatMapArray", "{[x]: 1 for x in []}": "$objectFlatMerge", "'a'[0:1]": "slice", "1 % 2": "mod",
 	} {
 		if call, ok := mustDesugar(t, source).(*ast.Apply); !ok || standard(call) != want {
-			t.Errorf("go-jsonnet no longer desugars %s to std.%s: adapt cover.go, resolve.go and internal/tracer", source, want)
+			t.Errorf("go-jsonnet no longer desugars %s to std.%s: adapt cover.go, resolve.go and internal/engine", source, want)
 		}
 	}
 	if c, ok := mustDesugar(t, "assert true; 1").(*ast.Conditional); !ok || c.Loc().IsSet() {
@@ -44,7 +45,7 @@ func TestUpstreamSharesImportedAST(t *testing.T) {
 	}
 	node.(*ast.LiteralBoolean).Value = true
 	if out, err := vm.Evaluate(mustDesugar(t, "import 'lib'")); out != "true\n" {
-		t.Errorf("go-jsonnet no longer evaluates the tree that ImportAST returns (%q, %v): adapt cover.go", out, err)
+		t.Errorf("go-jsonnet no longer evaluates the tree that ImportAST returns (%q, %v): adapt findings.number in survey.go", out, err)
 	}
 }
 
@@ -67,8 +68,8 @@ func TestUpstreamStandardLibrary(t *testing.T) {
 		t.Fatalf("list std: %q, %v", out, err)
 	}
 	for _, name := range names {
-		if !inStd(name) && name != "thisFile" {
-			t.Errorf("go-jsonnet has the builtin std.%s: add it to internal/tracer", name)
+		if !engine.IsStdMember(name) {
+			t.Errorf("go-jsonnet has the builtin std.%s: add it to internal/engine", name)
 		}
 	}
 }

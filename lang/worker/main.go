@@ -91,8 +91,10 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 			debug.SetMaxStack(r.Stack * stackPerCall)
 		}
 		stop := limitCPUTime(r.Time)
-		a, err := s.answer(command.WithMemoryLimit(confine.WithPolicy(ctx, r.Confinement), r.Memory), r, &at)
+		answering, restoreGC := allowFrugality(command.WithMemoryLimit(confine.WithPolicy(ctx, r.Confinement), r.Memory))
+		a, err := s.answer(answering, r, &at)
 		stop()
+		restoreGC()
 		if err != nil {
 			a.Diagnostics = diag.From(err)
 		}

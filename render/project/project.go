@@ -291,6 +291,7 @@ type Settings struct {
 	Search   []string      // Jsonnet import directories
 	ModCache string        // the CUE module cache
 	Limits   render.Limits // zero fields keep the project's limits
+	Jsonnet  string        // the Jsonnet evaluator: "writ" or "go-jsonnet"
 }
 
 // Override applies the settings to the project file of dir. It returns the module
@@ -306,6 +307,11 @@ func (s Settings) Override(file *render.Project, root, dir string) (_ string, er
 			return "", err
 		}
 		file.Search = append(file.Search, d)
+	}
+	if s.Jsonnet != "" {
+		if file.ReferenceJsonnet, err = render.ParseJsonnetEvaluator(s.Jsonnet); err != nil {
+			return "", ConfigError("--jsonnet: " + err.Error())
+		}
 	}
 	if s.ModCache != "" {
 		file.Modules, err = resolveSetting("--modcache", s.ModCache, root, dir)

@@ -54,6 +54,7 @@ func ServeWorker(ctx context.Context) error {
 	for l, e := range front {
 		s.Evaluators[string(l)] = e
 	}
+	front[render.Jsonnet] = worker.SaveMemory(front[render.Jsonnet]) // for the task
 	return worker.Main(ctx, os.Stdin, os.Stdout, s)
 }
 
@@ -203,7 +204,7 @@ func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
 }
 
 // proveReproducible renders the targets again with another directory, time zone,
-// locale and CPU count, and compares. The second module holds only the files that
+// locale, CPU count and Jsonnet evaluator, and compares. The second module holds only the files that
 // the first pass recorded, which exposes unrecorded reads.
 func (l *loader) proveReproducible(ctx context.Context, targets []render.Target, bundles []*render.Bundle) error {
 	if !l.Workers {
@@ -229,6 +230,10 @@ func (l *loader) proveReproducible(ctx context.Context, targets []render.Target,
 		return err
 	}
 	defer m.Close()
+	targets = slices.Clone(targets)
+	for i := range targets {
+		targets[i].Settings.ReferenceJsonnet = true
+	}
 	again, err := render.All(ctx, targets, render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
 	if err != nil {
 		return fmt.Errorf("evaluate again: %w", err)

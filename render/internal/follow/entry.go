@@ -191,7 +191,7 @@ func isSecret(ref lang.Value) bool { return ref.Get("kind").Text == "Secret" }
 func (r *resolution) addBuild(entry string, language render.Language, o lang.Overrides) *build {
 	o.Pos = r.doc.Origin.Pos
 	b := &build{entry: r.entry, target: render.Target{Entry: r.relativize(entry), Optional: true}}
-	b.target.Settings = lang.Settings{Language: string(language), Overrides: &o}
+	b.target.Settings = lang.Settings{Language: string(language), Overrides: &o, ReferenceJsonnet: r.tree.root.target.Settings.ReferenceJsonnet}
 	b.target.Settings.Helm.KubeVersion = r.tree.root.target.Settings.Helm.KubeVersion
 	r.builds = append(r.builds, b)
 	return b

@@ -84,7 +84,7 @@ the sources. --provenance=chains is slower and also records how each value was c
 	src.register(cmd)
 	export.register(cmd)
 	cmd.Flags().StringVarP(&output, "output", "o", "", "output format: yaml, json or jsonl (default yaml)")
-	cmd.Flags().BoolVar(&src.Prove, "prove", false, "verify reproducibility by evaluating again in a different process environment")
+	cmd.Flags().BoolVar(&src.Prove, "prove", false, "verify reproducibility by evaluating again in a different process environment, and Jsonnet with go-jsonnet")
 	cmd.Flags().StringVar(&out, "out", "", "write one file per document to this directory")
 	cmd.Flags().StringVar(&origins, "provenance", "", "with --out, record each field's source position; =chains also records how its value was computed")
 	cmd.Flags().Lookup("provenance").NoOptDefVal = sourcetree.ProvenanceFields

@@ -46,3 +46,23 @@ func ReadString(n ast.Node) string {
 	}
 	return ""
 }
+
+// Text returns the source at a location.
+func Text(l *ast.LocationRange) string {
+	if l == nil || !l.IsSet() || l.File == nil {
+		return ""
+	}
+	var b strings.Builder
+	for n := l.Begin.Line; n <= l.End.Line && n <= len(l.File.Lines); n++ {
+		line := l.File.Lines[n-1]
+		from, to := 0, len(line)
+		if n == l.Begin.Line {
+			from = min(max(l.Begin.Column-1, 0), len(line))
+		}
+		if n == l.End.Line {
+			to = min(max(l.End.Column-1, from), len(line))
+		}
+		b.WriteString(line[from:to])
+	}
+	return b.String()
+}

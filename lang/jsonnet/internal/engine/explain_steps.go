@@ -1,6 +1,7 @@
-package tracer
+package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ const maxExplainDepth = 60
 
 // explainer writes the steps of an explanation.
 type explainer struct {
-	*tracer
+	*Machine
 	want  lang.Value
 	steps []lang.Step
 	gap   string
@@ -64,7 +65,7 @@ func (w *explainer) origin(o *origin, depth int, effect lang.Effect) {
 	}
 	w.sources(o, depth+1)
 	if o.field != nil {
-		for _, f := range hidden(o.field) {
+		for _, f := range o.field.listOverridden() {
 			w.overridden(f, nil, depth, "")
 		}
 	}
@@ -88,7 +89,7 @@ func (w *explainer) behind(o *origin, depth int, effect lang.Effect) {
 
 // writtenOut reports whether an origin is a plain value in the source.
 func writtenOut(o *origin) bool {
-	_, isList := o.value.(*list)
+	_, isList := o.value.data.(*array)
 	return o.kind == lang.StepLiteral && !isList
 }
 
@@ -135,12 +136,12 @@ func (w *explainer) choice(o *origin, depth int, effect lang.Effect) {
 	rest := slices.Clone(w.steps[first+1:])
 	w.steps = w.steps[:first+1]
 	loc := syntax.Locate(o.choice.node.Cond)
-	s := lang.Step{Depth: depth + 1, Kind: lang.StepCondition, Effect: lang.Decides, Pos: firstValid(syntax.Position(&loc), syntax.Position(o.choice.node.Loc()))}
+	s := lang.Step{Depth: depth + 1, Kind: lang.StepCondition, Effect: lang.Decides, Pos: cmp.Or(syntax.Position(&loc), syntax.Position(o.choice.node.Loc()))}
 	if !s.Pos.IsValid() {
 		w.steps = append(w.steps, rest...)
 		return // it is of std
 	}
-	s.ShowText("if " + sourceText(&loc))
+	s.ShowText("if " + syntax.Text(&loc))
 	if !o.choice.holds {
 		s.Note = "the condition is false"
 	}
@@ -160,8 +161,8 @@ func (w *explainer) choice(o *origin, depth int, effect lang.Effect) {
 func (w *explainer) inside(c *callSite, depth int) {
 	for ; c != nil && !w.calls[c]; c = c.outer {
 		w.calls[c] = true
-		if c.pos.IsValid() {
-			w.add(lang.Step{Depth: depth, Kind: c.kind, Effect: lang.Decides, Pos: c.pos, Name: c.name})
+		if pos := c.position(); pos.IsValid() {
+			w.add(lang.Step{Depth: depth, Kind: c.kind, Effect: lang.Decides, Pos: pos, Name: c.name})
 		}
 	}
 }
@@ -169,31 +170,34 @@ func (w *explainer) inside(c *callSite, depth int) {
 // named tells the expression that gave a field its name, or would have left it
 // out.
 func (w *explainer) named(o *origin, depth int) {
-	if o.field == nil || o.field.member.nameNode == nil {
+	if o.field == nil {
 		return
 	}
-	loc := syntax.Locate(o.field.member.nameNode)
+	name := o.field.member().field.node.Name
+	if _, isLiteral := name.(*ast.LiteralString); isLiteral {
+		return
+	}
+	loc := syntax.Locate(name)
 	if pos := syntax.Position(&loc); pos.IsValid() {
 		s := lang.Step{Depth: depth, Kind: lang.StepCondition, Effect: lang.Decides, Pos: pos, Note: "the name of the field"}
-		s.ShowText(sourceText(&loc))
+		s.ShowText(syntax.Text(&loc))
 		w.add(s)
 	}
 }
 
 // overridden tells a field that lost, or what it has at the path rest.
-func (w *explainer) overridden(r *fieldRef, rest []lang.Element, depth int, note string) {
-	s := lang.Step{Depth: depth, Kind: lang.StepField, Effect: lang.Overridden, Name: r.name, Pos: r.member.place(), Note: note}
-	v, err := w.force(w.fieldCell(r))
+func (w *explainer) overridden(f ownedField, rest []lang.Element, depth int, note string) {
+	s := lang.Step{Depth: depth, Kind: lang.StepField, Effect: lang.Overridden, Name: f.name(), Pos: f.member().position(), Note: note}
+	var v value
+	err := w.try(func() { v = w.readField(f.object, f.fieldRef) })
 	if err == nil && len(rest) > 0 {
-		if v, err = w.walk(v, rest, nil); err != nil {
+		if w.try(func() { v, _ = w.walk(v, rest) }) != nil {
 			return // it has no such part, so nothing was lost
 		}
 		if last := rest[len(rest)-1]; last.Index < 0 {
 			s.Name = last.Name
 		}
-		if o := passedOn(v.from); o != nil {
-			s.Pos = o.pos
-		}
+		s.Pos = findWritten(v.from).positionOr(s.Pos)
 	}
 	if !s.Pos.IsValid() {
 		return
@@ -201,46 +205,24 @@ func (w *explainer) overridden(r *fieldRef, rest []lang.Element, depth int, note
 	if err != nil {
 		s.ShowText("it fails: " + err.Error())
 	} else {
-		w.show(&s, v.value)
+		w.show(&s, v)
 	}
 	w.add(s)
 }
 
 // show puts a value into a step, without evaluating more of it.
-func (w *explainer) show(s *lang.Step, v any) {
-	switch x := v.(type) {
-	case *list:
+func (w *explainer) show(s *lang.Step, v value) {
+	switch x := v.data.(type) {
+	case *array:
 		s.Text = fmt.Sprintf("a list of %d", len(x.items))
 	case *object:
-		s.ShowText("an object with " + strings.Join(x.names(false), ", "))
+		s.ShowText("an object with " + strings.Join(x.listNames(false), ", "))
 	case *function:
 		s.Text = "a function"
 	default:
-		if data, err := w.data(v, 0); err == nil {
-			s.Show(data)
-		}
+		s.Show(w.export(v, s.Pos, 0))
 	}
 	if s.Depth == 0 && s.Effect == lang.Gives && s.Text != "" {
 		s.Show(w.want)
 	}
-}
-
-// sourceText is the text at a place.
-func sourceText(l *ast.LocationRange) string {
-	if l == nil || !l.IsSet() || l.File == nil {
-		return ""
-	}
-	var b strings.Builder
-	for n := l.Begin.Line; n <= l.End.Line && n <= len(l.File.Lines); n++ {
-		line := l.File.Lines[n-1]
-		from, to := 0, len(line)
-		if n == l.Begin.Line {
-			from = min(max(l.Begin.Column-1, 0), len(line))
-		}
-		if n == l.End.Line {
-			to = min(max(l.End.Column-1, from), len(line))
-		}
-		b.WriteString(line[from:to])
-	}
-	return b.String()
 }

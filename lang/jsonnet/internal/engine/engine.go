@@ -1,0 +1,240 @@
+// Package engine evaluates go-jsonnet's desugared AST. It is several times as fast as
+// go-jsonnet, and knows what go-jsonnet cannot report: where each value was written,
+// how it was computed, and which expressions were evaluated.
+//
+// go-jsonnet is the reference. When Evaluate succeeds, go-jsonnet gives the same value
+// and the same traces. When it fails, the caller must ask go-jsonnet: the program may
+// be wrong, or may do something that the engine leaves to the reference.
+//
+// To keep that promise, the engine is exactly as lazy as go-jsonnet and caches exactly
+// what go-jsonnet caches. An object's locals, for example, are evaluated once for each
+// field. It also counts at least as many stack frames, so that it accepts no program
+// that exceeds go-jsonnet's stack limit.
+//
+// The speed comes from compiling expressions to closures on first use, with variables
+// resolved to slots, and from Go versions of the hottest functions of std.
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/google/go-jsonnet"
+	"github.com/google/go-jsonnet/ast"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
+)
+
+// Options configure a Machine.
+type Options struct {
+	// VM resolves and parses imports.
+	VM      *jsonnet.VM
+	Natives map[string]*jsonnet.NativeFunction
+	// Covered has a flag to set when an expression is evaluated.
+	Covered map[ast.Node]*bool
+}
+
+// Input is an external variable or a top-level argument.
+type Input struct {
+	Text string
+	// IsCode means that Text is an expression, not a string.
+	IsCode bool
+}
+
+// Program is what to evaluate.
+type Program struct {
+	Node ast.Node
+	// External is for std.extVar. Arguments are passed if the program is a function.
+	External, Arguments map[string]Input
+	// Stack is go-jsonnet's MaxStack.
+	Stack int
+	// Trace receives the output of std.trace. It may be nil.
+	Trace func(lang.Trace)
+}
+
+// Machine evaluates programs one at a time. It keeps compiled files, and their values
+// until Forget is called or a program fails.
+type Machine struct {
+	options Options
+	// explaining makes values carry every step of their origin.
+	explaining bool
+	std        *object
+	stdMembers *stdMembers
+	// stdLiteral and interpreted are the part of std that is written in Jsonnet.
+	stdLiteral  *objectLiteral
+	interpreted map[string]*thunk
+	units       map[string]*unit  // by file
+	files       map[string]*thunk // by file
+	bareKeys    map[string]bool   // see isBareKey
+	run
+}
+
+// run is the state of one evaluation.
+type run struct {
+	program  Program
+	done     <-chan struct{}
+	external map[string]*thunk
+	imports  map[*ast.Import]*thunk
+	// operands is a stack of the arguments of builtins.
+	operands []value
+	// depth counts frames as go-jsonnet does. trimmed counts those that tail calls
+	// have removed, which still take Go stack.
+	depth, maxDepth, trimmed int
+	steps, maxSteps          int
+	traces                   int
+}
+
+// maxTrimmed keeps tail recursion within Go's stack limit.
+const maxTrimmed = 500_000
+
+// New returns a machine without any files.
+func New(o Options) *Machine {
+	return &Machine{options: o, stdMembers: loadStdMembers(), units: map[string]*unit{}, files: map[string]*thunk{}, interpreted: map[string]*thunk{}, bareKeys: map[string]bool{}}
+}
+
+// Forget drops the values of imported files. Call it when external variables change.
+func (m *Machine) Forget() { clear(m.files) }
+
+// Evaluate returns the program's value, with positions outside of Writ's library.
+// Numbers have the shortest text that identifies them, or all digits if they are whole.
+// The error is a *Failure.
+func (m *Machine) Evaluate(ctx context.Context, p Program) (result lang.Value, err error) {
+	// Literals and members of std are read without the frame that go-jsonnet takes
+	// for them. Such a frame has no other above it, so a reserve of one is enough.
+	m.begin(ctx, p, p.Stack-1, math.MaxInt)
+	err = m.try(func() {
+		result = m.export(m.evaluateProgram(), diag.Position{File: p.Node.Loc().FileName}, 0)
+	})
+	if m.run = (run{}); err != nil {
+		m.Forget() // an object whose assertion failed is marked as checked
+	}
+	return result, err
+}
+
+func (m *Machine) begin(ctx context.Context, p Program, maxDepth, maxSteps int) {
+	m.run = run{
+		program: p, done: ctx.Done(), maxDepth: maxDepth, maxSteps: maxSteps,
+		external: map[string]*thunk{}, imports: map[*ast.Import]*thunk{},
+	}
+}
+
+// evaluateProgram returns the program's value. A function is called with the arguments.
+func (m *Machine) evaluateProgram() value {
+	node := m.program.Node
+	name := node.Loc().FileName
+	v := m.force(m.compileFile(node, &file{name: name}).newThunk())
+	fn, ok := v.data.(*function)
+	if !ok {
+		return v
+	}
+	callee := fn.newFrame(0)
+	for _, name := range slices.Sorted(maps.Keys(m.program.Arguments)) {
+		i := fn.findParameter(callee, ast.Identifier(name))
+		callee.slots[i] = m.newInput("top-level-arg", name, m.program.Arguments[name])
+		if m.explaining && fn.builtin == nil {
+			input, pos := callee.slots[i], syntax.Position(&fn.definition.node.Parameters[i].LocRange)
+			callee.slots[i] = &thunk{code: func(*frame) value { return deriveInput(m.force(input), name, pos) }}
+		}
+	}
+	return m.invoke(fn, callee, false)
+}
+
+// newInput returns the value of an input, under go-jsonnet's name for its code.
+func (m *Machine) newInput(kind, name string, input Input) *thunk {
+	if !input.IsCode {
+		return &thunk{value: newValidString(input.Text)}
+	}
+	source := &file{name: "<" + kind + ":" + name + ">", isInput: true}
+	return &thunk{code: func(*frame) value {
+		node, err := jsonnet.SnippetToAST(source.name, input.Text)
+		if err != nil {
+			fail("input %s: %v", name, err)
+		}
+		return m.compileFile(node, source).evaluate()
+	}}
+}
+
+// enter counts a stack frame. The caller decrements m.depth.
+func (m *Machine) enter() {
+	m.depth++
+	m.steps++
+	if m.depth > m.maxDepth || m.steps%(1<<14) == 0 {
+		m.checkLimits()
+	}
+}
+
+// require fails unless there is room for more frames.
+func (m *Machine) require(frames int) {
+	if m.depth+frames > m.maxDepth {
+		fail("the stack is too deep")
+	}
+}
+
+func (m *Machine) checkLimits() {
+	m.require(0)
+	if m.steps > m.maxSteps || m.trimmed > maxTrimmed {
+		fail("the program takes too many steps")
+	}
+	select {
+	case <-m.done:
+		fail("the evaluation was cancelled")
+	default:
+	}
+}
+
+// Failure ends an evaluation. Its message is not go-jsonnet's.
+type Failure struct {
+	Pos     diag.Position
+	Message string
+	// Missing is a field that an object lacks, and Fields are those that it has.
+	Missing string
+	Fields  []string
+	// IsUnsupported means that the program may be valid. IsBug means that the engine panicked.
+	IsUnsupported, IsBug bool
+}
+
+func (f *Failure) Error() string {
+	if f.Pos.IsValid() {
+		return f.Pos.String() + ": " + f.Message
+	}
+	return f.Message
+}
+
+// Failures unwind as panics, up to try: an error result on every expression would cost
+// time, and Jsonnet cannot catch errors.
+func fail(format string, args ...any) { panic(&Failure{Message: fmt.Sprintf(format, args...)}) }
+
+func failAt(n ast.Node, format string, args ...any) {
+	panic(&Failure{Pos: syntax.Position(n.Loc()), Message: fmt.Sprintf(format, args...)})
+}
+
+// leaveToReference fails for a construct whose behaviour in go-jsonnet is not reproduced.
+func leaveToReference(construct string) {
+	panic(&Failure{Message: construct + " is not supported", IsUnsupported: true})
+}
+
+// try runs f, and returns the *Failure that it raises.
+func (m *Machine) try(f func()) (err error) {
+	depth, trimmed, operands := m.depth, m.trimmed, len(m.operands)
+	defer func() {
+		r := recover()
+		if r == nil {
+			return
+		}
+		m.depth, m.trimmed, m.operands = depth, trimmed, m.operands[:operands]
+		cause, _ := r.(error)
+		failure, ok := errors.AsType[*Failure](cause)
+		if !ok {
+			failure = &Failure{Message: fmt.Sprint("the evaluator failed: ", r), IsBug: true}
+		}
+		err = failure
+	}()
+	f()
+	return nil
+}
