@@ -187,6 +187,11 @@ func (b Boundary) LoadProject(dir string) (*Project, error) {
 	} else if err != nil {
 		return nil, lang.Failure(diag.Position{}, ProjectFile, err)
 	}
+	return ParseProjectOf(dir, data)
+}
+
+// ParseProjectOf is ParseProject for the project file of dir, which gives the default name.
+func ParseProjectOf(dir string, data []byte) (*Project, error) {
 	p, err := ParseProject(data)
 	if err != nil {
 		return nil, err

@@ -82,6 +82,12 @@ func isSecretValue(d Document, path string) bool {
 	return api.Secret.Is(d.Object) && (strings.HasPrefix(path, ".data") || strings.HasPrefix(path, ".stringData") || strings.Contains(path, "last-applied-configuration"))
 }
 
+// IsSecret reports whether the text at a path of a document must not be shown: it is a value
+// of a Secret, or has one of the SecretInputs in it.
+func (b *Bundle) IsSecret(d Document, path, text string) bool {
+	return isSecretValue(d, path) || slices.ContainsFunc(b.SecretInputs, func(name string) bool { return occursIn([]string{text}, b.Inputs[name]) })
+}
+
 // classifyInputs removes from b.SecretInputs those that provably reach no
 // Secret: the program yields the same Secret values with unrelated values in
 // their place. That holds whatever the program does to an input. A cleared

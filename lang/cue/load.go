@@ -316,6 +316,9 @@ func (l *loader) loadPackage(pos token.Pos, importPath string) *build.Instance {
 		return nil
 	}
 	key := packageKey{l.module, importPath}
+	if first == libraryModule { // it is the same for all modules
+		key.module = module{}
+	}
 	files, m, err := l.importedFiles(pos, p, l.parser(key))
 	if err == nil && l.kept != nil {
 		if have := l.again(key, files); have != nil {

@@ -52,10 +52,14 @@ func (e *reusing) Eval(ctx context.Context, p lang.Program) (*lang.Result, error
 	// file is another than before.
 	again := e.kept.importer.changed
 	e.kept = nil
-	if again {
-		return Evaluator{}.Eval(ctx, p)
+	if !again {
+		return nil, err
 	}
-	return nil, err
+	fresh := e.kept.next(p)
+	if r, err = eval(ctx, p, fresh); err == nil {
+		e.kept = fresh
+	}
+	return r, err
 }
 
 // Lint satisfies lang.Linter.

@@ -141,7 +141,7 @@ func (s Service) answer(ctx context.Context, r request, at *place) (a response, 
 		return a, err
 	}
 	p := lang.Program{
-		FS: at.root.FS(), Entry: r.Entry, Inputs: r.Inputs, Offers: r.Offers, Overlay: r.Overlay, Library: s.Library, Stack: r.Stack, Tests: r.Tests, Cover: r.Cover, Explain: r.Explain,
+		FS: lang.Edit(at.root.FS(), r.Edits), Entry: r.Entry, Inputs: r.Inputs, Offers: r.Offers, Overlay: r.Overlay, Library: s.Library, Stack: r.Stack, Tests: r.Tests, Cover: r.Cover, Explain: r.Explain,
 		Settings: r.Settings, Expression: r.Expression, Still: r.Still, Shared: &at.shared,
 		Trace: func(t lang.Trace) { a.Traces = append(a.Traces, t) },
 	}

@@ -36,8 +36,8 @@ const MaxResult = 512 << 20
 // Options configure a Pool.
 type Options struct {
 	// Root is the directory that is the module root of all programs. The FS of
-	// a Program must be that directory too and is not used; neither is its
-	// Library.
+	// a Program must be that directory too. Only its lang.Edits are used, and
+	// its Library is not.
 	Root string
 	// Size is how many processes there are at most, hence how many programs
 	// are evaluated at a time; 0 means one for each processor.
@@ -204,7 +204,7 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 		return nil, ctx.Err()
 	}
 	r.Root, r.Time, r.Memory, r.Stack, r.Still = p.o.Root, p.o.Timeout, p.o.Memory, cmp.Or(program.Stack, p.o.Stack), p.o.Still
-	r.Confinement = confine.GetPolicy(ctx)
+	r.Confinement, r.Edits = confine.GetPolicy(ctx), lang.Edits(program.FS)
 	r.Entry, r.Inputs, r.Offers, r.Overlay, r.Settings = program.Entry, program.Inputs, program.Offers, program.Overlay, program.Settings
 	r.Tests, r.Cover, r.Explain, r.Expression = program.Tests, program.Cover, program.Explain, program.Expression
 	for {

@@ -33,6 +33,7 @@ type request struct {
 	Inputs   map[string]string `json:"inputs,omitempty"`
 	Offers   map[string]string `json:"offers,omitempty"`
 	Overlay  map[string][]byte `json:"overlay,omitempty"`
+	Edits    map[string][]byte `json:"edits,omitempty"`
 	Time     time.Duration     `json:"time"`
 	Memory   int64             `json:"memory"`
 	Stack    int               `json:"stack"`

@@ -40,20 +40,27 @@ type pods struct {
 
 type podLabel struct{ namespace, key, value string }
 
+func newPods() pods { return pods{map[object.Key]podSet{}, map[podLabel][]podSet{}} }
+
 func podsOf(documents []render.Document) pods {
-	out := pods{map[object.Key]podSet{}, map[podLabel][]podSet{}}
+	all := newPods()
 	for _, d := range documents {
-		p, ok := podOf(d.Object)
-		if !ok {
-			continue
-		}
-		out.byKey[p.key] = p
-		for k, v := range p.labels {
-			l := podLabel{p.key.Namespace, k, v}
-			out.byLabel[l] = append(out.byLabel[l], p)
-		}
+		p, _ := podOf(d.Object)
+		all.add(p)
 	}
-	return out
+	return all
+}
+
+// add ignores the zero podSet.
+func (all pods) add(p podSet) {
+	if p.spec == nil {
+		return
+	}
+	all.byKey[p.key] = p
+	for k, v := range p.labels {
+		l := podLabel{p.key.Namespace, k, v}
+		all.byLabel[l] = append(all.byLabel[l], p)
+	}
 }
 
 // selected are the pods that a Service selects, in the order of the documents.

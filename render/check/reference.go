@@ -114,13 +114,12 @@ func (r *referrer) document(o object.Object) {
 // dependency warns of a Service that is not among the documents when one is whose
 // name was probably meant.
 func (r *referrer) dependency(namespace, name string) {
+	if r.services[api.Service.Key(namespace, name)] != nil {
+		return
+	}
 	var near string
 	for k := range r.services {
-		switch {
-		case k.Namespace != namespace:
-		case k.Name == name:
-			return
-		case mistyped(name, k.Name):
+		if k.Namespace == namespace && mistyped(name, k.Name) {
 			near = max(near, k.Name)
 		}
 	}
@@ -142,6 +141,9 @@ func (r *referrer) checkExternalHost(host string) {
 // has a letter more. Other letters, as in shop-eu and shop-us, are other names, and so
 // are other numbers.
 func mistyped(a, b string) bool {
+	if len(a) > len(b)+1 || len(b) > len(a)+1 {
+		return false
+	}
 	digits := func(r rune) rune {
 		if unicode.IsDigit(r) {
 			return r

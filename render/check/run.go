@@ -42,6 +42,8 @@ type Subject struct {
 	// KubeVersion, such as "1.34", is the Kubernetes release that must serve the
 	// documents' APIs. Empty means the release of the built-in schemas.
 	KubeVersion string
+	// Cache may be nil.
+	Cache *Cache
 }
 
 // Run checks every document of a bundle. The error says that the check could
@@ -51,10 +53,11 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, custom: definitions(b.Documents, s.Definitions), pods: podsOf(b.Documents), unserved: map[string][]render.Document{}}
-	seen := make([]looked, len(b.Documents))
-	each(len(seen), func(i int) { seen[i] = s.look(b.Documents[i].Object) })
+	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, custom: definitions(b.Documents, s.Definitions), pods: newPods(), unserved: map[string][]render.Document{}}
+	seen := make([]*looked, len(b.Documents))
+	each(len(seen), func(i int) { seen[i] = s.Cache.look(s, b.Documents[i].Object) })
 	for i, d := range b.Documents {
+		c.pods.add(seen[i].pods)
 		if err := c.document(d, seen[i]); err != nil {
 			return nil, err
 		}
@@ -133,11 +136,28 @@ type looked struct {
 	builtin  bool
 	schema   schema.Result
 	admitted Judgement
+	// annotations has the problems of Writ's annotations.
+	annotations schema.Result
+	pods        podSet
 }
 
-func (s Subject) look(o object.Object) (l looked) {
+func (s Subject) look(o object.Object) *looked {
+	l := &looked{}
+	l.pods, _ = podOf(o)
+	l.annotations.Problems, l.annotations.Warnings = annotation.Validate(o)
 	if k, ok := served(o); ok && !s.elsewhere(k) {
 		l.admitted = admit(k, o)
+	} else if ok {
+		// The dependency rules see the document as Writ would store it.
+		l.admitted.full = o
+		if full, err := admission.Default(k, o); err == nil {
+			l.admitted.full = full
+		}
+		problems, warnings := admission.CheckTier(o)
+		l.admitted.Problems = problems
+		for _, text := range warnings {
+			l.admitted.Warnings = append(l.admitted.Warnings, warning(text))
+		}
 	}
 	k, ok := schema.Lookup(o.APIVersion(), o.Kind())
 	// Admission decides for served kinds. It stops at unknown fields, so the report
@@ -152,10 +172,11 @@ func (s Subject) look(o object.Object) (l looked) {
 func (s Subject) elsewhere(k api.Kind) bool { return s.Target == Kubernetes && k.Group != api.Group }
 
 // document checks one document by itself.
-func (c *checker) document(d render.Document, l looked) error {
+func (c *checker) document(d render.Document, l *looked) error {
 	o := d.Object
 	known := true
 	found := l.schema
+	found.Problems, found.Warnings = slices.Clone(found.Problems), slices.Clone(found.Warnings) // l may be cached
 	var err error
 	switch k, custom := c.custom.of(o); {
 	case l.builtin:
@@ -176,9 +197,8 @@ func (c *checker) document(d render.Document, l looked) error {
 	}
 	c.report.Documents = append(c.report.Documents, Document{Object: o.Key().String(), Pos: d.Origin.Pos, Environment: c.subject.Environment, Checked: known})
 	c.cluster(d, known, &found, l.admitted)
-	problems, warnings := annotation.Validate(o)
-	c.problems(d, Error, slices.Concat(found.Problems, problems))
-	c.problems(d, Warning, slices.Concat(found.Warnings, warnings))
+	c.problems(d, Error, slices.Concat(found.Problems, l.annotations.Problems))
+	c.problems(d, Warning, slices.Concat(found.Warnings, l.annotations.Warnings))
 	return nil
 }
 
@@ -195,17 +215,8 @@ func (c *checker) cluster(d render.Document, known bool, found *schema.Result, a
 	k, ok := served(d.Object)
 	switch {
 	case ok && c.subject.elsewhere(k):
-		problems, warnings := admission.CheckTier(d.Object)
-		found.Problems = append(found.Problems, problems...)
-		for _, text := range warnings {
-			found.Warnings = append(found.Warnings, warning(text))
-		}
-		// The dependency rules see the document as Writ would store it.
-		full, err := admission.Default(k, d.Object)
-		if err != nil {
-			full = d.Object
-		}
-		c.served = append(c.served, checked{object: full, origin: d.Origin, good: len(found.Problems) == 0})
+		found.Problems, found.Warnings = append(found.Problems, admitted.Problems...), append(found.Warnings, admitted.Warnings...)
+		c.served = append(c.served, checked{object: admitted.full, origin: d.Origin, good: len(found.Problems) == 0})
 	case c.subject.Target == Kubernetes && !ok:
 	case ok:
 		merge(found, admitted)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
@@ -71,17 +72,43 @@ func (l *linter) checkDependencies(ctx context.Context, p *project, targets []re
 		if failed[name] {
 			continue // the Dependencies may be in that program
 		}
-		for _, u := range mention.FindForgotten(documents[name], p.enforces(name)) {
-			d := describeUndeclared(u)
-			if _, isLinted := l.files[d.Pos.File]; isLinted {
-				l.found = append(l.found, d)
-			}
+		l.addUndeclared(FindUndeclared(p.Project, name, documents[name]))
+	}
+}
+
+// Undeclared is a finding of the rule UndeclaredDependency.
+type Undeclared struct {
+	diag.Diagnostic
+	Consumer, Service object.Key
+	Port              int
+	// UsesLibrary means that the consumer is an app of the standard library.
+	UsesLibrary bool
+	// IsUnplaced means that the consumer's source names no namespace.
+	IsUnplaced bool
+}
+
+// FindUndeclared applies that rule to the documents of one environment of a project.
+func FindUndeclared(p *render.Project, environment string, documents []render.Document) (found []Undeclared) {
+	for _, u := range mention.FindForgotten(documents, enforces(p, environment)) {
+		found = append(found, Undeclared{describeUndeclared(u), u.Workload.Object.Key(), u.Service, u.Port, u.UsesLibrary(), !namesNamespace(u.Workload)})
+	}
+	return found
+}
+
+func namesNamespace(d render.Document) bool {
+	return d.Origin.Value().Get("metadata", "namespace").Text != ""
+}
+
+func (l *linter) addUndeclared(found []Undeclared) {
+	for _, u := range found {
+		if _, isLinted := l.files[u.Pos.File]; isLinted {
+			l.found = append(l.found, u.Diagnostic)
 		}
 	}
 }
 
 // enforces reports whether an environment's cluster refuses undeclared connections.
-func (p *project) enforces(environment string) bool {
+func enforces(p *render.Project, environment string) bool {
 	i := slices.IndexFunc(p.Environments, func(e render.Environment) bool { return e.Name == environment })
 	if i < 0 || p.Environments[i].Target != "kube" {
 		return true

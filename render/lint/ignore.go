@@ -84,7 +84,7 @@ func (l *linter) inProject(d diag.Diagnostic, used map[diag.Position]bool) bool 
 // known whether there is something to ignore.
 func (l *linter) skipped(rule, file string) bool {
 	p := l.projectOf(file)
-	if rule == undeclaredDependency.Code && !l.rendered[file] {
+	if rule == undeclaredDependency.Code && !l.rendered[file] && l.o.Undeclared == nil {
 		return true
 	}
 	return p != nil && p.unknown && slices.ContainsFunc(projectRules(), func(r lang.Rule) bool { return r.Code == rule })

@@ -72,6 +72,9 @@ type Options struct {
 	Jsonnet lang.Linter
 	// Evaluators render programs for the rule UndeclaredDependency; nil turns it off.
 	Evaluators map[render.Language]lang.Evaluator
+	// Undeclared, if not nil, is what FindUndeclared returned for all environments of the
+	// project. It takes the place of Evaluators.
+	Undeclared []Undeclared
 	// Skipped, if set, is told when that rule cannot be checked.
 	Skipped func(message string)
 }
@@ -102,6 +105,7 @@ func Run(ctx context.Context, o Options) (*check.Report, error) {
 		l.names = append(l.names, name)
 	}
 	l.findProjects()
+	l.addUndeclared(o.Undeclared)
 	err = l.languages(ctx)
 	if err == nil && (len(names) != 1 || names[0] != o.Name) {
 		err = l.wholes(ctx)

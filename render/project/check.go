@@ -112,6 +112,9 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	} else if err != nil {
 		return nil, err
 	}
+	if o.Inspect != nil {
+		o.Inspect(r)
+	}
 	seen := map[check.Document]bool{}
 	definitions := r.listDefinitions()
 	for _, e := range r.Environments {
@@ -121,14 +124,14 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 		if target, err := o.TargetOf(e.Spec); err != nil {
 			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
 		} else if len(e.Programs) > 0 {
-			found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: definitions, Fallback: l.validateWithoutCRD, KubeVersion: cmp.Or(p.KubeVersion, e.Spec.KubeVersion)})
+			found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: definitions, Fallback: l.validateWithoutCRD, KubeVersion: cmp.Or(p.KubeVersion, e.Spec.KubeVersion), Cache: o.Cache})
 			if err != nil {
 				return nil, p.Locate(err)
 			}
 			isUnknown := newUnknownFilter(e)
 			found.Findings = slices.DeleteFunc(found.Findings, func(f check.Finding) bool { return isUnknown(f.Diagnostic) })
 			l.explainDroppedQuotes(e, found)
-			if o.Compile != nil && target == check.Kubernetes && len(l.Units)+len(l.files) == 0 && len(failures.Findings) == 0 && !found.Failed(false) {
+			if o.Compile != nil && !o.Quick && target == check.Kubernetes && len(l.Units)+len(l.files) == 0 && len(failures.Findings) == 0 && !found.Failed(false) {
 				release, _ := p.Release(e.Spec)
 				found.Fail(o.Compile(e.DropUnknown().Bundle, release), strings.Fields(e.Spec.Name)...)
 			}
@@ -149,7 +152,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 			return f.Code == check.CodeUnmatchedPolicy && isIgnored(f.Code, f.Pos.File)
 		})
 	}
-	if len(report.Findings) > 0 {
+	if len(report.Findings) > 0 && o.Inspect == nil {
 		if err := p.Explain(func(a why.Asker) error {
 			return report.Explain(ctx, a, slices.DeleteFunc(slices.Clone(r.Programs), isFollowed), o.Once)
 		}); err != nil {
@@ -159,7 +162,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	addWarnings(report, r.followed.warnings)
 	addWarnings(report, editor.CheckLibrary(l.root.FS()))
 	addWarnings(report, l.findUnreadSettings())
-	if len(failures.Findings) == 0 { // what a failed program would read is unknown
+	if len(failures.Findings) == 0 && !o.Quick { // what a failed program would read is unknown
 		addWarnings(report, l.findUnreadFiles(r))
 	}
 	report.Relocate(locate.From(p.Root))
@@ -239,7 +242,7 @@ func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
 			}
 			modules[root] = m
 		}
-		sources = append(sources, policy.Source{FS: m.FS, Name: relativePath(root, file), Prefix: prefix, CUE: m.Evaluators[render.CUE]})
+		sources = append(sources, policy.Source{FS: ApplyUnsaved(m.FS, root, p.Unsaved), Name: relativePath(root, file), Prefix: prefix, CUE: m.Evaluators[render.CUE]})
 	}
 	if len(sources) == 0 {
 		return p.Check.Policies, nil

@@ -79,7 +79,7 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 // loader holds the resources of one pass over a project.
 type loader struct {
 	*Project
-	root    *os.Root
+	root    *moduleRoot
 	session *cache.Session // nil without a cache
 	pool    *worker.Pool
 	// renderer and renderProgram are set by openRenderer.
@@ -103,7 +103,7 @@ func (p *Project) newLoader() (*loader, error) {
 		return nil, err
 	}
 	l := &loader{Project: p, root: root}
-	if p.OpenCache != nil && !p.Prove {
+	if p.OpenCache != nil && !p.Prove && lang.Edits(root.FS()) == nil {
 		if c, err := p.OpenCache(); err == nil {
 			l.session = c.Session(p.Root, root.FS(), stdlib.FS())
 		}

@@ -28,6 +28,13 @@ type ReportOptions struct {
 	// Compile, if set, returns the errors of compiling a release for Kubernetes. It is
 	// called for whole environments of that target that pass the other checks.
 	Compile func(b *render.Bundle, release string) diag.List
+	// Inspect, if set, receives what was loaded. The caller then explains findings when it
+	// needs to: the report has neither provenance nor edits.
+	Inspect func(*Result)
+	// Quick leaves out Compile, and the warnings about files that nothing reads.
+	Quick bool
+	// Cache may be nil.
+	Cache *check.Cache
 }
 
 // ReportPaths runs [Project.Report] for several paths and merges the reports.
@@ -76,6 +83,16 @@ func ReportPaths(ctx context.Context, c Config, o ReportOptions) (*check.Report,
 		merged.Add(&report)
 	}
 	return merged, nil
+}
+
+// FindOwners returns the paths to check for a file: its project, the programs that read
+// it, or the manifest itself. It returns none for a file that is no source.
+func FindOwners(c Config, file string) (paths []string) {
+	subjects, _ := resolveSubjects(c, []string{file}, true)
+	for _, s := range subjects {
+		paths = append(paths, s.path)
+	}
+	return paths
 }
 
 // dropSeen removes the documents that are in seen from a report, and adds the others to seen.

@@ -45,6 +45,9 @@ type Config struct {
 	// Boundary, if set, is the highest directory that can be the module root, and
 	// the root when no file marks one. Nothing outside of it is read for the project.
 	Boundary string
+	// Unsaved has content that replaces that of files, by absolute path. A module with
+	// such a file is not cached.
+	Unsaved map[string][]byte
 	Selection
 	Settings
 	Runtime
@@ -133,7 +136,12 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 	if err := p.findRoot(); err != nil {
 		return nil, err
 	}
-	if p.File, err = p.boundary.LoadProjectIn(p.Root, p.Dir); err != nil {
+	if data, ok := c.Unsaved[filepath.Join(p.Dir, render.ProjectFile)]; ok {
+		p.File, err = render.ParseProjectOf(p.Dir, data)
+	} else {
+		p.File, err = p.boundary.LoadProjectIn(p.Root, p.Dir)
+	}
+	if err != nil {
 		return nil, p.locateInDir(err)
 	}
 	if p.Entry != "" {
@@ -178,7 +186,7 @@ func (p *Project) findRoot() (err error) {
 }
 
 // openRoot opens the module root, which a search directory can put above the boundary.
-func (p *Project) openRoot() (*os.Root, error) {
+func (p *Project) openRoot() (*moduleRoot, error) {
 	b := p.boundary
 	if !locate.Within(string(b), p.Root) {
 		b = render.Boundary(p.Root)
@@ -187,7 +195,7 @@ func (p *Project) openRoot() (*os.Root, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the module root: %w", err)
 	}
-	return root, nil
+	return &moduleRoot{root, ApplyUnsaved(root.FS(), p.Root, p.Unsaved)}, nil
 }
 
 func (p *Project) resolvePath() error {

@@ -168,7 +168,7 @@ func (p *Project) Explain(ask func(why.Asker) error) error {
 		return err
 	}
 	defer m.Close()
-	return p.Locate(ask(why.Asker{FS: m.FS, Dir: p.subdir, Project: p.File, Select: render.Select{Inputs: p.Inputs, Code: p.Code}, Evaluators: m.Evaluators}))
+	return p.Locate(ask(why.Asker{FS: ApplyUnsaved(m.FS, p.Root, p.Unsaved), Dir: p.subdir, Project: p.File, Select: render.Select{Inputs: p.Inputs, Code: p.Code}, Evaluators: m.Evaluators}))
 }
 
 // Value evaluates the one selected program and returns the value at a field path.

@@ -27,7 +27,7 @@ func Elsewhere(do func(ctx context.Context, task string, p lang.Program, about [
 		if err != nil {
 			return nil, nil, err
 		}
-		return do(ctx, Task, lang.Program{Entry: o.Entry, Inputs: o.Inputs, Offers: o.Offers, Overlay: o.Overlay, Settings: o.Settings}, b)
+		return do(ctx, Task, lang.Program{FS: o.FS, Entry: o.Entry, Inputs: o.Inputs, Offers: o.Offers, Overlay: o.Overlay, Settings: o.Settings}, b)
 	}
 }
 

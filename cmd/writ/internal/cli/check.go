@@ -69,8 +69,7 @@ document.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			f.src.DefaultToAll, f.src.ImageSuffix = true, "@sha256:"+strings.Repeat("0", 64)
-			c, err := a.buildConfig(&f.src, "")
+			c, o, err := a.configureCheck(&f)
 			if err != nil {
 				return err
 			}
@@ -80,10 +79,8 @@ document.`,
 			if err != nil && !isFinding {
 				return err
 			}
-			report, err := project.ReportPaths(cmd.Context(), c, project.ReportOptions{
-				Paths: args, Changed: f.changed, TargetOf: f.chooseTarget, InferTarget: f.target == "", Once: f.output == "text",
-				Compile: func(b *render.Bundle, release string) diag.List { return apply.Precompile(b, release).Errors },
-			})
+			o.Paths, o.Changed, o.Once = args, f.changed, f.output == "text"
+			report, err := project.ReportPaths(cmd.Context(), c, o)
 			if err != nil {
 				return err
 			}
@@ -109,6 +106,16 @@ document.`,
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(checkFormats, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
+}
+
+// configureCheck returns what check and lsp have in common.
+func (a *app) configureCheck(f *checkFlags) (project.Config, project.ReportOptions, error) {
+	f.src.DefaultToAll, f.src.ImageSuffix = true, "@sha256:"+strings.Repeat("0", 64)
+	c, err := a.buildConfig(&f.src, "")
+	return c, project.ReportOptions{
+		TargetOf: f.chooseTarget, InferTarget: f.target == "",
+		Compile: func(b *render.Bundle, release string) diag.List { return apply.Precompile(b, release).Errors },
+	}, err
 }
 
 func (f *checkFlags) check() error {

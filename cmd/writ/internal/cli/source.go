@@ -32,12 +32,18 @@ func (s *sourceFlags) registerFollow(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&s.follow, "follow", true, "also build what Flux Kustomizations, HelmReleases and Argo CD Applications name")
 }
 
-func (s *sourceFlags) register(cmd *cobra.Command) {
+// registerInputs adds the flags that give programs their inputs.
+func (s *sourceFlags) registerInputs(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&s.inputs, "input", "i", nil, "program input, as name=value (repeatable)")
 	f.StringArrayVar(&s.code, "input-code", nil, "Jsonnet code input, as name=EXPRESSION (repeatable)")
-	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: from writ.yaml, or DIR)")
 	f.StringArrayVarP(&s.Environments, "env", "e", nil, "environment in writ.yaml")
+}
+
+func (s *sourceFlags) register(cmd *cobra.Command) {
+	f := cmd.Flags()
+	s.registerInputs(cmd)
+	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: from writ.yaml, or DIR)")
 	f.StringArrayVar(&s.Units, "unit", nil, "select units in writ.yaml by name or pattern (repeatable)")
 	s.registerSettings(cmd)
 	s.completeSource(cmd)

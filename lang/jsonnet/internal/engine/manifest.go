@@ -16,7 +16,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// export converts a value to data. A part without a position gets the one around it.
+// export converts a value to data. A field that the library names has the position of its
+// value. Any other part without a position gets the one around it.
 func (m *Machine) export(v value, around diag.Position, nesting int) lang.Value {
 	if nesting > lang.MaxDepth {
 		fail("arrays and objects are nested too deeply")
@@ -44,8 +45,9 @@ func (m *Machine) export(v value, around diag.Position, nesting int) lang.Value 
 			out.Fields = make([]lang.Field, len(fields))
 		}
 		for i, r := range fields {
-			pos := r.member().key.positionOr(out.Pos)
-			out.Fields[i] = lang.Field{Name: r.name(), Pos: pos, Value: m.export(m.readField(x, r), pos, nesting+1)}
+			field := m.readField(x, r)
+			pos := cmp.Or(r.member().key, field.from).positionOr(out.Pos)
+			out.Fields[i] = lang.Field{Name: r.name(), Pos: pos, Value: m.export(field, pos, nesting+1)}
 		}
 	case *function:
 		fail("a function cannot be converted to JSON")

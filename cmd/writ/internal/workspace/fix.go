@@ -1,0 +1,186 @@
+package workspace
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/outline"
+	"github.com/writ-dev/writ/lang/cue"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/lint"
+	"github.com/writ-dev/writ/render/locate"
+)
+
+// Fix is an edit that resolves a finding.
+type Fix struct {
+	Title   string
+	Finding Finding
+	Edit    Edit
+}
+
+// ListFixes returns the fixes of the findings in some lines of a file. The file's text
+// must be that of the snapshot.
+func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLine int) (fixes []Fix, err error) {
+	isStale := slices.ContainsFunc(s.listPrograms(file), s.isStale)
+	for _, f := range s.Findings {
+		if f.Pos.File != file || f.Pos.Line < firstLine || f.Pos.Line > lastLine {
+			continue
+		}
+		var fix *Fix
+		switch {
+		case f.Object == "" && f.Severity == check.Error:
+			fix = s.renameOption(f)
+		case isStale: // the documents are of another text
+		case f.undeclared != nil:
+			fix = s.addDependency(ctx, f)
+		case f.Fix != nil && s.result != nil:
+			if fix, err = s.explainFix(ctx, f); err != nil {
+				return nil, err
+			}
+		}
+		if fix != nil && !slices.ContainsFunc(fixes, func(other Fix) bool { return other.Edit == fix.Edit }) {
+			fixes = append(fixes, *fix)
+		}
+	}
+	return fixes, ctx.Err()
+}
+
+// explainFix finds the source that a finding's fix changes, as 'writ check' does.
+func (s *Snapshot) explainFix(ctx context.Context, f Finding) (*Fix, error) {
+	report := &check.Report{Findings: []check.Finding{f.Finding}}
+	report.Findings[0].Fix = new(*f.Fix)
+	report.Relocate(locate.RelativeTo(s.project.Root))
+	if err := report.Explain(ctx, s.newAsker(s.buffers), s.result.Programs, false); err != nil {
+		return nil, err
+	}
+	if edit := report.Findings[0].Fix.Edit; edit != nil {
+		return &Fix{"Change to " + edit.Text, f, Edit{s.resolve(edit.Pos), s.resolve(edit.End), edit.Text}}, nil
+	}
+	return nil, nil
+}
+
+// renameOption fixes a misspelt option of the library, which fails the evaluation.
+func (s *Snapshot) renameOption(f Finding) *Fix {
+	c := Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
+	c.Offset = c.Text.Offset(f.Pos)
+	field := c.scan().Find(c.Offset)
+	if !field.IsField() || field.Start != c.Offset || !strings.HasPrefix(c.Text.String()[c.Offset:], field.Name) {
+		return nil
+	}
+	var names []string
+	for _, option := range completeField(c, field.Parent, field) {
+		names = append(names, option.Label)
+	}
+	near := api.Nearest(field.Name, names)
+	if near == "" || slices.Contains(names, field.Name) {
+		return nil
+	}
+	return &Fix{"Change to " + near, f, c.newEdit(c.Offset, c.Offset+len(field.Name), near)}
+}
+
+// addDependency returns a fix only if rendering with it removes the finding.
+func (s *Snapshot) addDependency(ctx context.Context, f Finding) *Fix {
+	u, c := f.undeclared, Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
+	c.Offset = c.Text.Offset(f.Pos)
+	offset, text := len(c.Text.data), formatDependency(u, c.Text)
+	if u.UsesLibrary {
+		offset, text = insertOption(c, u)
+	}
+	if strings.Contains(c.Text.String(), "\r\n") {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
+	}
+	buffers := maps.Clone(s.buffers)
+	buffers[c.File] = NewText(slices.Concat(c.Text.data[:offset], []byte(text), c.Text.data[offset:]))
+	asker, isProven := s.newAsker(buffers), false
+	for _, p := range s.listPrograms(c.File) {
+		if _, isConsumer := p.Bundle.Find(u.Consumer); !isConsumer {
+			continue
+		}
+		b, err := render.Render(ctx, p.Target.Options(asker.FS, asker.Dir, asker.Evaluators))
+		if isProven = err == nil && !s.isStillUndeclared(u, p.Target.Environment, b); !isProven {
+			return nil
+		}
+	}
+	if !isProven {
+		return nil
+	}
+	return &Fix{"Add a dependency on " + u.Service.Name, f, c.newEdit(offset, offset, text)}
+}
+
+// isStillUndeclared reports whether a finding remains with another bundle for its consumer.
+func (s *Snapshot) isStillUndeclared(u *lint.Undeclared, environment string, b *render.Bundle) bool {
+	documents := slices.Clone(b.Documents)
+	for _, p := range s.result.Programs {
+		if service, ok := p.Bundle.Find(u.Service); ok && p.Target.Environment == environment {
+			documents = append(documents, service)
+		}
+	}
+	return !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) ||
+		slices.ContainsFunc(lint.FindUndeclared(s.project.File, environment, documents), func(other lint.Undeclared) bool {
+			return other.Consumer == u.Consumer && other.Service == u.Service && other.Port == u.Port
+		})
+}
+
+// formatDependency returns a YAML document to append to a text.
+func formatDependency(u *lint.Undeclared, after *Text) string {
+	var b strings.Builder
+	if !strings.HasSuffix(after.String(), "\n") {
+		b.WriteString("\n")
+	}
+	fmt.Fprintf(&b, "---\napiVersion: %s\nkind: Dependency\nmetadata:\n  name: %s-%s\n", api.DependencyKind.APIVersion(), u.Consumer.Name, u.Service.Name)
+	if !u.IsUnplaced {
+		fmt.Fprintf(&b, "  namespace: %s\n", u.Consumer.Namespace)
+	}
+	fmt.Fprintf(&b, "spec:\n  consumer: {kind: %s, name: %s}\n  target:\n    service: {", u.Consumer.Kind, u.Consumer.Name)
+	if u.Service.Namespace != u.Consumer.Namespace {
+		fmt.Fprintf(&b, "namespace: %s, ", u.Service.Namespace)
+	}
+	fmt.Fprintf(&b, "name: %s, ports: [%d]}\n", u.Service.Name, u.Port)
+	return b.String()
+}
+
+var leadingSpace = regexp.MustCompile(`^\s*`)
+
+// insertOption returns the library's option, and where it goes: into the app's dependencies,
+// or before its field that has the finding.
+func insertOption(c Cursor, u *lint.Undeclared) (offset int, text string) {
+	field := c.scan().Find(c.Offset).FindField()
+	for field != nil && !slices.Contains([]string{"env", "envFrom", "args", "command"}, field.Name) {
+		field = field.Parent.FindField()
+	}
+	if field == nil || field.Parent.Bracket != '{' {
+		return 0, ""
+	}
+	address := fmt.Sprintf("%s:%d", u.Service.Name, u.Port)
+	if u.Service.Namespace != u.Consumer.Namespace {
+		address = u.Service.Namespace + "/" + address
+	}
+	// separate returns what goes between an inserted field and the one at an offset.
+	separate := func(offset int, comma string) string {
+		at := c.Text.Position(c.File, offset)
+		if indent := leadingSpace.Find(c.Text.Line(at.Line)); len(indent) == at.Column-1 {
+			return comma + "\n" + string(indent)
+		}
+		return ", "
+	}
+	label := cue.QuoteLabel(u.Service.Name)
+	if outline.Detect(c.File) == outline.CUE {
+		return field.Start, fmt.Sprintf("dependencies: %s: service: %q", label, address) + separate(field.Start, "")
+	}
+	entry := fmt.Sprintf("%s: { service: '%s' }", strings.ReplaceAll(label, `"`, "'"), address)
+	have := field.Parent.Child("dependencies")
+	switch {
+	case have == nil || len(have.Children) == 0:
+		return field.Start, "dependencies: { " + entry + " }" + separate(field.Start, ",")
+	case len(have.Children[0].Children) == 0:
+		return have.Children[0].Inner, " " + entry + " "
+	}
+	first := have.Children[0].Children[0].Start
+	return first, entry + separate(first, ",")
+}

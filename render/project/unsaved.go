@@ -1,0 +1,28 @@
+package project
+
+import (
+	"io/fs"
+	"os"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render/locate"
+)
+
+// moduleRoot is an open module root whose FS has the unsaved files.
+type moduleRoot struct {
+	*os.Root
+	edited fs.FS
+}
+
+func (r *moduleRoot) FS() fs.FS { return r.edited }
+
+// ApplyUnsaved returns the module at root with those of Config.Unsaved that are in it.
+func ApplyUnsaved(module fs.FS, root string, unsaved map[string][]byte) fs.FS {
+	files := map[string][]byte{}
+	for file, data := range unsaved {
+		if locate.Within(root, file) {
+			files[relativePath(root, file)] = data
+		}
+	}
+	return lang.Edit(module, files)
+}
