@@ -245,11 +245,18 @@ $(TOOLS)/netpolicy: .ci/netpol/go.mod | $(TOOLS)/helm
 $(TOOLS)/fluxbuild: $(wildcard .ci/flux/*) | $(TOOLS)/helm
 	cd .ci/flux && $(GO) build -o $@ . && touch $@
 
+$(TOOLS)/nvim: | $(TOOLS)/helm
+	micromamba create -y -q -p $(BIN)/nvim -c conda-forge nvim && ln -sf $(BIN)/nvim/bin/nvim $@
+
+# VS Code's client for testing debug adapters.
+$(TOOLS)/node_modules: | $(TOOLS)/helm
+	npm install --silent --no-save --prefix $(TOOLS) @vscode/debugadapter-testsupport@1.68.0
+
 $(TOOLS)/jb: | $(TOOLS)/helm
 	GOBIN=$(TOOLS) $(GO) install github.com/jsonnet-bundler/jsonnet-bundler/cmd/jb@v0.6.0
 
 .PHONY: tools
-tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser and Prometheus (needs micromamba and Debian's prometheus).
+tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb nvim node_modules) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser, Prometheus, Neovim and a DAP client (needs micromamba, npm and Debian's prometheus).
 	WRIT_TOOLS=$(TOOLS) WRIT_KUBE=$(PREBUILT)/bin WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" \
 	  $(GO) test -count=1 -timeout 20m -run TestTools $$(git grep -l '^func TestTools' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 

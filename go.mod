@@ -70,13 +70,10 @@ require (
 
 require (
 	github.com/Masterminds/semver/v3 v3.5.0
+	github.com/google/go-dap v0.12.0
 	github.com/prometheus/common v0.71.0
-)
-
-require (
-	github.com/google/go-dap v0.12.0 // indirect
-	github.com/sourcegraph/jsonrpc2 v0.2.5 // indirect
-	github.com/tliron/glsp v0.2.2 // indirect
+	github.com/sourcegraph/jsonrpc2 v0.2.5
+	github.com/tliron/glsp v0.2.2
 )
 
 require (

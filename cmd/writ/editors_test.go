@@ -2,16 +2,22 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestToolsEditors runs the real cue and jsonnet on vendored projects.
+// TestToolsEditors runs the real cue and jsonnet on vendored projects, Neovim with
+// writ lsp, and VS Code's test client with writ debug.
 func TestToolsEditors(t *testing.T) {
 	tools := os.Getenv("WRIT_TOOLS")
 	if tools == "" {
-		t.Skip("set WRIT_TOOLS to a directory with cue, and put jsonnet in it or in PATH")
+		t.Skip("set WRIT_TOOLS to a directory with what 'make tools' installs, and put jsonnet in it or in PATH")
 	}
-	testscript.Run(t, scripts(t, "testdata/editors", map[string]string{"TOOLS": tools, "PATH": binDir + ":" + tools + ":" + os.Getenv("PATH"), "CUE_REGISTRY": "none"}))
+	manual, err := filepath.Abs("../../docs/editors.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	testscript.Run(t, scripts(t, "testdata/editors", map[string]string{"TOOLS": tools, "MANUAL": manual, "NODE_PATH": filepath.Join(tools, "node_modules"), "PATH": binDir + ":" + tools + ":" + os.Getenv("PATH"), "CUE_REGISTRY": "none"}))
 }

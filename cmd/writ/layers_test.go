@@ -112,7 +112,7 @@ render/check: cluster/alerting render render/schema render/check/policy render/w
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
-render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag render/internal/mention
+render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag render/internal/mention cluster/object
 render/locate: lang/diag lang
 render/test: cluster/access cluster/alerting cluster/object render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project render/internal/catalog
 render/why: render lang lang/diag stdlib cluster/api cluster/object
@@ -179,7 +179,7 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
 nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch
+cmd/writ/internal/cli: cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace
 cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
@@ -201,7 +201,11 @@ cmd/writ/internal/identity: cluster/api cluster/auth cluster/client cluster/join
 cmd/writ/internal/setup: cluster/server
 cmd/writ/internal/localcluster: cmd/writ/internal/ui apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine cluster/atomicfile
 cmd/writ/internal/watch:
-cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile
+cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile lang
+cmd/writ/internal/debug: lang lang/diag lang/jsonnet render render/project render/test
+cmd/writ/internal/outline:
+cmd/writ/internal/workspace: cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib
+cmd/writ/internal/lsp: cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object
@@ -227,6 +231,9 @@ var only = map[string]string{
 	"github.com/lib/pq":                       "examples/shop/api",
 	"github.com/google/cel-go":                "cluster/expression",
 	"github.com/google/go-containerregistry":  "nodeagent/image nodeagent/runtime/internal/registrytest cmd/writ/internal/fetch",
+	"github.com/google/go-dap":                "cmd/writ/internal/debug",
+	"github.com/sourcegraph/jsonrpc2":         "cmd/writ/internal/lsp",
+	"github.com/tliron/glsp":                  "cmd/writ/internal/lsp",
 	"github.com/google/go-jsonnet":            "lang/jsonnet",
 	"github.com/google/nftables":              "nodeagent/network",
 	"github.com/hashicorp/go-immutable-radix": "cluster/store",

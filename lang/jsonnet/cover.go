@@ -5,13 +5,15 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 )
 
 // meter lists the expressions that coverage counts. The engine sets their flags.
 type meter struct {
-	points []point
-	files  []string
+	points  []point
+	files   []string
+	machine *engine.Machine
 }
 
 type point struct {

@@ -97,15 +97,8 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	reader := lang.NewReader(p)
-	entry, err := entryFile(reader, p.Entry)
+	e, err := newEvaluation(ctx, p, k)
 	if err != nil {
-		return nil, err
-	}
-	e := evaluation{ctx: ctx, program: p, entry: entry, reader: reader, vm: k.vm, kept: k, traced: traces{left: lang.MaxTraced}}
-	k.resetTools(ctx, reader)
-	e.vm.MaxStack = cmp.Or(p.Stack, lang.DefaultStack)
-	if err := e.load(); err != nil {
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -124,6 +117,19 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 	}
 	r.Coverage = e.meter.coverage()
 	return r, err
+}
+
+// newEvaluation loads a program.
+func newEvaluation(ctx context.Context, p lang.Program, k *kept) (*evaluation, error) {
+	reader := lang.NewReader(p)
+	entry, err := entryFile(reader, p.Entry)
+	if err != nil {
+		return nil, err
+	}
+	e := &evaluation{ctx: ctx, program: p, entry: entry, reader: reader, vm: k.vm, kept: k, traced: traces{left: lang.MaxTraced}}
+	k.resetTools(ctx, reader)
+	e.vm.MaxStack = cmp.Or(p.Stack, lang.DefaultStack)
+	return e, e.load()
 }
 
 func newVM() *jsonnet.VM {
@@ -186,7 +192,7 @@ func (e *evaluation) load() error {
 	e.kept.give(e.external)
 	if e.program.Cover {
 		e.meter = newMeter(e.vm, s.files)
-		e.kept.machine = engine.New(engine.Options{VM: e.vm, Natives: e.kept.natives, Covered: e.meter.flags()})
+		e.meter.machine = engine.New(engine.Options{VM: e.vm, Natives: e.kept.natives, Covered: e.meter.flags()})
 	}
 	return nil
 }

@@ -8,20 +8,21 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 )
 
 // run returns the value of the program, or of an expression about it, with positions.
 // If the engine fails, its traces are dropped and go-jsonnet decides.
 func (e *evaluation) run(node ast.Node) (lang.Value, error) {
-	useReference := e.program.Settings.ReferenceJsonnet
-	if e.failure = nil; !useReference || e.meter != nil {
+	p := e.describe(node)
+	if e.meter != nil {
+		_, _ = e.meter.machine.Evaluate(e.ctx, p) // only what it has evaluated counts
+	}
+	if e.failure = nil; !e.program.Settings.ReferenceJsonnet {
 		before := e.traced
-		p := e.describe(node)
 		p.Trace = e.traced.add
 		v, err := e.kept.machine.Evaluate(e.ctx, p)
-		if err == nil && !useReference {
+		if err == nil {
 			return v, nil
 		}
 		e.traced = before
@@ -30,14 +31,7 @@ func (e *evaluation) run(node ast.Node) (lang.Value, error) {
 	if err := e.ctx.Err(); err != nil {
 		return lang.Value{}, err
 	}
-	v, err := e.runReference(node)
-	if err == nil && e.failure != nil && e.meter != nil {
-		e.reader.Warn(diag.Diagnostic{
-			Code: "JSONNET011", Pos: diag.Position{File: e.entry}, Message: "coverage is incomplete: " + e.failure.Error(),
-			Hint: "the results are go-jsonnet's, which cannot measure coverage",
-		})
-	}
-	return v, err
+	return e.runReference(node)
 }
 
 // runReference evaluates with go-jsonnet, and infers positions from the syntax.

@@ -120,7 +120,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 3 changes found (with --exit-co
 			root.AddCommand(c)
 		}
 	}
-	add("config", a.renderCmd(), a.checkCmd(), a.lintCmd(), a.docsCmd(), a.testCmd(), a.whyCmd(), a.unitsCmd(), a.evalCmd(), a.replCmd(), a.lspCmd(), a.fmtCmd(), a.refactorCmd(), a.initCmd(), a.importCmd(), a.fetchCmd(), a.vendorCmd(), a.schemaCmd(), a.cacheCmd(), a.imageCmd(), a.appArmorCmd())
+	add("config", a.renderCmd(), a.checkCmd(), a.lintCmd(), a.docsCmd(), a.testCmd(), a.whyCmd(), a.unitsCmd(), a.evalCmd(), a.replCmd(), a.lspCmd(), a.debugCmd(), a.fmtCmd(), a.refactorCmd(), a.initCmd(), a.importCmd(), a.fetchCmd(), a.vendorCmd(), a.schemaCmd(), a.cacheCmd(), a.imageCmd(), a.appArmorCmd())
 	add("cluster", a.planCmd(), a.applyCmd(), a.diffCmd(), a.historyCmd(), a.rollbackCmd(), a.deleteCmd(), a.syncCmd(), a.runCmd(), a.getCmd(), a.logsCmd(), a.suggestCmd(), a.graphCmd(), a.uiCmd(), a.recommendCmd(), a.statusCmd(), a.backupCmd(), a.offerCmd(), a.rotateCmd(), a.tokenCmd(), a.drainCmd(), a.cordonCmd(), a.uncordonCmd())
 	add("serve", a.upCmd(), a.serverCmd(), a.agentCmd(), a.systemdCmd(), a.keyCmd(), a.restoreCmd(), a.recoverCmd())
 	root.AddCommand(a.versionCmd(), projectTopic())

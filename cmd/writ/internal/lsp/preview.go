@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 const (
@@ -23,6 +23,7 @@ const (
 	diffCommand    = "writ.diff"
 	// previewChanged tells a client that does not watch files to read a preview again.
 	previewChanged = "$/writ/previewChanged"
+	previewDir     = "writ-preview-"
 )
 
 // previews are files in a private directory, since the protocol has no virtual documents.
@@ -47,7 +48,7 @@ func (all *previews) open(command, source string) (_ *preview, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.dir == "" {
-		if all.dir, err = os.MkdirTemp("", "writ-preview-"); err != nil {
+		if all.dir, err = os.MkdirTemp("", previewDir); err != nil {
 			return nil, err
 		}
 		all.byPath, all.paths = map[string]*preview{}, map[[2]string]string{}
@@ -64,10 +65,9 @@ func (all *previews) open(command, source string) (_ *preview, err error) {
 	return all.byPath[path], nil
 }
 
-func (all *previews) contains(file string) bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.dir != "" && locate.Within(all.dir, file)
+// isPreview also knows those of another server: an editor may start one for their directory.
+func isPreview(file string) bool {
+	return strings.HasPrefix(filepath.Base(filepath.Dir(file)), previewDir)
 }
 
 // close stops updating a preview that the editor has closed.

@@ -245,7 +245,7 @@ func (s *server) watchFiles(ctx context.Context, _ *struct{}) {
 
 func (s *server) open(ctx context.Context, p *protocol.DidOpenTextDocumentParams) {
 	file, ok := parseURI(p.TextDocument.URI)
-	if !ok || s.previews.contains(file) {
+	if !ok || isPreview(file) {
 		return
 	}
 	s.documents[file] = &document{uri: p.TextDocument.URI, subjects: workspace.FindSubjects(s.Workspace, file)}

@@ -44,7 +44,7 @@ type result struct {
 	err      diag.List
 	entry    string
 	reads    []lang.Read
-	// buffers were open when it was made.
+	// buffers were open when it was last current. Only the results of render have them.
 	buffers Buffers
 }
 
@@ -134,7 +134,7 @@ func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_
 	program := fmt.Sprint(o.Entry, "\x00", o.Settings.Environment, "\x00", o.Namespace)
 	r, err := m.recall(ctx, string(key), func(ctx context.Context) (*result, error) {
 		b, err := units.New(nil, units.Elsewhere(m.pool.Do)).Render(ctx, o)
-		r := &result{bundle: b, entry: o.Entry, buffers: buffers}
+		r := &result{bundle: b, entry: o.Entry}
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if last := m.good[program]; b != nil {
@@ -147,8 +147,9 @@ func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_
 	if err != nil {
 		return nil, nil, err
 	}
-	if from = r; !o.Probe {
-		from = m.chooseGood(program, r)
+	from = &result{bundle: r.bundle, err: r.err, reads: r.reads, buffers: buffers}
+	if !o.Probe {
+		from = m.chooseGood(program, from)
 	}
 	if from.bundle == nil {
 		return nil, from, slices.Clone(r.err)

@@ -70,14 +70,22 @@ type captures []variable
 
 // nest returns the compiler of a function or an object, and what that captures.
 func (c *compiler) nest(n ast.Node, s *scope) (compiler, captures) {
-	inner := compiler{m: c.m, file: c.file}
-	var all captures
-	for _, name := range n.FreeVariables() {
-		if v, ok := c.resolve(name, s); ok {
-			inner.captured, all = append(inner.captured, name), append(all, v)
-		}
+	names := slices.DeleteFunc(slices.Clone(n.FreeVariables()), func(name ast.Identifier) bool {
+		_, isDeclared := c.resolve(name, s)
+		return !isDeclared
+	})
+	if c.m.debugging != nil {
+		names = c.listNames(s)
 	}
-	return inner, all
+	return compiler{m: c.m, file: c.file, captured: names}, c.capture(names, s)
+}
+
+func (c *compiler) capture(names []ast.Identifier, s *scope) captures {
+	all := make(captures, len(names))
+	for i, name := range names {
+		all[i], _ = c.resolve(name, s)
+	}
+	return all
 }
 
 func (all captures) take(f *frame) []*thunk {
@@ -161,7 +169,7 @@ func (c *compiler) compileBind(b *ast.LocalBind, s *scope) lazy {
 
 // readConstant returns the value of a literal whose evaluation nothing observes.
 func (c *compiler) readConstant(n ast.Node) (value, bool) {
-	if c.m.explaining || c.m.options.Covered[n] != nil {
+	if c.m.explaining || c.m.debugging != nil || c.m.options.Covered[n] != nil {
 		return value{}, false
 	}
 	return c.readLiteral(n)
@@ -201,6 +209,9 @@ func (c *compiler) compileAt(n ast.Node, s *scope, isTail bool) code {
 			*hit = true
 			return code(f)
 		}
+	}
+	if d := c.m.debugging; d != nil && isStop(n) {
+		return d.observe(code, &place{n, syntax.Position(n.Loc()), c, s})
 	}
 	return code
 }
@@ -294,8 +305,10 @@ func (c *compiler) compileLocal(n *ast.Local, s *scope, isTail bool) code {
 }
 
 // isExact reports whether the machine must give up where it might differ from go-jsonnet.
-// An explanation is compared with the result instead.
-func (m *Machine) isExact() bool { return !m.explaining }
+// An explanation is compared with the result instead. Coverage and a debugger drop it.
+func (m *Machine) isExact() bool {
+	return !m.explaining && m.debugging == nil && m.options.Covered == nil
+}
 
 func (c *compiler) compileConditional(n *ast.Conditional, s *scope, isTail bool) code {
 	condition := c.compile(n.Cond, s)

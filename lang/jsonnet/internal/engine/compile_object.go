@@ -45,7 +45,8 @@ func (f *field) compile() {
 // findLocals appends the locals that n uses, directly or through others.
 func (o *objectLiteral) findLocals(n ast.Node, found []int) []int {
 	for i, local := range o.node.Locals {
-		if slices.Contains(n.FreeVariables(), local.Variable) && !slices.Contains(found, i) {
+		isUsed := slices.Contains(n.FreeVariables(), local.Variable) || o.compiler.m.debugging != nil
+		if isUsed && !slices.Contains(found, i) {
 			found = o.findLocals(local.Body, append(found, i))
 		}
 	}

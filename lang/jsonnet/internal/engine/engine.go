@@ -36,7 +36,8 @@ type Options struct {
 	// VM resolves and parses imports.
 	VM      *jsonnet.VM
 	Natives map[string]*jsonnet.NativeFunction
-	// Covered has a flag to set when an expression is evaluated.
+	// Covered has a flag to set when an expression is evaluated. With it, the machine goes
+	// on where it might differ from go-jsonnet, so its values must not be used.
 	Covered map[ast.Node]*bool
 }
 
@@ -64,6 +65,7 @@ type Machine struct {
 	options Options
 	// explaining makes values carry every step of their origin.
 	explaining bool
+	debugging  *debugging // nil without a debugger
 	std        *object
 	stdMembers *stdMembers
 	// stdLiteral and interpreted are the part of std that is written in Jsonnet.
@@ -107,7 +109,9 @@ func (m *Machine) Forget() { clear(m.files) }
 func (m *Machine) Evaluate(ctx context.Context, p Program) (result lang.Value, err error) {
 	// Literals and members of std are read without the frame that go-jsonnet takes
 	// for them. Such a frame has no other above it, so a reserve of one is enough.
-	m.begin(ctx, p, p.Stack-1, math.MaxInt)
+	if m.begin(ctx, p, p.Stack, math.MaxInt); m.isExact() {
+		m.maxDepth--
+	}
 	err = m.try(func() {
 		result = m.export(m.evaluateProgram(), diag.Position{File: p.Node.Loc().FileName}, 0)
 	})

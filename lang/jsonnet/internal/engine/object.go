@@ -275,6 +275,9 @@ func (m *Machine) checkAsserts(o *object) {
 }
 
 func (m *Machine) evaluateAsserts(o *object) {
+	if m.debugging != nil {
+		m.debugging.rememberObject(o)
+	}
 	o.isChecked = true
 	if m.explaining {
 		return // the program is valid, and an explanation also reads overridden fields
@@ -308,6 +311,9 @@ func (m *Machine) readField(o *object, r fieldRef) value {
 		return v
 	}
 	v := m.evaluateMember(o, r)
+	if m.debugging != nil {
+		m.debugging.rememberObject(o)
+	}
 	switch {
 	case o.few == nil:
 		o.few = append(make([]cachedField, 0, min(len(r.layer.members)+int(o.top.height)-1, maxFew)), cachedField{key, v})

@@ -130,37 +130,37 @@ var hasRandomOrder = regexp.MustCompile(`tailstrict|std\.set|std\.mergePatch`)
 // stack limit with which it succeeds.
 func (s subject) compare(t *testing.T, source string) verdict {
 	t.Helper()
-	want, result := s.runReference(lang.DefaultStack), bothSucceed
-	for _, covers := range []bool{false, true} {
-		got := s.runEngine(t.Context(), lang.DefaultStack, covers)
-		if failure, ok := errors.AsType[*Failure](got.err); ok {
-			switch {
-			case failure.IsBug, want.err == nil && !failure.IsUnsupported && (covers || !strings.Contains(failure.Message, "too deep")):
-				t.Fatalf("%s\nfails with %q, and go-jsonnet gives %.200s, %v", source, got.err, want.json, want.err)
-			case want.err == nil:
-				result = leftToReference
-			default:
-				result = bothFail
-			}
-			continue
-		}
-		if want.err != nil || got.json != want.json {
-			t.Fatalf("%s\ngives %.500s, and go-jsonnet %.500s, %.300v", source, got.json, want.json, want.err)
-		}
-		isOrdered := !hasRandomOrder.MatchString(source)
-		if !isOrdered {
-			slices.Sort(got.traces)
-			slices.Sort(want.traces)
-		}
-		if diff := cmp.Diff(want.traces, got.traces); diff != "" {
-			t.Fatalf("%s\ntraces (-go-jsonnet +engine):\n%s", source, diff)
-		}
-		stack := sort.Search(lang.DefaultStack, func(stack int) bool { return s.runEngine(t.Context(), stack, covers).err == nil })
-		if err := s.runReference(stack).err; err != nil && isOrdered {
-			t.Fatalf("%s\nsucceeds with a stack of %d (coverage: %v), and go-jsonnet fails: %.100v", source, stack, covers, err)
-		}
+	want, got := s.runReference(lang.DefaultStack), s.runEngine(t.Context(), lang.DefaultStack, false)
+	failure, hasFailed := errors.AsType[*Failure](got.err)
+	switch {
+	case hasFailed && !failure.IsBug && want.err != nil:
+		return bothFail
+	case hasFailed && failure.IsUnsupported:
+		return leftToReference
 	}
-	return result
+	// Without shortcuts, the engine takes no more frames than go-jsonnet.
+	if plain := s.runEngine(t.Context(), lang.DefaultStack, true); want.err == nil && (plain.err != nil || plain.json != want.json) {
+		t.Fatalf("%s\ngives %.500s, %v without shortcuts, and go-jsonnet %.500s", source, plain.json, plain.err, want.json)
+	}
+	if hasFailed && strings.Contains(failure.Message, "too deep") {
+		return leftToReference
+	}
+	if hasFailed || want.err != nil || got.json != want.json {
+		t.Fatalf("%s\ngives %.500s, %v, and go-jsonnet %.500s, %.300v", source, got.json, got.err, want.json, want.err)
+	}
+	isOrdered := !hasRandomOrder.MatchString(source)
+	if !isOrdered {
+		slices.Sort(got.traces)
+		slices.Sort(want.traces)
+	}
+	if diff := cmp.Diff(want.traces, got.traces); diff != "" {
+		t.Fatalf("%s\ntraces (-go-jsonnet +engine):\n%s", source, diff)
+	}
+	stack := sort.Search(lang.DefaultStack, func(stack int) bool { return s.runEngine(t.Context(), stack, false).err == nil })
+	if err := s.runReference(stack).err; err != nil && isOrdered {
+		t.Fatalf("%s\nsucceeds with a stack of %d, and go-jsonnet fails: %.100v", source, stack, err)
+	}
+	return bothSucceed
 }
 
 // requireShares fails if too few programs succeed to show anything.

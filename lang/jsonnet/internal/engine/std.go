@@ -96,9 +96,9 @@ func (m *Machine) getStd() *object {
 	members := make([]member, len(all.names))
 	m.std = &object{top: &layer{table: &table{members: members}, height: 1, traits: hasStd}}
 	m.stdLiteral = &objectLiteral{node: all.literal, compiler: compiler{m: m, file: &file{name: stdFile, std: m.std}}}
-	// Shortcuts overestimate the stack depth, which must not end coverage early, and
+	// Shortcuts overestimate the stack depth, which must not end coverage or debugging early, and
 	// hide the steps of an explanation.
-	useShortcuts := !m.explaining && m.options.Covered == nil
+	useShortcuts := m.isExact()
 	for i, name := range all.names {
 		ready := all.builtins[name]
 		if ready == nil && useShortcuts {
@@ -262,7 +262,9 @@ func (m *Machine) trace(a []value, site *callSite) value {
 	switch {
 	case m.explaining:
 	case site == nil || site.node.Loc().File == nil:
-		leaveToReference("std.trace as the argument of a builtin")
+		if m.isExact() {
+			leaveToReference("std.trace as the argument of a builtin")
+		}
 	case m.program.Trace != nil:
 		loc := site.node.Loc()
 		m.program.Trace(lang.Trace{Pos: diag.Position{File: string(loc.File.DiagnosticFileName), Line: loc.Begin.Line}, Text: message})

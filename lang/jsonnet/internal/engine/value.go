@@ -123,6 +123,9 @@ func (m *Machine) compute(t *thunk) {
 	m.enter()
 	v := t.code(t.frame)
 	m.depth--
+	if m.debugging != nil {
+		remember(m.debugging, t)
+	}
 	*t = thunk{value: v}
 }
 
