@@ -265,6 +265,12 @@ bench-check: $(TOOLS)/helm ## Measure writ check beside kustomize and kubeconfor
 	GOBIN=$(TOOLS) $(GO) install github.com/yannh/kubeconform/cmd/kubeconform@v0.8.0
 	WRIT_TOOLS=$(TOOLS) $(GO) test -timeout 30m -run '^$$' -bench CheckRepository -benchtime 3x ./cmd/writ
 
+.PHONY: bench-jsonnet
+bench-jsonnet: ## Measure large Jsonnet programs beside go-jsonnet.
+	GOBIN=$(TOOLS)/reference $(GO) install github.com/google/go-jsonnet/cmd/jsonnet@$$($(GO) list -m -f '{{.Version}}' github.com/google/go-jsonnet)
+	mv $(TOOLS)/reference/jsonnet $(TOOLS)/go-jsonnet
+	WRIT_TOOLS=$(TOOLS) $(GO) test -timeout 30m -run '^$$' -bench LargeJsonnet -benchtime 7x ./cmd/writ
+
 .PHONY: bench-apply
 bench-apply: kubectl $(PREBUILT)/bin/kube-apiserver ## Measure writ apply beside kubectl on Kubernetes.
 	WRIT_KUBE=$(PREBUILT)/bin $(TEST_KUBE) -run '^$$' -bench KubeApply -benchtime 1x

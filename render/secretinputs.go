@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,8 +79,11 @@ func (b *Bundle) secretValues() []string {
 	return values
 }
 
+// publicPart matches the paths of a Secret that hold no values. A misspelt field may.
+var publicPart = regexp.MustCompile(`^(\.(apiVersion|kind|metadata|type|immutable|sops)\b|$)`)
+
 func isSecretValue(d Document, path string) bool {
-	return api.Secret.Is(d.Object) && (strings.HasPrefix(path, ".data") || strings.HasPrefix(path, ".stringData") || strings.Contains(path, "last-applied-configuration"))
+	return api.Secret.Is(d.Object) && (!publicPart.MatchString(path) || strings.Contains(path, "last-applied-configuration"))
 }
 
 // IsSecret reports whether the text at a path of a document must not be shown: it is a value

@@ -118,7 +118,7 @@ func watchTreeMemory(b *testing.B, pid int) *atomic.Int64 {
 	b.Cleanup(sampling.Wait)
 	sampling.Go(func() {
 		for ; b.Context().Err() == nil; time.Sleep(100 * time.Millisecond) {
-			peak.Store(max(peak.Load(), readTreeMemory(strconv.Itoa(pid))))
+			peak.Store(max(peak.Load(), readTreeMemory(strconv.Itoa(pid), "smaps_rollup", proportionalSize)))
 		}
 	})
 	return &peak
@@ -126,17 +126,17 @@ func watchTreeMemory(b *testing.B, pid int) *atomic.Int64 {
 
 var proportionalSize = regexp.MustCompile(`(?m)^Pss:\s*(\d+) kB`)
 
-// readTreeMemory returns the proportional set size of a process and its descendants, in KiB.
-func readTreeMemory(pid string) (total int64) {
-	rollup, _ := os.ReadFile("/proc/" + pid + "/smaps_rollup") // it may have exited
-	if m := proportionalSize.FindSubmatch(rollup); m != nil {
+// readTreeMemory sums a size in a file of /proc over a process and its descendants, in KiB.
+func readTreeMemory(pid, file string, size *regexp.Regexp) (total int64) {
+	text, _ := os.ReadFile("/proc/" + pid + "/" + file) // it may have exited
+	if m := size.FindSubmatch(text); m != nil {
 		total, _ = strconv.ParseInt(string(m[1]), 10, 64)
 	}
 	lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)
 		for child := range strings.FieldsSeq(string(children)) {
-			total += readTreeMemory(child)
+			total += readTreeMemory(child, file, size)
 		}
 	}
 	return total

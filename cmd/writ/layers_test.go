@@ -17,15 +17,16 @@ const layers = `
 lang/diag:
 lang: lang/diag lang/internal/command
 lang/cue: lang lang/diag lang/lockfile
-lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool
+lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback
 lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
 lang/jsonnet/internal/engine: lang lang/diag lang/jsonnet/internal/syntax
 lang/yaml: lang lang/diag
-lang/worker: lang lang/diag lang/internal/command lang/confine
+lang/worker: lang lang/diag lang/internal/command lang/internal/fallback lang/confine
 lang/langtest: lang lang/diag
 lang/confine:
 lang/internal/command: lang/confine
+lang/internal/fallback:
 lang/tanka: lang lang/diag
 lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine lang/lockfile
 lang/lockfile: lang lang/diag lang/yaml

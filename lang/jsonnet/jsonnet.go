@@ -1,5 +1,7 @@
-// Package jsonnet evaluates Jsonnet programs. It is the only importer of
-// github.com/google/go-jsonnet.
+// Package jsonnet evaluates Jsonnet programs. github.com/google/go-jsonnet parses,
+// formats and lints them, and no package outside of this one imports it. A faster
+// engine evaluates them. If that fails, or with Settings.ReferenceJsonnet, go-jsonnet
+// evaluates the program and its result counts.
 //
 // What is evaluated: an entry that is a directory is its main.jsonnet. Imports
 // are looked for beside the importing file, then in the directories of
@@ -23,10 +25,9 @@
 // is no literal, and so may have been rounded, are errors. Fractions are rounded, and
 // written as the shortest decimal text that means the same float64.
 //
-// go-jsonnet does not know where the parts of a result were written. Positions
-// are found by following the syntax tree: objects, arrays, locals, calls,
-// "+", imports, comprehensions. What cannot be followed has the position of
-// what it is in; the outermost value has that of the file.
+// The engine records where each part of a result was written. go-jsonnet does not,
+// so positions in its results are inferred from the syntax tree. A value without a
+// position has that of its parent; the outermost value has that of the file.
 //
 // A file of tests evaluates to an object whose field "tests" holds one member a
 // test. When the whole fails, each test, and each member of a test that fails,
@@ -40,7 +41,7 @@
 //
 // An Expression sees the value of the program as $. Its value may be a function.
 //
-// Explanations come from a second evaluation, by a tracer that remembers for
+// Explanations come from a second evaluation, in which the engine remembers for
 // every value where it comes from: fields and the "+" and "+:" of objects with
 // what they override, locals, arguments, calls, conditions, comprehensions,
 // functions of std, imports and inputs. What it tells counts only when it arrives

@@ -12,6 +12,8 @@ const (
 	maxSteps      = 1_000_000
 	maxFollow     = 200
 	maxCandidates = 32
+	// maxParameterSteps applies to every evaluation, so it is less.
+	maxParameterSteps = 20_000
 )
 
 // thunk is an expression with the variables it sees.
@@ -65,6 +67,8 @@ func newResolver(vm *jsonnet.VM) *resolver {
 
 // parameters is those of the function that a program is, or nil.
 func (r *resolver) parameters(node ast.Node) []ast.Parameter {
+	r = newResolver(r.vm) // a recursive program would use up all steps
+	r.steps = maxSteps - maxParameterSteps
 	for _, t := range r.follow(thunk{node: node}, 0) {
 		if f, ok := t.node.(*ast.Function); ok {
 			return f.Parameters

@@ -8,18 +8,32 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/internal/fallback"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
 )
 
 // run returns the value of the program, or of an expression about it, with positions.
-// If the engine fails, its traces are dropped and go-jsonnet decides.
 func (e *evaluation) run(node ast.Node) (lang.Value, error) {
-	p := e.describe(node)
-	if e.meter != nil {
-		_, _ = e.meter.machine.Evaluate(e.ctx, p) // only what it has evaluated counts
+	if e.meter == nil {
+		return e.runEither(node)
 	}
+	_, unmeasured := e.meter.machine.Evaluate(e.ctx, e.describe(node)) // only what it has evaluated counts
+	v, err := e.runEither(node)
+	if err == nil && unmeasured != nil {
+		return v, diag.List{{
+			Code: "JSONNET000", Pos: diag.Position{File: e.entry},
+			Message: "coverage cannot be measured, because only go-jsonnet can evaluate the program",
+			Hint:    "test it without coverage, and report it with this program",
+		}}
+	}
+	return v, err
+}
+
+// runEither asks the engine. If that fails, its traces are dropped and go-jsonnet decides.
+func (e *evaluation) runEither(node ast.Node) (lang.Value, error) {
 	if e.failure = nil; !e.program.Settings.ReferenceJsonnet {
-		before := e.traced
+		p, before := e.describe(node), e.traced
 		p.Trace = e.traced.add
 		v, err := e.kept.machine.Evaluate(e.ctx, p)
 		if err == nil {
@@ -27,6 +41,7 @@ func (e *evaluation) run(node ast.Node) (lang.Value, error) {
 		}
 		e.traced = before
 		e.failure, _ = errors.AsType[*engine.Failure](err)
+		defer fallback.Begin(e.ctx)()
 	}
 	if err := e.ctx.Err(); err != nil {
 		return lang.Value{}, err

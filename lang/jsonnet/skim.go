@@ -57,7 +57,10 @@ func skimString(src string, i int) (text string, end int) {
 	case '|':
 		return skimTextBlock(src, i)
 	case '@':
-		quote := src[i+1 : min(i+2, len(src))]
+		if i+1 == len(src) {
+			return "", len(src)
+		}
+		quote := src[i+1 : i+2]
 		for end = after(src, i+2, quote); end < len(src) && src[end:end+1] == quote; {
 			end = after(src, end+1, quote)
 		}

@@ -22,6 +22,7 @@ func FuzzSkim(f *testing.F) {
 		`[@'\''import "x"', @"", import 'y', 'a long text in which the sign \u003c cannot make a word that matters']`: true,
 		"std[|||-\n  extVar\n|||]('a')":      false,
 		`std[@'extVar']('a')`:                false,
+		`[1, @`:                              true,
 		`importstr 'a'`:                      false,
 		`std.extVar('a')`:                    false,
 		`std['native']('a')`:                 false,

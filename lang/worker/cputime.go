@@ -22,7 +22,7 @@ func defaultWallTimeout(limit time.Duration) time.Duration {
 // time, unless stop is called first. It never does so before limit has elapsed:
 // the garbage collector uses all idle cores, so a machine with many would
 // otherwise reach the limit sooner than one with few.
-func limitCPUTime(limit time.Duration) (stop func()) {
+func limitCPUTime(limit time.Duration, isInFallback func() bool) (stop func()) {
 	if limit <= 0 {
 		return func() {}
 	}
@@ -35,6 +35,9 @@ func limitCPUTime(limit time.Duration) (stop func()) {
 				return
 			case <-time.After(max(left, min(limit, minCPUInterval))):
 			}
+		}
+		if isInFallback() {
+			os.Exit(exitFallbackTime)
 		}
 		os.Exit(exitTime)
 	}()

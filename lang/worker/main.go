@@ -17,13 +17,15 @@ import (
 	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
+	"github.com/writ-dev/writ/lang/internal/fallback"
 )
 
 // Exit codes of a worker process.
 const (
-	exitAbandoned = 84 // nobody waits for the answer
-	exitTime      = 85 // the CPU time limit is exceeded
-	exitMemory    = 86 // the memory limit is exceeded
+	exitAbandoned    = 84 // nobody waits for the answer
+	exitTime         = 85 // the CPU time limit is exceeded
+	exitMemory       = 86 // the memory limit is exceeded
+	exitFallbackTime = 87 // exitTime, while go-jsonnet repeats a failed evaluation
 )
 
 // maxRequest bounds a request, in bytes.
@@ -90,8 +92,9 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 		if r.Stack > 0 {
 			debug.SetMaxStack(r.Stack * stackPerCall)
 		}
-		stop := limitCPUTime(r.Time)
 		answering, restoreGC := allowFrugality(command.WithMemoryLimit(confine.WithPolicy(ctx, r.Confinement), r.Memory))
+		answering, isInFallback := fallback.Watch(answering)
+		stop := limitCPUTime(r.Time, isInFallback)
 		a, err := s.answer(answering, r, &at)
 		stop()
 		restoreGC()

@@ -76,6 +76,9 @@ func placeOf(f Finding) place {
 	return place{f.Severity, f.Code, f.Path, message, f.Hint, f.Pos}
 }
 
+// Repeats reports whether two findings differ only in their documents and environments.
+func (f Finding) Repeats(other Finding) bool { return placeOf(f) == placeOf(other) }
+
 // whereabouts are the environments and documents that have a finding.
 type whereabouts struct {
 	environments []string

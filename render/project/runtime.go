@@ -235,7 +235,12 @@ func (l *loader) proveReproducible(ctx context.Context, targets []render.Target,
 		targets[i].Settings.ReferenceJsonnet = true
 	}
 	again, err := render.All(ctx, targets, render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
-	if err != nil {
+	if failures, ok := errors.AsType[diag.List](err); ok {
+		for i := range failures {
+			failures[i].Notes = append(failures[i].Notes, diag.Note{Text: "in the second evaluation, which uses one CPU, and go-jsonnet for Jsonnet"})
+		}
+		return failures
+	} else if err != nil {
 		return fmt.Errorf("evaluate again: %w", err)
 	}
 	var problems diag.List

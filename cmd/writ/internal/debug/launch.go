@@ -42,7 +42,10 @@ type launch struct {
 
 func parseLaunch(arguments json.RawMessage, c project.Config) (*launch, error) {
 	l := &launch{}
-	if err := json.Unmarshal(arguments, l); err != nil {
+	err := json.Unmarshal(arguments, l)
+	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return nil, fmt.Errorf("invalid launch configuration: %s has a %s in place of a %s", strings.ToLower(mistyped.Field), mistyped.Value, mistyped.Type.Kind())
+	} else if err != nil {
 		return nil, fmt.Errorf("invalid launch configuration: %w", err)
 	}
 	program, err := filepath.Abs(cmp.Or(l.Program, c.Path))
@@ -140,7 +143,7 @@ func (l *launch) run(ctx context.Context, control *controller, print func(catego
 	if out.Len() > 0 {
 		print("stdout", out.String())
 	}
-	if err == nil {
+	if err == nil || ctx.Err() != nil { // the client has disconnected
 		return 0
 	}
 	out.Reset()

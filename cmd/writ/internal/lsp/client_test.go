@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -133,6 +134,16 @@ func (e *editor) write(name, text string) {
 	}
 }
 
+// commit makes the directory a Git repository.
+func (e *editor) commit() {
+	e.Helper()
+	for _, args := range []string{"init -q", "add .", "-c user.name=test -c user.email=test@example.com commit -qm first"} {
+		if out, err := exec.CommandContext(e.Context(), "git", append([]string{"-C", e.dir}, strings.Fields(args)...)...).CombinedOutput(); err != nil {
+			e.Fatalf("git %s: %v\n%s", args, err, out)
+		}
+	}
+}
+
 func (e *editor) open(name string) {
 	e.notify(protocol.MethodTextDocumentDidOpen, protocol.DidOpenTextDocumentParams{TextDocument: protocol.TextDocumentItem{URI: e.identify(name).URI, Text: e.texts[name]}})
 	e.wait(func() bool { return e.published[name] > 0 }, "the first diagnostics of "+name)
@@ -250,13 +261,18 @@ func (e *editor) apply(name string, edit protocol.TextEdit) {
 	e.set(name, old[:findOffset(text, edit.Range.Start)]+edit.NewText+old[findOffset(text, edit.Range.End):])
 }
 
+func (e *editor) listFixes(name, part string) []protocol.CodeAction {
+	e.Helper()
+	at := e.at(name, part)
+	return call[[]protocol.CodeAction](e, protocol.MethodTextDocumentCodeAction, protocol.CodeActionParams{
+		TextDocument: at.TextDocument, Range: protocol.Range{Start: at.Position, End: at.Position}, Context: protocol.CodeActionContext{Only: []string{"quickfix"}},
+	})
+}
+
 // fix applies the one quick fix at a place, and checks the result.
 func (e *editor) fix(name, part, want string) {
 	e.Helper()
-	at := e.at(name, part)
-	actions := call[[]protocol.CodeAction](e, protocol.MethodTextDocumentCodeAction, protocol.CodeActionParams{
-		TextDocument: at.TextDocument, Range: protocol.Range{Start: at.Position, End: at.Position}, Context: protocol.CodeActionContext{Only: []string{"quickfix"}},
-	})
+	actions := e.listFixes(name, part)
 	if len(actions) != 1 {
 		e.Fatalf("want one fix at %q, got %+v", part, actions)
 	}
@@ -278,10 +294,15 @@ func (e *editor) expectDefinition(name, part, want string) {
 	}
 }
 
+func (e *editor) runCommand(command, name string) protocol.DocumentUri {
+	e.Helper()
+	return call[string](e, protocol.MethodWorkspaceExecuteCommand, protocol.ExecuteCommandParams{Command: command, Arguments: []any{e.identify(name).URI}})
+}
+
 // preview returns a function that waits for the preview to match a pattern, and returns it.
 func (e *editor) preview(command, name string) func(pattern string) string {
 	e.Helper()
-	file, _ := parseURI(call[string](e, protocol.MethodWorkspaceExecuteCommand, protocol.ExecuteCommandParams{Command: command, Arguments: []any{e.identify(name).URI}}))
+	file, _ := parseURI(e.runCommand(command, name))
 	return func(pattern string) string {
 		e.Helper()
 		var text []byte

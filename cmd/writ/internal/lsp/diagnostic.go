@@ -82,6 +82,9 @@ func (c *converter) convertFinding(f workspace.Finding) protocol.Diagnostic {
 	if len(f.Environments) > 0 {
 		d.Message += " (in " + strings.Join(f.Environments, ", ") + ")"
 	}
+	if f.IsStale {
+		d.Message += "\nThis is about the last version that rendered."
+	}
 	for _, note := range f.Notes {
 		if filepath.IsAbs(note.Pos.File) {
 			d.RelatedInformation = append(d.RelatedInformation, protocol.DiagnosticRelatedInformation{Location: c.convertLocation(note.Pos), Message: note.Text})

@@ -84,6 +84,9 @@ func (all *previews) list() []*preview {
 }
 
 func (all *previews) remove() {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	clear(all.byPath)
 	if all.dir != "" {
 		_ = os.RemoveAll(all.dir) // it is in the temporary directory
 	}

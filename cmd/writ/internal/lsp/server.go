@@ -106,7 +106,7 @@ func notify[P any](method func(*server, context.Context, *P)) handler {
 var ordered = map[string]handler{
 	protocol.MethodInitialize:                     handle((*server).initialize),
 	protocol.MethodInitialized:                    notify((*server).watchFiles),
-	protocol.MethodShutdown:                       notify(func(s *server, _ context.Context, _ *struct{}) { s.isShutDown = true }),
+	protocol.MethodShutdown:                       notify((*server).shutDown),
 	protocol.MethodExit:                           notify(func(s *server, _ context.Context, _ *struct{}) { s.exit() }),
 	protocol.MethodCancelRequest:                  notify((*server).cancelRequest),
 	protocol.MethodTextDocumentDidOpen:            notify((*server).open),
@@ -227,6 +227,12 @@ func (s *server) initialize(_ context.Context, p *initializeParams) (protocol.In
 			CodeActionProvider:     true,
 		},
 	}, nil
+}
+
+// shutDown cleans up at once: some editors kill the server after its answer.
+func (s *server) shutDown(context.Context, *struct{}) {
+	s.isShutDown = true
+	s.previews.remove()
 }
 
 // watchFiles asks the client to report changes on disk, such as a checkout.

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -115,6 +114,16 @@ func TestDiagnostics(t *testing.T) {
 		e.set(c.name, saved)
 		e.expect()
 	}
+	// The last good documents do not stand in for a program that has none.
+	saved := e.texts[cache]
+	e.set(cache, "# nothing")
+	e.expect("cache.yaml:1: …no documents…(in dev)", "cache.yaml:1: …no documents…(in prod)")
+	e.set(cache, saved)
+	// Environments with their own namespaces share a diagnostic, at the dependency.
+	e.replace("writ.yaml", "  prod:\n", "  prod:\n    namespace: live\n")
+	e.replace(api, "\tenv:", "\tdependencies: cache: service: \"cache:1\"\n\tenv:")
+	e.expect("api/api.cue:10: …Dependency…(in dev, prod)")
+	e.replace(api, "\tdependencies: cache: service: \"cache:1\"\n", "")
 	// Only a thorough analysis sees these.
 	e.replace("writ.yaml", "  cache: {entry: cache.yaml}\n", "")
 	e.expect("cache.yaml:1: …not rendered", "cache.yaml:1: no unit")
@@ -169,6 +178,9 @@ func TestFixes(t *testing.T) {
 		{cache, "replicas:", "replica:", "cache.yaml:15: …", "  replicas: 1"},
 		{web, "ports:", "prots:", "web.jsonnet:7: …", "    ports: {"},
 		{api, "replicas:", "replicsa:", "api/api.cue:8: …", "\treplicas: 3"},
+		{web, "'api:http'", "'apii:http'", "web.jsonnet:8: …", "service: 'api:http' }"},
+		{web, "port: 80 }", "port: 80, protocol: 'tcp' }", "web.jsonnet:7: …", "protocol: 'TCP' }"},
+		{api, "port: 8080", `{port: 8080, protocol: "TPC"}`, "api/api.cue:9: …", `protocol: "TCP"}`},
 		{web, "'fast'", "'redis://cache:6379'", "web.jsonnet:9: …no Dependency", "dependencies: { cache: { service: 'cache:6379' }, api:"},
 		{api, `"slow"`, `"http://web"`, "api/api.cue:10: …no Dependency", "\tdependencies: web: service: \"web:80\"\n\tenv:"},
 		{cache, "none", "'http://api:8080'", "cache.yaml:27: …no Dependency", "---\napiVersion: writ.dev/v1alpha1\nkind: Dependency"},
@@ -180,6 +192,12 @@ func TestFixes(t *testing.T) {
 	}
 	e.expectDefinition(cache, "{name: a‸pi, ports", "api/api.cue:6")
 	e.expectDefinition(api, `"we‸b:80"`, "web.jsonnet:4")
+
+	e.replace(cache, "  replicas: 1", "  replicas: 1\n  replica: 2")
+	e.expect("cache.yaml:16: …")
+	if fixes := e.listFixes(cache, "‸replica: 2"); len(fixes) > 0 {
+		t.Errorf("a fix would repeat a field: %+v", fixes)
+	}
 }
 
 func TestHover(t *testing.T) {
@@ -192,6 +210,7 @@ func TestHover(t *testing.T) {
 	e.expectHover(web, "héllo', MO‸DE", `.env[1]…dev: …"fast"`)
 	e.expectHover(api, "replicas: ‸3", "Deployment/api .spec.replicas\ndev: 3\n…api/api.cue:8…prod: 3")
 	e.expectHover(cache, "im‸age: cache", `.image…dev: "cache:1"`)
+	e.expectHover(cache, "repl‸icas", "Deployment/cache .spec.replicas\ndev: 1\n")
 	e.expectHover("writ.yaml", `si‸ze: "5"`, "Deployment/web .spec.replicas\ndev: 1…prod: 5")
 	e.expectHover("base.libsonnet", "repl‸icas", "Deployment/web .spec.replicas\ndev: 1")
 	e.expectHover(web, "‸local writ", "")
@@ -207,6 +226,8 @@ func TestCompletion(t *testing.T) {
 		{web, "'api:http'", "'api:http', start: ‸", "ready", "api:http", "start: 'ready'"},
 		{api, "\tenv:", "\tprobes: ‸\n\tenv:", "http", "image", "probes: http: \n"},
 		{api, "\tenv:", "\tdependencies: x: service: \"w‸\"\n\tenv:", "web:http", "class", `service: "web:http"`},
+		{api, "\tenv:", "\tenv: A: {‸}\n\tenv:", "secret", "key", "{secret: }"},
+		{web, "'fast'", "{ secret: { ‸ } }", "key", "secret", "{ key: "},
 		{api, "\timage:", "\tima‸ge:", "image", "address", "\timage:    \""},
 		{api, "api: app.#App & {", "#Mine: app.#App\napps: [string]: #Mine\napps: a: {auto‸}\napi: app.#App & {", "autoscale", "port", "{autoscale: }"},
 		{cache, "---", "---\nkind: Dependency\nspec:\n  target:\n    service:\n      name: ‸\n---", "api", "api:http", "name: api\n"},
@@ -242,10 +263,34 @@ func TestHalfTypedFile(t *testing.T) {
 
 	e.replace(web, "    image:", "    probes: {\n\n    image:")
 	e.replace(api, "api: app", "\nx: {\napi: app")
-	e.expect("api/api.cue:…", "web.jsonnet:11: …no Dependency", "web.jsonnet:12: …")
+	e.expect("api/api.cue:…", "web.jsonnet:11: …no Dependency…last version that rendered", "web.jsonnet:12: …")
 	e.expectHover(web, "repl‸icas", "dev: 1…prod: 5…last version that rendered")
 	e.expectDefinition(web, "'a‸pi:http'", "api/api.cue:8")
 	preview("last good documents…replicas: 1")
+
+	// An old finding follows its line between two edits, and ends with it.
+	e.replace(web, "  }),", "    // more\n  }),")
+	e.expect("api/api.cue:…", "web.jsonnet:11: …no Dependency", "web.jsonnet:13: …")
+	e.replace(web, "redis://cache:6379", "none")
+	e.expect("api/api.cue:…", "web.jsonnet:13: …")
+}
+
+func TestOldFindingsEnd(t *testing.T) {
+	t.Parallel()
+	e := startEditor(t, strings.Replace(shop, "'api:http'", "'api:grpc'", 1))
+	e.open(web)
+	e.open("writ.yaml")
+	e.expect("web.jsonnet:8: …grpc")
+	e.replace(web, "'api:grpc' } },", "'api:http' } }")
+	e.expect("web.jsonnet:9: Expected a comma")
+
+	e.notify(protocol.MethodTextDocumentDidClose, protocol.DidCloseTextDocumentParams{TextDocument: e.identify(web)})
+	e.expect("web.jsonnet:4: …grpc")
+	if err := os.Remove(filepath.Join(e.dir, web)); err != nil {
+		t.Fatal(err)
+	}
+	e.notify(protocol.MethodWorkspaceDidChangeWatchedFiles, protocol.DidChangeWatchedFilesParams{})
+	e.expect("writ.yaml:…web.jsonnet")
 }
 
 func TestEndlessProgram(t *testing.T) {
@@ -262,11 +307,7 @@ func TestEndlessProgram(t *testing.T) {
 func TestPreviews(t *testing.T) {
 	e := startEditor(t, strings.Replace(shop, "  }),\n", "  }),\n  key: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'key' }, stringData: { password: 'hunter2' } },\n", 1))
 	t.Setenv("WRIT_CACHE", t.TempDir())
-	for _, args := range []string{"init -q", "add .", "-c user.name=test -c user.email=test@example.com commit -qm first"} {
-		if out, err := exec.CommandContext(t.Context(), "git", append([]string{"-C", e.dir}, strings.Fields(args)...)...).CombinedOutput(); err != nil {
-			t.Fatalf("git %s: %v\n%s", args, err, out)
-		}
-	}
+	e.commit()
 	e.open(web)
 	documents, diff := e.preview(previewCommand, web), e.preview(diffCommand, web)
 	documents("# web in dev…image: web:1…# web in prod…replicas: 5")
@@ -278,6 +319,38 @@ func TestPreviews(t *testing.T) {
 	e.expectHover(web, "pass‸word", "Secret/key…dev: (secret)")
 	e.replace(web, "'web:2'", "")
 	diff("web.jsonnet:5…last good difference…web:2")
+}
+
+func TestSecretsStayHidden(t *testing.T) {
+	e := startEditor(t, `
+-- writ.yaml --
+inputs: {password: hunter2}
+-- main.jsonnet --
+function(password) [
+  { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' }, stringData: { password: password, pin: '1234' } },
+  { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, data: { url: 'first:' + password } },
+]
+`)
+	const file = "main.jsonnet"
+	t.Setenv("WRIT_CACHE", t.TempDir())
+	e.commit()
+	e.open(file)
+	documents, diff := e.preview(previewCommand, file), e.preview(diffCommand, file)
+	e.replace(file, "first", "second")
+	shown := diff("second")
+	e.replace(file, "'1234' }", "1234 }, type: 'a/number'")
+	shown += documents("a/number")
+	e.replace(file, "stringData", "stringDat")
+	if shown += documents("stringDat:"); strings.Contains(shown, "hunter2") || strings.Contains(shown, "1234") {
+		t.Errorf("a preview shows a secret:\n%s", shown)
+	}
+
+	// Some editors kill the server once it has answered.
+	preview, _ := parseURI(e.runCommand(previewCommand, file))
+	call[*struct{}](e, protocol.MethodShutdown, nil)
+	if _, err := os.Stat(filepath.Dir(preview)); err == nil {
+		t.Error("the previews remain after a shutdown")
+	}
 }
 
 func TestNothingIsDecryptedOrFetched(t *testing.T) {
@@ -363,7 +436,7 @@ func BenchmarkEdit(b *testing.B) {
 					e.expect(name + "…grpc")
 				case 2:
 					e.set(name, text+"x x")
-					e.expect(name+"…grpc", name+"…")
+					e.expect(name + ":6: ")
 				case 3:
 					e.set(name, text)
 					e.expect()

@@ -55,6 +55,16 @@ func (n *Node) Child(name string) *Node {
 	return nil
 }
 
+// FindChild is Child that also looks inside of n's braces.
+func (n *Node) FindChild(name string) *Node {
+	for _, c := range n.Children {
+		if c.Bracket == '{' && c.Child(name) != nil {
+			return c.Child(name)
+		}
+	}
+	return n.Child(name)
+}
+
 // Path returns the names of n and the fields around it, up to but without top, which may be nil.
 func (n *Node) Path(top *Node) (names []string) {
 	for ; n != top && n != nil; n = n.Parent {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
@@ -33,7 +34,7 @@ func (r *Shell) Debug(ctx context.Context) error {
 		diag.Print(r.UI.Err, diag.List{d})
 		r.printSources(d)
 	}
-	r.Config.Units, r.Config.Environments = []string{failing.Unit}, []string{failing.Environment}
+	r.Config.Units, r.Config.Environments = strings.Fields(failing.Unit), strings.Fields(failing.Environment)
 	if err := r.Run(ctx); err != nil && !errors.Is(err, terminal.ExitError(1)) {
 		return err
 	}

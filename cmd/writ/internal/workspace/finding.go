@@ -9,12 +9,13 @@ import (
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/lint"
-	"github.com/writ-dev/writ/render/why"
 )
 
 // Finding is a finding of check or lint. Its position is in a file.
 type Finding struct {
 	check.Finding
+	// IsStale means that it is about the last good documents of a program that fails.
+	IsStale bool
 	// undeclared is set for a missing Dependency.
 	undeclared *lint.Undeclared
 }
@@ -109,52 +110,17 @@ func (s *Snapshot) adoptLinted(report *check.Report, undeclared []lint.Undeclare
 	return all
 }
 
-// listStale returns the programs whose documents are from other texts than the current ones.
-func (s *Snapshot) listStale() (stale []why.Rendering) {
-	if s.result == nil {
-		return nil
-	}
-	for _, p := range s.result.Programs {
-		if s.isStale(p) {
-			stale = append(stale, p)
+// mergeRepeated makes one finding of those that differ only in their environments and namespaces.
+func mergeRepeated(all []Finding) (merged []Finding) {
+	byPos := map[diag.Position][]int{}
+	for _, f := range all {
+		others := byPos[f.Pos]
+		if i := slices.IndexFunc(others, func(i int) bool { return merged[i].Repeats(f.Finding) }); i >= 0 {
+			first := &merged[others[i]]
+			first.Environments = slices.Compact(slices.Sorted(slices.Values(slices.Concat(first.Environments, f.Environments))))
+		} else {
+			byPos[f.Pos], merged = append(others, len(merged)), append(merged, f)
 		}
 	}
-	return stale
-}
-
-func (s *Snapshot) isStale(p why.Rendering) bool {
-	for file, text := range s.findSource(p).buffers {
-		if name, ok := s.relativize(file); ok && text != s.buffers[file] && s.buffers[file] != nil {
-			if _, isRead := findRead(p.Bundle.Reads, name); isRead && text.String() != s.buffers[file].String() {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// findSource returns the evaluation that made a program's documents.
-func (s *Snapshot) findSource(p why.Rendering) *result {
-	if len(p.Bundle.Documents) > 0 {
-		if r := s.sources[p.Bundle.Documents[0].Object]; r != nil {
-			return r
-		}
-	}
-	return &result{buffers: s.buffers}
-}
-
-// staleMover moves a position in a document to the current text, if the document is the
-// last good one of a program that fails.
-type staleMover func(environment, document string, p diag.Position) diag.Position
-
-func (s *Snapshot) newStaleMover() staleMover {
-	texts := map[[2]string]Buffers{}
-	for _, p := range s.listStale() {
-		for _, d := range p.Bundle.Documents {
-			texts[[2]string{p.Target.Environment, d.Object.Key().String()}] = s.findSource(p).buffers
-		}
-	}
-	return func(environment, document string, p diag.Position) diag.Position {
-		return texts[[2]string{environment, document}][p.File].NewMover(s.buffers[p.File])(p)
-	}
+	return merged
 }

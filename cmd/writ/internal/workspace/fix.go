@@ -1,6 +1,7 @@
 package workspace
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -35,7 +36,7 @@ func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLi
 		var fix *Fix
 		switch {
 		case f.Object == "" && f.Severity == check.Error:
-			fix = s.renameOption(f)
+			fix = cmp.Or(s.renameOption(f), s.correctValue(f))
 		case isStale: // the documents are of another text
 		case f.undeclared != nil:
 			fix = s.addDependency(ctx, f)
@@ -44,7 +45,10 @@ func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLi
 				return nil, err
 			}
 		}
-		if fix != nil && !slices.ContainsFunc(fixes, func(other Fix) bool { return other.Edit == fix.Edit }) {
+		if fix == nil && !isStale && f.Object != "" && f.undeclared == nil {
+			fix = s.correctValue(f)
+		}
+		if fix != nil && !s.repeatsField(fix.Edit) && !slices.ContainsFunc(fixes, func(other Fix) bool { return other.Edit == fix.Edit }) {
 			fixes = append(fixes, *fix)
 		}
 	}
@@ -82,6 +86,43 @@ func (s *Snapshot) renameOption(f Finding) *Fix {
 		return nil
 	}
 	return &Fix{"Change to " + near, f, c.newEdit(c.Offset, c.Offset+len(field.Name), near)}
+}
+
+// repeatsField reports whether an edit gives a field the name of another one beside it.
+func (s *Snapshot) repeatsField(e Edit) bool {
+	c := Cursor{File: e.Start.File, Text: s.buffers[e.Start.File]}
+	if c.Text == nil {
+		return false
+	}
+	c.Offset = c.Text.Offset(e.Start)
+	field := c.scan().Find(c.Offset)
+	return field.IsField() && field.Start == c.Offset && field.Parent.Child(strings.Trim(e.Text, `"'`)) != nil
+}
+
+// quotedName matches a value that is a string, up to the port of a Service.
+var quotedName = regexp.MustCompile(`^\s*["']([-\w/.]+)[:"']`)
+
+// correctValue fixes a misspelt Service, or value of one of the library's enumerations.
+func (s *Snapshot) correctValue(f Finding) *Fix {
+	c := Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
+	c.Offset = c.Text.Offset(f.Pos)
+	field := c.scan().Find(c.Offset)
+	at := quotedName.FindSubmatchIndex(c.Text.data[field.Inner:field.End])
+	if !field.IsField() || at == nil {
+		return nil
+	}
+	var names []string
+	for _, value := range s.listValues(c, field) {
+		name, _, _ := strings.Cut(value.Label, ":")
+		names = append(names, name)
+	}
+	start, end := field.Inner+at[2], field.Inner+at[3]
+	have := string(c.Text.data[start:end])
+	near := api.Nearest(have, names)
+	if near == "" || slices.Contains(names, have) {
+		return nil
+	}
+	return &Fix{"Change to " + near, f, c.newEdit(start, end, near)}
 }
 
 // addDependency returns a fix only if rendering with it removes the finding.

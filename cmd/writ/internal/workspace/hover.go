@@ -78,7 +78,8 @@ func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found
 	for _, d := range p.Bundle.Documents {
 		var visit func(path string, key diag.Position, v lang.Value)
 		visit = func(path string, key diag.Position, v lang.Value) {
-			if isInside(key) || isInside(v.Pos) {
+			// An object without braces starts at its first field.
+			if isInside(key) || isInside(v.Pos) && !slices.ContainsFunc(v.Fields, func(f lang.Field) bool { return f.Pos == v.Pos }) {
 				found = append(found, identifyField(why.Question{Found: why.Found{Rendering: p, Document: d}, Path: path}))
 				return
 			}

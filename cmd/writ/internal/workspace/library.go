@@ -38,10 +38,33 @@ func listFields(symbol lang.Symbol, depth int) []lang.Symbol {
 	if depth > 10 || mapType.MatchString(symbol.Type) {
 		return fields
 	}
-	for _, name := range slices.Concat(symbol.Embeds, definitionName.FindAllString(symbol.Type, -1)) {
+	written, rest := splitType(symbol.Type)
+	fields = append(fields, written...)
+	for _, name := range slices.Concat(symbol.Embeds, definitionName.FindAllString(rest, -1)) {
 		fields = append(fields, listFields(loadDefinitions()[name], depth+1)...)
 	}
 	return fields
+}
+
+// splitType returns the fields of the structs that a type writes out, and its other text.
+func splitType(text string) (fields []lang.Symbol, rest string) {
+	structs := outline.Scan(outline.CUE, text).Children
+	if len(structs) == 1 && structs[0].Bracket == '[' {
+		structs = structs[0].Children
+	}
+	end := 0
+	for _, n := range structs {
+		if n.Bracket != '{' {
+			continue
+		}
+		rest, end = rest+text[end:n.Start], n.End
+		for _, f := range n.Children {
+			if f.IsField() && f.Name != "*" {
+				fields = append(fields, lang.Symbol{Name: f.Name, Type: strings.TrimSpace(text[f.Inner:f.End])})
+			}
+		}
+	}
+	return fields, rest + text[end:]
 }
 
 // followPath returns the symbol of a field below another.

@@ -25,6 +25,9 @@ import (
 // worker, and a new one must load the library again.
 const cancelDelay = 100 * time.Millisecond
 
+// codeNoDocuments is the error of a program without documents.
+const codeNoDocuments = "RENDER003"
+
 // memo keeps the results of rendering and linting until a file that they read changes.
 type memo struct {
 	pool *worker.Pool
@@ -46,6 +49,8 @@ type result struct {
 	reads    []lang.Read
 	// buffers were open when it was last current. Only the results of render have them.
 	buffers Buffers
+	// isStale means that it stands in for a failure.
+	isStale bool
 }
 
 func newMemo(pool *worker.Pool) *memo {
@@ -159,15 +164,16 @@ func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_
 	return &b, from, slices.Clone(r.err).Err()
 }
 
-// chooseGood returns r if it has documents, and else the program's last result that had.
+// chooseGood returns r, or the program's last good result if r has failed without documents.
+// To have none is no such failure: an old result would hide that.
 func (m *memo) chooseGood(program string, r *result) *result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.used[program] = true; r.bundle != nil && (r.err == nil || len(r.bundle.Documents) > 0) {
+	if m.used[program] = true; r.bundle != nil && (r.err == nil || r.err[0].Code == codeNoDocuments || len(r.bundle.Documents) > 0) {
 		m.good[program] = r
-	}
-	if last := m.good[program]; last != nil {
-		return last
+	} else if last := m.good[program]; last != nil {
+		r = new(*last)
+		r.isStale = true
 	}
 	return r
 }

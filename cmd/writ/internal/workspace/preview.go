@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/compare"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -48,8 +49,8 @@ func hideSecrets(o object.Object, b *render.Bundle) object.Object {
 	v, _ := lang.ParseJSON("", o.JSON()) // it is canonical
 	var hide func(v *lang.Value, path string)
 	hide = func(v *lang.Value, path string) {
-		if v.Kind == lang.String && b.IsSecret(render.Document{Object: o}, path, v.Text) {
-			v.Text = render.Redacted
+		if v.Text != "" && b.IsSecret(render.Document{Object: o}, path, v.Text) {
+			v.Kind, v.Text = lang.String, render.Redacted
 		}
 		for i := range v.Fields {
 			hide(&v.Fields[i].Value, lang.JoinField(path, v.Fields[i].Name))
@@ -63,11 +64,12 @@ func hideSecrets(o object.Object, b *render.Bundle) object.Object {
 }
 
 // Diff returns what 'writ diff --base HEAD' says of the programs that a file affects, with
-// the unsaved buffers.
+// the unsaved buffers and without their secret inputs.
 func (s *Snapshot) Diff(ctx context.Context, file string) ([]byte, error) {
 	c := s.options.Config
 	c.Path, c.Unsaved = s.subject.Path, listUnsaved(s.buffers)
-	if programs := s.listPrograms(file); len(programs) < len(s.result.Programs) && s.hasProjectFile() {
+	programs := s.listPrograms(file)
+	if len(programs) < len(s.result.Programs) && s.hasProjectFile() {
 		for _, p := range programs {
 			c.Units = append(c.Units, p.Target.Unit)
 		}
@@ -78,5 +80,11 @@ func (s *Snapshot) Diff(ctx context.Context, file string) ([]byte, error) {
 	}
 	var out bytes.Buffer
 	err = review.Text(&out, false)
-	return out.Bytes(), err
+	var redactor render.Redactor
+	for _, p := range programs {
+		redactor.Add(p.Bundle)
+	}
+	text := diag.Diagnostic{Message: out.String()}
+	redactor.Redact(&text)
+	return []byte(text.Message), err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/why"
@@ -64,6 +65,38 @@ func (s *Snapshot) findDependency(c Cursor, p why.Rendering, path []string) (bes
 		}
 	}
 	return best, ok
+}
+
+// narrowToDependencies moves the findings about a library app's Dependencies in open files
+// from the start of the app to the option dependencies.NAME.
+func narrowToDependencies(all []Finding, findText func(Finding) *Text) []Finding {
+	outlines := map[*Text]*outline.Node{}
+	for i, f := range all {
+		c := Cursor{File: f.Pos.File, Text: findText(f)}
+		if c.Text == nil || !strings.HasPrefix(f.Object, api.DependencyKind.Kind+".") || outline.Detect(c.File) == outline.YAML {
+			continue
+		}
+		if outlines[c.Text] == nil {
+			outlines[c.Text] = c.scan()
+		}
+		app := outlines[c.Text].Find(c.Text.Offset(f.Pos))
+		if options := listDependencyOptions(app, f.Object); len(options) == 1 {
+			all[i].Pos = c.Text.Position(c.File, cmp.Or(options[0].FindChild("service"), options[0]).Start)
+		}
+	}
+	return all
+}
+
+// listDependencyOptions returns the fields dependencies.NAME below n that may make an object.
+func listDependencyOptions(n *outline.Node, object string) (found []*outline.Node) {
+	for _, c := range n.Children {
+		if c.IsField() && strings.HasSuffix(object, "-"+c.Name) && hasSuffix(c.Path(nil), "dependencies", "") {
+			found = append(found, c)
+		} else {
+			found = append(found, listDependencyOptions(c, object)...)
+		}
+	}
+	return found
 }
 
 // findProviderKey returns the zero key for an external host.

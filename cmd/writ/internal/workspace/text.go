@@ -52,7 +52,8 @@ func (t *Text) Position(file string, offset int) diag.Position {
 }
 
 // NewMover returns a function that finds a position of t in another version of the text.
-// It assumes one changed region. Either text may be nil, which leaves positions alone.
+// Between the first and the last change, it looks for an equal line. Either text may be
+// nil, which leaves positions alone.
 func (t *Text) NewMover(to *Text) func(diag.Position) diag.Position {
 	if t == nil || to == nil || t == to {
 		return func(p diag.Position) diag.Position { return p }
@@ -65,17 +66,35 @@ func (t *Text) NewMover(to *Text) func(diag.Position) diag.Position {
 		suffix++
 	}
 	return func(p diag.Position) diag.Position {
-		switch offset := t.Offset(p); {
+		offset := t.Offset(p)
+		switch {
 		case p.Line < 1 || offset < prefix:
 			return p
 		case offset >= len(t.data)-suffix:
 			return to.Position(p.File, offset+len(to.data)-len(t.data))
-		case len(t.starts) == len(to.starts): // edits within lines
-			return p
-		default:
-			return to.Position(p.File, min(offset, len(to.data)-suffix))
+		}
+		if line := to.findLine(t.Line(p.Line), p.Line); line > 0 {
+			p.Line = line
+		} else if len(t.starts) != len(to.starts) {
+			p = to.Position(p.File, min(offset, len(to.data)-suffix))
+		}
+		return p
+	}
+}
+
+// maxShift bounds the search for a line that has moved.
+const maxShift = 50
+
+// findLine returns the number of the line with a content that is nearest to a line, or 0.
+func (t *Text) findLine(content []byte, near int) int {
+	for shift := range maxShift {
+		for _, line := range [...]int{near + shift, near - shift} {
+			if len(content) > 0 && bytes.Equal(t.Line(line), content) {
+				return line
+			}
 		}
 	}
+	return 0
 }
 
 // Buffers are the texts that an editor has open, by absolute path. Neither the map nor a

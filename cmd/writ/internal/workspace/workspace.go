@@ -7,7 +7,6 @@ package workspace
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -160,6 +159,7 @@ func (w *Workspace) Analyze(ctx context.Context, buffers Buffers, depth Depth) (
 	} else {
 		s.Findings = mergeFindings(s.own, moveFindings(w.slow, w.slowBuffers, buffers))
 	}
+	s.Findings = mergeRepeated(s.Findings)
 	if s.result == nil && w.last != nil && w.last.module == s.module { // not even the programs could be listed
 		s.result, s.sources, s.loaded = w.last.result, w.last.sources, w.last.loaded
 	}
@@ -234,18 +234,16 @@ func (s *Snapshot) run(ctx context.Context, c project.Config, cache *check.Cache
 	if err != nil {
 		return err
 	}
-	s.own = s.adopt(report, resolveFromWorkingDir)
-	move := s.newStaleMover()
-	for i, f := range s.own {
-		s.own[i].Pos = move(cmp.Or(f.Environments...), f.Object, f.Pos)
-	}
-	undeclared := s.findUndeclared(move)
+	stale := s.indexStale()
+	s.own = stale.moveFindings(narrowToDependencies(s.adopt(report, resolveFromWorkingDir), stale.findText))
+	undeclared := s.findUndeclared(stale)
 	warm.Wait()
 	linted, err := s.lint(ctx, depth, undeclared)
 	if err != nil {
 		return err
 	}
 	s.own = mergeFindings(s.own, s.adoptLinted(linted, undeclared))
+	stale.markFindings(s.own)
 	return ctx.Err()
 }
 
@@ -274,22 +272,23 @@ func (s *Snapshot) check(ctx context.Context, c project.Config, cache *check.Cac
 		return nil, err
 	}
 	if !s.hasProjectFile() { // a CUE package may be a library
-		checked.Findings = slices.DeleteFunc(checked.Findings, func(f check.Finding) bool { return f.Code == "RENDER003" })
+		checked.Findings = slices.DeleteFunc(checked.Findings, func(f check.Finding) bool { return f.Code == codeNoDocuments })
 	}
 	return checked, nil
 }
 
 // findUndeclared returns nothing, as opposed to an empty list, if the project has never loaded.
-func (s *Snapshot) findUndeclared(move staleMover) (found []lint.Undeclared) {
+func (s *Snapshot) findUndeclared(stale staleDocuments) (found []lint.Undeclared) {
 	if s.result == nil {
 		return nil
 	}
 	found = []lint.Undeclared{}
 	for _, e := range s.result.Environments {
 		for _, u := range lint.FindUndeclared(s.project.File, e.Spec.Name, e.Documents) {
-			moved := move(e.Spec.Name, u.Consumer.String(), s.resolve(u.Pos))
-			u.Pos.Line, u.Pos.Column = moved.Line, moved.Column
-			found = append(found, u)
+			if moved, ok := stale.move(e.Spec.Name, u.Consumer.String(), s.resolve(u.Pos)); ok {
+				u.Pos.Line, u.Pos.Column = moved.Line, moved.Column
+				found = append(found, u)
+			}
 		}
 	}
 	return found

@@ -188,7 +188,9 @@ func (c *compiler) compileCall(n *ast.Apply, s *scope, isTail bool) code {
 		callee.call = static
 		v := m.invoke(fn, callee, n.TailStrict)
 		if v.from == nil {
-			v.from = locateStdResult(fn, callee, site)
+			if v.from = locateStdResult(fn, callee, site); fn.name == "mergePatch" {
+				locatePatchedNames(v, callee.slots[1].value)
+			}
 		}
 		return v
 	}
@@ -205,6 +207,20 @@ func locateStdResult(fn *function, callee *frame, site *origin) *origin {
 		}
 	}
 	return site
+}
+
+// locatePatchedNames gives the fields of the result of std.mergePatch the positions of their
+// names in the patch. A result that is an object is new, and has one layer.
+func locatePatchedNames(result, patch value) {
+	if !is[*object](result) || !is[*object](patch) {
+		return
+	}
+	merged := as[*object](result).top
+	for _, r := range as[*object](patch).listMembers(false) {
+		if i := merged.indexOf(r.name()); i >= 0 {
+			merged.members[i].key = r.member().key
+		}
+	}
 }
 
 // compileBuiltinCall compiles a call of a builtin of std with all its arguments in order.

@@ -275,7 +275,7 @@ func (w *yamlWriter) write(v value, newline string, nesting int) {
 			w.writeNested(field, is[*array](field) || is[*object](field), inner, nesting)
 		}
 	case *function:
-		leaveToReference("a function in std.manifestYamlDoc") // go-jsonnet writes nothing
+		// go-jsonnet writes nothing.
 	default:
 		w.out = appendScalar(w.out, v)
 	}

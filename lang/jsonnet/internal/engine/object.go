@@ -124,38 +124,39 @@ func (m *Machine) extend(left, right *object) *object {
 		leaveToReference("a sum of more than a million objects")
 	}
 	layers := make([]layer, right.top.height)
-	source := right.top
+	source, base := right.top, left.top
+	if base.traits&hasStd != 0 && m.overridesStd(source) {
+		base = m.openStd(base)
+	}
 	for i := range layers {
 		layers[i], source = *source, source.below
-		layers[i].height += left.top.height
-		layers[i].traits |= left.top.traits
-		layers[i].below = left.top
+		layers[i].height += base.height
+		layers[i].traits |= base.traits
+		layers[i].below = base
 		if i > 0 {
 			layers[i-1].below = &layers[i]
-		}
-		if left.top.traits&hasStd != 0 {
-			m.rejectStdOverride(layers[i].table)
 		}
 	}
 	return &object{top: &layers[0]}
 }
 
 // removeKey is std.objectRemoveKey.
-func removeKey(o *object, key string) *object {
-	if o.top.traits&hasStd != 0 {
-		leaveToReference("removing a member of std")
-	}
-	mask := &table{masked: o.top.height}
-	for _, r := range o.listFields(true) {
+func (m *Machine) removeKey(o *object, key string) *object {
+	below, names := m.openStd(o.top), o.listMembers(true)
+	mask := &table{masked: below.height, members: make([]member, 0, len(names))}
+	for _, r := range names {
 		if r.name() != key {
-			mask.members = append(mask.members, member{name: r.name(), hide: r.hide})
+			mask.members = append(mask.members, member{name: r.name(), hide: r.hide, key: r.member().key})
 		}
 	}
-	return &object{top: &layer{table: mask, below: o.top, height: o.top.height + 1, traits: o.top.traits | hasMask}}
+	return &object{top: &layer{table: mask, below: below, height: below.height + 1, traits: below.traits | hasMask}}
 }
 
 // skipMasked returns the first layer that the mask l does not apply to.
 func (l *layer) skipMasked() *layer {
+	if l.masked+1 == l.height {
+		return nil
+	}
 	for range l.masked + 1 {
 		l = l.below
 	}
@@ -166,7 +167,7 @@ func (l *layer) skipMasked() *layer {
 type fieldRef struct {
 	layer *layer
 	index int32
-	// hide is the visibility in the whole object. Only listFields sets it.
+	// hide is the visibility in the whole object. Only listMembers sets it.
 	hide ast.ObjectFieldHide
 }
 
@@ -210,8 +211,20 @@ func (o *object) has(name string, withHidden bool) (found bool) {
 	return found
 }
 
-// listFields returns the topmost member of each name, sorted by name.
+// listFields is listMembers with the members that have the values.
 func (o *object) listFields(withHidden bool) []fieldRef {
+	fields := o.listMembers(withHidden)
+	if o.top.traits&hasMask != 0 {
+		for i, r := range fields {
+			found := o.top.find(r.name())
+			fields[i].layer, fields[i].index = found.layer, found.index
+		}
+	}
+	return fields
+}
+
+// listMembers returns the topmost member of each name, sorted by name. It may be that of a mask.
+func (o *object) listMembers(withHidden bool) []fieldRef {
 	n := 0
 	for l := o.top; l != nil; l = l.next() {
 		n += len(l.members)
@@ -222,7 +235,7 @@ func (o *object) listFields(withHidden bool) []fieldRef {
 			all = append(all, fieldRef{l, int32(i), l.members[i].hide})
 		}
 	}
-	if o.top.below != nil {
+	if o.top.next() != nil {
 		slices.SortFunc(all, func(a, b fieldRef) int {
 			if order := strings.Compare(a.name(), b.name()); order != 0 {
 				return order
@@ -238,10 +251,6 @@ func (o *object) listFields(withHidden bool) []fieldRef {
 				r.hide = all[i].hide
 			}
 		}
-		if o.top.traits&hasMask != 0 {
-			found := o.top.find(r.name())
-			r.layer, r.index = found.layer, found.index
-		}
 		if withHidden || r.hide != ast.ObjectFieldHidden {
 			fields = append(fields, r)
 		}
@@ -251,7 +260,7 @@ func (o *object) listFields(withHidden bool) []fieldRef {
 
 func (o *object) listNames(withHidden bool) []string {
 	var names []string
-	for _, r := range o.listFields(withHidden) {
+	for _, r := range o.listMembers(withHidden) {
 		names = append(names, r.name())
 	}
 	return names

@@ -71,7 +71,7 @@ func (m *member) position() diag.Position {
 	if pos := locateWritten(m.field.node.Body); pos.IsValid() {
 		return pos
 	}
-	return m.key.pos
+	return m.key.positionOr(diag.Position{})
 }
 
 // derive adds a step that passes v on.

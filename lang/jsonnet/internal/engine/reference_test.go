@@ -259,6 +259,7 @@ var hazards = []string{
 	// A removed key is visible again below another layer.
 	`local r = std.objectRemoveKey({a: 1, b: 2, h:: 3}, 'a'); [r, r + {}, (r + {}).a, {a: 5} + r, r + {c: 'a' in super}, r + {a+: 1}, r + {} + {a+: 1}, 'a' in r, r.h]`,
 	`std.objectRemoveKey({a: 1, b: self.a}, 'a')`, `{a:: 0} + std.objectRemoveKey({a: 1} + {b: super.a}, 'a') + {a: 2}`,
+	`std.foldl(function(a, i) std.objectRemoveKey(a + {['k' + i]: i, t+: 1, u: self['k' + i]}, 't'), std.range(1, 20), {})`,
 	// Unevaluated arguments pile up frames, and tail calls remove them.
 	`local f(n, x) = if n == 0 then x else f(n - 1, x); f(100, 1)`, `local f(n, x) = if n == 0 then x else f(n - 1, x); f(300, 1)`,
 	`local f(n) = if n == 0 then 0 else 1 + f(n - 1) tailstrict; f(2000)`, `local f(n) = if n == 0 then 0 else f(n - 1) tailstrict + 1; f(2000)`,
@@ -276,7 +277,10 @@ var hazards = []string{
 	`[std.extVar('invalid'), std.char(55296), std.decodeUTF8([255, 226, 130]), std.base64Decode('/w=='), std.base64('é'), std.escapeStringJson('\u007f\u0085\u2028'), std.manifestJson('\u007f\u2028<\b')]`,
 	// std itself.
 	`local std = {length(x): 7}; std.length([])`, `(std + {type(x): 'string'}).isString(1)`, `(std {twice(x):: 2 * self.abs(x)}).twice(-1)`,
+	`local s = {a: 1} + std + {b: 2} + {join(a, b): std.trace('j', 'J')} + {min(a, b): 0}; [s.lines([]), s.a, s.b, s.clamp(1, 2, 3), std.lines([]), s.pi, s.thisFile]`,
+	`std.objectRemoveKey(std, 'join').lines([])`, `std.objectRemoveKey(std, 'join').abs(-1)`, `(std {format+: 1}).format`, `(std {abs(x): super.abs(x) + 1}).abs(-1)`,
 	`[std.thisFile, std.extVar('traced'), std.length(std.objectFieldsAll(std)), std.length(std.sort), std.native('none')]`,
+	`std.manifestYamlDoc({a: function(x) x, b: [std.abs, 1]})`, `local s = std.repeat('é', 9); [s[8], s[3:5], (s + 'a')[9], (s + 'b')[2:]]`,
 	`std.foldl(std.trace, ['a'], 'b')`, `std.native('jsonToString')({a: [-0, 1.5, 'é']})`, `{a: 1, ['a']: 2}`, `{[k]: 1 for k in ['a', 'a']}`,
 	`std.manifestYamlDoc({y: {'1': [[], [[1]], {}], 'a b': 'x\n\ny\n', ok: '\n'}, f: [{a: [1]}]}, true, false)`, `function(x=1) x`, `std.abs`,
 }

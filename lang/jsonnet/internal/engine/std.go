@@ -151,14 +151,34 @@ func (c *compiler) findStdMember(n *ast.Index, s *scope) *thunk {
 	return nil
 }
 
-// rejectStdOverride fails if a layer replaces a member of std. In go-jsonnet, the other
-// members would then call the replacement.
-func (m *Machine) rejectStdOverride(t *table) {
-	for i := range t.members {
-		if m.isExact() && m.std.top.indexOf(t.members[i].name) >= 0 {
-			leaveToReference("overriding a member of std")
+// overridesStd reports whether l or a layer below it has the name of a member of std.
+func (m *Machine) overridesStd(l *layer) bool {
+	for ; l != nil; l = l.below {
+		if slices.ContainsFunc(l.members, func(x member) bool { return m.std.top.indexOf(x.name) >= 0 }) {
+			return true
 		}
 	}
+	return false
+}
+
+// openStd returns layers in which the members of std call each other through self, as they
+// do in go-jsonnet. Those of getStd call each other directly, and would miss a replacement.
+func (m *Machine) openStd(l *layer) *layer {
+	if l == nil || l.traits&hasStd == 0 {
+		return l
+	}
+	open := *l
+	open.below, open.traits = m.openStd(l.below), l.traits&^hasStd
+	if l.table == m.std.top.table {
+		literal := &objectLiteral{node: astgen.StdAst, compiler: m.stdLiteral.compiler}
+		open.table = &table{members: slices.Clone(l.members)}
+		for i := range open.members {
+			if x := &open.members[i]; m.stdMembers.builtins[x.name] == nil {
+				x.ready, x.field = nil, &field{object: literal, node: m.stdMembers.interpreted[x.name]}
+			}
+		}
+	}
+	return &open
 }
 
 func listCoreBuiltins() map[string]builtinFunc {
@@ -186,8 +206,8 @@ func listCoreBuiltins() map[string]builtinFunc {
 		"objectHasEx(obj,fname,hidden)": func(_ *Machine, a []value, _ *callSite) value {
 			return newBoolean(as[*object](a[0]).has(a[1].asString(), a[2].asBoolean()))
 		},
-		"objectRemoveKey(obj,key)": func(_ *Machine, a []value, _ *callSite) value {
-			return value{data: removeKey(as[*object](a[0]), a[1].asString()), from: a[0].from}
+		"objectRemoveKey(obj,key)": func(m *Machine, a []value, _ *callSite) value {
+			return value{data: m.removeKey(as[*object](a[0]), a[1].asString()), from: a[0].from}
 		},
 		"$objectFlatMerge(x)": func(m *Machine, a []value, site *callSite) value {
 			v := value{data: m.mergeComprehension(as[*array](a[0]).items)}
@@ -213,7 +233,7 @@ func measure(v value) (n int) {
 	case *text:
 		return x.count()
 	case *object:
-		return len(x.listFields(false))
+		return len(x.listMembers(false))
 	case *function:
 		for _, p := range x.parameters() {
 			if p.DefaultArg == nil {
@@ -227,7 +247,7 @@ func measure(v value) (n int) {
 
 // listKeys returns the names of the fields, each with the position where it is written.
 func (m *Machine) listKeys(o *object, withHidden bool) value {
-	fields := o.listFields(withHidden)
+	fields := o.listMembers(withHidden)
 	return makeArray(len(fields), func(i int) value {
 		member := fields[i].member()
 		name := newString(member.name)

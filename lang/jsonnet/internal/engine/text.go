@@ -124,14 +124,27 @@ func (t *text) slice(i, j int) string {
 		return ""
 	case n == len(s):
 		return s[i:j]
-	case t.more == nil:
+	case t.more == nil: // many strings are indexed only once
+		t.more = &textParts{}
+		rest := skipCodePoints(s, i)
+		return rest[:len(rest)-len(skipCodePoints(rest, j-i))]
+	case t.more.offsets == nil:
 		offsets := make([]int32, 0, n+1)
 		for offset := range s {
 			offsets = append(offsets, int32(offset))
 		}
-		t.more = &textParts{offsets: append(offsets, int32(len(s)))}
+		t.more.offsets = append(offsets, int32(len(s)))
 	}
 	return s[t.more.offsets[i]:t.more.offsets[j]]
+}
+
+func skipCodePoints(s string, n int) string {
+	for offset := range s {
+		if n--; n < 0 {
+			return s[offset:]
+		}
+	}
+	return ""
 }
 
 // splitCharacters returns an array of the code points of t.
