@@ -8,6 +8,8 @@ import (
 
 // EditedFS is a module with the unsaved content of some files. Directories list only
 // what is on disk. A worker pool passes the edits of a Program's FS on to its workers.
+// Unlike Program.Overlay, they reach every reader of the module, and leave an evaluator's
+// caches in use.
 type EditedFS struct {
 	base  fs.FS
 	files map[string][]byte

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -53,6 +55,11 @@ func ofChart(fsys fs.FS, name string) bool {
 	}
 	_, err := fs.Stat(fsys, path.Join(path.Dir(name), "Chart.yaml"))
 	return err == nil
+}
+
+// ReadSourceFile is ReadSource for a path of the operating system.
+func ReadSourceFile(name string) ([]byte, error) {
+	return ReadSource(os.DirFS(filepath.Dir(name)), filepath.Base(name))
 }
 
 // ReadSource reads a regular file of no more than MaxFileSize. Errors are

@@ -3,7 +3,6 @@ package debug
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -36,7 +35,7 @@ func listBreakLines(file string) ([]int, error) {
 	if ext := filepath.Ext(file); ext != ".jsonnet" && ext != ".libsonnet" {
 		return nil, errors.New("only Jsonnet files have breakpoints")
 	}
-	source, err := lang.ReadSource(os.DirFS(filepath.Dir(file)), filepath.Base(file))
+	source, err := lang.ReadSourceFile(file)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package lsp
 
 import (
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -76,7 +75,7 @@ func (c *converter) readLine(p diag.Position) []byte {
 		return text.Line(max(p.Line, 1))
 	}
 	if c.saved[p.File] == nil {
-		data, _ := lang.ReadSource(os.DirFS(filepath.Dir(p.File)), filepath.Base(p.File)) // then columns are 0
+		data, _ := lang.ReadSourceFile(p.File) // then columns are 0
 		c.saved[p.File] = workspace.NewText(lang.DecodeText(data))
 	}
 	return c.saved[p.File].Line(max(p.Line, 1))

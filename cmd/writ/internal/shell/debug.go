@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -76,7 +74,7 @@ func (r *Shell) printSources(d diag.Diagnostic) {
 		places[i].Column = 0
 	}
 	for i, p := range places {
-		data, _ := lang.ReadSource(os.DirFS(filepath.Dir(p.File)), filepath.Base(p.File)) // the library is in no file
+		data, _ := lang.ReadSourceFile(p.File) // the library is in no file
 		lines := bytes.Split(lang.DecodeText(data), []byte("\n"))
 		if len(data) > 0 && p.Line > 0 && p.Line <= len(lines) && slices.Index(places, p) == i {
 			fmt.Fprintf(r.UI.Err, "  %s | %.200s\n", p, bytes.TrimSpace(lines[p.Line-1]))

@@ -72,7 +72,7 @@ func FormatFile(ctx context.Context, file string, rewrite bool) (bool, error) {
 	if err != nil {
 		return false, lang.Failure(diag.Position{}, file, err)
 	}
-	src, err := lang.ReadSource(os.DirFS(filepath.Dir(name)), filepath.Base(name))
+	src, err := lang.ReadSourceFile(name)
 	if err != nil {
 		return false, lang.Failure(diag.Position{}, file, err)
 	}

@@ -33,26 +33,35 @@ func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLi
 		if f.Pos.File != file || f.Pos.Line < firstLine || f.Pos.Line > lastLine {
 			continue
 		}
-		var fix *Fix
-		switch {
-		case f.Object == "" && f.Severity == check.Error:
-			fix = cmp.Or(s.renameOption(f), s.correctValue(f))
-		case isStale: // the documents are of another text
-		case f.undeclared != nil:
-			fix = s.addDependency(ctx, f)
-		case f.Fix != nil && s.result != nil:
-			if fix, err = s.explainFix(ctx, f); err != nil {
-				return nil, err
-			}
-		}
-		if fix == nil && !isStale && f.Object != "" && f.undeclared == nil {
-			fix = s.correctValue(f)
+		fix, err := s.findFix(ctx, f, isStale)
+		if err != nil {
+			return nil, err
 		}
 		if fix != nil && !s.repeatsField(fix.Edit) && !slices.ContainsFunc(fixes, func(other Fix) bool { return other.Edit == fix.Edit }) {
 			fixes = append(fixes, *fix)
 		}
 	}
 	return fixes, ctx.Err()
+}
+
+// findFix returns nil if a finding has no fix. isStale means that the documents are of another text.
+func (s *Snapshot) findFix(ctx context.Context, f Finding, isStale bool) (*Fix, error) {
+	switch {
+	case f.Object == "" && f.Severity == check.Error:
+		return cmp.Or(s.renameOption(f), s.correctValue(f)), nil
+	case isStale:
+		return nil, nil
+	case f.undeclared != nil:
+		return s.addDependency(ctx, f), nil
+	case f.Fix != nil && s.result != nil:
+		if fix, err := s.explainFix(ctx, f); fix != nil || err != nil {
+			return fix, err
+		}
+	}
+	if f.Object == "" {
+		return nil, nil
+	}
+	return s.correctValue(f), nil
 }
 
 // explainFix finds the source that a finding's fix changes, as 'writ check' does.
@@ -71,8 +80,7 @@ func (s *Snapshot) explainFix(ctx context.Context, f Finding) (*Fix, error) {
 
 // renameOption fixes a misspelt option of the library, which fails the evaluation.
 func (s *Snapshot) renameOption(f Finding) *Fix {
-	c := Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
-	c.Offset = c.Text.Offset(f.Pos)
+	c := newCursor(s.buffers[f.Pos.File], f.Pos)
 	field := c.scan().Find(c.Offset)
 	if !field.IsField() || field.Start != c.Offset || !strings.HasPrefix(c.Text.String()[c.Offset:], field.Name) {
 		return nil
@@ -81,20 +89,26 @@ func (s *Snapshot) renameOption(f Finding) *Fix {
 	for _, option := range completeField(c, field.Parent, field) {
 		names = append(names, option.Label)
 	}
-	near := api.Nearest(field.Name, names)
-	if near == "" || slices.Contains(names, field.Name) {
+	return correctSpelling(f, c, c.Offset, c.Offset+len(field.Name), names)
+}
+
+// correctSpelling replaces the text between two offsets with the nearest name, unless it is one.
+func correctSpelling(f Finding, c Cursor, start, end int, names []string) *Fix {
+	have := string(c.Text.data[start:end])
+	near := api.Nearest(have, names)
+	if near == "" || slices.Contains(names, have) {
 		return nil
 	}
-	return &Fix{"Change to " + near, f, c.newEdit(c.Offset, c.Offset+len(field.Name), near)}
+	return &Fix{"Change to " + near, f, c.newEdit(start, end, near)}
 }
 
 // repeatsField reports whether an edit gives a field the name of another one beside it.
 func (s *Snapshot) repeatsField(e Edit) bool {
-	c := Cursor{File: e.Start.File, Text: s.buffers[e.Start.File]}
-	if c.Text == nil {
+	text := s.buffers[e.Start.File]
+	if text == nil {
 		return false
 	}
-	c.Offset = c.Text.Offset(e.Start)
+	c := newCursor(text, e.Start)
 	field := c.scan().Find(c.Offset)
 	return field.IsField() && field.Start == c.Offset && field.Parent.Child(strings.Trim(e.Text, `"'`)) != nil
 }
@@ -104,8 +118,7 @@ var quotedName = regexp.MustCompile(`^\s*["']([-\w/.]+)[:"']`)
 
 // correctValue fixes a misspelt Service, or value of one of the library's enumerations.
 func (s *Snapshot) correctValue(f Finding) *Fix {
-	c := Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
-	c.Offset = c.Text.Offset(f.Pos)
+	c := newCursor(s.buffers[f.Pos.File], f.Pos)
 	field := c.scan().Find(c.Offset)
 	at := quotedName.FindSubmatchIndex(c.Text.data[field.Inner:field.End])
 	if !field.IsField() || at == nil {
@@ -116,19 +129,12 @@ func (s *Snapshot) correctValue(f Finding) *Fix {
 		name, _, _ := strings.Cut(value.Label, ":")
 		names = append(names, name)
 	}
-	start, end := field.Inner+at[2], field.Inner+at[3]
-	have := string(c.Text.data[start:end])
-	near := api.Nearest(have, names)
-	if near == "" || slices.Contains(names, have) {
-		return nil
-	}
-	return &Fix{"Change to " + near, f, c.newEdit(start, end, near)}
+	return correctSpelling(f, c, field.Inner+at[2], field.Inner+at[3], names)
 }
 
 // addDependency returns a fix only if rendering with it removes the finding.
 func (s *Snapshot) addDependency(ctx context.Context, f Finding) *Fix {
-	u, c := f.undeclared, Cursor{File: f.Pos.File, Text: s.buffers[f.Pos.File]}
-	c.Offset = c.Text.Offset(f.Pos)
+	u, c := f.undeclared, newCursor(s.buffers[f.Pos.File], f.Pos)
 	offset, text := len(c.Text.data), formatDependency(u, c.Text)
 	if u.UsesLibrary {
 		offset, text = insertOption(c, u)

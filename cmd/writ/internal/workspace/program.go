@@ -18,6 +18,9 @@ type Cursor struct {
 	Offset int
 }
 
+// newCursor returns the cursor at a position of a text.
+func newCursor(text *Text, p diag.Position) Cursor { return Cursor{p.File, text, text.Offset(p)} }
+
 func (c Cursor) scan() *outline.Node { return outline.Scan(outline.Detect(c.File), c.Text.String()) }
 
 // Edit replaces the text between two positions of one file.

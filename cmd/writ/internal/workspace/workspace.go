@@ -183,7 +183,7 @@ func (w *Workspace) keepLast(s *Snapshot, problems diag.List) *Snapshot {
 func listUnsaved(buffers Buffers) map[string][]byte {
 	unsaved := buffers.contents()
 	maps.DeleteFunc(unsaved, func(file string, data []byte) bool {
-		saved, err := lang.ReadSource(os.DirFS(filepath.Dir(file)), filepath.Base(file))
+		saved, err := lang.ReadSourceFile(file)
 		return err == nil && bytes.Equal(saved, data)
 	})
 	return unsaved

@@ -74,12 +74,8 @@ func findFirst(dir string, names []string) []string {
 	return nil
 }
 
-func readSource(name string) ([]byte, error) {
-	return lang.ReadSource(os.DirFS(filepath.Dir(name)), filepath.Base(name))
-}
-
 func readFile(name string) ([]byte, error) {
-	data, err := readSource(name)
+	data, err := lang.ReadSourceFile(name)
 	return lang.DecodeText(data), err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/importer/internal/source"
 )
 
@@ -109,7 +110,7 @@ func (c *converter) convertFile(s *service, section, key string, file types.File
 		c.addNote(at, "is external: create the %s %s with the key %s", kind, name, fileKey)
 		return name, nil
 	case file.File != "":
-		data, err := readSource(file.File)
+		data, err := lang.ReadSourceFile(file.File)
 		if err != nil {
 			return "", c.newError(at, "cannot read "+file.File+": "+err.Error(), "create the file, or correct its name")
 		}
