@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 )
 
@@ -22,9 +21,13 @@ func testProxyDialsPodAddress(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	config.QPS = -1
-	pods := kubernetes.NewForConfigOrDie(config).CoreV1().Pods(p.Namespace)
+	client, _ := newCoreClient(t, config)
 	get := func(port, path string, query map[string]string) (string, error) {
-		b, err := pods.ProxyGet("", p.Name, port, path, query).DoRaw(t.Context())
+		request := client.Get().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + port).SubResource("proxy").Suffix(path)
+		for name, value := range query {
+			request.Param(name, value)
+		}
+		b, err := request.DoRaw(t.Context())
 		return string(b), err
 	}
 	c.eventually("the pod's server", func() error { _, err := get("8080", "/name", nil); return err })
@@ -41,7 +44,7 @@ func testProxyDialsPodAddress(t *testing.T, c *cluster) {
 
 	forged := p.DeepCopy()
 	forged.ResourceVersion, forged.Status.PodIP, forged.Status.PodIPs = "", other.Status.PodIP, other.Status.PodIPs
-	_, _ = pods.UpdateStatus(t.Context(), forged, metav1.UpdateOptions{}) // refused or ignored
+	client.Put().Namespace(p.Namespace).Resource("pods").Name(p.Name).SubResource("status").Body(forged).Do(t.Context()) // refused or ignored
 	if got, err := get("8080", "/name", nil); got != "p" {
 		t.Errorf("with another pod's address in the status: %q, %v", got, err)
 	}

@@ -19,7 +19,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes/scheme"
+	kruntime "k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/portforward"
@@ -57,17 +58,32 @@ func (c *cluster) serveAPI() string {
 	return path
 }
 
-// podURL is that of a subresource of a pod.
-func podURL(t testing.TB, config *rest.Config, p *corev1.Pod, sub string, options *corev1.PodExecOptions) *url.URL {
+// newCoreClient returns a client for the core group. Unlike client-go's clientset, it does
+// not add every other group to the build.
+func newCoreClient(t testing.TB, config *rest.Config) (*rest.RESTClient, kruntime.ParameterCodec) {
 	t.Helper()
-	config.APIPath, config.GroupVersion, config.NegotiatedSerializer = "/api", &corev1.SchemeGroupVersion, scheme.Codecs.WithoutConversion()
+	scheme := kruntime.NewScheme()
+	if err := corev1.AddToScheme(scheme); err != nil {
+		t.Fatal(err)
+	}
+
+	config.APIPath = "/api"
+	config.GroupVersion = &corev1.SchemeGroupVersion
+	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	client, err := rest.RESTClientFor(config)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return client, kruntime.NewParameterCodec(scheme)
+}
+
+// podURL is that of a subresource of a pod.
+func podURL(t testing.TB, config *rest.Config, p *corev1.Pod, sub string, options *corev1.PodExecOptions) *url.URL {
+	t.Helper()
+	client, parameters := newCoreClient(t, config)
 	r := client.Post().Resource("pods").Namespace(p.Namespace).Name(p.Name).SubResource(sub)
 	if options != nil {
-		r = r.VersionedParams(options, scheme.ParameterCodec)
+		r = r.VersionedParams(options, parameters)
 	}
 	return r.URL()
 }

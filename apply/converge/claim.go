@@ -5,13 +5,16 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/component-helpers/storage/volume"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 const reasonFirstConsumer = "WaitForFirstConsumer"
+
+// selectedNodeAnnotation is set by Kubernetes' scheduler to start provisioning.
+const selectedNodeAnnotation = "volume.kubernetes.io/selected-node"
 
 // evaluateClaim follows kstatus, except for an unused claim with delayed binding:
 // waiting for that would never end.
@@ -34,7 +37,7 @@ func evaluateClaim(o object.Object, v View) (Status, error) {
 		s.Message = "waiting to be bound to volume " + c.Spec.VolumeName
 	case !named:
 		s.Message = "waiting for a volume; it has no storage class"
-	case c.Annotations[volume.AnnSelectedNode] == "" && v.delaysBinding(c, class) && !v.hasConsumer(c):
+	case c.Annotations[selectedNodeAnnotation] == "" && v.delaysBinding(c, class) && !v.hasConsumer(c):
 		s = Status{Done, reasonFirstConsumer, "will be bound when a pod uses it"}
 	default:
 		s.Message = "waiting for a volume of storage class " + class.Name
@@ -52,7 +55,7 @@ func FindStorageClass(o object.Object) (object.Key, bool) {
 	if err != nil {
 		return object.Key{}, false
 	}
-	name := volume.GetPersistentVolumeClaimClass(c)
+	name := volume.GetClaimClass(c)
 	return api.StorageClass.Key("", name), name != "" && c.Status.Phase != corev1.ClaimBound
 }
 

@@ -1,8 +1,9 @@
+//go:build clientset
+
 package apiserver_test
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
@@ -20,25 +20,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/registry"
 )
-
-func (h *harness) rest(t testing.TB, protobuf bool) *rest.Config {
-	t.Helper()
-	c, err := clientcmd.BuildConfigFromFlags("", h.kubeconfig)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.QPS = -1
-	if protobuf {
-		c.ContentType = runtime.ContentTypeProtobuf
-		c.AcceptContentTypes = runtime.ContentTypeProtobuf + ",application/json"
-	}
-	return c
-}
 
 func clientset(t testing.TB, c *rest.Config) *kubernetes.Clientset {
 	t.Helper()
@@ -223,79 +207,6 @@ func TestWatchSemantics(t *testing.T) {
 	}
 }
 
-// TestOwnClient goes through cluster/client: watch from 0, transactions,
-// refusals by operation.
-func TestOwnClient(t *testing.T) {
-	h := start(t)
-	c := h.admin(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if v, err := c.Version(ctx); err != nil || v.Major != "1" {
-		t.Errorf("version: %v %v", v, err)
-	}
-	if err := c.Ready(ctx); err == nil {
-		t.Log("ready")
-	} else {
-		t.Error(err)
-	}
-	events, err := c.Watch(ctx, api.ConfigMap, 0, api.ListOptions{Namespace: "shop"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if e := <-events; e.Type != api.Bookmark || e.Revision == 0 {
-		t.Fatalf("first event: %+v", e)
-	}
-	ns, cm := must(t, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop"}}`), must(t, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","namespace":"shop"}}`)
-	tx := api.Transaction{Operations: []api.Operation{{Action: api.ActionCreate, Object: ns}, {Action: api.ActionCreate, Object: cm}}}
-	tx.DryRun = true
-	if _, err := c.Transact(ctx, tx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Get(ctx, ns.Key()); !apierrors.IsNotFound(err) {
-		t.Errorf("after a dry run: %v", err)
-	}
-	tx.DryRun = false
-	res, err := c.Transact(ctx, tx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, o := range res.Objects {
-		if rev, uid := o.Meta().ResourceVersion, o.Meta().UID; uid == "" || rev == "" || rev != res.Objects[0].Meta().ResourceVersion {
-			t.Errorf("%s: revision %q, uid %q", o.Key(), rev, uid)
-		}
-	}
-	for e := range events {
-		if e.Type == api.Added {
-			if e.Object.Name() != "a" || e.Revision != res.Revision {
-				t.Errorf("event: %+v, transaction %d", e, res.Revision)
-			}
-			break
-		}
-	}
-	_, err = c.Transact(ctx, api.Transaction{Operations: []api.Operation{
-		{Action: api.ActionCreate, Object: must(t, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"b","namespace":"shop"}}`)},
-		{Action: api.ActionUpdate, Object: cm, ResourceVersion: "1"},
-		{Action: api.ActionCreate, Object: must(t, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c","namespace":"nowhere"}}`)},
-	}})
-	if !apierrors.IsConflict(err) {
-		t.Fatalf("refused transaction: %v", err)
-	}
-	var fields []string
-	for _, cause := range err.(apierrors.APIStatus).Status().Details.Causes {
-		fields = append(fields, cause.Field)
-	}
-	if diff := cmp.Diff([]string{"operations[1]", "operations[2]"}, fields); diff != "" {
-		t.Error(diff)
-	}
-	if _, err := c.Get(ctx, api.ConfigMap.Key("shop", "b")); !apierrors.IsNotFound(err) {
-		t.Errorf("a refused transaction wrote: %v", err)
-	}
-	h.stop()
-	if _, err := c.Get(ctx, cm.Key()); !apierrors.IsServiceUnavailable(err) {
-		t.Errorf("without a server: %v", err)
-	}
-}
-
 func TestPodLife(t *testing.T) {
 	h := start(t)
 	ctx := t.Context()
@@ -333,22 +244,5 @@ func TestPodLife(t *testing.T) {
 	}
 	if _, err = pods.Get(ctx, "p", metav1.GetOptions{}); !apierrors.IsNotFound(err) {
 		t.Errorf("deleted for good: %v", err)
-	}
-}
-
-func TestUnauthenticated(t *testing.T) {
-	h := start(t)
-	c := &http.Client{Transport: &http.Transport{TLSClientConfig: h.adminTLS(t)}}
-	c.Transport.(*http.Transport).TLSClientConfig.Certificates = nil
-	defer c.CloseIdleConnections()
-	for path, want := range map[string]int{"/healthz": 200, "/livez": 200, "/readyz": 200, "/version": 401, "/api/v1/secrets": 401, "/": 401, "/openapi/v3": 401} {
-		resp, err := c.Get(h.url + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = resp.Body.Close()
-		if resp.StatusCode != want {
-			t.Errorf("%s: %d, want %d", path, resp.StatusCode, want)
-		}
 	}
 }

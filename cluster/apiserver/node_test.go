@@ -271,11 +271,6 @@ func TestOpenAPI(t *testing.T) {
 	}
 	_, b = raw(t, c, "GET", h.url+"/openapi/v2", "", nil)
 	references(t, "v2", b)
-	cs := clientset(t, h.rest(t, false))
-	doc, err := cs.Discovery().OpenAPISchema() // protobuf
-	if err != nil || len(doc.GetDefinitions().GetAdditionalProperties()) < 100 {
-		t.Errorf("as protobuf: %v", err)
-	}
 }
 
 func references(t *testing.T, where string, b []byte) {

@@ -113,20 +113,6 @@ func TestEventsV1FieldSelectors(t *testing.T) {
 	r.expect("GET "+events+"?fieldSelector=reportingController%3Dother", "", 200, `"items":[]`)
 }
 
-func TestReviewHasNoTable(t *testing.T) {
-	t.Parallel()
-	reviews := clientset(t, start(t).rest(t, false)).AuthorizationV1().RESTClient()
-	const table = "application/json;as=Table;v=v1;g=meta.k8s.io"
-	for accept, refused := range map[string]bool{table: true, table + ",application/json": false} {
-		var code int
-		reviews.Post().Resource("selfsubjectaccessreviews").SetHeader("Accept", accept).
-			Body([]byte(`{"spec":{"nonResourceAttributes":{"path":"/","verb":"get"}}}`)).Do(t.Context()).StatusCode(&code)
-		if refused != (code == http.StatusNotAcceptable) {
-			t.Errorf("Accept %s: %d", accept, code)
-		}
-	}
-}
-
 func TestLoadBalancerClass(t *testing.T) {
 	_, r := startRequester(t)
 	const services = "/api/v1/namespaces/default/services"

@@ -12,8 +12,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/discovery"
-	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -128,15 +127,26 @@ func (e endpoint) path(namespace, name string) string {
 }
 
 func discoverEndpoints(t *testing.T, h *harness) (endpoints []endpoint) {
-	config, err := clientcmd.BuildConfigFromFlags("", h.kubeconfig)
-	if err != nil {
-		t.Fatal(err)
+	c := httpClient(t, h)
+	read := func(path string, into runtime.Object) {
+		code, body := raw(t, c, "GET", h.url+path, "", nil)
+		if err := json.Unmarshal(body, into); err != nil || code != http.StatusOK {
+			t.Fatalf("GET %s: %d, %v", path, code, err)
+		}
 	}
-	_, lists, err := discovery.NewDiscoveryClientForConfigOrDie(config).ServerGroupsAndResources()
-	if err != nil {
-		t.Fatal(err)
+
+	var groups metav1.APIGroupList
+	read("/apis", &groups)
+	paths := []string{"/api/v1"}
+	for _, group := range groups.Groups {
+		for _, version := range group.Versions {
+			paths = append(paths, "/apis/"+version.GroupVersion)
+		}
 	}
-	for _, list := range lists {
+
+	for _, path := range paths {
+		var list metav1.APIResourceList
+		read(path, &list)
 		gvk := (&metav1.TypeMeta{APIVersion: list.GroupVersion}).GroupVersionKind()
 		for _, r := range list.APIResources {
 			resource, sub, _ := strings.Cut(r.Name, "/")

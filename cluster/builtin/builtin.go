@@ -16,7 +16,7 @@ import (
 	"sync"
 )
 
-//go:generate go run ./gen -out kubernetes.json
+//go:generate go run -tags clientset ./gen -out kubernetes.json
 
 //go:embed kubernetes.json
 var data []byte

@@ -18,6 +18,8 @@ const (
 	DefaultClass = "standard"
 	// DefaultClassAnnotation, set to "true", marks the class of claims that name none.
 	DefaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
+	// ProvisionedByAnnotation names the provisioner of a dynamically provisioned volume.
+	ProvisionedByAnnotation = "pv.kubernetes.io/provisioned-by"
 	// PathPrefix stands for the node's volume directory in spec.local.path.
 	// It is not a host path.
 	PathPrefix = "/writ/volumes/"
@@ -80,6 +82,16 @@ func IsClaimed(v *corev1.PersistentVolume) bool {
 // ShouldDelete reports whether v's data is to be deleted.
 func ShouldDelete(v *corev1.PersistentVolume) bool {
 	return IsClaimed(v) && v.Status.Phase == corev1.VolumeReleased && v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete
+}
+
+// GetClaimClass returns the StorageClass that c asks for. As in Kubernetes, the
+// deprecated annotation takes precedence over the field.
+func GetClaimClass(c *corev1.PersistentVolumeClaim) string {
+	class, isAnnotated := c.Annotations[corev1.BetaStorageClassAnnotation]
+	if !isAnnotated && c.Spec.StorageClassName != nil {
+		return *c.Spec.StorageClassName
+	}
+	return class
 }
 
 // ClaimNames returns the claims that a pod uses, without duplicates.

@@ -1,3 +1,5 @@
+//go:build clientset
+
 package main
 
 // closedTypes are string types whose constants are all the values that the API

@@ -1,3 +1,5 @@
+//go:build clientset
+
 package main
 
 import (

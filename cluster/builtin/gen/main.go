@@ -1,3 +1,5 @@
+//go:build clientset
+
 // Command gen writes kubernetes.json: the schemas of all built-in Kubernetes
 // kinds, from the Go types of k8s.io/api and what their sources say about them
 // in comments. Run it with `go generate ./cluster/builtin`.

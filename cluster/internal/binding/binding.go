@@ -14,12 +14,14 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	storagehelpers "k8s.io/component-helpers/storage/volume"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/volume"
 )
+
+// noProvisioner marks a StorageClass whose volumes are all created by hand.
+const noProvisioner = "kubernetes.io/no-provisioner"
 
 // Objects are the storage objects of a cluster.
 type Objects struct {
@@ -96,7 +98,7 @@ func (x *Index) BoundVolume(c *corev1.PersistentVolumeClaim) *corev1.PersistentV
 
 // WaitsForConsumer reports whether c is bound only once a pod uses it.
 func (x *Index) WaitsForConsumer(c *corev1.PersistentVolumeClaim) bool {
-	class := x.classes[storagehelpers.GetPersistentVolumeClaimClass(c)]
+	class := x.classes[volume.GetClaimClass(c)]
 	return class != nil && class.VolumeBindingMode != nil && *class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer &&
 		c.Spec.VolumeName == "" && x.findReserved(c) == nil
 }
@@ -136,16 +138,16 @@ func (x *Index) findExisting(c *corev1.PersistentVolumeClaim, node string, taken
 		return v, validateNamedVolume(v, c)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(x.candidates), func(v *corev1.PersistentVolume) bool {
-		return node != "" && volume.NodeName(v) != node || !storagehelpers.CheckAccessModes(c, v) ||
+		return node != "" && volume.NodeName(v) != node ||
 			slices.ContainsFunc(taken, func(b Binding) bool { return b.Volume.Name == v.Name })
 	})
-	return storagehelpers.FindMatchingVolume(c, candidates, nil, nil, false, false)
+	return findSmallestMatch(c, candidates)
 }
 
 // findReserved returns the volume whose claimRef names c, or nil.
 func (x *Index) findReserved(c *corev1.PersistentVolumeClaim) *corev1.PersistentVolume {
 	for _, v := range x.candidates {
-		if storagehelpers.IsVolumeBoundToClaim(v, c) {
+		if isReservedFor(v, c) {
 			return v
 		}
 	}
@@ -156,28 +158,28 @@ func validateNamedVolume(v *corev1.PersistentVolume, c *corev1.PersistentVolumeC
 	if v == nil {
 		return fmt.Errorf("PersistentVolume %q not found; create it, or recreate the claim without volumeName", c.Spec.VolumeName)
 	}
-	switch ref, class := v.Spec.ClaimRef, storagehelpers.GetPersistentVolumeClass(v); {
+	switch ref, class := v.Spec.ClaimRef, getVolumeClass(v); {
 	case ref != nil && ref.Namespace != c.Namespace:
 		return fmt.Errorf("PersistentVolume %q belongs to another claim; an administrator can set its spec.claimRef to this one", v.Name)
 	case v.DeletionTimestamp != nil:
 		return fmt.Errorf("PersistentVolume %q is being deleted; use another volume", v.Name)
-	case ref != nil && !storagehelpers.IsVolumeBoundToClaim(v, c):
+	case ref != nil && !isReservedFor(v, c):
 		return fmt.Errorf("PersistentVolume %q belongs to another claim (%s/%s); once it is Released, remove its spec.claimRef", v.Name, ref.Namespace, ref.Name)
 	case v.Spec.Capacity.Storage().Cmp(*c.Spec.Resources.Requests.Storage()) < 0:
 		return fmt.Errorf("PersistentVolume %q has only %s; raise its capacity or request less", v.Name, v.Spec.Capacity.Storage())
-	case !storagehelpers.CheckAccessModes(c, v):
+	case !hasAccessModes(v, c):
 		return fmt.Errorf("PersistentVolume %q has access modes %v; add the claim's to it", v.Name, v.Spec.AccessModes)
-	case ref == nil && class != storagehelpers.GetPersistentVolumeClaimClass(c):
+	case ref == nil && class != volume.GetClaimClass(c):
 		return fmt.Errorf("PersistentVolume %q has storageClassName %q; use the same in the claim", v.Name, class)
 	}
 	return nil
 }
 
 func (x *Index) provision(c *corev1.PersistentVolumeClaim, node string) (*corev1.PersistentVolume, error) {
-	name := storagehelpers.GetPersistentVolumeClaimClass(c)
+	name := volume.GetClaimClass(c)
 	class := x.classes[name]
 	switch {
-	case name == "" || class != nil && class.Provisioner == storagehelpers.NotSupportedProvisioner:
+	case name == "" || class != nil && class.Provisioner == noProvisioner:
 		return nil, fmt.Errorf("no available PersistentVolume matches its class, size, access modes and selector; create one, or use storageClassName %q", volume.DefaultClass)
 	case class == nil:
 		return nil, fmt.Errorf("StorageClass %q not found; create it with provisioner %s, or omit storageClassName", name, volume.Provisioner)
@@ -190,7 +192,7 @@ func (x *Index) provision(c *corev1.PersistentVolumeClaim, node string) (*corev1
 	}
 	id := "pvc-" + string(c.UID)
 	v := &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: id, Annotations: map[string]string{storagehelpers.AnnDynamicallyProvisioned: volume.Provisioner}},
+		ObjectMeta: metav1.ObjectMeta{Name: id, Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner}},
 		Spec: corev1.PersistentVolumeSpec{
 			AccessModes:            c.Spec.AccessModes,
 			Capacity:               corev1.ResourceList{corev1.ResourceStorage: *c.Spec.Resources.Requests.Storage()},

@@ -13,7 +13,7 @@ import (
 	apiversion "k8s.io/apimachinery/pkg/version"
 )
 
-//go:generate go run ./gen
+//go:generate go run -tags clientset ./gen
 
 // Release is the minor version of a Kubernetes 1.x release.
 type Release uint

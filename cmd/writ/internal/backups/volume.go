@@ -13,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	storagehelpers "k8s.io/component-helpers/storage/volume"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -146,7 +145,7 @@ func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, n
 	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
 		Name: "restored-" + string(uuid.NewUUID()),
 		Annotations: map[string]string{
-			storagehelpers.AnnDynamicallyProvisioned: volume.Provisioner, volume.StateAnnotation: volume.StateCreated, volume.SourceAnnotation: r.formatSource(saved),
+			volume.ProvisionedByAnnotation: volume.Provisioner, volume.StateAnnotation: volume.StateCreated, volume.SourceAnnotation: r.formatSource(saved),
 		},
 	}}
 	v.Spec.Local, v.Spec.NodeAffinity = &corev1.LocalVolumeSource{Path: volume.PathPrefix + v.Name}, volume.NodeAffinity(node)

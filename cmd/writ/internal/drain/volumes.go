@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	storagehelpers "k8s.io/component-helpers/storage/volume"
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
@@ -125,7 +124,7 @@ func (d *drainer) moveGroup(ctx context.Context, group []*corev1.PersistentVolum
 		}
 		d.result.Moved = append(d.result.Moved, v.Name)
 		d.ui.Step("moved", "%s in %s", volume.Describe(v), time.Since(start).Round(100*time.Millisecond))
-		if v.Annotations[storagehelpers.AnnDynamicallyProvisioned] == "" {
+		if v.Annotations[volume.ProvisionedByAnnotation] == "" {
 			d.ui.Warnf("PersistentVolume %s is static: name node %s in the nodeAffinity of its source too", v.Name, d.o.MoveVolumesTo)
 		}
 	}

@@ -2,23 +2,26 @@ package gitops
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"time"
-
-	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/metrics"
+	"github.com/writ-dev/writ/cmd/writ/internal/election"
 )
 
 // maxWebhookBytes is the largest payload that GitHub sends.
 const maxWebhookBytes = 25 << 20
+
+const leaseName = "writ-sync"
 
 // Controller runs a sync loop as a process of its own.
 type Controller struct {
@@ -39,13 +42,16 @@ func (c *Controller) Run(ctx context.Context) error {
 	if _, err := ListSources(ctx, c.Client, ""); err != nil {
 		return err
 	}
-	watchdog := leaderelection.NewLeaderHealthzAdaptor(leaseDuration)
+
+	hostname, _ := os.Hostname() // the random suffix alone is unique
+	elector := &election.Elector{Client: c.Client, Logger: c.Logger, Namespace: c.Namespace, Name: leaseName, Identity: hostname + "_" + rand.Text()}
+
 	if c.Listen != "" {
 		l, err := net.Listen("tcp", c.Listen)
 		if err != nil {
 			return fmt.Errorf("--listen: %w", err)
 		}
-		s := &http.Server{Handler: c.newHandler(watchdog), ReadTimeout: 30 * time.Second}
+		s := &http.Server{Handler: c.newHandler(elector), ReadTimeout: 30 * time.Second}
 		defer s.Close()
 		go func() { _ = s.Serve(l) }() // a failure shows in the liveness probe
 		c.Logger.Info("listening", "address", l.Addr().String())
@@ -54,7 +60,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		return c.lead(ctx)
 	}
 	for ctx.Err() == nil {
-		if err := c.runTerm(ctx, watchdog); err != nil {
+		if err := elector.RunTerm(ctx, c.lead); err != nil {
 			return err
 		}
 	}
@@ -67,9 +73,9 @@ func (c *Controller) lead(ctx context.Context) error {
 	return c.Loop.Run(ctx, c.Client, c.Logger)
 }
 
-func (c *Controller) newHandler(watchdog *leaderelection.HealthzAdaptor) http.Handler {
+func (c *Controller) newHandler(elector *election.Elector) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET /healthz", serveCheck(watchdog.Check))
+	mux.Handle("GET /healthz", serveCheck(func(*http.Request) error { return elector.CheckHealth() }))
 	mux.Handle("GET /readyz", serveCheck(func(r *http.Request) error {
 		_, err := c.Client.List(r.Context(), api.SourceKind, api.ListOptions{Namespace: c.Namespace})
 		return err
