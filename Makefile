@@ -73,7 +73,7 @@ RUN.released := ^Test(Kube)?Released/^%$$
 RUN.shop    := TestShop/./^%$$
 SCRIPT_RUN   = $(subst %,$(notdir $(SCRIPT)),$(RUN.$(firstword $(subst /, ,$(SCRIPT)))))
 
-RELEASE ?= 3e4a7dc
+RELEASE ?= 9bdf54c
 RELEASED := $(if $(shell git cat-file -t $(RELEASE) 2>/dev/null),$(BIN)/writ-$(RELEASE))
 .PHONY: released
 released: $(RELEASED)

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -49,19 +50,44 @@ func newCIRunner(t *testing.T, version, language string) *ciRunner {
 	const module = "github.com/writ-dev/writ"
 	goroot, gomod, gocache := goEnv()
 	r.env = []string{
-		"HOME=" + r.home, "PATH=" + filepath.Join(r.home, "go", "bin") + ":" + filepath.Join(goroot, "bin") + ":/usr/bin:/bin",
+		"HOME=" + r.home, "PATH=" + filepath.Join(r.home, "go", "bin") + ":" + filepath.Join(goroot, "bin") + ":" + os.Getenv("WRIT_TOOLS") + ":/usr/bin:/bin",
 		"GOMODCACHE=" + gomod, "GOCACHE=" + gocache, "GOPROXY=off", "GOSUMDB=off", "GONOPROXY=" + module, "GIT_ALLOW_PROTOCOL=file",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + root + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
 	r.repo.Commit(map[string]string{"README": "shop\n"})
 	r.repo.Git("switch", "--quiet", "--create", "change")
-	if out, err := exec.Command(filepath.Join(binDir, "writ"), "init", filepath.Join(r.repo.Dir, "config"), "--language", language).CombinedOutput(); err != nil {
-		t.Fatalf("writ init: %v\n%s", err, out)
+	if language == "flux" {
+		r.writeFluxProject()
+	} else {
+		r.runIn(r.repo.Dir, filepath.Join(binDir, "writ")+" init config --language "+language, nil)
 	}
 	r.repo.Commit(nil)
 	r.forkPoint = r.repo.Git("rev-parse", "main")
 	r.mergeChange()
 	return r
+}
+
+// writeFluxProject adds a HelmRelease whose chart is pinned, but only in a chart repository.
+func (r *ciRunner) writeFluxProject() {
+	charts := r.t.TempDir()
+	server := httptest.NewServer(http.FileServer(http.Dir(charts)))
+	r.t.Cleanup(server.Close)
+	r.runIn(charts, "helm create web; helm package web; helm repo index .", nil)
+
+	r.repo.Commit(map[string]string{"config/web.yaml": fmt.Sprintf(`
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: HelmRepository
+metadata: {name: charts, namespace: shop}
+spec: {interval: 1h, url: %q}
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: shop}
+spec:
+  interval: 1h
+  chart: {spec: {chart: web, sourceRef: {kind: HelmRepository, name: charts}}}
+`, server.URL)})
+	r.runIn(r.repo.Dir, filepath.Join(binDir, "writ")+" fetch", nil)
 }
 
 // mergeChange points the branch "merge" to the change, merged into main.
@@ -176,10 +202,14 @@ func TestTemplateGitHub(t *testing.T) {
 			}
 		}
 	}](t, "github.yaml")
-	for _, language := range []string{"cue", "jsonnet", "yaml"} {
+	for _, language := range []string{"cue", "jsonnet", "yaml", "flux"} {
 		t.Run(language, func(t *testing.T) {
+			env := maps.Clone(workflow.Env)
+			if language == "flux" {
+				env["CONFIG"] = "./..."
+			}
 			r := newCIRunner(t, workflow.Env["WRIT_VERSION"], language)
-			r.checkJobs(language != "yaml", func() (string, string) {
+			r.checkJobs(language == "cue" || language == "jsonnet", func() (string, string) {
 				var cached []string
 				for _, step := range workflow.Jobs["review"].Steps {
 					switch action, _, _ := strings.Cut(step.Uses, "@"); {
@@ -189,10 +219,11 @@ func TestTemplateGitHub(t *testing.T) {
 						cached = strings.Fields(step.With.Path)
 						r.copyCache(cached, false)
 					case step.Run != "" && step.ID != "publish": // see TestWorkflowPublishesReview
-						r.run(step.Run, workflow.Env)
+						r.run(step.Run, env)
 					}
 				}
 				r.copyCache(cached, true)
+				r.run("grep -q Deployment review.md", nil)
 				return r.run("test -s review.html; cat comment.md", nil), r.run("writ cache stats -o json", nil)
 			})
 		})
@@ -209,6 +240,31 @@ func TestTemplateGitLab(t *testing.T) {
 			Script    []string
 		} `json:"writ-review"`
 	}](t, "gitlab.yaml").Review
+	expandVariables := func(r *ciRunner) map[string]string {
+		env := map[string]string{}
+		for name, value := range template.Variables {
+			env[name] = strings.ReplaceAll(value, "$CI_PROJECT_DIR", r.checkout)
+		}
+		return env
+	}
+
+	t.Run("fork of a Flux repository", func(t *testing.T) {
+		r := newCIRunner(t, template.Variables["WRIT_VERSION"], "flux")
+		api, listNotes := serveGitLabNotes(t)
+		env := expandVariables(r)
+		maps.Copy(env, map[string]string{
+			"CONFIG": "./...", "CI_MERGE_REQUEST_DIFF_BASE_SHA": r.forkPoint, "CI_MERGE_REQUEST_EVENT_TYPE": "detached", "CI_API_V4_URL": api,
+			"CI_PROJECT_ID": "6", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "6", "CI_MERGE_REQUEST_PROJECT_ID": "5", "CI_MERGE_REQUEST_IID": "7",
+		})
+
+		r.startJob("change", 0)
+		out := r.run(strings.Join(template.Script, "\n"), env)
+		r.run("grep -q Deployment review.md", nil)
+		if !strings.Contains(out, "artifacts") || len(listNotes()) != 1 {
+			t.Errorf("got comments %q and output:\n%s", listNotes(), out)
+		}
+	})
+
 	for pipeline, branch := range map[string]string{"detached": "change", "merged_result": "merge"} {
 		t.Run(pipeline, func(t *testing.T) {
 			r := newCIRunner(t, template.Variables["WRIT_VERSION"], "cue")
@@ -217,10 +273,9 @@ func TestTemplateGitLab(t *testing.T) {
 				env := map[string]string{
 					"CI_MERGE_REQUEST_DIFF_BASE_SHA": r.forkPoint, "CI_MERGE_REQUEST_EVENT_TYPE": pipeline, "CI_PROJECT_ID": "5",
 					"CI_MERGE_REQUEST_IID": "7", "CI_API_V4_URL": api, "WRIT_TOKEN": "t",
+					"CI_MERGE_REQUEST_PROJECT_ID": "5", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "5",
 				}
-				for name, value := range template.Variables {
-					env[name] = strings.ReplaceAll(value, "$CI_PROJECT_DIR", r.checkout)
-				}
+				maps.Copy(env, expandVariables(r))
 				r.startJob(branch, 0)
 				r.copyCache(template.Cache.Paths, false)
 				r.run(strings.Join(template.Script, "\n")+"\ngrep -q '<testsuite' writ.xml; writ cache stats -o json >stats.json", env)

@@ -1,5 +1,6 @@
 # A GitHub Actions workflow that posts the manifest diff as a pull request comment.
-# Copy it to .github/workflows/writ.yaml, and set CONFIG to your project.
+# Copy it to .github/workflows/writ.yaml, and set CONFIG to your project, or to ./... for a
+# Flux or Argo CD repository. GitHub's runners have helm and kustomize; install them on your own.
 name: writ
 on: pull_request
 permissions:
@@ -8,7 +9,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 3e4a7dc99837ba9c2a7b0ac785c80d39dc95cd7f
+  WRIT_VERSION: 9bdf54ccfb9ba1a4847050074042df99537deb27
 # Two runs for one pull request could both create a comment.
 concurrency:
   group: ${{ github.workflow }}-${{ github.event.pull_request.number }}
@@ -33,11 +34,11 @@ jobs:
     - run: |
         [ -x ~/go/bin/writ ] || go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
         touch -d @0 ~/go/bin/writ # the binary's modification time is part of every cache key
-    - run: writ check "$CONFIG" -o github
+    - run: writ check "$CONFIG" --fetch --locked -o github
     # HEAD merges the pull request into its base branch, which is the first parent.
     - run: |
-        writ diff --base HEAD^1 --head HEAD "$CONFIG" -o markdown --out comment.md --attachment review.md
-        writ diff --base HEAD^1 --head HEAD "$CONFIG" -o html --out review.html
+        writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md
+        writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o html --out review.html
     - uses: actions/upload-artifact@v4
       with:
         name: writ-review

@@ -28,6 +28,7 @@ jobs:
       run: |
         export KUBECONFIG=$RUNNER_TEMP/kubeconfig
         (umask 077 && printf '%s\n' "$KUBECONFIG_TEXT" > "$KUBECONFIG")
+        writ fetch "$CONFIG" --locked
         writ recommend "$CONFIG" ${ENVIRONMENT:+--env "$ENVIRONMENT"} --write -o markdown > "$RUNNER_TEMP/sizing.md"
         cat "$RUNNER_TEMP/sizing.md" >> "$GITHUB_STEP_SUMMARY"
         writ check "$CONFIG" -o github
