@@ -61,7 +61,7 @@ func (r *projectReader) ignore(n *yaml.Node, at string) {
 	}
 	switch {
 	case out.Rule == "":
-		r.fail(nodePos(n), at, "rule is required", "add rule: with a name from 'writ lint --list'")
+		r.fail(nodePos(n), at, "rule is required", "add rule: with a warning's code, or a name from 'writ lint --list'")
 	case len(out.Files) == 0:
 		r.fail(nodePos(n), at, "files is required", "add files: with files, directories or patterns")
 	case out.Reason == "":

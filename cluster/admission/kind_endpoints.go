@@ -66,7 +66,7 @@ func warnAddressesWithoutPod(w *warnings, o object.Object) {
 	}
 	for i, subset := range e.Subsets {
 		if j := slices.IndexFunc(subset.Addresses, func(a corev1.EndpointAddress) bool { return a.TargetRef == nil || a.TargetRef.UID == "" }); j >= 0 {
-			w.add(api.IndexPath(api.IndexPath(".subsets", i)+".addresses", j),
+			w.add(CodeNoEndpoints, api.IndexPath(api.IndexPath(".subsets", i)+".addresses", j),
 				"gets no traffic on Writ's cluster without a targetRef that has its pod's UID; for a host outside the cluster, declare an external Dependency")
 		}
 	}

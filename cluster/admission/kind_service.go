@@ -61,7 +61,7 @@ spec.type`,
 	restrict: typed((*problems).restrictService),
 	warnings: func(w *warnings, o object.Object) {
 		if s, err := api.Decode[corev1.Service](o); err == nil && len(s.Spec.Selector) == 0 && s.Spec.Type != corev1.ServiceTypeExternalName {
-			w.add(".spec.selector", "a Service without a selector leads only to pods that its Endpoints name by targetRef")
+			w.add(CodeNoEndpoints, ".spec.selector", "a Service without a selector leads only to pods that its Endpoints name by targetRef")
 		}
 	},
 }

@@ -75,7 +75,7 @@ func warnImpossibleSchedule(w *warnings, o object.Object) {
 	if workflow, err := api.Decode[api.Workflow](o); err == nil {
 		// Next searches five years, which from this start include a leap day.
 		if s, err := schedule.Parse(workflow.Spec.Schedule, ""); err == nil && s.Next(time.Unix(0, 0)).IsZero() {
-			w.add(".spec.schedule", "%q never fires, because there is no such date", workflow.Spec.Schedule)
+			w.add(CodeImpossibleSchedule, ".spec.schedule", "%q never fires, because there is no such date", workflow.Spec.Schedule)
 		}
 	}
 }

@@ -8,9 +8,17 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// CheckTier returns what Reserved and Warnings report about api.AnnotationTier. It is
-// for documents that go to Kubernetes, which does not validate the annotation.
+// CheckTier is ValidateTier with its warnings as text.
+//
+// Deprecated: Use ValidateTier.
 func CheckTier(o object.Object) ([]Problem, []string) {
+	invalid, mistakes := ValidateTier(o)
+	return invalid, formatWarnings(mistakes)
+}
+
+// ValidateTier returns what Reserved and Warnings report about api.AnnotationTier. It is
+// for documents that go to Kubernetes, which does not validate the annotation.
+func ValidateTier(o object.Object) (invalid, mistakes []Problem) {
 	p, w := &problems{}, &warnings{}
 	if t, at := api.PodTemplate(o); t != nil {
 		p.validateTier(at, t.Annotations, &t.Spec)
@@ -27,7 +35,7 @@ func (w *warnings) warnMisplacedTier(o object.Object, at string, t *corev1.PodTe
 	warn := func(path string, labels, annotations map[string]string) {
 		for i, m := range []map[string]string{labels, annotations} {
 			if _, ok := m[api.AnnotationTier]; ok {
-				w.add(api.FieldPath(path+[]string{".metadata.labels", ".metadata.annotations"}[i], api.AnnotationTier), "has no effect here; move it to %s.metadata.annotations", at)
+				w.add(CodeIneffectiveAnnotation, api.FieldPath(path+[]string{".metadata.labels", ".metadata.annotations"}[i], api.AnnotationTier), "has no effect here; move it to %s.metadata.annotations", at)
 			}
 		}
 	}

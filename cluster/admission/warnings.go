@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,9 +11,35 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
+// The codes of ListMistakes.
+const (
+	CodeUnusedVolume          = "UnusedVolume"
+	CodeNoEndpoints           = "NoEndpoints"
+	CodeImpossibleSchedule    = "ImpossibleSchedule"
+	CodeIneffectiveAnnotation = "IneffectiveAnnotation"
+)
+
+// codeNotEnforced marks good practice, such as a memory limit, that a cluster may not enforce.
+const codeNotEnforced = "NotEnforced"
+
 // Warnings lists what is accepted but not enforced, or probably a mistake. o
 // should have its defaults.
-func Warnings(k api.Kind, o object.Object) []string {
+func Warnings(k api.Kind, o object.Object) []string { return formatWarnings(listWarnings(k, o)) }
+
+// ListMistakes returns those of Warnings that are about o itself, and not about
+// what the cluster enforces.
+func ListMistakes(k api.Kind, o object.Object) []Problem {
+	return slices.DeleteFunc(listWarnings(k, o), func(p Problem) bool { return p.Code == codeNotEnforced })
+}
+
+func formatWarnings(list []Problem) (texts []string) {
+	for _, p := range list {
+		texts = append(texts, p.Path+": "+p.Message)
+	}
+	return texts
+}
+
+func listWarnings(k api.Kind, o object.Object) []Problem {
 	w := &warnings{}
 	if t, at := api.PodTemplate(o); t != nil {
 		w.podSpec(at+".spec", &t.Spec)
@@ -30,11 +57,11 @@ const sandboxLimits = "not enforced by the sandbox runtime; use --runtime contai
 func IsSandboxWarning(warning string) bool { return strings.HasSuffix(warning, sandboxLimits) }
 
 type warnings struct {
-	list []string
+	list []Problem
 }
 
-func (w *warnings) add(at, format string, args ...any) {
-	w.list = append(w.list, at+": "+fmt.Sprintf(format, args...))
+func (w *warnings) add(code, at, format string, args ...any) {
+	w.list = append(w.list, Problem{Code: code, Path: at, Message: fmt.Sprintf(format, args...)})
 }
 
 func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
@@ -44,10 +71,10 @@ func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
 	w.containers(at+".containers", s.Containers, mounted)
 	for i, v := range s.Volumes {
 		if v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil && v.EmptyDir.Medium != corev1.StorageMediumMemory {
-			w.add(api.IndexPath(at+".volumes", i)+".emptyDir.sizeLimit", "not enforced on disk by Writ's cluster")
+			w.add(codeNotEnforced, api.IndexPath(at+".volumes", i)+".emptyDir.sizeLimit", "not enforced on disk by Writ's cluster")
 		}
 		if !mounted[v.Name] {
-			w.add(api.IndexPath(at+".volumes", i), "no container mounts %q", v.Name)
+			w.add(CodeUnusedVolume, api.IndexPath(at+".volumes", i), "no container mounts %q", v.Name)
 		}
 	}
 }
@@ -56,7 +83,7 @@ func (w *warnings) podSpec(at string, s *corev1.PodSpec) {
 func (w *warnings) containers(at string, list []corev1.Container, mounted map[string]bool) {
 	for i, c := range list {
 		if len(c.Resources.Limits) > 0 {
-			w.add(api.IndexPath(at, i)+".resources.limits", sandboxLimits)
+			w.add(codeNotEnforced, api.IndexPath(at, i)+".resources.limits", sandboxLimits)
 		}
 		if s := c.SecurityContext; s != nil {
 			w.warnSELinux(api.IndexPath(at, i), s.SELinuxOptions)
@@ -70,6 +97,6 @@ func (w *warnings) containers(at string, list []corev1.Container, mounted map[st
 // warnSELinux takes the path of a pod spec or a container.
 func (w *warnings) warnSELinux(at string, o *corev1.SELinuxOptions) {
 	if deref(o) != (corev1.SELinuxOptions{}) {
-		w.add(at+".securityContext.seLinuxOptions", "has no effect on Writ's cluster, which sets no SELinux labels")
+		w.add(codeNotEnforced, at+".securityContext.seLinuxOptions", "has no effect on Writ's cluster, which sets no SELinux labels")
 	}
 }

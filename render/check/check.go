@@ -21,7 +21,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/admission"
@@ -324,15 +323,6 @@ func diagnosticAt(k object.Key, pos diag.Position, p api.Problem) diag.Diagnosti
 
 func finding(s Severity, k object.Key, origin render.Origin, p api.Problem) Finding {
 	return Finding{Diagnostic: diagnostic(k, origin, p), Severity: s, Fix: fixOf(p)}
-}
-
-// warning splits ".spec.x: text" where a warning begins with a path.
-func warning(text string) api.Problem {
-	path, message := "", text
-	if p, rest, ok := strings.Cut(text, ": "); ok && !strings.Contains(p, " ") && strings.ContainsAny(p, ".[") {
-		path, message = "."+strings.TrimPrefix(p, "."), rest
-	}
-	return api.Problem{Code: "WARNING", Path: path, Message: message}
 }
 
 // unknownKind says which kind may have been meant.

@@ -175,10 +175,7 @@ func admit(k api.Kind, o object.Object) Judgement {
 		admission.RestorePaths(o, j.Problems)
 		return j
 	}
-	j.Warnings = found.Warnings
-	for _, text := range admission.Warnings(k, full) {
-		j.Warnings = append(j.Warnings, warning(text))
-	}
+	j.Warnings = slices.Concat(found.Warnings, admission.ListMistakes(k, full))
 	return j
 }
 

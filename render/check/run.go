@@ -153,11 +153,7 @@ func (s Subject) look(o object.Object) *looked {
 		if full, err := admission.Default(k, o); err == nil {
 			l.admitted.full = full
 		}
-		problems, warnings := admission.CheckTier(o)
-		l.admitted.Problems = problems
-		for _, text := range warnings {
-			l.admitted.Warnings = append(l.admitted.Warnings, warning(text))
-		}
+		l.admitted.Problems, l.admitted.Warnings = admission.ValidateTier(o)
 	}
 	k, ok := schema.Lookup(o.APIVersion(), o.Kind())
 	// Admission decides for served kinds. It stops at unknown fields, so the report

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
 // SARIFOptions tell what a report does not know.
@@ -21,6 +23,9 @@ type SARIFOptions struct {
 	Source func(file string) ([]byte, error)
 	// Describe is what a rule looks for, in one line, or "". It may be nil.
 	Describe func(code string) string
+	// DefaultFile locates the findings that have no position, because GitHub rejects a
+	// log in which any result lacks one. The default is writ.yaml.
+	DefaultFile string
 }
 
 type sarifLog struct {
@@ -152,12 +157,13 @@ type sarifWriter struct {
 func (s *sarifWriter) result(f Finding, id string, index int) sarifResult {
 	out := sarifResult{RuleID: id, RuleIndex: index, Level: string(f.Severity), Message: sarifText{Text: message(f)}}
 	at := sarifLocation{Physical: s.physical(f.Pos)}
+	if at.Physical == nil {
+		at.Physical = s.physical(diag.Position{File: cmp.Or(s.o.DefaultFile, render.ProjectFile), Line: 1})
+	}
 	if f.Object != "" {
 		at.Logical = []sarifLogical{{Name: f.Object + f.Path, Kind: "object"}}
 	}
-	if at.Physical != nil || at.Logical != nil {
-		out.Locations = []sarifLocation{at}
-	}
+	out.Locations = []sarifLocation{at}
 	for i, n := range f.Notes {
 		if p := s.physical(n.Pos); p != nil {
 			out.Related = append(out.Related, sarifLocation{ID: i + 1, Physical: p, Message: &sarifText{Text: n.Text}})

@@ -7,7 +7,6 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
 
@@ -100,7 +99,7 @@ func (l *linter) wrongIgnores(p *project, used map[diag.Position]bool) (wrong di
 		i.Pos.File = p.file()
 		d := diag.Diagnostic{Code: badIgnore.Code, Pos: i.Pos, Hint: "'writ lint --list' shows the rules"}
 		switch {
-		case render.IsIgnorable(i.Rule) || i.Rule == check.CodeUnmatchedPolicy: // only rendering finds them
+		case check.IsWarningCode(i.Rule): // only rendering finds them
 			continue
 		case Describe(i.Rule) == "":
 			d.Message = "unknown rule " + i.Rule

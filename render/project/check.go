@@ -55,7 +55,7 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		if err := l.handleError(e.Spec.Name, l.Locate(err)); err != nil {
 			return err
 		}
-		verdict.Warnings = slices.DeleteFunc(verdict.Warnings, isUnknown)
+		verdict.Warnings = l.dropIgnored(slices.DeleteFunc(verdict.Warnings, isUnknown))
 		warnings = append(warnings, slices.DeleteFunc(diag.From(l.Locate(verdict.Warnings.Err())), func(w diag.Diagnostic) bool {
 			duplicate := seen[w.Error()] && w.Pos.IsValid()
 			seen[w.Error()] = true
@@ -69,7 +69,8 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		}
 		if n := len(unchecked); n > 0 {
 			what := strings.TrimSuffix("documents in "+e.Spec.Name, " in ")
-			warnings = append(warnings, diag.List{{Message: fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: list their CRDs or JSON Schemas under schemas: in %s, or run 'writ schema --from-cluster'", n, r.countObjects(e.Spec.Name), what, render.ProjectFile)}})
+			message := fmt.Sprintf("%d of %d %s have unknown kinds and were not checked: list their CRDs or JSON Schemas under schemas: in %s, or run 'writ schema --from-cluster'", n, r.countObjects(e.Spec.Name), what, render.ProjectFile)
+			warnings = append(warnings, l.dropIgnored(diag.List{{Code: "UnknownKind", Message: message}}))
 		}
 		clear(unchecked)
 	}
@@ -149,11 +150,8 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 			documents = append(documents, e.Documents...)
 		}
 		report.AuditPolicies(policies, documents, p.crds)
-		isIgnored := p.loadIgnores()
-		report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-			return f.Code == check.CodeUnmatchedPolicy && isIgnored(f.Code, f.Pos.File)
-		})
 	}
+	p.dropIgnoredFindings(report)
 	if len(report.Findings) > 0 && o.Inspect == nil {
 		if err := p.Explain(func(a why.Asker) error {
 			return report.Explain(ctx, a, slices.DeleteFunc(slices.Clone(r.Programs), isFollowed), o.Once)
@@ -162,7 +160,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 		}
 	}
 	addWarnings(report, r.followed.warnings)
-	addWarnings(report, editor.CheckLibrary(l.root.FS()))
+	addWarnings(report, l.dropIgnored(editor.CheckLibrary(l.root.FS())))
 	addWarnings(report, l.findUnreadSettings())
 	if len(failures.Findings) == 0 && !o.Quick { // what a failed program would read is unknown
 		addWarnings(report, l.findUnreadFiles(r))
@@ -186,7 +184,7 @@ func (l *loader) isComplete(r *Result) bool {
 // warnOfSetup reports a stale library or a misnamed project file. It bypasses l.warn,
 // whose warnings are cached with the result.
 func (l *loader) warnOfSetup() {
-	if found := append(editor.CheckLibrary(l.root.FS()), l.findUnreadSettings()...); len(found) > 0 && l.Warn != nil {
+	if found := append(l.dropIgnored(editor.CheckLibrary(l.root.FS())), l.findUnreadSettings()...); len(found) > 0 && l.Warn != nil {
 		l.Warn(diag.From(l.Locate(found)))
 	}
 }

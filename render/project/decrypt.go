@@ -49,5 +49,5 @@ func (r *Result) ListEncrypted() diag.List {
 			}
 		}
 	}
-	return diag.From(r.Project.Locate(warnings.Err()))
+	return diag.From(r.Project.Locate(r.Project.dropIgnored(warnings).Err()))
 }

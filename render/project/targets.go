@@ -131,7 +131,7 @@ func (l *loader) verifyPackages(targets []render.Target) error {
 		}
 		l.reads, warnings = append(l.reads, v.Reads...), append(warnings, v.Warnings...)
 	}
-	l.warn(diag.From(l.Locate(warnings.Err())))
+	l.warn(diag.From(l.Locate(l.dropIgnored(warnings).Err())))
 	return nil
 }
 

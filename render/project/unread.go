@@ -123,25 +123,3 @@ func (l *loader) listAllPrograms() (programs []render.Options) {
 	}
 	return programs
 }
-
-// dropIgnored removes the findings that lint.ignore covers in the nearest writ.yaml.
-func (p *Project) dropIgnored(found diag.List) diag.List {
-	if len(found) == 0 {
-		return nil
-	}
-	isIgnored := p.loadIgnores()
-	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool {
-		return (d.Code == unread.Code || render.IsIgnorable(d.Code)) && isIgnored(d.Code, d.Pos.File)
-	})
-}
-
-// loadIgnores returns a function that reports whether the nearest writ.yaml ignores
-// a rule for a file of the module.
-func (p *Project) loadIgnores() func(rule, name string) bool {
-	home, _ := p.boundary.FindProjectRoot(p.Dir)
-	file, err := p.boundary.LoadProject(home)
-	return func(rule, name string) bool {
-		name = relativePath(home, filepath.Join(p.Root, filepath.FromSlash(name)))
-		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == rule && i.Covers(name) })
-	}
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/fetch"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/cmd/writ/internal/sourcetree"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -88,7 +89,7 @@ document.`,
 			}
 			fetch.ReportFailures(report, unfetched)
 			report.Strict = f.strict
-			if err := a.showCheck(report, f.output); err != nil || !report.Failed(f.strict) {
+			if err := a.showCheck(report, f.output, cmd.Flags().Arg(0)); err != nil || !report.Failed(f.strict) {
 				return err
 			}
 			return terminal.ExitError(exitFailed)
@@ -143,7 +144,8 @@ func (f *checkFlags) chooseTarget(e render.Environment) (check.Target, error) {
 	return destination.Target(f.target, e)
 }
 
-func (a *app) showCheck(r *check.Report, format string) error {
+// showCheck prints the report on a path.
+func (a *app) showCheck(r *check.Report, format, path string) error {
 	workspace := os.Getenv("GITHUB_WORKSPACE")
 	switch format {
 	case "json":
@@ -162,7 +164,8 @@ func (a *app) showCheck(r *check.Report, format string) error {
 			}
 			return os.ReadFile(file) // it is not in the workspace
 		}
-		return r.WriteSARIF(a.out, check.SARIFOptions{Version: host.Version(), Source: source, Describe: describe})
+		subject := locate.RelativeTo(workspace)(diag.Position{File: sourcetree.FindMainFile(path)})
+		return r.WriteSARIF(a.out, check.SARIFOptions{Version: host.Version(), Source: source, Describe: describe, DefaultFile: subject.File})
 	case "junit":
 		return r.WriteJUnit(a.out)
 	case "github":

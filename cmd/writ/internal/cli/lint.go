@@ -55,7 +55,7 @@ The exit code is 1 if there are findings.`,
 			if report == nil {
 				return err
 			}
-			if err := errors.Join(a.showCheck(report, output), err); err != nil || !report.Failed(true) {
+			if err := errors.Join(a.showCheck(report, output, cmd.Flags().Arg(0)), err); err != nil || !report.Failed(true) {
 				return err
 			}
 			return terminal.ExitError(exitFailed)

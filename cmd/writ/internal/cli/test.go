@@ -153,7 +153,7 @@ func (a *app) showTests(report *test.Report, f *testFlags) error {
 	case "junit":
 		return report.WriteJUnit(a.out)
 	case "sarif", "github":
-		return a.showCheck(report.Findings(), f.output)
+		return a.showCheck(report.Findings(), f.output, "")
 	}
 	return report.Print(a.out, f.verbose, func(s test.Status, word string) string {
 		if s == test.Failed {

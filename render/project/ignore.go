@@ -1,0 +1,47 @@
+package project
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+)
+
+// dropIgnored removes the warnings that lint.ignore covers in the nearest writ.yaml.
+// Their positions must be relative to the module root.
+func (p *Project) dropIgnored(warnings diag.List) diag.List {
+	if len(warnings) == 0 {
+		return nil
+	}
+
+	isIgnored := p.loadIgnores()
+	return slices.DeleteFunc(warnings, func(d diag.Diagnostic) bool { return isIgnored(d.Code, d.Pos.File) })
+}
+
+// dropIgnoredFindings is dropIgnored for a report. Errors cannot be ignored.
+func (p *Project) dropIgnoredFindings(report *check.Report) {
+	if report.Count(check.Warning) == 0 {
+		return
+	}
+
+	isIgnored := p.loadIgnores()
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return f.Severity == check.Warning && isIgnored(f.Code, f.Pos.File)
+	})
+}
+
+// loadIgnores returns a function that reports whether the nearest writ.yaml ignores
+// a rule for a file of the module. A warning without a file is about writ.yaml.
+func (p *Project) loadIgnores() func(rule, name string) bool {
+	home, _ := p.boundary.FindProjectRoot(p.Dir)
+	file, err := p.boundary.LoadProject(home)
+	return func(rule, name string) bool {
+		relative := render.ProjectFile
+		if name != "" {
+			relative = relativePath(home, filepath.Join(p.Root, filepath.FromSlash(name)))
+		}
+		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == rule && i.Covers(relative) })
+	}
+}
