@@ -175,7 +175,7 @@ func (a *app) completePods(cmd *cobra.Command, args []string, word string) ([]st
 func (a *app) completeNames(kind api.Kind) completer {
 	return func(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 		namespace, _ := cmd.Flags().GetString("namespace")
-		if c, err := a.connect(&namespace); err == nil {
+		if c, err := a.cluster.ConnectToNamespace(cmd.Context(), &namespace); err == nil {
 			defer c.Close()
 			ctx, cancel := context.WithTimeout(cmd.Context(), completeTime)
 			defer cancel()

@@ -44,7 +44,7 @@ func aliasFlag(cmd *cobra.Command, name, alias string) {
 	})
 }
 
-// envFlag adds --env to a command that takes a release's name.
+// envFlag adds --env to a command that renders nothing.
 func (a *app) envFlag(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVarP(&a.cluster.Environments, "env", "e", nil, "use the cluster and namespace of this environment in ./writ.yaml")
 }

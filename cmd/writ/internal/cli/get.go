@@ -30,6 +30,7 @@ func (a *app) getCmd() *cobra.Command {
 		Short: "Display cluster resources",
 		Example: `  writ get all
   writ get pods -A -w
+  writ get pods -e prod
   writ get deployments,services -o wide
   writ get deployment/web -o yaml
   writ get dependencies
@@ -46,7 +47,7 @@ func (a *app) getCmd() *cobra.Command {
 			if isReport && (o.watch || !slices.Contains([]string{"", "json", "yaml"}, o.output)) {
 				return terminal.Usagef("%s is a report, not a kind: it supports -o text, json and yaml, and no --watch", args[0])
 			}
-			c, err := a.connect(&o.namespace)
+			c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.namespace)
 			if err != nil {
 				return err
 			}
@@ -72,6 +73,8 @@ func (a *app) getCmd() *cobra.Command {
 	}
 	a.outputFlag(cmd, &o.output, "wide", "name", "jsonpath=TEMPLATE")
 	a.namespaceFlag(cmd, &o.namespace)
+	a.targetFlag(cmd)
+	a.envFlag(cmd)
 	allNamespacesFlag(cmd, &o.allNamespaces)
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after listing, print each change until interrupted")
 	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "label selector, such as app=web")

@@ -73,8 +73,6 @@ var kubectlFlags = []struct{ commands, flags, hint string }{
 	{"drain", "--ignore-daemonsets", "DaemonSet pods always stay"},
 	{"version", "--client", "'writ version' is the client's; 'writ status' has the servers'"},
 	{"get", "--field-selector --sort-by --show-labels --no-headers --label-columns -L --raw --watch-only --ignore-not-found -f --filename", "use 'kubectl get': " + findsCluster},
-	{"get,logs", "-e --env", "pass the environment's namespace with -n, and its cluster with --context"},
-	{"get,logs", "--target", "set --kubeconfig or $KUBECONFIG to read a Kubernetes cluster"},
 	{"", "--as --as-group --server -s --user --token", "put credentials in a kubeconfig, and select it with --kubeconfig or --context"},
 }
 

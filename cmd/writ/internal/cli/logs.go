@@ -24,7 +24,7 @@ the nodes keep for 7 days: those of deleted pods and earlier runs too, merged by
 incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, and with
 --follow or --previous, only existing pods are read.`,
 		Example: `  writ logs web-5d9f7-x2x4k
-  writ logs -f deployment/web
+  writ logs -f deployment/web -e prod
   writ logs deployment/web --since 2d --grep timeout
   writ logs deployment/web --since 1h --with-dependencies -E --grep 'status=5\d\d'`,
 		ValidArgsFunction: a.completePods,
@@ -36,7 +36,7 @@ incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, 
 			if since > 0 {
 				o.Since = time.Now().Add(-since)
 			}
-			c, err := a.connect(&o.Namespace)
+			c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.Namespace)
 			if err != nil {
 				return err
 			}
@@ -46,6 +46,8 @@ incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, 
 		},
 	}
 	a.namespaceFlag(cmd, &o.Namespace)
+	a.targetFlag(cmd)
+	a.envFlag(cmd)
 	f := cmd.Flags()
 	f.BoolVarP(&o.Follow, "follow", "f", false, "stream logs until the containers exit")
 	f.BoolVarP(&o.Previous, "previous", "p", false, "print the logs of the previous container instance")

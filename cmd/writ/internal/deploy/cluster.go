@@ -162,6 +162,29 @@ func (f Connector) ConnectToRelease(ctx context.Context, namespace *string, name
 	return c, nil
 }
 
+// ConnectToNamespace opens the cluster of the selected environment, if any, to read its
+// objects. It sets an empty namespace to the environment's, or else to the context's.
+func (f Connector) ConnectToNamespace(ctx context.Context, namespace *string) (*client.Client, error) {
+	if len(f.Environments) == 0 {
+		c, err := f.ConnectToTarget()
+		if err != nil {
+			return nil, err
+		}
+		*namespace = cmp.Or(*namespace, c.Namespace)
+		return c.Direct, nil
+	}
+
+	release, err := f.ResolveRelease(nil)
+	if err != nil {
+		return nil, err
+	}
+	c, err := f.ConnectToRelease(ctx, namespace, release)
+	if err != nil {
+		return nil, err
+	}
+	return c.Direct, nil
+}
+
 // FindNamespace finds the namespace of an object, with a note if it is not the context's.
 func (c *Cluster) FindNamespace(ctx context.Context, kind api.Kind, name string) (string, error) {
 	namespace, err := destination.FindNamespace(ctx, c, kind, c.Namespace, name)
