@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -33,6 +32,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // scratchEnv names the directory that holds the image store of the first run.
@@ -43,7 +43,7 @@ const appImage = "writ/app:latest"
 // scratch is what TestMain prepares: the app's image.
 var scratch string
 
-// TestMain runs the tests as they are and, if that is root, once more as
+// TestMain runs the tests as they are and, in root's 'make repeats', once more as
 // nobody. Without root they run in a user namespace.
 func TestMain(m *testing.M) {
 	sandbox.Init()
@@ -51,7 +51,7 @@ func TestMain(m *testing.M) {
 	Init()
 	// No test may reach a public registry.
 	os.Setenv(image.MirrorsEnv, "*=127.0.0.1:1")
-	if !sandbox.Privileged() {
+	if !sandbox.Privileged() && testenv.CanRunPods() {
 		code, err := sandbox.Reenter(os.Args[1:])
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -85,7 +85,8 @@ func runAll(m *testing.M) (code int, err error) {
 	if _, err := images.Build(context.Background(), image.BuildOptions{Dir: "testdata/app", Ref: appImage}); err != nil {
 		return 1, err
 	}
-	if code = m.Run(); !realRoot() {
+	code = m.Run()
+	if !testenv.IsRoot() || !testenv.ShouldRepeat() {
 		return code, nil
 	}
 	fmt.Println("once more as nobody:")
@@ -94,12 +95,6 @@ func runAll(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	return code, nil
-}
-
-// realRoot says whether this is root, and not only in a user namespace.
-func realRoot() bool {
-	ids, err := os.ReadFile("/proc/self/uid_map")
-	return err == nil && os.Getuid() == 0 && slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"})
 }
 
 // asNobody runs this program as a user without rights, on copies of its own.
@@ -135,6 +130,7 @@ func asNobody(out io.Writer, args ...string) error {
 // enterMountNamespace runs the test again in a private mount namespace, and
 // reports whether the caller is that second run.
 func enterMountNamespace(t *testing.T) bool {
+	testenv.RequirePods(t)
 	const env = "WRIT_AGENT_TEST_MOUNTS"
 	if os.Getenv(env) != "" {
 		return true
@@ -180,6 +176,7 @@ const nodeName = "n1"
 
 func newCluster(t testing.TB) *cluster {
 	t.Helper()
+	testenv.RequirePods(t)
 	s := store.New(store.Options{})
 	r, err := registry.New(registry.Options{Store: s, Proposer: store.Local(s)})
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -22,6 +21,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func (c *cluster) must(err error) {
@@ -160,9 +160,9 @@ containers:
 }
 
 func TestPodFSGroupWithSubordinateIDs(t *testing.T) {
-	if _, err := exec.LookPath("newuidmap"); err != nil || !realRoot() {
-		t.Skip("needs root and newuidmap")
-	}
+	testenv.RequirePods(t)
+	testenv.RequireRoot(t)
+	testenv.RequireProgram(t, "newuidmap")
 	if !enterMountNamespace(t) {
 		return
 	}

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/git/gittest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const password = "t0p/secret+word"
@@ -88,9 +88,7 @@ func TestHTTPS(t *testing.T) {
 
 // TestSSH fetches from a server that knows one key and runs git-upload-pack.
 func TestSSH(t *testing.T) {
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("there is no ssh here")
-	}
+	testenv.RequireProgram(t, "ssh")
 	r := gittest.New(t, "repository")
 	id := r.Commit(map[string]string{"a": "1"})
 	clientKey, clientPublic := gittest.NewKey(t)

@@ -9,14 +9,13 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/git/gittest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil {
-			t.Skip("there is no " + p + " here")
-		}
+		testenv.RequireProgram(t, p)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func (w *world) secret(name string, data map[string][]byte) {
@@ -66,9 +67,7 @@ func TestHTTPS(t *testing.T) {
 
 // TestSSH reads one with a key.
 func TestSSH(t *testing.T) {
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("there is no ssh here")
-	}
+	testenv.RequireProgram(t, "ssh")
 	w := newWorld(t)
 	w.commit(configMap("a", "red"))
 	key, public := gittest.NewKey(t)
@@ -83,9 +82,7 @@ func TestSSH(t *testing.T) {
 
 // TestSigned: only what is signed is applied.
 func TestSigned(t *testing.T) {
-	if _, err := exec.LookPath("ssh-keygen"); err != nil {
-		t.Skip("there is no ssh-keygen here")
-	}
+	testenv.RequireProgram(t, "ssh-keygen")
 	w := newWorld(t)
 	key := filepath.Join(t.TempDir(), "ann")
 	if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key).CombinedOutput(); err != nil {

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const workflowFile = "../../examples/review/github.yaml"
@@ -67,9 +69,7 @@ func runPublishStep(t *testing.T, api, head, review string) (string, error) {
 
 func TestWorkflowPublishesReview(t *testing.T) {
 	for _, program := range []string{"bash", "curl", "jq"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
-		}
+		testenv.RequireProgram(t, program)
 	}
 	const marker, review, bot = "<!-- writ review: config -->\n", "### writ: \"$HOME\" → `a\\b`\n", "github-actions[bot]"
 	comment := func(id int, user, body string) string {

@@ -12,14 +12,15 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // TestToolsPromtoolAgrees makes Writ's result at every evaluation promtool's expectation.
 func TestToolsPromtoolAgrees(t *testing.T) {
-	promtool, err := exec.LookPath("promtool")
-	if os.Getenv("WRIT_TOOLS") == "" || err != nil {
-		t.Skip("needs WRIT_TOOLS and promtool")
+	if os.Getenv("WRIT_TOOLS") == "" {
+		t.Skip("WRIT_TOOLS is not set: run 'make tools'")
 	}
+	promtool := testenv.RequireProgram(t, "promtool")
 	type object = map[string]any
 	var samples Samples
 	var inputs, rules, expected []object

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/cluster/store/proposertest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const fullVariable = "WRIT_TEST_FULL_DIR"
@@ -22,6 +23,7 @@ const fullVariable = "WRIT_TEST_FULL_DIR"
 // TestFullDisk fills a real file system, a tmpfs in its own user and mount
 // namespace, with the reserve switched off.
 func TestFullDisk(t *testing.T) {
+	testenv.RequirePods(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // browser drives one page of Chromium over the DevTools pipe. It resolves no names.
@@ -26,12 +28,7 @@ type browser struct {
 type params = map[string]any
 
 func startBrowser(t *testing.T) *browser {
-	chromium, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") != "" {
-		t.Fatalf("CI must install Chromium: %v", err)
-	} else if err != nil {
-		t.Skipf("install Chromium to test the page: %v", err)
-	}
+	chromium := testenv.RequireProgram(t, "chromium")
 	commands, in, err := os.Pipe()
 	must(t, err)
 	out, answers, err := os.Pipe()

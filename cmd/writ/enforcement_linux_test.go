@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // accessScene is a namespace with the pods web and intruder on n1, and store on any
@@ -153,7 +155,7 @@ var clusterEnforcementCases = []struct {
 // TestEnforcementInCluster has the cases that need the controllers or DNS.
 func TestEnforcementInCluster(t *testing.T) {
 	if err := unix.Access("/dev/net/tun", unix.W_OK); err != nil || os.Getenv("WRIT_KUBECTL") == "" {
-		t.Skip("needs /dev/net/tun and WRIT_KUBECTL")
+		testenv.SkipOrFail(t, "needs /dev/net/tun and WRIT_KUBECTL", "run 'make system' as a user who may open that device")
 	}
 	if !enterIsolatedNetwork(t) {
 		return

@@ -138,9 +138,9 @@ render/importer/internal/adopt: cluster/api cluster/object lang lang/diag render
 render/importer/internal/compose: lang lang/diag lang/yaml render/importer/internal/source render/internal/mention
 render/importer/internal/source: lang lang/cue
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile render/internal/editorcopy
-apply/converge: cluster/object cluster/api
+apply/converge: cluster/object cluster/api cluster/volume
 apply/git: cluster/atomicfile
-apply/git/gittest:
+apply/git/gittest: nodeagent/testenv
 apply: apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
 apply/secret: cluster/object
 apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
@@ -158,7 +158,9 @@ apply/internal/canary: cluster/client apply/converge cluster/alerting cluster/ap
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
-nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup
+nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup nodeagent/internal/hostcheck
+nodeagent/internal/hostcheck:
+nodeagent/testenv: nodeagent/internal/hostcheck
 nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup cluster/atomicfile
 nodeagent/runtime/containerd/containerdtest: nodeagent/runtime/containerd nodeagent/runtime/internal/cgroup
 nodeagent/runtime/internal/cgroup:
@@ -190,7 +192,8 @@ cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
 cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync cluster/atomicfile nodeagent/image
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal cluster/affinity cluster/controller cluster/volume
-cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache
+cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache cmd/writ/internal/election
+cmd/writ/internal/election: cluster/api
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
 cluster/metricstest: cluster/internal/series
@@ -246,7 +249,7 @@ var only = map[string]string{
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
 	"github.com/vishvananda/netlink":          "nodeagent/network",
 	"k8s.io/client-go/rest":                   "cluster/client",
-	"k8s.io/client-go/tools":                  "cluster/client cmd/writ/internal/gitops",
+	"k8s.io/client-go/tools":                  "cluster/client",
 	"k8s.io/streaming":                        "cluster/apiserver nodeagent/stream",
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // labCluster is a server in the test's network, and nodes n1, n2... on containerd.
@@ -124,7 +125,7 @@ func (l *lab) holdStream(node string) (source string, rest io.Reader) {
 
 func TestTwoNodesOnOneMachine(t *testing.T) {
 	if err := unix.Access("/dev/net/tun", unix.W_OK); err != nil || os.Getenv("WRIT_KUBECTL") == "" {
-		t.Skip("needs /dev/net/tun and WRIT_KUBECTL")
+		testenv.SkipOrFail(t, "needs /dev/net/tun and WRIT_KUBECTL", "run 'make system' as a user who may open that device")
 	}
 	if !enterIsolatedNetwork(t) {
 		return

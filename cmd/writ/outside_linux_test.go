@@ -16,6 +16,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // TestOutside runs the scripts that need hosts outside the cluster.
@@ -37,6 +39,7 @@ func enterIsolatedNetwork(t testing.TB) bool {
 	if isNetworkIsolated() {
 		return true
 	}
+	testenv.RequirePods(t)
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), t.Name()+"/")
 	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$/"+subtests, "-test.timeout="+flag.Lookup("test.timeout").Value.String(), fmt.Sprint("-test.v=", testing.Verbose()))
 	_, benchmark := t.(*testing.B)

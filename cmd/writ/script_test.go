@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // binDir holds a copy of the test binary named writ; a process of that name
@@ -95,6 +96,7 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 		Dir:         dir,
 		WorkdirRoot: worldReadable(t),
 		Setup: func(e *testscript.Env) error {
+			e.Values[testKey{}] = e.T()
 			home := filepath.Join(e.WorkDir, "home")
 			if err := os.MkdirAll(home, 0o777); err != nil {
 				return err
@@ -117,10 +119,14 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 		},
 		Condition: func(cond string) (bool, error) {
 			if cond == "root" {
-				return os.Geteuid() == 0, nil
+				return testenv.IsRoot(), nil
 			}
 			if cond == "kubectl" {
-				return os.Getenv("WRIT_KUBECTL") != "", nil
+				found := os.Getenv("WRIT_KUBECTL") != ""
+				if !found && os.Getenv("CI") != "" {
+					return false, errors.New("WRIT_KUBECTL is not set: run the tests with make")
+				}
+				return found, nil
 			}
 			if cond == "kubernetes" { // the server is kube-apiserver
 				return more["TARGET"] == "kube", nil
@@ -136,7 +142,29 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			"capture":    capture,
 			"fetch":      fetch,
 			"forge":      forge,
+			"requires":   requireFeatures,
 		},
+	}
+}
+
+// testKey is the key of a script's testing.TB.
+type testKey struct{}
+
+// requireFeatures skips the rest of a script unless pods can run, the user is root, or a
+// program is installed. See package testenv.
+//
+//	requires pods root git
+func requireFeatures(ts *testscript.TestScript, _ bool, features []string) {
+	t := ts.Value(testKey{}).(testing.TB)
+	for _, feature := range features {
+		switch feature {
+		case "pods":
+			testenv.RequirePods(t)
+		case "root":
+			testenv.RequireRoot(t)
+		default:
+			testenv.RequireProgram(t, feature)
+		}
 	}
 }
 

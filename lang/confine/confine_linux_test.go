@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const actionVariable = "CONFINE_TEST_ACTION"
@@ -55,7 +57,7 @@ func requireLandlock(t *testing.T) (abi int) {
 	t.Helper()
 	abi, err := queryABI()
 	if err != nil {
-		t.Skip(err)
+		testenv.SkipOrFail(t, err.Error(), "use Linux 5.13 or later with Landlock enabled")
 	}
 	return abi
 }

@@ -26,6 +26,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func must[T any](value T, err error) T {
@@ -203,6 +205,7 @@ func TestPullFailures(t *testing.T) {
 }
 
 func TestPullOnFullDisk(t *testing.T) {
+	testenv.RequirePods(t)
 	const env = "WRIT_TEST_SMALL_DISK"
 	disk := os.Getenv(env)
 	if disk == "" {

@@ -20,21 +20,26 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // inUserNamespace is set in the environment of the test binary that runs
 // inside a user namespace.
 const inUserNamespace = "WRIT_TEST_IN_USER_NAMESPACE"
 
-// TestMain runs the tests as they are and, if that is root, once more inside a
-// user namespace as what is outside an ordinary user.
+// TestMain runs the tests as an ordinary user in a user namespace and, for root, also as root.
 func TestMain(m *testing.M) {
 	// The fuzz targets need no network, and another user could not read their corpus.
 	if flag.Parse(); os.Getenv(inUserNamespace) != "" || flag.Lookup("test.fuzz").Value.String() != "" {
 		os.Exit(m.Run())
 	}
+	if !testenv.CanRunPods() {
+		os.Exit(m.Run())
+	}
+
 	code := 0
-	if os.Getuid() == 0 {
+	if testenv.IsRoot() {
 		fmt.Println("as root:")
 		code = m.Run()
 	}
@@ -70,7 +75,7 @@ func rerun() error {
 		UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: uid, Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: gid, Size: 1}},
 	}
-	if uid == 0 {
+	if testenv.IsRoot() {
 		// Map an ordinary user's number instead of our own.
 		const nobody = 65534
 		attr.UidMappings[0].HostID, attr.GidMappings[0].HostID = nobody, nobody
@@ -93,6 +98,7 @@ type testPod struct {
 
 func newFabric(t testing.TB) *Fabric {
 	t.Helper()
+	testenv.RequirePods(t)
 	f, err := Open(Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -122,6 +128,7 @@ func (p *testPod) describe() PodNet { return PodNet{UID: p.uid, IP: p.ip, NetNS:
 
 func newPod(t testing.TB, n int) *testPod {
 	t.Helper()
+	testenv.RequirePods(t)
 	th, err := startThread()
 	if err != nil {
 		t.Fatal(err)

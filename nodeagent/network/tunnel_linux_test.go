@@ -16,6 +16,8 @@ import (
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // testNode is a Fabric on a host that is a namespace of the test.
@@ -39,6 +41,7 @@ const underlayMTU = 1400
 // newNodePair connects 192.0.2.1 with 10.64.0.0/24 and 192.0.2.2 with 10.64.1.0/24.
 // Each host has a spare address, 10 higher.
 func newNodePair(t testing.TB, first, second Options) (a, b *testNode) {
+	testenv.RequirePods(t)
 	a, b = &testNode{options: first}, &testNode{options: second}
 	for _, n := range []*testNode{a, b} {
 		var err error

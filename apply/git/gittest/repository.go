@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // Repository is one to write to.
@@ -23,9 +25,7 @@ type Repository struct {
 // skips the test where there is no git.
 func New(t testing.TB, name string) *Repository {
 	t.Helper()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("there is no git here")
-	}
+	testenv.RequireProgram(t, "git")
 	r := &Repository{t, filepath.Join(t.TempDir(), name)}
 	if err := os.Mkdir(r.Dir, 0o755); err != nil {
 		t.Fatal(err)

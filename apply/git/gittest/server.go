@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // Backend is git's own http server for the repositories in a directory.
@@ -26,9 +28,7 @@ func Backend(t testing.TB, dir string) http.Handler {
 		t.Fatal(err)
 	}
 	program := filepath.Join(strings.TrimSpace(string(exe)), "git-http-backend")
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skip("there is no git-http-backend here")
-	}
+	testenv.RequireProgram(t, program)
 	return &cgi.Handler{
 		Path: program, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1"}, InheritEnv: []string{"PATH"}, Stderr: io.Discard,
 	}

@@ -4,13 +4,15 @@ import (
 	_ "embed"
 	"fmt"
 	"strings"
+
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 //go:embed apparmor.profile
 var appArmorTemplate string
 
 // AppArmorInstallCommand installs the profile that AppArmorProfile returns.
-const AppArmorInstallCommand = "writ apparmor | sudo tee /etc/apparmor.d/writ && sudo apparmor_parser -r /etc/apparmor.d/writ"
+const AppArmorInstallCommand = "writ" + hostcheck.InstallProfileArgs
 
 // AppArmorProfile returns a profile that lets the program at an absolute path
 // create user namespaces.
@@ -18,7 +20,7 @@ func AppArmorProfile(executable string) (string, error) {
 	if !strings.HasPrefix(executable, "/") || strings.ContainsAny(executable, "\"\\*?[]{}^\n") {
 		return "", fmt.Errorf("an AppArmor profile cannot name %q; install writ at a plain path, such as /usr/local/bin/writ", executable)
 	}
-	if strings.Contains(executable, "/go-build") {
+	if hostcheck.IsTemporary(executable) {
 		return "", fmt.Errorf("%s is a temporary executable of `go run`; run `go install ./cmd/writ` and use the installed one", executable)
 	}
 	return strings.Replace(appArmorTemplate, "EXECUTABLE", executable, 1), nil

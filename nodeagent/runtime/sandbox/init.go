@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
@@ -19,6 +20,7 @@ import (
 // containers). In a process that a Runtime started to become a container, or
 // to guard containers, it never returns; in any other it returns at once.
 func Init() {
+	hostcheck.Init()
 	if !awaitIDMaps() {
 		os.Exit(1)
 	}

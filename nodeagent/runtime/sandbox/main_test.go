@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // Variables by which a test tells the test program that it starts again.
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) {
 		os.Exit(playRole(role))
 	}
 	// An ordinary user runs the same tests, in a user namespace.
-	if !Privileged() {
+	if !Privileged() && testenv.CanRunPods() {
 		code, err := Reenter(os.Args[1:])
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -80,6 +81,7 @@ func buildProbe(store *image.Store) error {
 
 func openRuntime(t testing.TB) *Runtime {
 	t.Helper()
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)

@@ -8,12 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	goruntime "runtime"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 // reentered marks the environment of a program that Reenter started.
@@ -30,6 +30,16 @@ func Privileged() bool {
 	return data[0].Effective&(1<<unix.CAP_SYS_ADMIN) != 0
 }
 
+// FindRestriction returns why pods cannot run here, even after Reenter, or nil if they
+// can. The program must call Init. Call it before Reenter: it does not check again in
+// the second program.
+func FindRestriction() *Restriction {
+	if os.Getenv(reentered) != "" && Privileged() {
+		return nil
+	}
+	return hostcheck.Probe(!Privileged())
+}
+
 // Reenter runs this program again with args (without the program's name) in a
 // new user namespace, where the caller is root, and waits for it. Nothing but
 // the user namespace changes: files, network and process IDs are the caller's.
@@ -40,17 +50,20 @@ func Privileged() bool {
 // The error says which setting of the system forbids user namespaces.
 func Reenter(args []string) (code int, err error) {
 	if os.Getenv(reentered) != "" {
-		return 0, fmt.Errorf("enter a user namespace: no capabilities were granted: %s", explainUserNS("/proc/sys"))
+		return 0, fmt.Errorf("enter a user namespace: %w", hostcheck.Explain(errors.New("no capabilities were granted"), true))
 	}
 	// Pdeathsig is about the thread that forks: it must stay until the end.
 	goruntime.LockOSThread()
 	defer goruntime.UnlockOSThread()
 	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
+	if !signal.Ignored(syscall.SIGHUP) { // under nohup, the second program must ignore it too
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	defer signal.Stop(signals)
 	cmd, err := startInUserNS(args)
 	if err != nil {
-		return 0, fmt.Errorf("enter a user namespace: %w: %s", err, explainUserNS("/proc/sys"))
+		return 0, fmt.Errorf("enter a user namespace: %w: %w", err, hostcheck.Explain(err, true))
 	}
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -98,31 +111,4 @@ func exitCode(state *os.ProcessState) int {
 		return 128 + int(status.Signal())
 	}
 	return state.ExitCode()
-}
-
-// explainUserNS says which setting below dir (/proc/sys) keeps ordinary users
-// from making namespaces, and what to do about it.
-func explainUserNS(dir string) string {
-	for _, setting := range []struct{ name, bad, good string }{
-		{"kernel.unprivileged_userns_clone", "0", "1"},
-		{"user.max_user_namespaces", "0", "15000"},
-		{"user.max_net_namespaces", "0", "15000"},
-		{"user.max_mnt_namespaces", "0", "15000"},
-		{"user.max_pid_namespaces", "0", "15000"},
-		{"kernel.apparmor_restrict_unprivileged_userns", "1", "0"},
-	} {
-		data, err := os.ReadFile(filepath.Join(dir, strings.ReplaceAll(setting.name, ".", "/")))
-		if err == nil && strings.TrimSpace(string(data)) == setting.bad {
-			if strings.Contains(setting.name, "apparmor") {
-				return fmt.Sprintf("AppArmor restricts user namespaces; install Writ's profile with `%s`, or lift the restriction for all programs with `sudo sysctl -w %s=%s`",
-					AppArmorInstallCommand, setting.name, setting.good)
-			}
-			return fmt.Sprintf("%[1]s is %[2]s, which disables unprivileged user namespaces; allow them with `sudo sysctl -w %[1]s=%[3]s`, or run as root",
-				setting.name, setting.bad, setting.good)
-		}
-	}
-	if _, err := os.Stat(filepath.Join(filepath.Dir(dir), "self/ns/user")); err != nil {
-		return "this kernel has no user namespaces (CONFIG_USER_NS); run as root"
-	}
-	return "no sysctl forbids it, so a container or a security module probably does; run as root, or outside the container"
 }

@@ -16,12 +16,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // asNobody starts this program as an ordinary user in a given role; root's run
 // and an ordinary user's own are the same to it.
 func asNobody(t *testing.T, role string, args ...string) *exec.Cmd {
 	t.Helper()
+	testenv.RequirePods(t)
 	cmd := exec.CommandContext(t.Context(), "/proc/self/exe", args...)
 	if os.Getenv(reentered) == "" {
 		dir, env := nobodyHome(t)
@@ -102,30 +104,6 @@ func TestReenterSaysWhatForbidsIt(t *testing.T) {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("message %q lacks %q", out, want)
 		}
-	}
-}
-
-func TestExplainUserNS(t *testing.T) {
-	for _, test := range []struct{ name, file, value, want string }{
-		{"debian", "kernel/unprivileged_userns_clone", "0\n", "kernel.unprivileged_userns_clone=1"},
-		{"ubuntu", "kernel/apparmor_restrict_unprivileged_userns", "1\n", "kernel.apparmor_restrict_unprivileged_userns=0"},
-		{"profile", "kernel/apparmor_restrict_unprivileged_userns", "1\n", "writ apparmor | sudo tee"},
-		{"limit", "user/max_user_namespaces", "0\n", "user.max_user_namespaces=15000"},
-		{"allowed", "kernel/unprivileged_userns_clone", "1\n", "no user namespaces"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			dir := filepath.Join(t.TempDir(), "sys")
-			file := filepath.Join(dir, test.file)
-			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(file, []byte(test.value), 0o644); err != nil {
-				t.Fatal(err)
-			}
-			if got := explainUserNS(dir); !strings.Contains(got, test.want) {
-				t.Errorf("got %q, want it to contain %q", got, test.want)
-			}
-		})
 	}
 }
 

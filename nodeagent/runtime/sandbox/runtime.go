@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
@@ -54,7 +55,7 @@ func New(o Options) (*Runtime, error) {
 		return nil, errors.New("create sandbox runtime: requires root or a user namespace")
 	}
 	if err := probe(); err != nil {
-		return nil, fmt.Errorf("create sandbox runtime: %w: %s", err, explainUserNS("/proc/sys"))
+		return nil, fmt.Errorf("create sandbox runtime: %w: %w", err, hostcheck.Explain(err, os.Getenv(reentered) != ""))
 	}
 	dir, err := filepath.Abs(filepath.Join(o.Dir, "sandbox"))
 	if err != nil {

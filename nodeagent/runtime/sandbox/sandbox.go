@@ -26,6 +26,7 @@ import (
 	"log/slog"
 
 	"github.com/writ-dev/writ/nodeagent/image"
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 // Options of a Runtime.
@@ -42,3 +43,7 @@ type Options struct {
 
 // ErrNeedsLinux is returned by everything here on other systems.
 var ErrNeedsLinux = errors.New("running containers requires Linux; on other systems writ can render, plan and apply to a remote cluster")
+
+// Restriction is a setting of this machine that keeps pods from running. Its fields are
+// the Cause and the Fix.
+type Restriction = hostcheck.Restriction

@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -19,6 +20,9 @@ func Init() {}
 
 // Privileged is false.
 func Privileged() bool { return false }
+
+// FindRestriction reports that pods need Linux.
+func FindRestriction() *Restriction { return hostcheck.Probe(true) }
 
 // Reenter returns ErrNeedsLinux.
 func Reenter([]string) (int, error) { return 0, ErrNeedsLinux }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // runWithSubIDs runs cmd as nobody, in a private mount namespace where
@@ -46,9 +47,9 @@ func runWithSubIDs(t *testing.T, cmd *exec.Cmd, ranges string) string {
 }
 
 func TestSubordinateIDs(t *testing.T) {
-	if os.Getenv(reentered) != "" || !readSubIDs(nobody).hasHelpers {
-		t.Skip("needs root, newuidmap and newgidmap")
-	}
+	testenv.RequirePods(t)
+	testenv.RequireRoot(t)
+	testenv.RequireProgram(t, "newuidmap")
 	dir, env := nobodyHome(t)
 	run := func(ranges, variable string, args ...string) string {
 		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "sandbox.test"), args...)

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/lang/confine"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func TestConfinedWithGivenKeys(t *testing.T) {
 	if err := confine.CheckSupport(); err != nil {
-		t.Skip(err)
+		testenv.SkipOrFail(t, err.Error(), "use Linux 5.13 or later with Landlock enabled")
 	}
 	dir := t.TempDir()
 	script := "#!/bin/sh\nread -r text <" + dir + "/private\necho \"$text,$TOKEN,$SOPS_AGE_KEY\"\n"

@@ -24,6 +24,7 @@ With --watch, build, plan and apply again whenever a source file is saved. A sav
 prints its error and leaves the application running.
 
 Requires Linux, but neither root nor a daemon. Only images persist unless --data is set.
+Where the machine forbids pods, print the fix, run only the control plane, and exit with 1.
 
 Commands such as 'writ get', 'writ logs' and 'writ apply' find the running cluster
 automatically. For kubectl, use the printed kubeconfig.`,

@@ -39,6 +39,7 @@ type Change struct {
 	options Options
 	// announces says that the commit and readiness are printed.
 	announces bool
+	isBlocked bool
 	committed time.Time
 	shown     *progress
 	rollback  *apply.RollbackError

@@ -115,12 +115,20 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 		options.Rollback = &apply.RollbackOptions{Options: c.completeOptions(o.Options)}
 	}
 	c.run = apply.NewRun(c.Cluster.Client, c.Plan, options)
-	err := c.explainRunError(c.run.ExecuteThrough(ctx, apply.PhaseApply))
+
+	err := c.run.ExecuteThrough(ctx, apply.PhaseApply)
+	isOfStage := errors.As(err, new(*apply.HookError)) || errors.As(err, new(*apply.WaveError))
+	c.isBlocked = isOfStage && errors.Is(err, context.DeadlineExceeded)
+
+	err = c.explainRunError(err)
 	if c.run.Result == nil {
 		return 0, err
 	}
 	return c.run.Result.Revision, err
 }
+
+// IsBlocked reports whether Commit timed out on a hook or a wave that may still succeed.
+func (c *Change) IsBlocked() bool { return c.isBlocked }
 
 // Finish waits for readiness, runs the post-apply hooks and prunes. It follows Commit.
 func (c *Change) Finish(ctx context.Context) error {

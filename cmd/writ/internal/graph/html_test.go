@@ -16,17 +16,13 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // runChromium opens a page offline and returns its DOM.
 func runChromium(t *testing.T, page string) string {
 	t.Helper()
-	chromium, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") != "" {
-		t.Fatalf("CI must install Chromium: %v", err)
-	} else if err != nil {
-		t.Skipf("install Chromium to test the page: %v", err)
-	}
+	chromium := testenv.RequireProgram(t, "chromium")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "graph.html")
 	if err := os.WriteFile(file, []byte(page), 0o600); err != nil {

@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -166,6 +167,9 @@ func ServersDir() string {
 // KubeconfigName is the name of the kubeconfig in a run directory of writ up.
 const KubeconfigName = "kubeconfig"
 
+// LockSuffix makes the path of a run directory that of the file which writ up keeps locked.
+const LockSuffix = ".lock"
+
 // FindLocalKubeconfig finds the user's one running writ up cluster.
 func FindLocalKubeconfig() (string, error) {
 	base, err := StateDir()
@@ -176,6 +180,8 @@ func FindLocalKubeconfig() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
+	running = slices.DeleteFunc(running, func(kubeconfig string) bool { return isAbandoned(filepath.Dir(kubeconfig)) })
 	switch len(running) {
 	case 0:
 		return "", errors.New("no cluster is running here; start one with 'writ up DIR' or 'writ server', or name one with --kubeconfig")

@@ -16,6 +16,9 @@ import (
 
 // RunAgent joins a cluster and runs pods until ctx ends.
 func RunAgent(ctx context.Context, ui *terminal.Printer, o AgentOptions) (err error) {
+	if r := sandbox.FindRestriction(); r != nil && o.Runtime.Name != RuntimeContainerd {
+		return newNoPodsError("no pod can run", r)
+	}
 	if done, err := enterNamespace(); done {
 		return err
 	}

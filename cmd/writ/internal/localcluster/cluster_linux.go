@@ -3,18 +3,14 @@ package localcluster
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -33,7 +29,7 @@ type cluster struct {
 	stops []func() error
 }
 
-// startCluster returns when the node is ready. If the server or the agent ends on its
+// startCluster returns when the node, if any, is ready. If the server or the agent ends on its
 // own, fail is called, which must cancel ctx.
 func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir, o Options) (_ *cluster, err error) {
 	data, err := filepath.Abs(cmp.Or(o.Data, filepath.Join(run.path, "server")))
@@ -75,6 +71,10 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 		return nil, err
 	}
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
+	if o.restriction != nil {
+		return c, nil
+	}
+
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
 	o.Address, o.embedded = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
 	o.Runtime.ephemeral, o.historyDir = true, filepath.Join(data, "node-history")
@@ -153,62 +153,3 @@ func waitForNode(ctx context.Context, c *client.Client) error {
 	}
 	return errors.New("wait for the node: the server ended the watch")
 }
-
-// runDir holds the kubeconfig of one writ up and, without --data, its state.
-type runDir struct {
-	path string
-	lock *os.File
-}
-
-// openRunDir creates and locks the run directory of a project, and clears stale contents.
-func openRunDir(project string) (*runDir, error) {
-	base, err := host.StateDir()
-	if err != nil {
-		return nil, err
-	}
-	sum := sha256.Sum256([]byte(project))
-	path := filepath.Join(base, "up", filepath.Base(project)+"-"+hex.EncodeToString(sum[:4]))
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("create the state directory: %w", err)
-	}
-	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("lock the project: %w", err)
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		defer lock.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%s is already up (process %s); stop that one first, or use 'writ apply %s' to change it",
-				project, readLockHolder(lock), project)
-		}
-		return nil, fmt.Errorf("lock the project: %w", err)
-	}
-	if err := removeRunDir(path); err != nil {
-		return nil, fmt.Errorf("clear the run directory: %w", err)
-	}
-	if err := os.Mkdir(path, 0o700); err != nil {
-		return nil, fmt.Errorf("create the run directory: %w", err)
-	}
-	if err := lock.Truncate(0); err == nil {
-		_, _ = lock.WriteAt([]byte(strconv.Itoa(os.Getpid())), 0)
-	}
-	return &runDir{path: path, lock: lock}, nil
-}
-
-func readLockHolder(lock *os.File) string {
-	b := make([]byte, 16)
-	n, _ := lock.ReadAt(b, 0)
-	if n == 0 {
-		return "unknown"
-	}
-	return string(b[:n])
-}
-
-func (d *runDir) close() error {
-	err := removeRunDir(d.path)
-	_ = os.Remove(d.path + ".lock")
-	_ = d.lock.Close()
-	return err
-}
-
-func (d *runDir) kubeconfig() string { return filepath.Join(d.path, host.KubeconfigName) }

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
 // AgentOptions are the flags of writ agent.
@@ -50,6 +51,9 @@ type Options struct {
 	Watch bool
 	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.
 	MaxDeletes *int
+
+	// restriction is why pods cannot run, or nil.
+	restriction *sandbox.Restriction
 }
 
 // PrintSuggestions prints declarations for the recorded undeclared connections.

@@ -30,11 +30,32 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-// Up runs a project in its own cluster until ctx ends.
-func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Options) (err error) {
-	if done, err := enterNamespace(); done {
-		return err
+// Up runs a project in its own cluster until ctx ends. Where pods cannot run, it runs
+// only the control plane, and ends with an error.
+func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Options) error {
+	o.restriction = sandbox.FindRestriction()
+	switch {
+	case o.restriction == nil:
+		if done, err := enterNamespace(); done {
+			return err
+		}
+	case o.UntilReady:
+		return newNoPodsError("no pod can run", o.restriction)
+	default:
+		printRestriction(ui, o.restriction)
 	}
+
+	ctx, stop := cancelOnHangup(ctx)
+	defer stop()
+
+	err := runProject(ctx, ui, config, o)
+	if err == nil && o.restriction != nil {
+		return newNoPodsError("no pod ran", o.restriction)
+	}
+	return err
+}
+
+func runProject(ctx context.Context, ui *terminal.Printer, config project.Config, o Options) (err error) {
 	config.Mode, config.Check, config.ClassifyInputs = project.Full, check.Options{}, true
 	p, err := project.Open(config)
 	if err != nil {
@@ -83,6 +104,11 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 		w.run(ctx, run, change, e.Bundle)
 		return findFailure(ctx)
 	}
+	if err == nil && o.restriction != nil {
+		printUsage(ui, run)
+		<-ctx.Done()
+		return findFailure(ctx)
+	}
 	if err == nil {
 		err = change.Finish(ctx)
 	}
@@ -101,11 +127,15 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 }
 
 func printCluster(ui *terminal.Printer, c *client.Client, o Options, startup time.Duration) {
-	ui.Step("cluster", "%s  ready in %s", c.URL(), startup.Round(time.Millisecond))
+	if o.restriction == nil {
+		ui.Step("cluster", "%s  ready in %s", c.URL(), startup.Round(time.Millisecond))
+	} else {
+		ui.Step("cluster", "%s  without a node", c.URL())
+	}
 	if o.Data == "" {
 		ui.Step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
 	}
-	if remedy := sandbox.UserRemedy(); remedy != "" {
+	if remedy := sandbox.UserRemedy(); remedy != "" && o.restriction == nil {
 		ui.Step("warning", "%s", remedy)
 	}
 	if o.Observe {
@@ -171,7 +201,8 @@ func createNamespace(ctx context.Context, c *client.Client, b *render.Bundle, na
 	return nil
 }
 
-// commitEnvironment plans an environment, prints the plan and commits it.
+// commitEnvironment plans an environment, prints the plan and commits it. It returns the
+// change to wait for, which is nil where pods cannot run.
 func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Client, p *project.Project, e project.Environment, o Options, consent apply.Consent) (*deploy.Change, error) {
 	_, namespace := p.Release(e.Spec)
 	if err := createNamespace(ctx, c, e.Bundle, namespace); err != nil {
@@ -188,6 +219,9 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 		return nil, fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
 	}
 	change.UploadImages(ctx, e.Spec.Name)
+	if o.restriction != nil {
+		return nil, commitWithoutPods(ctx, ui, change, consent)
+	}
 	revision, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,80 @@
+// Package testenv skips the tests that this machine cannot run. It records the reason
+// and the fix as attributes of the test, which 'make test' prints at its end. With CI
+// set, a missing program or kernel feature fails the test instead.
+//
+// This package is a building block of Writ. docs/architecture.md lists those for users.
+package testenv
+
+import (
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+)
+
+// The probe starts the test binary again, which need not have a TestMain.
+func init() { hostcheck.Init() }
+
+// Even root's tests need user namespaces, because some act as an ordinary user.
+var probeRootless = sync.OnceValue(func() *hostcheck.Restriction { return hostcheck.Probe(true) })
+
+// CanRunPods reports whether RequirePods lets a test run.
+func CanRunPods() bool { return probeRootless() == nil }
+
+// RequirePods is for a test that runs pods or creates namespaces.
+func RequirePods(t testing.TB) {
+	t.Helper()
+	if r := probeRootless(); r != nil {
+		SkipOrFail(t, "pods cannot run: "+r.Cause, r.Fix)
+	}
+}
+
+// RequireProgram returns the path of a program that the test needs.
+func RequireProgram(t testing.TB, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		SkipOrFail(t, name+" is not installed", "install it, or add it to PATH")
+	}
+	return path
+}
+
+// IsRoot reports whether this is the machine's root, and not that of a user namespace.
+func IsRoot() bool { return os.Geteuid() == 0 && !hostcheck.IsInUserNamespace() }
+
+// RequireRoot skips the test for other users, even with CI set.
+func RequireRoot(t testing.TB) {
+	t.Helper()
+	if !IsRoot() {
+		skip(t, "not running as root", "run the tests as root")
+	}
+}
+
+// RequireRepeats is for a test that only repeats others; see ShouldRepeat.
+func RequireRepeats(t testing.TB) {
+	t.Helper()
+	if !ShouldRepeat() {
+		t.Skip("repeats other tests: run 'make repeats'")
+	}
+}
+
+// ShouldRepeat reports whether tests are to run again as another user or in another set-up.
+func ShouldRepeat() bool { return os.Getenv("WRIT_REPEATS") != "" }
+
+// SkipOrFail ends a test that lacks something. reason and fix are one line each.
+func SkipOrFail(t testing.TB, reason, fix string) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf("%s; %s (without CI set, this test is skipped)", reason, fix)
+	}
+	skip(t, reason, fix)
+}
+
+func skip(t testing.TB, reason, fix string) {
+	t.Helper()
+	t.Attr("skip-reason", reason)
+	t.Attr("skip-fix", fix)
+	t.Skipf("%s; %s", reason, fix)
+}
