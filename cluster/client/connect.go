@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // kubectl's auth providers
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
@@ -52,8 +53,8 @@ func (c *Connection) String() string {
 }
 
 // Connect creates a client from a kubeconfig, as kubectl does, including support for
-// exec plugins. It is [OpenKubeconfig] followed by [Kubeconfig.Connect], and sends no
-// request.
+// exec plugins and OIDC. It is [OpenKubeconfig] followed by [Kubeconfig.Connect], and
+// sends no request.
 func Connect(o ConnectOptions) (*Connection, error) {
 	k, err := OpenKubeconfig(o.Kubeconfig)
 	if err != nil {
@@ -139,7 +140,9 @@ func (k *Kubeconfig) Contexts() []Context {
 // empty. In a pod without ~/.kube/config, it uses the pod's service account.
 func (k *Kubeconfig) Connect(context string) (*Connection, error) {
 	context = cmp.Or(context, currentContext(k.config))
-	var loader clientcmd.ClientConfig = clientcmd.NewNonInteractiveClientConfig(*k.config, context, &clientcmd.ConfigOverrides{}, nil)
+	// An auth provider saves refreshed tokens here. The old refresh token may no longer be valid.
+	files := &clientcmd.ClientConfigLoadingRules{Precedence: k.files}
+	var loader clientcmd.ClientConfig = clientcmd.NewNonInteractiveClientConfig(*k.config, context, &clientcmd.ConfigOverrides{}, files)
 	if context == "" && clientcmdapi.IsConfigEmpty(k.config) && k.String() == clientcmd.RecommendedHomeFile {
 		loader = clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{}, &clientcmd.ConfigOverrides{})
 	} else if _, _, err := resolveContext(k.config, context); err != nil {

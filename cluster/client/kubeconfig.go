@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/clientcmd"
@@ -105,6 +106,8 @@ func resolveContext(config *clientcmdapi.Config, name string) (*clientcmdapi.Clu
 	case cluster == nil:
 		return nil, nil, fmt.Errorf("cluster %q is not defined", context.Cluster)
 	case context.AuthInfo == "":
+		user = clientcmdapi.NewAuthInfo()
+	case user == nil && !strings.HasPrefix(cluster.Server, "https://"): // as for kubectl proxy, which needs no user
 		user = clientcmdapi.NewAuthInfo()
 	case user == nil:
 		return nil, nil, fmt.Errorf("user %q is not defined", context.AuthInfo)
