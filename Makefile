@@ -1,12 +1,17 @@
 # Writ's developer commands. .ci/run lists those that CI runs.
 #
-# All but race and dist use Go's default flags, like `go run`, so that they share
+# All but race, dist and windows use Go's default flags, like `go run`, so that they share
 # one build cache. Another flag (-trimpath, CGO_ENABLED=0) recompiles the whole tree.
 
 GO       ?= go
 BIN      := $(CURDIR)/bin
 PACKAGES ?= ./...
 export GOFLAGS := -buildvcs=false $(GOFLAGS)
+
+# With fewer collections, compiling, linking and linting take less CPU time. Benchmarks keep the default.
+ifeq ($(filter bench% up,$(MAKECMDGOALS)),)
+export GOGC ?= 400
+endif
 
 .PHONY: build
 build: ## Build bin/writ.
@@ -35,14 +40,34 @@ findPackages = $(sort $(dir $(addprefix ./,$(shell git grep -lE --untracked '^fu
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))
 # The longest packages start first, so that they do not end alone.
 ALL_BUT_SYSTEM = ./cmd/writ ./cluster/apiserver ./nodeagent $(filter-out %/$(SYSTEM_PACKAGE),$(shell $(GO) list ./...))
-# 'make lint' vets.
-GO_TEST = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -timeout 40m
+# 'make lint' vets. nodeagent/testenv explains WRIT_TEST_RUN.
+GO_TEST = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" WRIT_TEST_RUN="$$(date) $$$$" \
+  $(GO) run .ci/tools/testreport/main.go $(GO) test -json -vet=off -timeout 40m
 
 .PHONY: test
-test: kubectl ## Run the tests, except those of 'make system'.
+test: kubectl ## Run the tests that need no other target's set-up.
 	@$(GO_TEST) -p $(JOBS) -parallel $(JOBS) -skip '$(SYSTEM)' $(if $(filter ./...,$(PACKAGES)),$(ALL_BUT_SYSTEM),$(PACKAGES))
-	@echo "Left out: the containerd, multi-node and kill tests (make system)."
-	@echo "Also not part of this target: the shop on one and three nodes (make shop), server faults (make faults), the postgres and redis classes (make classes), Kubernetes (make kube), other tools (make tools)."
+
+.PHONY: full
+full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
+	WRIT_FULL=1 .ci/run --no-limit
+	CI=true $(MAKE) faults race test-install fuzz conformance
+	env -u CI $(MAKE) restricted windows
+
+.PHONY: restricted
+restricted: ## Run 'make test' as on a machine that forbids user namespaces.
+	.ci/restricted.sh $(MAKE) test
+
+.PHONY: windows
+windows: ## Run the client's tests under Wine (needs root, Debian and mmdebstrap).
+	.ci/windows.sh $(filter-out ./...,$(PACKAGES))
+
+# client-go's clientset takes minutes to compile, so the files that need it have a build tag.
+CLIENTSET_FILES = $(shell git grep -lE --untracked '^//go:build clientset' -- '*_test.go')
+CLIENTSET_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p' $(CLIENTSET_FILES) | paste -sd '|' -)
+.PHONY: clientset
+clientset: kubectl ## Test with client-go's clientset, informers and elector, and check the generated schemas.
+	$(GO_TEST) -tags clientset -run '^($(CLIENTSET_TESTS))$$' $(sort $(dir $(addprefix ./,$(CLIENTSET_FILES))))
 
 .PHONY: system
 system: kubectl ## Run the containerd, multi-node and kill tests (containerd needs root).
@@ -51,10 +76,15 @@ system: kubectl ## Run the containerd, multi-node and kill tests (containerd nee
 	@[ "$$(id -u)" = 0 ] && command -v containerd >/dev/null && command -v runc >/dev/null || \
 	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
 
-# bin/writ-COMMIT is the binary of a commit.
+# bin/writ-COMMIT is the binary of a commit. It is installed as the CI templates do it, but from
+# this repository, so that their tests find it compiled.
+MODULE := github.com/writ-dev/writ
 $(BIN)/writ-%:
-	src=$@.src.$$$$; mkdir -p $$src && git archive $* | tar -x -C $$src && \
-	  $(GO) -C $$src build -o built ./cmd/writ && mv $$src/built $@; status=$$?; rm -rf $$src; exit $$status
+	mkdir -p $@.src && git archive $* go.mod go.sum | tar -x -C $@.src
+	cd $@.src && $(GO) mod download && $(GO) mod graph >/dev/null
+	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0='url.file://$(CURDIR).insteadOf' GIT_CONFIG_VALUE_0=https://$(MODULE) GIT_ALLOW_PROTOCOL=file \
+	  GONOPROXY=$(MODULE) GOPROXY=off GOSUMDB=off GOBIN=$@.src $(GO) install $(MODULE)/cmd/writ@$$(git rev-parse '$*^{commit}')
+	mv $@.src/writ $@ && rm -r $@.src
 
 # The test that runs each directory of cmd/writ/testdata; % is a script's name.
 RUN.script  := TestScripts/^%$$
@@ -77,7 +107,7 @@ RELEASE ?= 9bdf54c
 RELEASED := $(if $(shell git cat-file -t $(RELEASE) 2>/dev/null),$(BIN)/writ-$(RELEASE))
 .PHONY: released
 released: $(RELEASED)
-	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release. This shallow clone lacks its commit."
+	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release, and the CI templates. This shallow clone lacks its commit."
 
 .PHONY: script script-released
 script: kubectl ## Run one script of cmd/writ/testdata, such as SCRIPT=apply/gate.
@@ -92,7 +122,7 @@ apidiff: ## Check that the exported Go API of the last release still exists.
 
 .PHONY: operator
 operator: build ## Run an operator made with controller-runtime against a server.
-	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -timeout 5m ./...
+	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -vet=off -timeout 5m ./...
 
 SHOP_IMAGES := cmd/writ/testdata/shop/images
 $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
@@ -100,30 +130,28 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 
 .PHONY: shop
 shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap, containerd and Alertmanager).
-	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m -run TestShop ./cmd/writ
+	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -run TestShop ./cmd/writ
 
 # Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
 CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin)
 .PHONY: classes
 classes: ## Restart, kill and rotate the postgres and redis classes (needs Linux, PostgreSQL, Redis and BusyBox).
-	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
+	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -vet=off -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
 
 .PHONY: faults
 faults: ## Kill, pause and partition servers, cut their power (needs root), and check the histories.
-	WRIT_FAULTS=2m $(GO) test -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults|TestPowerFaults' -v ./cmd/writ
+	WRIT_FAULTS=2m $(GO) test -vet=off -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults|TestPowerFaults' -v ./cmd/writ
 
 .PHONY: soak
 soak: ## The same with 1,000 faults.
-	WRIT_FAULTS=1000 $(GO) test -count=1 -timeout 2h -run 'TestFaults$$' -v ./cmd/writ
+	WRIT_FAULTS=1000 $(GO) test -vet=off -count=1 -timeout 2h -run 'TestFaults$$' -v ./cmd/writ
 
 RACE ?= ./cluster/store/... ./cluster/consensus/... ./cluster/registry ./cluster/apiserver ./cluster/controller ./cluster/controllers/... ./apply/gitsync ./nodeagent
 # These go through every kind, which takes minutes with the race detector.
 RACE_SKIP := ^Test(KubectlKinds|TenantsStayApart)$$
-.PHONY: race race-build
+.PHONY: race
 race: kubectl ## Test the control plane, sync and the agent with the race detector (needs gcc).
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -vet=off -timeout 20m -skip '$(RACE_SKIP)' $(RACE)
-race-build:
-	$(GO) test -race -vet=off -exec true $(RACE) >/dev/null
+	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -race -tags clientset -vet=off -timeout 20m -skip '$(RACE_SKIP)' $(RACE)
 
 FUZZTIME ?= 5s
 .PHONY: fuzz
@@ -132,15 +160,16 @@ fuzz: ## Run every fuzz target for FUZZTIME; FUZZ=REGEXP selects by file or name
 
 .PHONY: docs
 docs: ## Regenerate the CLI, field and library references.
-	WRIT_UPDATE=1 $(GO) test -count=1 -run ReferenceIsCurrent ./cmd/writ/internal/cli
+	WRIT_UPDATE=1 $(GO) test -vet=off -count=1 -run ReferenceIsCurrent ./cmd/writ/internal/cli
 	$(GO) run ./cmd/writ docs std --out docs/library.md
 
 .PHONY: lint
-lint: ## gofmt, go vet and staticcheck.
+lint: ## gofmt, go vet, staticcheck, and the versions of shared modules.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
-	$(GO) vet $(PACKAGES)
-	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
-	$(GO) tool -modfile=.ci/tools/go.mod staticcheck $(PACKAGES)
+	.ci/modules.sh
+	$(GO) vet -tags clientset $(PACKAGES)
+	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport
+	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags clientset $(PACKAGES)
 
 TOOLS := $(BIN)/tools/bin
 $(TOOLS)/helm:
@@ -168,11 +197,8 @@ test-install: dist ## Install from an archive and with go install, and run a new
 	.ci/test-install.sh $(BIN)/dist
 
 .PHONY: templates
-templates: ## Run the CI templates on a new project, with the version that they install.
-	@mkdir -p $(BIN)/pinned; version=$$(awk '$$1 == "WRIT_VERSION:" {print $$2}' examples/review/github.yaml); \
-	  if git cat-file -e $$version; then git archive $$version go.mod go.sum | tar -x -C $(BIN)/pinned && cd $(BIN)/pinned && $(GO) mod download && $(GO) mod graph >/dev/null; \
-	  else echo "Skipped: the CI templates. This shallow clone lacks the commit that they install."; fi
-	WRIT_TEMPLATES=1 $(GO) test -count=1 -timeout 20m -run TestTemplate ./cmd/writ
+templates: released $(TOOLS)/helm ## Run the CI templates on a new project, with the version that they install.
+	WRIT_TEMPLATES=1 WRIT_TOOLS=$(TOOLS) $(GO) test -vet=off -count=1 -timeout 20m -run TestTemplate ./cmd/writ
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
 # else one built from its module.
@@ -190,7 +216,7 @@ $(KUBE)/etcd:
 $(KUBE)/kube-%:
 	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-$*
 
-TEST_KUBE = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -count=1 -timeout 20m ./cmd/writ
+TEST_KUBE = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m ./cmd/writ
 
 .PHONY: kube
 kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver $(KUBE)/kube-controller-manager ## Test against a Kubernetes control plane built from source.
@@ -261,10 +287,14 @@ $(TOOLS)/node_modules: | $(TOOLS)/helm
 $(TOOLS)/jb: | $(TOOLS)/helm
 	GOBIN=$(TOOLS) $(GO) install github.com/jsonnet-bundler/jsonnet-bundler/cmd/jb@v0.6.0
 
+# The programs of 'make tools' and 'make kube-node' that are built from source.
+.PHONY: test-programs
+test-programs: $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(NODE)/bin/netpol
+
 .PHONY: tools
 tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb nvim node_modules) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser, Prometheus, Neovim and a DAP client (needs micromamba, npm and Debian's prometheus).
 	WRIT_TOOLS=$(TOOLS) WRIT_KUBE=$(PREBUILT)/bin WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" \
-	  $(GO) test -count=1 -timeout 20m -run TestTools $$(git grep -l '^func TestTools' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+	  $(GO) test -vet=off -count=1 -timeout 20m -run TestTools $$(git grep -l '^func TestTools' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
 .PHONY: bench-check
 bench-check: $(TOOLS)/helm ## Measure writ check beside kustomize and kubeconform (needs micromamba).

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -101,7 +102,7 @@ spec:
 // empty. The documents of every kind are changed at random, applied over what
 // was there before, and planned again.
 func FuzzPlanAfterApply(f *testing.F) {
-	for seed := range uint64(4) {
+	for seed := range testenv.ChooseRounds(1, 4) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, seed uint64) {

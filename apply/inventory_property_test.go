@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -58,7 +59,7 @@ func (c *interrupter) Transact(ctx context.Context, t api.Transaction) (*api.Tra
 // Whatever was interrupted before, an apply leaves an empty plan, and a delete leaves nothing.
 func TestInventoryFollowsStages(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(40) {
+	for seed := range testenv.ChooseRounds(10, 40) {
 		check := func(t *testing.T) {
 			w, r := newWorld(t), rand.New(rand.NewPCG(seed, 0))
 			run := func(p *apply.Plan, b *render.Bundle, commits int) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -35,6 +36,7 @@ func generateRelease(t *testing.T, megabytes int) *render.Bundle {
 }
 
 func TestLargeReleaseFits(t *testing.T) {
+	testenv.RequireFull(t)
 	w, b := newWorld(t), generateRelease(t, 21)
 	w.apply(b)
 	recorded, err := w.history()[0].LoadBundle(t.Context())
@@ -47,6 +49,7 @@ func TestLargeReleaseFits(t *testing.T) {
 }
 
 func TestSizeLimitAtPlanTime(t *testing.T) {
+	testenv.RequireFull(t)
 	_, err := apply.Compute(t.Context(), newWorld(t).user, generateRelease(t, 30), apply.Options{Release: "app"})
 	if err == nil || !strings.Contains(err.Error(), "the limit is 56 MiB") {
 		t.Errorf("got %v, want an error that names the limit", err)

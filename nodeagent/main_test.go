@@ -43,7 +43,7 @@ const appImage = "writ/app:latest"
 // scratch is what TestMain prepares: the app's image.
 var scratch string
 
-// TestMain runs the tests as they are and, in root's 'make repeats', once more as
+// TestMain runs the tests as they are and, in root's 'make full', once more as
 // nobody. Without root they run in a user namespace.
 func TestMain(m *testing.M) {
 	sandbox.Init()
@@ -86,7 +86,7 @@ func runAll(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	code = m.Run()
-	if !testenv.IsRoot() || !testenv.ShouldRepeat() {
+	if !testenv.IsRoot() || !testenv.IsFull() {
 		return code, nil
 	}
 	fmt.Println("once more as nobody:")

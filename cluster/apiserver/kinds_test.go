@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // sampleBodies has the fields of a valid object, by kind.
@@ -68,11 +69,16 @@ func sampleBodies() map[string]string {
 func TestKubectlKinds(t *testing.T) {
 	t.Parallel()
 	k, bodies := start(t).kubectl(t), sampleBodies()
+	testedGroups := map[string]bool{}
 	for _, kind := range api.Kinds {
 		if kind.Kind == api.DependencyKind.Kind {
 			continue // last: it needs a consumer
 		}
-		testKind(t, k, kind, bodies)
+		// The first kind of each group stands for the others, except in a full run.
+		if testenv.IsFull() || !testedGroups[kind.Group] {
+			testKind(t, k, kind, bodies)
+		}
+		testedGroups[kind.Group] = true
 	}
 	k.run(t, manifest(api.Deployment, bodies), "apply", "-f", "-")
 	testKind(t, k, api.DependencyKind, bodies)

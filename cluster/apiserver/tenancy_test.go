@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/rbac"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // servedResources has every served resource with its subresources. Before adding
@@ -329,7 +330,7 @@ func TestTenantsStayApart(t *testing.T) {
 	}
 	revision := h.registry.Revision()
 	for _, role := range rbac.DefaultRoles() {
-		for _, pair := range tenants {
+		for _, pair := range tenants[:testenv.ChooseRounds(1, 2)] {
 			t.Run(pair[0]+"/"+role.Name, func(t *testing.T) {
 				transport := &http.Transport{TLSClientConfig: h.userTLS(t, pair[0]+"-"+role.Name)}
 				defer transport.CloseIdleConnections()

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -30,7 +31,9 @@ func TestAgreement(t *testing.T) {
 	compareTargets(t, startWritServer(t), 2)
 }
 
-func TestKubeAgreement(t *testing.T) { compareTargets(t, startKubernetes(t), 6) }
+func TestKubeAgreement(t *testing.T) {
+	compareTargets(t, startKubernetes(t), testenv.ChooseRounds(2, 6))
+}
 
 func compareTargets(t *testing.T, kubeconfig string, seeds uint64) {
 	if n, err := strconv.ParseUint(os.Getenv("WRIT_TEST_SEEDS"), 10, 64); err == nil {

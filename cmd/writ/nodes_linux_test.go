@@ -243,6 +243,7 @@ func countNetwork(t *testing.T, path string) map[string]int {
 }
 
 func TestTwoHundredPodsLeaveNothing(t *testing.T) {
+	testenv.RequireFull(t)
 	if !enterContainerdLab(t) {
 		return
 	}

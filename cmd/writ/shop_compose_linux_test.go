@@ -4,10 +4,13 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // TestShopCompose imports a Compose file and runs it with real nginx, PostgreSQL and Redis.
 func TestShopCompose(t *testing.T) {
+	testenv.RequireFull(t)
 	t.Parallel()
 	parts := findShopParts(t)
 	if !enterIsolatedNetwork(t) {

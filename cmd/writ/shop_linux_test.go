@@ -16,6 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // mirror is the registry's address in the isolated network.
@@ -47,6 +49,9 @@ func TestShop(t *testing.T) {
 		{"production", "production", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "root" || c.name == "production" { // these repeat the rootless run
+				testenv.RequireFull(t)
+			}
 			env := map[string]string{"WRIT_REGISTRY_MIRRORS": "*=" + mirror, "OWNER": c.uid + ":" + c.uid}
 			if c.uid != "0" {
 				env["RUN"] = "setpriv --clear-groups --reuid=" + c.uid + " --regid=" + c.uid

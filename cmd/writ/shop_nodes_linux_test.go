@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // startShopLoad requests the orders through the Ingress until stop is called,
@@ -71,6 +73,7 @@ func (c *labCluster) moveStateless() {
 }
 
 func TestShopOnThreeNodes(t *testing.T) {
+	testenv.RequireFull(t)
 	t.Parallel()
 	parts := findShopParts(t)
 	if !enterContainerdLab(t) {
@@ -117,6 +120,7 @@ func TestShopOnThreeNodes(t *testing.T) {
 }
 
 func TestShopSurvivesItsLeader(t *testing.T) {
+	testenv.RequireFull(t)
 	t.Parallel()
 	parts := findShopParts(t)
 	if !enterContainerdLab(t) {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // randomTree is a repository of mixed programs. Each manifest is a ConfigMap of its own.
@@ -72,10 +74,11 @@ func generateTree(random *rand.Rand, layouts []treeLayout) *randomTree {
 
 func TestEveryManifestOfATreeCounts(t *testing.T) {
 	t.Parallel()
-	testRandomTrees(t, builtinLayouts, 3, os.Getenv("PATH"))
+	testRandomTrees(t, builtinLayouts, testenv.ChooseRounds(1, 3), os.Getenv("PATH"))
 }
 
 func TestToolsEveryManifestOfATreeCounts(t *testing.T) {
+	testenv.RequireFull(t)
 	tools := os.Getenv("WRIT_TOOLS")
 	if tools == "" {
 		t.Skip("set WRIT_TOOLS to a directory with helm and kustomize")

@@ -154,7 +154,7 @@ func TestLimits(t *testing.T) {
 		"greedy.jsonnet":   greedy,
 		"one/main.jsonnet": endless,
 		"one/b.libsonnet":  "1",
-		"hungry.jsonnet":   "std.length(std.join('', [std.repeat('x', 1000000) for i in std.range(1, 100000)]))",
+		"hungry.jsonnet":   "local kb = std.repeat('x', 1000); std.length(std.join('', [std.repeat(kb, 1000) for i in std.range(1, 100000)]))",
 	})
 	for _, c := range []struct {
 		entry, code, text string

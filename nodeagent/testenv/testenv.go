@@ -26,6 +26,7 @@ func CanRunPods() bool { return probeRootless() == nil }
 // RequirePods is for a test that runs pods or creates namespaces.
 func RequirePods(t testing.TB) {
 	t.Helper()
+	preventCaching()
 	if r := probeRootless(); r != nil {
 		SkipOrFail(t, "pods cannot run: "+r.Cause, r.Fix)
 	}
@@ -52,16 +53,24 @@ func RequireRoot(t testing.TB) {
 	}
 }
 
-// RequireRepeats is for a test that only repeats others; see ShouldRepeat.
-func RequireRepeats(t testing.TB) {
+// IsFull reports whether this is 'make full', which adds repeats and long tests.
+func IsFull() bool { return os.Getenv("WRIT_FULL") != "" }
+
+// RequireFull is for a test that takes long, or that repeats others in another set-up.
+func RequireFull(t testing.TB) {
 	t.Helper()
-	if !ShouldRepeat() {
-		t.Skip("repeats other tests: run 'make repeats'")
+	if !IsFull() {
+		t.Skip("WRIT_FULL is not set: run 'make full'")
 	}
 }
 
-// ShouldRepeat reports whether tests are to run again as another user or in another set-up.
-func ShouldRepeat() bool { return os.Getenv("WRIT_REPEATS") != "" }
+// ChooseRounds returns the number of rounds or seeds of a property test.
+func ChooseRounds(quick, full uint64) uint64 {
+	if IsFull() {
+		return full
+	}
+	return quick
+}
 
 // SkipOrFail ends a test that lacks something. reason and fix are one line each.
 func SkipOrFail(t testing.TB, reason, fix string) {
@@ -74,7 +83,12 @@ func SkipOrFail(t testing.TB, reason, fix string) {
 
 func skip(t testing.TB, reason, fix string) {
 	t.Helper()
+	preventCaching()
 	t.Attr("skip-reason", reason)
 	t.Attr("skip-fix", fix)
 	t.Skipf("%s; %s", reason, fix)
 }
+
+// preventCaching keeps go test from repeating this result after the machine has changed.
+// Its cache key has the variables that a test reads, and make changes this one in each run.
+func preventCaching() { _ = os.Getenv("WRIT_TEST_RUN") }

@@ -41,6 +41,7 @@ func TestContract(t *testing.T) {
 // without any rights. An ordinary user's own run of TestContract is just that,
 // so this test is for root.
 func TestContractAsNobody(t *testing.T) {
+	testenv.RequireFull(t)
 	testenv.RequirePods(t)
 	if os.Getenv(reentered) != "" || os.Getuid() != 0 {
 		t.Skip("this run is already one of an ordinary user in a user namespace")

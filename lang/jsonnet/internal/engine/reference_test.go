@@ -22,6 +22,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 var (
@@ -201,17 +202,17 @@ func TestUpstreamPrograms(t *testing.T) {
 	requireShares(t, verdicts, 0.5, 0.01)
 }
 
-// countRounds is n, or WRIT_ROUNDS for a longer search.
-func countRounds(n int) int {
+// countRounds returns the size of a random search. WRIT_ROUNDS overrides it.
+func countRounds() int {
 	if more, err := strconv.Atoi(os.Getenv("WRIT_ROUNDS")); err == nil {
 		return more
 	}
-	return n
+	return int(testenv.ChooseRounds(400, 1500))
 }
 
 func TestRandomPrograms(t *testing.T) {
 	verdicts := map[verdict]int{}
-	for seed := range countRounds(1500) {
+	for seed := range countRounds() {
 		source := (&generator{Rand: rand.New(rand.NewPCG(uint64(seed), 1))}).generateProgram()
 		verdicts[parseSubject(t, source).compare(t, source)]++
 	}
@@ -222,7 +223,7 @@ func TestRandomPrograms(t *testing.T) {
 // stack frames when they are evaluated.
 func TestRandomStdCalls(t *testing.T) {
 	verdicts := map[verdict]int{}
-	m, rounds := New(Options{}), countRounds(1500)
+	m, rounds := New(Options{}), countRounds()
 	m.begin(t.Context(), Program{}, lang.DefaultStack, 1<<30)
 	for _, member := range m.getStd().top.members {
 		fn, ok := m.force(member.ready).data.(*function)

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
+)
+
+// TestSkipsWherePodsCannotRun runs a test and a script without user namespaces.
+// 'make restricted' does so with all of 'make test'.
+func TestSkipsWherePodsCannotRun(t *testing.T) {
+	t.Parallel()
+	testenv.RequirePods(t)
+	self, err := os.Executable()
+	must(t, err)
+
+	for ci, result := range map[string]string{"": "SKIP", "true": "FAIL"} {
+		cmd := exec.CommandContext(t.Context(), "../../.ci/restricted.sh", self, "-test.v", "-test.run=^TestOutside$|^TestScripts$/^rolling$")
+		cmd.Env = append(os.Environ(), "CI="+ci)
+		out, err := cmd.CombinedOutput()
+		if (err != nil) != (result == "FAIL") {
+			t.Errorf("CI=%s: got error %v", ci, err)
+		}
+
+		for _, want := range []string{result + ": TestOutside", result + ": TestScripts/rolling", "user.max_user_namespaces is 0", "sudo sysctl -w"} {
+			if !strings.Contains(string(out), want) {
+				t.Errorf("CI=%s: the output lacks %q:\n%s", ci, want, out)
+			}
+		}
+	}
+}
