@@ -25,12 +25,13 @@ func releasedScripts(t *testing.T, env map[string]string, names ...string) tests
 		params.Files = append(params.Files, filepath.Join("testdata", "released", name+".txtar"))
 	}
 	params.Cmds["redate"] = redateCertificates
+	params.Cmds["simulatepods"] = simulatePods
 	return params
 }
 
 func TestReleasedBackup(t *testing.T) {
 	t.Parallel()
-	testscript.Run(t, releasedScripts(t, nil, "backup"))
+	testscript.Run(t, releasedScripts(t, nil, "backup", "backup_volumes", "images"))
 }
 
 var recordScripts = []string{"record_rollback", "record_prune"}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+)
+
+var resumeScripts = []string{"waves", "workflow", "canary_promote", "canary_rollback"}
+
+// TestReleasedResume finishes the applies and runs in which release 9bdf54c was killed.
+// Each script describes its part of the fixture, and restores a server of its own from
+// releases.backup, which that release wrote after its only node had been deleted.
+func TestReleasedResume(t *testing.T) {
+	t.Parallel()
+
+	env := map[string]string{"TARGET": "writ"}
+	testscript.Run(t, releasedScripts(t, env, resumeScripts...))
+}
+
+// TestKubeReleasedResume does the same on Kubernetes. The dump has what kube-apiserver
+// stored for the scripts' namespaces with --storage-media-type=application/json, except
+// for Events and the canaries' pods. Those would end the hold after being ready for a year.
+func TestKubeReleasedResume(t *testing.T) {
+	bin := os.Getenv("WRIT_KUBE")
+	if bin == "" {
+		t.Skip("WRIT_KUBE is not set: run 'make kube-prebuilt'")
+	}
+
+	// The controllers start last, so that they never see an object without its owner.
+	kubeconfig := kubernetes(t, bin)
+	loadEtcd(t, filepath.Join(filepath.Dir(kubeconfig), etcdURLFile), "testdata/released/9bdf54c-etcd.jsonl")
+	startControllerManager(t, bin, kubeconfig)
+
+	env := map[string]string{"KUBECONFIG": kubeconfig, "TARGET": "kube"}
+	testscript.Run(t, releasedScripts(t, env, resumeScripts...))
+}
+
+// simulatePods stands in for a node. Until the script ends, it moves the pending pods
+// of a namespace to a phase. Running pods are also ready.
+//
+//	simulatepods shop Succeeded
+func simulatePods(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) != 2 || neg {
+		ts.Fatalf("usage: simulatepods NAMESPACE PHASE")
+	}
+
+	c, err := client.FromKubeconfig(ts.Getenv("KUBECONFIG"))
+	ts.Check(err)
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var worker sync.WaitGroup
+	worker.Go(func() {
+		for ctx.Err() == nil {
+			_ = advancePendingPods(ctx, c, args[0], corev1.PodPhase(args[1])) // the next round retries
+			time.Sleep(200 * time.Millisecond)
+		}
+	})
+
+	ts.Defer(func() {
+		cancel()
+		worker.Wait()
+		c.Close()
+	})
+}
+
+func advancePendingPods(ctx context.Context, c *client.Client, namespace string, phase corev1.PodPhase) error {
+	list, err := c.List(ctx, api.Pod, api.ListOptions{Namespace: namespace, FieldSelector: "status.phase=Pending"})
+	if err != nil {
+		return err
+	}
+
+	for _, item := range list.Items {
+		pod, err := api.Decode[corev1.Pod](item)
+		if err != nil {
+			return err
+		}
+
+		pod = pod.DeepCopy()
+		pod.Status.Phase = phase
+		if phase == corev1.PodRunning {
+			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()}}
+		}
+
+		updated, err := api.Encode(api.Pod, pod)
+		if err != nil {
+			return err
+		}
+		if _, err := c.UpdateStatus(ctx, updated); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
