@@ -85,7 +85,7 @@ func TestShopOnThreeMachines(t *testing.T) {
 	// The databases stay on n1, and the rest is spread over n2 and n3.
 	m.startServerOn("n1", "released/writ")
 	m.join("n1", "released/writ")
-	m.runOnPath(copyReleasedShop(t), "released/writ", "apply", "-y", "--timeout=7m")
+	m.runOnPath("../../examples/shop", "released/writ", "apply", "-y", "--timeout=7m")
 	m.join("n2", "released/writ")
 	m.join("n3", "released/writ")
 	load, stop := startOrderLoad(t, addresses)
@@ -125,12 +125,6 @@ func TestShopOnThreeMachines(t *testing.T) {
 	if now, _ := strconv.Atoi(m.await(`"views":(\d+)`, curl)); now <= views {
 		t.Errorf("Redis had counted %d views before the backup, and counts %d", views, now)
 	}
-}
-
-// copyReleasedShop returns the shop as the released version can render it.
-func copyReleasedShop(t *testing.T) string {
-	newer := regexp.MustCompile(`(?s)\tmetrics: .*?\n}\n.*?\nreport: .*?\n}\n`)
-	return copyShop(t, func(text string) string { return newer.ReplaceAllString(text, "}\n") })
 }
 
 func (m *machines) upgradeRelease(load *orderLoad) {
