@@ -21,6 +21,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func admitAll(http.ResponseWriter, *http.Request) bool { return true }
@@ -48,6 +49,7 @@ func wantImages(t *testing.T, store *image.Store, present map[string]bool) {
 }
 
 func TestImageGCRemovesIdleImages(t *testing.T) {
+	testenv.RequirePods(t)
 	c := &cluster{t: t, dir: t.TempDir(), imageDir: t.TempDir(), stop: func() {}}
 	c.serveImage(admitAll)
 	store, err := image.Open(c.imageDir)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const otherUser = 61234
@@ -108,9 +110,10 @@ func TestOutputToOpenFile(t *testing.T) {
 }
 
 func enterUserDir(t *testing.T) {
+	testenv.RequireRoot(t)
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.Mkdir("user", 0o700), os.Chown("user", otherUser, otherUser)); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root")
+	if err := errors.Join(os.Mkdir("user", 0o700), os.Chown("user", otherUser, otherUser)); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // serviceUser stands for the user of a systemd unit.
@@ -63,10 +65,9 @@ func (h daemonHome) start(uid int, command, text string) *exec.Cmd {
 const serveCommand = "exec writ server --listen 127.0.0.1:0 --data "
 
 func TestRootKeepsOwners(t *testing.T) {
+	testenv.RequireRoot(t)
 	h := newDaemonHome(t)
-	if err := os.Chown(h.dir, serviceUser, serviceUser); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	must(t, os.Chown(h.dir, serviceUser, serviceUser))
 	runAsRoot := func(command string) {
 		t.Helper()
 		if out, err := h.newCommand(0, "sh", "-ec", command).CombinedOutput(); err != nil {
@@ -101,9 +102,8 @@ func TestCrashIsRestarted(t *testing.T) {
 		t.Run(c.unit, func(t *testing.T) {
 			h := newDaemonHome(t)
 			if c.unit == "agent" {
-				if os.Geteuid() != 0 {
-					t.Skip("needs root, as the unit does")
-				}
+				testenv.RequirePods(t)
+				testenv.RequireRoot(t) // as the unit does
 				stopProcess(h.start(0, serveCommand+"data", "export KUBECONFIG"), syscall.SIGTERM)
 			}
 			cmd := h.start(os.Geteuid(), `ulimit -c "$(ulimit -H -c)"; `+c.command, c.started)

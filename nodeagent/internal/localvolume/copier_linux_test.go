@@ -22,6 +22,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func check(t testing.TB, errs ...error) {
@@ -69,7 +70,7 @@ func TestCopyKeepsEveryKindOfFile(t *testing.T) {
 		os.Symlink("../../outside", at("dir/up")), unix.Mkfifo(at("pipe"), 0o600), os.WriteFile(at("sparse"), []byte("head"), 0o600),
 		os.Truncate(at("sparse"), 16<<20), os.Chmod(at("dir"), 0o770|fs.ModeSetgid), os.Chtimes(at("dir/file"), time.Time{}, time.Unix(1e9, 123)))
 	_ = unix.Setxattr(at("dir/file"), "user.note", []byte("kept"), 0) // where the file system has them
-	if os.Geteuid() == 0 {
+	if testenv.IsRoot() {
 		check(t, os.Chown(at(long), 999, 70), os.Chmod(at(long), 0o755|fs.ModeSetuid), os.Lchown(at("absolute"), 5, 6))
 	}
 	stream := encodeVolume(nil, func(w io.Writer) error { _, _, err := packTree(w, from); return err })

@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/registrytest"
 	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func check(t *testing.T, err error) {
@@ -44,6 +45,7 @@ func TestEngineContract(t *testing.T) {
 }
 
 func TestManyAndRepeatedLayers(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	check(t, err)
 	var layers [][]byte

@@ -22,6 +22,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 type entry struct {
@@ -138,6 +139,7 @@ func runImage(t *testing.T, ref string, args ...string) string {
 }
 
 func TestLayersAreOneTree(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)
@@ -154,6 +156,7 @@ func TestLayersAreOneTree(t *testing.T) {
 // TestLinksStayInside starts an image whose links point at the host from where
 // the runtime makes directories and mounts.
 func TestLinksStayInside(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)
@@ -172,6 +175,7 @@ func TestLinksStayInside(t *testing.T) {
 }
 
 func TestImageUser(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/runtime"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // playRole is what this program does when a test starts it for a purpose.
@@ -200,6 +201,7 @@ func openFiles(t *testing.T) int {
 }
 
 func TestNothingIsLeft(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)
@@ -253,6 +255,7 @@ func TestNothingIsLeft(t *testing.T) {
 // TestDiesWithParent kills a program that runs containers, in a way that it
 // cannot notice.
 func TestDiesWithParent(t *testing.T) {
+	testenv.RequirePods(t)
 	store, err := probeStore()
 	if err != nil {
 		t.Fatal(err)
