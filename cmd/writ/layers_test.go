@@ -167,7 +167,7 @@ nodeagent/runtime/internal/cgroup:
 nodeagent/runtime/internal/logger: nodeagent/image nodeagent/logs nodeagent/runtime nodeagent/runtime/internal/cgroup
 nodeagent/runtime/internal/registrytest: nodeagent/image nodeagent/runtime
 nodeagent/runtime/internal/setup: cluster/podsecurity nodeagent/image nodeagent/runtime
-nodeagent/image: cluster/atomicfile
+nodeagent/image: cluster/atomicfile nodeagent/internal/hostcheck
 nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
 nodeagent/internal/ingress: cluster/api
 nodeagent/internal/relay:

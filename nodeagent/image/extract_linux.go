@@ -14,6 +14,8 @@ import (
 
 	ctrarchive "github.com/containerd/containerd/v2/pkg/archive"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 // Whiteout file names of the OCI image spec.
@@ -71,8 +73,8 @@ func (a *layerApplier) filterEntry(h *tar.Header) (bool, error) {
 	if !a.canChown(-1, h.Gid) {
 		h.Gid, h.Mode = os.Getegid(), h.Mode&^unix.S_ISGID
 	}
-	if h.Typeflag == tar.TypeDir && os.Geteuid() != 0 {
-		h.Mode |= 0o700 // Only root can fill a read-only directory.
+	if h.Typeflag == tar.TypeDir && !hostcheck.HasCapability(unix.CAP_DAC_OVERRIDE) {
+		h.Mode |= 0o700 // A read-only directory could not be filled.
 	}
 	maps.DeleteFunc(h.PAXRecords, func(key, _ string) bool {
 		name, ok := strings.CutPrefix(key, "SCHILY.xattr.")
@@ -98,7 +100,7 @@ func (a *layerApplier) canChown(uid, gid int) bool {
 func (a *layerApplier) keepsXattr(name string) bool {
 	switch name {
 	case "security.capability":
-		return os.Geteuid() == 0
+		return hostcheck.HasCapability(unix.CAP_SETFCAP)
 	case "system.posix_acl_access", "system.posix_acl_default":
 		return a.canChown(1, 1)
 	}

@@ -24,6 +24,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 // archive makes a tar archive. Headers without a type are files of data.
@@ -112,7 +115,7 @@ func TestUnpack(t *testing.T) {
 	}
 	tree := root.Layers[0]
 	locked := os.FileMode(0o555)
-	if os.Geteuid() != 0 {
+	if !hostcheck.HasCapability(unix.CAP_DAC_OVERRIDE) {
 		locked = 0o755
 	}
 	for path, want := range map[string]string{

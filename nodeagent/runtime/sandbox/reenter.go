@@ -21,14 +21,7 @@ const reentered = "WRIT_USER_NAMESPACE"
 
 // Privileged tells whether this program has CAP_SYS_ADMIN in its user
 // namespace, without which there are no sandboxes.
-func Privileged() bool {
-	var data [2]unix.CapUserData
-	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-	if err := unix.Capget(&header, &data[0]); err != nil {
-		return false
-	}
-	return data[0].Effective&(1<<unix.CAP_SYS_ADMIN) != 0
-}
+func Privileged() bool { return hostcheck.HasCapability(unix.CAP_SYS_ADMIN) }
 
 // FindRestriction returns why pods cannot run here, even after Reenter, or nil if they
 // can. The program must call Init. Call it before Reenter: it does not check again in
