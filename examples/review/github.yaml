@@ -1,5 +1,5 @@
 # A GitHub Actions workflow that posts the manifest diff as a pull request comment.
-# Copy it to .github/workflows/writ.yaml, and set CONFIG to your project, or to ./... for a
+# Copy it to .github/workflows/writ-review.yaml, and set CONFIG to your project, or to ./... for a
 # Flux or Argo CD repository. GitHub's runners have helm and kustomize; install them on your own.
 name: writ
 on: pull_request

@@ -1,7 +1,7 @@
 # A GitLab template that posts the manifest diff as a merge request comment. Copy it to
-# .gitlab/writ.yaml, and add this to .gitlab-ci.yml:
+# .gitlab/writ-review.yaml, and add this to .gitlab-ci.yml:
 #
-#   include: {local: .gitlab/writ.yaml}
+#   include: {local: .gitlab/writ-review.yaml}
 #   workflow:
 #     rules:
 #     - if: $CI_PIPELINE_SOURCE == "merge_request_event"

@@ -22,6 +22,8 @@ import (
 	"fmt"
 	"slices"
 
+	networkingv1 "k8s.io/api/networking/v1"
+
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
@@ -252,9 +254,19 @@ func dependencies(documents []checked) []Finding {
 	return found
 }
 
-// unconnected warns, once, of NetworkPolicies among documents that declare nothing.
+// isAllowingPolicy reports whether d is a NetworkPolicy with a rule. One that only denies
+// agrees with having no Dependencies.
+func isAllowingPolicy(d render.Document) bool {
+	if !api.NetworkPolicy.Is(d.Object) {
+		return false
+	}
+	p, err := api.Decode[networkingv1.NetworkPolicy](d.Object)
+	return err == nil && len(p.Spec.Ingress)+len(p.Spec.Egress) > 0
+}
+
+// unconnected warns, once, of such policies among documents that declare nothing.
 func unconnected(documents []render.Document) []Finding {
-	first := slices.IndexFunc(documents, func(d render.Document) bool { return api.NetworkPolicy.Is(d.Object) })
+	first := slices.IndexFunc(documents, isAllowingPolicy)
 	if first < 0 || slices.ContainsFunc(documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) {
 		return nil
 	}

@@ -115,6 +115,10 @@ func (l *linter) project(ctx context.Context, p *project) error {
 	if p.Project == nil {
 		return nil
 	}
+	if l.hasOnlySettings(p) {
+		p.unknown = true
+		return nil
+	}
 	dir, err := fs.Sub(l.o.FS, p.dir)
 	if err != nil {
 		return err
@@ -138,6 +142,18 @@ func (l *linter) project(ctx context.Context, p *project) error {
 	v.unusedInputs()
 	v.sameEnvironments()
 	return nil
+}
+
+// hasOnlySettings reports whether a project file describes no program and has none beside
+// it, as at the top of a Flux repository.
+func (l *linter) hasOnlySettings(p *project) bool {
+	if path.Clean(p.Entry) != "." || len(p.Units)+len(p.Environments)+len(p.Inputs) > 0 {
+		return false
+	}
+	if _, err := render.Detect(l.o.FS, p.dir); err == nil {
+		return false
+	}
+	return !slices.ContainsFunc(l.names, func(name string) bool { return path.Dir(name) == p.dir && name != p.file() })
 }
 
 // survey is a look at a project as a whole.

@@ -59,6 +59,7 @@ func resolveSubjects(c Config, paths []string, changed bool) ([]subject, diag.Li
 		switch {
 		case absErr != nil || name == "-":
 			r.addSubject(subject{path: name})
+		case changed && isCIFile(file):
 		case err == nil && info.Mode().IsRegular(), changed && (os.IsNotExist(err) || isBrokenLink(file)):
 			r.addFile(name, file, err == nil && info.Mode().IsRegular())
 		case !changed || !isInAuxiliary(name) && detectLanguage(file) != "": // Git lists submodules too
@@ -66,6 +67,13 @@ func resolveSubjects(c Config, paths []string, changed bool) ([]subject, diag.Li
 		}
 	}
 	return r.subjects, r.skipped
+}
+
+// isCIFile reports whether a file is a pipeline definition, or is beside Writ's CI template.
+// A writ.yaml there is that template, and not a project file.
+func isCIFile(file string) bool {
+	dir := filepath.ToSlash(filepath.Dir(file))
+	return strings.HasSuffix(dir, "/.github/workflows") || strings.HasSuffix(dir, "/.gitlab")
 }
 
 // addFile adds the subjects of a file, whose absolute path is file.

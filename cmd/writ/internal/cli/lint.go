@@ -30,7 +30,8 @@ To suppress a finding, add a comment on its line or the line above:
   mode: 0755 # writ:ignore OctalNumber as kubectl reads it
 For whole files, or formats without comments, use writ.yaml:
   lint: {ignore: [{rule: UnreadFile, files: [docs], reason: documentation examples}]}
-A reason is required. Unused suppressions are reported.
+A reason is required. Unused suppressions of lint rules are reported. lint.ignore also takes
+the codes of the warnings of 'writ check'.
 
 A project with a writ.yaml is also checked for unused files, unused inputs and identical
 environments. Without one, manifests next to a program that does not read them are
@@ -74,7 +75,7 @@ func (a *app) listRules(output string) error {
 		return a.ui.Encode(output, lint.Rules())
 	case "":
 		for _, r := range lint.Rules() {
-			fmt.Fprintf(a.out, "%-20s%s\n", r.Code, r.Text)
+			fmt.Fprintf(a.out, "%-21s %s\n", r.Code, r.Text)
 		}
 		return nil
 	}

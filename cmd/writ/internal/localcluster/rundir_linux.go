@@ -19,6 +19,8 @@ import (
 type runDir struct {
 	path string
 	lock *os.File
+	// namespace is that of the project's release, once it is known.
+	namespace string
 }
 
 // openRunDir creates and locks the run directory of a project, and clears stale contents.
@@ -45,7 +47,7 @@ func openRunDir(project string) (*runDir, error) {
 		return nil, fmt.Errorf("lock the project: %w", err)
 	}
 	if err := removeRunDir(path); err != nil {
-		return nil, fmt.Errorf("clear the run directory: %w", err)
+		return nil, fmt.Errorf("clear the run directory: %w; remove %s as root", err, path)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
 		return nil, fmt.Errorf("create the run directory: %w", err)

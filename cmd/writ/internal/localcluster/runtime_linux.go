@@ -3,6 +3,7 @@ package localcluster
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -42,6 +43,16 @@ func removeRunDir(dir string) error {
 	node := filepath.Join(dir, "node")
 	if err := containerd.Purge(context.Background(), node); err != nil && containerd.HasPods(node) {
 		return fmt.Errorf("remove the pods of %s: %w", dir, err)
+	}
+
+	// overlayfs leaves directories with mode 0, which only a privileged process can empty as they are.
+	if !sandbox.Privileged() {
+		_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+			if err == nil && e.IsDir() {
+				_ = os.Chmod(path, 0o700) // RemoveAll reports what remains
+			}
+			return nil
+		})
 	}
 	return os.RemoveAll(dir)
 }

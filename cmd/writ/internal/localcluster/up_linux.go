@@ -75,6 +75,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if err != nil {
 		return err
 	}
+	_, run.namespace = p.Release(e.Spec)
 	begin := time.Now()
 	quickstart.Stay()
 	ctx, fail := context.WithCancelCause(ctx)
@@ -255,7 +256,12 @@ func printAddresses(ctx context.Context, ui *terminal.Printer, c *client.Client,
 }
 
 func printUsage(ui *terminal.Printer, run *runDir) {
-	ui.Step("look", "writ get all · writ get refused · writ logs -f deployment/NAME")
+	flag := ""
+	if run.namespace != metav1.NamespaceDefault {
+		flag = " -n " + run.namespace
+	}
+
+	ui.Step("look", "writ get all%[1]s · writ get refused%[1]s · writ logs -f deployment/NAME%[1]s", flag)
 	ui.Step("kubectl", "export KUBECONFIG=%s", run.kubeconfig())
 	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
 }
