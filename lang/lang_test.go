@@ -15,6 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func TestCanonicalNumber(t *testing.T) {
@@ -237,9 +238,7 @@ func TestReaderOnDisk(t *testing.T) {
 		"inside": "sub/f", "outside": "../secret/s", "absolute": filepath.Join(dir, "secret", "s"),
 		"dir": "../secret", "loop": "loop",
 	} {
-		if err := os.Symlink(target, filepath.Join(dir, "module", link)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Symlink(t, target, filepath.Join(dir, "module", link))
 	}
 	root, err := os.OpenRoot(filepath.Join(dir, "module"))
 	if err != nil {

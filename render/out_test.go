@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func documents(t testing.TB, texts ...string) []Document {
@@ -84,9 +85,7 @@ func TestWriteDirIsCareful(t *testing.T) {
 		t.Error("an empty directory stays")
 	}
 	// Nor does a link.
-	if err := os.Symlink(filepath.Dir(dir), filepath.Join(dir, "m")); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Symlink(t, filepath.Dir(dir), filepath.Join(dir, "m"))
 	if _, err := WriteDir(dir, Output{}, documents(t, a, b)); err == nil {
 		t.Error("a link was followed out of the directory")
 	}

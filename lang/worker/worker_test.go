@@ -20,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/lang/jsonnet"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/lang/yaml"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func evaluators() map[string]lang.Evaluator {
@@ -243,12 +244,8 @@ func TestCancel(t *testing.T) {
 
 func TestOutsideOfRoot(t *testing.T) {
 	dir := module(t, map[string]string{"secret.json": "1", "mod/ok.cue": "a: 1\n"})
-	if err := os.Symlink("../secret.json", filepath.Join(dir, "mod", "link.json")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(filepath.Join(dir, "secret.json"), filepath.Join(dir, "mod", "abs.json")); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Symlink(t, "../secret.json", filepath.Join(dir, "mod", "link.json"))
+	testenv.Symlink(t, filepath.Join(dir, "secret.json"), filepath.Join(dir, "mod", "abs.json"))
 	if err := os.WriteFile(filepath.Join(dir, "mod", "link.jsonnet"), []byte("import 'link.json'"), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ package testenv
 import (
 	"os"
 	"os/exec"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -40,6 +41,22 @@ func RequireProgram(t testing.TB, name string) string {
 		SkipOrFail(t, name+" is not installed", "install it, or add it to PATH")
 	}
 	return path
+}
+
+// Symlink creates a symbolic link. It skips the test on Windows without the privilege
+// for that, and under Wine, which reports success but creates nothing.
+func Symlink(t testing.TB, target, link string) {
+	t.Helper()
+	err := os.Symlink(target, link)
+	if err == nil {
+		_, err = os.Lstat(link)
+	}
+
+	if err != nil && runtime.GOOS == "windows" {
+		SkipOrFail(t, "cannot create a symlink: "+err.Error(), "use Windows in Developer Mode")
+	} else if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // IsRoot reports whether this is the machine's root, and not that of a user namespace.

@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/jsonnet"
 	"github.com/writ-dev/writ/lang/yaml"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render/cache"
 )
 
@@ -143,7 +144,7 @@ func TestNoStaleResult(t *testing.T) {
 	jsonnetIn := lang.Program{Entry: "main.jsonnet", Inputs: map[string]string{"env": "a"}}
 	moveOut := func(m *tree, name, to string) { // and leave a link
 		m.must(os.Rename(m.path(name), to))
-		m.must(os.Symlink(to, m.path(name)))
+		testenv.Symlink(m.t, to, m.path(name))
 	}
 	type change struct {
 		name, language string
@@ -176,7 +177,7 @@ func TestNoStaleResult(t *testing.T) {
 			change: func(m *tree) {
 				m.write("other/b.cue", "package app\n\ny: 3\n")
 				m.must(os.Remove(m.path("app/b.cue")))
-				m.must(os.Symlink("../other/b.cue", m.path("app/b.cue")))
+				testenv.Symlink(m.t, "../other/b.cue", m.path("app/b.cue"))
 			}},
 		{name: "directory beside the program", language: "cue", files: cueProgram(), program: prog("app"), stays: true,
 			change: func(m *tree) { m.write("app/sub/x.txt", "x") }},
@@ -199,7 +200,7 @@ func TestNoStaleResult(t *testing.T) {
 		{name: "file that goes before a vendored one", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn,
 			change: func(m *tree) { m.write("v.libsonnet", "{ v: 'mine' }") }},
 		{name: "link that goes before a vendored one", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn,
-			change: func(m *tree) { m.must(os.Symlink("link.libsonnet.other", m.path("v.libsonnet"))) }},
+			change: func(m *tree) { testenv.Symlink(m.t, "link.libsonnet.other", m.path("v.libsonnet")) }},
 		{name: "external variable", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn, change: func(*tree) {},
 			again: lang.Program{Entry: "main.jsonnet", Inputs: map[string]string{"env": "b"}}},
 		{name: "import that is gone", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn,
@@ -215,14 +216,14 @@ func TestNoStaleResult(t *testing.T) {
 		{name: "directory that is a link out of the module now", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn,
 			change: func(m *tree) { moveOut(m, "vendor", filepath.Join(m.t.TempDir(), "a")) }},
 		{name: "link out of the module that goes before a vendored file", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn,
-			change: func(m *tree) { m.must(os.Symlink(filepath.Join(m.t.TempDir(), "v"), m.path("v.libsonnet"))) }},
+			change: func(m *tree) { testenv.Symlink(m.t, filepath.Join(m.t.TempDir(), "v"), m.path("v.libsonnet")) }},
 		{name: "package that is a link out of the module now", language: "cue", files: cueProgram(), program: prog("app"),
 			change: func(m *tree) { moveOut(m, "lib", filepath.Join(m.t.TempDir(), "a")) }},
 		{name: "directory that is a link to where it is now", language: "jsonnet", files: jsonnetProgram(), program: jsonnetIn, stays: true,
 			change: func(m *tree) {
 				moveOut(m, "vendor", m.path("moved"))
 				m.must(os.Remove(m.path("vendor")))
-				m.must(os.Symlink("moved", m.path("vendor")))
+				testenv.Symlink(m.t, "moved", m.path("vendor"))
 			}},
 		{name: "directory that became a file", language: "yaml", files: jsonnetProgram(), program: prog("yaml"),
 			change: func(m *tree) {
@@ -425,7 +426,7 @@ func TestLinkOutForTwo(t *testing.T) {
 	m.must(first.Close())
 	away := filepath.Join(t.TempDir(), "d")
 	m.must(os.Rename(m.path("d"), away))
-	m.must(os.Symlink(away, m.path("d")))
+	testenv.Symlink(m.t, away, m.path("d"))
 	s := m.c.Session(m.dir, m.root.FS(), library)
 	defer func() { m.must(s.Close()) }()
 	for _, question := range []string{"one", "two"} {
@@ -470,12 +471,12 @@ func TestManyRuns(t *testing.T) {
 // read, is noticed although no file in it is new.
 func TestLinksInTheWay(t *testing.T) {
 	m := newTree(t, map[string]string{"one/a.yaml": "a: 1\n", "two/a.yaml": "a: 2\n"})
-	m.must(os.Symlink("one", m.path("now")))
+	testenv.Symlink(m.t, "one", m.path("now"))
 	time.Sleep(2100 * time.Millisecond)
 	s := m.c.Session(m.dir, m.root.FS(), library)
 	e := cached{s, "yaml", changing{languages["yaml"], func() {
 		m.must(os.Remove(m.path("now")))
-		m.must(os.Symlink("two", m.path("now")))
+		testenv.Symlink(m.t, "two", m.path("now"))
 	}}}
 	_, err := e.Eval(t.Context(), lang.Program{FS: m.root.FS(), Entry: "now/a.yaml"})
 	m.must(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -24,7 +25,7 @@ func writeTree(t *testing.T, files map[string]string) string {
 		file := filepath.Join(top, name)
 		err := os.MkdirAll(filepath.Dir(file), 0o755)
 		if target, link := strings.CutPrefix(text, "-> "); err == nil && link {
-			err = os.Symlink(target, file)
+			testenv.Symlink(t, target, file)
 		} else if err == nil {
 			err = os.WriteFile(file, []byte(text), 0o644)
 		}

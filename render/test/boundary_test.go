@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render/test"
 )
 
@@ -19,9 +20,7 @@ func TestSnapshotsStayInRepository(t *testing.T) {
 			"repo/main.jsonnet":      "{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: 'a'}}",
 			"repo/main_test.jsonnet": "{tests: {a: {snapshot: 'a'}}}",
 		})
-		if err := os.Symlink("../private", filepath.Join(top, "repo", "main_test.jsonnet"+lang.SnapshotsSuffix)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Symlink(t, "../private", filepath.Join(top, "repo", "main_test.jsonnet"+lang.SnapshotsSuffix))
 		report, err := test.Run(t.Context(), test.Options{Path: filepath.Join(top, "repo"), Update: update})
 		if err == nil && (report.Failed != 1 || len(report.Obsolete) > 0 || strings.Contains(fmt.Sprintf("%+v", report.Files), "MARKER")) {
 			t.Errorf("update %t: got %+v, want a failure that reveals nothing", update, report)

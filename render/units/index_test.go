@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/units"
 )
@@ -26,13 +27,14 @@ func TestIndex(t *testing.T) {
 	for _, err := range []error{
 		os.MkdirAll(filepath.Join(dir, "real/sub"), 0o755),
 		os.WriteFile(filepath.Join(dir, "real/sub/x"), nil, 0o644),
-		os.Symlink("real", filepath.Join(dir, "now")),
-		os.Symlink("real/sub/x", filepath.Join(dir, "file")),
 	} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+	testenv.Symlink(t, "real", filepath.Join(dir, "now"))
+	testenv.Symlink(t, "real/sub/x", filepath.Join(dir, "file"))
+
 	x := units.NewIndex(dir, []units.Program{
 		program("a", nil, lang.Read{File: "a/", SHA256: "1"}, lang.Read{File: "a/*.cue", SHA256: "2"}, lang.Read{File: "a/a.cue", SHA256: "3"}),
 		program("b", nil, lang.Read{File: "@writ/x", SHA256: "1"}, lang.Read{File: "vendor/x"}, lang.Read{File: "lib/x", SHA256: "4"}, lang.Read{File: "lib/*.cue", SHA256: "4"}),

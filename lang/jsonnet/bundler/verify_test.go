@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // A package of two files and a directory whose name sorts between them. The sum
@@ -176,9 +177,7 @@ func TestWarnings(t *testing.T) {
 		write("vendor/example.com/"+name+"/k/jsonnetfile.json", list(dependency("example.com/c/d", `, "version": "`+version+`"`)))
 	}
 	write("vendor/example.com/c/d/x", "")
-	if err := os.Symlink("example.com/a/k", filepath.Join(dir, "vendor", "k")); err != nil {
-		t.Skip(err)
-	}
+	testenv.Symlink(t, "example.com/a/k", filepath.Join(dir, "vendor", "k"))
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		t.Fatal(err)

@@ -177,7 +177,7 @@ func requireShares(t *testing.T, verdicts map[verdict]int, minSucceed, maxLeft f
 // TestUpstreamPrograms runs the test programs in go-jsonnet's module, and those in the
 // directories that WRIT_JSONNET_CORPUS lists.
 func TestUpstreamPrograms(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/google/go-jsonnet").Output()
+	out, err := exec.CommandContext(t.Context(), testenv.RequireProgram(t, "go"), "list", "-m", "-f", "{{.Dir}}", "github.com/google/go-jsonnet").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
