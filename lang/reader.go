@@ -37,6 +37,7 @@ type Reader struct {
 	module, library fs.FS
 	overlay         map[string][]byte
 	shared          *Shared
+	parents         *sync.Map // the results of listParent
 
 	mu    sync.Mutex
 	files map[string]file
@@ -73,6 +74,7 @@ func NewReader(p Program) *Reader {
 		library: p.Library,
 		overlay: p.Overlay,
 		shared:  p.Shared,
+		parents: &sync.Map{},
 		files:   map[string]file{},
 		dirs:    map[string]listing{},
 		names:   map[string]names{},
@@ -122,6 +124,11 @@ func (r *Reader) ReadFile(name string) ([]byte, error) {
 		f = newFile(data, nil)
 	} else {
 		f = r.shared.file(name, func() file { return newFile(ReadSource(fsys, inner)) })
+		if !errors.Is(f.err, fs.ErrNotExist) {
+			if err := r.checkCase(name); err != nil {
+				f = file{err: err}
+			}
+		}
 	}
 	if r.total+len(f.data) > MaxTotalSize {
 		f = file{err: &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("the program's files exceed %d MiB in total", MaxTotalSize>>20)}}
@@ -155,8 +162,13 @@ func WrapOutside(err error) error {
 	return err
 }
 
-// ReadDir lists a directory, sorted by name.
+// ReadDir lists a directory, sorted by name, without AppleDouble files.
 func (r *Reader) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := r.readWholeDir(name)
+	return omitAppleDouble(entries), err
+}
+
+func (r *Reader) readWholeDir(name string) ([]fs.DirEntry, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if l, ok := r.dirs[name]; ok {
@@ -169,19 +181,32 @@ func (r *Reader) ReadDir(name string) ([]fs.DirEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := r.shared.list(name, func() listing {
-		entries, err := ReadDir(fsys, inner)
-		return listing{entries, WrapOutside(err)}
-	})
+
+	l := r.shared.list(name, func() listing { return readListing(fsys, inner) })
+	if l.err == nil {
+		if err := r.checkCase(name); err != nil {
+			l = listing{err: err}
+		}
+	}
+
 	r.dirs[name] = l
 	return l.entries, l.err
 }
 
-// ReadDir lists a directory, sorted by name, as fs.ReadDir does, but quickly. What the
-// entries say when they are asked for their Info is not for an os.Root.
-func ReadDir(fsys fs.FS, name string) ([]fs.DirEntry, error) { return readDir(fsys, name, -1) }
+func readListing(fsys fs.FS, name string) listing {
+	entries, err := readDir(fsys, name, -1)
+	return listing{entries, WrapOutside(err)}
+}
 
-// readDir is ReadDir for n entries at most, unless that is negative.
+// ReadDir lists a directory, sorted by name, as fs.ReadDir does, but quickly. What the
+// entries say when they are asked for their Info is not for an os.Root. It omits
+// AppleDouble files.
+func ReadDir(fsys fs.FS, name string) ([]fs.DirEntry, error) {
+	entries, err := readDir(fsys, name, -1)
+	return omitAppleDouble(entries), err
+}
+
+// readDir lists n entries at most, unless that is negative.
 func readDir(fsys fs.FS, name string, n int) ([]fs.DirEntry, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -219,6 +244,13 @@ func (r *Reader) ReadNames(dir, ext string) ([]string, error) {
 		return nil, err
 	}
 	found, err := r.shared.readNames(dir, fsys, inner, ext)
+	if err == nil {
+		err = r.checkCase(dir)
+	}
+	if err != nil {
+		found = nil
+	}
+
 	r.names[key] = names{found, WrapOutside(err)}
 	return found, WrapOutside(err)
 }
@@ -235,7 +267,10 @@ func (r *Reader) Stat(name string) (fs.FileInfo, error) {
 	}
 	return r.shared.stat(name, func() (fs.FileInfo, error) {
 		info, err := fs.Stat(fsys, inner)
-		return info, WrapOutside(err)
+		if err != nil {
+			return nil, WrapOutside(err)
+		}
+		return info, r.checkCase(name)
 	})
 }
 
@@ -286,10 +321,22 @@ func digestNames(names []string) string { return Digest([]byte(strings.Join(name
 // Read.SHA256 would be now. What is outside of it has none, and is not absent either:
 // who reads it is refused.
 func (r Read) Again(module, library fs.FS) string {
+	return new(Rereader).Digest(r, module, library)
+}
+
+// Rereader repeats many reads of one unchanging module, and lists each directory only
+// once to check letter case. The zero value is ready, and safe for concurrent use.
+type Rereader struct {
+	parents sync.Map
+}
+
+// Digest returns the result of r.Again.
+func (x *Rereader) Digest(r Read, module, library fs.FS) string {
 	if IsTool(r.File) {
 		return digestTool(r.File)
 	}
 	reader := NewReader(Program{FS: module, Library: library})
+	reader.parents = &x.parents
 	base := path.Base(r.File)
 	var err error
 	switch ext, pattern := strings.CutPrefix(base, "*"); {
@@ -323,7 +370,7 @@ func Listing(dir string, entries []fs.DirEntry, err error) Read {
 // with a "/", one a line.
 func digestListing(entries []fs.DirEntry) string {
 	var b strings.Builder
-	for _, e := range entries {
+	for _, e := range omitAppleDouble(entries) {
 		b.WriteString(e.Name())
 		if e.IsDir() {
 			b.WriteByte('/')
@@ -357,6 +404,9 @@ func Failure(at diag.Position, name string, err error) diag.List {
 		d.Hint = OutsideHint
 	case errors.Is(err, fs.ErrNotExist):
 		d.Pos, d.Message = at, name+" does not exist"
+		if wrongCase, ok := errors.AsType[*CaseError](err); ok {
+			d.Message += ": " + wrongCase.Error()
+		}
 	case errors.Is(err, errTooLarge):
 		d.Message = subject + reason.Error()
 		d.Hint = "split it into several files"

@@ -126,7 +126,7 @@ func (s *Shared) readNames(name string, fsys fs.FS, dir, ext string) ([]string, 
 func withExtension(entries []fs.DirEntry, ext string) []string {
 	found := []string{}
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ext) && !e.IsDir() {
+		if strings.HasSuffix(e.Name(), ext) && !e.IsDir() && !IsAppleDouble(e.Name()) {
 			found = append(found, e.Name())
 		}
 	}

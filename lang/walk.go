@@ -7,9 +7,10 @@ import (
 )
 
 // WalkFiles reads each file below dir, in lexical order, except those of Git. It follows
-// symlinks. Errors from reading are a diag.List.
+// symlinks, and includes AppleDouble files, which a digest may cover. Errors from reading
+// are a diag.List.
 func (r *Reader) WalkFiles(dir string, visit func(name string, data []byte) error) error {
-	entries, err := r.ReadDir(dir)
+	entries, err := r.readWholeDir(dir)
 	if err != nil {
 		return Failure(diag.Position{}, dir, err)
 	}

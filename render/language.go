@@ -44,7 +44,8 @@ func (o Options) selectLanguage(r *lang.Reader) (Language, error) {
 func detect(r *lang.Reader, entry string) (Language, error) {
 	entry, packageName := lang.SplitEntry(entry)
 	info, err := r.Stat(entry)
-	if errors.Is(err, fs.ErrNotExist) {
+	_, isWrongCase := errors.AsType[*lang.CaseError](err)
+	if errors.Is(err, fs.ErrNotExist) && !isWrongCase {
 		return "", diag.List{{Code: "RENDER001", Message: "no such file or directory: " + entry}}
 	} else if err != nil {
 		return "", lang.Failure(diag.Position{}, entry, err)

@@ -360,8 +360,12 @@ func (l *loader) importedFiles(pos token.Pos, p ast.ImportPath, parse parseFunc)
 		return nil, m, err
 	}
 	var all []*ast.File
+	var wrongCase diag.List
 	for _, dir := range dirs {
 		info, err := l.reader.Stat(dir)
+		if _, ok := errors.AsType[*lang.CaseError](err); ok {
+			wrongCase = lang.Failure(position(pos), dir, err)
+		}
 		if errors.Is(err, lang.ErrOutside) {
 			return nil, m, lang.Failure(position(pos), dir, err)
 		}
@@ -373,6 +377,10 @@ func (l *loader) importedFiles(pos token.Pos, p ast.ImportPath, parse parseFunc)
 			return nil, m, err
 		}
 		all = append(all, files...)
+	}
+
+	if len(all) == 0 {
+		return nil, m, wrongCase.Err()
 	}
 	return all, m, nil
 }

@@ -1,8 +1,6 @@
 package cue
 
 import (
-	"bytes"
-
 	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/parser"
 
@@ -18,9 +16,5 @@ func parseFile(name string, data []byte, options ...parser.Option) (*ast.File, e
 // normalizeSource returns UTF-8 with LF line endings. CUE discards carriage returns
 // in multiline strings, but its scanner rejects an empty line that has one.
 func normalizeSource(data []byte) []byte {
-	data = lang.DecodeText(data)
-	if !bytes.Contains(data, []byte("\r\n")) {
-		return data
-	}
-	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+	return lang.ConvertToLF(lang.DecodeText(data))
 }

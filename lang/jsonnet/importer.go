@@ -92,7 +92,7 @@ func (i *importer) Import(from, name string) (jsonnet.Contents, string, error) {
 			return jsonnet.Contents{}, "", errors.New(lang.Failure(at, name, err)[0].Message)
 		}
 	}
-	return jsonnet.Contents{}, "", fmt.Errorf("cannot find %s; looked for %s%s", name, strings.Join(candidates, ", "), i.whyNot(name))
+	return jsonnet.Contents{}, "", fmt.Errorf("cannot find %s; looked for %s%s", name, strings.Join(candidates, ", "), i.whyNot(name, candidates))
 }
 
 // Why an import may not be found.
@@ -103,8 +103,16 @@ const (
 )
 
 // whyNot says so when a file that was not found is at the root of the module, or when
-// that is one of jsonnet-bundler whose packages are not there.
-func (i *importer) whyNot(name string) string {
+// that is one of jsonnet-bundler whose packages are not there, or when a candidate
+// exists in another letter case.
+func (i *importer) whyNot(name string, candidates []string) string {
+	for _, file := range candidates {
+		_, err := i.reader.ReadFile(file)
+		if wrongCase, ok := errors.AsType[*lang.CaseError](err); ok {
+			return "; " + wrongCase.Error()
+		}
+	}
+
 	if _, err := i.reader.ReadFile(path.Clean(name)); err == nil {
 		return fromRoot
 	}

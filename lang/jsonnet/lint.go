@@ -28,7 +28,7 @@ var (
 	wrongType      = lang.Rule{Code: "WrongType", Text: "an operation on a value of the wrong type"}
 	endlessLoop    = lang.Rule{Code: "EndlessLoop", Text: "a local variable that is defined in terms of itself"}
 	noSuchImport   = lang.Rule{Code: "NoSuchImport", Text: "an import of a file that cannot be found or parsed"}
-	carriageReturn = lang.Rule{Code: "CarriageReturn", Text: "a multi-line string with CRLF line endings, which become part of its value"}
+	carriageReturn = lang.Rule{Code: lang.CodeCarriageReturn, Text: "a multi-line string with CRLF line endings, which become part of its value"}
 	notAnalysed    = lang.Rule{Code: CodeNotAnalysed, Text: "a file whose analysis, including its imports, exceeds the evaluation limits"}
 )
 

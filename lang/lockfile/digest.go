@@ -33,8 +33,15 @@ func VerifyArchive(r *lang.Reader, name string) error {
 
 // DigestTree returns a digest of the names and contents of the files below dir.
 func DigestTree(r *lang.Reader, dir string) (string, error) {
+	return digestFiles(r, dir, func(string) bool { return false })
+}
+
+func digestFiles(r *lang.Reader, dir string, isOmitted func(name string) bool) (string, error) {
 	var listing []byte
 	err := r.WalkFiles(dir, func(name string, data []byte) error {
+		if isOmitted(name) {
+			return nil
+		}
 		listing = fmt.Appendf(listing, "%s  %q\n", lang.Digest(data), strings.TrimPrefix(name, dir+"/"))
 		return nil
 	})
@@ -44,6 +51,10 @@ func DigestTree(r *lang.Reader, dir string) (string, error) {
 // Verify checks the module's files in dir against its digest.
 func (m Module) Verify(r *lang.Reader, dir string) error {
 	digest, err := DigestTree(r, dir)
+	if err == nil && digest != m.Digest {
+		digest, err = digestFiles(r, dir, lang.IsAppleDouble)
+	}
+
 	if err == nil && digest != m.Digest {
 		return diag.List{{Code: Code, Pos: m.Pos, Message: "the module " + m.String() + " in " + dir + " does not match its digest", Hint: FetchHint + " to download it again"}}
 	}

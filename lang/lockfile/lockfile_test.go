@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
+
+	"github.com/writ-dev/writ/lang"
 )
 
 var (
@@ -63,4 +66,20 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("got\n%s\nwant\n%s", again, encoded)
 		}
 	})
+}
+
+func TestVerifyModuleWithAppleDouble(t *testing.T) {
+	clean := fstest.MapFS{"m/a.cue": {Data: []byte("a: 1")}}
+	copied := fstest.MapFS{"m/a.cue": clean["m/a.cue"], "m/._a.cue": {}}
+
+	for name, published := range map[string]fstest.MapFS{"added later": clean, "published": copied} {
+		digest, err := DigestTree(lang.NewReader(lang.Program{FS: published}), "m")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if err := (Module{Digest: digest}).Verify(lang.NewReader(lang.Program{FS: copied}), "m"); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }

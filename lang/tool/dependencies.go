@@ -194,6 +194,9 @@ func (f *chartFiles) copyChart() error {
 	for _, d := range all {
 		if d.dir != "" {
 			err = f.reader.WalkFiles(d.dir, func(name string, data []byte) error {
+				if lang.IsAppleDouble(name) {
+					return nil
+				}
 				return f.injectFile(name, path.Join(d.locateCopy(), strings.TrimPrefix(name, d.dir+"/")), data)
 			})
 		} else {

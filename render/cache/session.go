@@ -27,6 +27,7 @@ type Session struct {
 	cache           *Cache
 	dir             string
 	module, library fs.FS
+	rereader        lang.Rereader
 	started         time.Time
 
 	packs []*pack
@@ -403,7 +404,7 @@ func (s *Session) digest(r lang.Read) string {
 	}
 	// The mark before and after: a change in between leaves no usable mark.
 	before := s.lookAt(r.Path()).mark
-	have = seen{digest: r.Again(s.module, s.library), known: true}
+	have = seen{digest: s.rereader.Digest(r, s.module, s.library), known: true}
 	if after := s.lookAt(r.Path()).mark; after == before {
 		have.mark = after
 	}

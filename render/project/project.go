@@ -189,8 +189,18 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 	}
 	p.Root, err = c.Override(p.File, p.Root, p.Dir)
 	p.subdir = relativePath(p.Root, p.Dir)
+	p.correctDirCase()
 	p.capLimits()
 	return p, err
+}
+
+// correctDirCase accepts a directory that the user has typed in another letter case.
+// Only the names in a project's files must be exact.
+func (p *Project) correctDirCase() {
+	if actual := lang.CorrectCase(os.DirFS(p.Root), p.subdir); actual != p.subdir {
+		p.subdir = actual
+		p.Dir = filepath.Join(p.Root, actual)
+	}
 }
 
 // findRoot sets the boundary and the module root.

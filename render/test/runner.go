@@ -53,7 +53,7 @@ type module struct {
 
 func (m *module) relative(file string) (string, error) {
 	rel, err := filepath.Rel(m.dir, file)
-	return filepath.ToSlash(rel), err
+	return lang.CorrectCase(os.DirFS(m.dir), filepath.ToSlash(rel)), err
 }
 
 func newRunner(o Options) (*runner, error) {

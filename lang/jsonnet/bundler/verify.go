@@ -260,7 +260,7 @@ func (v *verifier) vendored(d Dependency, dir string) bool {
 // to the first link that leads to no file, and then removes all links: so of a package
 // that had such a link, the lock has the sum of its first files.
 func (v *verifier) same(d Dependency, dir string) bool {
-	sums, err := v.sums(dir)
+	sums, hasCRLF, err := v.findMatchingSums(dir, d.Sum)
 	if err != nil {
 		v.fail(d.Pos, "VENDOR005", "remove what is not part of the package", "read package %s: %v", d.Name, err)
 		return false
@@ -277,7 +277,12 @@ func (v *verifier) same(d Dependency, dir string) bool {
 		})
 		return true
 	}
-	v.fail(d.Pos, "VENDOR002", "restore it with jb install, or update the lock file with jb update; keep local changes in your own package",
+
+	hint := "restore it with jb install, or update the lock file with jb update; keep local changes in your own package"
+	if hasCRLF {
+		hint += "; if Git wrote its CRLF line endings, add 'vendor/** -text' to .gitattributes"
+	}
+	v.fail(d.Pos, "VENDOR002", hint,
 		"package %s in %s has changed: its checksum is %s, and the lock file has %s", d.Name, VendorDir, sums[all], d.Sum)
 	return false
 }

@@ -38,7 +38,8 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 		}
 		below := strings.TrimPrefix(name, dir+"/")
 		isJsonnet := path.Ext(name) == ".jsonnet"
-		if d.IsDir() || !isJsonnet && !yaml.HasExtension(name) {
+		isManifest := isJsonnet || yaml.HasExtension(name)
+		if d.IsDir() || !isManifest || lang.IsAppleDouble(name) {
 			return nil
 		}
 		if filters["include"] != nil && !filters["include"].Match(below) || filters["exclude"] != nil && filters["exclude"].Match(below) {

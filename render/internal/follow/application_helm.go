@@ -83,7 +83,7 @@ func (r *resolution) findHelmFile(c *chart, source lang.Value, dir string, file 
 func (r *resolution) expandPattern(pattern string) (names []string) {
 	if inside, ok := r.mapPath(pattern); ok && strings.ContainsAny(inside, "*?[") {
 		matches, _ := fs.Glob(r.tree.FS, inside) // an invalid pattern is reported as a missing file
-		for _, name := range matches {
+		for _, name := range slices.DeleteFunc(matches, lang.IsAppleDouble) {
 			names = append(names, path.Join(r.tree.Prefix, name))
 		}
 	}

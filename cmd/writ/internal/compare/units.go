@@ -209,11 +209,11 @@ func (g *ignoreFilter) differsOnlyInIgnored(r lang.Read) bool {
 		return g.isIgnored(full)
 	}
 	parent = path.Clean(parent)
-	now, err := os.ReadDir(filepath.Join(g.root, filepath.FromSlash(parent)))
+	now, err := lang.ReadDir(os.DirFS(filepath.Join(g.root, filepath.FromSlash(parent))), ".")
 	if err != nil {
 		return false
 	}
-	before, err := fs.ReadDir(g.base, parent)
+	before, err := lang.ReadDir(g.base, parent)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false
 	}

@@ -116,7 +116,8 @@ func openSources(name string, settings project.Settings) (*sources, error) {
 		return nil, err
 	}
 	move := locate.RelativeTo(top)
-	s.name, s.dir = move(diag.Position{File: full}).File, move(diag.Position{File: dir}).File
+	s.name = lang.CorrectCase(os.DirFS(top), move(diag.Position{File: full}).File)
+	s.dir = lang.CorrectCase(os.DirFS(top), move(diag.Position{File: dir}).File)
 	s.root, err = os.OpenRoot(top)
 	return s, err
 }
