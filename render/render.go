@@ -73,7 +73,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		Inputs:    result.Inputs,
 		Reads:     union(result.Reads, reader.Reads()),
 		Pins:      c.pins,
-		Warnings:  slices.Concat(result.Warnings, c.warnings),
+		Warnings:  slices.Concat(result.Warnings, c.warnings, findCarriageReturns(o, docs, result.Reads)),
 
 		TankaEnvironments: c.env.names,
 	}

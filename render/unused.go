@@ -21,7 +21,11 @@ const CodeNoNamespace = "MissingNamespace"
 // IsIgnorable reports whether a code is that of a warning of Render, which lint.ignore
 // in the project file can suppress.
 func IsIgnorable(code string) bool {
-	return code == lang.CodeUnused || code == lang.CodeDropped || code == codeEncryptedFile || code == lang.CodeNotFollowed || code == CodeConflict || code == CodeNoNamespace
+	switch code {
+	case lang.CodeUnused, lang.CodeDropped, lang.CodeNotFollowed, lang.CodeCarriageReturn, codeEncryptedFile, CodeConflict, CodeNoNamespace:
+		return true
+	}
+	return false
 }
 
 // appFields are the fields of the standard library's workloads, and of documents.
