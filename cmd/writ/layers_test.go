@@ -109,7 +109,7 @@ render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib 
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/alerting cluster/api cluster/object
-render/check: cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
+render/check: render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
@@ -210,7 +210,7 @@ cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/
 cmd/writ/internal/debug: lang lang/diag lang/jsonnet render render/project render/test
 cmd/writ/internal/outline:
 cmd/writ/internal/workspace: cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib
-cmd/writ/internal/lsp: cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
+cmd/writ/internal/lsp: render/locate cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object

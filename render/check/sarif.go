@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // SARIFOptions tell what a report does not know.
@@ -201,10 +202,11 @@ func (s *sarifWriter) physical(p diag.Position) *sarifPhysical {
 // absolute.
 func uri(file string) string {
 	file = filepath.ToSlash(file)
-	escaped := strings.NewReplacer("%", "%25", " ", "%20", "#", "%23", "?", "%3F").Replace(file)
-	if strings.HasPrefix(file, "/") {
-		return "file://" + escaped
+	if filepath.IsAbs(file) || strings.HasPrefix(file, "/") {
+		return locate.FormatURI(file)
 	}
+
+	escaped := strings.NewReplacer("%", "%25", " ", "%20", "#", "%23", "?", "%3F").Replace(file)
 	if first, _, _ := strings.Cut(escaped, "/"); strings.Contains(first, ":") {
 		return "./" + escaped
 	}

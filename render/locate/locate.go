@@ -50,8 +50,8 @@ func MapDiagnostics(err error, change func(*diag.Diagnostic)) error {
 }
 
 // From returns a function that makes positions below root relative to the working
-// directory. Files that are not on disk keep their names. It is not safe for concurrent
-// use.
+// directory, with slashes on every system. Files that are not on disk keep their names.
+// It is not safe for concurrent use.
 func From(root string) func(diag.Position) diag.Position {
 	wd, err := os.Getwd()
 	files := map[string]string{} // saves a stat call per position
@@ -75,7 +75,7 @@ func resolveFile(file, root, wd string) string {
 		return file
 	}
 	if rel, err := filepath.Rel(wd, full); err == nil && !strings.HasPrefix(rel, filepath.Join("..", "..")) {
-		return rel
+		return filepath.ToSlash(rel)
 	}
 	return full
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // syncFlags are those of every verb below sync.
@@ -121,7 +122,7 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 		if err != nil {
 			return nil, err
 		}
-		s.Spec.Repo = "file://" + filepath.ToSlash(abs)
+		s.Spec.Repo = locate.FormatURI(abs)
 	}
 	for _, i := range o.inputs {
 		name, value, ok := strings.Cut(i, "=")

@@ -21,8 +21,10 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
 	"github.com/writ-dev/writ/lang/worker"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -111,11 +113,11 @@ func (e *editor) notify(method string, params any) {
 }
 
 func (e *editor) identify(name string) protocol.TextDocumentIdentifier {
-	return protocol.TextDocumentIdentifier{URI: formatURI(filepath.Join(e.dir, name))}
+	return protocol.TextDocumentIdentifier{URI: locate.FormatURI(filepath.Join(e.dir, name))}
 }
 
 func (e *editor) name(uri string) string {
-	file, _ := parseURI(uri)
+	file, _ := locate.ParseURI(uri)
 	name, _ := filepath.Rel(e.dir, file)
 	return filepath.ToSlash(name)
 }
@@ -137,6 +139,7 @@ func (e *editor) write(name, text string) {
 // commit makes the directory a Git repository.
 func (e *editor) commit() {
 	e.Helper()
+	testenv.RequireProgram(e.TB, "git")
 	for _, args := range []string{"init -q", "add .", "-c user.name=test -c user.email=test@example.com commit -qm first"} {
 		if out, err := exec.CommandContext(e.Context(), "git", append([]string{"-C", e.dir}, strings.Fields(args)...)...).CombinedOutput(); err != nil {
 			e.Fatalf("git %s: %v\n%s", args, err, out)
@@ -302,7 +305,7 @@ func (e *editor) runCommand(command, name string) protocol.DocumentUri {
 // preview returns a function that waits for the preview to match a pattern, and returns it.
 func (e *editor) preview(command, name string) func(pattern string) string {
 	e.Helper()
-	file, _ := parseURI(e.runCommand(command, name))
+	file, _ := locate.ParseURI(e.runCommand(command, name))
 	return func(pattern string) string {
 		e.Helper()
 		var text []byte

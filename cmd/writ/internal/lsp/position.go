@@ -1,11 +1,7 @@
 package lsp
 
 import (
-	"net/url"
-	"path/filepath"
 	"regexp"
-	"runtime"
-	"strings"
 	"unicode/utf16"
 
 	protocol "github.com/tliron/glsp/protocol_3_16"
@@ -13,23 +9,8 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/locate"
 )
-
-// parseURI returns the path of a file URI.
-func parseURI(uri protocol.DocumentUri) (string, bool) {
-	u, err := url.Parse(uri)
-	if err != nil || u.Scheme != "file" || u.Host != "" && u.Host != "localhost" {
-		return "", false
-	}
-	if runtime.GOOS == "windows" {
-		u.Path = strings.TrimPrefix(u.Path, "/")
-	}
-	return filepath.Clean(filepath.FromSlash(u.Path)), true
-}
-
-func formatURI(file string) protocol.DocumentUri {
-	return (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(file), "/")}).String()
-}
 
 // findOffset converts a position, which counts UTF-16 code units.
 func findOffset(text *workspace.Text, p protocol.Position) int {
@@ -67,7 +48,7 @@ func (c *converter) findURI(file string) protocol.DocumentUri {
 	if uri, ok := c.uris[file]; ok {
 		return uri
 	}
-	return formatURI(file)
+	return locate.FormatURI(file)
 }
 
 func (c *converter) readLine(p diag.Position) []byte {

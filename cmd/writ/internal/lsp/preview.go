@@ -16,6 +16,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 const (
@@ -129,7 +130,7 @@ func (s *server) refreshPreviews(ctx context.Context, snapshot *workspace.Snapsh
 		if isChanged, err := p.write(ctx, snapshot); err != nil {
 			s.warn(ctx, err)
 		} else if isChanged {
-			s.send(context.WithoutCancel(ctx), previewChanged, protocol.TextDocumentIdentifier{URI: formatURI(p.path)})
+			s.send(context.WithoutCancel(ctx), previewChanged, protocol.TextDocumentIdentifier{URI: locate.FormatURI(p.path)})
 		}
 	}
 }
@@ -155,7 +156,7 @@ func (s *server) showPreview(ctx context.Context, p *commandParams) (protocol.Do
 	if err != nil {
 		return "", err
 	}
-	uri := formatURI(preview.path)
+	uri := locate.FormatURI(preview.path)
 	if !s.capabilities.Window.ShowDocument.Support {
 		s.send(ctx, protocol.ServerWindowShowMessage, protocol.ShowMessageParams{Type: protocol.MessageTypeInfo, Message: "The preview is in " + preview.path})
 		return uri, nil

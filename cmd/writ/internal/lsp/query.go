@@ -9,6 +9,7 @@ import (
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // question is a place in an open file, with the analysis that knows most about it.
@@ -21,7 +22,7 @@ type question struct {
 
 // ask returns nil for a file that is not open.
 func (s *server) ask(ctx context.Context, uri protocol.DocumentUri, at protocol.Position, limit time.Duration) *question {
-	file, _ := parseURI(uri)
+	file, _ := locate.ParseURI(uri)
 	s.mu.Lock()
 	buffers := s.buffers
 	var sessions []*session

@@ -15,6 +15,7 @@ import (
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // Options configure Serve.
@@ -250,7 +251,7 @@ func (s *server) watchFiles(ctx context.Context, _ *struct{}) {
 }
 
 func (s *server) open(ctx context.Context, p *protocol.DidOpenTextDocumentParams) {
-	file, ok := parseURI(p.TextDocument.URI)
+	file, ok := locate.ParseURI(p.TextDocument.URI)
 	if !ok || isPreview(file) {
 		return
 	}
@@ -260,7 +261,7 @@ func (s *server) open(ctx context.Context, p *protocol.DidOpenTextDocumentParams
 }
 
 func (s *server) change(ctx context.Context, p *protocol.DidChangeTextDocumentParams) {
-	file, _ := parseURI(p.TextDocument.URI)
+	file, _ := locate.ParseURI(p.TextDocument.URI)
 	text := s.buffers[file]
 	if text == nil {
 		return
@@ -280,7 +281,7 @@ func (s *server) change(ctx context.Context, p *protocol.DidChangeTextDocumentPa
 }
 
 func (s *server) close(ctx context.Context, p *protocol.DidCloseTextDocumentParams) {
-	if file, _ := parseURI(p.TextDocument.URI); s.documents[file] != nil {
+	if file, _ := locate.ParseURI(p.TextDocument.URI); s.documents[file] != nil {
 		delete(s.documents, file)
 		s.setBuffer(file, nil)
 		s.updateSessions(ctx, workspace.Reload)

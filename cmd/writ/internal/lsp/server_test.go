@@ -14,6 +14,8 @@ import (
 	"time"
 
 	protocol "github.com/tliron/glsp/protocol_3_16"
+
+	"github.com/writ-dev/writ/render/locate"
 )
 
 const shop = `
@@ -346,7 +348,7 @@ function(password) [
 	}
 
 	// Some editors kill the server once it has answered.
-	preview, _ := parseURI(e.runCommand(previewCommand, file))
+	preview, _ := locate.ParseURI(e.runCommand(previewCommand, file))
 	call[*struct{}](e, protocol.MethodShutdown, nil)
 	if _, err := os.Stat(filepath.Dir(preview)); err == nil {
 		t.Error("the previews remain after a shutdown")

@@ -175,7 +175,7 @@ func (w *Workspace) keepLast(s *Snapshot, problems diag.List) *Snapshot {
 		s.Findings, s.buffers = moveFindings(s.Findings, s.buffers, buffers), buffers
 	}
 	report.Fail(problems)
-	s.Findings = mergeFindings(s.adopt(report, resolveFromWorkingDir), s.Findings)
+	s.Findings = mergeFindings(s.adopt(report, s.resolveFromWorkingDir), s.Findings)
 	return s
 }
 
@@ -235,7 +235,7 @@ func (s *Snapshot) run(ctx context.Context, c project.Config, cache *check.Cache
 		return err
 	}
 	stale := s.indexStale()
-	s.own = stale.moveFindings(narrowToDependencies(s.adopt(report, resolveFromWorkingDir), stale.findText))
+	s.own = stale.moveFindings(narrowToDependencies(s.adopt(report, s.resolveFromWorkingDir), stale.findText))
 	undeclared := s.findUndeclared(stale)
 	warm.Wait()
 	linted, err := s.lint(ctx, depth, undeclared)
@@ -372,9 +372,17 @@ func (s *Snapshot) resolve(p diag.Position) diag.Position {
 	return p
 }
 
-func resolveFromWorkingDir(p diag.Position) diag.Position {
-	if abs, err := filepath.Abs(p.File); err == nil && p.File != "" && !lang.IsLibrary(p.File) {
-		p.File = abs
+// resolveFromWorkingDir spells the path as the editor does. On Windows, the working
+// directory may have another letter case, as in C: and c:.
+func (s *Snapshot) resolveFromWorkingDir(p diag.Position) diag.Position {
+	abs, err := filepath.Abs(p.File)
+	if err != nil || p.File == "" || lang.IsLibrary(p.File) {
+		return p
+	}
+
+	p.File = abs
+	if rel, err := filepath.Rel(s.subject.Path, abs); err == nil {
+		p.File = filepath.Join(s.subject.Path, rel)
 	}
 	return p
 }
