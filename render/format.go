@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"path"
@@ -20,7 +21,7 @@ var formats = map[string]func(file string, src []byte) ([]byte, error){
 }
 
 // Format returns a program's file in the standard form of its language. A file
-// that cannot be parsed is a diag.List.
+// that cannot be parsed is a diag.List. A file whose lines all end in CRLF keeps them.
 func Format(file string, src []byte) (out []byte, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -31,7 +32,15 @@ func Format(file string, src []byte) (out []byte, err error) {
 	if !ok {
 		return nil, diag.List{{Code: "FORMAT", Pos: diag.Position{File: file}, Message: "cannot be formatted", Hint: "specify a .cue, .jsonnet or .libsonnet file, or a directory"}}
 	}
-	return format(file, src)
+
+	lines := bytes.Count(src, []byte("\n"))
+	isCRLF := lines > 0 && bytes.Count(src, []byte("\r\n")) == lines
+	if !isCRLF {
+		return format(file, src)
+	}
+
+	out, err = format(file, lang.ConvertToLF(src))
+	return bytes.ReplaceAll(out, []byte("\n"), []byte("\r\n")), err
 }
 
 // points are what coverage counts in the languages that have any, by file
@@ -65,7 +74,9 @@ func Sources(name string) ([]string, error) {
 			}
 			return nil
 		}
-		if _, ok := formats[filepath.Ext(p)]; ok && d.Type().IsRegular() || p == name {
+
+		isSource := formats[filepath.Ext(p)] != nil && d.Type().IsRegular() && !lang.IsAppleDouble(d.Name())
+		if isSource || p == name {
 			files = append(files, p)
 		}
 		return nil

@@ -20,6 +20,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -307,7 +308,7 @@ func refuseStrangers(root *os.Root, dir string, names, before []string) error {
 // already.
 func writeFile(root *os.Root, name string, data []byte) (bool, error) {
 	name = filepath.FromSlash(name)
-	if have, err := root.ReadFile(name); err == nil && bytes.Equal(have, data) {
+	if have, err := root.ReadFile(name); err == nil && lang.IsSameText(have, data) {
 		return false, nil
 	}
 	if dir := filepath.Dir(name); dir != "." {

@@ -68,7 +68,7 @@ func Outdated(pages []lang.Page, out string) ([]string, error) {
 			found = append(found, filepath.Join(dir, name)+": is missing")
 		case err != nil:
 			return nil, fmt.Errorf("read documentation: %w", err)
-		case !bytes.Equal(bytes.ReplaceAll(have, []byte("\r\n"), []byte("\n")), files[name]):
+		case !lang.IsSameText(have, files[name]):
 			found = append(found, filepath.Join(dir, name)+": is not up to date")
 		}
 	}
@@ -92,7 +92,7 @@ func Write(pages []lang.Page, out string) (total, changed int, err error) {
 	}
 	for name, text := range files {
 		full := filepath.Join(dir, filepath.FromSlash(name))
-		if have, err := os.ReadFile(full); err == nil && bytes.Equal(have, text) {
+		if have, err := os.ReadFile(full); err == nil && lang.IsSameText(have, text) {
 			continue
 		}
 		if err := atomicfile.MkdirAll(filepath.Dir(full), atomicfile.Options{Mode: 0o755}); err != nil {

@@ -164,9 +164,8 @@ func copyLibrary(from, to string) tree {
 // listStale returns the files that differ, are missing, or are left over from
 // another version. Git may have converted line endings.
 func (t tree) listStale(module fs.FS) (stale []string) {
-	toLF := func(data []byte) []byte { return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")) }
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
-		if data, err := lang.ReadSource(module, name); err != nil || !bytes.Equal(toLF(data), toLF(t.files[name])) {
+		if data, err := lang.ReadSource(module, name); err != nil || !lang.IsSameText(data, t.files[name]) {
 			stale = append(stale, name)
 		}
 	}

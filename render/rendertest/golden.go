@@ -9,6 +9,7 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/lang"
 )
 
 // Golden checks that the documents, formatted as YAML, equal the contents of file,
@@ -32,7 +33,7 @@ func (b *Bundle) Golden(file string) {
 	} else if err != nil {
 		b.t.Fatalf("read the golden file: %s", err)
 	}
-	if text := diff.Diff(file, want, "now", got); len(text) > 0 {
+	if text := diff.Diff(file, lang.ConvertToLF(want), "now", got); len(text) > 0 {
 		b.t.Errorf("the documents do not match %s; if the change is intended, update it with %s=1\n%s", file, updateVariable, text)
 	}
 }

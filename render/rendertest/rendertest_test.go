@@ -1,6 +1,7 @@
 package rendertest_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -214,6 +215,16 @@ func TestUpdate(t *testing.T) {
 	b := rendertest.Render(t, dir, rendertest.Options{Env: "prod"})
 	b.Golden(file)
 	t.Setenv("WRIT_UPDATE", "")
+	b.Golden(file)
+}
+
+func TestGoldenAcceptsCRLF(t *testing.T) {
+	b := rendertest.Render(t, project(t), rendertest.Options{Env: "prod"})
+	file := filepath.Join(t.TempDir(), "golden.yaml")
+	if err := os.WriteFile(file, bytes.ReplaceAll(b.YAML(), []byte("\n"), []byte("\r\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
 	b.Golden(file)
 }
 

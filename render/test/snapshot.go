@@ -1,7 +1,6 @@
 package test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,7 +30,7 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 	switch {
 	case err != nil && !missing:
 		return c.problem("TEST005", pos, "", "%s", err)
-	case !missing && bytes.Equal(got, want):
+	case !missing && lang.IsSameText(got, want):
 		return nil
 	case r.Update:
 		if err := boundary.WriteFile(file, got); err != nil {
@@ -45,7 +44,7 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 		return c.problem("TEST005", pos, "create it with 'writ test --update' and review it before committing", "missing snapshot %s", r.show(file))
 	}
 	p := c.problem("TEST005", pos, "if the change is intended, accept it with 'writ test --update'", "the documents do not match %s", r.show(file))
-	note(&p[0], lines("snapshot", string(want), "now", string(got)))
+	note(&p[0], lines("snapshot", string(lang.ConvertToLF(want)), "now", string(got)))
 	return p
 }
 

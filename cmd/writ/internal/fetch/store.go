@@ -109,7 +109,7 @@ func (s *store) writeLock(name string, lock *lockfile.File) error {
 	if _, err := lockfile.Parse(name, text); err != nil {
 		return fmt.Errorf("%s would be invalid, and is left as it was: %s", name, err.Error())
 	}
-	if old, err := s.newReader().ReadFile(name); err == nil && slices.Equal(old, text) {
+	if old, err := s.newReader().ReadFile(name); err == nil && lang.IsSameText(old, text) {
 		return nil
 	}
 	return s.writeFile(name, text)
