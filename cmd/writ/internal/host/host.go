@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -82,6 +83,10 @@ func UserName() string {
 	if u := os.Getenv("USER"); u != "" {
 		return u
 	}
+	if u := os.Getenv("USERNAME"); u != "" && runtime.GOOS == "windows" {
+		return u
+	}
+
 	uid := readHostUID()
 	if u, err := user.LookupId(uid); err == nil {
 		return u.Username
