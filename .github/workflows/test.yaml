@@ -31,7 +31,6 @@ jobs:
     defaults:
       run: {shell: bash}
     steps:
-    - run: git config --global core.autocrlf false
     - uses: actions/checkout@v4
       with: {persist-credentials: false}
     - uses: actions/setup-go@v5

@@ -23,6 +23,15 @@ import (
 //go:embed scaffold
 var scaffolds embed.FS
 
+// gitAttributes names only some file types, because others may have CRLF on purpose.
+const gitAttributes = `# Keep LF line endings on Windows, so that every clone renders the same documents.
+*.cue text eol=lf
+*.jsonnet text eol=lf
+*.libsonnet text eol=lf
+*.yaml text eol=lf
+*.sh text eol=lf
+`
+
 func (a *app) initCmd() *cobra.Command {
 	var language string
 	cmd := &cobra.Command{
@@ -75,5 +84,14 @@ func (a *app) scaffold(dir, language string) error {
 		}
 		fmt.Fprintln(a.out, filepath.Join(dir, e.Name()))
 	}
+
+	attributes := filepath.Join(dir, ".gitattributes")
+	err = atomicfile.WriteFile(attributes, []byte(gitAttributes), atomicfile.Options{Mode: 0o644, Exclusive: true})
+	if err == nil {
+		fmt.Fprintln(a.out, attributes)
+	} else if !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+
 	return a.vendorProject(dir, editor.Options{Languages: []render.Language{render.Language(language)}}, "")
 }
