@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/fstest"
@@ -13,6 +14,9 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 )
+
+// hasExactCounts is false where directories have no Mark, and are also listed to check letter case.
+const hasExactCounts = runtime.GOOS == "linux"
 
 // opens counts what is opened of a directory tree.
 type opens struct {
@@ -48,7 +52,7 @@ func TestShared(t *testing.T) {
 		if err != nil || !slices.Equal(got, names) {
 			t.Errorf("%s: %v, %v, want %v", what, got, err, names)
 		}
-		if n-before != opened {
+		if hasExactCounts && n-before != opened {
 			t.Errorf("%s: opened %d times, want %d", what, n-before, opened)
 		}
 	}
@@ -93,7 +97,8 @@ func TestStill(t *testing.T) {
 				t.Errorf("%d: %q, %v, %v, %v", i, data, err, absent, names)
 			}
 		}
-		if n != c.opened || len(r.Reads()) != 3 {
+		isCounted := hasExactCounts || c.opened == 0
+		if isCounted && n != c.opened || len(r.Reads()) != 3 {
 			t.Errorf("%d: opened %d times, want %d; read %v", i, n, c.opened, r.Reads())
 		}
 	}
@@ -125,7 +130,7 @@ func TestSharedListing(t *testing.T) {
 				t.Errorf("listed=%v: %s has %v, %v, want %s", listed, name, got, err, want)
 			}
 		}
-		if n != 1 {
+		if hasExactCounts && n != 1 {
 			t.Errorf("listed=%v: opened %d times, want 1", listed, n)
 		}
 	}
@@ -134,6 +139,10 @@ func TestSharedListing(t *testing.T) {
 // TestSharedIsBounded: what is kept of many programs does not grow for ever, and
 // what comes after is kept again.
 func TestSharedIsBounded(t *testing.T) {
+	if !hasExactCounts {
+		t.Skip("checking letter case opens directories too")
+	}
+
 	files := fstest.MapFS{}
 	for i := range 40 {
 		files[fmt.Sprint(i)] = &fstest.MapFile{Data: make([]byte, 1<<20)}
