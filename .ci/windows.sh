@@ -79,6 +79,8 @@ case ${1:-} in
 
 	# Downloads the modules while there is a network.
 	go list -e -deps -test ./... >/dev/null
-	unshare --net --pid --kill-child --mount-proc "$script" --isolated "$@"
+
+	# Runs share one Wine prefix, so they take turns.
+	flock "$tree" unshare --net --pid --kill-child --mount-proc "$script" --isolated "$@"
 	;;
 esac
