@@ -242,6 +242,8 @@ func (l *loader) packageDirs(p ast.ImportPath) ([]string, module) {
 	for _, d := range l.dependencies.holding(p) {
 		of = append(of, module{root: l.root(d), path: d.path, real: true})
 	}
+
+	var dirs []string
 	for _, m := range of {
 		rest, _ := below(p.Path, m.path)
 		dir := path.Join(m.root, rest)
@@ -249,8 +251,11 @@ func (l *loader) packageDirs(p ast.ImportPath) ([]string, module) {
 		if err == nil && len(names) > 0 || errors.Is(err, lang.ErrOutside) {
 			return []string{dir}, m
 		}
+		if _, ok := errors.AsType[*lang.CaseError](err); ok {
+			dirs = append(dirs, dir) // reported if no other directory has the package
+		}
 	}
-	var dirs []string
+
 	for _, kind := range []string{"pkg", "usr", "gen"} {
 		dirs = append(dirs, path.Join(l.module.root, "cue.mod", kind, p.Path))
 	}
