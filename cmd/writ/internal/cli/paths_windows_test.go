@@ -17,6 +17,23 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+func captureOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := os.CreateTemp(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+
+	Main(args, out, out)
+
+	text, err := os.ReadFile(out.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
 func TestWindowsPaths(t *testing.T) {
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
@@ -32,10 +49,8 @@ func TestWindowsPaths(t *testing.T) {
 
 	for _, path := range []string{`.\app`, "APP", strings.ToLower(filepath.Join(dir, "app"))} {
 		for _, format := range []string{"text", "json", "github", "junit", "sarif"} {
-			var out strings.Builder
-			Main([]string{"check", path, "--no-cache", "-o", format}, &out, &out)
-
-			if got := out.String(); !strings.Contains(got, "app/app.yaml") || !strings.Contains(got, "dta") {
+			got := captureOutput(t, "check", path, "--no-cache", "-o", format)
+			if !strings.Contains(got, "app/app.yaml") || !strings.Contains(got, "dta") {
 				t.Errorf("check %s -o %s does not report dta in app/app.yaml:\n%s", path, format, got)
 			}
 		}
