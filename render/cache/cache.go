@@ -207,6 +207,7 @@ func (c *Cache) tidy(used map[id]bool) error {
 	// Whoever reads them has them open. What others have added since is in
 	// packs of their own.
 	for _, p := range packs {
+		_ = p.file.Close() // Windows cannot remove an open file
 		_ = os.Remove(p.path)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -373,7 +374,8 @@ func TestOpen(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cache.Open(filepath.Join(file, "cache"), ""); err == nil || errors.Is(err, fs.ErrNotExist) {
+
+	if _, err := cache.Open(filepath.Join(file, "cache"), ""); !errors.Is(err, syscall.ENOTDIR) {
 		t.Errorf("a cache below a file: %v", err)
 	}
 }
