@@ -56,6 +56,7 @@ func TestToolsPromtoolAgrees(t *testing.T) {
 		rules = append(rules, object{"alert": r.Name, "expr": r.Expr, "for": model.Duration(r.For), "labels": r.Labels, "annotations": object{"summary": r.Summary}})
 		state, fired := State{}, 0
 		for at := time.Duration(0); at < 30*time.Minute; at += Interval {
+			var err error
 			if state, err = r.Evaluate(t.Context(), engine, &samples, state, time.Unix(0, 0).Add(at)); err != nil {
 				t.Fatal(err)
 			}

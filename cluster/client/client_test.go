@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -60,7 +61,7 @@ func TestLoadKubeconfig(t *testing.T) {
 		"as":           {"client-certificate-data: Yw==", "as: tenant", "impersonation (as, as-groups) is not supported"},
 		"as-groups":    {"client-certificate-data: Yw==", "as-groups: [tenants]", "impersonation"},
 		"no YAML":      {"kind: Config", "kind: [", "yaml"},
-		"missing file": {"", "", "no such file"},
+		"missing file": {"", "", syscall.ENOENT.Error()},
 	} {
 		path := filepath.Join(dir, "gone")
 		if test.from != "" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const pageApp = `local app = import 'writ.libsonnet';
@@ -79,6 +80,7 @@ func awaitSection(t *testing.T, url string, texts ...string) {
 }
 
 func TestPageLeadsToTheLogOfADeletedPod(t *testing.T) {
+	testenv.RequirePods(t)
 	t.Parallel()
 	b, dir := startBrowser(t), t.TempDir()
 	for name, text := range map[string]string{

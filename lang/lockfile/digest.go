@@ -1,6 +1,7 @@
 package lockfile
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 	"strings"
@@ -56,7 +57,22 @@ func (m Module) Verify(r *lang.Reader, dir string) error {
 	}
 
 	if err == nil && digest != m.Digest {
-		return diag.List{{Code: Code, Pos: m.Pos, Message: "the module " + m.String() + " in " + dir + " does not match its digest", Hint: FetchHint + " to download it again"}}
+		return diag.List{{Code: Code, Pos: m.Pos, Message: "the module " + m.String() + " in " + dir + " does not match its digest", Hint: suggestRepair(r, dir)}}
 	}
 	return err
+}
+
+// suggestRepair returns the hint for a module that does not match its digest.
+func suggestRepair(r *lang.Reader, dir string) string {
+	hasCRLF := false
+	_ = r.WalkFiles(dir, func(_ string, data []byte) error { // the reader has cached these files
+		hasCRLF = hasCRLF || bytes.Contains(data, []byte("\r\n"))
+		return nil
+	})
+
+	hint := FetchHint + " to download it again"
+	if hasCRLF {
+		hint += "; if Git wrote its CRLF line endings, mark that directory as -text in .gitattributes"
+	}
+	return hint
 }

@@ -7,6 +7,7 @@ import (
 	"testing/fstest"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
 )
 
 var (
@@ -80,6 +81,16 @@ func TestVerifyModuleWithAppleDouble(t *testing.T) {
 
 		if err := (Module{Digest: digest}).Verify(lang.NewReader(lang.Program{FS: copied}), "m"); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestVerifyModuleNamesLineEndings(t *testing.T) {
+	for text, wantsHint := range map[string]bool{"a: 1\r\n": true, "a: 2\n": false} {
+		r := lang.NewReader(lang.Program{FS: fstest.MapFS{"m/a.cue": {Data: []byte(text)}}})
+		found := diag.From(Module{Digest: "sha256:other"}.Verify(r, "m"))
+		if len(found) != 1 || strings.Contains(found[0].Hint, "CRLF") != wantsHint {
+			t.Errorf("%q: got %+v", text, found)
 		}
 	}
 }

@@ -224,7 +224,7 @@ func TestSlowStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := module(t, map[string]string{"a.jsonnet": "1 + 1"})
-	slow := []string{"/bin/sh", "-c", `sleep 3; exec "$0" "$1"`, self, worker.Argument}
+	slow := []string{testenv.RequireProgram(t, "sh"), "-c", `sleep 3; exec "$0" "$1"`, self, worker.Argument}
 	r, err := pool(t, worker.Options{Root: dir, Timeout: 2 * time.Second, Command: slow}).Evaluator("jsonnet").Eval(t.Context(), lang.Program{Entry: "a.jsonnet"})
 	if err != nil || r.Value.Text != "2" {
 		t.Errorf("got %v, %v", r, err)
@@ -267,7 +267,7 @@ func TestUnknown(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "gone") {
 		t.Errorf("missing root: got %v", err)
 	}
-	_, err = pool(t, worker.Options{Root: dir, Command: []string{"/bin/false"}}).Evaluator("cue").Eval(t.Context(), lang.Program{Entry: "a.cue"})
+	_, err = pool(t, worker.Options{Root: dir, Command: []string{testenv.RequireProgram(t, "false")}}).Evaluator("cue").Eval(t.Context(), lang.Program{Entry: "a.cue"})
 	if l := diag.From(err); len(l) != 1 || l[0].Code != "LANG104" {
 		t.Errorf("a worker that fails: got %v", err)
 	}

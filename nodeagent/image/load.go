@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -118,7 +119,7 @@ func walkArchive(ctx context.Context, file string, visit func(name string, conte
 			return nil
 		case err != nil:
 			return fmt.Errorf("is not a readable tar archive (compressed archives must be unpacked first): %w", err)
-		case isSparse(h), !filepath.IsLocal("./" + h.Name):
+		case isSparse(h), !fs.ValidPath(path.Clean("./" + h.Name)):
 			return fmt.Errorf("entry %q is a sparse file or escapes the archive", h.Name)
 		case h.Typeflag == tar.TypeReg:
 			if err := visit(path.Clean(h.Name), archive); err != nil {
@@ -142,6 +143,9 @@ func archiveNames(ctx context.Context, file string) (names []string, err error) 
 
 func extractLayout(ctx context.Context, file, dir string) error {
 	return walkArchive(ctx, file, func(name string, content io.Reader) error {
+		if !filepath.IsLocal("./" + name) { // on Windows, also for a drive or a backslash
+			return errors.New("escapes the archive")
+		}
 		target := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -16,6 +17,7 @@ import (
 // fields filled.
 func samples(t *testing.T) string {
 	t.Helper()
+	testenv.RequireProgram(t, "go")
 	pkg, err := build.Import("k8s.io/api/core/v1", ".", build.FindOnly)
 	if err != nil {
 		t.Fatal(err)
