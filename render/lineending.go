@@ -9,6 +9,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
+const carriageReturnHint = "save the file with LF, and give it 'text eol=lf' in .gitattributes; if CRLF is intended, ignore " + lang.CodeCarriageReturn + " under lint.ignore"
+
 // findCarriageReturns warns once of each file whose CRLF line endings reach a document.
 // It compares text, because helm and kustomize do not report where a value comes from.
 // A "\r\n" that is written as an escape matches no line of a file.
@@ -41,7 +43,7 @@ func findCarriageReturns(o Options, docs []Document, reads []lang.Read) (found d
 			found = append(found, diag.Diagnostic{
 				Code: lang.CodeCarriageReturn, Pos: diag.Position{File: file}, Object: d.Object.Key().String(), Path: at,
 				Message: "contains the CRLF line endings of this file, so a checkout with LF renders another value",
-				Hint:    "save the file with LF, and give it 'text eol=lf' in .gitattributes; if CRLF is intended, ignore " + lang.CodeCarriageReturn + " under lint.ignore",
+				Hint:    carriageReturnHint,
 			})
 		}
 	}

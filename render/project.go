@@ -424,7 +424,11 @@ func (r *projectReader) path(n *yaml.Node, at string) string {
 		return ""
 	}
 	p := path.Clean(s)
-	if !fs.ValidPath(p) || strings.Contains(p, `\`) {
+	if strings.Contains(p, `\`) {
+		r.fail(nodePos(n), at, fmt.Sprintf("%q has a backslash", s), "use / to separate directories, on every system")
+		return ""
+	}
+	if !fs.ValidPath(p) || filepath.VolumeName(p) != "" {
 		r.fail(nodePos(n), at, fmt.Sprintf("%q is outside of the project", s), "use a path relative to "+ProjectFile)
 		return ""
 	}

@@ -67,13 +67,20 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		err = asWritten(o.FS, err)
 	}
+
+	lineEndings := findCarriageReturns(o, docs, result.Reads)
+	canComputeText := language != YAML && language != Kustomize
+	if err == nil && canComputeText && !o.Probe {
+		lineEndings = append(lineEndings, probeLineEndings(ctx, o, result, lineEndings)...)
+	}
+
 	b := &Bundle{
 		Documents: docs,
 		Digest:    digest(docs),
 		Inputs:    result.Inputs,
 		Reads:     union(result.Reads, reader.Reads()),
 		Pins:      c.pins,
-		Warnings:  slices.Concat(result.Warnings, c.warnings, findCarriageReturns(o, docs, result.Reads)),
+		Warnings:  slices.Concat(result.Warnings, c.warnings, lineEndings),
 
 		TankaEnvironments: c.env.names,
 	}

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -79,6 +80,7 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	im.noteCarriageReturns(files)
 	if files[source.SecretFile] != nil {
 		im.addNote("%s holds Secrets in plain text: do not commit it", filepath.Join(o.Dir, source.SecretFile))
 	}
@@ -125,6 +127,19 @@ func (im *importer) convertManifests(ctx context.Context) (map[string][]byte, er
 	im.Documents, im.Digest = len(documents), b.Digest
 	im.suggestDependencies(b, files)
 	return files, nil
+}
+
+// carriageReturnEscape matches \r in a CUE string, unless its backslash is escaped.
+var carriageReturnEscape = regexp.MustCompile(`[^\\](\\\\)*\\#*r`)
+
+// noteCarriageReturns names the files in which CRLF has become an escape, which Git
+// no longer converts.
+func (im *importer) noteCarriageReturns(files map[string][]byte) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if filepath.Ext(name) == ".cue" && carriageReturnEscape.Match(files[name]) {
+			im.addNote(`%s has \r in a value; if that comes from a checkout with CRLF line endings, import one with LF`, name)
+		}
+	}
 }
 
 func (im *importer) addNote(format string, args ...any) {

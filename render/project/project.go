@@ -191,7 +191,17 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 	p.subdir = relativePath(p.Root, p.Dir)
 	p.correctDirCase()
 	p.capLimits()
-	return p, err
+	return p, cmp.Or(err, p.checkSettingsCase())
+}
+
+// checkSettingsCase rejects the policies and schemas that Linux would not find.
+func (p *Project) checkSettingsCase() error {
+	for _, name := range slices.Concat(p.File.Policies, p.File.Schemas) {
+		if actual := lang.CorrectCase(os.DirFS(p.Dir), name); actual != name {
+			return p.locateInDir(lang.Failure(diag.Position{File: render.ProjectFile}, name, &lang.CaseError{Actual: actual}))
+		}
+	}
+	return nil
 }
 
 // correctDirCase accepts a directory that the user has typed in another letter case.
@@ -259,7 +269,7 @@ func SplitPath(path string) (dir, program string, err error) {
 		return filepath.Clean(dir), "...", nil
 	}
 	info, err := os.Stat(path)
-	if name, packageName := lang.SplitEntry(path); err != nil && packageName != "" {
+	if name, packageName := lang.SplitEntry(path); err != nil && packageName != "" && name+":" != filepath.VolumeName(path) {
 		return name, ":" + packageName, nil
 	}
 	if err != nil || info.IsDir() {

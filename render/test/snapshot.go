@@ -27,11 +27,16 @@ func (r *runner) snapshot(c *testCase, b *render.Bundle) diag.List {
 	want, err := boundary.ReadFile(file)
 	missing := errors.Is(err, fs.ErrNotExist)
 	pos := r.place(c.spec.fields["snapshot"].Pos, c.suite.project.module.dir)
+	crlf := slices.IndexFunc(b.Warnings, func(d diag.Diagnostic) bool { return d.Code == lang.CodeCarriageReturn })
+
 	switch {
 	case err != nil && !missing:
 		return c.problem("TEST005", pos, "", "%s", err)
 	case !missing && lang.IsSameText(got, want):
 		return nil
+	case crlf >= 0:
+		cause := b.Warnings[crlf]
+		return c.problem("TEST005", pos, cause.Hint, "the documents do not match %s, and depend on the CRLF line endings of %s", r.show(file), cause.Pos.File)
 	case r.Update:
 		if err := boundary.WriteFile(file, got); err != nil {
 			return c.problem("TEST005", pos, "", "write the snapshot: %s", err)

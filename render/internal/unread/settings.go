@@ -22,10 +22,11 @@ func FindSettings(fsys fs.FS, dir string) (found diag.List) {
 		}
 		_, err := fs.Stat(fsys, path.Join(dir, want))
 		listed := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == want })
-		if err == nil && !listed && strings.EqualFold(e.Name(), want) {
-			continue // the file system ignores case, so it is read
-		}
 		name := path.Join(dir, e.Name())
+		if err == nil && !listed && strings.EqualFold(e.Name(), want) {
+			found = append(found, newWarning(name, "is read only where letter case is ignored, so not on Linux", "rename it to "+want))
+			continue
+		}
 		if data, err := lang.ReadSource(fsys, name); err != nil || IsManifest(name, data) {
 			continue
 		}

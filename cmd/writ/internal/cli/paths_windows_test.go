@@ -56,3 +56,26 @@ func TestWindowsPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestWindowsNamesThatLinuxRejects(t *testing.T) {
+	for _, test := range []struct{ file, settings, path, want string }{
+		{"Writ.yaml", "entry: app", ".", "rename it to writ.yaml"},
+		{"writ.yaml", "{entry: app, schemas: [APP]}", ".", "letter case differs from app"},
+		{"writ.yaml", "{entry: app, policies: [app/A.yaml]}", ".", "letter case differs from app/a.yaml"},
+		{"writ.yaml", "entry: C:/app", ".", "outside of the project"},
+		{"writ.yaml", "entry: app", `C:\typo`, `C:\typo`},
+	} {
+		t.Chdir(t.TempDir())
+		err := os.CopyFS(".", fstest.MapFS{
+			test.file:    {Data: []byte(test.settings)},
+			"app/a.yaml": {Data: []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got := captureOutput(t, "check", test.path, "--no-cache"); !strings.Contains(got, test.want) {
+			t.Errorf("%+v: got\n%s", test, got)
+		}
+	}
+}
