@@ -76,8 +76,8 @@ system: kubectl ## Run the containerd, multi-node and kill tests (containerd nee
 	@[ "$$(id -u)" = 0 ] && command -v containerd >/dev/null && command -v runc >/dev/null || \
 	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
 
-# bin/writ-COMMIT is the binary of a commit. It is installed as the CI templates do it, but from
-# this repository, so that their tests find it compiled.
+# bin/writ-COMMIT is the binary of a commit on a local branch. It is installed as the CI templates do it,
+# but from this repository, so that their tests find it compiled.
 MODULE := github.com/writ-dev/writ
 $(BIN)/writ-%:
 	mkdir -p $@.src && git archive $* go.mod go.sum | tar -x -C $@.src
@@ -104,10 +104,11 @@ RUN.shop    := TestShop/./^%$$
 SCRIPT_RUN   = $(subst %,$(notdir $(SCRIPT)),$(RUN.$(firstword $(subst /, ,$(SCRIPT)))))
 
 RELEASE ?= 9bdf54c
-RELEASED := $(if $(shell git cat-file -t $(RELEASE) 2>/dev/null),$(BIN)/writ-$(RELEASE))
+IS_SHALLOW := $(filter true,$(shell git rev-parse --is-shallow-repository 2>/dev/null))
+RELEASED := $(if $(IS_SHALLOW),,$(if $(shell git cat-file -t $(RELEASE) 2>/dev/null),$(BIN)/writ-$(RELEASE)))
 .PHONY: released
 released: $(RELEASED)
-	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release, and the CI templates. This shallow clone lacks its commit."
+	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release, and the CI templates. They need the whole history: run 'git fetch --unshallow'."
 
 .PHONY: script script-released
 script: kubectl ## Run one script of cmd/writ/testdata, such as SCRIPT=apply/gate.

@@ -49,7 +49,7 @@ func TestShop(t *testing.T) {
 		{"production", "production", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name == "root" || c.name == "production" { // these repeat the rootless run
+			if c.name == "root" || c.name == "production" { // the rootless run covers the same real parts
 				testenv.RequireFull(t)
 			}
 			env := map[string]string{"WRIT_REGISTRY_MIRRORS": "*=" + mirror, "OWNER": c.uid + ":" + c.uid}

@@ -42,8 +42,8 @@ func newCIRunner(t *testing.T, version, language string) *ciRunner {
 		t.Fatal(err)
 	}
 	shallow, _ := exec.Command("git", "-C", root, "rev-parse", "--is-shallow-repository").Output()
-	if strings.HasPrefix(string(shallow), "true") && exec.Command("git", "-C", root, "cat-file", "-e", version).Run() != nil {
-		t.Skipf("this shallow clone lacks commit %s: run 'git fetch --unshallow'", version)
+	if strings.HasPrefix(string(shallow), "true") {
+		t.Skipf("go cannot install %s from a shallow clone: run 'git fetch --unshallow'", version)
 	}
 	dir := t.TempDir()
 	r := &ciRunner{t: t, repo: gittest.New(t, "shop"), home: filepath.Join(dir, "home"), checkout: filepath.Join(dir, "shop"), saved: filepath.Join(dir, "saved")}
