@@ -55,6 +55,9 @@ func newCIRunner(t *testing.T, version, language string) *ciRunner {
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + root + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
 	r.repo.Commit(map[string]string{"README": "shop\n"})
+	if language == "flux" { // for the pinned version, ./... without any manifest does not render
+		r.repo.Commit(map[string]string{"config/namespace.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n"})
+	}
 	r.repo.Git("switch", "--quiet", "--create", "change")
 	if language == "flux" {
 		r.writeFluxProject()
