@@ -44,8 +44,13 @@ ALL_BUT_SYSTEM = ./cmd/writ ./cluster/apiserver ./nodeagent $(filter-out %/$(SYS
 GO_TEST = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" WRIT_TEST_RUN="$$(date) $$$$" \
   $(GO) run .ci/tools/testreport/main.go $(GO) test -json -vet=off -timeout 40m
 
+# Images are built with flags of their own. Otherwise the first tests would each compile Go's library, all at once.
+.PHONY: image-packages
+image-packages:
+	@CGO_ENABLED=0 GOOS=linux $(GO) build -trimpath net/http encoding/json html/template
+
 .PHONY: test
-test: kubectl ## Run the tests that need no other target's set-up.
+test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests that need no other target's set-up.
 	@$(GO_TEST) -p $(JOBS) -parallel $(JOBS) -skip '$(SYSTEM)' $(if $(filter ./...,$(PACKAGES)),$(ALL_BUT_SYSTEM),$(PACKAGES))
 
 .PHONY: full
@@ -71,7 +76,7 @@ clientset: kubectl ## Test with client-go's clientset, informers and elector, an
 
 .PHONY: system
 system: kubectl ## Run the containerd, multi-node and kill tests (containerd needs root).
-	$(GO_TEST) -run '$(SYSTEM)' $(call findPackages,$(SYSTEM_TESTS)|$(BOTH_RUNTIMES)|Scripts)
+	$(GO_TEST) -parallel 3 -run '$(SYSTEM)' $(call findPackages,$(SYSTEM_TESTS)|$(BOTH_RUNTIMES)|Scripts)
 	$(GO_TEST) ./$(SYSTEM_PACKAGE)
 	@[ "$$(id -u)" = 0 ] && command -v containerd >/dev/null && command -v runc >/dev/null || \
 	  echo "Skipped: the tests on containerd, with their nodes in network namespaces. They need root, containerd and runc."
@@ -296,6 +301,10 @@ test-programs: $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(NODE)/bin/netpol
 tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb nvim node_modules) $(PREBUILT)/bin/kube-apiserver ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser, Prometheus, Neovim and a DAP client (needs micromamba, npm and Debian's prometheus).
 	WRIT_TOOLS=$(TOOLS) WRIT_KUBE=$(PREBUILT)/bin WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" \
 	  $(GO) test -vet=off -count=1 -timeout 20m -run TestTools $$(git grep -l '^func TestTools' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
+.PHONY: bench-build
+bench-build: ## Measure a cold build and 'make test' of HEAD beside those of the last release.
+	.ci/bench-build.sh $(RELEASE) HEAD
 
 .PHONY: bench-check
 bench-check: $(TOOLS)/helm ## Measure writ check beside kustomize and kubeconform (needs micromamba).

@@ -18,7 +18,7 @@ jobs:
       with: {go-version: "1.26", check-latest: true}
     - name: Allow rootless pods
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-    # With CI set, a test that lacks root fails instead of skipping.
+    # The runner lacks some of the programs that .ci/run installs. With CI set, their tests would fail.
     - run: env -u CI make test
     - run: make lint typecheck apidiff
   client:

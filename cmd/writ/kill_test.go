@@ -143,6 +143,7 @@ func (k *killing) started(applier *exec.Cmd) (said func() string) {
 // application. It happened entirely or not at all, and an applier that lives
 // knows which.
 func TestKilledApplies(t *testing.T) {
+	t.Parallel()
 	k := newKilling(t)
 	k.write(0)
 	if out, err := k.writ("apply", "app", "--yes", "--no-wait").CombinedOutput(); err != nil {
@@ -189,6 +190,7 @@ func TestKilledApplies(t *testing.T) {
 // TestKilledSteps kills an applier to a Kubernetes API, where an application may
 // stop halfway: the next one goes on from there, and all that was made is known.
 func TestKilledSteps(t *testing.T) {
+	t.Parallel()
 	k := newKilling(t)
 	for round := range killRounds(t) / 6 {
 		k.write(round)

@@ -23,6 +23,7 @@ import (
 // moments after a commit. Every time the cluster is as one commit or the other,
 // never between, and the next server goes on from there.
 func TestSyncKilled(t *testing.T) {
+	t.Parallel()
 	repo := gittest.New(t, "shop")
 	commit := func(n int) string {
 		var text strings.Builder
