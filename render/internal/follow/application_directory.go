@@ -39,7 +39,7 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 		below := strings.TrimPrefix(name, dir+"/")
 		isJsonnet := path.Ext(name) == ".jsonnet"
 		isManifest := isJsonnet || yaml.HasExtension(name)
-		if d.IsDir() || !isManifest || lang.IsAppleDouble(name) {
+		if d.IsDir() || !isManifest {
 			return nil
 		}
 		if filters["include"] != nil && !filters["include"].Match(below) || filters["exclude"] != nil && filters["exclude"].Match(below) {
@@ -47,6 +47,8 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 			return nil
 		}
 		switch data, err := lang.ReadSource(r.tree.FS, name); {
+		case lang.IsAppleDouble(name):
+			r.warnOfAppleDouble(source.Get("path"), name)
 		case strings.Contains(string(data), skipMarker):
 			r.accounted = append(r.accounted, name)
 		case isJsonnet:

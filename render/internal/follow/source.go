@@ -275,7 +275,7 @@ func (s *source) listResources(dir string) (names, excluded []string, err error)
 				names = append(names, name)
 			}
 			return fs.SkipDir
-		case !d.Type().IsRegular() || ext != ".yaml" && ext != ".yml", lang.IsAppleDouble(name):
+		case !d.Type().IsRegular() || ext != ".yaml" && ext != ".yml":
 		case s.has(name):
 			names = append(names, name)
 		case len(s.copies) == 0: // the other artifacts have the rest
