@@ -89,6 +89,8 @@ type Read struct {
 type Result struct {
 	Value Value  `json:"value"`
 	Reads []Read `json:"reads"`
+	// CRLFFiles are the text files among Reads that have CRLF line endings.
+	CRLFFiles []string `json:"crlfFiles,omitempty"`
 	// Inputs are those that the program has, of the ones given, as given. No
 	// other can have made a difference.
 	Inputs map[string]string `json:"inputs,omitempty"`

@@ -49,9 +49,10 @@ type Reader struct {
 }
 
 type file struct {
-	data []byte
-	sum  string // Digest of data
-	err  error
+	data   []byte
+	sum    string // Digest of data
+	isCRLF bool
+	err    error
 }
 
 type listing struct {
@@ -142,7 +143,7 @@ func newFile(data []byte, err error) file {
 	if err != nil {
 		return file{err: err}
 	}
-	return file{data: data, sum: Digest(data)}
+	return file{data: data, sum: Digest(data), isCRLF: isCRLFText(data)}
 }
 
 func (r *Reader) full(name string) error {

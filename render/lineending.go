@@ -2,6 +2,9 @@ package render
 
 import (
 	"bytes"
+	"maps"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -11,10 +14,30 @@ import (
 
 const carriageReturnHint = "save the file with LF, and give it 'text eol=lf' in .gitattributes; if CRLF is intended, ignore " + lang.CodeCarriageReturn + " under lint.ignore"
 
+// readCRLFFiles returns the content of the evaluation's files with CRLF, by name.
+func readCRLFFiles(o Options, result *lang.Result) map[string][]byte {
+	reader := lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay, Still: o.Still, Shared: o.Shared})
+	files := map[string][]byte{}
+
+	for _, name := range result.CRLFFiles {
+		if path.Ext(name) == ".cue" { // CUE discards carriage returns
+			continue
+		}
+		if data, err := reader.ReadFile(name); err == nil { // it may have been deleted since
+			files[name] = data
+		}
+	}
+	return files
+}
+
 // findCarriageReturns warns once of each file whose CRLF line endings reach a document.
 // It compares text, because helm and kustomize do not report where a value comes from.
 // A "\r\n" that is written as an escape matches no line of a file.
-func findCarriageReturns(o Options, docs []Document, reads []lang.Read) (found diag.List) {
+func findCarriageReturns(docs []Document, crlfFiles map[string][]byte) (found diag.List) {
+	if len(crlfFiles) == 0 {
+		return nil
+	}
+
 	var filesByLine map[string][]string
 	isReported := map[string]bool{}
 
@@ -31,7 +54,7 @@ func findCarriageReturns(o Options, docs []Document, reads []lang.Read) (found d
 
 			lines := listCRLines(text)
 			if len(lines) > 0 && filesByLine == nil {
-				filesByLine = indexCRLines(o, reads)
+				filesByLine = indexCRLines(crlfFiles)
 			}
 
 			file := findSourceOfLines(lines, filesByLine)
@@ -70,15 +93,12 @@ func listCRLines(text string) (lines []string) {
 }
 
 // indexCRLines maps each line of listCRLines to the files that have it.
-func indexCRLines(o Options, reads []lang.Read) map[string][]string {
-	reader := lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay, Still: o.Still, Shared: o.Shared})
+func indexCRLines(crlfFiles map[string][]byte) map[string][]string {
 	filesByLine := map[string][]string{}
-
-	for _, r := range reads {
-		data, _ := reader.ReadFile(r.File) // directories and the library have no content here
-		for _, line := range listCRLines(string(data)) {
-			if files := filesByLine[line]; len(files) == 0 || files[len(files)-1] != r.File {
-				filesByLine[line] = append(files, r.File)
+	for _, name := range slices.Sorted(maps.Keys(crlfFiles)) {
+		for _, line := range listCRLines(string(crlfFiles[name])) {
+			if files := filesByLine[line]; len(files) == 0 || files[len(files)-1] != name {
+				filesByLine[line] = append(files, name)
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"maps"
-	"path"
 	"slices"
 	"sort"
 
@@ -16,28 +15,28 @@ import (
 // probeLineEndings finds CRLF that changes a program's value indirectly, as through a
 // template, a hash or a condition. It evaluates the program again with LF in the files
 // that are not reported yet, and warns of the first one that makes a difference.
-func probeLineEndings(ctx context.Context, o Options, result *lang.Result, reported diag.List) diag.List {
+func probeLineEndings(ctx context.Context, o Options, value lang.Value, crlfFiles map[string][]byte, reported diag.List) diag.List {
 	if _, isDebugged := o.Evaluators[Jsonnet].(*jsonnet.Debugging); isDebugged {
 		return nil // it would stop at each breakpoint again
 	}
 
-	converted := convertReadsToLF(o, result.Reads)
+	unreported := maps.Clone(crlfFiles)
 	for _, d := range reported {
-		delete(converted, d.Pos.File)
+		delete(unreported, d.Pos.File)
 	}
-	if len(converted) == 0 {
+	if len(unreported) == 0 {
 		return nil
 	}
 
-	files := slices.Sorted(maps.Keys(converted))
-	want := encode(result.Value)
+	files := slices.Sorted(maps.Keys(unreported))
+	want := encode(value)
 	differsWithFirst := func(count int) bool {
 		probe := o
 		probe.Trace = func(lang.Trace) {}
 		probe.Overlay = map[string][]byte{}
 		maps.Copy(probe.Overlay, o.Overlay)
 		for _, file := range files[:count] {
-			probe.Overlay[file] = converted[file]
+			probe.Overlay[file] = lang.ConvertToLF(crlfFiles[file])
 		}
 
 		got, err := Evaluate(ctx, probe)
@@ -57,23 +56,4 @@ func probeLineEndings(ctx context.Context, o Options, result *lang.Result, repor
 		Message: "its CRLF line endings change the result, so a checkout with LF renders another value",
 		Hint:    carriageReturnHint,
 	}}
-}
-
-// convertReadsToLF returns the text files among reads that have CRLF, with LF.
-func convertReadsToLF(o Options, reads []lang.Read) map[string][]byte {
-	reader := lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay, Still: o.Still, Shared: o.Shared})
-	converted := map[string][]byte{}
-
-	for _, r := range reads {
-		isProjectFile := r.Path() == r.File && !lang.IsLibrary(r.File) && !lang.IsTool(r.File)
-		if !isProjectFile || path.Ext(r.File) == ".cue" { // CUE discards carriage returns
-			continue
-		}
-
-		data, _ := reader.ReadFile(r.File) // a file that was looked for may be absent
-		if text := lang.ConvertToLF(data); len(text) < len(data) && !lang.IsBinary(data) {
-			converted[r.File] = text
-		}
-	}
-	return converted
 }

@@ -68,10 +68,11 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		err = asWritten(o.FS, err)
 	}
 
-	lineEndings := findCarriageReturns(o, docs, result.Reads)
+	crlfFiles := readCRLFFiles(o, result)
+	lineEndings := findCarriageReturns(docs, crlfFiles)
 	canComputeText := language != YAML && language != Kustomize
 	if err == nil && canComputeText && !o.Probe {
-		lineEndings = append(lineEndings, probeLineEndings(ctx, o, result, lineEndings)...)
+		lineEndings = append(lineEndings, probeLineEndings(ctx, o, result.Value, crlfFiles, lineEndings)...)
 	}
 
 	b := &Bundle{

@@ -79,6 +79,7 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 		maskCiphertext(result.Value.Items)
 	}
 	result.Reads, result.Warnings = union(reader.Reads(), result.Reads), reader.Warnings()
+	result.CRLFFiles = append(result.CRLFFiles, reader.ListCRLFFiles()...)
 	for _, at := range p.Explain {
 		result.Explained = append(result.Explained, e.explainField(result.Value, at))
 	}
@@ -119,6 +120,7 @@ func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (v
 			values = append(values, v)
 		}
 		result.Reads = union(r.Reads, result.Reads)
+		result.CRLFFiles = append(result.CRLFFiles, r.CRLFFiles...)
 		maps.Copy(result.Inputs, r.Inputs)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Inputs)) {

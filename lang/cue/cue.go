@@ -132,6 +132,7 @@ func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result 
 		return result, l, err
 	}
 	r, err := l.result(v)
+	err = l.reader.NoteCRLFFiles(err)
 	if l.meter == nil {
 		return r, l, err
 	}
@@ -166,7 +167,7 @@ func (l *loader) result(v cue.Value) (*lang.Result, error) {
 			return nil, err
 		}
 		faults = append(l.exportConstraints(v, value, faults), l.findOptionalExpectations(v, value)...)
-		return &lang.Result{Value: value, Reads: l.reader.Reads(), Inputs: l.inputs.used(), Faults: faults}, nil
+		return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), Faults: faults}, nil
 	}
 	if err := valid(v); err != nil {
 		return nil, l.diagnoseIn(err, v)
@@ -175,7 +176,7 @@ func (l *loader) result(v cue.Value) (*lang.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &lang.Result{Value: value, Reads: l.reader.Reads(), Inputs: l.inputs.used(), Explained: l.explain(v, value)}, nil
+	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), Explained: l.explain(v, value)}, nil
 }
 
 // cover tells what of the program the result is made of. Without a result

@@ -112,6 +112,7 @@ func eval(ctx context.Context, p lang.Program, k *kept) (result *lang.Result, er
 		return e.expression()
 	}
 	r, err := e.result()
+	err = e.reader.NoteCRLFFiles(err)
 	if e.meter == nil {
 		return r, err
 	}
@@ -238,7 +239,10 @@ func (e *evaluation) result() (*lang.Result, error) {
 		e.warnOfIgnoredOptions(value)
 	}
 	explained := engine.Explain(e.ctx, engine.Options{VM: e.vm, Natives: e.kept.natives}, e.describe(e.node), value, e.program.Explain)
-	return &lang.Result{Value: value, Reads: e.reader.Reads(), Inputs: e.inputs.text, Faults: faults, Warnings: e.reader.Warnings(), Explained: explained}, nil
+	return &lang.Result{
+		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
+		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
+	}, nil
 }
 
 // evaluate returns the value of the program. In a file of tests, parts may be missing.

@@ -98,7 +98,7 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (result *lang.Result,
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	return &lang.Result{Value: value, Reads: reader.Reads(), Explained: explain(p.Explain, value, sources)}, nil
+	return &lang.Result{Value: value, Reads: reader.Reads(), CRLFFiles: reader.ListCRLFFiles(), Explained: explain(p.Explain, value, sources)}, nil
 }
 
 func refuseInputs(inputs map[string]string) error {
