@@ -131,7 +131,7 @@ func (ui *Printer) Warnf(format string, args ...any) {
 // MaxWarnings limits how many warnings are printed at once.
 const MaxWarnings = 20
 
-// Warn prints warnings, merging those with the same cause.
+// Warn prints warnings with their codes, merging those with the same cause.
 func (ui *Printer) Warn(warnings diag.List) {
 	all := warnings.Joined()
 	for i, w := range all {
@@ -139,7 +139,12 @@ func (ui *Printer) Warn(warnings diag.List) {
 			ui.Warnf("%d more", len(all)-i)
 			break
 		}
-		ui.Warnf("%s", w.Error())
+
+		text := w.Error()
+		if w.Code != "" {
+			text += " [" + w.Code + "]"
+		}
+		ui.Warnf("%s", text)
 	}
 }
 
