@@ -34,6 +34,17 @@ type Revision struct {
 // user's Git configuration, including filter programs: use a Mirror for
 // repositories that are not trusted.
 func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revision, error) {
+	return checkOutRevision(ctx, dir, revision, cache, nil)
+}
+
+// CheckOutPortableRevision is CheckOutRevision without the user's and the system's
+// preference for CRLF. Only the repository's attributes convert line endings.
+func CheckOutPortableRevision(ctx context.Context, dir, revision, cache string) (Revision, error) {
+	return checkOutRevision(ctx, dir, revision, cache, []string{"-c", "core.autocrlf=false", "-c", "core.eol=lf"})
+}
+
+// checkOutRevision passes flags to git.
+func checkOutRevision(ctx context.Context, dir, revision, cache string, flags []string) (Revision, error) {
 	if strings.HasPrefix(revision, "-") {
 		return Revision{}, fmt.Errorf("unknown Git revision %s", revision)
 	}
@@ -55,9 +66,9 @@ func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revisio
 	if err != nil {
 		return Revision{}, err
 	}
-	root := filepath.Join(cache, hashSettings(ctx, top, submodules)+"-"+commit)
+	root := filepath.Join(cache, hashSettings(ctx, top, submodules, flags)+"-"+commit)
 	if _, err := os.Stat(root); err != nil {
-		if err := writeRevision(ctx, repository, submodules, root); err != nil {
+		if err := writeRevision(ctx, repository, submodules, root, flags); err != nil {
 			return Revision{}, fmt.Errorf("check out %s: %w", revision, err)
 		}
 	}
@@ -73,18 +84,18 @@ func CheckOutRevision(ctx context.Context, dir, revision, cache string) (Revisio
 
 // hashSettings identifies a repository and its settings that affect a checkout.
 // Errors are ignored because all of the settings are optional.
-func hashSettings(ctx context.Context, top string, submodules []Submodule) string {
+func hashSettings(ctx context.Context, top string, submodules []Submodule, flags []string) string {
 	config, _ := runLocal(ctx, top, nil, "config", "--get-regexp", `^(core\.(autocrlf|eol|symlinks|attributesfile)$|filter\.)`)
 	file, _ := runLocal(ctx, top, nil, "rev-parse", "--git-path", "info/attributes")
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(top, file)
 	}
 	attributes, _ := os.ReadFile(file)
-	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", top, config, attributes, submodules)))
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", top, config, attributes, submodules, flags)))
 }
 
 // writeRevision creates root atomically, using a temporary index.
-func writeRevision(ctx context.Context, repository Submodule, submodules []Submodule, root string) error {
+func writeRevision(ctx context.Context, repository Submodule, submodules []Submodule, root string, flags []string) error {
 	if err := os.MkdirAll(filepath.Dir(root), 0o700); err != nil {
 		return err
 	}
@@ -104,10 +115,10 @@ func writeRevision(ctx context.Context, repository Submodule, submodules []Submo
 		// The parent's checkout has created this directory.
 		dir := filepath.Join(files, strings.TrimPrefix(s.Dir, repository.Dir))
 		env := []string{"GIT_DIR=" + s.GitDir, "GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + filepath.Join(temporary, fmt.Sprint("index", i))}
-		_, err = runLocal(ctx, dir, env,
+		args := append(slices.Clone(flags),
 			"-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=", "-c", "core.hooksPath="+os.DevNull,
 			"read-tree", "--reset", "-u", "--no-recurse-submodules", s.Commit)
-		if err != nil {
+		if _, err := runLocal(ctx, dir, env, args...); err != nil {
 			return err
 		}
 	}

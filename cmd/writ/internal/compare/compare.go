@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -42,8 +43,8 @@ func listBundles(r *project.Result) bundles {
 }
 
 // loadRevision returns nil if the revision does not have the project.
-func loadRevision(ctx context.Context, revision string, c project.Config) (*project.Result, error) {
-	t, err := checkOut(ctx, revision, c)
+func loadRevision(ctx context.Context, write revisionWriter, revision string, c project.Config) (*project.Result, error) {
+	t, err := checkOut(ctx, write, revision, c)
 	if err != nil || !t.exists {
 		return nil, err
 	}
@@ -53,8 +54,8 @@ func loadRevision(ctx context.Context, revision string, c project.Config) (*proj
 
 // loadBase renders as much of a revision as it can. failures are by environment, with
 // "" for all. err is set only if the revision or its packages are unavailable.
-func loadBase(ctx context.Context, revision string, c project.Config) (all *project.Result, failures map[string]diag.List, err error) {
-	t, err := checkOut(ctx, revision, c)
+func loadBase(ctx context.Context, write revisionWriter, revision string, c project.Config) (all *project.Result, failures map[string]diag.List, err error) {
+	t, err := checkOut(ctx, write, revision, c)
 	if err != nil || !t.exists {
 		return nil, nil, err
 	}
@@ -82,7 +83,7 @@ func listEnvironments(first, second bundles) []string {
 // tree. target, which may be empty, is for the environments that name none.
 func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, base, head, target string) (*review.Review, error) {
 	c.Discover = true
-	old, failures, err := loadBase(ctx, base, c)
+	old, failures, err := loadBase(ctx, selectWriter(head), base, c)
 	if err != nil {
 		return nil, fmt.Errorf("render %s: %w", base, err)
 	}
@@ -100,7 +101,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	if head == "" {
 		head = "working tree"
 		next, err = loadProject(ctx, c)
-	} else if next, err = loadRevision(ctx, head, c); err != nil {
+	} else if next, err = loadRevision(ctx, selectWriter(head), head, c); err != nil {
 		err = fmt.Errorf("render %s: %w", head, err)
 	}
 	if err != nil {
@@ -213,7 +214,7 @@ func CheckRefactoring(ctx context.Context, c project.Config, base string) (r Ref
 		other.Path = base
 		before, err = loadProject(ctx, other)
 	} else {
-		before, err = loadRevision(ctx, base, c)
+		before, err = loadRevision(ctx, git.CheckOutRevision, base, c)
 		if _, ok := errors.AsType[diag.List](err); err != nil && !ok {
 			return r, fmt.Errorf("%s is neither a directory nor a Git revision: %w", base, err)
 		} else if err := checkSubmodules(ctx, c, base, "", err != nil); err != nil {

@@ -33,8 +33,20 @@ type checkout struct {
 	staleVendor bool
 }
 
+// revisionWriter is git.CheckOutRevision or git.CheckOutPortableRevision.
+type revisionWriter func(ctx context.Context, dir, revision, cache string) (git.Revision, error)
+
+// selectWriter gives a base the line endings of the working tree if head is empty. Two
+// commits are compared in the same way in every clone.
+func selectWriter(head string) revisionWriter {
+	if head == "" {
+		return git.CheckOutRevision
+	}
+	return git.CheckOutPortableRevision
+}
+
 // checkOut checks out a revision and translates the paths in c to it.
-func checkOut(ctx context.Context, revision string, c project.Config) (*checkout, error) {
+func checkOut(ctx context.Context, write revisionWriter, revision string, c project.Config) (*checkout, error) {
 	dir, entry, err := project.SplitPath(c.Path)
 	if err != nil {
 		return nil, err
@@ -44,7 +56,7 @@ func checkOut(ctx context.Context, revision string, c project.Config) (*checkout
 		return nil, err
 	}
 	t := &checkout{name: revision, dir: dir}
-	if t.Revision, err = git.CheckOutRevision(ctx, dir, revision, trees); err != nil {
+	if t.Revision, err = write(ctx, dir, revision, trees); err != nil {
 		return nil, err
 	}
 	file, _ := lang.SplitEntry(strings.TrimSuffix(entry, "..."))
@@ -86,7 +98,7 @@ func FetchSources(ctx context.Context, c project.Config, base, head string, o fe
 		revisions = []string{base}
 	}
 	for _, revision := range revisions {
-		t, err := checkOut(ctx, revision, c)
+		t, err := checkOut(ctx, selectWriter(head), revision, c)
 		if err == nil && t.exists {
 			err = t.locatePositions(fetch.Revision(ctx, t.config, t.findHome, o))
 		}

@@ -130,7 +130,7 @@ func (m *Impact) AddRevision(ctx context.Context, revision string) error {
 	if slices.Equal(c.Environments, []string{"all"}) {
 		c.Environments, c.DefaultToAll = nil, true
 	}
-	tree, err := checkOut(ctx, revision, c)
+	tree, err := checkOut(ctx, git.CheckOutRevision, revision, c)
 	if err != nil {
 		return fmt.Errorf("read git revision %s: %w", revision, err)
 	}
