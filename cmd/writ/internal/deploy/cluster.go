@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/locate"
@@ -115,7 +116,11 @@ func (f Connector) openEnvironment() (*project.Project, render.Environment, erro
 	if err != nil {
 		return nil, render.Environment{}, err
 	}
+
 	e, err := p.Environment()
+	if home, found := render.ProjectRoot(p.Dir); err != nil && found && home != p.Dir {
+		err = diag.List{{Code: "PROJECT", Message: "--env needs a " + render.ProjectFile + " in the working directory", Hint: "run the command in " + home}}
+	}
 	return p, e, err
 }
 

@@ -3,10 +3,13 @@ package inspect
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kjson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/util/jsonpath"
@@ -83,25 +86,40 @@ func (p Printer) printJSON(text json.RawMessage) error {
 	return path.Execute(p.UI.Out, document)
 }
 
+// printTables prints the kinds that the user may read, and returns the errors of the others.
 func (p Printer) printTables(ctx context.Context, c *client.Client, q Query) error {
+	var forbidden []error
 	separator := ""
 	for _, k := range q.Kinds {
 		t, err := q.GetTable(ctx, c, k)
-		if err != nil {
+		switch {
+		case apierrors.IsForbidden(err):
+			forbidden = append(forbidden, err)
+			continue
+		case err != nil:
 			return err
-		} else if len(t.Rows) == 0 {
+		case len(t.Rows) == 0:
 			continue
 		}
+
 		fmt.Fprint(p.UI.Out, separator)
 		separator = "\n"
 		if err := (&tableWriter{Printer: p, query: q, kind: k}).writeRows(t); err != nil {
 			return err
 		}
 	}
-	if separator == "" {
-		fmt.Fprintln(p.UI.Err, "no resources found")
+
+	if separator == "" && len(forbidden) == 0 {
+		fmt.Fprintln(p.UI.Err, describeEmptyResult(q))
 	}
-	return nil
+	return errors.Join(forbidden...)
+}
+
+func describeEmptyResult(q Query) string {
+	if q.Namespace != "" && slices.ContainsFunc(q.Kinds, func(k api.Kind) bool { return k.Namespaced }) {
+		return "no resources found in namespace " + q.Namespace
+	}
+	return "no resources found"
 }
 
 // tableWriter prints the rows of one kind. Unlike a tabwriter, it remembers the
