@@ -162,7 +162,7 @@ nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity
 nodeagent/internal/hostcheck:
 nodeagent/testenv: nodeagent/internal/hostcheck
 nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup cluster/atomicfile
-nodeagent/runtime/containerd/containerdtest: nodeagent/runtime/containerd nodeagent/runtime/internal/cgroup
+nodeagent/runtime/containerd/containerdtest: nodeagent/runtime/containerd nodeagent/runtime/internal/cgroup nodeagent/testenv
 nodeagent/runtime/internal/cgroup:
 nodeagent/runtime/internal/logger: nodeagent/image nodeagent/logs nodeagent/runtime nodeagent/runtime/internal/cgroup
 nodeagent/runtime/internal/registrytest: nodeagent/image nodeagent/runtime
@@ -219,7 +219,7 @@ cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
 cmd/writ/internal/health: apply cluster/affinity cluster/api cluster/client cluster/controller cluster/podstate cluster/volume cmd/writ/internal/members cmd/writ/internal/terminal
-cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check
+cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
 examples/guestbook/api:
 examples/guestbook/intruder:

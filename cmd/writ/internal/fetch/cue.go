@@ -5,12 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/lockfile"
@@ -53,7 +53,7 @@ func (f *fetcher) fetchModule(ctx context.Context, pins *store, cache moduleCach
 	if err != nil {
 		return err
 	}
-	defer removeTemporary(temporary)
+	defer host.RemoveTree(temporary)
 	if err := downloadModule(ctx, temporary, m); err != nil {
 		return describeFailure(m.Pos, what, err, "check the version and CUE_REGISTRY; for a private registry, run 'cue login' first")
 	}
@@ -92,7 +92,7 @@ func (s *store) copyTree(r *lang.Reader, from, to string) error {
 		return err
 	}
 	temporary := path.Join(path.Dir(to), ".new-"+rand.Text())
-	defer removeTree(s.root, temporary)
+	defer host.RemoveTreeIn(s.root, temporary)
 	err := r.WalkFiles(from, func(name string, data []byte) error {
 		name = path.Join(temporary, strings.TrimPrefix(name, from+"/"))
 		if err := s.root.MkdirAll(path.Dir(name), 0o777); err != nil {
@@ -101,28 +101,8 @@ func (s *store) copyTree(r *lang.Reader, from, to string) error {
 		return s.root.WriteFile(name, data, 0o666) // not synced: readers verify the digest
 	})
 	if err == nil {
-		removeTree(s.root, to)
+		_ = host.RemoveTreeIn(s.root, to)
 		err = s.root.Rename(temporary, to)
 	}
 	return describeWriteError(to, err)
-}
-
-// removeTree removes what it can, including the read-only directories that cue creates.
-func removeTree(root *os.Root, dir string) {
-	if info, err := root.Lstat(dir); err == nil && info.IsDir() {
-		_ = fs.WalkDir(root.FS(), dir, func(name string, e fs.DirEntry, err error) error {
-			if err == nil && e.IsDir() {
-				_ = root.Chmod(name, 0o755)
-			}
-			return nil
-		})
-	}
-	_ = root.RemoveAll(dir)
-}
-
-func removeTemporary(dir string) {
-	if root, err := os.OpenRoot(filepath.Dir(dir)); err == nil {
-		removeTree(root, filepath.Base(dir))
-		root.Close()
-	}
 }

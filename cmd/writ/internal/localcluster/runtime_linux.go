@@ -3,8 +3,6 @@ package localcluster
 import (
 	"context"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
@@ -44,15 +42,5 @@ func removeRunDir(dir string) error {
 	if err := containerd.Purge(context.Background(), node); err != nil && containerd.HasPods(node) {
 		return fmt.Errorf("remove the pods of %s: %w", dir, err)
 	}
-
-	// overlayfs leaves directories with mode 0, which only a privileged process can empty as they are.
-	if !sandbox.Privileged() {
-		_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-			if err == nil && e.IsDir() {
-				_ = os.Chmod(path, 0o700) // RemoveAll reports what remains
-			}
-			return nil
-		})
-	}
-	return os.RemoveAll(dir)
+	return host.RemoveTree(dir)
 }

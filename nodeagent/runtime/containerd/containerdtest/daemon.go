@@ -25,6 +25,7 @@ import (
 
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const config = `version = 2
@@ -51,8 +52,7 @@ type Daemon struct {
 
 // Check returns why this machine cannot run a daemon, or nil.
 func Check() error {
-	ids, _ := os.ReadFile("/proc/self/uid_map")
-	if os.Geteuid() != 0 || !slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"}) {
+	if !testenv.IsRoot() {
 		return errors.New("tests on containerd need root")
 	}
 	for _, program := range []string{"containerd", "containerd-shim-runc-v2", "runc"} {
