@@ -16,6 +16,10 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 )
 
+// ReasonNoNode is the status reason of the local node's pods while the server runs without
+// that node. The next start removes it.
+const ReasonNoNode = "NoNode"
+
 // LocalNode returns the node name that the agent of [Options.LocalNode] must use. It
 // is valid once [Server.Ready] is closed.
 func (s *Server) LocalNode() string { return s.localNode }
@@ -99,6 +103,11 @@ func resetReadyConditions(status map[string]any) {
 }
 
 func resetPod(status map[string]any) {
+	if status["reason"] == ReasonNoNode {
+		delete(status, "reason")
+		delete(status, "message")
+	}
+
 	resetReadyConditions(status)
 	containers, _ := status["containerStatuses"].([]any)
 	for _, item := range containers {

@@ -72,7 +72,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	}
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	if o.restriction != nil {
-		return c, nil
+		return c, markPodsStopped(ctx, c.client, s.LocalNode(), o.restriction)
 	}
 
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")

@@ -85,7 +85,12 @@ func (w *watcher) run(ctx context.Context, run *runDir, change *deploy.Change, b
 		var err error
 		if change, b, err = w.applySave(ctx); err != nil && ctx.Err() == nil {
 			diag.Print(w.ui.Err, err)
-			w.ui.Step("failed", "the application keeps running; fix the error and save again")
+
+			survivor := "application"
+			if w.options.restriction != nil {
+				survivor = "control plane"
+			}
+			w.ui.Step("failed", "the %s keeps running; fix the error and save again", survivor)
 		}
 	}
 }
