@@ -94,7 +94,7 @@ func ReadCluster(ctx context.Context, c api.Client, home string) (*Model, error)
 		}
 	}
 	if !s.canList(api.DependencyKind, home) {
-		return nil, fmt.Errorf("listing Dependencies in namespace %s is forbidden; select your namespace with -n", home)
+		return nil, fmt.Errorf("listing Dependencies in namespace %s is forbidden; select your namespace with -n, or ask for that permission", home)
 	}
 	m := &Model{cluster: s, options: inferOptions(access.NewObjects(filter(s.objects, func(o object.Object) bool {
 		return api.GrantKind.Is(o) || api.Namespace.Is(o)

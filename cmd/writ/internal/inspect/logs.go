@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -77,10 +79,27 @@ func ListOwned(ctx context.Context, c api.Client, workload object.Object) (owned
 
 func listOwnedPods(ctx context.Context, c api.Client, workload object.Object) ([]*corev1.Pod, error) {
 	owned, err := ListOwned(ctx, c, workload)
+	if apierrors.IsForbidden(err) && api.Deployment.Is(workload) {
+		return listDeploymentPods(ctx, c, workload)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return decodePods(owned)
+}
+
+// listDeploymentPods needs no access to ReplicaSets. It relies on their names, which are
+// the Deployment's and the hash of its template.
+func listDeploymentPods(ctx context.Context, c api.Client, deployment object.Object) ([]*corev1.Pod, error) {
+	list, err := c.List(ctx, api.Pod, api.ListOptions{Namespace: deployment.Namespace()})
+	if err != nil {
+		return nil, err
+	}
+
+	return decodePods(slices.DeleteFunc(list.Items, func(pod object.Object) bool {
+		replicaSet := deployment.Name() + "-" + pod.Meta().Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+		return pod.Controller() == nil || pod.Controller().Name != replicaSet
+	}))
 }
 
 func listSelectedPods(ctx context.Context, c api.Client, service object.Object) ([]*corev1.Pod, error) {
