@@ -298,10 +298,20 @@ func (r *runner) rendering(ctx context.Context, c *testCase) diag.List {
 		}
 		problems = append(problems, r.checkRejections(ctx, c, b)...)
 		problems = append(problems, c.checkAlerts(ctx, b)...)
+		noteLineEndings(problems, b.Warnings)
 	}
 	problems = r.relocate(problems, p.module.dir)
 	if err == nil && c.spec.snapshot != "" {
 		problems = append(problems, r.snapshot(c, b)...)
 	}
 	return problems
+}
+
+// noteLineEndings tells a failed test which files made its documents depend on CRLF.
+func noteLineEndings(problems, warnings diag.List) {
+	for _, w := range warnings {
+		if w.Code == lang.CodeCarriageReturn && len(problems) > 0 {
+			problems[0].Notes = append(problems[0].Notes, diag.Note{Pos: w.Pos, Text: "the documents depend on the CRLF line endings of this file"})
+		}
+	}
 }

@@ -34,6 +34,11 @@ func (r *resolution) addChart(c chart) *build {
 	for i, name := range c.settings.Values {
 		c.settings.Values[i] = r.relativize(name)
 	}
+
+	if name := findAppleDouble(r.tree.FS, c.path); name != "" {
+		r.warnOfAppleDouble(r.spec, name)
+	}
+
 	b := r.addBuild(c.path, render.Helm, c.overrides)
 	c.settings.KubeVersion = cmp.Or(c.settings.KubeVersion, b.target.Settings.Helm.KubeVersion)
 	b.target.Settings.Helm, b.target.Namespace, b.lacks = c.settings, c.settings.Namespace, c.lacks

@@ -132,12 +132,6 @@ func (r *resolution) skip(at lang.Value, message, hint string) {
 	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, "is not followed: "+message, hint))
 }
 
-// warnOfAppleDouble reports a "._" file that Writ skips, unlike Flux and Argo CD.
-func (r *resolution) warnOfAppleDouble(at lang.Value, name string) {
-	message := "may fail on " + name + ", which is not a manifest but a file of macOS attributes"
-	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, message, "delete it, and add '._*' to .gitignore"))
-}
-
 // find looks up the object of the tree that ref names.
 func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool) {
 	d, ok := r.tree.objects[key]

@@ -59,6 +59,11 @@ func loadBase(ctx context.Context, write revisionWriter, revision string, c proj
 	if err != nil || !t.exists {
 		return nil, nil, err
 	}
+
+	if c.Warn != nil {
+		t.config.Warn = func(warnings diag.List) { c.Warn(t.selectLineEndingWarnings(warnings)) }
+	}
+
 	failures = map[string]diag.List{}
 	var missingPackages error
 	t.config.OnError = func(environment string, errs diag.List) {

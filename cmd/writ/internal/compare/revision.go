@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/apply/git"
@@ -161,6 +162,12 @@ func isDir(path string) bool {
 // locateError adapts the hints and positions in an error of rendering to the revision.
 func (t *checkout) locateError(err error) error {
 	return t.locatePositions(locate.MapDiagnostics(err, func(d *diag.Diagnostic) { d.Hint = t.rewriteHint(*d) }))
+}
+
+// selectLineEndingWarnings keeps the warnings that can explain a change which Git does not show.
+func (t *checkout) selectLineEndingWarnings(warnings diag.List) diag.List {
+	others := func(d diag.Diagnostic) bool { return d.Code != lang.CodeCarriageReturn }
+	return diag.From(t.locatePositions(slices.DeleteFunc(slices.Clone(warnings), others).Err()))
 }
 
 // locatePositions rewrites the file names in err to REVISION:PATH.
