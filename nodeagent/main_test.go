@@ -114,6 +114,7 @@ func asNobody(out io.Writer, args ...string) error {
 		os.WriteFile(program, self, 0o755),
 		os.CopyFS(filepath.Join(home, "images"), os.DirFS(filepath.Join(scratch, "images"))),
 		os.RemoveAll(filepath.Join(home, "images", "rootfs")),
+		os.CopyFS(filepath.Join(home, "testdata"), os.DirFS("testdata")),
 		exec.Command("chown", "-R", fmt.Sprintf("%d:%d", nobody, nobody), home).Run(),
 	} {
 		if err != nil {
