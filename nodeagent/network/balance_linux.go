@@ -13,6 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// anySize is the size in the key of a Service's fallback endpoint. A packet keeps the
+// rules that it started with, but sees each commit's elements at once, so it can miss
+// both the old and the new size of a Service. The fallback's key and rule never change.
+const anySize = 0
+
 // encodeServices maps daddr . proto . port . size . index to an endpoint, where
 // size is the Service's number of endpoints. It also returns the sizes in use.
 func encodeServices(services []Service) (elements, map[uint32]bool, error) {
@@ -26,7 +31,11 @@ func encodeServices(services []Service) (elements, map[uint32]bool, error) {
 		copy(key[:], s.IP.AsSlice())
 		key[4] = byte(s.Proto)
 		binary.BigEndian.PutUint16(key[8:], s.Port)
+
+		fallback := key
+		binary.NativeEndian.PutUint32(fallback[12:], anySize)
 		binary.NativeEndian.PutUint32(key[12:], uint32(len(sorted)))
+
 		for i, end := range sorted {
 			if !end.Addr().Is4() {
 				return nil, nil, fmt.Errorf("endpoint %s of service %s is not IPv4", end, s.IP)
@@ -36,6 +45,7 @@ func encodeServices(services []Service) (elements, map[uint32]bool, error) {
 			copy(value[:], end.Addr().AsSlice())
 			binary.BigEndian.PutUint16(value[4:], end.Port())
 			endpoints[key], sizes[uint32(len(sorted))] = value, true
+			endpoints[fallback] = value
 		}
 	}
 	return endpoints, sizes, nil
@@ -83,15 +93,7 @@ func (r *rules) setBalancingRules(sizes map[uint32]bool) error {
 		if err := r.w.reserve(ruleSize); err != nil {
 			return err
 		}
-		rule := newRule(r.balance, []expr.Any{
-			network(reg0, offDestination),
-			&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg1},
-			transport(reg2, offPort),
-			&expr.Immediate{Register: reg3, Data: binaryutil.NativeEndian.PutUint32(size)},
-			&expr.Numgen{Register: reg4, Modulus: size, Type: unix.NFT_NG_RANDOM},
-			&expr.Lookup{SourceRegister: reg0, DestRegister: reg0, IsDestRegSet: true, SetName: r.sets.services.Name},
-			&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0, RegProtoMin: reg1, Specified: true},
-		})
+		rule := newRule(r.balance, r.translateService(size))
 		rule.UserData = comment
 		r.w.conn.AddRule(rule)
 	}
@@ -105,4 +107,17 @@ func (r *rules) setBalancingRules(sizes map[uint32]bool) error {
 	}
 	r.sizes = sizes
 	return nil
+}
+
+// translateService sends a connection to a random endpoint of a Service of that size.
+func (r *rules) translateService(size uint32) []expr.Any {
+	return []expr.Any{
+		network(reg0, offDestination),
+		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg1},
+		transport(reg2, offPort),
+		&expr.Immediate{Register: reg3, Data: binaryutil.NativeEndian.PutUint32(size)},
+		&expr.Numgen{Register: reg4, Modulus: max(size, 1), Type: unix.NFT_NG_RANDOM},
+		&expr.Lookup{SourceRegister: reg0, DestRegister: reg0, IsDestRegSet: true, SetName: r.sets.services.Name},
+		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0, RegProtoMin: reg1, Specified: true},
+	}
 }

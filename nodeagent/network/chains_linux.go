@@ -61,6 +61,7 @@ func (r *rules) addChains() *nftables.Chain {
 	r.spoofing(hook("source", filter, nftables.ChainHookPrerouting, -300))
 	service := hook("service", nat, nftables.ChainHookPrerouting, -100)
 	r.rule(service, jump(r.balance))
+	r.rule(service, r.translateService(anySize))
 	// After translation, so that edges speak of endpoints, and before routing,
 	// so that one chain sees what is for pods, for the node, and for nobody.
 	r.verdict(hook("access", filter, nftables.ChainHookPrerouting, -90))
@@ -107,6 +108,8 @@ func (r *rules) verdict(c *nftables.Chain) {
 	r.rule(c, direction(original), toGateway(), marked(egressMark), accept())
 	r.rule(c, state(stateNew), matchEdge(r.sets.observable, offSource, offDestination, offPort), countAttempt(r.sets.observed))
 	r.acceptEdges(c, r.sets.observable)
+	// An observed edge may have become a declared one since the first lookup.
+	r.acceptEdges(c, r.sets.edges)
 	for _, p := range []Protocol{UDP, TCP} {
 		r.rule(c, direction(original), toGateway(), protocol(p), []expr.Any{
 			transport(reg0, offPort), equal(reg0, binaryutil.BigEndian.PutUint16(53)),

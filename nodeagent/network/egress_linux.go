@@ -19,7 +19,14 @@ import (
 // addEgressRules redirects new connections that match the egress set to the
 // relay. There is one hash lookup per prefix length, because an interval set
 // cannot hold overlapping ranges. Only a connection's first packet pays for it.
-func (r *rules) addEgressRules(c *nftables.Chain) error {
+func (r *rules) addEgressRules(nat *nftables.Chain) error {
+	c := r.w.conn.AddChain(&nftables.Chain{Table: r.table, Name: "egress"})
+	r.w.conn.FlushChain(c)
+
+	// The second pass finds a range that moved to an earlier lookup during the first.
+	r.rule(nat, jump(c))
+	r.rule(nat, jump(c))
+
 	gateway := Gateway().As4()
 	redirect := append(setMark(egressMark),
 		&expr.Immediate{Register: reg0, Data: gateway[:]},
