@@ -38,11 +38,17 @@ type Overrides struct {
 	// kustomization that takes the place of the directory's, and may be directories.
 	Files    []string `json:"files,omitempty"`
 	Generate bool     `json:"generate,omitempty"`
+	// AreValues says that the Files hold chart values, in which a key may be repeated.
+	AreValues bool `json:"areValues,omitempty"`
+	// Documents are objects that a controller generates. They follow those of the Files.
+	Documents []Value `json:"documents,omitempty"`
 	// Kustomizations have fields of a kustomization file. They are merged into the
 	// entry's file, or applied in turn to a chart's output. In images, "*" keeps a field.
 	Kustomizations []Value `json:"kustomizations,omitempty"`
 	// IsFlux lets a kustomization list files above its directory, and refuses helmCharts.
 	IsFlux bool `json:"isFlux,omitempty"`
+	// IsUnrestricted lets a kustomization list files above its directory.
+	IsUnrestricted bool `json:"isUnrestricted,omitempty"`
 	// Decrypts says that the controller decrypts SOPS files of any kind.
 	Decrypts bool `json:"decrypts,omitempty"`
 	// Variables, unless nil, replace ${NAME} in the output of kustomize.

@@ -78,7 +78,8 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 	if o := p.Settings.Overrides; o != nil && o.Decrypts {
 		maskCiphertext(result.Value.Items)
 	}
-	result.Reads, result.Warnings = union(reader.Reads(), result.Reads), reader.Warnings()
+	result.Reads = union(reader.Reads(), result.Reads)
+	result.Warnings = append(result.Warnings, reader.Warnings()...)
 	result.CRLFFiles = append(result.CRLFFiles, reader.ListCRLFFiles()...)
 	for _, at := range p.Explain {
 		result.Explained = append(result.Explained, e.explainField(result.Value, at))
@@ -102,6 +103,10 @@ func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (v
 	o := Options{FS: p.FS, Offers: p.Given(), Settings: p.Settings, Still: p.Still, Shared: p.Shared, Stack: p.Stack, Trace: p.Trace}
 	o.Settings.Helm, o.Settings.Language, o.Settings.Overrides = lang.HelmSettings{}, "", nil
 	for _, o.Entry = range p.Settings.Helm.Values {
+		if p.Settings.Overrides != nil { // a controller hands the file to Helm, whatever its name
+			o.Settings.Language = string(YAML)
+			o.Settings.Overrides = &lang.Overrides{Files: []string{o.Entry}, AreValues: true}
+		}
 		r, language, err := evaluate(ctx, o, lang.Program{})
 		if err != nil {
 			return nil, err
@@ -109,6 +114,7 @@ func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (v
 		documents := []lang.Value{r.Value}
 		if language == YAML {
 			documents = r.Value.Items
+			result.Warnings = append(result.Warnings, r.Warnings...)
 		}
 		for _, v := range documents {
 			if v.Kind != lang.Object {

@@ -31,6 +31,8 @@ type chartFiles struct {
 	usage     valueUsage
 	// archiveValues has the files that Overrides.ArchiveValues name.
 	archiveValues map[string][]byte
+	// defaults is the chart's values.yaml.
+	defaults []byte
 }
 
 func (f *chartFiles) copyTree(name string) error {
@@ -76,6 +78,8 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 			return nil
 		}
 		return err
+	case name == path.Join(f.chart.Path, "values.yaml"), base == "values.yaml" && path.Dir(path.Dir(name)) == f.file:
+		f.defaults = data
 	case name == f.file, base == "Chart.yaml" && path.Dir(path.Dir(name)) == f.file:
 		var metadata struct{ Name string }
 		_ = yaml.Unmarshal(data, &metadata) // helm reports the error

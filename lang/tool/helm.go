@@ -33,6 +33,9 @@ type Chart struct {
 	// Overrides may be nil. With them, the fields that differ between the runs are
 	// unknown values, and both renderings are equal.
 	Overrides *lang.Overrides
+
+	// prefersDefaults puts the chart's values.yaml above the first of Overrides.Values.
+	prefersDefaults bool
 }
 
 // Renderings are the documents of two runs with the same inputs.
@@ -163,8 +166,11 @@ func (f *chartFiles) listValues() (values [][]byte, _ error) {
 		}
 	}
 	values = append(values, f.chart.Values...)
-	for _, v := range o.Values {
+	for i, v := range o.Values {
 		values = append(values, v.AppendJSON(nil))
+		if i == 0 && f.chart.prefersDefaults {
+			values = append(values, f.defaults)
+		}
 	}
 	return values, nil
 }

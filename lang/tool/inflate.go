@@ -109,6 +109,11 @@ func (b *builder) readInflatedChart(file string, k, item lang.Value) (c Chart, e
 	c = b.request.Charts
 	c.SkipTests, c.NoHooks, c.Overrides = isSet("skipTests"), isSet("skipHooks"), &lang.Overrides{Pos: item.Pos}
 	c.Settings.Release = cmp.Or(item.Get("releaseName").Text, "release-name")
+	if name := item.Get("nameTemplate"); strings.Contains(name.Text, "{{") {
+		b.reader.Warn(diag.Diagnostic{Code: lang.CodeNotFollowed, Pos: name.Pos, Message: "nameTemplate is not evaluated", Hint: "set releaseName instead"})
+	} else if name.Text != "" {
+		c.Settings.Release = name.Text
+	}
 	c.Settings.Namespace = cmp.Or(item.Get("namespace").Text, k.Get("namespace").Text)
 	c.Settings.KubeVersion, c.Settings.SkipCRDs = cmp.Or(item.Get("kubeVersion").Text, c.Settings.KubeVersion), !isSet("includeCRDs")
 	c.Settings.APIVersions = append([]string(nil), c.Settings.APIVersions...)
@@ -122,7 +127,9 @@ func (b *builder) readInflatedChart(file string, k, item lang.Value) (c Chart, e
 		}
 		if err == nil {
 			var documents []lang.Value
-			documents, err = source.Parse(path.Join(path.Dir(file), ref.Text), text)
+			var warnings diag.List
+			documents, warnings, err = source.ParseValues(path.Join(path.Dir(file), ref.Text), text)
+			b.reader.Warn(warnings...)
 			c.Overrides.Values = append(c.Overrides.Values, documents...)
 		}
 	}
@@ -131,9 +138,15 @@ func (b *builder) readInflatedChart(file string, k, item lang.Value) (c Chart, e
 		addFile(item.Get("valuesFile"))
 	}
 	if inline.Kind == lang.Object && mode == "merge" { // the file takes precedence
+		c.prefersDefaults = item.Get("valuesFile").Text == ""
 		c.Overrides.Values = append([]lang.Value{inline}, c.Overrides.Values...)
 	} else if inline.Kind == lang.Object {
 		c.Overrides.Values = append(c.Overrides.Values, inline)
+		if mode != "replace" {
+			for i, v := range c.Overrides.Values {
+				c.Overrides.Values[i] = omitNulled(v, inline)
+			}
+		}
 	}
 	for _, ref := range item.Get("additionalValuesFiles").Items {
 		addFile(ref)
@@ -152,4 +165,17 @@ func (b *builder) readInflatedChart(file string, k, item lang.Value) (c Chart, e
 		c.Path, err = lock.FindChart(b.reader, use.Request, use.Pos)
 	}
 	return c, err
+}
+
+// omitNulled removes the fields that are null in inline. kustomize consumes these nulls
+// when it merges values, so the chart's defaults apply.
+func omitNulled(values, inline lang.Value) lang.Value {
+	for _, f := range inline.Fields {
+		if f.Value.Kind == lang.Null {
+			values = values.Without(f.Name)
+		} else if inner, ok := values.Field(f.Name); ok {
+			values = values.With(f.Name, omitNulled(inner, f.Value))
+		}
+	}
+	return values
 }

@@ -203,7 +203,7 @@ func (b *builder) buildDir(ctx context.Context, dir string) ([]printed, error) {
 // runBuild runs kustomize on a directory of the workspace.
 func (b *builder) runBuild(ctx context.Context, dir string, pos diag.Position) ([]printed, error) {
 	args := []string{"build", "./" + dir}
-	if o := b.request.Overrides; o != nil && o.IsFlux {
+	if o := b.request.Overrides; o != nil && (o.IsFlux || o.IsUnrestricted) {
 		args = append(args, "--load-restrictor=LoadRestrictionsNone")
 	}
 	out, err := b.Run(ctx, "UTC", args...)

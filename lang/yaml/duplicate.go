@@ -10,6 +10,29 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
+// codeDuplicate is the code of lang.Duplicate.
+const codeDuplicate = "LANG003"
+
+// ParseValues is Parse for chart values. As in Helm, the last of a repeated key counts.
+// The warnings are those of FindDuplicates.
+func ParseValues(file string, data []byte) (documents []lang.Value, warnings diag.List, err error) {
+	documents, err = Parse(file, data)
+	if !isDuplicate(err) {
+		return documents, nil, err
+	}
+
+	defer func() { _ = recover() }() // see parseFile; the first error is returned
+	c := newConverter(file, data)
+	c.keepsLast = true
+	documents, err = c.convertDocuments(data)
+	return documents, FindDuplicates(file, data), err
+}
+
+func isDuplicate(err error) bool {
+	problems := diag.From(err)
+	return len(problems) > 0 && problems[0].Code == codeDuplicate
+}
+
 // FindDuplicates returns a warning for each key that a mapping has twice with different
 // values. It is for YAML that another tool reads or writes: Parse rejects such keys.
 func FindDuplicates(file string, data []byte) (found diag.List) {

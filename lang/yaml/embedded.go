@@ -38,7 +38,21 @@ func (e Embedded) Locate(line, column int) diag.Position {
 
 // Parse reads the documents of the string, with positions in the file.
 func (e Embedded) Parse() ([]lang.Value, error) {
-	documents, err := Parse("embedded.yaml", []byte(e.value.Text))
+	return e.relocateResult(Parse("embedded.yaml", []byte(e.value.Text)))
+}
+
+// ParseValues is like the function ParseValues, with positions in the file.
+func (e Embedded) ParseValues() (documents []lang.Value, warnings diag.List, err error) {
+	documents, warnings, err = ParseValues("embedded.yaml", []byte(e.value.Text))
+	for i, d := range warnings {
+		warnings[i].Pos = e.Locate(d.Pos.Line, d.Pos.Column)
+	}
+
+	documents, err = e.relocateResult(documents, err)
+	return documents, warnings, err
+}
+
+func (e Embedded) relocateResult(documents []lang.Value, err error) ([]lang.Value, error) {
 	if err != nil {
 		problems := diag.From(err)
 		for i, d := range problems {

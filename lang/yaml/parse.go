@@ -34,6 +34,8 @@ type converter struct {
 	later bool
 	// manifest says that the file must mean the same to kubectl.
 	manifest bool
+	// keepsLast lets a repeated key replace the earlier one.
+	keepsLast bool
 	// last is the place asked for last. The nodes of a long line come in order,
 	// and counting from its start each time would take quadratic time.
 	last place
@@ -92,6 +94,10 @@ func parseYAML(file string, data []byte, manifest bool) ([]lang.Value, error) {
 	}
 	c := newConverter(file, data)
 	c.manifest = manifest
+	return c.convertDocuments(data)
+}
+
+func (c *converter) convertDocuments(data []byte) ([]lang.Value, error) {
 	decoder := newDecoder(data)
 	var documents []lang.Value
 	for {
@@ -205,7 +211,8 @@ func (c *converter) mapping(n *yaml.Node, depth int) ([]lang.Field, error) {
 			return nil, err
 		}
 		f := lang.Field{Name: name, Pos: c.position(key)}
-		if first, ok := at[name]; ok {
+		first, isRepeated := at[name]
+		if isRepeated && !c.keepsLast {
 			return nil, lang.Duplicate(f, first)
 		}
 		at[name] = f.Pos
@@ -214,6 +221,10 @@ func (c *converter) mapping(n *yaml.Node, depth int) ([]lang.Field, error) {
 				err = withoutValue(err)
 			}
 			return nil, err
+		}
+		if isRepeated {
+			fields[slices.IndexFunc(fields, func(old lang.Field) bool { return old.Name == name })] = f
+			continue
 		}
 		fields = append(fields, f)
 	}

@@ -79,6 +79,7 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (result *lang.Result,
 		return nil, err
 	}
 	value := lang.Value{Kind: lang.List, Pos: diag.Position{File: p.Entry}, Items: []lang.Value{}}
+	overrides := p.Settings.Overrides
 	var problems diag.List
 	var sources []source
 	for _, name := range files {
@@ -91,6 +92,11 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (result *lang.Result,
 			continue
 		}
 		parsed, err := parseFile(name, data, true)
+		if overrides != nil && overrides.AreValues && isDuplicate(err) {
+			var warnings diag.List
+			parsed.documents, warnings, err = ParseValues(name, data)
+			reader.Warn(warnings...)
+		}
 		problems = append(problems, diag.From(err)...)
 		sources = append(sources, source{name, data, len(value.Items), parsed.isJSON})
 		value.Items = append(value.Items, parsed.documents...)
@@ -98,7 +104,18 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (result *lang.Result,
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	return &lang.Result{Value: value, Reads: reader.Reads(), CRLFFiles: reader.ListCRLFFiles(), Explained: explain(p.Explain, value, sources)}, nil
+
+	result = &lang.Result{Value: value, Reads: reader.Reads(), CRLFFiles: reader.ListCRLFFiles(), Warnings: reader.Warnings()}
+	if overrides == nil || len(overrides.Documents) == 0 {
+		result.Explained = explain(p.Explain, value, sources)
+		return result, nil
+	}
+
+	result.Value.Items = append(value.Items, overrides.Documents...)
+	for _, at := range p.Explain {
+		result.Explained = append(result.Explained, lang.Located(result.Value, at, "a controller generates the document"))
+	}
+	return result, nil
 }
 
 func refuseInputs(inputs map[string]string) error {
