@@ -2,16 +2,20 @@ package follow
 
 import (
 	"cmp"
+	"io/fs"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/appset"
 )
 
 // nameDestination returns "" for the cluster in which Argo CD runs.
@@ -25,6 +29,9 @@ func nameDestination(destination lang.Value) string {
 
 // listSources returns the sources of an Application's spec.
 func listSources(spec lang.Value) []lang.Value {
+	if source := spec.Get("sourceHydrator", "drySource"); source.Kind == lang.Object {
+		return []lang.Value{source}
+	}
 	if sources := spec.Get("sources").Items; len(sources) > 0 {
 		return sources
 	}
@@ -37,11 +44,14 @@ func listSources(spec lang.Value) []lang.Value {
 var pinnedRevision = regexp.MustCompile(`^([0-9a-f]{7,64}|refs/tags/.*|[~^<>= ]*v?\d+\..*|\*)$`)
 
 func readRevision(source lang.Value) revision {
-	name := source.Get("targetRevision").Text
+	return parseRevision(source.Get("repoURL").Text, source.Get("targetRevision").Text)
+}
+
+func parseRevision(url, name string) revision {
 	if pinnedRevision.MatchString(name) {
-		return revision{url: source.Get("repoURL").Text, pin: name}
+		return revision{url: url, pin: name}
 	}
-	return revision{url: source.Get("repoURL").Text, branch: nameBranch(name)}
+	return revision{url: url, branch: nameBranch(name)}
 }
 
 // resolveApplication follows an Application of Argo CD.
@@ -50,85 +60,152 @@ func (r *resolution) resolveApplication() {
 	if len(sources) == 0 {
 		r.skip(r.spec, "it has neither source nor sources", "")
 	}
-	for _, source := range sources {
-		url := source.Get("repoURL")
-		name := source.Get("chart")
-		request := lockfile.Request{Repository: url.Text, Name: name.Text, Constraint: source.Get("targetRevision").Text}
-		isOCI := strings.HasPrefix(url.Text, "oci://")
-		switch {
-		case url.Text == "":
-			r.skip(source, "its source has no repoURL", "")
-		case name.Text != "" && !isOCI:
-			if !strings.Contains(url.Text, "://") {
-				request.Repository = "oci://" + url.Text
-			}
-			r.addApplicationChart(source, "", request)
-		case isOCI && (name.Text != "" || source.Get("helm").Kind == lang.Object):
-			if name.Text == "" || path.Base(url.Text) == name.Text {
-				request.Repository, request.Name = path.Split(strings.TrimRight(url.Text, "/"))
-			}
-			r.addApplicationChart(source, "", request)
-		case isOCI:
-			r.skip(url, "its source is the artifact "+url.Text, "")
-		case source.Get("ref").Text == "" || source.Get("path").Text != "": // otherwise it only offers values
-			r.addApplicationPath(source)
+
+	for i, source := range sources {
+		first := len(r.builds)
+		r.addApplicationSource(source)
+		for _, b := range r.builds[first:] {
+			b.sourceIndex = i
+			b.target.Namespace = cmp.Or(r.spec.Get("destination", "namespace").Text, b.target.Namespace)
 		}
 	}
-	for _, b := range r.builds {
-		b.target.Namespace = cmp.Or(r.spec.Get("destination", "namespace").Text, b.target.Namespace)
+}
+
+func (r *resolution) addApplicationSource(source lang.Value) {
+	url := source.Get("repoURL")
+	name := source.Get("chart")
+	request := lockfile.Request{Repository: url.Text, Name: name.Text, Constraint: source.Get("targetRevision").Text}
+	isOCI := strings.HasPrefix(url.Text, "oci://")
+
+	switch {
+	case url.Text == "":
+		r.skip(source, "its source has no repoURL", "")
+	case name.Text != "" && !isOCI:
+		if !strings.Contains(url.Text, "://") {
+			request.Repository = "oci://" + url.Text
+		}
+		r.addRemoteChart(source, request)
+	case isOCI && (name.Text != "" || source.Get("helm").Kind == lang.Object):
+		if name.Text == "" || path.Base(url.Text) == name.Text {
+			request.Repository, request.Name = path.Split(strings.TrimRight(url.Text, "/"))
+		}
+		r.addRemoteChart(source, request)
+	case isOCI:
+		r.skip(url, "its source is the artifact "+url.Text, "")
+	case source.Get("ref").Text == "" || source.Get("path").Text != "": // otherwise it only offers values
+		r.addApplicationPath(source)
+	}
+}
+
+func (r *resolution) addRemoteChart(source lang.Value, request lockfile.Request) {
+	switch tool, ok := r.findExplicitTool(dropDefaultOptions(source)); {
+	case !ok:
+	case tool == "" || tool == toolHelm:
+		r.addApplicationChart(source, "", request)
+	default:
+		r.skip(source.Get(tool), "its chart has "+tool+" options, so Argo CD does not render it with helm", "")
 	}
 }
 
 // addApplicationPath builds a directory with the tool that Argo CD would choose.
 func (r *resolution) addApplicationPath(source lang.Value) {
-	dir, ok := r.findPath(readRevision(source), source.Get("path").Text, source.Get("path"))
+	dir, ok := r.findApplicationDir(source)
 	if !ok {
 		return
 	}
-	source = r.applySourceFiles(source, dir)
-	has := func(tool string) bool { return len(source.Get(tool).Fields) > 0 }
-	switch {
-	case source.Get("plugin").Kind == lang.Object:
+	source = r.applySourceFiles(dropDefaultOptions(source), dir)
+	tool, ok := r.selectTool(source, dir)
+	if !ok {
+		return
+	}
+
+	switch tool {
+	case toolPlugin:
 		message := "a plugin renders it"
 		if dir != "." {
-			message, r.skipped = message+", so the files in "+dir+" are not checked", append(r.skipped, dir)
+			message += ", so the files in " + dir + " are not checked"
+			r.skipped = append(r.skipped, dir)
 		}
 		r.skip(source.Get("plugin"), message, "")
-	case has("helm") || !has("kustomize") && !has("directory") && r.exists(path.Join(dir, "Chart.yaml")):
+	case toolHelm:
 		r.addApplicationChart(source, dir, lockfile.Request{})
-	case findKustomizationFile(r.tree.FS, dir) != "" && !has("directory"):
-		r.addBuild(dir, render.Kustomize, lang.Overrides{Kustomizations: []lang.Value{r.readKustomizeOptions(source, dir)}})
-	case has("kustomize"):
-		r.fail(source.Get("kustomize"), dir+" has no kustomization.yaml", "add one, or remove the kustomize options")
+	case toolKustomize:
+		r.addApplicationKustomization(source, dir)
 	default:
 		r.addDirectory(source, dir)
 	}
 }
 
+// findApplicationDir is findPath with Argo CD's rules, which are stricter than Flux's.
+func (r *resolution) findApplicationDir(source lang.Value) (string, bool) {
+	name := source.Get("path")
+	if path.IsAbs(name.Text) || leavesRepository(name.Text) {
+		r.fail(name, "the path "+name.Text+" is absolute or leaves the repository, which Argo CD refuses", "write "+cleanPath(name.Text))
+		return "", false
+	}
+	dir, ok := r.findPath(readRevision(source), name.Text, name)
+	if !ok {
+		return "", false
+	}
+
+	if info, err := fs.Stat(r.tree.FS, dir); err == nil && !info.IsDir() {
+		r.fail(name, "the path "+name.Text+" is a file", "name its directory, and the file in directory.include")
+		return "", false
+	}
+	return dir, true
+}
+
+func leavesRepository(name string) bool { return isWithin("..", path.Clean(name)) }
+
 // applySourceFiles merges the .argocd-source files of a directory into a source.
 func (r *resolution) applySourceFiles(source lang.Value, dir string) lang.Value {
 	for _, name := range []string{".argocd-source.yaml", ".argocd-source-" + r.doc.Object.Name() + ".yaml"} {
 		name = path.Join(dir, name)
-		if data, err := lang.ReadSource(r.tree.FS, name); err == nil {
-			documents, err := yaml.Parse(name, data)
-			r.errors = append(r.errors, diag.From(err)...)
-			for _, d := range documents {
-				source = applyMergePatch(source, pickFields(d, "helm", "kustomize", "directory", "plugin"))
-			}
+		if !r.exists(name) {
+			continue
+		}
+		data, err := lang.ReadSource(r.tree.FS, name)
+		if err != nil {
+			r.errors = append(r.errors, lang.Failure(source.Pos, name, err)...)
+			continue
+		}
+
+		documents, warnings, err := yaml.ParseValues(name, data)
+		r.errors = append(r.errors, diag.From(err)...)
+		r.warnings = append(r.warnings, warnings...)
+		r.read = append(r.read, name)
+		if len(documents) == 0 {
+			continue
+		}
+
+		if patch := pickFields(documents[0], sourceTools...); patch.Kind == lang.Object {
+			sourceFields.report(r, "", patch)
+			source = appset.ApplyMergePatch(source, patch)
 		}
 	}
 	return source
 }
 
-// applyMergePatch is a JSON merge patch that keeps positions.
-func applyMergePatch(v, patch lang.Value) lang.Value {
-	for _, f := range patch.Fields {
-		if f.Value.Kind == lang.Object {
-			f.Value = applyMergePatch(v.Get(f.Name), f.Value)
-		}
-		v = v.With(f.Name, f.Value)
+// dropOverridden removes the objects that a later source of the Application has too.
+func (r *resolution) dropOverridden() {
+	if len(r.builds) < 2 {
+		return
 	}
-	return v
+
+	built := slices.DeleteFunc(slices.Clone(r.builds), func(b *build) bool { return b.bundle == nil })
+	lastSource := map[object.Key]int{}
+	for _, b := range built {
+		for _, d := range b.bundle.Documents {
+			if d.Origin.Value().Get("metadata", "generateName").Text == "" {
+				lastSource[d.Object.Key()] = b.sourceIndex
+			}
+		}
+	}
+
+	for _, b := range built {
+		isOverridden := func(d render.Document) bool { return lastSource[d.Object.Key()] > b.sourceIndex }
+		b.bundle = b.bundle.WithDocuments(slices.DeleteFunc(slices.Clone(b.bundle.Documents), isOverridden))
+	}
 }
 
 // expandEnvironment replaces the variables of Argo CD's build environment.
@@ -139,7 +216,7 @@ func (r *resolution) expandEnvironment(source lang.Value, text string) string {
 		"ARGOCD_APP_SOURCE_REPO_URL": source.Get("repoURL").Text, "ARGOCD_APP_SOURCE_TARGET_REVISION": source.Get("targetRevision").Text,
 	}
 	return os.Expand(text, func(name string) string {
-		if strings.HasPrefix(name, "ARGOCD_APP_REVISION") || strings.HasPrefix(name, "KUBE_") {
+		if strings.HasPrefix(name, "ARGOCD_APP_REVISION") {
 			return lang.NewUnknown(strings.TrimPrefix(name, "ARGOCD_APP_"))
 		}
 		return known[name]

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"cmp"
 	"io/fs"
 	"path"
@@ -38,7 +39,7 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 		}
 		below := strings.TrimPrefix(name, dir+"/")
 		isJsonnet := path.Ext(name) == ".jsonnet"
-		isManifest := isJsonnet || yaml.HasExtension(name)
+		isManifest := isJsonnet || yaml.HasExtension(name) || isTrue(options.Get("disableExtensionFilter"))
 		if d.IsDir() || !isManifest {
 			return nil
 		}
@@ -51,8 +52,12 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 			r.warnOfAppleDouble(source.Get("path"), name)
 		case strings.Contains(string(data), skipMarker):
 			r.accounted = append(r.accounted, name)
+		case isJsonnet && r.isDisabled("jsonnet"):
+			r.excluded = append(r.excluded, name)
 		case isJsonnet:
 			r.addJsonnet(source, dir, name)
+		case hasKustomizeKind(name, data):
+			r.fail(options, "reads "+name+" as a manifest, which no cluster accepts", "exclude the file, or name its directory in a source without directory options")
 		case err != nil || unread.IsManifest(name, data) || unread.IsMalformed(name, data):
 			manifests = append(manifests, name)
 		}
@@ -67,13 +72,31 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 	}
 }
 
+// hasKustomizeKind reports whether a file is a kustomization that states its type. Argo CD
+// skips one that does not.
+func hasKustomizeKind(name string, data []byte) bool {
+	const group = "kustomize.config.k8s.io/"
+	if !bytes.Contains(data, []byte(group)) {
+		return false
+	}
+
+	documents, _ := yaml.Parse(name, data) // the build reports the error
+	return slices.ContainsFunc(documents, func(d lang.Value) bool {
+		return strings.HasPrefix(d.Get("apiVersion").Text, group) && d.Get("kind").Text != ""
+	})
+}
+
 func (r *resolution) addJsonnet(source lang.Value, dir, file string) {
 	options := source.Get("directory", "jsonnet")
 	t := &r.addBuild(file, render.Jsonnet, lang.Overrides{}).target
 	t.Offers = map[string]string{}
 	for _, v := range slices.Concat(options.Get("extVars").Items, options.Get("tlas").Items) {
 		name := v.Get("name").Text
-		t.Offers[name] = r.expandEnvironment(source, v.Get("value").Text)
+		value := r.expandEnvironment(source, v.Get("value").Text)
+		if old, ok := t.Offers[name]; ok && old != value {
+			r.warn(v, "has two values for "+name+" in extVars and tlas, and is built with the last for both", "rename one")
+		}
+		t.Offers[name] = value
 		if isTrue(v.Get("code")) {
 			t.Settings.Code = append(t.Settings.Code, name)
 		}
@@ -83,6 +106,8 @@ func (r *resolution) addJsonnet(source lang.Value, dir, file string) {
 	for _, lib := range listTexts(options.Get("libs")) {
 		if inside, ok := r.mapPath(lib); ok {
 			t.Settings.Search = append(t.Settings.Search, r.relativize(inside))
+		} else {
+			r.warn(options.Get("libs"), "is built without the library "+lib+", which is outside of the module root", "run Writ at the top of the repository")
 		}
 	}
 }

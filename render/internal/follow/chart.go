@@ -30,7 +30,9 @@ func (r *resolution) addChart(c chart) *build {
 	}
 	// A schema may require what is missing, or reject the type of an unknown value.
 	c.settings.SkipSchemaValidation = c.settings.SkipSchemaValidation || len(c.lacks) > 0
-	c.settings.APIVersions = slices.Concat(c.settings.APIVersions, r.tree.listAPIs())
+	if len(c.settings.APIVersions) == 0 { // a list replaces the APIs of the cluster
+		c.settings.APIVersions = r.tree.listAPIs()
+	}
 	for i, name := range c.settings.Values {
 		c.settings.Values[i] = r.relativize(name)
 	}
@@ -115,7 +117,8 @@ func (r *resolution) omitValues(c *chart, at lang.Value, what string) {
 // addInlineValues adds the values in a string.
 func (r *resolution) addInlineValues(c *chart, text lang.Value, isSecret bool) {
 	file, _ := lang.ReadSource(r.tree.FS, text.Pos.File) // without it, positions are those of the string
-	documents, err := yaml.NewEmbedded(text, file).Parse()
+	documents, warnings, err := yaml.NewEmbedded(text, file).ParseValues()
+	r.warnings = append(r.warnings, warnings...)
 	for _, d := range diag.From(err) {
 		if isSecret { // the message may quote it
 			d = diag.Diagnostic{Code: d.Code, Pos: d.Pos, Message: "the chart values in the Secret are not valid YAML"}

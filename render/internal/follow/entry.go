@@ -112,10 +112,12 @@ func (t *tree) resolve(e *entry, force bool) *resolution {
 	case application:
 		r.resolveApplication()
 	case applicationSet:
-		r.skip(e.spec.Get("generators"), "its generators are not evaluated, so its Applications are not built", "")
+		r.resolveApplicationSet()
 	case resourceSet:
+		r.isPartial = true
 		r.skip(e.spec, "its templates are not evaluated, so its resources are not built", "")
 	}
+	r.reportFields(e.kind, e.spec)
 	r.warnings = slices.DeleteFunc(r.warnings, func(w diag.Diagnostic) bool {
 		return w.Pos != e.doc.Origin.Pos && slices.ContainsFunc(r.errors, func(d diag.Diagnostic) bool { return d.Pos == w.Pos })
 	})
@@ -129,17 +131,31 @@ func (r *resolution) fail(at lang.Value, message, hint string) {
 
 // skip names something that cannot be followed.
 func (r *resolution) skip(at lang.Value, message, hint string) {
-	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, "is not followed: "+message, hint))
+	r.warn(at, "is not followed: "+message, hint)
 }
 
-// find looks up the object of the tree that ref names.
-func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool) {
+// warn names something in which a build may differ from the controller's.
+func (r *resolution) warn(at lang.Value, message, hint string) {
+	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, message, hint))
+}
+
+// lookUp returns an object of the tree, or records that it is missing.
+func (r *resolution) lookUp(key object.Key) (render.Document, bool) {
 	d, ok := r.tree.objects[key]
 	if !ok {
 		d, ok = r.tree.root.fallback[key]
 	}
 	if !ok {
-		r.missed, r.isWaiting = append(r.missed, key), !r.force
+		r.missed = append(r.missed, key)
+	}
+	return d, ok
+}
+
+// find looks up the object of the tree that ref names, and waits for it.
+func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool) {
+	d, ok := r.lookUp(key)
+	if !ok {
+		r.isWaiting = !r.force
 		r.failIfMisnamed(key, ref)
 	}
 	return d, ok
@@ -150,20 +166,24 @@ func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool
 func (r *resolution) findData(ref lang.Value) (data lang.Value, name string, ok bool) {
 	key := object.Key{Kind: ref.Get("kind").Text, Namespace: r.namespace(), Name: ref.Get("name").Text}
 	d, ok := r.find(key, ref)
+	return decodeData(d.Origin.Value(), key.Kind), key.String(), ok
+}
+
+func decodeData(document lang.Value, kind string) (data lang.Value) {
 	for _, field := range []string{"data", "stringData"} {
-		for _, f := range d.Origin.Value().Get(field).Fields {
+		for _, f := range document.Get(field).Fields {
 			v := f.Value
-			if decoded, err := base64.StdEncoding.DecodeString(v.Text); err == nil && key.Kind == "Secret" && field == "data" {
+			if decoded, err := base64.StdEncoding.DecodeString(v.Text); err == nil && kind == "Secret" && field == "data" {
 				v.Text = string(decoded)
 			}
-			if sops.Contains(v.Text) || sops.IsFile(v.Text) || key.Kind == "Secret" && strings.HasPrefix(v.Text, lang.Unknown) {
+			if sops.Contains(v.Text) || sops.IsFile(v.Text) || kind == "Secret" && strings.HasPrefix(v.Text, lang.Unknown) {
 				v.Text = lang.NewUnknown(f.Name)
 			}
 			v.Kind = lang.String
 			data = data.With(f.Name, v)
 		}
 	}
-	return data, key.String(), ok
+	return data
 }
 
 // maxPlainNumber is the length of the numbers that are too short to be secrets, such as ports.

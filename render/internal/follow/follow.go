@@ -1,9 +1,9 @@
 // Package follow builds what the Flux and Argo CD objects of a repository name.
 //
 // An entry point is a Kustomization, HelmRelease or FluxInstance of Flux, or an
-// Application of Argo CD. A unit of the project, with all that its entry points build,
-// recursively, is a tree: one cluster, or a part of one. The package only decides what
-// to render. It contacts nothing, and names whatever it cannot follow.
+// Application or ApplicationSet of Argo CD. A unit of the project, with all that its entry
+// points build, recursively, is a tree: one cluster, or a part of one. The package only
+// decides what to render. It contacts nothing, and names whatever it cannot follow.
 package follow
 
 import (
@@ -65,6 +65,9 @@ type Result struct {
 	// Accounted lists the files and directories of the module that are used, or that a
 	// warning or an error names, whether or not a build has read them.
 	Accounted []string
+	// Read lists the files of the module that following has read itself, and whose effect
+	// the Builds show, such as those of a git generator. It is sorted.
+	Read []string
 	// Charts are those that the entry points name in other repositories.
 	Charts []lockfile.Use
 	// Unreferenced names the units that nothing deploys, in a repository whose other
@@ -80,8 +83,11 @@ type follower struct {
 	units []*unit
 	slots chan struct{} // bounds concurrent calls of Render
 	// isDeployed means that some unit seems to have entry points. The other flags say
-	// what the trees so far have: Flux Kustomizations, and generators.
+	// what the trees so far have: Flux Kustomizations, and generators that were not followed.
 	isDeployed, usesFlux, hasGenerators bool
+
+	// mayLiftRestrictions caches searchBuildOptions.
+	mayLiftRestrictions func() bool
 
 	readLock func() (*lockfile.File, error)
 	origin   origin
@@ -92,18 +98,22 @@ type follower struct {
 func Run(ctx context.Context, units []render.Target, o Options) (*Result, error) {
 	f := &follower{Options: o, slots: make(chan struct{}, 3*runtime.GOMAXPROCS(0))}
 	f.Remotes = sync.OnceValue(o.Remotes)
+	f.mayLiftRestrictions = sync.OnceValue(f.searchBuildOptions)
 	f.readLock = sync.OnceValues(func() (*lockfile.File, error) { return lockfile.Read(f.newReader()) })
 	for _, t := range units {
 		f.units = append(f.units, &unit{target: t, entry: path.Join(o.Dir, t.Entry)})
 	}
 	for retries := 0; ; {
+		f.hasGenerators = false // a tree that was built again may have followed them
 		f.selectTrees()
 		roots, err := f.pickRoots(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if len(roots) == 0 && retries < maxRetries {
-			retries, roots = retries+1, f.findIncomplete()
+			retries++
+			f.requestClusters()
+			roots = f.findIncomplete()
 		}
 		if len(roots) == 0 {
 			return f.collectResult(), nil
@@ -161,6 +171,8 @@ func (f *follower) collectResult() *Result {
 	}
 	r.Warnings = append(r.Warnings, f.findExcludedManifests()...)
 	dropSharedPatchWarnings(r.Builds)
+	slices.Sort(r.Read)
+	r.Read = slices.Compact(r.Read)
 	r.Errors, r.Warnings = deduplicate(r.Errors), deduplicate(r.Warnings)
 	return r
 }
@@ -174,6 +186,7 @@ func (r *Result) addTree(t *tree) (units []string) {
 	problems, warnings := t.checkOrder()
 	r.Errors, r.Warnings = slices.Concat(r.Errors, t.errors, problems), slices.Concat(r.Warnings, t.warnings, warnings)
 	r.Accounted = slices.AppendSeq(append(r.Accounted, t.accounted...), maps.Keys(t.excluded))
+	r.Read = append(r.Read, t.read...)
 	r.Charts = append(r.Charts, t.charts...)
 	return slices.Compact(units)
 }

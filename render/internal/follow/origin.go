@@ -58,6 +58,9 @@ func (r *resolution) isOwn(url string, paths ...string) bool {
 		}
 		return slices.ContainsFunc(remotes, func(remote string) bool { return path.Base(remote) == path.Base(url) }) && !slices.ContainsFunc(r.tree.entries, namesRemote)
 	}
+	if _, ok := r.tree.origin.urls.Load(url); ok {
+		return true
+	}
 	for _, other := range r.tree.entries { // so that a misspelt path is an error, whichever comes first
 		for _, s := range listSources(other.spec) {
 			if normalizeURL(s.Get("repoURL").Text) == url {

@@ -24,8 +24,8 @@ var needsValues = regexp.MustCompile(`execution error at|nil pointer evaluating|
 func (f *follower) recordFeatures(t *tree) {
 	for _, e := range t.entries {
 		f.usesFlux = f.usesFlux || e.kind == kustomization || e.kind == fluxInstance
-		f.hasGenerators = f.hasGenerators || e.kind == applicationSet || e.kind == resourceSet
 	}
+	f.hasGenerators = f.hasGenerators || t.isPartial
 }
 
 // renderUnit renders a unit once, like an entry point's build if it needs that. The
@@ -76,10 +76,13 @@ func (f *follower) relaxTarget(u *unit, problems diag.List) (t render.Target, ok
 	hasVariables := f.usesFlux && u.bundle != nil &&
 		slices.ContainsFunc(u.bundle.Documents, func(d render.Document) bool { return bytes.Contains(d.Object.JSON(), []byte("${")) })
 	needsDownload := len(problems) > 0 && problems[0].Code == codeNeedsDownload
-	if !isKustomization && !isManifests || !hasVariables && (!isKustomization || !needsDownload && (!f.usesFlux || len(problems) == 0)) {
+	isUnrestricted := (needsDownload || violatesRestrictions(problems)) && f.mayLiftRestrictions()
+	needsController := isKustomization && (needsDownload || isUnrestricted || f.usesFlux && len(problems) > 0)
+	needsVariables := hasVariables && (isKustomization || isManifests)
+	if !needsController && !needsVariables {
 		return t, false
 	}
-	o := &lang.Overrides{Pos: diag.Position{File: files[0]}, IsFlux: f.usesFlux && !needsDownload, Decrypts: f.usesFlux}
+	o := &lang.Overrides{Pos: diag.Position{File: files[0]}, IsFlux: f.usesFlux && !needsDownload, Decrypts: f.usesFlux, IsUnrestricted: isUnrestricted}
 	if hasVariables {
 		o.Variables = &lang.Variables{Missing: []string{"Kustomization that builds this"}}
 	}

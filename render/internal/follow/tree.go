@@ -53,6 +53,11 @@ type findings struct {
 	errors, warnings diag.List
 	accounted        []string
 	charts           []lockfile.Use
+	// read has the files that following reads itself; see Result.Read.
+	read []string
+	// isPartial means that a generator was not followed, and usesClusters that one
+	// depends on the cluster Secrets.
+	isPartial, usesClusters bool
 }
 
 // build is one program that an entry point names.
@@ -61,6 +66,10 @@ type build struct {
 	target render.Target
 	// source, unless nil, tells which files the controller can see.
 	source *source
+	// sourceIndex is its place among the sources of an Application.
+	sourceIndex int
+	// isUnrestricted, unless nil, reports whether Argo CD lifts kustomize's load restrictions.
+	isUnrestricted func() bool
 	// lacks names the inputs that are not in the repository, and may make it fail.
 	lacks    []string
 	bundle   *render.Bundle
@@ -74,10 +83,13 @@ func (f *follower) newTree(u *unit) *tree {
 	}
 }
 
+// hasPaths reports whether an entry point may itself name directories with entry points.
+func (e *entry) hasPaths() bool { return e.kind != helmRelease && e.kind != applicationSet }
+
 // listNamedPaths returns the entries of what the root's own entry points build.
 func (t *tree) listNamedPaths() (paths []string) {
 	for _, e := range t.addDocuments(t.root.bundle, nil) {
-		if e.kind != helmRelease {
+		if e.hasPaths() {
 			paths = append(paths, t.resolve(e, true).paths...)
 		}
 	}
@@ -90,7 +102,7 @@ func (f *follower) buildTree(ctx context.Context, u *unit) error {
 	queue := t.addDocuments(u.bundle, nil)
 	// An entry point that builds its own file goes first: it may change its siblings.
 	for _, e := range queue {
-		if e.kind == helmRelease || !slices.ContainsFunc(t.resolve(e, true).paths, func(dir string) bool { return isWithin(dir, e.doc.Origin.Pos.File) }) {
+		if !e.hasPaths() || !slices.ContainsFunc(t.resolve(e, true).paths, func(dir string) bool { return isWithin(dir, e.doc.Origin.Pos.File) }) {
 			continue
 		}
 		self := f.newTree(u)
@@ -148,6 +160,8 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 		builds = append(builds, r.builds...)
 		t.errors, t.warnings = append(t.errors, r.errors...), append(t.warnings, r.warnings...)
 		t.accounted, t.charts = slices.Concat(t.accounted, r.accounted, r.skipped), append(t.charts, r.charts...)
+		t.isPartial = t.isPartial || r.isPartial
+		t.usesClusters = t.usesClusters || r.usesClusters
 		for _, dir := range r.skipped {
 			t.skipped[dir] = true
 		}
@@ -158,10 +172,15 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 			t.missed[key] = true
 		}
 	}
-	err := forEach(ctx, builds, func(ctx context.Context, b *build) (err error) {
-		b.bundle, b.problems, err = t.renderTarget(ctx, b.target)
-		return err
-	})
+
+	err := forEach(ctx, builds, t.renderBuild)
+	for _, r := range resolved {
+		r.dropOverridden()
+		if r.isBuilt() {
+			t.read = append(t.read, r.read...)
+		}
+	}
+
 	for _, b := range builds {
 		t.reportProblems(b)
 		if b.bundle == nil {
@@ -181,6 +200,12 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 		next = append(next, t.addDocuments(b.bundle, b.entry)...)
 	}
 	return next, err
+}
+
+// isBuilt reports whether the builds show the effect of the files that were read for them.
+func (r *resolution) isBuilt() bool {
+	hasFailed := len(r.errors) > 0 || slices.ContainsFunc(r.builds, func(b *build) bool { return len(b.problems) > 0 })
+	return !hasFailed && len(r.skipped) == 0 && (len(r.builds) > 0 || r.kind == applicationSet)
 }
 
 // reportProblems records the errors of a build, or a warning if their likely cause is

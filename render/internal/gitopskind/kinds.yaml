@@ -248,7 +248,28 @@ kinds:
   versions: [v1alpha1]
   fields:
     spec!:
-      generators!: [object]
+      generators!:
+      - <<: &generator
+          clusterDecisionResource: object
+          clusters: {flatList: boolean, selector: LabelSelector, template: object, values: Strings}
+          git:
+            repoURL!: string
+            revision!: string
+            directories: [PathPattern]
+            files: [PathPattern]
+            pathParamPrefix: string
+            requeueAfterSeconds: integer
+            template: object
+            values: Strings
+          list: {elements: [any], elementsYaml: string, template: object}
+          plugin: object
+          pullRequest: object
+          scmProvider: object
+          selector: LabelSelector
+        matrix: &matrix
+          generators!: [{<<: *generator, matrix: any, merge: any}]
+          template: object
+        merge: {<<: *matrix, mergeKeys!: [string]}
       template!:
         metadata!: {annotations: Strings, finalizers: [string], labels: Strings, name: string, namespace: string}
         spec!: Application
@@ -334,6 +355,8 @@ types:
       retry: {backoff: {duration: string, factor: integer, maxDuration: string}, limit: integer, refresh: boolean}
       syncOptions: [string]
   Destination: {name: string, namespace: string, server: string}
+  LabelSelector: {matchExpressions: [{key!: string, operator!: string, values: [string]}], matchLabels: Strings}
+  PathPattern: {path!: string, exclude: boolean}
   NameValue: {name!: string, value!: string}
   Source:
     repoURL!: string

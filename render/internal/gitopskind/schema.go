@@ -48,6 +48,16 @@ var loadSchemas = sync.OnceValue(func() map[string]func() *structural.Schema {
 	return schemas
 })
 
+// ListSchemas returns the schemas of all versions of a kind.
+func ListSchemas(group, kind string) (schemas []*structural.Schema) {
+	for _, name := range slices.Sorted(maps.Keys(loadSchemas())) {
+		if strings.HasPrefix(name, group+"/") && strings.HasSuffix(name, " "+kind) {
+			schemas = append(schemas, loadSchemas()[name]())
+		}
+	}
+	return schemas
+}
+
 // expandType returns the OpenAPI schema of a type in an API version.
 func (t table) expandType(written any, version string) map[string]any {
 	switch v := written.(type) {
