@@ -18,11 +18,14 @@ const CodeConflict = "ConflictingObject"
 // CodeNoNamespace is the code of warnings about an object that Flux has no namespace for.
 const CodeNoNamespace = "MissingNamespace"
 
+// CodeNotReviewed is the code of a changed file whose effect a review does not show.
+const CodeNotReviewed = "NotReviewed"
+
 // IsIgnorable reports whether a code is that of a warning of Render, which lint.ignore
 // in the project file can suppress.
 func IsIgnorable(code string) bool {
 	switch code {
-	case lang.CodeUnused, lang.CodeDropped, lang.CodeNotFollowed, lang.CodeCarriageReturn, codeEncryptedFile, CodeConflict, CodeNoNamespace:
+	case lang.CodeUnused, lang.CodeDropped, lang.CodeNotFollowed, lang.CodeCarriageReturn, codeEncryptedFile, CodeConflict, CodeNoNamespace, CodeNotReviewed:
 		return true
 	}
 	return false

@@ -191,7 +191,18 @@ func (r Revision) IsIgnored(ctx context.Context, file string) (bool, error) {
 // ListChangedFiles returns the absolute paths in a working tree that are untracked
 // or differ from a revision.
 func ListChangedFiles(ctx context.Context, workTree, revision string) (files []string, err error) {
-	for _, args := range [][]string{{"diff", "--name-only", "-z", "--no-renames", "--end-of-options", revision, "--"}, {"ls-files", "--others", "--exclude-standard", "-z"}} {
+	return ListChangesBetween(ctx, workTree, revision, "")
+}
+
+// ListChangesBetween is ListChangedFiles for two revisions. An empty head is the working tree.
+func ListChangesBetween(ctx context.Context, workTree, base, head string) (files []string, err error) {
+	diff := []string{"diff", "--name-only", "-z", "--no-renames", "--ignore-submodules=none", "--end-of-options", base}
+	commands := [][]string{append(diff, head, "--")}
+	if head == "" {
+		commands = [][]string{append(diff, "--"), {"ls-files", "--others", "--exclude-standard", "-z"}}
+	}
+
+	for _, args := range commands {
 		out, err := runLocal(ctx, workTree, nil, args...)
 		if err != nil {
 			return nil, fmt.Errorf("git %s: %w", args[0], err)

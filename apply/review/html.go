@@ -34,8 +34,11 @@ func (r *Review) HTML(w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
+	environments, omitted := r.selectEnvironments()
 	return page.Execute(w, map[string]any{
 		"Review": r, "Sections": r.listSections(), "Groups": r.sortGroups(),
+		"Environments": environments, "Omitted": omitted, "Footnotes": r.listFootnotes(),
 		"Named": slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name != "" }),
 	})
 }

@@ -28,7 +28,11 @@ func (r *Review) formatMarkdown(limit int) string {
 	m := &markdown{limit: limit}
 	m.add(fmt.Sprintf("### writ: %s\n\n%s → %s\n\n", r.Summary(), code(r.Base), code(r.Head)))
 	groups, shown := r.sortGroups(), 0
-	if m.addSections(r.listSections()) {
+	sections := r.listSections()
+	if limit > 0 {
+		shortenGaps(sections)
+	}
+	if m.addSections(sections) {
 		m.add(r.drawAccess(m.left() / 4))
 		if table := r.formatEnvironments(); len(table) <= m.left()/4 {
 			m.add(table)
@@ -44,17 +48,35 @@ func (r *Review) formatMarkdown(limit int) string {
 	if shown < len(groups) {
 		m.force(fmt.Sprintf("\n%d of %d differences are not shown here; they are in the attachment.\n", len(groups)-shown, len(groups)))
 	}
+	if !m.addSections(r.listFootnotes()) {
+		m.force("\nMore notes are in the attachment.\n")
+	}
 	return m.text.String()
+}
+
+// shortenGaps keeps a long list of files or errors from pushing out the differences.
+func shortenGaps(sections []section) {
+	const most = 50
+	for i, s := range sections {
+		if (s.Title == titleNotReviewed || s.Title == titleErrors) && len(s.Lines) > most {
+			sections[i].Lines = append(s.Lines[:most], fmt.Sprintf("! and %d more in the attachment", len(s.Lines)-most))
+		}
+	}
 }
 
 func (r *Review) formatEnvironments() string {
 	if !slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name != "" }) {
 		return ""
 	}
+
 	var out strings.Builder
 	out.WriteString("| environment | documents | added | changed | removed |\n|---|--:|--:|--:|--:|\n")
-	for _, e := range r.Environments {
+	environments, omitted := r.selectEnvironments()
+	for _, e := range environments {
 		fmt.Fprintf(&out, "| %s%s | %d | %d | %d | %d |\n", code(e.Name), e.where(), e.Documents, e.Added, e.Changed, e.Removed)
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&out, "| %d without differences | | 0 | 0 | 0 |\n", omitted)
 	}
 	return out.String() + "\n"
 }

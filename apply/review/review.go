@@ -66,6 +66,11 @@ type Review struct {
 	Base string `json:"base"`
 	// Head is the label of the new rendering.
 	Head string `json:"head"`
+	// NotReviewed lists the changed files whose effect is unknown. It is left to the caller
+	// of [Compare], like Failures, Varying and Ignored.
+	NotReviewed []File `json:"notReviewed,omitempty"`
+	// Failures lists the errors of the head.
+	Failures []Failure `json:"failures,omitempty"`
 	// Environments has one summary for each [Pair], in the same order.
 	Environments []Environment `json:"environments"`
 	// Risks lists deletions, orphaned objects, replacements, new RBAC permissions and
@@ -83,6 +88,10 @@ type Review struct {
 	Hooks []Hook `json:"hooks,omitempty"`
 	// Groups lists the distinct differences, those that affect the most objects first.
 	Groups []Group `json:"groups,omitempty"`
+	// Varying lists the fields that a changed chart renders differently each time.
+	Varying []Field `json:"varying,omitempty"`
+	// Ignored lists the files that the project keeps out of NotReviewed.
+	Ignored []File `json:"ignored,omitempty"`
 }
 
 // Environment summarizes the differences in one environment.
@@ -180,9 +189,11 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 	return c.review, nil
 }
 
-// Empty reports whether no document or setting differs and the base rendered without
-// errors.
-func (r *Review) Empty() bool { return len(r.Groups)+len(r.Settings) == 0 && !r.hasBaseError() }
+// Empty reports whether no document or setting differs, the base rendered without
+// errors, and every changed file was reviewed.
+func (r *Review) Empty() bool {
+	return len(r.Groups)+len(r.Settings) == 0 && !r.hasBaseError() && !r.hasGaps()
+}
 
 func (r *Review) hasBaseError() bool {
 	return slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.BaseError != "" })
@@ -343,6 +354,9 @@ func (c *comparison) changed(environment string, old, new render.Document) bool 
 		}
 	}
 	text, _ := object.Marshal(changes) // came from JSON
+	for _, ch := range changes {       // the same value of another flag is another change
+		text = append(text, display.FindFlag(old.Object, ch)...)
+	}
 	g := c.group(Changed, k, string(text))
 	g.Changes, g.base = changes, old.Object
 	g.Objects = append(g.Objects, Object{environment, k, pos})
@@ -374,9 +388,12 @@ func (r *Review) Summary() string {
 	for _, e := range r.Environments {
 		added, changed, removed = added+e.Added, changed+e.Changed, removed+e.Removed
 	}
-	counts := fmt.Sprintf("%d added, %d changed, %d removed", added, changed, removed)
+	counts := fmt.Sprintf("%d added, %d changed, %d removed", added, changed, removed) + r.summarizeGaps()
 	if r.hasBaseError() {
 		return "the base does not render; " + counts
+	}
+	if r.hasGaps() {
+		return counts
 	}
 	if added+changed+removed == 0 && len(r.Settings) > 0 {
 		return "only settings change"
@@ -427,6 +444,9 @@ func (g Group) lines() []string {
 		out = append(out, mark+strings.TrimSuffix(line, "\n"))
 	}
 	for _, c := range display.AlignLists(g.base, g.Changes) {
+		if flag := display.FindFlag(g.base, c.Change); flag != "" {
+			out = append(out, "  after "+flag+":")
+		}
 		out = append(out, formatChange(c.Change)...)
 	}
 	return out

@@ -42,6 +42,8 @@ type Risk struct {
 	Text string `json:"text"`
 	// Gate describes the safeguard that blocks the change during an apply, if any.
 	Gate string `json:"gate,omitempty"`
+	// Field is the immutable field of a [Replacement].
+	Field string `json:"field,omitempty"`
 }
 
 // MarkObserved adjusts r for a comparison of two observed states of a cluster, whose
@@ -82,7 +84,7 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	o := g.Objects[len(g.Objects)-1]
 	add := func(category Category, gate string, texts ...string) {
 		for _, text := range texts {
-			c.review.Risks = append(c.review.Risks, Risk{category, o, text, gate})
+			c.review.Risks = append(c.review.Risks, Risk{Category: category, Object: o, Text: text, Gate: gate})
 			g.Risky = true
 		}
 	}
@@ -102,6 +104,7 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 		} else if len(paths) > 0 {
 			text := "is replaced (deleted and created again) because " + paths[0] + " is immutable"
 			add(Replacement, describeGate(old, new), appendDataLoss(text, o.Key))
+			c.review.Risks[len(c.review.Risks)-1].Field = paths[0]
 		}
 	}
 	add(NewRights, "", risk.DescribeNewRights(old, new)...)
@@ -137,7 +140,9 @@ func (r *Review) listSections() []section {
 	if len(failures) > 0 {
 		failures = slices.Insert(failures, 0, "! Objects of the failing parts may appear as added; their deletions and replacements may be missing.")
 	}
-	return slices.DeleteFunc([]section{
+	return dropEmpty([]section{
+		{titleNotReviewed, formatFiles(r.NotReviewed)},
+		{titleErrors, r.formatFailures(false)},
 		{"The base does not render", failures},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
@@ -147,7 +152,11 @@ func (r *Review) listSections() []section {
 		{"Provisioning", r.formatClosures()},
 		{"Hook stages", r.formatHooks()},
 		{"Kept", r.formatRisks("! ", Orphaned)},
-	}, func(s section) bool { return len(s.Lines) == 0 })
+	})
+}
+
+func dropEmpty(sections []section) []section {
+	return slices.DeleteFunc(sections, func(s section) bool { return len(s.Lines) == 0 })
 }
 
 // formatRisks lists objects that hold data first, so a size limit drops them last.

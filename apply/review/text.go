@@ -28,18 +28,27 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 		}
 		return code + line + "\x1b[0m"
 	}
+	printSections := func(sections []section) {
+		for _, s := range sections {
+			out.WriteString(strings.ToLower(s.Title[:1]) + s.Title[1:] + ":\n")
+			for _, line := range s.Lines {
+				out.WriteString("  " + paint(display.Escape(line)) + "\n")
+			}
+		}
+	}
+
 	fmt.Fprintf(&out, "%s..%s: %s\n", display.Escape(r.Base), display.Escape(r.Head), r.Summary())
-	for _, e := range r.Environments {
+	environments, omitted := r.selectEnvironments()
+	for _, e := range environments {
 		if e.Name != "" {
 			fmt.Fprintf(&out, "  %s: %d added, %d changed, %d removed%s\n", display.Escape(e.Name), e.Added, e.Changed, e.Removed, e.where())
 		}
 	}
-	for _, s := range r.listSections() {
-		out.WriteString(strings.ToLower(s.Title[:1]) + s.Title[1:] + ":\n")
-		for _, line := range s.Lines {
-			out.WriteString("  " + paint(display.Escape(line)) + "\n")
-		}
+	if omitted > 0 {
+		fmt.Fprintf(&out, "  %d without differences\n", omitted)
 	}
+	printSections(r.listSections())
+
 	for _, g := range r.sortGroups() {
 		out.WriteString("\n" + display.Escape(g.title()))
 		if len(g.Objects) > 1 {
@@ -54,8 +63,33 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 			out.WriteString("  " + paint(display.Escape(line)) + "\n")
 		}
 	}
+
+	if notes := r.listFootnotes(); len(notes) > 0 {
+		out.WriteString("\n")
+		printSections(notes)
+	}
 	_, err := io.WriteString(w, out.String())
 	return err
+}
+
+// maxUnchanged is the number of environments without differences that are still named.
+const maxUnchanged = 3
+
+// selectEnvironments returns those with differences first, and the others if they are few.
+func (r *Review) selectEnvironments() (shown []Environment, omitted int) {
+	var unchanged []Environment
+	for _, e := range r.Environments {
+		if e.Added+e.Changed+e.Removed > 0 {
+			shown = append(shown, e)
+		} else {
+			unchanged = append(unchanged, e)
+		}
+	}
+
+	if len(unchanged) > maxUnchanged {
+		return shown, len(unchanged)
+	}
+	return append(shown, unchanged...), 0
 }
 
 func (e Environment) where() string {

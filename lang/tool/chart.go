@@ -27,6 +27,7 @@ type chartFiles struct {
 	file      string // Chart.yaml, or the archive
 	chartName string
 	usesClock bool
+	usesKeys  bool
 	unpacked  int64
 	usage     valueUsage
 	// archiveValues has the files that Overrides.ArchiveValues name.
@@ -89,6 +90,7 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 		f.usage.addFile(name, data)
 	}
 	f.usesClock = f.usesClock || clockCall.Match(data)
+	f.usesKeys = f.usesKeys || mayCallKeys(name, data)
 	return nil
 }
 

@@ -2,7 +2,6 @@ package tool
 
 import (
 	"cmp"
-	"encoding/base64"
 	"path"
 	"regexp"
 	"slices"
@@ -104,53 +103,4 @@ func (x valueIndex) findSource(f lang.Field) (lang.Field, bool) {
 		return same[0], same[0].Value.Pos.IsValid()
 	}
 	return lang.Field{}, false
-}
-
-// maskDifferences returns the first rendering with unknown values where the second
-// differs. Of a text it masks only the lines that differ, and of a name only the end.
-func (r Renderings) maskDifferences() []lang.Value {
-	for i := range min(len(r[0]), len(r[1])) {
-		d, other := &r[0][i], r[1][i]
-		name, otherName := getName(*d), getName(other)
-		data := d.Get("data")
-		maskValue(d, other)
-		for name != otherName && strings.Contains(name, "-") {
-			name = name[:strings.LastIndex(name, "-")]
-			if strings.HasPrefix(otherName, name+"-") {
-				masked := lang.Value{Kind: lang.String, Text: name + "-" + lang.Unknown, Pos: d.Get("metadata", "name").Pos}
-				*d = d.With("metadata", d.Get("metadata").With("name", masked))
-				break
-			}
-		}
-		for j, f := range data.Fields {
-			if d.Get("kind").Text == "Secret" && f.Value.Text == lang.Unknown {
-				data.Fields[j].Value.Text = base64.StdEncoding.EncodeToString([]byte(lang.Unknown))
-			}
-		}
-	}
-	return r[0]
-}
-
-func maskValue(v *lang.Value, other lang.Value) {
-	for i := range min(len(v.Items), len(other.Items)) {
-		maskValue(&v.Items[i], other.Items[i])
-	}
-	for i, f := range v.Fields {
-		if value, ok := other.Field(f.Name); ok {
-			maskValue(&v.Fields[i].Value, value)
-		}
-	}
-	if v.Text == other.Text || !isScalar(*v) {
-		return
-	}
-	lines, others := strings.Split(v.Text, "\n"), strings.Split(other.Text, "\n")
-	if len(lines) != len(others) {
-		lines, others = []string{v.Text}, []string{other.Text}
-	}
-	for i := range lines {
-		if lines[i] != others[i] {
-			lines[i] = lang.Unknown
-		}
-	}
-	v.Kind, v.Text = lang.String, strings.Join(lines, "\n")
 }

@@ -38,9 +38,6 @@ type Chart struct {
 	prefersDefaults bool
 }
 
-// Renderings are the documents of two runs with the same inputs.
-type Renderings [2][]lang.Value
-
 // RenderChart runs helm template twice; see Renderings.Verify.
 func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, err error) {
 	files := chartFiles{chart: c, file: c.Path, archiveValues: map[string][]byte{}}
@@ -61,6 +58,9 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	args, err := files.prepareArguments()
 	if err != nil {
 		return out, err
+	}
+	if err := files.fixKeyOrder(); err != nil {
+		return out, fmt.Errorf("copy the chart: %w", err)
 	}
 	zone := "UTC"
 	var runs [2][]printed
@@ -94,7 +94,8 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	if c.Overrides == nil {
 		return out, nil
 	}
-	documents := out.maskDifferences()
+	documents, warnings := out.maskDifferences()
+	r.Warn(warnings...)
 	for _, k := range c.Overrides.Kustomizations {
 		if documents, err = postRender(ctx, r, documents, k, c.Overrides.Pos); err != nil {
 			return out, err
@@ -208,44 +209,4 @@ func (f *chartFiles) diagnoseChart(err error) error {
 		d.Pos = f.locateChart()
 	}
 	return problems
-}
-
-// Verify reports the fields in which the runs differ. It omits their values, which
-// are typically passwords and keys.
-func (r Renderings) Verify() error {
-	var problems diag.List
-	first, second := r[0], r[1]
-	if len(first) < len(second) {
-		first, second = second, first
-	}
-	for i, document := range first {
-		var other lang.Value
-		if i < len(second) {
-			other = second[i]
-		}
-		for _, field := range listDifferences("", document, other) {
-			problems = append(problems, diag.Diagnostic{
-				Code: codeUnstable, Pos: document.Pos, Object: nameDocument(document), Path: field,
-				Message: "the chart renders this differently each time",
-				Hint:    "set it in the chart's values, or name an existing Secret there; random, certificate and time functions are not reproducible",
-			})
-		}
-	}
-	return problems.Err()
-}
-
-func listDifferences(at string, a, b lang.Value) (paths []string) {
-	if a.Kind != b.Kind || a.Text != b.Text || len(a.Items) != len(b.Items) || len(a.Fields) != len(b.Fields) {
-		return []string{at}
-	}
-	for i, item := range a.Items {
-		paths = append(paths, listDifferences(lang.JoinIndex(at, i), item, b.Items[i])...)
-	}
-	for i, f := range a.Fields {
-		if f.Name != b.Fields[i].Name {
-			return []string{at}
-		}
-		paths = append(paths, listDifferences(lang.JoinField(at, f.Name), f.Value, b.Fields[i].Value)...)
-	}
-	return paths
 }

@@ -65,6 +65,8 @@ type Options struct {
 	// FS is the module root, and Name the file or directory in it.
 	FS   fs.FS
 	Name string
+	// Exclude lists directories of FS to leave out.
+	Exclude []string
 	// Library is Writ's standard library, which sources import.
 	Library fs.FS
 	// Search is where Jsonnet looks for imports, besides where the projects say.
@@ -91,6 +93,9 @@ func Run(ctx context.Context, o Options) (*check.Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(o.Exclude, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
+	})
 	if o.Jsonnet == nil {
 		o.Jsonnet = jsonnet.Evaluator{}
 	}

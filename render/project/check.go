@@ -140,7 +140,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 			}
 			found.Fail(diag.From(e.CheckDecryptable(p.newDecryptOptions(l.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
 			dropSeen(found, seen)
-			r.dropBaseReferences(e, found)
+			r.softenFindings(e, found)
 			report.Add(found)
 		}
 	}
@@ -167,6 +167,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	}
 	report.Relocate(locate.From(p.Root))
 	report.Add(failures)
+	dropRepeatedWarnings(report)
 	return report, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -23,6 +24,8 @@ type discovery struct {
 	// added has the units that the entry does not include without Discover, by
 	// name, each with the module's file that identifies it.
 	added map[string]string
+	// declared has the names of the units that writ.yaml lists.
+	declared map[string]bool
 	// foreign has a warning for each file of another tool beside manifests.
 	foreign diag.List
 }
@@ -57,15 +60,24 @@ func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
 // discoverUnits starts with the units that would be applied, and adds one for each
 // program and manifest that they leave out.
 func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
-	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}}
+	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}, declared: map[string]bool{}}
 	d.file.Environments = nil
+	if len(l.declared) > 0 {
+		d.file.Units = l.declared
+	}
 	applied, err := d.file.Targets(dir, render.Select{})
-	if err != nil {
+	isEmpty := len(l.declared) == 0 && l.mayBeEmpty() && isNothingToRender(err)
+	if err != nil && !isEmpty {
 		return nil, err
 	}
+
 	s, isIgnored := l.newScope(), l.loadIgnores()
 	for _, t := range applied {
-		if l.isStandalone(path.Join(l.subdir, t.Entry)) {
+		if len(l.declared) > 0 {
+			d.names[t.Unit] = true
+			d.declared[t.Unit] = true
+			s.Programs = append(s.Programs, t.Options(s.FS, l.subdir, nil))
+		} else if l.isStandalone(path.Join(l.subdir, t.Entry)) {
 			units, foreign := l.omitForeignFiles(t, isIgnored)
 			for _, u := range units {
 				d.units, d.names[u.Name] = append(d.units, u), true
@@ -73,6 +85,7 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 			s.Programs, d.foreign = append(s.Programs, t.Options(s.FS, l.subdir, nil)), append(d.foreign, foreign...)
 		}
 	}
+
 	found := unread.Search(s)
 	for _, p := range found.Programs {
 		if !p.Partial && !isIgnored(unread.Code, p.File) && (!p.Included || p.Language == render.Kustomize) {
@@ -83,17 +96,33 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 	for _, p := range groupManifests(s.FS, manifests) {
 		d.addUnit(l.subdir, p)
 	}
+
 	l.configureCharts(d)
 	d.file.Environments = l.File.Environments
 	if len(d.units) > 0 {
 		d.file.SetPrograms(l.Entry, d.units)
+		d.file.Units = append(d.file.Units, l.declared...)
 	}
 	return d, nil
 }
 
+// isNothingToRender reports whether err says that a tree has no programs.
+func isNothingToRender(err error) bool {
+	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return strings.HasPrefix(d.Message, "nothing to render") })
+}
+
+// isEmptyMember reports whether discovery has found no program, and needs none.
+func (l *loader) isEmptyMember() bool {
+	return l.mayBeEmpty() && l.discovery != nil && len(l.discovery.names) == 0
+}
+
 // isStandalone reports whether an entry can be rendered by itself. A component cannot,
-// and YAML below a kustomization may be patches.
+// YAML below a kustomization may be patches, and a nested project has its own settings.
 func (l *loader) isStandalone(entry string) bool {
+	if slices.ContainsFunc(l.listNested(), func(dir string) bool { return isWithin(dir, entry) }) {
+		return false
+	}
+
 	language, err := render.Detect(l.root.FS(), entry)
 	if err != nil || language == render.CUE || language == render.Jsonnet { // rendering reports the error
 		return true
@@ -137,6 +166,9 @@ func (d *discovery) addUnit(subdir string, p unread.Program) {
 	u := render.Unit{Entry: relativePath(subdir, p.Entry), Language: p.Language}
 	if u.Name = u.Entry; d.names[u.Name] {
 		u.Name = relativePath(subdir, p.File)
+	}
+	if d.names[u.Name] { // by a unit of writ.yaml
+		u.Name = "./" + u.Name
 	}
 	d.units, d.names[u.Name], d.added[u.Name] = append(d.units, u), true, p.File
 }
@@ -207,9 +239,12 @@ func (l *loader) findStrays(r *Result) (warnings diag.List) {
 	seen := map[string]bool{}
 	for _, p := range r.Programs {
 		file := l.discovery.added[p.Target.Unit]
+		if r.findRole(p.Target) == SparePatch {
+			continue
+		}
 		if !seen[file] && !isFollowed(p) && file == path.Join(l.subdir, p.Target.Entry) && yaml.HasExtension(file) {
 			seen[file], warnings = true, append(warnings, unread.FindStray(l.root.FS(), file)...)
 		}
 	}
-	return warnings
+	return append(warnings, r.findSparePatches()...)
 }

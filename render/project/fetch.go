@@ -8,7 +8,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -97,7 +96,7 @@ func (p *Project) hasPrograms() bool {
 	}
 	defer l.close()
 	_, err = l.listTargets()
-	return !slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return strings.HasPrefix(d.Message, "nothing to render") })
+	return !isNothingToRender(err)
 }
 
 // IsWholeModule reports whether the project selects everything in its module.

@@ -36,8 +36,12 @@ type followed struct {
 	// accounted are the files and directories that are not to be reported as unread.
 	accounted []string
 	charts    []lockfile.Use
-	// deployed and unreferenced name units; see follow.Result.
-	deployed, unreferenced []string
+	// deployed, unreferenced and unused name units; see follow.Result.
+	deployed, unreferenced, unused []string
+	// builds has programs, and what could not be built.
+	builds []Build
+	// read are the files that decide what is built.
+	read []string
 	// environments are those that have entry points.
 	environments map[string]bool
 }
@@ -80,6 +84,7 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 		}
 		for _, b := range r.Builds {
 			b.Bundle.Warnings = l.dropIgnored(b.Bundle.Warnings)
+			into.builds = append(into.builds, Build{Rendering: b, Lineage: []string{b.Target.Unit}}) //TMP
 		}
 		into.programs, into.accounted = append(into.programs, r.Builds...), append(into.accounted, r.Accounted...)
 		into.warnings, into.charts = append(into.warnings, l.dropIgnored(r.Warnings)...), append(into.charts, r.Charts...)

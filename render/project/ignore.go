@@ -1,6 +1,7 @@
 package project
 
 import (
+	"path"
 	"path/filepath"
 	"slices"
 
@@ -44,4 +45,10 @@ func (p *Project) loadIgnores() func(rule, name string) bool {
 		}
 		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == rule && i.Covers(relative) })
 	}
+}
+
+// Ignores reports whether the nearest writ.yaml ignores a rule for a file, which is
+// relative to the project's directory.
+func (p *Project) Ignores(rule, name string) bool {
+	return p.loadIgnores()(rule, path.Join(p.subdir, name))
 }

@@ -38,8 +38,11 @@ type Result struct {
 	Unchecked []string
 
 	validated check.Judgements
-	bases     map[string]bool // the directories of the kustomizations that another one includes
 	followed  followed
+	// The rest is set with Discover.
+	builds []Build
+	roles  map[Part]Role
+	reads  []lang.Read // those made outside of programs
 }
 
 // Environment holds the merged documents of one environment.
@@ -100,6 +103,8 @@ type loader struct {
 	traced   atomic.Bool
 	// discovery is set by resolveUnits.
 	discovery *discovery
+	// failures has the errors of the last evaluation, if OnError is set.
+	failures map[Part]diag.List
 	// onUnchosen is optional; see interceptUnchosen.
 	onUnchosen func() error
 }
@@ -150,7 +155,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{Project: l.Project, bases: map[string]bool{}}
+	r := &Result{Project: l.Project}
 	all := targets
 	defer l.closeRenderer()
 	if l.Follow != nil {
@@ -163,6 +168,13 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	if l.Discover {
+		l.recordBuilds(r, targets, bundles)
+		l.assignRoles(ctx, r)
+	}
+	l.reportFailures(r, targets)
+
 	if l.Targets == nil && !slices.Contains(bundles, nil) && !l.hasReplaced {
 		selected := l.Select
 		if l.Entry != "" { // other programs may use the project's inputs
@@ -224,13 +236,13 @@ func (l *loader) closeRenderer() {
 	l.renderer, l.renderProgram = nil, nil
 }
 
-// evaluateTargets returns a bundle for each target, or nil where OnError was called.
+// evaluateTargets returns a bundle for each target, or nil for one in l.failures.
 func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) ([]*render.Bundle, check.Judgements, error) {
 	if err := l.openRenderer(len(targets)); err != nil {
 		return nil, nil, err
 	}
 	defer l.closeRenderer()
-	o := render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Render: l.renderProgram, Progress: l.Progress, ClassifyInputs: l.ClassifyInputs, RedactErrors: !l.RawErrors, MayBeEmpty: l.hasReplaced}
+	o := render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Render: l.renderProgram, Progress: l.Progress, ClassifyInputs: l.ClassifyInputs, RedactErrors: !l.RawErrors, MayBeEmpty: l.hasReplaced || l.mayBeEmpty()}
 	if l.Render == nil {
 		if err := l.verifyPackages(targets); err != nil {
 			return nil, nil, err
@@ -238,7 +250,8 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 	}
 	l.interceptUnchosen(&o)
 	if l.OnError != nil {
-		o.Failed = func(t render.Target, errs diag.List) { l.OnError(t.Environment, diag.From(l.Locate(errs))) }
+		l.failures = map[Part]diag.List{}
+		o.Failed = func(t render.Target, errs diag.List) { l.failures[Part{t.Environment, t.Unit}] = errs }
 	}
 	if l.Progress != nil {
 		l.Progress(0, len(targets))

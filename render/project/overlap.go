@@ -11,7 +11,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/unread"
 	"github.com/writ-dev/writ/render/why"
 )
@@ -34,7 +33,7 @@ func (o overlaps) add(a, b string) {
 
 // findOverlaps relates the discovered units that build on the same kustomization, and
 // those that define an object differently if one of them may be an alternative.
-func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
+func (l *loader) findOverlaps(programs []why.Rendering) overlaps {
 	type definition struct {
 		unit          string
 		json          []byte
@@ -43,8 +42,7 @@ func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
 	found, definitions, builders := overlaps{}, map[object.Key][]definition{}, map[string][]string{}
 	for _, p := range programs {
 		unit, language := p.Target.Unit, l.detectTarget(p.Target)
-		isAlternative := isFollowed(p) || l.Follow != nil && l.isTree() && slices.ContainsFunc(p.Bundle.Documents, isFluxKustomization) ||
-			l.discovery != nil && (language == render.Kustomize || language == render.Helm || l.discovery.added[unit] != "" || slices.ContainsFunc(p.Bundle.Documents, isFluxKustomization))
+		isAlternative := l.isAlternative(p, language)
 		for _, d := range p.Bundle.Documents {
 			key, this := d.Object.Key(), definition{unit, d.Object.JSON(), isAlternative}
 			for _, other := range definitions[key] {
@@ -54,7 +52,7 @@ func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
 			}
 			definitions[key] = append(definitions[key], this)
 		}
-		if language != render.Kustomize || l.discovery == nil || isFollowed(p) {
+		if language != render.Kustomize || l.discovery == nil || isFollowed(p) || !isAlternative {
 			continue
 		}
 		for _, file := range l.listKustomizations(p.Bundle.Reads) {
@@ -62,12 +60,24 @@ func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
 				found.add(unit, other)
 			}
 			builders[file] = append(builders[file], unit)
-			if dir := relativePath(l.subdir, path.Dir(file)); dir != path.Clean(p.Target.Entry) {
-				r.bases[dir] = true
-			}
 		}
 	}
 	return found
+}
+
+// isAlternative reports whether a program may be deployed apart from the others.
+func (l *loader) isAlternative(p why.Rendering, language render.Language) bool {
+	switch {
+	case isFollowed(p):
+		return true
+	case l.discovery == nil:
+		return l.Follow != nil && l.isTree() && slices.ContainsFunc(p.Bundle.Documents, isFluxKustomization)
+	case slices.ContainsFunc(p.Bundle.Documents, isFluxKustomization):
+		return true
+	case l.discovery.declared[p.Target.Unit]:
+		return false
+	}
+	return language == render.Kustomize || language == render.Helm || l.discovery.added[p.Target.Unit] != ""
 }
 
 // isFluxKustomization reports whether a document is an entry point of a Flux cluster.
@@ -92,11 +102,17 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 	if l.discovery == nil && !slices.ContainsFunc(programs, isFollowed) || len(programs) == 0 {
 		return [][]why.Rendering{programs}
 	}
-	overlapping := l.findOverlaps(r, programs)
+	overlapping := l.findOverlaps(programs)
 	for unit := range overlapping {
 		r.Overlapping = append(r.Overlapping, unit)
 	}
 	r.Overlapping = slices.Compact(slices.Sorted(slices.Values(r.Overlapping)))
+
+	programs = slices.DeleteFunc(programs, func(p why.Rendering) bool { return r.findRole(p.Target).isPartial() })
+	if len(programs) == 0 {
+		return [][]why.Rendering{nil}
+	}
+
 	covered := map[string]bool{}
 	for slices.ContainsFunc(programs, func(p why.Rendering) bool { return !covered[p.Target.Unit] }) {
 		chosen, excluded := map[string]bool{}, map[string]bool{}
@@ -113,20 +129,6 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 		sets = append(sets, slices.DeleteFunc(slices.Clone(programs), func(p why.Rendering) bool { return !chosen[p.Target.Unit] }))
 	}
 	return sets
-}
-
-// dropBaseReferences removes the dangling references of bases, which their overlays
-// may resolve.
-func (r *Result) dropBaseReferences(e Environment, report *check.Report) {
-	inBase := map[string]bool{}
-	for _, p := range e.Programs {
-		for _, d := range p.Bundle.Documents {
-			if r.bases[path.Clean(p.Target.Entry)] && !isFollowed(p) {
-				inBase[d.Object.Key().String()] = true
-			}
-		}
-	}
-	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool { return f.Code == check.CodeReference && inBase[f.Object] })
 }
 
 // countObjects counts the distinct objects in all sets of an environment.
@@ -189,8 +191,7 @@ func (r *Result) split(separate, unreferenced []string) map[Part]*render.Bundle 
 		programs[part] = append(programs[part], p)
 	}
 	for part, some := range programs {
-		e, _ := r.mergePrograms(part.Environment, some) // loading has reported the conflicts
-		parts[part] = e.Bundle
+		parts[part] = r.Merge(part.Environment, some)
 	}
 	return parts
 }

@@ -43,7 +43,8 @@ type ReportOptions struct {
 	Cache *check.Cache
 }
 
-// ReportPaths runs [Project.Report] for several paths and merges the reports.
+// ReportPaths runs [Project.Report] for several paths and merges the reports. In
+// DIR/..., each nested writ.yaml is a project of its own.
 //
 // If there are several paths, or o.Changed is set, each file is resolved to the project
 // or programs that read it, and each of those is checked once. A standalone manifest is
@@ -115,6 +116,10 @@ func reportSubject(ctx context.Context, c Config, s subject, o ReportOptions) (*
 	if err != nil {
 		return nil, err
 	}
+	if p.isTree() && o.Inspect == nil {
+		return p.reportMembers(ctx, c, o)
+	}
+
 	p.optional = s.optional
 	if len(s.files) > 0 {
 		p.files, p.File.Entry, p.File.Units = s.files, ".", nil
@@ -126,4 +131,37 @@ func reportSubject(ctx context.Context, c Config, s subject, o ReportOptions) (*
 		}
 	}
 	return p.report(ctx, o)
+}
+
+// reportMembers checks each project of a tree with its own settings.
+func (p *Project) reportMembers(ctx context.Context, c Config, o ReportOptions) (*check.Report, error) {
+	nested := p.FindNested()
+	merged := &check.Report{}
+	for _, m := range p.ListMembers(c, nested) {
+		m.Config.member.mayBeEmpty = len(m.Config.member.nested) > 0
+
+		var report *check.Report
+		member, err := Open(m.Config)
+		if err == nil {
+			report, err = member.report(ctx, o)
+		}
+		if len(nested) == 0 {
+			return report, err
+		}
+
+		if errs, ok := errors.AsType[diag.List](err); ok {
+			report = &check.Report{}
+			report.Fail(errs)
+		} else if err != nil {
+			return nil, err
+		}
+
+		for i, f := range report.Findings { // each must name its project
+			if f.Pos.File == "" {
+				report.Findings[i].Pos = locate.From(p.Dir)(diag.Position{File: m.Dir})
+			}
+		}
+		merged.Add(report)
+	}
+	return merged, nil
 }

@@ -88,6 +88,8 @@ type Config struct {
 	// Tolerate, if set, is called for each validation error. The error is dropped if it
 	// returns true.
 	Tolerate func(environment string, d diag.Diagnostic) bool
+
+	member *membership // set by ListMembers
 }
 
 // Selection chooses programs and their inputs.
@@ -143,6 +145,7 @@ type Project struct {
 	files    []string      // those of the subject, if it has any
 	optional bool          // programs need not have documents
 	charts   []render.Unit // the units with Helm settings that Entry has replaced
+	declared []render.Unit // those that it has not replaced
 	redactor render.Redactor
 	crds     []render.Document // nil until loaded
 
@@ -172,6 +175,7 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 		return nil, p.locateInDir(err)
 	}
 	if p.Entry != "" {
+		p.declared = p.listDeclaredUnits()
 		p.charts = slices.DeleteFunc(p.File.Units, func(u render.Unit) bool { return u.Helm == nil })
 		p.File.SetEntry(filepath.ToSlash(p.Entry))
 		if len(c.Units) > 0 && len(p.File.Units) == 0 {

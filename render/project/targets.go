@@ -41,7 +41,7 @@ func (l *loader) listTargets() ([]render.Target, error) {
 	var targets []render.Target
 	recorded := recordingFS{dir, l.subdir, &l.reads}
 	file, err := l.resolveUnits(recorded)
-	if err == nil {
+	if err == nil && !l.isEmptyMember() {
 		targets, err = file.Targets(recorded, l.Select)
 	}
 	if err != nil {

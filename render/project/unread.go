@@ -23,7 +23,7 @@ func (l *loader) findUnreadSettings() diag.List {
 // newScope returns a search of the project's DIR/... entries.
 func (l *loader) newScope() unread.Scope {
 	s := unread.Scope{FS: l.root.FS(), Settings: l.resolveSettings()}
-	s.Exclude = slices.Concat(l.listSupportPaths(), s.Settings.Search, []string{s.Settings.Modules})
+	s.Exclude = slices.Concat(l.listSupportPaths(), l.listNested(), s.Settings.Search, []string{s.Settings.Modules})
 	for _, u := range l.charts {
 		s.Exclude = append(s.Exclude, lang.Settings{Helm: *u.Helm}.Below(l.subdir).Helm.Values...)
 		for _, values := range u.HelmValues {
@@ -99,7 +99,7 @@ func (l *loader) listAllTargets() []render.Target {
 	}
 	all := render.Select{Environments: []string{"all"}, Inputs: l.Inputs, Code: l.Code}
 	file, err := l.resolveUnits(dir)
-	if err != nil {
+	if err != nil || l.isEmptyMember() {
 		return nil
 	}
 	targets, _ := file.Targets(dir, all) // loading the project reports the error

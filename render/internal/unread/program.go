@@ -65,10 +65,10 @@ func hasLanguage(programs []Program, language render.Language) bool {
 	return slices.ContainsFunc(programs, func(p Program) bool { return p.Language == language })
 }
 
-// isBelowKustomization reports whether a directory above a file has a kustomization.
-func isBelowKustomization(fsys fs.FS, name string) bool {
+// IsBelowKustomization reports whether a directory above a file has a kustomization.
+func IsBelowKustomization(fsys fs.FS, name string) bool {
 	dir := path.Dir(name)
-	return hasLanguage(ListTools(fsys, dir), render.Kustomize) || dir != "." && isBelowKustomization(fsys, dir)
+	return hasLanguage(ListTools(fsys, dir), render.Kustomize) || dir != "." && IsBelowKustomization(fsys, dir)
 }
 
 // readField returns a string field of a file's first document, or "".

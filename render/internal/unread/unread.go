@@ -251,7 +251,7 @@ func (w *walker) addFile(name string) {
 		case w.digests[lang.Digest(data)]: // it was read under another name, through a symlink
 		case IsManifest(name, data):
 			w.found.Manifests = append(w.found.Manifests, name)
-		case isJSONPatch(name, data) && isBelowKustomization(w.FS, name):
+		case isJSONPatch(name, data) && IsBelowKustomization(w.FS, name):
 			w.extras = append(w.extras, newWarning(name, "looks like a JSON patch, but no kustomization lists it", "add it to patches, with a target"))
 		case w.isInTree(name) && IsMalformed(name, data):
 			w.found.Skipped = append(w.found.Skipped, newWarning(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))

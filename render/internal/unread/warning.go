@@ -57,6 +57,11 @@ func DescribeProgram(p Program) diag.Diagnostic {
 	return newWarning(p.File, "is a "+string(p.Language)+" program, but no entry point includes it", "list it under units in "+render.ProjectFile)
 }
 
+// DescribeSparePatch says why a part of an object is not validated.
+func DescribeSparePatch(name string) diag.Diagnostic {
+	return newWarning(name, "looks like a patch, but no kustomization lists it", "add it to patches, or remove it")
+}
+
 // FindStray returns a warning for an unread manifest if its directory has a program.
 func FindStray(fsys fs.FS, name string) diag.List {
 	if FindOwner(fsys, path.Dir(name)) == "" {

@@ -47,9 +47,10 @@ Kubernetes or CRD schema, the validation rules of its kind, and policies. Also r
 invalid dependencies, dangling references and, unless the target is kube, anything that
 a Writ cluster would reject. For kube, report the dependencies that cannot be compiled.
 
-DIR/... checks every program and manifest under DIR. A base and its overlays are checked
-separately. With several paths or --changed, a file stands for the project or program that
-reads it, which is checked once. All results form one report.
+DIR/... checks every program and manifest under DIR. Each nested writ.yaml is a project of
+its own, and a base is checked through its overlays. With several paths or --changed, a file
+stands for the project or program that reads it, which is checked once. All results form
+one report.
 
 What Flux Kustomizations, HelmReleases and Argo CD Applications name is built as their
 controllers would build it, and the target of such a repository defaults to kube.

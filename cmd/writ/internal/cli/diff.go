@@ -28,6 +28,7 @@ type diffOptions struct {
 	attachment    string
 	limit         int
 	exitCode      bool
+	strict        bool
 }
 
 func (a *app) diffCmd() *cobra.Command {
@@ -41,6 +42,11 @@ needed. Changes common to many objects are grouped. Deletions, replacements, new
 permissions and new network access are listed first. If part of the base fails to render,
 the review reports that and compares the rest. What Flux and Argo CD objects build is
 compared too.
+
+A changed file is listed as not reviewed unless a program that rendered reads it, or it is
+plainly not configuration. With DIR/..., each nested writ.yaml is a project of its own, and
+a part that does not build does not stop the review of the others. The exit code is then 1,
+unless the base has the same error.
 
 With RELEASE, compare two of its revisions, or one revision with the current one.
 
@@ -59,11 +65,15 @@ the full text. Secret values are shown as digests.`,
 		Args: cobra.MaximumNArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := a.review(cmd.Context(), &o, args)
-			if err != nil {
+			if r == nil {
 				return err
 			}
-			if err := a.show(r, o); err != nil {
+			if err := cmp.Or(a.show(r, o), err); err != nil {
 				return err
+			}
+
+			if o.strict && len(r.NotReviewed) > 0 {
+				return compare.DescribeUnreviewed(r)
 			}
 			if o.exitCode && !r.Empty() {
 				return terminal.ExitError(exitChanges)
@@ -86,7 +96,8 @@ the full text. Secret values are shown as digests.`,
 	f.StringVar(&o.out, "out", "", "write to this file")
 	f.StringVar(&o.attachment, "attachment", "", "also write the untruncated Markdown to this file")
 	f.IntVar(&o.limit, "limit", review.MaxComment, "maximum Markdown length in characters; 0 means no limit")
-	f.BoolVar(&o.exitCode, "exit-code", false, "exit with 3 if there are differences")
+	f.BoolVar(&o.exitCode, "exit-code", false, "exit with 3 if there are differences, or files that are not reviewed")
+	f.BoolVar(&o.strict, "strict", false, "with --base, fail if a changed file is not reviewed")
 	return cmd
 }
 
@@ -96,6 +107,9 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 		return nil, err
 	} else if downloads != nil && o.base == "" {
 		return nil, terminal.UsageError("--fetch needs --base")
+	}
+	if o.strict && o.base == "" {
+		return nil, terminal.UsageError("--strict needs --base")
 	}
 	if o.since != "" {
 		if o.base != "" || len(args) > 0 {
@@ -126,7 +140,8 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 			return nil, err
 		}
 	}
-	return compare.ReviewSources(ctx, a.ui, config, o.base, o.head, a.cluster.Target)
+	sources := compare.Sources{Base: o.base, Head: o.head, Target: a.cluster.Target, Outputs: []string{o.out, o.attachment}}
+	return compare.ReviewSources(ctx, a.ui, config, sources)
 }
 
 // show writes a review.

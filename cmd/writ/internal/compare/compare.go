@@ -3,12 +3,10 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -52,153 +50,9 @@ func loadRevision(ctx context.Context, write revisionWriter, revision string, c 
 	return all, t.locateError(err)
 }
 
-// loadBase renders as much of a revision as it can. failures are by environment, with
-// "" for all. err is set only if the revision or its packages are unavailable.
-func loadBase(ctx context.Context, write revisionWriter, revision string, c project.Config) (all *project.Result, failures map[string]diag.List, err error) {
-	t, err := checkOut(ctx, write, revision, c)
-	if err != nil || !t.exists {
-		return nil, nil, err
-	}
-
-	if c.Warn != nil {
-		t.config.Warn = func(warnings diag.List) { c.Warn(t.selectLineEndingWarnings(warnings)) }
-	}
-
-	failures = map[string]diag.List{}
-	var missingPackages error
-	t.config.OnError = func(environment string, errs diag.List) {
-		if slices.ContainsFunc(errs, func(d diag.Diagnostic) bool { return t.rewriteHint(d) != d.Hint }) {
-			missingPackages = t.locateError(errs)
-		} else {
-			failures[environment] = append(failures[environment], diag.From(t.locateError(errs))...)
-		}
-	}
-	if all, err = loadProject(ctx, t.config); err != nil {
-		all = nil
-		t.config.OnError("", diag.From(err))
-	}
-	return all, failures, cmp.Or(ctx.Err(), missingPackages)
-}
-
 func listEnvironments(first, second bundles) []string {
 	return appendUnique(slices.Sorted(maps.Keys(first)), slices.Sorted(maps.Keys(second))...)
 }
-
-// ReviewSources compares two Git revisions of a project. An empty head is the working
-// tree. target, which may be empty, is for the environments that name none.
-func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, base, head, target string) (*review.Review, error) {
-	c.Discover = true
-	old, failures, err := loadBase(ctx, selectWriter(head), base, c)
-	if err != nil {
-		return nil, fmt.Errorf("render %s: %w", base, err)
-	}
-	if err := checkSubmodules(ctx, c, base, head, len(failures) > 0); err != nil {
-		return nil, err
-	}
-	var baseErrors diag.List
-	for _, name := range slices.Sorted(maps.Keys(failures)) {
-		baseErrors = append(baseErrors, failures[name]...)
-	}
-	if old != nil && len(old.ListDeployed()) > 0 {
-		c.Tolerate = tolerateInherited(failures)
-	}
-	var next *project.Result
-	if head == "" {
-		head = "working tree"
-		next, err = loadProject(ctx, c)
-	} else if next, err = loadRevision(ctx, selectWriter(head), head, c); err != nil {
-		err = fmt.Errorf("render %s: %w", head, err)
-	}
-	if err != nil {
-		if list, ok := errors.AsType[diag.List](err); ok && len(baseErrors) > 0 {
-			err = slices.Concat(list, baseErrors.Joined())
-		}
-		return nil, err
-	}
-	ui.Warn(baseErrors)
-	pairs := pairResults(old, next, failures, target)
-	if len(pairs) == 0 && len(baseErrors) > 0 {
-		pairs = []review.Pair{{BaseError: failures[""].Err()}}
-	}
-	if len(pairs) == 0 {
-		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, base, head)
-	}
-	r, err := review.Compare(base, head, pairs)
-	if err == nil && next != nil {
-		dropIdleHooks(r, next)
-	}
-	return r, err
-}
-
-// findRelease returns the target, release and destination of an environment, if r has it.
-func findRelease(r *project.Result, environment, defaultTarget string) (target, release string, d review.Destination) {
-	if r == nil {
-		return "", "", d
-	}
-	for _, e := range r.Environments {
-		if e.Spec.Name == environment {
-			release, _ = r.Project.Release(e.Spec)
-			return cmp.Or(e.Spec.Target, defaultTarget), release, review.Destination{Context: e.Spec.Context, Server: e.Spec.Server}
-		}
-	}
-	return "", "", d
-}
-
-// readDeclaredName returns the name in a project's file. The default is of no use for a
-// comparison, because a checkout has another directory name.
-func readDeclaredName(r *project.Result) string {
-	if r == nil {
-		return ""
-	}
-	text, _ := render.FindBoundary(r.Project.Dir).ReadSource(filepath.Join(r.Project.Dir, render.ProjectFile)) // it is optional
-	if p, err := render.ParseProject(text); err == nil {
-		return p.Name
-	}
-	return ""
-}
-
-// pairResults pairs the environments of two revisions, either of which may be nil. A
-// unit that overlaps another one in either revision gets a pair of its own.
-func pairResults(old, next *project.Result, failures map[string]diag.List, target string) (pairs []review.Pair) {
-	var separate, deployed []string
-	for _, r := range []*project.Result{old, next} {
-		if r != nil {
-			separate, deployed = append(separate, r.Overlapping...), append(deployed, r.ListDeployed()...)
-		}
-	}
-	split := (*project.Result).Split
-	if len(deployed) > 0 {
-		split = (*project.Result).SplitDeployed
-	}
-	before, after := split(old, separate), split(next, separate)
-	renamed := matchRenamed(before, after, deployed)
-	oldName, newName := readDeclaredName(old), readDeclaredName(next)
-	byName := func(a, b project.Part) int {
-		return cmp.Or(strings.Compare(a.Environment, b.Environment), strings.Compare(a.Unit, b.Unit))
-	}
-	for _, part := range appendUnique(slices.SortedFunc(maps.Keys(after), byName), slices.SortedFunc(maps.Keys(before), byName)...) {
-		p := review.Pair{Environment: path.Join(part.Environment, part.Unit), Old: before[part], New: after[part]}
-		if from, ok := renamed[part]; ok {
-			p.Environment += " (was " + from + ")"
-		} else if len(deployed) > 0 && part.Unit != "" && part.Unit != project.Unreferenced && !slices.Contains(deployed, part.Unit) {
-			p.Environment += " " + project.Unreferenced
-		}
-		var oldRelease string
-		p.OldTarget, oldRelease, p.OldDestination = findRelease(old, part.Environment, target)
-		p.NewTarget, p.Release, p.NewDestination = findRelease(next, part.Environment, target)
-		p.OldDestination.Name, p.NewDestination.Name = oldName, newName
-		p.Release = cmp.Or(p.Release, oldRelease)
-		if part.Unit == "" || p.Old == nil {
-			p.BaseError = slices.Concat(failures[""], failures[part.Environment]).Err()
-		}
-		if len(separate)+len(deployed) == 0 || part.Unit != "" || p.BaseError != nil || hasDocuments(p.Old) || hasDocuments(p.New) {
-			pairs = append(pairs, p)
-		}
-	}
-	return pairs
-}
-
-func hasDocuments(b *render.Bundle) bool { return b != nil && len(b.Documents) > 0 }
 
 // Difference is the first difference in one document.
 type Difference struct {

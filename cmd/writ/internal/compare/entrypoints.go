@@ -1,95 +1,152 @@
 package compare
 
 import (
-	"cmp"
-	"maps"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
 
-// matchRenamed moves a root of before to the name that it has in after, and returns the
-// former names. A root is renamed if only its name is gone, and a new one has most of
-// its objects.
-func matchRenamed(before, after map[project.Part]*render.Bundle, deployed []string) map[project.Part]string {
-	listOnly := func(in, other map[project.Part]*render.Bundle) []project.Part {
-		parts := slices.SortedFunc(maps.Keys(in), func(a, b project.Part) int {
-			return cmp.Or(strings.Compare(a.Environment, b.Environment), strings.Compare(a.Unit, b.Unit))
-		})
-		return slices.DeleteFunc(parts, func(p project.Part) bool { return other[p] != nil || !slices.Contains(deployed, p.Unit) })
-	}
-	renamed := map[project.Part]string{}
-	for _, part := range listOnly(after, before) {
-		objects := map[object.Key]string{}
-		for _, d := range after[part].Documents {
-			objects[d.Object.Key()] = string(d.Object.JSON())
-		}
-		var best project.Part
-		most := -1
-		for _, candidate := range listOnly(before, after) {
-			common, equal := 0, 0
-			for _, d := range before[candidate].Documents {
-				if text, ok := objects[d.Object.Key()]; ok {
-					if common++; text == string(d.Object.JSON()) {
-						equal++
-					}
-				}
-			}
-			if candidate.Environment == part.Environment && findCluster(candidate) == findCluster(part) &&
-				2*common > max(len(objects), len(before[candidate].Documents)) && equal > most {
-				best, most = candidate, equal
-			}
-		}
-		if most >= 0 {
-			before[part], renamed[part] = before[best], best.Unit
-			delete(before, best)
+const fluxForce = "kustomize.toolkit.fluxcd.io/force"
+
+// adjustReview corrects what a review assumes of the project's parts: that Writ applies
+// them, from the top module.
+func (c *comparison) adjustReview(r *review.Review) {
+	r.Risks = slices.DeleteFunc(r.Risks, func(x review.Risk) bool {
+		p := c.parts[x.Environment]
+		isGrant := x.Category == review.NewRights || x.Category == review.OpenedAccess
+		return p != nil && !isGrant && !p.mayBeDeployed()
+	})
+
+	for i := range r.Risks {
+		x := &r.Risks[i]
+		if p := c.parts[x.Environment]; p != nil {
+			p.adjustRisk(x)
+			c.relocate(&x.Object, x.Category == review.Deletion || x.Category == review.Orphaned)
 		}
 	}
-	return renamed
-}
 
-// findCluster returns the remote cluster of a part, or "".
-func findCluster(p project.Part) string {
-	_, cluster, _ := strings.Cut(p.Unit, "@")
-	return cluster
-}
-
-// dropIdleHooks removes the hooks of the Applications and HelmReleases that do not change.
-// Each of them is a release of its own.
-func dropIdleHooks(r *review.Review, next *project.Result) {
-	changed, runs := map[object.Key]bool{}, map[object.Key]bool{}
+	changed := map[placedObject]bool{}
 	for _, g := range r.Groups {
-		for _, o := range g.Objects {
-			changed[o.Key] = true
+		for i, o := range g.Objects {
+			if c.parts[o.Environment] != nil {
+				changed[placedObject{o.Environment, o.Key.String()}] = true
+				c.relocate(&g.Objects[i], g.Action == review.Removed)
+			}
 		}
 	}
-	for _, p := range next.Programs {
-		isIdle := p.Target.Settings.Overrides != nil && !slices.ContainsFunc(p.Bundle.Documents, func(d render.Document) bool { return changed[d.Object.Key()] })
-		for _, d := range p.Bundle.Documents {
-			runs[d.Object.Key()] = runs[d.Object.Key()] || !isIdle
-		}
+	r.Hooks = slices.DeleteFunc(r.Hooks, func(h review.Hook) bool { return c.isIdle(h, changed) })
+}
+
+func (c *comparison) relocate(o *review.Object, isInBase bool) {
+	if isInBase {
+		o.Pos = c.old.relocate(o.Pos)
+	} else {
+		o.Pos = c.next.relocate(o.Pos)
 	}
-	r.Hooks = slices.DeleteFunc(r.Hooks, func(h review.Hook) bool {
-		mayRun, isKnown := runs[h.Key]
-		return isKnown && !mayRun
+}
+
+// isIdle reports whether a hook belongs to an Application or HelmRelease that does not
+// change. Each of them is a release of its own.
+func (c *comparison) isIdle(h review.Hook, changed map[placedObject]bool) bool {
+	p := c.parts[h.Environment]
+	if p == nil {
+		return false
+	}
+
+	b, _ := findObject(p.after, h.Key)
+	return b.Target.Settings.Overrides != nil && !slices.ContainsFunc(b.Bundle.Documents, func(d render.Document) bool {
+		return changed[placedObject{h.Environment, d.Object.Key().String()}]
 	})
 }
 
-// tolerateInherited accepts the validation errors that the base has too, and removes them
-// from its failures: its documents are all there. Flux and Argo CD deploy the rest of a
-// repository despite such errors.
-func tolerateInherited(failures map[string]diag.List) func(string, diag.Diagnostic) bool {
-	inherited := maps.Clone(failures)
-	return func(environment string, d diag.Diagnostic) bool {
-		isSame := func(old diag.Diagnostic) bool {
-			return old.Code == d.Code && old.Object == d.Object && old.Path == d.Path && old.Message == d.Message
+// findObject returns an object and its build, or zero values.
+func findObject(builds []project.Build, key object.Key) (project.Build, object.Object) {
+	for _, b := range builds {
+		for _, d := range b.Bundle.Documents {
+			if d.Object.Key() == key {
+				return b, d.Object
+			}
 		}
-		failures[environment] = slices.DeleteFunc(slices.Clone(failures[environment]), isSame)
-		return slices.ContainsFunc(inherited[environment], isSame)
 	}
+	return project.Build{}, object.Object{}
+}
+
+// adjustRisk says what the object's controller does, where that differs from writ apply.
+func (p *part) adjustRisk(x *review.Risk) {
+	switch {
+	case x.Category == review.Replacement && x.Field != "":
+		b, o := findObject(p.after, x.Key)
+		if b.EntryPoint.IsZero() {
+			return
+		}
+
+		x.Gate = ""
+		if refusal := explainRefusal(b.EntryPoint, o); refusal != "" {
+			x.Text = "cannot be updated because " + x.Field + " is immutable"
+			x.Gate = refusal
+		}
+	case x.Category == review.Deletion:
+		if b, _ := findObject(p.before, x.Key); p.isKeptBy(b.EntryPoint) {
+			x.Category = review.Orphaned
+			x.Text = "is no longer deployed but is kept in the cluster (" + b.EntryPoint.Key().String() + " does not prune)"
+		}
+	}
+}
+
+// applyPolicy has the fields of a Kustomization or Application that say how it is applied.
+type applyPolicy struct {
+	Force          bool
+	Prune          *bool
+	DeletionPolicy string
+	SyncPolicy     struct{ SyncOptions []string }
+}
+
+func readApplyPolicy(entryPoint object.Object) applyPolicy {
+	var decoded struct{ Spec applyPolicy }
+	_ = json.Unmarshal(entryPoint.JSON(), &decoded) // validation reports a wrong type
+	return decoded.Spec
+}
+
+// isKeptBy reports whether a Flux Kustomization of the base leaves behind what it no
+// longer builds, or all of its objects if it is deleted itself.
+func (p *part) isKeptBy(entryPoint object.Object) bool {
+	if entryPoint.IsZero() || entryPoint.Kind() != "Kustomization" {
+		return false
+	}
+
+	policy := readApplyPolicy(entryPoint)
+	at := slices.IndexFunc(p.after, func(b project.Build) bool { return !b.EntryPoint.IsZero() && b.EntryPoint.Key() == entryPoint.Key() })
+	if at >= 0 {
+		policy = readApplyPolicy(p.after[at].EntryPoint)
+	} else if policy.DeletionPolicy != "" && policy.DeletionPolicy != "MirrorPrune" {
+		return policy.DeletionPolicy == "Orphan"
+	}
+	return policy.Prune != nil && !*policy.Prune
+}
+
+// explainRefusal returns "" if an entry point's controller deletes and recreates an object
+// whose immutable field changes.
+func explainRefusal(entryPoint, o object.Object) string {
+	policy := readApplyPolicy(entryPoint)
+	switch entryPoint.Kind() {
+	case "HelmRelease":
+		return "the upgrade fails until the object is deleted"
+	case "Application":
+		options := strings.Join(append(policy.SyncPolicy.SyncOptions, o.Meta().Annotations["argocd.argoproj.io/sync-options"]), ",")
+		if strings.Contains(options, "Force=true") {
+			return ""
+		}
+		return "the sync fails unless the object has the sync options Force=true,Replace=true"
+	}
+
+	isMarked := strings.EqualFold(o.Meta().Annotations[fluxForce], "enabled") || strings.EqualFold(o.Meta().Labels[fluxForce], "enabled")
+	if policy.Force || isMarked {
+		return ""
+	}
+	return "the reconciliation fails unless the Kustomization sets force: true"
 }

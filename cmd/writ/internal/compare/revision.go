@@ -130,7 +130,13 @@ func (t *checkout) shareDownloads() error {
 	if err != nil || !locate.Within(t.Root, p.Root) {
 		return nil // loading the project reports it
 	}
-	for _, root := range appendUnique([]string{p.Root}, findCUEModules(p.Dir)...) {
+
+	roots := appendUnique([]string{p.Root}, findCUEModules(p.Dir)...)
+	for _, dir := range p.FindNested() {
+		root, _ := render.ModuleRoot(filepath.Join(p.Dir, dir))
+		roots = appendUnique(roots, root)
+	}
+	for _, root := range roots {
 		if err := fetch.Share(t.findHome(root), root); err != nil {
 			return err
 		}

@@ -127,10 +127,24 @@ func Revision(ctx context.Context, c project.Config, findHome func(root string) 
 func (f *fetcher) fetchMissing(ctx context.Context, c project.Config, paths []string) error {
 	defer f.close()
 	c.DefaultToAll, c.Discover = true, true
-	if err := f.fetchPaths(ctx, c, paths); err != nil {
-		return err
+	for _, c.Path = range paths {
+		for _, m := range listMembers(c) {
+			if err := f.fetchPaths(ctx, m.Config, []string{m.Config.Path}); err != nil {
+				return err
+			}
+		}
 	}
 	return f.failures.Err()
+}
+
+// listMembers returns the projects that check and diff load for c.
+func listMembers(c project.Config) []project.Member {
+	if c.Path != "-" {
+		if p, err := project.Open(c); err == nil { // fetchPaths records the error
+			return p.ListMembers(c, p.FindNested())
+		}
+	}
+	return []project.Member{{Config: c}}
 }
 
 func (f *fetcher) close() {

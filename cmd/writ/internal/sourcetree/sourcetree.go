@@ -5,24 +5,17 @@ package sourcetree
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/cache"
-	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/docs"
-	"github.com/writ-dev/writ/render/lint"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/stdlib"
@@ -157,66 +150,4 @@ func CheckDocs(pages []lang.Page, name, out string) error {
 		problems = append(problems, diag.Diagnostic{Code: "DOCS", Message: filepath.ToSlash(o), Hint: fmt.Sprintf("run: writ docs %s --out %s", name, out)})
 	}
 	return problems.Err()
-}
-
-// Lint lints a file, or a directory given as DIR or DIR/.... It may return a partial report with an error.
-func Lint(ctx context.Context, name string, settings project.Settings, skipped func(message string)) (*check.Report, error) {
-	s, err := openSources(filepath.Clean(strings.TrimSuffix(name, "...")), settings)
-	if err != nil {
-		return nil, err
-	}
-	root, top, limits := s.root, s.root.Name(), s.file.Limits
-	defer root.Close()
-	pool, err := worker.NewPool(worker.Options{Root: top, Timeout: limits.Time, Memory: limits.Memory, Stack: limits.Stack})
-	if err != nil {
-		return nil, err
-	}
-	defer pool.Close()
-	linter := pool.Linter(string(render.Jsonnet))
-	if c, err := host.OpenCache(); err == nil {
-		session := c.Session(top, root.FS(), stdlib.FS())
-		defer func() { _ = session.Close() }() // a lost entry is only a cache miss
-		linter = cachedLinter{linter, session}
-	}
-	evaluators := render.FrontEnds()
-	for language := range evaluators {
-		evaluators[language] = pool.Evaluator(string(language))
-	}
-	report, err := lint.Run(ctx, lint.Options{
-		Evaluators: evaluators, Skipped: skipped,
-		FS: root.FS(), Name: s.name, Library: stdlib.FS(), Jsonnet: linter,
-		Search: lang.Settings{Search: s.file.Search}.Below(s.dir).Search,
-	})
-	if report == nil {
-		return nil, locate.Error(err, top)
-	}
-	report.Relocate(locate.From(top))
-	for i := range report.Documents {
-		report.Documents[i].Object = report.Documents[i].Pos.File
-	}
-	return report, err
-}
-
-// cachedLinter reuses findings until a file or one of its imports changes.
-type cachedLinter struct {
-	lang.Linter
-	session *cache.Session
-}
-
-func (l cachedLinter) Lint(ctx context.Context, p lang.Program) (found diag.List, reads []lang.Read, err error) {
-	question, err := json.Marshal([]any{"lint", p.Entry, p.Settings})
-	if err != nil {
-		return nil, nil, err
-	}
-	if b, reads, ok := l.session.Recall(string(question)); ok && json.Unmarshal(b, &found) == nil {
-		return found, reads, nil
-	}
-	found, reads, err = l.Linter.Lint(ctx, p)
-	if err != nil {
-		return nil, nil, err
-	}
-	if b, err := json.Marshal(found); err == nil {
-		l.session.Remember(string(question), reads, b)
-	}
-	return found, reads, nil
 }

@@ -74,7 +74,7 @@ func (s *Snapshot) Diff(ctx context.Context, file string) ([]byte, error) {
 			c.Units = append(c.Units, p.Target.Unit)
 		}
 	}
-	review, err := compare.ReviewSources(ctx, &terminal.Printer{Out: io.Discard, Err: io.Discard}, c, "HEAD", "", "")
+	review, err := compare.ReviewSources(ctx, &terminal.Printer{Out: io.Discard, Err: io.Discard}, c, compare.Sources{Base: "HEAD"})
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,100 @@
+package review
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Titles of the first sections.
+const (
+	titleNotReviewed = "Not reviewed"
+	titleErrors      = "Errors"
+)
+
+// File is a changed file whose effect a review does not show.
+type File struct {
+	// Path is the file's name, with slashes.
+	Path string `json:"path"`
+	// Reason says why its effect is unknown.
+	Reason string `json:"reason"`
+}
+
+// Failure is an error in a part of the head. It has no message, which might quote a secret.
+type Failure struct {
+	// Pos is the position of the error, if it has one.
+	Pos diag.Position `json:"pos,omitzero"`
+	// Code is that of the error.
+	Code string `json:"code,omitempty"`
+	// Inherited reports whether the base has the same error.
+	Inherited bool `json:"inherited,omitempty"`
+}
+
+// Field identifies a field of a document.
+type Field struct {
+	// Object identifies the document.
+	Object
+	// Path is the field, such as ".data.password".
+	Path string `json:"path"`
+}
+
+// hasGaps reports whether the head may differ in ways that the review does not show.
+func (r *Review) hasGaps() bool { return len(r.NotReviewed) > 0 || r.hasNewFailures() }
+
+func (r *Review) hasNewFailures() bool {
+	return slices.ContainsFunc(r.Failures, func(f Failure) bool { return !f.Inherited })
+}
+
+// summarizeGaps returns the end of the summary.
+func (r *Review) summarizeGaps() (text string) {
+	if n := len(r.NotReviewed); n == 1 {
+		text = "; 1 file not reviewed"
+	} else if n > 1 {
+		text = fmt.Sprintf("; %d files not reviewed", n)
+	}
+
+	if r.hasNewFailures() {
+		text += "; the head has errors"
+	}
+	return text
+}
+
+func formatFiles(files []File) (lines []string) {
+	for _, f := range files {
+		lines = append(lines, "! "+f.Path+": "+f.Reason)
+	}
+	return lines
+}
+
+func (r *Review) formatFailures(inherited bool) (lines []string) {
+	for _, f := range r.Failures {
+		if f.Inherited != inherited {
+			continue
+		}
+
+		line := "! " + cmp.Or(f.Code, "error")
+		if f.Pos.File != "" {
+			line += " at " + f.Pos.String()
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func (r *Review) formatVarying() (lines []string) {
+	for _, f := range r.Varying {
+		lines = append(lines, "! "+f.name()+" "+f.Path)
+	}
+	return lines
+}
+
+// listFootnotes returns the non-empty sections that follow the differences.
+func (r *Review) listFootnotes() []section {
+	return dropEmpty([]section{
+		{"Not compared, because the chart renders them differently each time", r.formatVarying()},
+		{"Ignored by writ.yaml", formatFiles(r.Ignored)},
+		{"Errors that the base has too", r.formatFailures(true)},
+	})
+}

@@ -1,0 +1,140 @@
+package compare
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// comparison is one project on both sides of a review.
+type comparison struct {
+	old, next *member
+
+	// Set by classifyErrors.
+	fatal, inherited    diag.List
+	invalid             map[placedObject]bool
+	wasBroken, isBroken bool
+
+	// Set by selectBuilds: the builds to compare, those of the base whose successors are
+	// unknown, and those of the head that are compared without a changed object.
+	before, after, withheld, partial []project.Build
+
+	// parts are set by listPairs, by their names in the review.
+	parts map[string]*part
+}
+
+// placedObject is an object's key as text, in an environment.
+type placedObject struct{ environment, key string }
+
+// buildKey identifies a build across revisions.
+type buildKey struct{ environment, lineage, entry string }
+
+func identifyBuild(b project.Build) buildKey {
+	return buildKey{b.Target.Environment, strings.Join(b.Lineage, "\n"), b.Target.Entry}
+}
+
+func indexBuilds(builds []project.Build) map[buildKey]project.Build {
+	index := map[buildKey]project.Build{}
+	for _, b := range builds {
+		index[identifyBuild(b)] = b
+	}
+	return index
+}
+
+// selectBuilds decides what is compared. What the head cannot build is unknown rather than
+// deleted, and what nothing deploys is neither added nor deleted.
+func (c *comparison) selectBuilds() {
+	if c.isBroken {
+		c.withheld = c.old.builds
+		return
+	}
+
+	isFailed := func(b project.Build) bool { return b.Failed }
+	c.after = slices.DeleteFunc(c.next.dropUndeployed(c.old), isFailed)
+
+	built := indexBuilds(c.after)
+	failed := slices.DeleteFunc(slices.Clone(c.next.builds), func(b project.Build) bool { return !b.Failed })
+	for _, b := range c.old.dropUndeployed(c.next) {
+		_, hasSuccessor := built[identifyBuild(b)]
+		if !hasSuccessor && slices.ContainsFunc(failed, func(f project.Build) bool { return c.mayReplace(f, b) }) {
+			c.withheld = append(c.withheld, b)
+		} else if b.Bundle != nil {
+			c.before = append(c.before, b)
+		}
+	}
+
+	c.dropInvalid()
+}
+
+// mayReplace reports whether a failed build of the head might have produced the documents
+// of an old one, or its entry point.
+func (c *comparison) mayReplace(failed, old project.Build) bool {
+	if failed.Target.Environment != old.Target.Environment {
+		return false
+	}
+	if n := len(failed.Lineage); n <= len(old.Lineage) && slices.Equal(failed.Lineage, old.Lineage[:n]) {
+		return true
+	}
+
+	// A broken file can change how its directory is divided into units.
+	mayHaveOtherName := failed.EntryPoint.IsZero() && !failed.IsDeclared && failed.Role == project.Deployable
+	return mayHaveOtherName && !c.old.hasFailed(failed) && isSameDirectory(failed.Target.Entry, old.Lineage[0])
+}
+
+// isSameDirectory reports whether one of two units is directly in the directory of the other.
+func isSameDirectory(a, b string) bool { return path.Dir(a) == b || path.Dir(b) == a }
+
+func (m *member) hasFailed(b project.Build) bool {
+	return slices.ContainsFunc(m.builds, func(other project.Build) bool {
+		return other.Failed && identifyBuild(other) == identifyBuild(b)
+	})
+}
+
+// dropUndeployed returns the builds without fragments and spare patches, and without the
+// programs that are units only because nothing includes them on this side.
+func (m *member) dropUndeployed(other *member) []project.Build {
+	units := map[project.Part]project.Role{}
+	included := map[string]bool{}
+	for _, b := range other.builds {
+		units[findRoot(b)] = b.Role
+		for _, file := range b.Files {
+			included[other.side.relativize(file)] = included[other.side.relativize(file)] || !other.isLoose(b)
+		}
+	}
+
+	dropped := map[project.Part]bool{}
+	for _, b := range m.builds {
+		role, isOnBothSides := units[findRoot(b)]
+		isIncluded := func(file string) bool { return included[m.side.relativize(file)] }
+		switch {
+		case !b.EntryPoint.IsZero(): // its unit decides
+		case b.Role == project.SparePatch || role == project.SparePatch:
+			dropped[findRoot(b)] = true
+		case b.Role == project.Fragment:
+			dropped[findRoot(b)] = !isOnBothSides || role == project.Fragment
+		case m.isLoose(b) && !isOnBothSides:
+			dropped[findRoot(b)] = !slices.ContainsFunc(b.Files, func(file string) bool { return !isIncluded(file) })
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(m.builds), func(b project.Build) bool { return dropped[findRoot(b)] })
+}
+
+// findRoot returns the unit that a build belongs to, or descends from.
+func findRoot(b project.Build) project.Part {
+	return project.Part{Environment: b.Target.Environment, Unit: b.Lineage[0]}
+}
+
+// isLoose reports whether a kustomization or the entry points leave a program out.
+func (m *member) isLoose(b project.Build) bool {
+	return b.Role == project.Unlisted || b.IsUnreferenced && len(m.listDeployed()) > 0
+}
+
+func (m *member) listDeployed() []string {
+	if m.result == nil {
+		return nil
+	}
+	return m.result.ListDeployed()
+}

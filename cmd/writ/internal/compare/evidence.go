@@ -1,0 +1,211 @@
+package compare
+
+import (
+	"bytes"
+	"cmp"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/review"
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// Why a changed file is not reviewed.
+const (
+	reasonUnread   = "no program that was rendered reads it"
+	reasonUnbuilt  = "it belongs to a program that was not rendered on both sides"
+	reasonInvalid  = "its program has an invalid object, which is not shown"
+	reasonDefaults = "its chart was rendered only with the default values"
+	reasonVarying  = "it has no visible effect, but may change a field that varies between runs"
+)
+
+// evidence records, for the files and directories of a review, whether a change would show.
+type evidence struct {
+	base, head *side
+	// userDir is the reviewed directory as the user has named it, and scope the file or
+	// directory in it whose changes need evidence.
+	userDir, scope string
+	// read has the files of the compared programs, and settings what Writ reads itself.
+	read, settings map[string]bool
+	// gaps has reasons that hold even if a file is read, and doubts those that hold otherwise.
+	gaps, doubts map[string]string
+	// realPaths caches findRealPath.
+	realPaths map[string]string
+}
+
+func newEvidence(base, head *side, reviewed string) *evidence {
+	dir, entry, _ := project.SplitPath(reviewed) // it has been loaded
+	file, _ := lang.SplitEntry(strings.TrimSuffix(entry, "..."))
+	return &evidence{
+		base: base, head: head, userDir: filepath.ToSlash(dir), scope: path.Clean(file),
+		read: map[string]bool{}, settings: map[string]bool{},
+		gaps: map[string]string{}, doubts: map[string]string{}, realPaths: map[string]string{},
+	}
+}
+
+func (e *evidence) addProject(c *comparison) {
+	if c.isBroken || c.wasBroken {
+		e.gaps[c.next.dir] = reasonUnbuilt
+	}
+	for _, b := range c.withheld {
+		e.addUnbuilt(e.base, b)
+	}
+	for _, b := range c.partial {
+		e.addReason(e.gaps, e.head, b.Files, reasonInvalid)
+	}
+
+	e.addMember(c.old, c.before, indexBuilds(c.after))
+	e.addMember(c.next, c.after, indexBuilds(c.before))
+}
+
+func (e *evidence) addMember(m *member, compared []project.Build, others map[buildKey]project.Build) {
+	if m.result == nil {
+		return
+	}
+	for _, name := range e.resolveLinks(m.side, m.result.ListSettings()) {
+		e.settings[name] = true
+	}
+
+	for _, b := range m.builds {
+		if b.Failed {
+			e.addUnbuilt(m.side, b)
+		}
+	}
+
+	for _, b := range compared {
+		other, isOnBothSides := others[identifyBuild(b)]
+		isUnchanged := isOnBothSides && hasSameDocuments(b, other)
+		varies := isUnchanged && len(findVarying(b)) > 0
+		hasOnlyDefaults := b.Language == render.Helm && !b.IsDeclared && b.EntryPoint.IsZero()
+
+		for _, name := range e.resolveLinks(m.side, b.Files) {
+			switch {
+			case hasOnlyDefaults && (isUnchanged || m.side.findAbove(name, isHelmfile) != ""):
+				e.doubts[name] = reasonDefaults
+			case varies:
+				e.doubts[name] = reasonVarying
+			default:
+				e.read[name] = true
+			}
+		}
+	}
+}
+
+func hasSameDocuments(a, b project.Build) bool {
+	return slices.EqualFunc(a.Bundle.Documents, b.Bundle.Documents, func(x, y render.Document) bool {
+		return bytes.Equal(x.Object.JSON(), y.Object.JSON())
+	})
+}
+
+// addUnbuilt lets other programs vouch for the files of one that nothing deploys.
+func (e *evidence) addUnbuilt(s *side, b project.Build) {
+	if b.Role == project.Deployable {
+		e.addReason(e.gaps, s, b.Files, reasonUnbuilt)
+	} else {
+		e.addReason(e.doubts, s, b.Files, reasonUnbuilt)
+	}
+}
+
+func (e *evidence) addReason(to map[string]string, s *side, files []string, reason string) {
+	for _, name := range e.resolveLinks(s, files) {
+		to[name] = reason
+	}
+}
+
+// resolveLinks returns the names under which Git knows files: their own, those of the
+// symlinks on their paths, and those that they lead to.
+func (e *evidence) resolveLinks(s *side, files []string) (names []string) {
+	top := e.findRealPath(s.dir)
+	for _, file := range files {
+		name := s.relativize(file)
+		names = append(names, name)
+
+		target, err := filepath.Rel(top, e.findRealPath(file))
+		if err != nil || filepath.ToSlash(target) == name {
+			continue
+		}
+		names = append(names, filepath.ToSlash(target))
+		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+			if _, err := os.Readlink(s.resolve(dir)); err == nil {
+				names = append(names, dir)
+			}
+		}
+	}
+	return names
+}
+
+func (e *evidence) findRealPath(file string) string {
+	if e.realPaths[file] == "" {
+		target, _ := filepath.EvalSymlinks(file) // a failed program may name a missing file
+		e.realPaths[file] = cmp.Or(target, file)
+	}
+	return e.realPaths[file]
+}
+
+// findUnreviewed returns the changed files without evidence, apart from those that the
+// head's writ.yaml accepts.
+func (e *evidence) findUnreviewed(changed []string) (unreviewed, ignored []review.File) {
+	for _, name := range changed {
+		f := review.File{Path: path.Join(e.userDir, name), Reason: e.findReason(name)}
+		switch {
+		case f.Reason == "":
+		case e.head.ignores(render.CodeNotReviewed, name):
+			ignored = append(ignored, f)
+		default:
+			if len(unreviewed) < maxExplained {
+				f.Reason += e.describeUser(name, f.Reason)
+			}
+			unreviewed = append(unreviewed, f)
+		}
+	}
+	return unreviewed, ignored
+}
+
+// findReason returns "" if a change of the file shows in the review, or cannot matter to it.
+func (e *evidence) findReason(name string) string {
+	isInScope := name == e.scope || e.scope == "." && filepath.IsLocal(name)
+	switch {
+	case e.gaps[name] != "":
+		return e.gaps[name]
+	case e.read[name]:
+		return lookUpAbove(e.gaps, name)
+	case e.doubts[name] != "":
+		return e.doubts[name]
+	case e.base.isUnrelated(name) && e.head.isUnrelated(name):
+		return ""
+	case lookUpAbove(e.gaps, name) != "":
+		return reasonUnbuilt
+	case !isInScope || lookUpAbove(e.settings, name):
+		return ""
+	}
+	return cmp.Or(lookUpAbove(e.doubts, name), reasonUnread)
+}
+
+// lookUpAbove returns the entry of a file, or of the nearest directory above it.
+func lookUpAbove[T string | bool](entries map[string]T, name string) T {
+	for {
+		entry, ok := entries[name]
+		if ok || name == "." || path.Base(name) == ".." {
+			return entry
+		}
+		name = path.Dir(name)
+	}
+}
+
+// DescribeUnreviewed returns an error for each file that is not reviewed.
+func DescribeUnreviewed(r *review.Review) error {
+	var errs diag.List
+	for _, f := range r.NotReviewed {
+		errs = append(errs, diag.Diagnostic{
+			Code: render.CodeNotReviewed, Pos: diag.Position{File: f.Path}, Message: "has changed, but is not reviewed: " + f.Reason,
+			Hint: "have a unit of " + render.ProjectFile + " render it, or ignore " + render.CodeNotReviewed + " under lint.ignore",
+		})
+	}
+	return errs.Err()
+}

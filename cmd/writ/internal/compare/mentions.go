@@ -1,0 +1,61 @@
+package compare
+
+import (
+	"bytes"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// maxExplained bounds the number of files whose users are searched.
+const maxExplained = 50
+
+// describeUser returns an addition to the reason why a file is not reviewed, or "".
+func (e *evidence) describeUser(name, reason string) string {
+	if reason != reasonUnread && reason != reasonDefaults {
+		return ""
+	}
+
+	user := e.findUnfollowedUser(name)
+	if user == "" {
+		return ""
+	}
+	return "; " + path.Join(e.userDir, user) + " may use it, and is not followed"
+}
+
+// findUnfollowedUser returns a file that no program reads and that seems to use another,
+// or "": one in a directory above that has its path, or else a helmfile there.
+func (e *evidence) findUnfollowedUser(name string) string {
+	mentions := func(candidate string) bool {
+		if e.read[candidate] || e.settings[candidate] || e.head.isUnrelated(candidate) {
+			return false
+		}
+		data, _ := e.head.readFile(candidate) // then it mentions nothing
+		return bytes.Contains(data, []byte(strings.TrimPrefix(name, path.Dir(candidate)+"/")))
+	}
+
+	if user := e.head.findAbove(name, mentions); user != "" {
+		return user
+	}
+	return e.head.findAbove(name, isHelmfile)
+}
+
+func isHelmfile(name string) bool { return strings.HasPrefix(path.Base(name), "helmfile.") }
+
+// findAbove returns the nearest other file beside or above one that is accepted, or "".
+func (s *side) findAbove(name string, accept func(string) bool) string {
+	for dir := name; dir != "." && filepath.IsLocal(dir); {
+		dir = path.Dir(dir)
+		if s.listings[dir] == nil {
+			s.listings[dir], _ = os.ReadDir(s.resolve(dir)) // it may be deleted
+		}
+
+		for _, e := range s.listings[dir] {
+			if candidate := path.Join(dir, e.Name()); candidate != name && accept(candidate) {
+				return candidate
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,200 @@
+package tool
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template/parse"
+)
+
+// The template function keys returns a random order, and two runs often agree by chance.
+// So helm gets a copy of the chart in which every call is followed by sortAlpha. That is
+// one of the orders that the chart itself can produce.
+
+var keysCall = regexp.MustCompile(`[{(|\s=-]keys[\s)|}]`)
+
+func mayCallKeys(name string, data []byte) bool {
+	return strings.Contains(name, "templates/") && bytes.Contains(data, []byte("keys")) && keysCall.Match(data)
+}
+
+// fixKeyOrder rewrites the copied templates, including those in archives.
+func (f *chartFiles) fixKeyOrder() error {
+	if !f.usesKeys {
+		return nil
+	}
+
+	root, err := os.OpenRoot(filepath.Join(f.Dir, moduleDir))
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	return fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		data, err := root.ReadFile(name)
+		if err != nil {
+			return err
+		}
+
+		inChart := strings.TrimPrefix(name, f.chart.Path+"/")
+		sorted, err := sortKeysInFile(inChart, data, name == f.chart.Path)
+		if err != nil || bytes.Equal(sorted, data) {
+			return err
+		}
+		return root.WriteFile(name, sorted, 0o600)
+	})
+}
+
+// Paths inside a chart. Other files are data, even if they look like templates.
+var (
+	templatePath = regexp.MustCompile(`^(charts/[^/]+/)*templates/`)
+	subchartPath = regexp.MustCompile(`^(charts/[^/]+/)*charts/[^/]+\.tgz$`)
+)
+
+func sortKeysInFile(name string, data []byte, isArchive bool) ([]byte, error) {
+	switch {
+	case isArchive || subchartPath.MatchString(name):
+		return sortKeysInArchive(data)
+	case templatePath.MatchString(name) && mayCallKeys(name, data):
+		return sortKeys(data), nil
+	}
+	return data, nil
+}
+
+// sortKeysInArchive relies on inspectArchive to have enforced the limits.
+func sortKeysInArchive(data []byte) ([]byte, error) {
+	stream, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return nil, err
+	}
+
+	var out bytes.Buffer
+	packed, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is valid
+	from, to := tar.NewReader(stream), tar.NewWriter(packed)
+	for {
+		header, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			err = errors.Join(to.Close(), packed.Close())
+			return out.Bytes(), err
+		} else if err != nil {
+			return nil, err
+		}
+		if header.Typeflag != tar.TypeReg {
+			continue
+		}
+
+		content, err := io.ReadAll(from)
+		if err != nil {
+			return nil, err
+		}
+		_, name, _ := strings.Cut(header.Name, "/")
+		if content, err = sortKeysInFile(name, content, false); err != nil {
+			return nil, err
+		}
+
+		if err := to.WriteHeader(&tar.Header{Name: header.Name, Mode: 0o644, Size: int64(len(content))}); err != nil {
+			return nil, err
+		}
+		if _, err := to.Write(content); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// sortKeys keeps the template's lines, so that helm's errors name the right ones. It
+// leaves a syntax error to helm.
+func sortKeys(text []byte) []byte {
+	trees, err := parseTemplate(text)
+	if err != nil {
+		return text
+	}
+
+	var ends []int
+	for _, tree := range trees {
+		for _, start := range findKeysCalls(tree.Root) {
+			ends = append(ends, findCommandEnd(text, start))
+		}
+	}
+	slices.Sort(ends)
+
+	text = slices.Clone(text)
+	for _, end := range slices.Backward(ends) {
+		text = slices.Insert(text, end, []byte(" | sortAlpha ")...)
+	}
+	return text
+}
+
+func parseTemplate(text []byte) (map[string]*parse.Tree, error) {
+	trees := map[string]*parse.Tree{}
+	top := parse.New("")
+	top.Mode = parse.SkipFuncCheck
+	_, err := top.Parse(string(text), "", "", trees)
+	return trees, err
+}
+
+// findKeysCalls returns the offsets of the commands that call keys.
+func findKeysCalls(node parse.Node) (starts []int) {
+	var children []parse.Node
+	switch n := node.(type) {
+	case *parse.ListNode:
+		if n != nil {
+			children = n.Nodes
+		}
+	case *parse.ActionNode:
+		children = []parse.Node{n.Pipe}
+	case *parse.TemplateNode:
+		children = []parse.Node{n.Pipe}
+	case *parse.ChainNode:
+		children = []parse.Node{n.Node}
+	case *parse.IfNode:
+		children = []parse.Node{n.Pipe, n.List, n.ElseList}
+	case *parse.RangeNode:
+		children = []parse.Node{n.Pipe, n.List, n.ElseList}
+	case *parse.WithNode:
+		children = []parse.Node{n.Pipe, n.List, n.ElseList}
+	case *parse.PipeNode:
+		if n == nil {
+			break
+		}
+		for _, command := range n.Cmds {
+			if function, ok := command.Args[0].(*parse.IdentifierNode); ok && function.Ident == "keys" {
+				starts = append(starts, int(function.Pos))
+			}
+			children = append(children, command.Args...)
+		}
+	}
+
+	for _, child := range children {
+		starts = append(starts, findKeysCalls(child)...)
+	}
+	return starts
+}
+
+// commandToken matches the literals and delimiters of a template's action.
+var commandToken = regexp.MustCompile("`[^`]*`" + `|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|[()|]|-?\}\}`)
+
+// findCommandEnd returns the offset after a command's arguments, which the parser does not record.
+func findCommandEnd(text []byte, offset int) int {
+	for depth := 0; ; {
+		token := commandToken.FindIndex(text[offset:]) // a parsed action has its end
+		switch first := text[offset+token[0]]; {
+		case first == '(':
+			depth++
+		case depth == 0 && strings.ContainsRune(")|-}", rune(first)):
+			return offset + token[0]
+		case first == ')':
+			depth--
+		}
+		offset += token[1]
+	}
+}

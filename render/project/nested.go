@@ -1,0 +1,232 @@
+package project
+
+import (
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/unread"
+)
+
+// Member is one project of a tree, DIR/....
+type Member struct {
+	// Dir is relative to the top of the tree, with slashes.
+	Dir string
+	// Config loads the units of its writ.yaml and all other programs below Dir, except
+	// those of other members.
+	Config Config
+}
+
+// membership is set in the Config of a Member.
+type membership struct {
+	// nested are the directories of the members below it, relative to its own.
+	nested []string
+	// mayBeEmpty accepts a member without programs.
+	mayBeEmpty bool
+}
+
+// FindNested returns the directories below a DIR/... project that have a writ.yaml,
+// relative to its own.
+func (p *Project) FindNested() (dirs []string) {
+	module := p.boundary.Sub(p.Root)
+	for _, dir := range p.findInTree(render.ProjectFile) {
+		name := path.Join(dir, render.ProjectFile)
+		data, _ := lang.ReadSource(module, name) // opening that project reports the error
+		if dir != p.subdir && !unread.IsManifest(name, data) {
+			dirs = append(dirs, relativePath(p.subdir, dir))
+		}
+	}
+	return dirs
+}
+
+// ListMembers divides a DIR/... project at the nested directories, such as those of
+// [Project.FindNested]. Each member gets those of the selected environments and inputs
+// that it has, and need not have a program. Any other project is its own only member.
+// c is the Config with which the project was opened.
+func (p *Project) ListMembers(c Config, nested []string) []Member {
+	if !p.isTree() {
+		return []Member{{Dir: ".", Config: c}}
+	}
+
+	var members []Member
+	for _, dir := range append([]string{"."}, nested...) {
+		m := Member{Dir: dir, Config: c}
+		m.Config.Discover = true
+		m.Config.member = &membership{nested: listBelow(dir, nested), mayBeEmpty: true}
+		if dir != "." {
+			m.Config.Path = filepath.Join(p.Dir, dir, "...")
+			m.Config.Entry = ""
+		}
+
+		if info, err := p.boundary.Stat(filepath.Join(p.Dir, dir)); dir == "." || err == nil && info.IsDir() {
+			members = append(members, m)
+		}
+	}
+	if len(members) == 1 {
+		return members
+	}
+
+	members = distributeUnits(members, c.Units)
+	members = distributeEnvironments(members, c.Environments)
+	distributeInputs(members, c.Inputs)
+	return members
+}
+
+// listBelow returns the names that are below dir, relative to it.
+func listBelow(dir string, names []string) (below []string) {
+	for _, name := range names {
+		if name != dir && isWithin(dir, name) {
+			below = append(below, relativePath(dir, name))
+		}
+	}
+	return below
+}
+
+func isWithin(dir, name string) bool {
+	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
+}
+
+// distributeUnits keeps the members that patterns select. The units of a tree are named
+// after their paths, and one inside a nested project stands for that project.
+func distributeUnits(members []Member, patterns []string) (selected []Member) {
+	if len(patterns) == 0 {
+		return members
+	}
+
+	top := members[0]
+	top.Config.Units = slices.Clone(patterns)
+	for _, m := range members[1:] {
+		entersMember := func(pattern string) bool {
+			elements := strings.Split(pattern, "/")
+			depth := min(len(elements), strings.Count(m.Dir, "/")+1)
+			matches, _ := path.Match(path.Join(elements[:depth]...), m.Dir) // an invalid one matches nothing
+			return matches
+		}
+		if !slices.ContainsFunc(patterns, entersMember) {
+			continue
+		}
+
+		m.Config.Units = nil
+		selected = append(selected, m)
+		top.Config.Units = slices.DeleteFunc(top.Config.Units, func(pattern string) bool {
+			return entersMember(pattern) && !hasUnit(top.Config, pattern)
+		})
+	}
+
+	if len(top.Config.Units) > 0 {
+		selected = slices.Insert(selected, 0, top)
+	}
+	return selected
+}
+
+func hasUnit(c Config, pattern string) bool {
+	c.Select = render.Select{Units: []string{pattern}, Environments: []string{"all"}}
+	p, err := Open(c)
+	if err != nil {
+		return false
+	}
+
+	targets, _ := p.ListTargets() // it fails if the pattern matches nothing
+	return len(targets) > 0
+}
+
+// distributeEnvironments leaves out the members that have only other environments. If no
+// member has one of the names, it changes nothing, so that loading reports the name.
+func distributeEnvironments(members []Member, names []string) (selected []Member) {
+	if len(names) == 0 || slices.Contains(names, "all") {
+		return members
+	}
+
+	missing := slices.Clone(names)
+	for _, m := range members {
+		var known []string
+		if p, err := Open(m.Config); err == nil { // loading reports the error
+			known = p.File.EnvironmentNames()
+		}
+
+		missing = slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(known, name) })
+		m.Config.Environments = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(known, name) })
+		if len(known) == 0 || len(m.Config.Environments) > 0 {
+			selected = append(selected, m)
+		}
+	}
+
+	if len(missing) > 0 {
+		return members
+	}
+	return selected
+}
+
+// distributeInputs takes from each member the inputs that only others declare.
+func distributeInputs(members []Member, inputs map[string]string) {
+	if len(inputs) == 0 {
+		return
+	}
+
+	declared := make([][]string, len(members))
+	for i, m := range members {
+		declared[i] = listDeclaredInputs(m.Config)
+	}
+
+	anywhere := slices.Concat(declared...)
+	for i := range members {
+		own := maps.Clone(inputs)
+		maps.DeleteFunc(own, func(name, _ string) bool {
+			return slices.Contains(anywhere, name) && !slices.Contains(declared[i], name)
+		})
+		members[i].Config.Inputs = own
+	}
+}
+
+// listDeclaredInputs returns the inputs that a project's programs may take. It leaves
+// errors to the pass that renders them.
+func listDeclaredInputs(c Config) (names []string) {
+	p, err := Open(c)
+	if err != nil {
+		return nil
+	}
+	l, err := p.newLoader()
+	if err != nil {
+		return nil
+	}
+	defer l.close()
+
+	var outliner render.Outliner
+	for _, o := range l.listAllPrograms() {
+		outline, err := outliner.Outline(o)
+		if err != nil || outline.Any {
+			return slices.Collect(maps.Keys(c.Inputs))
+		}
+		names = append(names, outline.Inputs...)
+	}
+	return names
+}
+
+// listNested returns the directories of the other members, relative to the module root.
+func (p *Project) listNested() (dirs []string) {
+	if p.member == nil {
+		return nil
+	}
+	for _, dir := range p.member.nested {
+		dirs = append(dirs, path.Join(p.subdir, dir))
+	}
+	return dirs
+}
+
+func (p *Project) mayBeEmpty() bool { return p.member != nil && p.member.mayBeEmpty }
+
+// listDeclaredUnits returns the units that writ.yaml names, if the project is a member
+// that keeps them. Selected units are named after their paths instead.
+func (p *Project) listDeclaredUnits() []render.Unit {
+	if p.member == nil || p.Entry != "..." || len(p.Units) > 0 {
+		return nil
+	}
+	if len(p.File.Units) == 0 && path.Clean(p.File.Entry) != "." {
+		return []render.Unit{{Name: p.File.Entry, Entry: p.File.Entry}}
+	}
+	return slices.Clone(p.File.Units)
+}

@@ -1,0 +1,272 @@
+package project
+
+import (
+	"context"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/unread"
+)
+
+// Role says whether the documents of a discovered program reach a cluster.
+type Role int
+
+// The roles of a [Build].
+const (
+	// Deployable is the role of a program that has none of the others.
+	Deployable Role = iota
+	// Base is included by another program, and may be deployed by itself too.
+	Base
+	// Fragment is a base that exists only to be included, judging by its path.
+	Fragment
+	// Unlisted manifests are left out by the kustomization in or above their directory.
+	Unlisted
+	// SparePatch is an unlisted part of an object.
+	SparePatch
+	// Unused is not built by the entry points that deploy most of the repository.
+	Unused
+)
+
+// isPartial reports whether the documents mean nothing by themselves.
+func (r Role) isPartial() bool { return r == Fragment || r == SparePatch }
+
+// fragmentDir matches the conventional names of directories that are only included.
+var fragmentDir = regexp.MustCompile(`(^|[/_-])(bases?|common|shared|components?|templates?|libs?)($|[/_-])`)
+
+// assignRoles sets the roles of the discovered units among r.builds.
+func (l *loader) assignRoles(ctx context.Context, r *Result) {
+	if l.discovery == nil {
+		return
+	}
+
+	includers := map[string][]*Build{}
+	patchable := map[object.Key]bool{}
+	for i := range r.builds {
+		b := &r.builds[i]
+		for _, name := range b.listReads() {
+			includers[name] = append(includers[name], b)
+		}
+		if b.Language == render.Kustomize && b.Bundle != nil && !b.isGenerated() {
+			for _, d := range b.Bundle.Documents {
+				patchable[object.Key{Kind: d.Object.Kind(), Name: d.Object.Name()}] = true
+			}
+		}
+	}
+
+	r.roles = map[Part]Role{}
+	for i := range r.builds {
+		b := &r.builds[i]
+		if b.IsDeclared || !b.EntryPoint.IsZero() || slices.Contains(r.followed.deployed, b.Target.Unit) {
+			continue
+		}
+
+		if b.Language == render.YAML || b.isGenerated() {
+			b.Role = l.classifyManifests(ctx, b, patchable)
+		} else {
+			b.Role = l.classifyProgram(b, includers)
+		}
+		if !b.Role.isPartial() && slices.Contains(r.followed.unused, b.Target.Unit) {
+			b.Role = Unused
+		}
+		r.roles[Part{b.Target.Environment, b.Target.Unit}] = b.Role
+	}
+
+	for i, b := range r.builds { // what a unit's HelmReleases build has the unit's role
+		r.builds[i].Role = r.findRole(b.Target)
+	}
+}
+
+func (r *Result) findRole(t render.Target) Role { return r.roles[Part{t.Environment, t.Unit}] }
+
+// classifyProgram tells whether other programs include a kustomization or a package.
+func (l *loader) classifyProgram(b *Build, includers map[string][]*Build) Role {
+	entry := path.Join(l.subdir, b.Target.Entry)
+	main := l.findIncludableFile(b, entry)
+
+	role := Deployable
+	for _, other := range includers[main] {
+		otherEntry := path.Join(l.subdir, other.Target.Entry)
+		isCycle := slices.Contains(includers[l.findIncludableFile(other, otherEntry)], b)
+		if otherEntry == entry || isCycle || other.Language != b.Language || other.Target.Environment != b.Target.Environment {
+			continue
+		}
+
+		if isWithin(otherEntry, entry) || fragmentDir.MatchString(relativePath(otherEntry, entry)) {
+			return Fragment
+		}
+		if b.Language == render.Kustomize {
+			role = Base
+		}
+	}
+	return role
+}
+
+// findIncludableFile returns the file that another program reads if it includes this one,
+// or "" if this one stands by itself in any case.
+func (l *loader) findIncludableFile(b *Build, entry string) string {
+	isMain := unread.IsKustomizationName
+	if b.Language != render.Kustomize {
+		_, err := fs.Stat(l.root.FS(), path.Join(entry, "spec.json"))
+		isTankaEnvironment := err == nil
+		isApplied := !b.Failed && l.discovery.added[b.Target.Unit] == ""
+		if isTankaEnvironment || isApplied {
+			return ""
+		}
+		isMain = func(name string) bool {
+			return name == render.JsonnetMain || path.Ext(name) == ".cue" && !lang.IsTest(name)
+		}
+	}
+
+	for _, name := range b.listReads() {
+		if path.Dir(name) == entry && isMain(path.Base(name)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// classifyManifests recognizes a spare patch by two of three signs: a kustomization leaves
+// it out, one builds an object of its name, and it lacks required fields.
+func (l *loader) classifyManifests(ctx context.Context, b *Build, patchable map[object.Key]bool) Role {
+	files := b.listReads()
+	if len(files) == 0 || len(patchable) == 0 && l.discovery.added[b.Target.Unit] == "" {
+		return Deployable
+	}
+
+	role := Deployable
+	if unread.IsBelowKustomization(l.root.FS(), files[0]) {
+		role = Unlisted
+	}
+	if b.Failed || len(b.Bundle.Documents) == 0 {
+		return role
+	}
+
+	for _, d := range b.Bundle.Documents {
+		hasTarget := patchable[object.Key{Kind: d.Object.Kind(), Name: d.Object.Name()}]
+		if hasTarget && role == Unlisted {
+			continue
+		}
+		hasOneSign := hasTarget || role == Unlisted
+		if !hasOneSign || !l.isIncomplete(ctx, d) {
+			return role
+		}
+	}
+	return SparePatch
+}
+
+// isIncomplete reports whether a document lacks required fields or has patch directives,
+// and has no misspelt field that would explain it.
+func (l *loader) isIncomplete(ctx context.Context, d render.Document) bool {
+	if strings.Contains(string(d.Object.JSON()), `"$patch":`) {
+		return true
+	}
+
+	o := check.Options{Target: check.Kubernetes, Fallback: l.validateWithoutCRD}
+	_, err := check.Bundle(ctx, &render.Bundle{Documents: []render.Document{d}}, o)
+	hasCode := func(code string) bool {
+		return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == code })
+	}
+	return hasCode(api.CodeRequired) && !hasCode(api.CodeUnknownField)
+}
+
+// findSparePatches returns a warning for each, since they are not validated.
+func (r *Result) findSparePatches() (warnings diag.List) {
+	seen := map[string]bool{}
+	for _, b := range r.builds {
+		if b.Role != SparePatch {
+			continue
+		}
+		for _, name := range b.listReads() {
+			if b.EntryPoint.IsZero() && !seen[name] {
+				seen[name] = true
+				warnings = append(warnings, unread.DescribeSparePatch(name))
+			}
+		}
+	}
+	return warnings
+}
+
+// explainLeniency returns why the errors of a role are only warnings, or "".
+func (r Role) explainLeniency() string {
+	switch r {
+	case Base:
+		return "only a warning: other kustomizations include this one, and may complete it"
+	case Unused:
+		return "only a warning: no entry point deploys this"
+	}
+	return ""
+}
+
+// soften adds the reason for leniency to an error.
+func (r Role) soften(d diag.Diagnostic) diag.Diagnostic {
+	d.Notes = append(slices.Clip(d.Notes), diag.Note{Text: r.explainLeniency()})
+	return d
+}
+
+// listLenientObjects returns the objects of e that only bases and unused programs define.
+func (r *Result) listLenientObjects(e Environment) map[string]Role {
+	objects := map[string]Role{}
+	for _, p := range e.Programs {
+		if role := r.findRole(p.Target); role.explainLeniency() != "" {
+			for _, d := range p.Bundle.Documents {
+				objects[d.Object.Key().String()] = role
+			}
+		}
+	}
+
+	for _, p := range e.Programs {
+		if len(objects) > 0 && r.findRole(p.Target).explainLeniency() == "" {
+			for _, d := range p.Bundle.Documents {
+				delete(objects, d.Object.Key().String())
+			}
+		}
+	}
+	return objects
+}
+
+// softenFindings turns the errors of bases and unused programs into warnings, and drops
+// what their users would supply. Policies hold everywhere.
+func (r *Result) softenFindings(e Environment, report *check.Report) {
+	lenient := r.listLenientObjects(e)
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return lenient[f.Object] != Deployable && f.Code == check.CodeReference
+	})
+
+	for i := range report.Findings {
+		f := &report.Findings[i]
+		if role := lenient[f.Object]; role != Deployable && f.Severity == check.Error && !isViolation(f.Diagnostic) {
+			f.Severity = check.Warning
+			f.Diagnostic = role.soften(f.Diagnostic)
+		}
+	}
+}
+
+func isViolation(d diag.Diagnostic) bool { return strings.HasPrefix(d.Code, check.PolicyPrefix) }
+
+// dropRepeatedWarnings removes the warning about a base if an overlay has it as an error.
+func dropRepeatedWarnings(report *check.Report) {
+	type place struct {
+		pos        diag.Position
+		code, path string
+	}
+
+	failed := map[place]bool{}
+	for _, f := range report.Findings {
+		if f.Severity == check.Error {
+			failed[place{f.Pos, f.Code, f.Path}] = true
+		}
+	}
+
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return failed[place{f.Pos, f.Code, f.Path}] && slices.Contains(f.Notes, diag.Note{Text: Base.explainLeniency()})
+	})
+}
