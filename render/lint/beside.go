@@ -12,7 +12,7 @@ import (
 // what files are for, it also reports the manifests that the program in their directory
 // leaves out, and unused kustomize components.
 func (l *linter) findUnread() {
-	found := unread.Search(unread.Scope{FS: l.o.FS, Trees: []string{l.o.Name}, EnterModules: true, Settings: lang.Settings{Search: l.o.Search}})
+	found := unread.Search(unread.Scope{FS: l.o.FS, Trees: []string{l.o.Name}, Exclude: l.o.Exclude, EnterModules: true, Settings: lang.Settings{Search: l.o.Search}})
 	for _, d := range found.Skipped { // regular files have a finding already
 		if info, err := fs.Lstat(l.o.FS, d.Pos.File); err == nil && info.Mode()&fs.ModeSymlink != 0 {
 			l.found = append(l.found, d)

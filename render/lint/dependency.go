@@ -33,7 +33,7 @@ func (l *linter) findUndeclared(ctx context.Context) {
 			l.checkDependencies(ctx, p, p.targets)
 		}
 	}
-	if len(l.projects) == 0 && l.mentionsWrit(nil) {
+	if len(l.projects)+len(l.o.Exclude) == 0 && l.mentionsWrit(nil) {
 		l.checkDependencies(ctx, &project{Project: &render.Project{}, dir: l.o.Name}, []render.Target{{Entry: ".", Optional: true}})
 	}
 }

@@ -31,6 +31,8 @@ type Build struct {
 	Role Role
 	// EntryPoint is the Flux or Argo CD object that names the program, if any.
 	EntryPoint object.Object
+	// EntryFiles are the absolute paths of the sources of EntryPoint, if Failed is set.
+	EntryFiles []string
 	// Lineage is a unit's name, followed by the entry points that lead from it to the program.
 	Lineage []string
 	// Files are the absolute paths of the files that decide the program's documents. For
@@ -55,6 +57,8 @@ func (r *Result) ListBuilds() []Build {
 		names := b.listReads()
 		if !b.Failed {
 			names = charts.DropUnused(names, b.Target.Settings.Below(p.subdir).Helm.Values)
+		} else if b.Language == render.Helm {
+			names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return path.Base(name) == "README.md" })
 		}
 		b.Files = p.resolveInModule(names)
 	}

@@ -66,6 +66,9 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 	if l.Follow.Remotes != nil {
 		o.Remotes = sync.OnceValue(func() []string { return l.Follow.Remotes(l.Dir) })
 	}
+	if l.discovery != nil {
+		o.Declared = l.discovery.declared
+	}
 	into.environments = map[string]bool{}
 	var problems diag.List
 	for _, units := range groupByEnvironment(targets) {
@@ -84,8 +87,12 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 		}
 		for _, b := range r.Builds {
 			b.Bundle.Warnings = l.dropIgnored(b.Bundle.Warnings)
-			into.builds = append(into.builds, Build{Rendering: b, Lineage: []string{b.Target.Unit}}) //TMP
 		}
+		for _, a := range r.Attempts {
+			into.builds = append(into.builds, l.convertAttempt(a))
+		}
+		into.read = append(into.read, r.Read...)
+		into.unused = append(into.unused, r.Unused...)
 		into.programs, into.accounted = append(into.programs, r.Builds...), append(into.accounted, r.Accounted...)
 		into.warnings, into.charts = append(into.warnings, l.dropIgnored(r.Warnings)...), append(into.charts, r.Charts...)
 		into.deployed, into.unreferenced = append(into.deployed, r.Deployed...), append(into.unreferenced, r.Unreferenced...)
@@ -93,6 +100,14 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 		problems = append(problems, diag.From(l.handleError(environment, l.Locate(r.Errors.Err())))...)
 	}
 	return kept, problems.Err()
+}
+
+func (l *loader) convertAttempt(a follow.Attempt) Build {
+	b := Build{Rendering: a.Rendering, Failed: a.Failed, EntryPoint: a.EntryPoint.Object, Lineage: a.Lineage, outline: a.Paths}
+	if b.Failed && !b.EntryPoint.IsZero() {
+		b.EntryFiles = l.resolveInModule(a.ListEntryFiles())
+	}
+	return b
 }
 
 // groupByEnvironment splits targets that are sorted by environment.

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
 )
 
@@ -80,8 +81,13 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		r.roles[Part{b.Target.Environment, b.Target.Unit}] = b.Role
 	}
 
-	for i, b := range r.builds { // what a unit's HelmReleases build has the unit's role
-		r.builds[i].Role = r.findRole(b.Target)
+	for i, b := range r.builds { // what a unit's entry points build has the unit's role
+		role := r.roles[Part{b.Target.Environment, b.Lineage[0]}]
+		if role == Deployable && slices.Contains(r.followed.unused, b.Target.Unit) {
+			role = Unused
+		}
+		r.builds[i].Role = role
+		r.roles[Part{b.Target.Environment, b.Target.Unit}] = role
 	}
 }
 
@@ -201,7 +207,7 @@ func (r Role) explainLeniency() string {
 	case Base:
 		return "only a warning: other kustomizations include this one, and may complete it"
 	case Unused:
-		return "only a warning: no entry point deploys this"
+		return follow.UnusedNote
 	}
 	return ""
 }

@@ -92,6 +92,8 @@ type resolution struct {
 	missed           []object.Key
 
 	builds []*build
+	// hasSkipped means that something was not followed.
+	hasSkipped bool
 	// paths are the directories of the module that it names, and skipped those of them
 	// that cannot be built.
 	paths, skipped []string
@@ -131,6 +133,7 @@ func (r *resolution) fail(at lang.Value, message, hint string) {
 
 // skip names something that cannot be followed.
 func (r *resolution) skip(at lang.Value, message, hint string) {
+	r.hasSkipped = true
 	r.warn(at, "is not followed: "+message, hint)
 }
 

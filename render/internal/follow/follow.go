@@ -29,7 +29,11 @@ import (
 const Code = "FOLLOW001"
 
 // Codes of package tool.
-const codeToolFailed, codeNeedsDownload = "TOOL002", "TOOL003"
+const (
+	codeToolFailed    = "TOOL002"
+	codeNeedsDownload = "TOOL003"
+	codeUnstable      = "TOOL004"
+)
 
 // maxRetries bounds how often a tree is built again with objects that it lacked.
 const maxRetries = 3
@@ -49,6 +53,8 @@ type Options struct {
 	IsIgnored func(file string) bool
 	// Replace leaves out the units that an entry point of another unit builds.
 	Replace bool
+	// Declared names the units that writ.yaml lists, which Writ itself may deploy.
+	Declared map[string]bool
 }
 
 // Result is what the entry points of some units build.
@@ -73,6 +79,10 @@ type Result struct {
 	// Unreferenced names the units that nothing deploys, in a repository whose other
 	// units are deployed. Deployed names the latter, as they are in Builds.
 	Unreferenced, Deployed []string
+	// Unused names those of Unreferenced that nothing else is likely to deploy either.
+	Unused []string
+	// Attempts has the Builds with their origins, and what could not be built.
+	Attempts []Attempt
 	// HasEntryPoints reports whether there was anything to follow.
 	HasEntryPoints bool
 }
@@ -148,27 +158,11 @@ func (f *follower) renderTarget(ctx context.Context, t render.Target) (*render.B
 
 func (f *follower) collectResult() *Result {
 	r := &Result{Replaced: map[string]bool{}, Relaxed: map[string]render.Target{}}
+	deploysMost := f.deploysMostUnits()
 	for _, u := range f.units {
-		t, name := u.tree, u.target.Unit
-		isRoot := u.isFollowed && t.namesPaths()
-		isIgnored := !isRoot && f.isDeployed && len(f.listFiles(u)) > 0 && !slices.ContainsFunc(f.listFiles(u), func(name string) bool { return !f.IsIgnored(name) })
-		if u.isReplaced || isIgnored || u.isFollowed && t.replacesRoot {
-			r.Replaced[name] = true
-		} else if u.warning != nil {
-			r.Replaced[name], r.Warnings = true, append(r.Warnings, *u.warning)
-		} else if u.target.Settings.Overrides != nil {
-			r.Relaxed[name] = u.target
-		}
-		var units []string
-		if u.isFollowed && !isIgnored {
-			units = r.addTree(t)
-		}
-		if units = append(units, name); isRoot {
-			r.Deployed = append(r.Deployed, units...)
-		} else if f.Replace && !r.Replaced[name] {
-			r.Unreferenced, r.Warnings = append(r.Unreferenced, units...), append(r.Warnings, f.findUnentered(u)...)
-		}
+		f.collectUnit(r, u, deploysMost)
 	}
+
 	r.Warnings = append(r.Warnings, f.findExcludedManifests()...)
 	dropSharedPatchWarnings(r.Builds)
 	slices.Sort(r.Read)
@@ -177,9 +171,62 @@ func (f *follower) collectResult() *Result {
 	return r
 }
 
+func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
+	name := u.target.Unit
+	isOff := u.isFollowed && f.isSwitchedOff(u)
+	isRoot := u.isFollowed && u.tree.namesPaths() && !isOff
+	isIgnored := !isRoot && f.isIgnoredUnit(u)
+
+	switch {
+	case u.isReplaced || isIgnored || u.isFollowed && u.tree.replacesRoot:
+		r.Replaced[name] = true
+	case u.warning != nil:
+		r.Replaced[name] = true
+		r.Warnings = append(r.Warnings, *u.warning)
+		r.Attempts = append(r.Attempts, Attempt{Rendering: why.Rendering{Target: u.target}, Failed: true, Lineage: []string{name}})
+	case u.target.Settings.Overrides != nil:
+		r.Relaxed[name] = u.target
+		r.Warnings = append(r.Warnings, u.variations...)
+	}
+
+	earlierErrors := len(r.Errors)
+	var units []string
+	if u.isFollowed && !isIgnored {
+		units = r.addTree(u.tree)
+	}
+	units = append(units, name)
+
+	if isRoot {
+		r.Deployed = append(r.Deployed, units...)
+		return
+	}
+	if !f.Replace || u.isReplaced || isIgnored {
+		return
+	}
+
+	r.Unreferenced = append(r.Unreferenced, units...)
+	if !r.Replaced[name] {
+		r.Warnings = append(r.Warnings, f.findUnentered(u)...)
+	}
+	if !f.Declared[name] && (isOff || deploysMost && f.mayBeUnused(u)) {
+		r.Unused = append(r.Unused, units...)
+		r.softenErrors(earlierErrors)
+	}
+}
+
+func (f *follower) isIgnoredUnit(u *unit) bool {
+	if !f.isDeployed {
+		return false
+	}
+	files := f.listFiles(u)
+	return len(files) > 0 && !slices.ContainsFunc(files, func(name string) bool { return !f.IsIgnored(name) })
+}
+
 // addTree returns the units of a tree's builds.
 func (r *Result) addTree(t *tree) (units []string) {
-	for _, b := range t.nameBuilds() {
+	named := t.nameBuilds()
+	r.Attempts = append(r.Attempts, t.listAttempts(named)...)
+	for _, b := range named {
 		r.Builds, units = append(r.Builds, b), append(units, b.Target.Unit)
 	}
 	r.HasEntryPoints = r.HasEntryPoints || len(t.entries) > 0

@@ -36,9 +36,20 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 	}
 	u.isRendered = true
 	var problems diag.List
-	if u.bundle, problems, err = f.renderTarget(ctx, u.target); err != nil || !f.isDeployed {
+	if u.bundle, problems, err = f.renderTarget(ctx, u.target); err != nil {
 		return err
 	}
+
+	if f.isVaryingChart(u, problems) {
+		u.variations = problems
+		u.target.Settings.Overrides = &lang.Overrides{Pos: diag.Position{File: f.listFiles(u)[0]}}
+		u.bundle, _, err = f.renderTarget(ctx, u.target)
+		return err
+	}
+	if !f.isDeployed {
+		return nil
+	}
+
 	if f.hasGenerators && len(problems) == 1 && problems[0].Code == codeToolFailed && needsValues.MatchString(problems[0].Message) {
 		u.warning = &diag.Diagnostic{
 			Code: lang.CodeNotFollowed, Pos: problems[0].Pos, Message: "the chart is not checked: it needs values, which a generator may supply",
@@ -66,6 +77,16 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		u.target, u.bundle = relaxed, b
 	}
 	return err
+}
+
+// isVaryingChart reports whether a discovered chart fails only because it is not
+// reproducible, which helm accepts.
+func (f *follower) isVaryingChart(u *unit, problems diag.List) bool {
+	if !f.Replace || f.Declared[u.target.Unit] || len(problems) == 0 || problems[0].Code != codeUnstable {
+		return false
+	}
+	files := f.listFiles(u)
+	return len(files) == 1 && (path.Base(files[0]) == "Chart.yaml" || path.Ext(files[0]) == ".tgz")
 }
 
 // relaxTarget returns a unit as a controller would build it, if that makes a difference.

@@ -31,10 +31,11 @@ type tree struct {
 	// flux bootstrap.
 	replacesRoot bool
 
-	entries []*entry
-	seen    map[entryKey]*entry
-	builds  []*build
-	objects map[object.Key]render.Document // the first of each key
+	entries  []*entry
+	seen     map[entryKey]*entry
+	resolved []*resolution
+	builds   []*build
+	objects  map[object.Key]render.Document // the first of each key
 	// missed has the objects that were looked up in vain.
 	missed map[object.Key]bool
 	// covered has the files that builds have read, and skipped the directories that
@@ -155,6 +156,8 @@ func (t *tree) resolveNext(queue []*entry) (ready []*resolution, rest []*entry) 
 
 // runBuilds renders what entry points name, and returns the new entry points.
 func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*entry, _ error) {
+	t.resolved = append(t.resolved, resolved...)
+
 	var builds []*build
 	for _, r := range resolved {
 		builds = append(builds, r.builds...)

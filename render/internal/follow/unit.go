@@ -26,6 +26,8 @@ type unit struct {
 	tree       *tree          // nil until it is followed
 	// warning, if set, says why it cannot be rendered by itself.
 	warning *diag.Diagnostic
+	// variations name the fields of a chart that differ between runs.
+	variations diag.List
 	// fallback has the objects that its last tree lacked, and that exist nearby.
 	fallback map[object.Key]render.Document
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -96,30 +97,53 @@ func (m *member) hasFailed(b project.Build) bool {
 // dropUndeployed returns the builds without fragments and spare patches, and without the
 // programs that are units only because nothing includes them on this side.
 func (m *member) dropUndeployed(other *member) []project.Build {
-	units := map[project.Part]project.Role{}
-	included := map[string]bool{}
+	roles := map[project.Part]project.Role{}
 	for _, b := range other.builds {
-		units[findRoot(b)] = b.Role
-		for _, file := range b.Files {
-			included[other.side.relativize(file)] = included[other.side.relativize(file)] || !other.isLoose(b)
-		}
+		roles[findRoot(b)] = b.Role
 	}
+
+	own := indexBuilds(m.builds)
+	deployed := other.indexFiles(func(b project.Build) bool { return !other.isLoose(b) })
+	listed := other.indexFiles(func(b project.Build) bool {
+		_, isOnBothSides := own[identifyBuild(b)]
+		return isOnBothSides && (b.Language == render.Kustomize || !b.EntryPoint.IsZero())
+	})
 
 	dropped := map[project.Part]bool{}
 	for _, b := range m.builds {
-		role, isOnBothSides := units[findRoot(b)]
-		isIncluded := func(file string) bool { return included[m.side.relativize(file)] }
+		otherRole, isOnBothSides := roles[findRoot(b)]
 		switch {
-		case !b.EntryPoint.IsZero(): // its unit decides
-		case b.Role == project.SparePatch || role == project.SparePatch:
+		case !b.EntryPoint.IsZero() || b.IsDeclared:
+		case b.Role == project.SparePatch || otherRole == project.SparePatch:
 			dropped[findRoot(b)] = true
 		case b.Role == project.Fragment:
-			dropped[findRoot(b)] = !isOnBothSides || role == project.Fragment
-		case m.isLoose(b) && !isOnBothSides:
-			dropped[findRoot(b)] = !slices.ContainsFunc(b.Files, func(file string) bool { return !isIncluded(file) })
+			dropped[findRoot(b)] = !isOnBothSides || otherRole == project.Fragment
+		case isOnBothSides:
+		case m.isLoose(b):
+			dropped[findRoot(b)] = m.readsOnly(b, deployed)
+		default:
+			dropped[findRoot(b)] = m.readsOnly(b, listed)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(m.builds), func(b project.Build) bool { return dropped[findRoot(b)] })
+}
+
+// indexFiles returns the files of the accepted builds.
+func (m *member) indexFiles(accept func(project.Build) bool) map[string]bool {
+	names := map[string]bool{}
+	for _, b := range m.builds {
+		if !accept(b) {
+			continue
+		}
+		for _, file := range b.Files {
+			names[m.side.relativize(file)] = true
+		}
+	}
+	return names
+}
+
+func (m *member) readsOnly(b project.Build, names map[string]bool) bool {
+	return len(b.Files) > 0 && !slices.ContainsFunc(b.Files, func(file string) bool { return !names[m.side.relativize(file)] })
 }
 
 // findRoot returns the unit that a build belongs to, or descends from.

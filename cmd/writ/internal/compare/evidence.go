@@ -60,6 +60,8 @@ func (e *evidence) addProject(c *comparison) {
 		e.addReason(e.gaps, e.head, b.Files, reasonInvalid)
 	}
 
+	e.addUnfollowed(c.old, c.next)
+	e.addUnfollowed(c.next, c.old)
 	e.addMember(c.old, c.before, indexBuilds(c.after))
 	e.addMember(c.next, c.after, indexBuilds(c.before))
 }
@@ -93,6 +95,22 @@ func (e *evidence) addMember(m *member, compared []project.Build, others map[bui
 			default:
 				e.read[name] = true
 			}
+		}
+	}
+}
+
+// addUnfollowed records the sources of the entry points that change, and were not built.
+func (e *evidence) addUnfollowed(m, other *member) {
+	isKnown := map[string]bool{}
+	for _, b := range other.builds {
+		if !b.EntryPoint.IsZero() {
+			isKnown[string(b.EntryPoint.JSON())] = true
+		}
+	}
+
+	for _, b := range m.builds {
+		if len(b.EntryFiles) > 0 && b.Role == project.Deployable && !isKnown[string(b.EntryPoint.JSON())] {
+			e.addReason(e.gaps, m.side, b.EntryFiles, "what "+b.EntryPoint.Key().String()+" deploys was not built")
 		}
 	}
 }
