@@ -36,10 +36,14 @@ jobs:
         touch -d @0 ~/go/bin/writ # the binary's modification time is part of every cache key
     - run: writ check "$CONFIG" --fetch --locked -o github
     # HEAD merges the pull request into its base branch, which is the first parent.
-    - run: |
-        writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md
+    # What builds is reviewed even if something else has errors.
+    - if: ${{ !cancelled() }}
+      run: |
+        rm -f comment.md
+        writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md || [ -s comment.md ]
         writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o html --out review.html
     - uses: actions/upload-artifact@v4
+      if: ${{ !cancelled() && hashFiles('comment.md') != '' }}
       with:
         name: writ-review
         path: |
@@ -47,6 +51,7 @@ jobs:
           review.html
     # Post one comment per project, and update it on later pushes.
     - id: publish
+      if: ${{ !cancelled() && hashFiles('comment.md') != '' }}
       env:
         TOKEN: ${{ github.token }}
         AUTHOR: github-actions[bot] # the account of TOKEN

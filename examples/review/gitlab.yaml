@@ -54,16 +54,18 @@ writ-review:
   # Remove the tools that your project does not use.
   - command -v helm || go install helm.sh/helm/v4/cmd/helm@v4.2.4
   - command -v kustomize || go install sigs.k8s.io/kustomize/kustomize/v5@v5.8.1
-  - writ check "$CONFIG" --fetch --locked -o junit > writ.xml
+  # What builds is reviewed even if something else has errors. The job fails at its end.
+  - failed=0; rm -f comment.md
+  - writ check "$CONFIG" --fetch --locked -o junit > writ.xml || failed=1
   # In a merged results pipeline, HEAD merges the request into the target branch, its first parent.
   - if [ "$CI_MERGE_REQUEST_EVENT_TYPE" = detached ]; then base=$CI_MERGE_REQUEST_DIFF_BASE_SHA; else base=HEAD^1; fi
-  - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md
-  - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o html --out review.html
+  - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md || [ -s comment.md ]
+  - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o html --out review.html || failed=1
   # Post one comment and update it on later pushes.
   - |
     if [ "$CI_MERGE_REQUEST_SOURCE_PROJECT_ID" != "$CI_MERGE_REQUEST_PROJECT_ID" ]; then
       echo "A merge request from a fork gets no comment; the review is in this job's artifacts."
-      exit 0
+      exit "$failed"
     fi
     : "${WRIT_TOKEN:?set this variable to a project access token, masked but not protected}"
     notes=$CI_API_V4_URL/projects/$CI_MERGE_REQUEST_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes
@@ -71,6 +73,7 @@ writ-review:
     note=$(gitlab "$notes?sort=asc&per_page=100" | grep -oE '"id":[0-9]+,("type":[^,]*,)?"body":"### writ' | grep -oE '^"id":[0-9]+' | head -n 1 | cut -d : -f 2 || true)
     if [ -n "$note" ]; then set -- PUT "$notes/$note"; else set -- POST "$notes"; fi
     gitlab --output /dev/null --request "$1" --data-urlencode "body@comment.md" "$2"
+  - test "$failed" = 0
   artifacts:
     when: always
     paths: [review.md, review.html]

@@ -50,6 +50,8 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		}
 		isUnknown := newUnknownFilter(e)
 		if problems, ok := errors.AsType[diag.List](err); ok {
+			problems, softened := r.softenErrors(e, problems)
+			verdict.Warnings = append(verdict.Warnings, softened...)
 			err = slices.DeleteFunc(problems, func(d diag.Diagnostic) bool { return isUnknown(d) || l.Tolerate != nil && l.Tolerate(e.Spec.Name, d) }).Err()
 		}
 		if err := l.handleError(e.Spec.Name, l.Locate(err)); err != nil {

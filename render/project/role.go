@@ -14,7 +14,6 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
 )
 
@@ -199,80 +198,4 @@ func (r *Result) findSparePatches() (warnings diag.List) {
 		}
 	}
 	return warnings
-}
-
-// explainLeniency returns why the errors of a role are only warnings, or "".
-func (r Role) explainLeniency() string {
-	switch r {
-	case Base:
-		return "only a warning: other kustomizations include this one, and may complete it"
-	case Unused:
-		return follow.UnusedNote
-	}
-	return ""
-}
-
-// soften adds the reason for leniency to an error.
-func (r Role) soften(d diag.Diagnostic) diag.Diagnostic {
-	d.Notes = append(slices.Clip(d.Notes), diag.Note{Text: r.explainLeniency()})
-	return d
-}
-
-// listLenientObjects returns the objects of e that only bases and unused programs define.
-func (r *Result) listLenientObjects(e Environment) map[string]Role {
-	objects := map[string]Role{}
-	for _, p := range e.Programs {
-		if role := r.findRole(p.Target); role.explainLeniency() != "" {
-			for _, d := range p.Bundle.Documents {
-				objects[d.Object.Key().String()] = role
-			}
-		}
-	}
-
-	for _, p := range e.Programs {
-		if len(objects) > 0 && r.findRole(p.Target).explainLeniency() == "" {
-			for _, d := range p.Bundle.Documents {
-				delete(objects, d.Object.Key().String())
-			}
-		}
-	}
-	return objects
-}
-
-// softenFindings turns the errors of bases and unused programs into warnings, and drops
-// what their users would supply. Policies hold everywhere.
-func (r *Result) softenFindings(e Environment, report *check.Report) {
-	lenient := r.listLenientObjects(e)
-	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return lenient[f.Object] != Deployable && f.Code == check.CodeReference
-	})
-
-	for i := range report.Findings {
-		f := &report.Findings[i]
-		if role := lenient[f.Object]; role != Deployable && f.Severity == check.Error && !isViolation(f.Diagnostic) {
-			f.Severity = check.Warning
-			f.Diagnostic = role.soften(f.Diagnostic)
-		}
-	}
-}
-
-func isViolation(d diag.Diagnostic) bool { return strings.HasPrefix(d.Code, check.PolicyPrefix) }
-
-// dropRepeatedWarnings removes the warning about a base if an overlay has it as an error.
-func dropRepeatedWarnings(report *check.Report) {
-	type place struct {
-		pos        diag.Position
-		code, path string
-	}
-
-	failed := map[place]bool{}
-	for _, f := range report.Findings {
-		if f.Severity == check.Error {
-			failed[place{f.Pos, f.Code, f.Path}] = true
-		}
-	}
-
-	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return failed[place{f.Pos, f.Code, f.Path}] && slices.Contains(f.Notes, diag.Note{Text: Base.explainLeniency()})
-	})
 }

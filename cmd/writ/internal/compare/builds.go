@@ -54,11 +54,11 @@ func (c *comparison) selectBuilds() {
 	}
 
 	isFailed := func(b project.Build) bool { return b.Failed }
-	c.after = slices.DeleteFunc(c.next.dropUndeployed(c.old), isFailed)
+	c.after = slices.DeleteFunc(c.dropUndeployed(c.next, c.old), isFailed)
 
 	built := indexBuilds(c.after)
 	failed := slices.DeleteFunc(slices.Clone(c.next.builds), func(b project.Build) bool { return !b.Failed })
-	for _, b := range c.old.dropUndeployed(c.next) {
+	for _, b := range c.dropUndeployed(c.old, c.next) {
 		_, hasSuccessor := built[identifyBuild(b)]
 		if !hasSuccessor && slices.ContainsFunc(failed, func(f project.Build) bool { return c.mayReplace(f, b) }) {
 			c.withheld = append(c.withheld, b)
@@ -94,16 +94,16 @@ func (m *member) hasFailed(b project.Build) bool {
 	})
 }
 
-// dropUndeployed returns the builds without fragments and spare patches, and without the
+// dropUndeployed returns m's builds without fragments and spare patches, and without the
 // programs that are units only because nothing includes them on this side.
-func (m *member) dropUndeployed(other *member) []project.Build {
+func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 	roles := map[project.Part]project.Role{}
 	for _, b := range other.builds {
 		roles[findRoot(b)] = b.Role
 	}
 
 	own := indexBuilds(m.builds)
-	deployed := other.indexFiles(func(b project.Build) bool { return !other.isLoose(b) })
+	deployed := other.indexFiles(func(b project.Build) bool { return !c.isLoose(b) })
 	listed := other.indexFiles(func(b project.Build) bool {
 		_, isOnBothSides := own[identifyBuild(b)]
 		return isOnBothSides && (b.Language == render.Kustomize || !b.EntryPoint.IsZero())
@@ -119,7 +119,7 @@ func (m *member) dropUndeployed(other *member) []project.Build {
 		case b.Role == project.Fragment:
 			dropped[findRoot(b)] = !isOnBothSides || otherRole == project.Fragment
 		case isOnBothSides:
-		case m.isLoose(b):
+		case c.isLoose(b):
 			dropped[findRoot(b)] = m.readsOnly(b, deployed)
 		default:
 			dropped[findRoot(b)] = m.readsOnly(b, listed)
@@ -152,8 +152,8 @@ func findRoot(b project.Build) project.Part {
 }
 
 // isLoose reports whether a kustomization or the entry points leave a program out.
-func (m *member) isLoose(b project.Build) bool {
-	return b.Role == project.Unlisted || b.IsUnreferenced && len(m.listDeployed()) > 0
+func (c *comparison) isLoose(b project.Build) bool {
+	return b.Role == project.Unlisted || b.IsUnreferenced && c.hasEntryPoints()
 }
 
 func (m *member) listDeployed() []string {

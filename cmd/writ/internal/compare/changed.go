@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // listChangedFiles returns Git's list for the whole repository, with the files of a
@@ -20,16 +22,19 @@ func listChangedFiles(ctx context.Context, base, head *side, o Sources) (names [
 		return nil, err
 	}
 
-	var outputs []string
-	for _, file := range o.Outputs {
-		if mapped, err := t.MapPath(file); err == nil && file != "" {
-			outputs = append(outputs, base.relativize(mapped))
+	own := map[string]bool{}
+	for _, file := range slices.Concat(o.Outputs, listOwnDirs()) {
+		if mapped, err := t.MapPath(file); err == nil && file != "" && !locate.Within(mapped, base.dir) {
+			own[base.relativize(mapped)] = true
 		}
 	}
 
 	for _, file := range files {
 		below, _ := filepath.Rel(t.WorkTree, file) // both are absolute
 		name := base.relativize(filepath.Join(t.Root, below))
+		if lookUpAbove(own, name) {
+			continue
+		}
 
 		inside := slices.Concat(base.listFilesBelow(name), head.listFilesBelow(name))
 		if len(inside) == 0 {
@@ -40,8 +45,15 @@ func listChangedFiles(ctx context.Context, base, head *side, o Sources) (names [
 
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		return slices.Contains(outputs, name) || hasSameContent(base, head, name)
+		return hasSameContent(base, head, name)
 	}), nil
+}
+
+// listOwnDirs returns Writ's directories, which a CI job may keep in the working tree.
+func listOwnDirs() []string {
+	cache, _ := host.CacheDir() // then there is none
+	state, _ := host.StateDir()
+	return []string{cache, state, os.Getenv(host.CacheVariable)}
 }
 
 // listFilesBelow returns a file, or those in a directory. It does not follow symlinks.

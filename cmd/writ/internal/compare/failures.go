@@ -26,17 +26,18 @@ func (c *comparison) classifyErrors() {
 	c.wasBroken = c.old.isBroken()
 
 	for _, environment := range slices.Sorted(maps.Keys(c.next.errors)) {
-		before := slices.Clone(c.old.errors[environment])
+		before := slices.Concat(c.old.errors[environment], c.listUndeployedErrors())
 		for _, d := range c.next.errors[environment] {
 			isSame := func(old diag.Diagnostic) bool { return isSameError(old, d) }
-			isInherited := slices.ContainsFunc(before, isSame)
+			at := slices.IndexFunc(before, isSame)
+			isInherited := at >= 0
 			if isInherited {
 				c.old.errors[environment] = slices.DeleteFunc(c.old.errors[environment], isSame)
 				c.old.missing = slices.DeleteFunc(c.old.missing, isSame)
 			}
 
 			if isInherited && !isSetupError(d) && !slices.ContainsFunc(c.next.missing, isSame) {
-				c.inherited = append(c.inherited, d)
+				c.inherited = append(c.inherited, before[at])
 			} else {
 				c.fatal = append(c.fatal, d)
 			}
@@ -47,6 +48,33 @@ func (c *comparison) classifyErrors() {
 		}
 	}
 	c.fatal = append(c.fatal, c.old.missing...)
+
+	for environment, errs := range c.old.errors {
+		c.old.errors[environment] = slices.DeleteFunc(errs, func(old diag.Diagnostic) bool {
+			return slices.ContainsFunc(c.next.warnings, func(d diag.Diagnostic) bool { return isSameError(old, d) })
+		})
+	}
+}
+
+// listUndeployedErrors returns the base's warnings that may be errors in the head only
+// because its entry points cover less. Deploying a broken program is a new error.
+func (c *comparison) listUndeployedErrors() diag.List {
+	deployed := map[string]bool{}
+	for _, b := range c.next.builds {
+		if b.IsUnreferenced || b.Role != project.Deployable {
+			continue
+		}
+
+		if b.Failed && b.Target.Entry != "" && !c.old.hasFailed(b) {
+			return nil
+		}
+		if !b.Failed {
+			for _, d := range b.Bundle.Documents {
+				deployed[d.Object.Key().String()] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.old.warnings), func(d diag.Diagnostic) bool { return deployed[d.Object] })
 }
 
 // isSameError ignores the lines, which move, and the revision in the file's name.

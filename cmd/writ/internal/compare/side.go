@@ -40,6 +40,8 @@ type member struct {
 	// the revision needs and the working tree lacks.
 	errors  map[string]diag.List
 	missing diag.List
+	// warnings include the errors of what nothing deploys on this side.
+	warnings diag.List
 }
 
 // openSide checks out a revision, unless it is empty.
@@ -89,6 +91,7 @@ func (s *side) loadMembers(ctx context.Context, nested []string, keepGoing bool)
 		s.members[m.dir] = m
 		if keepGoing {
 			found.Config.OnError = m.recordErrors
+			found.Config.Warn = m.recordWarnings
 		}
 
 		result, err := loadProject(ctx, found.Config)
@@ -120,6 +123,13 @@ func (m *member) recordErrors(environment string, errs diag.List) {
 		if located[0].Hint != d.Hint {
 			m.missing = append(m.missing, located...)
 		}
+	}
+}
+
+func (m *member) recordWarnings(warnings diag.List) {
+	m.warnings = append(m.warnings, diag.From(m.side.locateError(warnings.Err()))...)
+	if warn := m.side.config.Warn; warn != nil {
+		warn(warnings)
 	}
 }
 

@@ -1,0 +1,119 @@
+package project
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/follow"
+	"github.com/writ-dev/writ/render/schema"
+)
+
+// explainLeniency returns why the errors of a role are only warnings, or "".
+func (r Role) explainLeniency() string {
+	switch r {
+	case Base:
+		return "only a warning: other kustomizations include this one, and may complete it"
+	case Unused:
+		return follow.UnusedNote
+	}
+	return ""
+}
+
+// soften adds the reason for leniency to an error.
+func (r Role) soften(d diag.Diagnostic) diag.Diagnostic {
+	d.Notes = append(slices.Clip(d.Notes), diag.Note{Text: r.explainLeniency()})
+	return d
+}
+
+// lenientObject is an object that only bases and unused programs define.
+type lenientObject struct {
+	object object.Object
+	role   Role
+}
+
+// listLenientObjects returns those of e, by key.
+func (r *Result) listLenientObjects(e Environment) map[string]lenientObject {
+	objects := map[string]lenientObject{}
+	for _, p := range e.Programs {
+		if role := r.findRole(p.Target); role.explainLeniency() != "" {
+			for _, d := range p.Bundle.Documents {
+				objects[d.Object.Key().String()] = lenientObject{d.Object, role}
+			}
+		}
+	}
+
+	for _, p := range e.Programs {
+		if len(objects) > 0 && r.findRole(p.Target).explainLeniency() == "" {
+			for _, d := range p.Bundle.Documents {
+				delete(objects, d.Object.Key().String())
+			}
+		}
+	}
+	return objects
+}
+
+// excuses reports whether an error is only a warning. Policies hold everywhere, and a
+// misspelt field of a built-in kind is wrong however the object is deployed.
+func (o lenientObject) excuses(d diag.Diagnostic) bool {
+	if o.role == Deployable || strings.HasPrefix(d.Code, check.PolicyPrefix) {
+		return false
+	}
+
+	_, isBuiltIn := schema.Lookup(o.object.APIVersion(), o.object.Kind())
+	return !isBuiltIn || d.Code != api.CodeUnknownField
+}
+
+// softenFindings turns the errors of bases and unused programs into warnings, and drops
+// the references that their users may resolve.
+func (r *Result) softenFindings(e Environment, report *check.Report) {
+	lenient := r.listLenientObjects(e)
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return lenient[f.Object].role != Deployable && f.Code == check.CodeReference
+	})
+
+	for i := range report.Findings {
+		f := &report.Findings[i]
+		if o := lenient[f.Object]; f.Severity == check.Error && o.excuses(f.Diagnostic) {
+			f.Severity = check.Warning
+			f.Diagnostic = o.role.soften(f.Diagnostic)
+		}
+	}
+}
+
+// softenErrors is softenFindings for documents that are to be shown. A malformed Secret may
+// have its values where they are not hidden, and a malformed Dependency has no meaning.
+func (r *Result) softenErrors(e Environment, problems diag.List) (errs, warnings diag.List) {
+	lenient := r.listLenientObjects(e)
+	for _, d := range problems {
+		o := lenient[d.Object]
+		if o.excuses(d) && !strings.HasPrefix(strings.ToLower(d.Object), "secr") && o.object.Group() != api.Group {
+			warnings = append(warnings, o.role.soften(d))
+		} else {
+			errs = append(errs, d)
+		}
+	}
+	return errs, warnings
+}
+
+// dropRepeatedWarnings removes the warning about a base if an overlay has it as an error.
+func dropRepeatedWarnings(report *check.Report) {
+	type place struct {
+		pos        diag.Position
+		code, path string
+	}
+
+	failed := map[place]bool{}
+	for _, f := range report.Findings {
+		if f.Severity == check.Error {
+			failed[place{f.Pos, f.Code, f.Path}] = true
+		}
+	}
+
+	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
+		return failed[place{f.Pos, f.Code, f.Path}] && slices.Contains(f.Notes, diag.Note{Text: Base.explainLeniency()})
+	})
+}
