@@ -73,4 +73,15 @@ var repeatable = map[string]bool{
 	"core/v1.ServiceAccount.ImagePullSecrets": true,
 	"discovery/v1.Endpoint.Addresses":         true,
 	"core/v1.ServiceAccount.Secrets":          true,
+
+	"apiextensions/v1.JSONSchema.Validations":              true,
+	"flowcontrol/v1.NonResourcePolicyRule.NonResourceURLs": true,
+	"flowcontrol/v1.NonResourcePolicyRule.Verbs":           true,
+	"flowcontrol/v1.ResourcePolicyRule.APIGroups":          true,
+	"flowcontrol/v1.ResourcePolicyRule.Namespaces":         true,
+	"flowcontrol/v1.ResourcePolicyRule.Resources":          true,
+	"flowcontrol/v1.ResourcePolicyRule.Verbs":              true,
+	"meta/v1.ObjectMeta.Finalizers":                        true,
+	"meta/v1.ObjectMeta.OwnerReferences":                   true,
+	"storage/v1.CSIDriverSpec.VolumeLifecycleModes":        true,
 }
