@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/annotation"
 )
@@ -192,10 +193,10 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 	if spec == nil {
 		return
 	}
-	references := api.ListPodReferences(deployment.Key.Namespace, spec)
+	references := reference.List(deployment.doc, reference.Pod)
 	for _, it := range p.items {
 		isRead := it.Action == Update && (api.ConfigMap.Is(it.doc) || api.Secret.Is(it.doc)) &&
-			slices.ContainsFunc(references, func(r api.PodReference) bool { return r.Key == it.Key })
+			slices.ContainsFunc(references, func(r reference.Reference) bool { return r.Target == it.Key })
 		format := ""
 		switch {
 		case !hasCanary && isRead && !isLiveConfig(it.doc):

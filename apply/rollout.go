@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -164,7 +166,7 @@ func (p *planner) readers() {
 		var names []string
 		for _, it := range p.items {
 			spec, n := pods(it.result)
-			if spec != nil && n > 0 && it.Action != Create && !rolled[it.Key] && it.Key.Namespace == source.Key.Namespace && readsEnvironment(spec, source.Key) {
+			if spec != nil && n > 0 && it.Action != Create && !rolled[it.Key] && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) {
 				names = append(names, it.Key.String())
 			}
 		}
@@ -174,8 +176,11 @@ func (p *planner) readers() {
 	}
 }
 
-func readsEnvironment(spec *corev1.PodSpec, k object.Key) bool {
-	return slices.ContainsFunc(api.ListPodReferences(k.Namespace, spec), func(r api.PodReference) bool { return r.Environment && r.Key == k })
+func readsEnvironment(workload object.Object, k object.Key) bool {
+	if !bytes.Contains(workload.JSON(), []byte(k.Name)) {
+		return false // saves decoding it
+	}
+	return slices.ContainsFunc(reference.List(workload, reference.Environment), func(r reference.Reference) bool { return r.Target == k })
 }
 
 // lost tells what is gone for good when an object is replaced.

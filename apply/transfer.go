@@ -2,19 +2,18 @@ package apply
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // deployers are the field managers of other tools that write whole manifests.
@@ -207,10 +206,11 @@ func (p *planner) isAutoscaled(ctx context.Context, workload object.Key) (bool, 
 		}
 		targets := map[string]bool{}
 		for i, o := range slices.AppendSeq(objects, documentsOf(p.bundle)) {
-			if o.Namespace() == workload.Namespace && bytes.Contains(o.JSON(), []byte(`"scaleTargetRef"`)) {
-				kind, _, _ := unstructured.NestedString(o.Tree(), "spec", "scaleTargetRef", "kind")
-				name, _, _ := unstructured.NestedString(o.Tree(), "spec", "scaleTargetRef", "name")
-				target := cmp.Or(kind, api.Deployment.Kind) + "/" + name
+			if o.Namespace() != workload.Namespace || !bytes.Contains(o.JSON(), []byte(`"scaleTargetRef"`)) {
+				continue
+			}
+			for _, ref := range reference.List(o, reference.Scale) {
+				target := ref.Target.Kind + "/" + ref.Target.Name
 				targets[target] = targets[target] || i >= len(objects) || p.release == nil || p.options.Orphan || !p.release.holds(o)
 			}
 		}

@@ -1,17 +1,16 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -130,22 +129,20 @@ func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
 	if spec == nil || workload != nil && (workload.Action == Delete || workload.Action == Replace) {
 		return
 	}
-	var next []api.PodReference
+	var next []reference.Reference
 	u := use{user: user.Key()}
 	if workload != nil {
 		u.user = workload.Key
-		if spec, _ := pods(workload.doc); spec != nil {
-			next = api.ListPodReferences(workload.Key.Namespace, spec)
-		}
+		next = reference.List(workload.doc, reference.Pod)
 	}
-	for _, ref := range api.ListPodReferences(user.Namespace(), spec) {
-		if !needs(user, ref.Key) {
+	for _, ref := range reference.List(user, reference.Pod) {
+		if !needs(user, ref.Target) {
 			continue
 		}
 		u.required = !ref.Optional
-		u.ending = workload != nil && !workload.doc.IsZero() && !slices.ContainsFunc(next, func(r api.PodReference) bool { return r.Key == ref.Key && (!r.Optional || ref.Optional) })
-		if known, doomed := uses[ref.Key]; doomed && u.outranks(known) {
-			uses[ref.Key] = u
+		u.ending = workload != nil && !workload.doc.IsZero() && !slices.ContainsFunc(next, func(r reference.Reference) bool { return r.Target == ref.Target && (!r.Optional || ref.Optional) })
+		if known, doomed := uses[ref.Target]; doomed && u.outranks(known) {
+			uses[ref.Target] = u
 		}
 	}
 }
@@ -165,20 +162,14 @@ func spreadUses(uses map[object.Key]use, doomed []*item) {
 				extend(it.Key, api.PersistentVolumeClaim.Key(v.Spec.ClaimRef.Namespace, v.Spec.ClaimRef.Name))
 			}
 		case api.RoleBinding.Is(it.live) || api.ClusterRoleBinding.Is(it.live):
-			var b rbacv1.RoleBinding // the two have the same fields
-			if object.Decode(it.live.JSON(), &b) != nil {
-				continue
-			}
-			for _, s := range b.Subjects {
+			for _, account := range reference.List(it.live, reference.Subject) {
 				// Rights end at once unless their account is merely being replaced.
-				if account := api.ServiceAccount.Key(cmp.Or(s.Namespace, b.Namespace), s.Name); s.Kind == account.Kind && uses[account].ending {
-					extend(it.Key, account)
+				if uses[account.Target].ending {
+					extend(it.Key, account.Target)
 				}
 			}
-			if b.RoleRef.Kind == api.Role.Kind {
-				extend(api.Role.Key(b.Namespace, b.RoleRef.Name), it.Key)
-			} else {
-				extend(api.ClusterRole.Key("", b.RoleRef.Name), it.Key)
+			for _, role := range reference.List(it.live, reference.Role) {
+				extend(role.Target, it.Key)
 			}
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clientretry "k8s.io/client-go/util/retry"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // dryRun asks the server what would become of every object. The server sees each
@@ -100,11 +100,11 @@ func (t *trial) skipValidation(why string) (object.Object, error) {
 // needsNewObject reports whether err is only about a role, ServiceAccount or
 // class that the transaction creates before o.
 func (w *work) needsNewObject(o object.Object, err error) bool {
-	ref, _, _ := unstructured.NestedStringMap(o.Tree(), "roleRef")
+	roles := reference.List(o, reference.Role)
 	for k := range w.created {
 		switch {
 		case k.Namespace != "" && k.Namespace != o.Namespace():
-		case apierrors.IsNotFound(err) && k.Kind == ref["kind"] && k.Name == ref["name"],
+		case apierrors.IsNotFound(err) && len(roles) > 0 && k == roles[0].Target,
 			strings.Contains(strings.ToLower(err.Error()), fmt.Sprintf("%s %q not found", strings.ToLower(k.Kind), k.Name)),
 			strings.Contains(err.Error(), fmt.Sprintf("no %s with name %s was found", k.Kind, k.Name)):
 			return true

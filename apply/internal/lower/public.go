@@ -2,7 +2,6 @@ package lower
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,56 +10,21 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
-// serviceReferences says, by API group, where an object names a Service that an
-// ingress controller or the API server connects to.
-var serviceReferences = map[string][]string{
-	"networking.k8s.io":            {"spec.defaultBackend.service", "spec.rules.http.paths.backend.service"},
-	"gateway.networking.k8s.io":    {"spec.rules.backendRefs"},
-	"admissionregistration.k8s.io": {"webhooks.clientConfig.service"},
-	"apiregistration.k8s.io":       {"spec.service"},
-	"apiextensions.k8s.io":         {"spec.conversion.webhook.clientConfig.service"},
-}
-
+// findPublishedPorts returns the ports that an ingress controller or the API server connects to.
 func (c *compiler) findPublishedPorts() map[object.Key][]api.PortName {
 	published := map[object.Key][]api.PortName{}
 	for _, d := range c.documents {
-		for _, path := range serviceReferences[d.Object.Group()] {
-			for _, ref := range findAll(d.Object.Tree(), path) {
-				if ref["kind"] != nil && ref["kind"] != api.Service.Kind {
-					continue
-				}
-				name, _ := ref["name"].(string)
-				namespace, _ := ref["namespace"].(string)
-				port := fmt.Sprint(ref["port"])
-				if p, isMap := ref["port"].(map[string]any); isMap {
-					port, _ = p["name"].(string)
-					port = cmp.Or(port, fmt.Sprint(p["number"]))
-				} else if ref["port"] == nil {
-					port = "443"
-				}
-				k := api.Service.Key(cmp.Or(namespace, d.Object.Namespace()), name)
-				published[k] = append(published[k], api.PortName(port))
+		for _, ref := range reference.List(d.Object, reference.Published) {
+			if ref.Target.Kind == api.Service.Kind {
+				k := api.Service.Key(ref.Target.Namespace, ref.Target.Name)
+				published[k] = append(published[k], api.PortName(cmp.Or(ref.Port, "443")))
 			}
 		}
 	}
 	return published
-}
-
-// findAll returns the maps at a dotted path, through any lists on the way.
-func findAll(tree map[string]any, path string) (found []map[string]any) {
-	if path == "" {
-		return []map[string]any{tree}
-	}
-	name, rest, _ := strings.Cut(path, ".")
-	if child, ok := tree[name].(map[string]any); ok {
-		return findAll(child, rest)
-	}
-	for _, item := range listItems(tree, name) {
-		found = append(found, findAll(item, rest)...)
-	}
-	return found
 }
 
 // allowPublic admits every source to the ports that are published outside the cluster.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render/importer/internal/source"
 )
 
@@ -40,8 +41,9 @@ func servesWorkload(m, w *manifest, services []*manifest) bool {
 	case "/ServiceAccount":
 		return template.GetText("spec", "serviceAccountName") == m.key.Name
 	case "/ConfigMap", "/PersistentVolumeClaim":
-		pod, _ := api.PodTemplate(w.object)
-		return pod != nil && slices.ContainsFunc(api.ListPodReferences(w.key.Namespace, &pod.Spec), func(r api.PodReference) bool { return r.Key == m.key })
+		return slices.ContainsFunc(reference.List(w.object, reference.Pod), func(r reference.Reference) bool {
+			return r.Target.Kind == m.key.Kind && r.Target.Name == m.key.Name && w.key.Namespace == m.key.Namespace
+		})
 	case "autoscaling/HorizontalPodAutoscaler":
 		return isNamed(m.Get("spec", "scaleTargetRef"))
 	case api.Group + "/Dependency":
