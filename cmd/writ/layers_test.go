@@ -47,6 +47,7 @@ cluster/internal/indexset:
 cluster/podsecurity:
 cluster/admission: cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
 cluster/alerting: cluster/api
+cluster/reference: cluster/api cluster/object
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
 cluster/disruption: cluster/api cluster/object cluster/podstate
@@ -109,7 +110,10 @@ render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib 
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/alerting cluster/api cluster/object
-render/check: render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
+render/internal/content: cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
+render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
+render/internal/lifecycle/genfields: cluster/object cluster/reference
+render/check: cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
@@ -135,16 +139,16 @@ render/internal/appset: lang lang/diag lang/yaml
 render/internal/follow: render/internal/appset cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
-render/importer/internal/adopt: cluster/api cluster/object lang lang/diag render render/importer/internal/source
+render/importer/internal/adopt: cluster/reference cluster/api cluster/object lang lang/diag render render/importer/internal/source
 render/importer/internal/compose: lang lang/diag lang/yaml render/importer/internal/source render/internal/mention
 render/importer/internal/source: lang lang/cue
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile render/internal/editorcopy
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
+apply: cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
 apply/secret: cluster/object
-apply/kube: apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
+apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation
 apply/internal/notify: cluster/api
 apply/gitsync: apply/kube cluster/workflow apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
@@ -152,7 +156,7 @@ apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/record: cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
-apply/internal/lower: cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
+apply/internal/lower: cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
 apply/internal/canary: cluster/client apply/converge cluster/alerting cluster/api cluster/object cluster/ownership

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
 	"github.com/writ-dev/writ/render/schema"
 )
@@ -84,4 +86,32 @@ func suggestAlternative(apiVersion string) string {
 		return "use " + apiVersion + ", if the cluster enables it"
 	}
 	return "use " + apiVersion
+}
+
+// findNewFields warns of the fields of a built-in object that a release does not have.
+// Whether its API server drops or rejects them depends on the client.
+func findNewFields(o object.Object, release lifecycle.Release) (warnings []api.Problem) {
+	fields := slices.Clone(lifecycle.ListAddedFields(o.APIVersion(), o.Kind()))
+	if template, _ := reference.FindPodTemplate(o.Key()); template != "" {
+		for _, f := range lifecycle.ListAddedFields("v1", "Pod") {
+			if f.Introduced > release {
+				fields = append(fields, lifecycle.Field{Path: template + "." + f.Path, Introduced: f.Introduced})
+			}
+		}
+	}
+
+	decode := sync.OnceValue(o.Tree)
+	for _, f := range fields {
+		if f.Introduced <= release {
+			continue
+		}
+		for _, n := range (reference.Node{Value: decode()}).Find(f.Path) {
+			warnings = append(warnings, api.Problem{
+				Code: CodeUnavailable, Path: n.Path,
+				Message: fmt.Sprintf("Kubernetes %s does not have this field: it was introduced in %s", release, f.Introduced),
+				Hint:    "remove the field, or upgrade the cluster",
+			})
+		}
+	}
+	return warnings
 }

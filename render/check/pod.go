@@ -1,13 +1,12 @@
 package check
 
 import (
-	"encoding/json"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
@@ -19,17 +18,6 @@ type podSet struct {
 	path   string
 	labels map[string]string
 	spec   *corev1.PodSpec
-}
-
-const (
-	inSpec = ".spec.template"
-	inJob  = ".spec.jobTemplate.spec.template"
-)
-
-// templates are where kinds have their pods.
-var templates = map[string]string{
-	"Pod": "", "ReplicationController": inSpec, "Deployment.apps": inSpec, "ReplicaSet.apps": inSpec,
-	"StatefulSet.apps": inSpec, "DaemonSet.apps": inSpec, "Job.batch": inSpec, "CronJob.batch": inJob,
 }
 
 // pods are the pods of all documents that have any, by document and by label.
@@ -74,46 +62,9 @@ func (p pods) selected(namespace string, selector map[string]string) []podSet {
 }
 
 func podOf(o object.Object) (podSet, bool) {
-	k := o.Key()
-	name := k.Kind
-	if k.Group != "" {
-		name += "." + k.Group
-	}
-	path, ok := templates[name]
-	if !ok {
+	t, path := api.PodTemplate(o)
+	if t == nil {
 		return podSet{}, false
 	}
-	t := &corev1.PodTemplateSpec{}
-	var into any
-	switch path {
-	case "":
-		into = &struct {
-			Metadata *metav1.ObjectMeta `json:"metadata"`
-			Spec     *corev1.PodSpec    `json:"spec"`
-		}{&t.ObjectMeta, &t.Spec}
-	case inSpec:
-		type spec struct {
-			Template *corev1.PodTemplateSpec `json:"template"`
-		}
-		into = &struct {
-			Spec spec `json:"spec"`
-		}{spec{t}}
-	default:
-		type job struct {
-			Template *corev1.PodTemplateSpec `json:"template"`
-		}
-		type template struct {
-			Spec job `json:"spec"`
-		}
-		type spec struct {
-			JobTemplate template `json:"jobTemplate"`
-		}
-		into = &struct {
-			Spec spec `json:"spec"`
-		}{spec{template{job{t}}}}
-	}
-	if json.Unmarshal(o.JSON(), into) != nil {
-		return podSet{}, false // its schema has said so
-	}
-	return podSet{key: k, path: path, labels: t.Labels, spec: &t.Spec}, true
+	return podSet{key: o.Key(), path: path, labels: t.Labels, spec: &t.Spec}, true
 }

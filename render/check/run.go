@@ -13,7 +13,9 @@ import (
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
 	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/content"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
+	"github.com/writ-dev/writ/render/internal/resolve"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -71,7 +73,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 			c.add(f)
 		}
 	}
-	c.references(b.Documents)
+	c.references(b.Documents, seen)
 	result, err := obey(ctx, s.Policies, b.Documents, c.served, c.pods)
 	if err != nil {
 		return nil, err
@@ -139,11 +141,15 @@ type looked struct {
 	// annotations has the problems of Writ's annotations.
 	annotations schema.Result
 	pods        podSet
+	facts       *resolve.Facts
+	// content has the warnings about its texts.
+	content []api.Problem
 }
 
 func (s Subject) look(o object.Object) *looked {
 	l := &looked{}
 	l.pods, _ = podOf(o)
+	l.facts, l.content = inspectContent(o)
 	l.annotations.Problems, l.annotations.Warnings = annotation.Validate(o)
 	if k, ok := served(o); ok && !s.elsewhere(k) {
 		l.admitted = admit(k, o)
@@ -190,18 +196,24 @@ func (c *checker) document(d render.Document, l *looked) error {
 	}
 	if l.builtin && c.release != nil {
 		known = c.applyKubeVersion(o, &found)
+		found.Warnings = append(found.Warnings, findNewFields(o, *c.release)...)
 	}
 	c.report.Documents = append(c.report.Documents, Document{Object: o.Key().String(), Pos: d.Origin.Pos, Environment: c.subject.Environment, Checked: known})
 	c.cluster(d, known, &found, l.admitted)
 	c.problems(d, Error, slices.Concat(found.Problems, l.annotations.Problems))
 	c.problems(d, Warning, slices.Concat(found.Warnings, l.annotations.Warnings))
+	for _, w := range l.content {
+		if !slices.ContainsFunc(found.Problems, func(p api.Problem) bool { return p.Path == w.Path }) {
+			c.add(finding(Warning, o.Key(), d.Origin, w))
+		}
+	}
 	return nil
 }
 
 func (c *checker) validateWithoutCRD(o object.Object) (_ schema.Result, known bool, _ error) {
 	found, err := c.subject.Fallback.validate(o)
 	if found == nil {
-		return schema.Result{Warnings: c.custom.near(o)}, false, err
+		return schema.Result{Warnings: append(c.custom.near(o), content.CheckIdentity(o)...)}, false, err
 	}
 	return *found, true, err
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/content"
+	"github.com/writ-dev/writ/render/internal/resolve"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -18,6 +20,7 @@ var namedWarnings = []string{
 	CodeAdmission, CodeNotServed, CodeReference, CodeRoom, CodeUnavailable, CodeUnmatchedPolicy, codeIneffective,
 	admission.CodeIneffectiveAnnotation, admission.CodeImpossibleSchedule, admission.CodeNoEndpoints, admission.CodeUnusedVolume,
 	api.CodeUnknownField, api.CodeType, api.CodeRequired, api.CodeDuplicate, api.CodeInvalid, api.CodeNotFound, api.CodeImmutable, api.CodeUnsupported,
+	content.CodeSyntax, content.CodeSuspicious, resolve.CodeRoute,
 	schema.CodeDeprecated, schema.CodeRemoved, schema.CodeUnknownKind,
 	"Repeated", "Rule", "SecretInputExposed", "VENDOR",
 }

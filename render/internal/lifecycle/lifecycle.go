@@ -1,5 +1,5 @@
 // Package lifecycle knows which Kubernetes releases serve each version of a built-in
-// kind. It knows nothing of fields, feature gates or a cluster's configuration.
+// kind, and have its fields. It knows nothing of feature gates or a cluster's configuration.
 package lifecycle
 
 import (

@@ -2,6 +2,7 @@
 package typo
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -29,3 +30,53 @@ func Resembles(name, known string) bool {
 	}
 	return typos == 1
 }
+
+// IsOneEdit reports whether one insertion, deletion, replacement or swap of neighbors
+// turns a into b. It does not allocate.
+func IsOneEdit(a, b string) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	if len(b) > len(a)+1 || a == b {
+		return false
+	}
+
+	i := 0
+	for i < len(a) && a[i] == b[i] {
+		i++
+	}
+	if len(a) < len(b) {
+		return a[i:] == b[i+1:]
+	}
+	return a[i+1:] == b[i+1:] || a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:]
+}
+
+// IsLikely is a stricter and faster Resembles: the names differ only in case, or by one
+// edit of a letter or separator.
+func IsLikely(name, known string) bool {
+	if !IsOneEdit(name, known) {
+		return name != known && strings.EqualFold(name, known)
+	}
+	return separators.Replace(name) == separators.Replace(known) || Resembles(name, known)
+}
+
+var separators = strings.NewReplacer("-", "", "_", "", ".", "")
+
+// Find returns the first of known that name is likely a typo of. It returns "" if there
+// is none, or if name is known itself.
+func Find(name string, known []string) (near string) {
+	for _, candidate := range known {
+		if candidate == name {
+			return ""
+		}
+		if near == "" && IsLikely(name, candidate) {
+			near = candidate
+		}
+	}
+	return near
+}
+
+var hashSuffix = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
+
+// TrimHash removes the suffix that kustomize's generators append to a name.
+func TrimHash(name string) string { return hashSuffix.ReplaceAllString(name, "") }
