@@ -73,8 +73,8 @@ type Review struct {
 	Failures []Failure `json:"failures,omitempty"`
 	// Environments has one summary for each [Pair], in the same order.
 	Environments []Environment `json:"environments"`
-	// Risks lists deletions, orphaned objects, replacements, new RBAC permissions and
-	// opened access.
+	// Risks lists deletions, orphaned objects, replacements, broken references, new RBAC
+	// permissions and opened access.
 	Risks []Risk `json:"risks,omitempty"`
 	// Opened lists the connections that only the head allows.
 	Opened []Access `json:"opened,omitempty"`
@@ -305,6 +305,7 @@ func (c *comparison) environment(p Pair) error {
 	c.review.Closures = append(c.review.Closures, compareClosures(p)...)
 	if e.Added+e.Changed+e.Removed > 0 {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
+		c.recordBrokenReferences(p)
 	}
 	return nil
 }

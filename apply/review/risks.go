@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 )
 
 // Category classifies a [Risk].
@@ -29,6 +30,8 @@ const (
 	OpenedAccess Category = "access"
 	// Orphaned marks an object that leaves the release but stays in the cluster.
 	Orphaned Category = "orphan"
+	// BrokenReference marks an object whose reference no longer leads to anything.
+	BrokenReference Category = "reference"
 )
 
 // Risk is a consequence of a change that is shown before all differences.
@@ -42,16 +45,17 @@ type Risk struct {
 	Text string `json:"text"`
 	// Gate describes the safeguard that blocks the change during an apply, if any.
 	Gate string `json:"gate,omitempty"`
-	// Field is the immutable field of a [Replacement].
+	// Field is the immutable field of a [Replacement], or the field of a [BrokenReference].
 	Field string `json:"field,omitempty"`
 }
 
 // MarkObserved adjusts r for a comparison of two observed states of a cluster, whose
 // changes have already happened regardless of the objects' annotations. It clears
-// hooks, closures and gates, and reports orphaned objects as deleted.
+// hooks, closures, gates and broken references, and reports orphaned objects as deleted.
 func (r *Review) MarkObserved() {
 	r.Hooks = nil
-	r.Closures = nil // provisioned objects are among the changes
+	r.Risks = slices.DeleteFunc(r.Risks, func(x Risk) bool { return x.Category == BrokenReference }) // unchanged objects are unknown
+	r.Closures = nil                                                                                 // provisioned objects are among the changes
 	for i := range r.Risks {
 		x := &r.Risks[i]
 		if x.Gate = ""; x.Category == Orphaned {
@@ -112,6 +116,15 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	g.Risky = g.Risky || !new.IsZero() && (api.DependencyKind.Is(new) || api.OfferKind.Is(new))
 }
 
+func (c *comparison) recordBrokenReferences(p Pair) {
+	for _, b := range check.FindBrokenReferences(documents(p.Old), documents(p.New)) {
+		c.review.Risks = append(c.review.Risks, Risk{
+			Category: BrokenReference, Object: Object{p.Environment, b.Referrer, b.Pos}, Field: b.Path,
+			Text: strings.TrimSuffix(b.Path+": "+b.Message+"; "+b.Hint, "; "),
+		})
+	}
+}
+
 func describeGate(old, new object.Object) string {
 	needs := fmt.Sprintf("needs --allow-replace %s/%s", new.Kind(), new.Name())
 	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
@@ -146,6 +159,7 @@ func (r *Review) listSections() []section {
 		{"The base does not render", failures},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
+		{"Broken references", r.formatRisks("! ", BrokenReference)},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
 		{"Settings", r.formatSettings()},
 		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},

@@ -68,11 +68,11 @@ func (o lenientObject) excuses(d diag.Diagnostic) bool {
 }
 
 // softenFindings turns the errors of bases and unused programs into warnings, and drops
-// the references that their users may resolve.
+// the dangling references of all that is not deployed.
 func (r *Result) softenFindings(e Environment, report *check.Report) {
 	lenient := r.listLenientObjects(e)
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return lenient[f.Object].role != Deployable && f.Code == check.CodeReference
+		return !r.isDeployable(e) && f.Code == check.CodeReference
 	})
 
 	for i := range report.Findings {
@@ -82,6 +82,11 @@ func (r *Result) softenFindings(e Environment, report *check.Report) {
 			f.Diagnostic = o.role.soften(f.Diagnostic)
 		}
 	}
+}
+
+// isDeployable relies on groupPrograms, which keeps the other roles apart.
+func (r *Result) isDeployable(e Environment) bool {
+	return len(e.Programs) == 0 || r.findRole(e.Programs[0].Target) == Deployable
 }
 
 // softenErrors is softenFindings for documents that are to be shown. A malformed Secret may

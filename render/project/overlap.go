@@ -108,11 +108,25 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 	}
 	r.Overlapping = slices.Compact(slices.Sorted(slices.Values(r.Overlapping)))
 
-	programs = slices.DeleteFunc(programs, func(p why.Rendering) bool { return r.findRole(p.Target).isPartial() })
-	if len(programs) == 0 {
-		return [][]why.Rendering{nil}
+	// What is not deployed must not satisfy the references of what is.
+	var deployable, others []why.Rendering
+	for _, p := range programs {
+		if role := r.findRole(p.Target); role == Deployable {
+			deployable = append(deployable, p)
+		} else if !role.isPartial() {
+			others = append(others, p)
+		}
 	}
 
+	sets = slices.Concat(overlapping.divide(deployable), overlapping.divide(others))
+	if len(sets) == 0 {
+		return [][]why.Rendering{nil}
+	}
+	return sets
+}
+
+// divide returns maximal sets without overlaps.
+func (o overlaps) divide(programs []why.Rendering) (sets [][]why.Rendering) {
 	covered := map[string]bool{}
 	for slices.ContainsFunc(programs, func(p why.Rendering) bool { return !covered[p.Target.Unit] }) {
 		chosen, excluded := map[string]bool{}, map[string]bool{}
@@ -120,7 +134,7 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 			for _, p := range programs {
 				if unit := p.Target.Unit; covered[unit] == reuse && !excluded[unit] {
 					chosen[unit], covered[unit] = true, true
-					for other := range overlapping[unit] {
+					for other := range o[unit] {
 						excluded[other] = true
 					}
 				}
@@ -178,7 +192,7 @@ func (r *Result) split(separate, unreferenced []string) map[Part]*render.Bundle 
 		parts[Part{Environment: e.Spec.Name}] = e.Bundle
 		programs[Part{Environment: e.Spec.Name}] = nil
 	}
-	if len(separate)+len(unreferenced) == 0 {
+	if len(separate)+len(unreferenced) == 0 && len(parts) == len(r.Environments) {
 		return parts
 	}
 	for _, p := range r.Programs {

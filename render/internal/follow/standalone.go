@@ -46,7 +46,10 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		u.bundle, _, err = f.renderTarget(ctx, u.target)
 		return err
 	}
-	if !f.isDeployed {
+
+	isDiscovered := f.Replace && !f.Declared[u.target.Unit]
+	needsDownload := len(problems) > 0 && problems[0].Code == codeNeedsDownload
+	if !f.isDeployed && !(isDiscovered && needsDownload) {
 		return nil
 	}
 

@@ -67,6 +67,7 @@ func (c *comparison) selectBuilds() {
 		}
 	}
 
+	c.dropSkipped()
 	c.dropInvalid()
 }
 

@@ -3,9 +3,11 @@ package compare
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/git"
@@ -95,3 +97,11 @@ func hasSameContent(base, head *side, name string) bool {
 
 // readFile reads nothing outside of the repository.
 func (s *side) readFile(name string) ([]byte, error) { return s.boundary.ReadSource(s.resolve(name)) }
+
+// hasRemoved reports whether a file is gone, or has nothing left but comments.
+func (s *side) hasRemoved(name string) bool {
+	data, err := s.readFile(name)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && !contentLine.Match(data)
+}
+
+var contentLine = regexp.MustCompile(`(?m)^[\s-]*[^#\s-]`)

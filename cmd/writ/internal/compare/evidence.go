@@ -31,8 +31,9 @@ type evidence struct {
 	// userDir is the reviewed directory as the user has named it, and scope the file or
 	// directory in it whose changes need evidence.
 	userDir, scope string
-	// read has the files of the compared programs, and settings what Writ reads itself.
-	read, settings map[string]bool
+	// read and wasRead have the files of the compared programs in the head and in the base,
+	// and settings what Writ reads itself.
+	read, wasRead, settings map[string]bool
 	// gaps has reasons that hold even if a file is read, and doubts those that hold otherwise.
 	gaps, doubts map[string]string
 	// realPaths caches findRealPath.
@@ -44,7 +45,7 @@ func newEvidence(base, head *side, reviewed string) *evidence {
 	file, _ := lang.SplitEntry(strings.TrimSuffix(entry, "..."))
 	return &evidence{
 		base: base, head: head, userDir: filepath.ToSlash(dir), scope: path.Clean(file),
-		read: map[string]bool{}, settings: map[string]bool{},
+		read: map[string]bool{}, wasRead: map[string]bool{}, settings: map[string]bool{},
 		gaps: map[string]string{}, doubts: map[string]string{}, realPaths: map[string]string{},
 	}
 }
@@ -92,8 +93,10 @@ func (e *evidence) addMember(m *member, compared []project.Build, others map[bui
 				e.doubts[name] = reasonDefaults
 			case varies:
 				e.doubts[name] = reasonVarying
-			default:
+			case m.side == e.head:
 				e.read[name] = true
+			default:
+				e.wasRead[name] = true
 			}
 		}
 	}
@@ -191,7 +194,7 @@ func (e *evidence) findReason(name string) string {
 	switch {
 	case e.gaps[name] != "":
 		return e.gaps[name]
-	case e.read[name]:
+	case e.read[name], e.wasRead[name] && e.head.hasRemoved(name):
 		return lookUpAbove(e.gaps, name)
 	case e.doubts[name] != "":
 		return e.doubts[name]
