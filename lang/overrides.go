@@ -63,6 +63,25 @@ type Overrides struct {
 	Parameters    []Parameter `json:"parameters,omitempty"`
 	// IgnoreMissingValues skips the ArchiveValues that do not exist.
 	IgnoreMissingValues bool `json:"ignoreMissingValues,omitempty"`
+	// Release, unless nil, says how Flux packages and installs the chart.
+	Release *FluxRelease `json:"release,omitempty"`
+
+	// Unavailable are the paths that the controller fills from other repositories.
+	Unavailable []string `json:"unavailable,omitempty"`
+}
+
+// FluxRelease is what Flux does differently from helm template.
+type FluxRelease struct {
+	// VersionMetadata, unless empty, replaces what follows "+" in the chart's version.
+	VersionMetadata string `json:"versionMetadata,omitempty"`
+	// ReplacesDefaults makes the merged values files the chart's values.yaml.
+	ReplacesDefaults bool `json:"replacesDefaults,omitempty"`
+	// Excluded are the files of the chart that the source's artifact lacks.
+	Excluded []string `json:"excluded,omitempty"`
+	// DisabledHooks are the events whose hooks do not run, such as pre-install.
+	DisabledHooks []string `json:"disabledHooks,omitempty"`
+	// ExemptsHooks keeps hooks from the post-renderers.
+	ExemptsHooks bool `json:"exemptsHooks,omitempty"`
 }
 
 // Variables are those of Flux's post-build substitution.
@@ -71,6 +90,16 @@ type Variables struct {
 	// Missing names the sources of variables that are not in the repository. If there
 	// is one, a variable without a value is unknown rather than undefined.
 	Missing []string `json:"missing,omitempty"`
+	// Definitions are the variables that get a warning if the build does not use them.
+	Definitions []VariableDefinition `json:"definitions,omitempty"`
+}
+
+// VariableDefinition is the place that sets a variable.
+type VariableDefinition struct {
+	Name string        `json:"name"`
+	Pos  diag.Position `json:"pos"`
+	// MayBeUnused limits the warning to a name that resembles an unset variable.
+	MayBeUnused bool `json:"mayBeUnused,omitempty"`
 }
 
 // Parameter is one chart value, in the syntax of helm's --set.

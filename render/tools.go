@@ -101,9 +101,12 @@ func listBuiltInAPIs(version string) []string {
 // that they use to result.
 func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (values []lang.Value, _ error) {
 	o := Options{FS: p.FS, Offers: p.Given(), Settings: p.Settings, Still: p.Still, Shared: p.Shared, Stack: p.Stack, Trace: p.Trace}
-	o.Settings.Helm, o.Settings.Language, o.Settings.Overrides = lang.HelmSettings{}, "", nil
+	o.Settings.Helm = lang.HelmSettings{}
 	for _, o.Entry = range p.Settings.Helm.Values {
-		if p.Settings.Overrides != nil { // a controller hands the file to Helm, whatever its name
+		o.Settings.Language = ""
+		o.Settings.Overrides = nil
+		// A controller hands the file to Helm, whatever its name.
+		if p.Settings.Overrides != nil || path.Ext(o.Entry) == ".yaml" || path.Ext(o.Entry) == ".yml" {
 			o.Settings.Language = string(YAML)
 			o.Settings.Overrides = &lang.Overrides{Files: []string{o.Entry}, AreValues: true}
 		}

@@ -36,27 +36,20 @@ type chartFiles struct {
 	defaults []byte
 }
 
-func (f *chartFiles) copyTree(name string) error {
-	if info, err := f.reader.Stat(name); err != nil || !info.IsDir() {
+// copyOwnFiles copies the chart's archive or directory.
+func (f *chartFiles) copyOwnFiles() error {
+	copyOne := func(name string) error {
 		data, err := f.copyFile(f.file, name)
 		if err != nil {
 			return err
 		}
 		return f.inspectFile(name, data, 0)
 	}
-	entries, err := f.reader.ReadDir(name)
-	if err != nil {
-		return lang.Failure(diag.Position{}, name, err)
+
+	if f.file == f.chart.Path {
+		return copyOne(f.file)
 	}
-	for _, e := range entries {
-		if e.Name() == ".git" {
-			continue
-		}
-		if err := f.copyTree(path.Join(name, e.Name())); err != nil {
-			return err
-		}
-	}
-	return nil
+	return f.walkChart(f.chart.Path, copyOne)
 }
 
 var clockCall = regexp.MustCompile(`\{\{[^}]*\b(now|ago)\b`)

@@ -98,7 +98,7 @@ func readDependencies(r *lang.Reader, dir, name string) (uses []lockfile.Use) {
 		return nil
 	}
 	data, _ := r.ReadFile(name)
-	documents, _ := source.Parse(name, data)
+	documents, _, _ := source.ParseValues(name, data)
 	if len(documents) == 0 {
 		return nil
 	}
@@ -186,16 +186,17 @@ func (f *chartFiles) copyChart() error {
 	if err := lockfile.VerifyArchive(f.reader, f.chart.Path); err != nil {
 		return err
 	}
-	if err := f.copyTree(f.chart.Path); err != nil || f.file == f.chart.Path {
+	if err := f.copyOwnFiles(); err != nil || f.file == f.chart.Path {
 		return err
 	}
 	all, err := resolveDependencies(f.reader, []string{f.chart.Path}, ".")
 	problems := diag.From(err)
 	for _, d := range all {
 		if d.dir != "" {
-			err = f.reader.WalkFiles(d.dir, func(name string, data []byte) error {
-				if lang.IsAppleDouble(name) {
-					return nil
+			err = f.walkChart(d.dir, func(name string) error {
+				data, err := f.reader.ReadFile(name)
+				if err != nil {
+					return lang.Failure(d.Pos, name, err)
 				}
 				return f.injectFile(name, path.Join(d.locateCopy(), strings.TrimPrefix(name, d.dir+"/")), data)
 			})

@@ -62,6 +62,9 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	if err := files.fixKeyOrder(); err != nil {
 		return out, fmt.Errorf("copy the chart: %w", err)
 	}
+	if err := files.setVersionMetadata(); err != nil {
+		return out, fmt.Errorf("set the chart's version: %w", err)
+	}
 	zone := "UTC"
 	var runs [2][]printed
 	for i := range runs {
@@ -96,12 +99,9 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	}
 	documents, warnings := out.maskDifferences()
 	r.Warn(warnings...)
-	for _, k := range c.Overrides.Kustomizations {
-		if documents, err = postRender(ctx, r, documents, k, c.Overrides.Pos); err != nil {
-			return out, err
-		}
+	if documents, err = files.applyPostRenderers(ctx, documents, runs[0]); err != nil {
+		return out, err
 	}
-	documents = addMetadata(documents, c.Overrides.Metadata)
 	return Renderings{documents, documents}, nil
 }
 
@@ -130,7 +130,7 @@ func (f *chartFiles) prepareArguments() ([]string, error) {
 	for _, v := range s.APIVersions {
 		args = append(args, "--api-versions="+v)
 	}
-	values, err := f.listValues()
+	values, err := f.prepareValues()
 	if err != nil {
 		return nil, err
 	}
@@ -153,8 +153,9 @@ func (f *chartFiles) prepareArguments() ([]string, error) {
 	return append(args, "--", cmp.Or(s.Release, f.chartName, "release-name"), "./"+path.Join(moduleDir, f.chart.Path)), nil
 }
 
-// listValues returns the texts of all values files, in order of increasing precedence.
-func (f *chartFiles) listValues() (values [][]byte, _ error) {
+// prepareValues returns the texts of the values files, in order of increasing precedence.
+// It writes those that replace the chart's defaults into the chart instead.
+func (f *chartFiles) prepareValues() (values [][]byte, _ error) {
 	o := f.chart.Overrides
 	if o == nil {
 		return f.chart.Values, nil
@@ -167,6 +168,13 @@ func (f *chartFiles) listValues() (values [][]byte, _ error) {
 		}
 	}
 	values = append(values, f.chart.Values...)
+	if f.getRelease().ReplacesDefaults {
+		if err := f.replaceDefaults(values); err != nil {
+			return nil, err
+		}
+		values = nil
+	}
+
 	for i, v := range o.Values {
 		values = append(values, v.AppendJSON(nil))
 		if i == 0 && f.chart.prefersDefaults {

@@ -1,11 +1,7 @@
 package tool
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
-	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -64,51 +60,13 @@ var (
 func sortKeysInFile(name string, data []byte, isArchive bool) ([]byte, error) {
 	switch {
 	case isArchive || subchartPath.MatchString(name):
-		return sortKeysInArchive(data)
+		return rewriteArchive(data, func(name string, content []byte) ([]byte, error) {
+			return sortKeysInFile(name, content, false)
+		})
 	case templatePath.MatchString(name) && mayCallKeys(name, data):
 		return sortKeys(data), nil
 	}
 	return data, nil
-}
-
-// sortKeysInArchive relies on inspectArchive to have enforced the limits.
-func sortKeysInArchive(data []byte) ([]byte, error) {
-	stream, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return nil, err
-	}
-
-	var out bytes.Buffer
-	packed, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is valid
-	from, to := tar.NewReader(stream), tar.NewWriter(packed)
-	for {
-		header, err := from.Next()
-		if errors.Is(err, io.EOF) {
-			err = errors.Join(to.Close(), packed.Close())
-			return out.Bytes(), err
-		} else if err != nil {
-			return nil, err
-		}
-		if header.Typeflag != tar.TypeReg {
-			continue
-		}
-
-		content, err := io.ReadAll(from)
-		if err != nil {
-			return nil, err
-		}
-		_, name, _ := strings.Cut(header.Name, "/")
-		if content, err = sortKeysInFile(name, content, false); err != nil {
-			return nil, err
-		}
-
-		if err := to.WriteHeader(&tar.Header{Name: header.Name, Mode: 0o644, Size: int64(len(content))}); err != nil {
-			return nil, err
-		}
-		if _, err := to.Write(content); err != nil {
-			return nil, err
-		}
-	}
 }
 
 // sortKeys keeps the template's lines, so that helm's errors name the right ones. It

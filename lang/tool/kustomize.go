@@ -93,6 +93,7 @@ func (k Kustomization) Build(ctx context.Context, r *lang.Reader) ([]lang.Value,
 	if k.Overrides == nil {
 		return documents, nil
 	}
+	b.warnOfUnusedVariables(output)
 	if documents, err = substituteVariables(r, output, *k.Overrides); err != nil {
 		return nil, err
 	}
@@ -316,8 +317,12 @@ func (b *builder) copyReference(ctx context.Context, from, ref string) (dir stri
 	slashed := filepath.ToSlash(ref) // as for kustomize, a backslash is a separator only on Windows
 	name := path.Join(path.Dir(from), slashed)
 	switch {
+	case remote.MatchString(ref) && b.request.Overrides != nil: // the controller downloads it
+		return "", nil, newError(lang.CodeNotFollowed, from, fmt.Sprintf("the kustomization is not checked: it needs the remote file %q", ref), "to check it, vendor it with 'kustomize localize'")
 	case remote.MatchString(ref):
 		return "", nil, newError(codeExternal, from, fmt.Sprintf("%q is remote, and kustomizations are built offline", ref), "run 'kustomize localize "+path.Dir(from)+" DIR' in the module root, and commit the result")
+	case b.isUnavailable(name):
+		return "", nil, diag.List{describeUnavailable(diag.Position{File: from}, ref)}
 	case path.IsAbs(slashed) || filepath.VolumeName(ref) != "" || !fs.ValidPath(name):
 		problems := lang.Failure(diag.Position{File: from}, ref, lang.ErrOutside)
 		problems[0].Hint = "use a relative path, and put a writ.yaml in a directory above both to make it the module root"

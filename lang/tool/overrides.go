@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -66,6 +67,9 @@ func (b *builder) copyKustomization(ctx context.Context, file string) (text []by
 	omitted := len(b.omitted)
 	if b.isOverridden(dir) {
 		for _, fields := range o.Kustomizations {
+			if _, ok := fields.Field("buildMetadata"); ok {
+				v = v.Without("buildMetadata")
+			}
 			v = mergeKustomization(v, fields)
 		}
 	}
@@ -135,6 +139,8 @@ func (b *builder) omitUnavailable(file string, k lang.Value) lang.Value {
 			d := diag.Diagnostic{Code: lang.CodeNotFollowed, Pos: item.Pos}
 			if remote.MatchString(ref) {
 				d.Message, d.Hint = fmt.Sprintf("the remote resource %q is not checked", ref), "to check it, vendor it with 'kustomize localize'"
+			} else if ref != "" && b.isUnavailable(path.Join(path.Dir(file), ref)) {
+				d = describeUnavailable(item.Pos, ref)
 			} else if plugin := b.findPlugin(name, path.Join(path.Dir(file), ref)); plugin != "" {
 				d.Message = "the kustomize plugin " + plugin + " is not run"
 			} else {
@@ -147,6 +153,16 @@ func (b *builder) omitUnavailable(file string, k lang.Value) lang.Value {
 		k = k.With(name, list)
 	}
 	return k
+}
+
+// isUnavailable reports whether the controller takes a path from another repository.
+func (b *builder) isUnavailable(name string) bool {
+	o := b.request.Overrides
+	return o != nil && slices.ContainsFunc(o.Unavailable, func(dir string) bool { return strings.HasPrefix(name+"/", dir+"/") })
+}
+
+func describeUnavailable(pos diag.Position, ref string) diag.Diagnostic {
+	return diag.Diagnostic{Code: lang.CodeNotFollowed, Pos: pos, Message: fmt.Sprintf("%q is not checked: the source includes it from another repository", ref)}
 }
 
 // findPlugin returns the kind of the plugin that a file under a field configures, unless

@@ -33,7 +33,7 @@ func substituteVariables(r *lang.Reader, output []printed, o lang.Overrides) ([]
 	var problems diag.List
 	var unknown []string
 	for i, d := range output {
-		if !strings.Contains(d.text, "$") || d.Get("metadata", "labels", substituteKey).Text == "disabled" || d.Get("metadata", "annotations", substituteKey).Text == "disabled" {
+		if !strings.Contains(d.text, "$") || isExempt(d.Value) {
 			continue
 		}
 		text, undefined, err := expandVariables(d.text, o.Variables.Values)
