@@ -136,7 +136,7 @@ render/internal/lifecycle/gen:
 render/internal/unread: lang lang/cue lang/diag lang/yaml render
 render/internal/sops: lang lang/diag lang/yaml lang/confine
 render/internal/appset: lang lang/diag lang/yaml
-render/internal/follow: render/internal/appset cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
+render/internal/follow: lang/tool render/internal/appset cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
 render/importer/internal/adopt: cluster/reference cluster/api cluster/object lang lang/diag render render/importer/internal/source

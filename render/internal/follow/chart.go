@@ -20,6 +20,8 @@ type chart struct {
 	overrides lang.Overrides
 	// lacks names the values that are not in the repository.
 	lacks []string
+	// source is set for a chart in a Flux source of this repository.
+	source *source
 }
 
 func (r *resolution) addChart(c chart) *build {
@@ -42,6 +44,7 @@ func (r *resolution) addChart(c chart) *build {
 	}
 
 	b := r.addBuild(c.path, render.Helm, c.overrides)
+	b.source = c.source
 	c.settings.KubeVersion = cmp.Or(c.settings.KubeVersion, b.target.Settings.Helm.KubeVersion)
 	b.target.Settings.Helm, b.target.Namespace, b.lacks = c.settings, c.settings.Namespace, c.lacks
 	return b

@@ -24,7 +24,7 @@ const (
 	argoGroup      = "argoproj.io"
 )
 
-// kind is that of an entry point.
+// kind is that of an entry point, or of a source.
 type kind struct{ group, name string }
 
 var (
@@ -90,6 +90,8 @@ type resolution struct {
 	// and the rest of the resolution is void.
 	force, isWaiting bool
 	missed           []object.Key
+	// references are the objects that it needs.
+	references []reference
 
 	builds []*build
 	// hasSkipped means that something was not followed.
@@ -156,6 +158,7 @@ func (r *resolution) lookUp(key object.Key) (render.Document, bool) {
 
 // find looks up the object of the tree that ref names, and waits for it.
 func (r *resolution) find(key object.Key, ref lang.Value) (render.Document, bool) {
+	r.references = append(r.references, reference{key, ref})
 	d, ok := r.lookUp(key)
 	if !ok {
 		r.isWaiting = !r.force

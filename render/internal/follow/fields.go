@@ -13,6 +13,17 @@ import (
 var specFields = map[kind]fieldTable{
 	application:    applicationFields,
 	applicationSet: applicationSetFields,
+
+	kustomization:     kustomizationFields,
+	helmRelease:       helmReleaseFields,
+	fluxInstance:      fluxInstanceFields,
+	gitRepository:     gitRepositoryFields,
+	ociRepository:     ociRepositoryFields,
+	bucket:            bucketFields,
+	helmRepository:    helmRepositoryFields,
+	helmChart:         helmChartFields,
+	externalArtifact:  externalArtifactFields,
+	artifactGenerator: artifactGeneratorFields,
 }
 
 // fieldTable says how each field of an object, or of the items of a list, is treated.

@@ -102,6 +102,7 @@ type follower struct {
 	readLock func() (*lockfile.File, error)
 	origin   origin
 	ignores  ignoreFiles
+	links    sync.Map // caches isLink
 }
 
 // Run follows the entry points of units, which are of one environment.
@@ -158,13 +159,15 @@ func (f *follower) renderTarget(ctx context.Context, t render.Target) (*render.B
 
 func (f *follower) collectResult() *Result {
 	r := &Result{Replaced: map[string]bool{}, Relaxed: map[string]render.Target{}}
-	deploysMost := f.deploysMostUnits()
+	// Without a root, the units that are replaced are only the charts of HelmReleases.
+	deploysMost := f.deploysMostUnits() && slices.ContainsFunc(f.units, f.isRoot)
 	for _, u := range f.units {
 		f.collectUnit(r, u, deploysMost)
 	}
 
 	r.Warnings = append(r.Warnings, f.findExcludedManifests()...)
 	dropSharedPatchWarnings(r.Builds)
+	dropSharedVariableWarnings(r.Attempts)
 	slices.Sort(r.Read)
 	r.Read = slices.Compact(r.Read)
 	r.Errors, r.Warnings = deduplicate(r.Errors), deduplicate(r.Warnings)
@@ -174,7 +177,7 @@ func (f *follower) collectResult() *Result {
 func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 	name := u.target.Unit
 	isOff := u.isFollowed && f.isSwitchedOff(u)
-	isRoot := u.isFollowed && u.tree.namesPaths() && !isOff
+	isRoot := f.isRoot(u)
 	isIgnored := !isRoot && f.isIgnoredUnit(u)
 
 	switch {
@@ -231,7 +234,8 @@ func (r *Result) addTree(t *tree) (units []string) {
 	}
 	r.HasEntryPoints = r.HasEntryPoints || len(t.entries) > 0
 	problems, warnings := t.checkOrder()
-	r.Errors, r.Warnings = slices.Concat(r.Errors, t.errors, problems), slices.Concat(r.Warnings, t.warnings, warnings)
+	r.Errors, r.Warnings = slices.Concat(r.Errors, t.errors, problems), slices.Concat(r.Warnings, t.checkReferences(slices.Concat(t.warnings, warnings), problems))
+	r.Warnings = slices.Concat(r.Warnings, t.findUnsubstituted(), t.checkHealthChecks())
 	r.Accounted = slices.AppendSeq(append(r.Accounted, t.accounted...), maps.Keys(t.excluded))
 	r.Read = append(r.Read, t.read...)
 	r.Charts = append(r.Charts, t.charts...)

@@ -2,12 +2,10 @@ package follow
 
 import (
 	"cmp"
-	"path"
+	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/lockfile"
 )
 
 // maxReleaseName is Helm's limit. Flux shortens longer names.
@@ -16,6 +14,10 @@ const maxReleaseName = 53
 // resolveHelmRelease follows a HelmRelease of Flux.
 func (r *resolution) resolveHelmRelease() {
 	c := chart{settings: lang.HelmSettings{Release: r.spec.Get("releaseName").Text, Namespace: r.namespace()}}
+	c.overrides.Release = &lang.FluxRelease{
+		DisabledHooks: listDisabledHooks(r.spec),
+		ExemptsHooks:  r.spec.Get("postRenderStrategy").Text == "nohooks",
+	}
 	if !r.findReleaseChart(&c) {
 		return
 	}
@@ -28,14 +30,9 @@ func (r *resolution) resolveHelmRelease() {
 	}
 	install := r.spec.Get("install")
 	c.settings.Release = name
-	c.settings.SkipCRDs = install.Get("crds").Text == "Skip" || isTrue(install.Get("skipCRDs"))
-	c.settings.SkipSchemaValidation = isTrue(install.Get("disableSchemaValidation"))
-	for _, ref := range r.spec.Get("valuesFrom").Items {
-		r.readValuesReference(&c, ref)
-	}
-	if values := r.spec.Get("values"); values.Kind == lang.Object {
-		c.overrides.Values = append(c.overrides.Values, values)
-	}
+	c.settings.SkipCRDs = r.skipsCRDs()
+	c.settings.SkipSchemaValidation = isTrue(install.Get("disableSchemaValidation")) || isTrue(r.spec.Get("upgrade", "disableSchemaValidation"))
+	r.readReleaseValues(&c)
 	for _, renderer := range r.spec.Get("postRenderers").Items {
 		if fields := readPatches(renderer.Get("kustomize")); len(fields.Fields) > 0 {
 			c.overrides.Kustomizations = append(c.overrides.Kustomizations, fields)
@@ -45,59 +42,22 @@ func (r *resolution) resolveHelmRelease() {
 	r.addChart(c)
 }
 
-// findReleaseChart sets the path and the values files of a chart.
-func (r *resolution) findReleaseChart(c *chart) (ok bool) {
-	spec, ref, namespace := r.spec.Get("chart", "spec"), r.spec.Get("chartRef"), r.namespace()
-	switch kind := ref.Get("kind").Text; kind {
-	case "":
-	case "ExternalArtifact":
-		s, ok := r.findSource(ref, namespace)
-		if ok {
-			c.path, ok = r.findIn(s, lang.Value{Pos: ref.Pos})
-		}
-		return ok
-	default:
-		if spec, namespace, ok = r.findChartSource(ref, namespace); !ok {
-			return false
-		}
-		if kind == "OCIRepository" {
-			repository, name := path.Split(strings.TrimRight(spec.Get("url").Text, "/"))
-			at := spec.Get("ref")
-			return r.findDownload(c, lockfile.Request{Repository: repository, Name: name, Constraint: cmp.Or(at.Get("digest").Text, at.Get("semver").Text, at.Get("tag").Text, "latest")}, ref)
-		}
-	}
-	ref = spec.Get("sourceRef")
-	files := spec.Get("valuesFiles").Items
-	if file := spec.Get("valuesFile"); file.Text != "" {
-		files = append([]lang.Value{file}, files...)
-	}
-	c.overrides.IgnoreMissingValues = isTrue(spec.Get("ignoreMissingValuesFiles"))
-	if ref.Get("kind").Text == "HelmRepository" {
-		repository, _, ok := r.findChartSource(ref, namespace)
-		c.overrides.ArchiveValues = listTexts(newList(files...))
-		return ok && r.findDownload(c, lockfile.Request{Repository: repository.Get("url").Text, Name: spec.Get("chart").Text, Constraint: spec.Get("version").Text}, spec.Get("chart"))
-	}
-	s, ok := r.findSource(ref, namespace)
-	if ok {
-		c.path, ok = r.findIn(s, spec.Get("chart"))
-	}
-	for _, file := range files {
-		if ok {
-			name, _ := s.layout.mapPath(file.Text) // one outside is reported as missing
-			r.addValuesFile(c, path.Join(s.top, name), file)
-		}
-	}
-	return ok
+// skipsCRDs reports whether neither an install nor an upgrade creates the chart's CRDs.
+func (r *resolution) skipsCRDs() bool {
+	install := r.spec.Get("install")
+	hasOldSwitch := isTrue(install.Get("skipCRDs")) && r.doc.Object.APIVersion() == helmGroup+"/v2beta1"
+	isCreatedLater := strings.HasPrefix(r.spec.Get("upgrade", "crds").Text, "Create")
+	return (install.Get("crds").Text == "Skip" || hasOldSwitch) && !isCreatedLater
 }
 
-// findChartSource returns the spec and the namespace of a Flux source.
-func (r *resolution) findChartSource(ref lang.Value, namespace string) (lang.Value, string, bool) {
-	key := object.Key{Group: sourceGroup, Kind: ref.Get("kind").Text, Namespace: cmp.Or(ref.Get("namespace").Text, namespace), Name: ref.Get("name").Text}
-	d, ok := r.find(key, ref)
-	if !ok {
-		r.skip(ref, "its source "+key.String()+" is not in the repository", "")
+func listDisabledHooks(spec lang.Value) (events []string) {
+	for action, event := range map[string]string{"install": "install", "upgrade": "upgrade", "rollback": "rollback", "uninstall": "delete"} {
+		if isTrue(spec.Get(action, "disableHooks")) {
+			events = append(events, "pre-"+event, "post-"+event)
+		}
 	}
-	return d.Origin.Value().Get("spec"), key.Namespace, ok
+	slices.Sort(events)
+	return events
 }
 
 // readValuesReference adds an item of valuesFrom.

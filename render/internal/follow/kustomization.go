@@ -23,6 +23,12 @@ func (r *resolution) resolveKustomization() {
 	if !ok || r.isWaiting {
 		return
 	}
+	for _, c := range r.spec.Get("components").Items {
+		if strings.Contains(c.Text, "://") {
+			r.fail(c, "Flux refuses the remote component "+c.Text, "list it in a kustomization file, or vendor it")
+		}
+	}
+
 	fields := readPatches(r.spec)
 	for from, to := range map[string]string{"targetNamespace": "namespace", "namePrefix": "namePrefix", "nameSuffix": "nameSuffix", "buildMetadata": "buildMetadata"} {
 		if v := r.spec.Get(from); v.Text != "" || len(v.Items) > 0 {
@@ -69,6 +75,12 @@ func (r *resolution) addKustomization(s *source, dir string, o lang.Overrides) {
 	if o.Generate && len(o.Files) == 0 {
 		r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, r.spec.Get("path").Pos, "deploys nothing: its source "+s.name+" has no manifest in "+dir, "check the path, and what the source ignores"))
 	}
+	if o.Generate {
+		r.warnOfUnavailable(s, dir, r.spec.Get("path"))
+	}
+
+	o.Unavailable = s.unavailable
+	r.read = append(r.read, s.read...)
 	r.addBuild(dir, render.Kustomize, o).source = s
 }
 
@@ -146,11 +158,13 @@ func (r *resolution) readVariables() *lang.Variables {
 			add(maskSecret("", data))
 		} else if ok {
 			add(data)
+			r.defineVariables(v, data, true)
 		} else {
 			v.Missing = append(v.Missing, name)
 		}
 	}
 	add(postBuild.Get("substitute"))
+	r.defineVariables(v, postBuild.Get("substitute"), false)
 	if len(v.Values)+len(v.Missing) == 0 && postBuild.Get("substituteStrategy").Text != "Always" {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
@@ -46,7 +45,7 @@ func (r *resolution) failIfMisnamed(want object.Key, ref lang.Value) {
 func (b *build) findMissingNamespace() diag.List {
 	for _, d := range b.bundle.Documents {
 		k, _ := schema.Lookup(d.Object.APIVersion(), d.Object.Kind())
-		isNamespaced := k.Namespaced || strings.HasSuffix(d.Object.Group(), ".toolkit.fluxcd.io")
+		isNamespaced := k.Namespaced || isFluxGroup(d.Object.Group())
 		if b.entry.kind == kustomization && isNamespaced && d.Origin.Value().Get("metadata", "namespace").Text == "" {
 			problem := b.entry.describe(render.CodeNoNamespace, diag.Position{}, "builds "+d.Object.Kind()+" "+d.Object.Name()+" without a namespace, which Flux refuses", "set spec.targetNamespace, or a namespace in the kustomization or the object")
 			problem.Notes = []diag.Note{{Pos: d.Origin.Pos, Text: "the object"}}

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io/fs"
@@ -9,15 +8,11 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/fluxcd/pkg/sourceignore"
-	"github.com/fluxcd/pkg/sourceignore/gitignore"
 	"github.com/gobwas/glob"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // source is what a Flux source shows of a Git repository.
@@ -35,6 +30,13 @@ type source struct {
 	// has everything.
 	layout layout
 	copies []copyRule
+	// sparse, unless empty, has the only directories of the repository that are checked out.
+	sparse []string
+	// submodules are the directories of the module that stay empty, and unavailable the
+	// paths that are filled from repositories which Writ cannot read.
+	submodules, unavailable []string
+	// read has the files that have decided so far what the artifact contains.
+	read []string
 }
 
 // layout says that the directory from, below the top of a source, is the directory to of
@@ -64,6 +66,10 @@ type copyRule struct {
 	exclude []glob.Glob
 }
 
+func (c copyRule) matches(name string) bool {
+	return c.from.Match(name) && !slices.ContainsFunc(c.exclude, func(g glob.Glob) bool { return g.Match(name) })
+}
+
 // findSource resolves a sourceRef, or reports why it cannot be followed.
 func (r *resolution) findSource(ref lang.Value, namespace string) (*source, bool) {
 	key := object.Key{Group: sourceGroup, Kind: ref.Get("kind").Text, Namespace: cmp.Or(ref.Get("namespace").Text, namespace), Name: ref.Get("name").Text}
@@ -75,8 +81,11 @@ func (r *resolution) findSource(ref lang.Value, namespace string) (*source, bool
 		return nil, false
 	case key.Kind == "ExternalArtifact":
 		return r.findArtifact(key, ref)
-	case key.Name == bootstrapName && (!isDefined || key.Kind != "GitRepository"):
+	case r.isBootstrapSource(key) && (!isDefined || key.Kind != "GitRepository"):
 		s.isPublished = key.Kind != "GitRepository"
+		if s.isPublished {
+			s.ignore = r.tree.objects[key].Origin.Value().Get("spec", "ignore").Text
+		}
 		return s, true
 	}
 	d, ok := r.find(key, ref)
@@ -92,6 +101,7 @@ func (r *resolution) findSource(ref lang.Value, namespace string) (*source, bool
 		s.pin = cmp.Or(at.Get("commit").Text, at.Get("semver").Text, at.Get("tag").Text)
 		if name := at.Get("name").Text; strings.HasPrefix(name, "refs/heads/") {
 			s.branch = nameBranch(name)
+			s.pin = at.Get("commit").Text // the name takes precedence over tags
 		} else {
 			s.pin = cmp.Or(s.pin, name)
 		}
@@ -100,9 +110,23 @@ func (r *resolution) findSource(ref lang.Value, namespace string) (*source, bool
 		} else {
 			s.url = spec.Get("url").Text
 		}
+		r.reportFields(gitRepository, spec)
+		r.readCheckout(s, spec)
 		return s, true
 	}
 	return nil, false
+}
+
+// isBootstrapSource reports whether flux bootstrap or a FluxInstance creates a source.
+func (r *resolution) isBootstrapSource(key object.Key) bool {
+	if key.Name == bootstrapName {
+		return true
+	}
+
+	// The operator accepts only this name.
+	instance := r.tree.objects[object.Key{Group: operatorGroup, Kind: fluxInstance.name, Namespace: key.Namespace, Name: "flux"}]
+	sync := instance.Origin.Value().Get("spec", "sync")
+	return key.Kind != "" && sync.Get("kind").Text == key.Kind && cmp.Or(sync.Get("name").Text, key.Namespace) == key.Name
 }
 
 // findArtifact resolves an ExternalArtifact through the ArtifactGenerator that makes it.
@@ -115,6 +139,7 @@ func (r *resolution) findArtifact(key object.Key, ref lang.Value) (*source, bool
 		spec := r.tree.objects[k].Origin.Value().Get("spec")
 		for _, artifact := range spec.Get("artifacts").Items {
 			if artifact.Get("name").Text == key.Name {
+				r.reportFields(artifactGenerator, spec)
 				return r.readArtifact(key, spec.Get("sources"), artifact)
 			}
 		}
@@ -179,7 +204,7 @@ func (r *resolution) findIn(s *source, at lang.Value) (string, bool) {
 		return "", false
 	}
 	if !s.isPublished {
-		return r.findPath(s.revision, name, at)
+		return r.findInCheckout(s, name, at)
 	}
 	// The artifact most likely holds the entry point too.
 	s.top = "."
@@ -191,69 +216,6 @@ func (r *resolution) findIn(s *source, at lang.Value) (string, bool) {
 	}
 	r.skip(at, "its source "+s.name+" is an artifact, and no directory above it has "+name, "")
 	return "", false
-}
-
-// has reports whether the source shows a file of the module.
-func (s *source) has(name string) bool {
-	full := path.Join(s.follower.Prefix, name)
-	isCopied := slices.ContainsFunc(s.copies, func(c copyRule) bool {
-		below, _ := cutDir(full, cleanPath(s.top))
-		return c.from.Match(below) && !slices.ContainsFunc(c.exclude, func(g glob.Glob) bool { return g.Match(below) })
-	})
-	if len(s.copies) > 0 && !isCopied {
-		return false
-	}
-	patterns := s.follower.ignores.load(s.follower, path.Dir(name))
-	if s.ignore != "" {
-		patterns = slices.Concat(patterns, sourceignore.ReadPatterns(strings.NewReader(s.ignore), nil))
-	}
-	matcher := sourceignore.NewMatcher(slices.Concat(sourceignore.VCSPatterns(nil), patterns))
-	if len(patterns) == 0 {
-		matcher = sourceignore.NewDefaultMatcher(nil, nil)
-	}
-	return !matcher.Match(strings.Split(full, "/"), false)
-}
-
-// findExcluded reports a file that a kustomization needs and its source leaves out.
-func (s *source) findExcluded(b *build) diag.List {
-	if s == nil {
-		return nil
-	}
-	for _, r := range b.bundle.Reads {
-		// The files of the entry point and its parents are read only for positions.
-		isWritten := false
-		for e := b.entry; e != nil && !isWritten; e = e.parent {
-			for _, v := range e.spec.All() {
-				isWritten = isWritten || v.Pos.File == r.File
-			}
-		}
-		if r.SHA256 != "" && r.File == r.Path() && !lang.IsLibrary(r.File) && !isWritten && !s.has(r.File) {
-			return diag.List{b.entry.describe(Code, b.entry.spec.Get("sourceRef").Pos, "needs "+r.File+", which its source "+s.name+" leaves out",
-				"include it in "+sourceignore.IgnoreFile+", in the source's spec.ignore or in the artifact's copy rules")}
-		}
-	}
-	return nil
-}
-
-// ignoreFiles caches the patterns of the .sourceignore files in and above a directory.
-type ignoreFiles struct{ byDir sync.Map }
-
-func (x *ignoreFiles) load(f *follower, dir string) (patterns []gitignore.Pattern) {
-	if cached, ok := x.byDir.Load(dir); ok {
-		return cached.([]gitignore.Pattern)
-	}
-	if dir != "." {
-		patterns = x.load(f, path.Dir(dir))
-	}
-	if data, err := lang.ReadSource(f.FS, path.Join(dir, sourceignore.IgnoreFile)); err == nil {
-		var domain []string
-		if full := path.Join(f.Prefix, dir); full != "." {
-			domain = strings.Split(full, "/")
-		}
-		patterns = slices.Concat(patterns, sourceignore.ReadPatterns(bytes.NewReader(data), domain))
-	}
-	x.byDir.Store(dir, patterns)
-	return patterns
 }
 
 // listResources returns what Flux lists in the kustomization that it generates for a
@@ -275,8 +237,8 @@ func (s *source) listResources(dir string) (names, excluded []string, err error)
 				names = append(names, name)
 			}
 			return fs.SkipDir
-		case !d.Type().IsRegular() || ext != ".yaml" && ext != ".yml":
-		case s.has(name):
+		case ext != ".yaml" && ext != ".yml":
+		case d.Type().IsRegular() && s.has(name):
 			names = append(names, name)
 		case len(s.copies) == 0: // the other artifacts have the rest
 			excluded = append(excluded, name)

@@ -46,6 +46,8 @@ type tree struct {
 	// apis caches listAPIs for a number of objects.
 	apis   []string
 	apisOf int
+	// hasDigestTracking caches tracksDigests.
+	hasDigestTracking *bool
 	findings
 }
 

@@ -187,11 +187,21 @@ func (f *follower) findNearby(u *unit, key object.Key) (found render.Document, o
 			continue
 		}
 		d, has := other.tree.objects[key]
+		if has && key.Kind == "ConfigMap" && u.tree.isUnlisted(other, d) {
+			continue // its values would hide the effect of removing it from a kustomization
+		}
 		if n := countCommonDirs(u.entry, other.entry); has && n > nearest && !u.tree.conflictsWith(other.tree) {
 			found, nearest = d, n
 		}
 	}
 	return found, nearest >= 0
+}
+
+// isUnlisted reports whether a document of another unit lies in a kustomization of the
+// tree that does not list it.
+func (t *tree) isUnlisted(other *unit, d render.Document) bool {
+	isDeployed := t.isRoot(other) || t.Declared[other.target.Unit]
+	return !isDeployed && slices.Contains(t.listKustomizedFiles(), d.Origin.Pos.File)
 }
 
 func countCommonDirs(a, b string) (n int) {
