@@ -258,6 +258,9 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		if c.By != nil {
 			by = "  set by " + ownerText(*c.By)
 		}
+		if flag := display.FindFlag(o.baseObject(), c.Change); flag != "" {
+			out.line("", "      after %s:", flag)
+		}
 		out.printChange("", "      ", c.Change, at(c.Pos)+by)
 	}
 	if len(o.Lost) > 0 {

@@ -68,11 +68,12 @@ func (o lenientObject) excuses(d diag.Diagnostic) bool {
 }
 
 // softenFindings turns the errors of bases and unused programs into warnings, and drops
-// the dangling references of all that is not deployed.
+// the missing fields and objects that a user of them may supply.
 func (r *Result) softenFindings(e Environment, report *check.Report) {
 	lenient := r.listLenientObjects(e)
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return !r.isDeployable(e) && f.Code == check.CodeReference
+		isIncomplete := f.Code == api.CodeRequired && lenient[f.Object].excuses(f.Diagnostic)
+		return isIncomplete || !r.isDeployable(e) && f.Code == check.CodeReference
 	})
 
 	for i := range report.Findings {
@@ -96,7 +97,9 @@ func (r *Result) softenErrors(e Environment, problems diag.List) (errs, warnings
 	for _, d := range problems {
 		o := lenient[d.Object]
 		if o.excuses(d) && !strings.HasPrefix(strings.ToLower(d.Object), "secr") && o.object.Group() != api.Group {
-			warnings = append(warnings, o.role.soften(d))
+			if d.Code != api.CodeRequired {
+				warnings = append(warnings, o.role.soften(d))
+			}
 		} else {
 			errs = append(errs, d)
 		}

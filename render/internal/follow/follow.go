@@ -193,6 +193,7 @@ func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 	}
 
 	earlierErrors := len(r.Errors)
+	earlierWarnings := len(r.Warnings)
 	var units []string
 	if u.isFollowed && !isIgnored {
 		units = r.addTree(u.tree)
@@ -213,7 +214,7 @@ func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 	}
 	if !f.Declared[name] && (isOff || deploysMost && f.mayBeUnused(u)) {
 		r.Unused = append(r.Unused, units...)
-		r.softenErrors(earlierErrors)
+		r.softenFindings(earlierErrors, earlierWarnings)
 	}
 }
 

@@ -43,6 +43,8 @@ type tree struct {
 	covered, skipped map[string]bool
 	// excluded has the entry point that leaves out each of some files.
 	excluded map[string]*entry
+	// commented caches listCommentedPaths, once the tree is built.
+	commented map[string]bool
 	// apis caches listAPIs for a number of objects.
 	apis   []string
 	apisOf int

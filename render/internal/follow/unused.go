@@ -1,37 +1,87 @@
 package follow
 
 import (
+	"maps"
 	"path"
+	"regexp"
 	"slices"
+	"strings"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/unread"
 )
 
 // UnusedNote is added to an error that is reported as a warning.
 const UnusedNote = "only a warning: no entry point deploys this"
 
-// isSwitchedOff reports whether a unit lies right below a kustomization that another root
-// deploys, and that does not list it. Its entry points then reach no cluster.
+// isSwitchedOff reports whether the kustomizations of another root leave a unit out: one
+// has it in a comment, one right above it does not list it, or they pick others from its
+// directory of bases. Its entry points then reach no cluster.
 func (f *follower) isSwitchedOff(u *unit) bool {
-	const maxLevels = 2
+	if !f.Replace || f.Declared[u.target.Unit] || u.tree.replacesRoot {
+		return false
+	}
 
-	dir := u.entry
-	for range maxLevels {
-		if dir = path.Dir(dir); dir == "." || !f.Replace {
+	above := f.findKustomizationAbove(u)
+	bases, _, isBase := strings.Cut("/"+u.entry, "/base/")
+	bases = strings.TrimPrefix(bases+"/base", "/")
+
+	return slices.ContainsFunc(f.units, func(other *unit) bool {
+		if other == u || !other.isFollowed || !other.tree.namesPaths() {
 			return false
 		}
 
-		file := findKustomizationFile(f.FS, dir)
-		if file == "" {
+		isUnlisted := above != "" && other.tree.covered[above] && !u.tree.covered[above]
+		isUnpicked := isBase && !isWithin(bases, other.entry) && other.tree.hasEntryIn(bases)
+		commented := other.tree.listCommentedPaths()
+		isCommented := commented[u.entry] || slices.ContainsFunc(f.listFiles(u), func(name string) bool { return commented[name] })
+		return isUnlisted || isUnpicked || isCommented
+	})
+}
+
+// findKustomizationAbove looks two levels up, but not at the top of the module.
+func (f *follower) findKustomizationAbove(u *unit) string {
+	for _, dir := range []string{path.Dir(u.entry), path.Dir(path.Dir(u.entry))} {
+		if file := findKustomizationFile(f.FS, dir); file != "" && dir != "." {
+			return file
+		}
+	}
+	return ""
+}
+
+func (t *tree) hasEntryIn(dir string) bool {
+	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.kind != helmRelease && isWithin(dir, e.doc.Origin.Pos.File) })
+}
+
+var commentedItem = regexp.MustCompile(`(?m)^[ \t]*#[ \t#]*- +([\w./-]+)`)
+
+// listCommentedPaths returns the list items that the tree's kustomizations comment out.
+func (t *tree) listCommentedPaths() map[string]bool {
+	if t.commented != nil {
+		return t.commented
+	}
+
+	files := slices.Collect(maps.Keys(t.covered))
+	if t.root.bundle != nil {
+		for _, r := range t.root.bundle.Reads {
+			files = append(files, r.File)
+		}
+	}
+
+	t.commented = map[string]bool{}
+	for _, name := range files {
+		if !unread.IsKustomizationName(path.Base(name)) {
 			continue
 		}
-		return !u.tree.covered[file] && slices.ContainsFunc(f.units, func(other *unit) bool {
-			return other.isFollowed && other.tree.namesPaths() && other.tree.covered[file]
-		})
+		data, _ := lang.ReadSource(t.FS, name) // then it has no comments
+		for _, m := range commentedItem.FindAllSubmatch(lang.DecodeText(data), -1) {
+			t.commented[path.Join(path.Dir(name), string(m[1]))] = true
+		}
 	}
-	return false
+	return t.commented
 }
 
 // deploysMostUnits reports whether the entry points describe the repository, so that the
@@ -59,11 +109,15 @@ func (f *follower) mayBeUnused(u *unit) bool {
 	return !slices.ContainsFunc(outline.Files, func(name string) bool { return MayNamePaths(f.FS, name) })
 }
 
-// softenErrors turns the errors from an index on into warnings.
-func (r *Result) softenErrors(from int) {
-	for _, d := range r.Errors[from:] {
+// softenFindings turns the errors of an unused unit into warnings, and drops its warnings
+// about what the cluster would have to supply. They start at the given indexes.
+func (r *Result) softenFindings(firstError, firstWarning int) {
+	kept := slices.DeleteFunc(r.Warnings[firstWarning:], func(d diag.Diagnostic) bool { return d.Code == lang.CodeNotFollowed })
+	r.Warnings = r.Warnings[:firstWarning+len(kept)]
+
+	for _, d := range r.Errors[firstError:] {
 		d.Notes = append(slices.Clip(d.Notes), diag.Note{Text: UnusedNote})
 		r.Warnings = append(r.Warnings, d)
 	}
-	r.Errors = r.Errors[:from]
+	r.Errors = r.Errors[:firstError]
 }
