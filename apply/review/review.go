@@ -258,20 +258,23 @@ func (c *comparison) environment(p Pair) error {
 		e.Only = "base"
 	}
 	c.compiled, c.generated = lower.IsCompiled(slices.Concat(documents(p.Old), documents(p.New))), lower.PolicySummary{}
+
+	before := c.hideEmbeddedSecrets(documents(p.Old))
+	after := c.hideEmbeddedSecrets(documents(p.New))
 	was := map[object.Key]render.Document{}
-	for _, d := range documents(p.Old) {
+	for _, d := range before {
 		was[d.Object.Key()] = d
 	}
 	is, replaced := map[object.Key]bool{}, map[object.Key]render.Document{}
-	for _, d := range documents(p.New) {
+	for _, d := range after {
 		is[d.Object.Key()] = true
 	}
-	for _, d := range documents(p.Old) {
+	for _, d := range before {
 		if stem, ok := display.TrimHash(d.Object.Key()); ok && !is[d.Object.Key()] {
 			replaced[stem] = d
 		}
 	}
-	for _, d := range documents(p.New) {
+	for _, d := range after {
 		old, ok := was[d.Object.Key()]
 		if stem, isHashed := display.TrimHash(d.Object.Key()); !ok && isHashed {
 			if old, ok = replaced[stem]; ok {
@@ -289,12 +292,13 @@ func (c *comparison) environment(p Pair) error {
 			}
 		}
 	}
-	for _, d := range documents(p.Old) {
+	for _, d := range before {
 		if !is[d.Object.Key()] {
 			e.Removed++
 			c.whole(Removed, p.Environment, d)
 		}
 	}
+
 	settings := compareSettings(p)
 	c.review.Settings = append(c.review.Settings, settings...)
 	if err := c.compareAccess(p, &e, len(settings) > 0); err != nil {

@@ -21,6 +21,8 @@ type Build struct {
 	why.Rendering
 	// Failed reports whether the program has errors, or could not be followed.
 	Failed bool
+	// LacksValues reports whether a chart was rendered without values that only the cluster has.
+	LacksValues bool
 	// Language is that of the program, if it is known.
 	Language render.Language
 	// IsDeclared reports whether the user has named the program, in writ.yaml or as a path.

@@ -54,7 +54,7 @@ func (p *Project) findInTree(names ...string) (dirs []string) {
 		exists := func(name string) bool { _, err := fs.Stat(module, path.Join(dir, name)); return err == nil }
 		if err != nil || !e.IsDir() { // loading reports what is unreadable
 			return nil
-		} else if dir != top && unread.IsAuxiliary(e.Name()) || dir == p.resolveSettings().Modules {
+		} else if dir != top && isSkippedDir(e.Name()) || dir == p.resolveSettings().Modules {
 			return fs.SkipDir
 		}
 		if slices.ContainsFunc(names, exists) {
@@ -66,6 +66,11 @@ func (p *Project) findInTree(names ...string) (dirs []string) {
 		return nil
 	})
 	return dirs
+}
+
+// isSkippedDir is narrower than unread.IsAuxiliary: DIR/... renders a directory named tests.
+func isSkippedDir(name string) bool {
+	return unread.IsAuxiliary(name) && !slices.Contains([]string{"tests", "fixtures", "golden", "goldens"}, name)
 }
 
 // ListSubjects returns the [Config.Path] values that together cover the project: its

@@ -1,15 +1,19 @@
 package project
 
 import (
+	"io/fs"
 	"maps"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // Member is one project of a tree, DIR/....
@@ -30,14 +34,21 @@ type membership struct {
 }
 
 // FindNested returns the directories below a DIR/... project that have a writ.yaml,
-// relative to its own.
+// relative to its own. It leaves out a directory of Flux or Argo CD entry points for other
+// directories, unless that has units, environments or policies.
 func (p *Project) FindNested() (dirs []string) {
 	module := p.boundary.Sub(p.Root)
 	for _, dir := range p.findInTree(render.ProjectFile) {
 		name := path.Join(dir, render.ProjectFile)
 		data, _ := lang.ReadSource(module, name) // opening that project reports the error
-		if dir != p.subdir && !unread.IsManifest(name, data) {
-			dirs = append(dirs, relativePath(p.subdir, dir))
+		if dir == p.subdir || unread.IsManifest(name, data) {
+			continue
+		}
+
+		file, err := render.ParseProject(data)
+		hasOwnRules := err != nil || len(file.Units)+len(file.Environments)+len(file.Policies) > 0
+		if below := relativePath(p.subdir, dir); hasOwnRules || !p.deploysOutside(below) {
+			dirs = append(dirs, below)
 		}
 	}
 	return dirs
@@ -52,11 +63,14 @@ func (p *Project) ListMembers(c Config, nested []string) []Member {
 		return []Member{{Dir: ".", Config: c}}
 	}
 
+	// Only a project above can follow entry points that leave theirs, so it reads them too.
+	excluded := slices.DeleteFunc(slices.Clone(nested), p.deploysOutside)
+
 	var members []Member
 	for _, dir := range append([]string{"."}, nested...) {
 		m := Member{Dir: dir, Config: c}
 		m.Config.Discover = true
-		m.Config.member = &membership{nested: listBelow(dir, nested), mayBeEmpty: true}
+		m.Config.member = &membership{nested: listBelow(dir, excluded), mayBeEmpty: true}
 		if dir != "." {
 			m.Config.Path = filepath.Join(p.Dir, dir, "...")
 			m.Config.Entry = ""
@@ -74,6 +88,38 @@ func (p *Project) ListMembers(c Config, nested []string) []Member {
 	members = distributeEnvironments(members, c.Environments)
 	distributeInputs(members, c.Inputs)
 	return members
+}
+
+var pathField = regexp.MustCompile(`\bpath"?: *["']?([\w./-]+)`)
+
+// deploysOutside guesses whether the entry points below a subdirectory name other
+// directories of the repository.
+func (p *Project) deploysOutside(dir string) (found bool) {
+	if p.Follow == nil {
+		return false
+	}
+
+	top := filepath.Join(p.Dir, dir)
+	files := p.boundary.Sub(top)
+	_ = fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() && name != "." && unread.IsAuxiliary(e.Name()) {
+			return fs.SkipDir
+		}
+		if err != nil || !follow.MayNamePaths(files, name) { // loading reports what is unreadable
+			return nil
+		}
+
+		data, _ := lang.ReadSource(files, name)
+		for _, m := range pathField.FindAllSubmatch(lang.DecodeText(data), -1) {
+			target := filepath.Join(string(p.boundary), string(m[1]))
+			if _, err := p.boundary.Stat(target); err == nil && !locate.Within(top, target) && !locate.Within(target, top) {
+				found = true
+				return fs.SkipAll
+			}
+		}
+		return nil
+	})
+	return found
 }
 
 // listBelow returns the names that are below dir, relative to it.

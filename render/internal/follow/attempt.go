@@ -14,6 +14,8 @@ type Attempt struct {
 	why.Rendering
 	Failed     bool
 	EntryPoint render.Document
+	// LacksValues means that some inputs are not in the repository.
+	LacksValues bool
 	// Lineage is the root's name, followed by the entry points that lead here.
 	Lineage []string
 	// Paths are the files and directories that a failed entry point names.
@@ -37,6 +39,7 @@ func (t *tree) listAttempts(named []why.Rendering) (attempts []Attempt) {
 		for _, b := range r.builds {
 			a := whole
 			a.Failed = b.bundle == nil || len(b.problems) > 0 || len(r.errors) > 0 && r.kind != applicationSet
+			a.LacksValues = len(b.lacks) > 0
 			a.Target.Entry = b.target.Entry
 			a.Target.Settings = b.target.Settings
 			if !a.Failed {

@@ -105,10 +105,17 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 
 	own := indexBuilds(m.builds)
 	deployed := other.indexFiles(func(b project.Build) bool { return !c.isLoose(b) })
+	followed := other.indexFiles(func(b project.Build) bool { return !b.EntryPoint.IsZero() })
 	listed := other.indexFiles(func(b project.Build) bool {
 		_, isOnBothSides := own[identifyBuild(b)]
 		return isOnBothSides && (b.Language == render.Kustomize || !b.EntryPoint.IsZero())
 	})
+
+	// A failed build leaves the programs that it includes to be discovered.
+	hasNewFailure := slices.ContainsFunc(m.builds, func(b project.Build) bool {
+		return b.Failed && !b.EntryPoint.IsZero() && b.Target.Entry != "" && !other.hasFailed(b)
+	})
+	others := indexBuilds(other.builds)
 
 	dropped := map[project.Part]bool{}
 	for _, b := range m.builds {
@@ -119,6 +126,8 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 			dropped[findRoot(b)] = true
 		case b.Role == project.Fragment:
 			dropped[findRoot(b)] = !isOnBothSides || otherRole == project.Fragment
+		case hasNewFailure && others[identifyBuild(b)].Lineage == nil && m.readsOnly(b, followed):
+			dropped[findRoot(b)] = true
 		case isOnBothSides:
 		case c.isLoose(b):
 			dropped[findRoot(b)] = m.readsOnly(b, deployed)

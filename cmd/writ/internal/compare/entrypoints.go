@@ -19,7 +19,7 @@ func (c *comparison) adjustReview(r *review.Review) {
 	r.Risks = slices.DeleteFunc(r.Risks, func(x review.Risk) bool {
 		p := c.parts[x.Environment]
 		isGrant := x.Category == review.NewRights || x.Category == review.OpenedAccess
-		return p != nil && !isGrant && !p.mayBeDeployed()
+		return p != nil && !isGrant && (!p.mayBeDeployed() || p.isSecondCopy())
 	})
 
 	for i := range r.Risks {

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"bytes"
 	"cmp"
 	"os"
 	"path"
@@ -31,6 +30,8 @@ type evidence struct {
 	// userDir is the reviewed directory as the user has named it, and scope the file or
 	// directory in it whose changes need evidence.
 	userDir, scope string
+	// changed is sorted.
+	changed []string
 	// read and wasRead have the files of the compared programs in the head and in the base,
 	// and settings what Writ reads itself.
 	read, wasRead, settings map[string]bool
@@ -40,11 +41,11 @@ type evidence struct {
 	realPaths map[string]string
 }
 
-func newEvidence(base, head *side, reviewed string) *evidence {
+func newEvidence(base, head *side, reviewed string, changed []string) *evidence {
 	dir, entry, _ := project.SplitPath(reviewed) // it has been loaded
 	file, _ := lang.SplitEntry(strings.TrimSuffix(entry, "..."))
 	return &evidence{
-		base: base, head: head, userDir: filepath.ToSlash(dir), scope: path.Clean(file),
+		base: base, head: head, changed: changed, userDir: filepath.ToSlash(dir), scope: path.Clean(file),
 		read: map[string]bool{}, wasRead: map[string]bool{}, settings: map[string]bool{},
 		gaps: map[string]string{}, doubts: map[string]string{}, realPaths: map[string]string{},
 	}
@@ -82,23 +83,37 @@ func (e *evidence) addMember(m *member, compared []project.Build, others map[bui
 	}
 
 	for _, b := range compared {
-		other, isOnBothSides := others[identifyBuild(b)]
-		isUnchanged := isOnBothSides && hasSameDocuments(b, other)
-		varies := isUnchanged && len(findVarying(b)) > 0
-		hasOnlyDefaults := b.Language == render.Helm && !b.IsDeclared && b.EntryPoint.IsZero()
-
-		for _, name := range e.resolveLinks(m.side, b.Files) {
-			switch {
-			case hasOnlyDefaults && (isUnchanged || m.side.findAbove(name, isHelmfile) != ""):
-				e.doubts[name] = reasonDefaults
-			case varies:
-				e.doubts[name] = reasonVarying
-			case m.side == e.head:
-				e.read[name] = true
-			default:
-				e.wasRead[name] = true
+		for _, file := range b.Files {
+			for _, name := range e.resolveLinks(m.side, []string{file}) {
+				e.addRead(m.side, b, others[identifyBuild(b)], file, name)
 			}
 		}
+	}
+}
+
+// addRead records that a build reads a file, which Git knows by name. other is the same
+// build on the other side, or zero.
+func (e *evidence) addRead(s *side, b, other project.Build, file, name string) {
+	if _, isChanged := slices.BinarySearch(e.changed, name); !isChanged {
+		e.read[name] = true
+		return
+	}
+
+	isIneffective := other.Bundle != nil && !showsEffect(other, b, file)
+	hasOnlyDefaults := b.Language == render.Helm && !b.IsDeclared && b.EntryPoint.IsZero()
+	switch {
+	case hasOnlyDefaults && (isIneffective || s.findAbove(name, isHelmfile) != ""):
+		e.doubts[name] = reasonDefaults
+	case isIneffective && len(findVarying(b)) > 0:
+		e.doubts[name] = reasonVarying
+	case s == e.head:
+		e.read[name] = true
+	default:
+		e.wasRead[name] = true
+	}
+
+	if reason := e.findBlindSpot(b, name); reason != "" {
+		e.gaps[name] = reason
 	}
 }
 
@@ -116,12 +131,6 @@ func (e *evidence) addUnfollowed(m, other *member) {
 			e.addReason(e.gaps, m.side, b.EntryFiles, "what "+b.EntryPoint.Key().String()+" deploys was not built")
 		}
 	}
-}
-
-func hasSameDocuments(a, b project.Build) bool {
-	return slices.EqualFunc(a.Bundle.Documents, b.Bundle.Documents, func(x, y render.Document) bool {
-		return bytes.Equal(x.Object.JSON(), y.Object.JSON())
-	})
 }
 
 // addUnbuilt lets other programs vouch for the files of one that nothing deploys.
@@ -171,8 +180,8 @@ func (e *evidence) findRealPath(file string) string {
 
 // findUnreviewed returns the changed files without evidence, apart from those that the
 // head's writ.yaml accepts.
-func (e *evidence) findUnreviewed(changed []string) (unreviewed, ignored []review.File) {
-	for _, name := range changed {
+func (e *evidence) findUnreviewed() (unreviewed, ignored []review.File) {
+	for _, name := range e.changed {
 		f := review.File{Path: path.Join(e.userDir, name), Reason: e.findReason(name)}
 		switch {
 		case f.Reason == "":
@@ -198,7 +207,7 @@ func (e *evidence) findReason(name string) string {
 		return lookUpAbove(e.gaps, name)
 	case e.doubts[name] != "":
 		return e.doubts[name]
-	case e.base.isUnrelated(name) && e.head.isUnrelated(name):
+	case e.base.isUnrelated(name) && e.head.isUnrelated(name) && !e.isListedByUnread(name):
 		return ""
 	case lookUpAbove(e.gaps, name) != "":
 		return reasonUnbuilt

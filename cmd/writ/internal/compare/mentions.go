@@ -27,18 +27,27 @@ func (e *evidence) describeUser(name, reason string) string {
 // findUnfollowedUser returns a file that no program reads and that seems to use another,
 // or "": one in a directory above that has its path, or else a helmfile there.
 func (e *evidence) findUnfollowedUser(name string) string {
-	mentions := func(candidate string) bool {
-		if e.read[candidate] || e.settings[candidate] || e.head.isUnrelated(candidate) {
-			return false
-		}
-		data, _ := e.head.readFile(candidate) // then it mentions nothing
-		return bytes.Contains(data, []byte(strings.TrimPrefix(name, path.Dir(candidate)+"/")))
-	}
-
-	if user := e.head.findAbove(name, mentions); user != "" {
+	if user := e.head.findAbove(name, func(candidate string) bool { return e.isUnreadMention(candidate, name) }); user != "" {
 		return user
 	}
 	return e.head.findAbove(name, isHelmfile)
+}
+
+// isListedByUnread reports whether a kustomization that was not rendered has a file as input.
+func (e *evidence) isListedByUnread(name string) bool {
+	user := e.head.findAbove(name, func(candidate string) bool {
+		return strings.HasPrefix(path.Base(candidate), "kustomization.") && e.isUnreadMention(candidate, name)
+	})
+	return user != ""
+}
+
+func (e *evidence) isUnreadMention(user, name string) bool {
+	if e.read[user] || e.settings[user] || e.head.isUnrelated(user) {
+		return false
+	}
+
+	data, _ := e.head.readFile(user) // then it mentions nothing
+	return bytes.Contains(data, []byte(strings.TrimPrefix(name, path.Dir(user)+"/")))
 }
 
 func isHelmfile(name string) bool { return strings.HasPrefix(path.Base(name), "helmfile.") }

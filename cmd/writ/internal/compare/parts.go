@@ -76,7 +76,9 @@ func (c *comparison) hasEntryPoints() bool {
 
 func (c *comparison) divideBuilds() map[project.Part]*part {
 	parts := map[project.Part]*part{}
-	separate := c.findSeparateUnits()
+	before := isolateConflicts(c.before)
+	after := isolateConflicts(c.after)
+	separate := c.findSeparateUnits(before, after)
 	for _, m := range []*member{c.old, c.next} {
 		if m.result == nil {
 			continue
@@ -102,33 +104,42 @@ func (c *comparison) divideBuilds() map[project.Part]*part {
 		parts[key] = cmp.Or(parts[key], &part{})
 		return parts[key]
 	}
-	for _, b := range c.before {
+	for _, b := range before {
 		p := findPart(b)
 		p.before = append(p.before, b)
 	}
-	for _, b := range c.after {
+	for _, b := range after {
 		p := findPart(b)
 		p.after = append(p.after, b)
 	}
 	return parts
 }
 
-// findSeparateUnits returns the discovered units whose changes another unit would hide:
-// it defines the same object differently, or keeps a copy that they gain or lose.
-func (c *comparison) findSeparateUnits() map[string]bool {
+// findSeparateUnits returns the discovered units whose changes another unit would hide: it
+// defines the same object differently, or it keeps or takes over one that they lose.
+func (c *comparison) findSeparateUnits(before, after []project.Build) map[string]bool {
 	separate := map[string]bool{}
-	old := c.indexCopies(c.before, separate)
-	next := c.indexCopies(c.after, separate)
+	old := c.indexCopies(before, separate)
+	next := c.indexCopies(after, separate)
+
+	isOnBothSides := func(unit string) bool {
+		hasName := func(b project.Build) bool { return b.Target.Unit == unit }
+		return slices.ContainsFunc(before, hasName) && slices.ContainsFunc(after, hasName)
+	}
 
 	for at, was := range old {
 		is := next[at]
-		if len(is) == 0 || len(is) == len(was) {
+		differing := slices.DeleteFunc(slices.Concat(was, is), func(unit string) bool {
+			return slices.Contains(was, unit) && slices.Contains(is, unit)
+		})
+
+		isRename := len(is) == len(was) && !slices.ContainsFunc(differing, isOnBothSides)
+		changesCluster := slices.ContainsFunc(differing, func(unit string) bool { return findCluster(unit) != findCluster(differing[0]) })
+		if len(is) == 0 || isRename && !changesCluster {
 			continue
 		}
-		for _, unit := range slices.Concat(was, is) {
-			if slices.Contains(was, unit) != slices.Contains(is, unit) {
-				separate[unit] = true
-			}
+		for _, unit := range differing {
+			separate[unit] = true
 		}
 	}
 	return separate

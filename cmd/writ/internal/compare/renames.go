@@ -22,7 +22,7 @@ func matchRenamed(parts map[project.Part]*part) {
 		most := -1
 		for _, candidate := range keys {
 			old := parts[candidate]
-			isSamePlace := candidate.Environment == key.Environment && findCluster(candidate) == findCluster(key)
+			isSamePlace := candidate.Environment == key.Environment && findCluster(candidate.Unit) == findCluster(key.Unit)
 			if old == nil || !isSamePlace || !old.mayPrecede(p) {
 				continue
 			}
@@ -81,8 +81,8 @@ func countEqual(old, next map[object.Key]object.Object) (equal int) {
 	return equal
 }
 
-// findCluster returns the remote cluster of a part, or "".
-func findCluster(p project.Part) string {
-	_, cluster, _ := strings.Cut(p.Unit, "@")
+// findCluster returns the remote cluster of a unit, or "".
+func findCluster(unit string) string {
+	_, cluster, _ := strings.Cut(unit, "@")
 	return cluster
 }

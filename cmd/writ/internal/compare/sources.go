@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -64,14 +65,15 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 		return nil, cmp.Or(fatal.Err(), err)
 	}
 
-	files := newEvidence(base, head, c.Path)
+	files := newEvidence(base, head, c.Path, changed)
 	for _, p := range projects {
 		p.adjustReview(r)
+		r.Settings = append(r.Settings, p.comparePolicies()...)
 		r.Failures = append(r.Failures, p.listFailures()...)
 		r.Varying = append(r.Varying, p.listVarying(changed)...)
 		files.addProject(p)
 	}
-	r.NotReviewed, r.Ignored = files.findUnreviewed(changed)
+	r.NotReviewed, r.Ignored = files.findUnreviewed()
 	return r, deduplicate(fatal).Err()
 }
 
@@ -144,4 +146,19 @@ func matchProjects(base, head *side) (projects []*comparison) {
 		projects = append(projects, &comparison{old: old, next: head.findMember(old.dir)})
 	}
 	return projects
+}
+
+// comparePolicies returns a change of the project's list of policy files.
+func (c *comparison) comparePolicies() []review.Setting {
+	if c.old.result == nil || c.next.result == nil || c.old.isVacant() || c.next.isVacant() {
+		return nil
+	}
+
+	s := review.Setting{Environment: c.namePart(project.Part{}, nil), Name: "policies"}
+	s.Old = strings.Join(c.old.result.Project.File.Policies, ", ")
+	s.New = strings.Join(c.next.result.Project.File.Policies, ", ")
+	if s.Old == s.New {
+		return nil
+	}
+	return []review.Setting{s}
 }
