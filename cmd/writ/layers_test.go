@@ -110,7 +110,7 @@ render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib 
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/alerting cluster/api cluster/object
-render/internal/content: cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
+render/internal/content: lang/diag lang/yaml cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
 render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
 render/internal/lifecycle/genfields: cluster/object cluster/reference
 render/check: cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
@@ -123,7 +123,7 @@ render/test: cluster/access cluster/alerting cluster/object render render/check 
 render/why: render lang lang/diag stdlib cluster/api cluster/object
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
-render/project: cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool
+render/project: render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool
 render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
 render/internal/editorcopy:
 render/internal/typo: cluster/api
@@ -136,7 +136,7 @@ render/internal/lifecycle/gen:
 render/internal/unread: lang lang/cue lang/diag lang/yaml render
 render/internal/sops: lang lang/diag lang/yaml lang/confine
 render/internal/appset: lang lang/diag lang/yaml
-render/internal/follow: lang/tool render/internal/appset cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
+render/internal/follow: render/internal/content lang/tool render/internal/appset cluster/api cluster/object lang lang/diag lang/lockfile lang/yaml render render/internal/sops render/internal/typo render/internal/unread render/why render/schema
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
 render/importer/internal/adopt: cluster/reference cluster/api cluster/object lang lang/diag render render/importer/internal/source

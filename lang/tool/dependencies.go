@@ -214,6 +214,9 @@ func (f *chartFiles) injectDownload(d dependency) error {
 		return err
 	}
 	name, err := lock.FindChart(f.reader, d.Request, d.Pos)
+	if err != nil && f.isSalvaged() {
+		return f.injectStub(d)
+	}
 	if err != nil {
 		return diag.List{{
 			Code: codeExternal, Pos: d.Pos, Message: "the dependency " + d.Request.String() + " is neither downloaded nor vendored",

@@ -65,6 +65,12 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	if err := files.setVersionMetadata(); err != nil {
 		return out, fmt.Errorf("set the chart's version: %w", err)
 	}
+	files.warnOfMiscasedDefaults()
+	if files.isSalvaged() {
+		documents, err := files.renderOwnTemplates(ctx, args)
+		return Renderings{documents, documents}, err
+	}
+
 	zone := "UTC"
 	var runs [2][]printed
 	for i := range runs {

@@ -55,6 +55,10 @@ func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) 
 			return k, diag.List{{Code: codeFailed, Pos: item.Pos, Message: "Flux does not render helmCharts", Hint: "use a HelmRelease"}}
 		}
 		c, err := b.readInflatedChart(file, k, item)
+		if problems := diag.From(err); len(problems) > 0 && problems[0].Code == lockfile.Code {
+			b.missingCharts = append(b.missingCharts, problems...)
+			continue
+		}
 		if err != nil {
 			return k, err
 		} else if b.Command == nil {
@@ -87,7 +91,7 @@ func (b *builder) validateCharts(ctx context.Context, charts lang.Value) error {
 	}
 	_, err := b.runBuild(ctx, dir, charts.Pos)
 	problems := diag.From(err)
-	isInvalid := len(problems) == 1 && strings.Contains(problems[0].Message, "invalid Kustomization")
+	isInvalid := len(problems) == 1 && isInvalidKustomization(problems[0])
 	for _, item := range charts.Items {
 		for _, f := range item.Fields {
 			if isInvalid && (strings.Contains(problems[0].Message, `"`+f.Name+`"`) || strings.Contains(problems[0].Message, "."+f.Name+" ")) {

@@ -85,7 +85,13 @@ func (k Kustomization) Build(ctx context.Context, r *lang.Reader) ([]lang.Value,
 	defer b.Close()
 	output, err := b.buildDir(ctx, k.Dir)
 	if err != nil {
-		return nil, b.explainFailure(err)
+		err = b.explainFailure(err)
+	}
+	if len(b.missingCharts) > 0 {
+		return nil, cmp.Or(ctx.Err(), append(b.missingCharts, diag.From(err)...).Err())
+	}
+	if err != nil {
+		return nil, err
 	}
 	documents := b.locateOutput(output)
 	b.warnOfNulls(documents)
@@ -113,6 +119,7 @@ func (k Kustomization) newBuilder(w *workspace) *builder {
 
 // explainFailure prefers the errors that have a line to kustomize's own. If remote
 // parts were left out, they are the likely cause, and there is only their warning.
+// If charts were, it returns nil.
 func (b *builder) explainFailure(err error) error {
 	problems := diag.From(err)
 	switch {
@@ -120,13 +127,22 @@ func (b *builder) explainFailure(err error) error {
 		return err
 	case len(b.syntaxErrors) > 0:
 		return b.syntaxErrors
+	case isInvalidKustomization(problems[0]) || !strings.HasPrefix(problems[0].Message, b.name+": "):
+		return err // it does not depend on the resources
+	case len(b.missingCharts) > 0:
+		return nil
 	case len(b.omitted) > 0:
 		d := b.omitted[0]
-		d.Message += "; nothing else is checked, since the build fails without it"
+		d.Message += "; the build fails without it, so the local files are only checked in part"
 		d.Notes = []diag.Note{{Pos: problems[0].Pos, Text: problems[0].Message}}
 		return diag.List{d}
 	}
 	return err
+}
+
+// isInvalidKustomization reports whether kustomize could not decode a kustomization file.
+func isInvalidKustomization(d diag.Diagnostic) bool {
+	return strings.Contains(d.Message, "invalid Kustomization")
 }
 
 // warnOfNulls reports the nulls in the resources' string maps that no patch has
@@ -170,6 +186,9 @@ type builder struct {
 	syntaxErrors diag.List
 	// omitted has a warning for each remote reference that is left out.
 	omitted diag.List
+	// missingCharts has an error for each of helmCharts that is not downloaded. The build
+	// continues without them, to find its other errors.
+	missingCharts diag.List
 	// inflated has the files of the copy that hold the output of a chart.
 	inflated map[string]bool
 }

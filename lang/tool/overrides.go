@@ -44,12 +44,7 @@ func (b *builder) locateFile(file string) diag.Position {
 func (b *builder) copyKustomization(ctx context.Context, file string) (text []byte, v lang.Value, err error) {
 	o, dir := b.request.Overrides, path.Dir(file)
 	if b.isGenerated(dir) {
-		resources := lang.Value{Kind: lang.List}
-		for _, name := range o.Files {
-			below, _ := filepath.Rel(dir, name) // both are relative to the module
-			resources.Items = append(resources.Items, lang.Value{Kind: lang.String, Text: "./" + filepath.ToSlash(below), Pos: o.Pos})
-		}
-		v = v.With("resources", resources)
+		v = b.generateKustomization(dir)
 	} else {
 		if text, err = b.copyFile("", file); err != nil {
 			return nil, v, err
@@ -65,14 +60,7 @@ func (b *builder) copyKustomization(ctx context.Context, file string) (text []by
 		}
 	}
 	omitted := len(b.omitted)
-	if b.isOverridden(dir) {
-		for _, fields := range o.Kustomizations {
-			if _, ok := fields.Field("buildMetadata"); ok {
-				v = v.Without("buildMetadata")
-			}
-			v = mergeKustomization(v, fields)
-		}
-	}
+	v = b.applyOverrides(dir, v)
 	if v = b.omitUnavailable(file, v); !b.isOverridden(dir) && len(b.omitted) == omitted && v.Get("helmCharts").Kind == lang.Null {
 		return text, v, nil
 	}
@@ -82,6 +70,30 @@ func (b *builder) copyKustomization(ctx context.Context, file string) (text []by
 	}
 	text = v.AppendJSON(nil)
 	return text, v, b.writeFile(path.Join(moduleDir, file), text)
+}
+
+// generateKustomization lists Overrides.Files as resources.
+func (b *builder) generateKustomization(dir string) lang.Value {
+	o := b.request.Overrides
+	resources := lang.Value{Kind: lang.List}
+	for _, name := range o.Files {
+		below, _ := filepath.Rel(dir, name) // both are relative to the module
+		resources.Items = append(resources.Items, lang.Value{Kind: lang.String, Text: "./" + filepath.ToSlash(below), Pos: o.Pos})
+	}
+	return lang.Value{}.With("resources", resources)
+}
+
+// applyOverrides merges Overrides.Kustomizations into the kustomization that they are for.
+func (b *builder) applyOverrides(dir string, v lang.Value) lang.Value {
+	if b.isOverridden(dir) {
+		for _, fields := range b.request.Overrides.Kustomizations {
+			if _, ok := fields.Field("buildMetadata"); ok {
+				v = v.Without("buildMetadata")
+			}
+			v = mergeKustomization(v, fields)
+		}
+	}
+	return v
 }
 
 // mergeKustomization appends to lists, merges maps and replaces other fields. Images

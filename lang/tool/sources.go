@@ -111,6 +111,9 @@ func (b *builder) outlineGenerated(dir, kind string, generator lang.Value) lang.
 	}
 	for _, literal := range generator.Get("literals").Items {
 		key, value, _ := strings.Cut(literal.Text, "=")
+		if n := len(value); n > 1 && value[0] == value[n-1] && strings.ContainsAny(value[:1], `"'`) {
+			value = value[1 : n-1] // as kustomize does
+		}
 		data = data.With(key, lang.Value{Kind: lang.String, Text: value, Pos: literal.Pos})
 	}
 	metadata := lang.Value{Pos: generator.Pos}.With("name", generator.Get("name"))

@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	source "github.com/writ-dev/writ/lang/yaml"
 )
 
 // maxTrials bounds the runs that tell unread values from read ones, one by one.
@@ -239,16 +241,45 @@ func (f *chartFiles) warnOfUnreadValues(ctx context.Context, runs Renderings) er
 		})
 	}
 	for _, v := range unread {
-		d := diag.Diagnostic{Code: lang.CodeUnused, Pos: cmp.Or(v.pos, f.locateChart()), Message: "the chart never reads this value", Hint: "compare it with the chart's values.yaml, or remove it"}
-		for _, name := range v.path {
-			d.Path = lang.JoinField(d.Path, name)
-		}
-		if v.near != "" {
-			d.Hint = `did you mean "` + v.near + `"?`
-		}
-		f.reader.Warn(d)
+		f.warnOfUnreadValue(v)
 	}
 	return ctx.Err()
+}
+
+func (f *chartFiles) warnOfUnreadValue(v unreadValue) {
+	d := diag.Diagnostic{Code: lang.CodeUnused, Pos: cmp.Or(v.pos, f.locateChart()), Message: "the chart never reads this value", Hint: "compare it with the chart's values.yaml, or remove it"}
+	for _, name := range v.path {
+		d.Path = lang.JoinField(d.Path, name)
+	}
+	if v.near != "" {
+		d.Hint = `did you mean "` + v.near + `"?`
+	}
+	f.reader.Warn(d)
+}
+
+// warnOfMiscasedDefaults reports the top-level keys of a local chart's values.yaml that its
+// templates read only in another letter case.
+func (f *chartFiles) warnOfMiscasedDefaults() {
+	file := path.Join(f.chart.Path, "values.yaml")
+	if f.chart.FindNearest == nil || !f.copied[file] {
+		return
+	}
+
+	u := &f.usage
+	documents, _, _ := source.ParseValues(file, f.defaults) // helm reports the error
+	read := slices.Sorted(maps.Keys(u.children[valuesRoot]))
+	for _, defaults := range documents {
+		for _, field := range defaults.Fields {
+			if u.fields[field.Name] || u.quoted[field.Name] || u.charts.findSubchart(u.charts.findTop(), field.Name) != nil {
+				continue
+			}
+			for _, name := range read {
+				if _, isSet := defaults.Field(name); !isSet && strings.EqualFold(name, field.Name) {
+					f.warnOfUnreadValue(unreadValue{[]string{field.Name}, field.Pos, name})
+				}
+			}
+		}
+	}
 }
 
 // hasEffect reports whether the chart renders differently, or not at all, without some values.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -45,9 +46,13 @@ func (c *checker) references(documents []render.Document, seen []*looked) {
 	}
 
 	index := resolve.NewIndex(documents, facts)
+	widen := sync.OnceValue(func() *resolve.Index { return c.subject.Neighbors.buildIndex(documents, facts) })
 	r.scaled = index.ListScaled()
 	for i, d := range documents {
 		r.found = index.Check(i)
+		if len(r.found) > 0 && c.subject.Neighbors != nil {
+			r.found = dropResolved(r.found, widen().ListUnresolved(i))
+		}
 		r.document(d.Object)
 		c.problems(d, Warning, r.found)
 	}

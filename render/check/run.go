@@ -46,6 +46,8 @@ type Subject struct {
 	KubeVersion string
 	// Cache may be nil.
 	Cache *Cache
+	// Neighbors may be nil.
+	Neighbors *Neighbors
 }
 
 // Run checks every document of a bundle. The error says that the check could

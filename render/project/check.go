@@ -120,6 +120,12 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	if o.Inspect != nil {
 		o.Inspect(r)
 	}
+	salvages, err := l.salvageBuilds(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+
+	neighbors := groupNeighbors(salvages)
 	seen := map[check.Document]bool{}
 	definitions := r.listDefinitions()
 	for _, e := range r.Environments {
@@ -129,7 +135,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 		if target, err := o.TargetOf(e.Spec); err != nil {
 			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
 		} else if len(e.Programs) > 0 {
-			found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: definitions, Fallback: l.validateWithoutCRD, KubeVersion: cmp.Or(p.KubeVersion, e.Spec.KubeVersion), Cache: o.Cache})
+			found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: definitions, Fallback: l.validateWithoutCRD, KubeVersion: cmp.Or(p.KubeVersion, e.Spec.KubeVersion), Cache: o.Cache, Neighbors: neighbors[e.Spec.Name]})
 			if err != nil {
 				return nil, p.Locate(err)
 			}
@@ -169,6 +175,13 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	}
 	report.Relocate(locate.From(p.Root))
 	report.Add(failures)
+
+	salvaged, err := l.checkSalvages(ctx, r, salvages, check.Subject{Target: check.Kubernetes, Definitions: definitions, Fallback: l.validateWithoutCRD, Cache: o.Cache})
+	if err != nil {
+		return nil, err
+	}
+	salvaged.Relocate(locate.From(p.Root))
+	addNewFindings(report, salvaged)
 	dropRepeatedWarnings(report)
 	return report, nil
 }
@@ -217,6 +230,7 @@ func (modules policyModules) close() {
 // loadPolicies returns policies that are usable until modules is closed.
 func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
 	var sources []policy.Source
+	var loaded []os.FileInfo
 	for i, name := range append(p.resolvePaths(p.File.Policies), p.Policies...) {
 		file, err := filepath.Abs(name)
 		if err != nil {
@@ -226,13 +240,19 @@ func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
 		if i < len(p.File.Policies) {
 			stat = p.boundary.Stat
 		}
-		if info, err := stat(file); errors.Is(err, lang.ErrOutside) {
+		info, err := stat(file)
+		if errors.Is(err, lang.ErrOutside) {
 			return nil, lang.Failure(diag.Position{}, relativePath(p.Root, file), err)
 		} else if err != nil {
 			return nil, diag.List{{Code: "POLICY", Message: "no such policy file: " + name}}
 		} else if info.IsDir() {
 			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "specify the policy files in it"}}
 		}
+		if slices.ContainsFunc(loaded, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+			continue
+		}
+		loaded = append(loaded, info)
+
 		root, prefix := p.Root, ""
 		if !locate.Within(root, file) {
 			root, _ = render.ModuleRoot(filepath.Dir(file))

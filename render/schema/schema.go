@@ -15,6 +15,7 @@ package schema
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -139,6 +140,8 @@ func Unknown(apiVersion, kind string) (p api.Problem, ok bool) {
 	return p, true
 }
 
+var plainGroup = regexp.MustCompile(`^([A-Za-z0-9]+|(core|apps|batch|policy)\.k8s\.io)$`)
+
 // nearGroup finds a built-in kind whose group was probably meant.
 func nearGroup(apiVersion, kind string) (api.Problem, bool) {
 	for _, k := range Kinds() {
@@ -147,6 +150,18 @@ func nearGroup(apiVersion, kind string) (api.Problem, bool) {
 				Code: CodeUnknownKind, Path: ".apiVersion", Message: fmt.Sprintf("there is no %s of %s in Kubernetes", kind, apiVersion),
 				Hint: api.DidYouMean(k.APIVersion),
 			}, true
+		}
+	}
+
+	// The group of a CRD has a dot, so "core" or "rbac" cannot be one.
+	if plainGroup.MatchString(group(apiVersion)) {
+		for _, k := range Kinds() {
+			if k.Kind == kind {
+				return api.Problem{
+					Code: CodeUnknownKind, Path: ".apiVersion", Message: fmt.Sprintf("Kubernetes has no %s of %s", kind, apiVersion),
+					Hint: api.UseVersion(k.APIVersion),
+				}, true
+			}
 		}
 	}
 	return api.Problem{}, false

@@ -114,6 +114,7 @@ var goCases = []expandCase{
 	{title: "values of either generator", generator: `matrix: {generators: [{` + oneElement + `}, {clusters: {values: {p: "{{.a}}", q: "{{.name}}"}}}]}`, name: "{{.values.p}}{{.values.q}}", want: "bEdge_1 bin-cluster"},
 	{title: "first of a matrix wins", generator: `matrix: {generators: [{list: {elements: [{o: {a: 1}}]}}, {list: {elements: [{o: {a: 2, b: 3}}]}}]}`, name: "{{.o.a}}{{.o.b}}", want: "13"},
 	{title: "last of a merge wins", generator: `merge: {mergeKeys: [k], generators: [{list: {elements: [{k: 1, o: {a: true, b: 3}}]}}, {list: {elements: [{k: 1, o: {a: false}}]}}]}`, name: "{{.o.a}}{{.o.b}}", want: "false3"},
+	{title: "merge into strings", generator: `merge: {mergeKeys: [name], generators: [{clusters: {values: {k: x}}}, {list: {elements: [{name: in-cluster, values: {k: z}}]}}]}`, problem: "cannot be merged"},
 	{title: "flat list", generator: `clusters: {flatList: true}`, name: "{{len .clusters}}", want: "2"},
 	{title: "functions", generator: oneElement, name: `{{slugify 9 "Feat/a..b long"}} {{slugify 3 false "abcd"}} {{fromYaml "{z: 1, c: 2}" | keys | join "+"}} {{toYaml .}} {{printf "%03d" 1}}`, want: "feat-a-b abc c+z a: b 001"},
 	{title: "no value", generator: oneElement, name: `{{index . "c"}}{{index . "c" | default "d"}}`, want: "<no value>d"},

@@ -1,6 +1,7 @@
 package appset
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -20,7 +21,14 @@ type parameters struct {
 }
 
 // mergeDeeply returns a copy of base, in which the values of override take precedence.
-func mergeDeeply(base, override map[string]any) (map[string]any, error) {
+func mergeDeeply(base, override map[string]any) (_ map[string]any, err error) {
+	// mergo panics if it merges a general map into a map of strings, in Argo CD too.
+	defer func() {
+		if recover() != nil {
+			err = errors.New("Argo CD fails to merge a nested map into the values, labels or annotations of a generator")
+		}
+	}()
+
 	merged := map[string]any{}
 	for _, values := range []map[string]any{base, override} {
 		clone, err := copystructure.Copy(values)

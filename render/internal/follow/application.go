@@ -64,6 +64,9 @@ func (r *resolution) resolveApplication() {
 	for i, source := range sources {
 		first := len(r.builds)
 		r.addApplicationSource(source)
+		if len(r.builds) == first {
+			r.checkSourceValues(source)
+		}
 		for _, b := range r.builds[first:] {
 			b.sourceIndex = i
 			b.target.Namespace = cmp.Or(r.spec.Get("destination", "namespace").Text, b.target.Namespace)

@@ -19,6 +19,7 @@ func (r *resolution) resolveHelmRelease() {
 		ExemptsHooks:  r.spec.Get("postRenderStrategy").Text == "nohooks",
 	}
 	if !r.findReleaseChart(&c) {
+		r.checkReleaseValues()
 		return
 	}
 	name := r.doc.Object.Name()

@@ -177,6 +177,21 @@ func (x *Index) Check(i int) []api.Problem {
 	return problems
 }
 
+// ListUnresolved returns the paths of a document's references that lead nowhere, whether or
+// not there is evidence of a mistake.
+func (x *Index) ListUnresolved(i int) (paths []string) {
+	d := x.documents[i]
+	if !x.hasNamespace(d.key.Namespace) {
+		paths = append(paths, ".metadata.namespace")
+	}
+	for _, l := range x.listLinks(d) {
+		if !l.isResolved() {
+			paths = append(paths, l.path)
+		}
+	}
+	return paths
+}
+
 // ListScaled returns the workloads that HorizontalPodAutoscalers scale, with their names.
 func (x *Index) ListScaled() map[object.Key]string {
 	scaled := map[object.Key]string{}
