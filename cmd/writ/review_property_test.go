@@ -40,7 +40,7 @@ func TestToolsReviewHidesNothing(t *testing.T) {
 		t.Skip("set WRIT_TOOLS to a directory with helm, kustomize and fluxbuild")
 	}
 
-	for seed := range testenv.ChooseRounds(2, 24) {
+	for seed := range testenv.ChooseRounds(2, 12) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -210,9 +210,18 @@ func (r *Result) split(separate, unreferenced []string) map[Part]*render.Bundle 
 	return parts
 }
 
-// ListOmitted returns the units in r.Overlapping that e does not contain.
+// ListOmitted returns the units that e does not contain: those in r.Overlapping, and those
+// that nothing deploys.
 func (r *Result) ListOmitted(e Environment) []string {
-	return slices.DeleteFunc(slices.Clone(r.Overlapping), func(unit string) bool {
+	units := slices.Clone(r.Overlapping)
+	for part, role := range r.roles {
+		if part.Environment == e.Spec.Name && (role == Unused || role == Unlisted) {
+			units = append(units, part.Unit)
+		}
+	}
+	slices.Sort(units)
+
+	return slices.DeleteFunc(slices.Compact(units), func(unit string) bool {
 		return slices.ContainsFunc(e.Programs, func(p why.Rendering) bool { return p.Target.Unit == unit })
 	})
 }
