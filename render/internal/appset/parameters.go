@@ -25,7 +25,7 @@ func mergeDeeply(base, override map[string]any) (_ map[string]any, err error) {
 	// mergo panics if it merges a general map into a map of strings, in Argo CD too.
 	defer func() {
 		if recover() != nil {
-			err = errors.New("Argo CD fails to merge a nested map into the values, labels or annotations of a generator")
+			err = errors.New("the controller fails to merge a nested map into the values, labels or annotations of a generator")
 		}
 	}()
 
