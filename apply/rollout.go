@@ -166,7 +166,8 @@ func (p *planner) readers() {
 		var names []string
 		for _, it := range p.items {
 			spec, n := pods(it.result)
-			if spec != nil && n > 0 && it.Action != Create && !rolled[it.Key] && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) {
+			keepsPods := spec != nil && n > 0 && it.Action != Create && !rolled[it.Key]
+			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) {
 				names = append(names, it.Key.String())
 			}
 		}

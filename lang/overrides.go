@@ -83,6 +83,13 @@ type FluxRelease struct {
 	Excluded []string `json:"excluded,omitempty"`
 	// DisabledHooks are the events whose hooks do not run, such as pre-install.
 	DisabledHooks []string `json:"disabledHooks,omitempty"`
+	// RunsTests keeps the test hooks: those of IncludedTests if there are any, and none of
+	// ExcludedTests.
+	RunsTests     bool     `json:"runsTests,omitempty"`
+	IncludedTests []string `json:"includedTests,omitempty"`
+	ExcludedTests []string `json:"excludedTests,omitempty"`
+	// Tag is that of the OCI artifact. If it is a version, it must be the chart's.
+	Tag string `json:"tag,omitempty"`
 	// ExemptsHooks keeps hooks from the post-renderers.
 	ExemptsHooks bool `json:"exemptsHooks,omitempty"`
 }

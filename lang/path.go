@@ -1,6 +1,7 @@
 package lang
 
 import (
+	"io/fs"
 	"iter"
 	"path"
 	"strconv"
@@ -166,4 +167,26 @@ func SplitEntry(entry string) (name, packageName string) {
 		return entry, ""
 	}
 	return path.Clean(before), after
+}
+
+// ResolveEntry is [SplitEntry], except for a file or directory whose own name has a colon.
+func ResolveEntry(fsys fs.FS, entry string) (name, packageName string) {
+	return NewReader(Program{FS: fsys}).ResolveEntry(entry)
+}
+
+// ResolveEntry is the function of that name, for the reader's files.
+func (r *Reader) ResolveEntry(entry string) (name, packageName string) {
+	name, packageName = SplitEntry(entry)
+	if packageName == "" {
+		return name, ""
+	}
+	if _, err := r.Stat(entry); err == nil {
+		return entry, ""
+	}
+	return name, packageName
+}
+
+// IsWithin reports whether a path is dir, or is below it. Both are clean, with slashes.
+func IsWithin(dir, name string) bool {
+	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
 }

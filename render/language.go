@@ -42,7 +42,7 @@ func (o Options) selectLanguage(r *lang.Reader) (Language, error) {
 }
 
 func detect(r *lang.Reader, entry string) (Language, error) {
-	entry, packageName := lang.SplitEntry(entry)
+	entry, packageName := r.ResolveEntry(entry)
 	info, err := r.Stat(entry)
 	_, isWrongCase := errors.AsType[*lang.CaseError](err)
 	if errors.Is(err, fs.ErrNotExist) && !isWrongCase {

@@ -213,7 +213,7 @@ func LoadProjectIn(module, dir string) (*Project, error) {
 		}
 	}
 	b := FindBoundary(dir)
-	if within(module, string(b)) {
+	if lang.IsWithin(module, string(b)) {
 		b = Boundary(module)
 	}
 	return b.LoadProjectIn(module, dir)

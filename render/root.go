@@ -48,10 +48,10 @@ func (b Boundary) includePackages(root string) string {
 	for _, e := range entries {
 		link, err := links.Readlink(e.Name())
 		to := filepath.Join(vendor, link)
-		if err != nil || filepath.IsAbs(link) || !within(top, to) {
+		if err != nil || filepath.IsAbs(link) || !lang.IsWithin(top, to) {
 			continue
 		}
-		for !within(root, to) {
+		for !lang.IsWithin(root, to) {
 			root = filepath.Dir(root)
 		}
 	}

@@ -109,7 +109,7 @@ func (p *Project) Targets(dir fs.FS, s Select) ([]Target, error) {
 				continue
 			}
 			if u.group == "" && u.Name != "" {
-				name, _ := lang.SplitEntry(u.Entry)
+				name, _ := lang.ResolveEntry(dir, u.Entry)
 				if _, err := fs.Stat(dir, name); errors.Is(err, fs.ErrNotExist) {
 					problems := lang.Failure(u.Pos, u.Entry, err)
 					if u.Helm != nil {
@@ -461,8 +461,8 @@ func tree(dir fs.FS, entry string) ([]match, error) {
 		switch {
 		case isPackage(entries):
 			found = append(found, match{name: name, isDir: true})
-		case within(other, name):
-		case within(output, name):
+		case lang.IsWithin(other, name):
+		case lang.IsWithin(output, name):
 			written = append(written, programs(name, entries)...)
 		default:
 			plain = append(plain, programs(name, entries)...)
@@ -478,11 +478,6 @@ func tree(dir fs.FS, entry string) ([]match, error) {
 		}
 	}
 	return found, err
-}
-
-// within reports whether a path is that of a directory or below it. Nothing is below "".
-func within(dir, name string) bool {
-	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
 }
 
 // saysOther reports whether a file says what another tool makes of those in and below

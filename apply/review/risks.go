@@ -30,7 +30,7 @@ const (
 	OpenedAccess Category = "access"
 	// Orphaned marks an object that leaves the release but stays in the cluster.
 	Orphaned Category = "orphan"
-	// BrokenReference marks an object whose reference no longer leads to anything.
+	// BrokenReference marks an object whose reference has lost its target.
 	BrokenReference Category = "reference"
 )
 

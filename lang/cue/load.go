@@ -68,7 +68,7 @@ func newLoader(p lang.Program, k *kept) *loader {
 
 // entry loads the program's own package.
 func (l *loader) entry() (*build.Instance, error) {
-	name, want := lang.SplitEntry(l.program.Entry)
+	name, want := l.reader.ResolveEntry(l.program.Entry)
 	l.program.Entry, l.packageName = name, want // errors without a place are in the directory
 	info, err := l.reader.Stat(name)
 	if err != nil {

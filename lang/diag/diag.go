@@ -287,3 +287,15 @@ func Write(w io.Writer, label string, d Diagnostic) {
 		fmt.Fprintf(w, "  fix: %s\n", d.Hint)
 	}
 }
+
+// Deduplicate keeps the first of the diagnostics that have the same text.
+func Deduplicate(all List) (distinct List) {
+	seen := map[string]bool{}
+	for _, d := range all {
+		if text := d.Error(); !seen[text] {
+			seen[text] = true
+			distinct = append(distinct, d)
+		}
+	}
+	return distinct
+}

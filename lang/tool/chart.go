@@ -26,6 +26,7 @@ type chartFiles struct {
 	chart     Chart
 	file      string // Chart.yaml, or the archive
 	chartName string
+	version   string
 	usesClock bool
 	usesKeys  bool
 	unpacked  int64
@@ -75,9 +76,10 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 	case name == path.Join(f.chart.Path, "values.yaml"), base == "values.yaml" && path.Dir(path.Dir(name)) == f.file:
 		f.defaults = data
 	case name == f.file, base == "Chart.yaml" && path.Dir(path.Dir(name)) == f.file:
-		var metadata struct{ Name string }
+		var metadata struct{ Name, Version string }
 		_ = yaml.Unmarshal(data, &metadata) // helm reports the error
 		f.chartName = metadata.Name
+		f.version = metadata.Version
 	}
 	if f.chart.FindNearest != nil {
 		f.usage.addFile(name, data)

@@ -59,6 +59,9 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	if err != nil {
 		return out, err
 	}
+	if err := files.validateTag(); err != nil {
+		return out, err
+	}
 	if err := files.fixKeyOrder(); err != nil {
 		return out, fmt.Errorf("copy the chart: %w", err)
 	}
@@ -125,7 +128,7 @@ func (f *chartFiles) prepareArguments() ([]string, error) {
 	s := f.chart.Settings
 	args := []string{
 		"template", "--namespace=" + cmp.Or(s.Namespace, "default"), fmt.Sprint("--include-crds=", !s.SkipCRDs),
-		fmt.Sprint("--skip-tests=", f.chart.SkipTests), fmt.Sprint("--no-hooks=", f.chart.NoHooks),
+		fmt.Sprint("--skip-tests=", f.chart.SkipTests && !f.getRelease().RunsTests), fmt.Sprint("--no-hooks=", f.chart.NoHooks),
 	}
 	if s.SkipSchemaValidation {
 		args = append(args, "--skip-schema-validation")

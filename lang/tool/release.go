@@ -60,6 +60,21 @@ func (f *chartFiles) editCopy(name string, edit func(content []byte) []byte) err
 	return root.WriteFile(file, data, 0o600)
 }
 
+// validateTag accepts a tag that is no version, such as latest.
+func (f *chartFiles) validateTag() error {
+	tag := f.getRelease().Tag
+	want, tagErr := semver.NewVersion(strings.ReplaceAll(tag, "_", "+"))
+	have, versionErr := semver.NewVersion(f.version)
+	if tagErr != nil || versionErr != nil || want.Equal(have) {
+		return nil
+	}
+
+	return diag.List{{
+		Code: codeFailed, Pos: f.locateChart(),
+		Message: "the tag " + tag + " has version " + f.version + " of the chart, which Flux refuses", Hint: "use the tag " + f.version,
+	}}
+}
+
 // setVersionMetadata leaves a missing or invalid Chart.yaml for helm to report.
 func (f *chartFiles) setVersionMetadata() error {
 	suffix := f.getRelease().VersionMetadata
@@ -122,11 +137,17 @@ func (f *chartFiles) applyPostRenderers(ctx context.Context, documents []lang.Va
 
 	var exempt, rendered []lang.Value
 	for _, d := range documents {
-		isExemptCRD := o.Release != nil && plainCRDs[nameDocument(d)]
+		isInCRDs := o.Release != nil && plainCRDs[nameDocument(d)]
 		isExemptHook := release.ExemptsHooks && len(listHookEvents(d)) > 0
-		if isExemptCRD || isExemptHook {
+		switch {
+		case isInCRDs && d.Get("kind").Text != "CustomResourceDefinition":
+			f.reader.Warn(diag.Diagnostic{
+				Code: lang.CodeDropped, Pos: d.Pos, Object: nameDocument(d),
+				Message: "is in the chart's crds directory, from which Flux applies only CRDs", Hint: "move it to templates",
+			})
+		case isInCRDs || isExemptHook:
 			exempt = append(exempt, d)
-		} else {
+		default:
 			rendered = append(rendered, d)
 		}
 	}
@@ -137,21 +158,32 @@ func (f *chartFiles) applyPostRenderers(ctx context.Context, documents []lang.Va
 		}
 	}
 
-	isEnabled := func(event string) bool { return !slices.Contains(release.DisabledHooks, event) }
 	return slices.DeleteFunc(append(exempt, addMetadata(rendered, o.Metadata)...), func(d lang.Value) bool {
 		events := listHookEvents(d)
+		isEnabled := func(event string) bool { return runsHook(release, event, getName(d)) }
 		return len(events) > 0 && !slices.ContainsFunc(events, isEnabled)
 	}), nil
 }
 
-// findPlainCRDs names the CRDs that come from a crds directory rather than a template.
+func runsHook(release lang.FluxRelease, event, name string) bool {
+	if !strings.HasPrefix(event, "test") {
+		return !slices.Contains(release.DisabledHooks, event)
+	}
+
+	isIncluded := len(release.IncludedTests) == 0 || slices.Contains(release.IncludedTests, name)
+	return isIncluded && !slices.Contains(release.ExcludedTests, name)
+}
+
+// findPlainCRDs names the documents that come from a crds directory rather than a template.
+// helm names the source of each document of a template, and at most the first of a CRD file.
 func findPlainCRDs(output []printed) map[string]bool {
 	names := map[string]bool{}
+	isInCRDs := true // they come first
 	for _, d := range output {
-		if d.Get("kind").Text == "CustomResourceDefinition" {
-			m := sourceComment.FindStringSubmatch(d.text)
-			names[nameDocument(d.Value)] = m == nil || !templatePath.MatchString(m[1])
+		if m := sourceComment.FindStringSubmatch(d.text); m != nil && templatePath.MatchString(m[1]) {
+			isInCRDs = false
 		}
+		names[nameDocument(d.Value)] = isInCRDs
 	}
 	return names
 }

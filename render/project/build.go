@@ -146,7 +146,7 @@ func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*ren
 		outline, err := outliner.Outline(o)
 		b.outline = slices.Concat(b.outline, outline.Files, o.Settings.Helm.Values)
 		if err != nil { // the list is incomplete
-			entry, _ := lang.SplitEntry(o.Entry)
+			entry, _ := lang.ResolveEntry(o.FS, o.Entry)
 			b.outline = append(b.outline, entry)
 		}
 	}

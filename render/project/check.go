@@ -170,6 +170,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	addWarnings(report, r.followed.warnings)
 	addWarnings(report, l.dropIgnored(editor.CheckLibrary(l.root.FS())))
 	addWarnings(report, l.findUnreadSettings())
+	addWarnings(report, l.findPolicyGaps(r))
 	if len(failures.Findings) == 0 && !o.Quick { // what a failed program would read is unknown
 		addWarnings(report, l.findUnreadFiles(r))
 	}

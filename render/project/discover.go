@@ -26,6 +26,8 @@ type discovery struct {
 	added map[string]string
 	// declared has the names of the units that writ.yaml lists.
 	declared map[string]bool
+	// ignored has a file of each program and manifest that lint.ignore leaves out.
+	ignored []string
 	// foreign has a warning for each file of another tool beside manifests.
 	foreign diag.List
 }
@@ -86,13 +88,22 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 		}
 	}
 
+	recordIgnored := func(name string) bool {
+		if !isIgnored(unread.Code, name) {
+			return false
+		}
+		d.ignored = append(d.ignored, name)
+		return true
+	}
+
 	found := unread.Search(s)
 	for _, p := range found.Programs {
-		if !p.Partial && !isIgnored(unread.Code, p.File) && (!p.Included || p.Language == render.Kustomize) {
+		isUnit := !p.Partial && (!p.Included || p.Language == render.Kustomize)
+		if isUnit && !recordIgnored(p.File) {
 			d.addUnit(l.subdir, p)
 		}
 	}
-	manifests := slices.DeleteFunc(found.Manifests, func(name string) bool { return !yaml.Holds(path.Base(name)) || isIgnored(unread.Code, name) })
+	manifests := slices.DeleteFunc(found.Manifests, func(name string) bool { return !yaml.Holds(path.Base(name)) || recordIgnored(name) })
 	for _, p := range groupManifests(s.FS, manifests) {
 		d.addUnit(l.subdir, p)
 	}
@@ -119,7 +130,7 @@ func (l *loader) isEmptyMember() bool {
 // isStandalone reports whether an entry can be rendered by itself. A component cannot,
 // YAML below a kustomization may be patches, and a nested project has its own settings.
 func (l *loader) isStandalone(entry string) bool {
-	if slices.ContainsFunc(l.listNested(), func(dir string) bool { return isWithin(dir, entry) }) {
+	if slices.ContainsFunc(l.listNested(), func(dir string) bool { return lang.IsWithin(dir, entry) }) {
 		return false
 	}
 

@@ -130,7 +130,7 @@ func (p *Project) FindPackages() (Packages, error) {
 	defer l.close()
 	entries := []string{p.subdir}
 	for _, t := range l.listAllTargets() {
-		entry, _ := lang.SplitEntry(path.Join(p.subdir, t.Entry))
+		entry, _ := lang.ResolveEntry(l.root.FS(), path.Join(p.subdir, t.Entry))
 		entries = append(entries, entry)
 	}
 	find := func(name string, dirs ...string) []string {

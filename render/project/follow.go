@@ -40,6 +40,8 @@ type followed struct {
 	deployed, unreferenced, unused []string
 	// builds has programs, and what could not be built.
 	builds []Build
+	// ignored are the files of the units that lint.ignore leaves out.
+	ignored []string
 	// read are the files that decide what is built.
 	read []string
 	// environments are those that have entry points.
@@ -92,6 +94,7 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 			into.builds = append(into.builds, l.convertAttempt(a))
 		}
 		into.read = append(into.read, r.Read...)
+		into.ignored = append(into.ignored, r.Ignored...)
 		into.unused = append(into.unused, r.Unused...)
 		into.programs, into.accounted = append(into.programs, r.Builds...), append(into.accounted, r.Accounted...)
 		into.warnings, into.charts = append(into.warnings, l.dropIgnored(r.Warnings)...), append(into.charts, r.Charts...)

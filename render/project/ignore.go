@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
+	"github.com/writ-dev/writ/render/internal/unread"
 )
 
 // dropIgnored removes the warnings that lint.ignore covers in the nearest writ.yaml.
@@ -51,4 +52,25 @@ func (p *Project) loadIgnores() func(rule, name string) bool {
 // relative to the project's directory.
 func (p *Project) Ignores(rule, name string) bool {
 	return p.loadIgnores()(rule, path.Join(p.subdir, name))
+}
+
+// findPolicyGaps warns of the files that a nested project keeps from the policies of the
+// whole tree, by ignoring them. Only the top project can accept that.
+func (l *loader) findPolicyGaps(r *Result) (warnings diag.List) {
+	if len(l.Policies) == 0 || l.member == nil || l.discovery == nil {
+		return nil
+	}
+
+	top := l.member.top
+	read := listFiles(l.collectReads(r.Programs))
+	for _, name := range slices.Concat(l.discovery.ignored, r.followed.ignored) {
+		if slices.Contains(read, name) || top.Ignores(unread.Code, relativePath(top.Dir, filepath.Join(l.Root, name))) {
+			continue
+		}
+		warnings = append(warnings, diag.Diagnostic{
+			Code: unread.Code, Pos: diag.Position{File: name}, Message: "is not checked against --policy, because its project ignores it",
+			Hint: "remove it from lint.ignore, or ignore " + unread.Code + " for it in the top " + render.ProjectFile + " too",
+		})
+	}
+	return diag.Deduplicate(warnings)
 }

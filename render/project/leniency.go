@@ -45,14 +45,6 @@ func (r *Result) listLenientObjects(e Environment) map[string]lenientObject {
 			}
 		}
 	}
-
-	for _, p := range e.Programs {
-		if len(objects) > 0 && r.findRole(p.Target).explainLeniency() == "" {
-			for _, d := range p.Bundle.Documents {
-				delete(objects, d.Object.Key().String())
-			}
-		}
-	}
 	return objects
 }
 

@@ -31,6 +31,8 @@ type membership struct {
 	nested []string
 	// mayBeEmpty accepts a member without programs.
 	mayBeEmpty bool
+	// top is the project of the whole tree.
+	top *Project
 }
 
 // FindNested returns the directories below a DIR/... project that have a writ.yaml,
@@ -70,7 +72,7 @@ func (p *Project) ListMembers(c Config, nested []string) []Member {
 	for _, dir := range append([]string{"."}, nested...) {
 		m := Member{Dir: dir, Config: c}
 		m.Config.Discover = true
-		m.Config.member = &membership{nested: listBelow(dir, excluded), mayBeEmpty: true}
+		m.Config.member = &membership{nested: listBelow(dir, excluded), mayBeEmpty: true, top: p}
 		if dir != "." {
 			m.Config.Path = filepath.Join(p.Dir, dir, "...")
 			m.Config.Entry = ""
@@ -125,15 +127,11 @@ func (p *Project) deploysOutside(dir string) (found bool) {
 // listBelow returns the names that are below dir, relative to it.
 func listBelow(dir string, names []string) (below []string) {
 	for _, name := range names {
-		if name != dir && isWithin(dir, name) {
+		if name != dir && lang.IsWithin(dir, name) {
 			below = append(below, relativePath(dir, name))
 		}
 	}
 	return below
-}
-
-func isWithin(dir, name string) bool {
-	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
 }
 
 // distributeUnits keeps the members that patterns select. The units of a tree are named

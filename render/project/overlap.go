@@ -33,7 +33,7 @@ func (o overlaps) add(a, b string) {
 
 // findOverlaps relates the discovered units that build on the same kustomization, and
 // those that define an object differently if one of them may be an alternative.
-func (l *loader) findOverlaps(programs []why.Rendering) overlaps {
+func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
 	type definition struct {
 		unit          string
 		json          []byte
@@ -42,7 +42,7 @@ func (l *loader) findOverlaps(programs []why.Rendering) overlaps {
 	found, definitions, builders := overlaps{}, map[object.Key][]definition{}, map[string][]string{}
 	for _, p := range programs {
 		unit, language := p.Target.Unit, l.detectTarget(p.Target)
-		isAlternative := l.isAlternative(p, language)
+		isAlternative := l.isAlternative(r, p, language)
 		for _, d := range p.Bundle.Documents {
 			key, this := d.Object.Key(), definition{unit, d.Object.JSON(), isAlternative}
 			for _, other := range definitions[key] {
@@ -66,7 +66,7 @@ func (l *loader) findOverlaps(programs []why.Rendering) overlaps {
 }
 
 // isAlternative reports whether a program may be deployed apart from the others.
-func (l *loader) isAlternative(p why.Rendering, language render.Language) bool {
+func (l *loader) isAlternative(r *Result, p why.Rendering, language render.Language) bool {
 	switch {
 	case isFollowed(p):
 		return true
@@ -76,6 +76,8 @@ func (l *loader) isAlternative(p why.Rendering, language render.Language) bool {
 		return true
 	case l.discovery.declared[p.Target.Unit]:
 		return false
+	case language == render.YAML && len(r.followed.deployed) > 0:
+		return true // controllers deploy the repository, so nobody applies it as a whole
 	}
 	return language == render.Kustomize || language == render.Helm || l.discovery.added[p.Target.Unit] != ""
 }
@@ -102,7 +104,7 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 	if l.discovery == nil && !slices.ContainsFunc(programs, isFollowed) || len(programs) == 0 {
 		return [][]why.Rendering{programs}
 	}
-	overlapping := l.findOverlaps(programs)
+	overlapping := l.findOverlaps(r, programs)
 	for unit := range overlapping {
 		r.Overlapping = append(r.Overlapping, unit)
 	}
@@ -175,6 +177,8 @@ const Unreferenced = "(no entry point)"
 // SplitDeployed is like [Result.Split], but moves the remaining units that no Flux or
 // Argo CD object builds into the part [Unreferenced]. A comparison can then show that
 // an overlay that loses its entry point is deleted from its cluster.
+//
+// Deprecated: Use [Result.ListBuilds], which says how each program is deployed.
 func (r *Result) SplitDeployed(separate []string) map[Part]*render.Bundle {
 	if r == nil {
 		return nil

@@ -74,7 +74,8 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		} else {
 			b.Role = l.classifyProgram(b, includers)
 		}
-		if !b.Role.isPartial() && slices.Contains(r.followed.unused, b.Target.Unit) {
+		isUnused := slices.Contains(r.followed.unused, b.Target.Unit) || len(r.followed.deployed) > 0 && l.lacksInputs(b.Target)
+		if isUnused && !b.Role.isPartial() {
 			b.Role = Unused
 		}
 		r.roles[Part{b.Target.Environment, b.Target.Unit}] = b.Role
@@ -88,6 +89,14 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		r.builds[i].Role = role
 		r.roles[Part{b.Target.Environment, b.Target.Unit}] = role
 	}
+}
+
+// lacksInputs reports whether a program fails only for inputs that nothing gives it, like
+// a template that a script fills in.
+func (l *loader) lacksInputs(t render.Target) bool {
+	const codeMissingInput = "LANG005"
+	errs := l.failures[Part{t.Environment, t.Unit}]
+	return len(errs) > 0 && !slices.ContainsFunc(errs, func(d diag.Diagnostic) bool { return d.Code != codeMissingInput })
 }
 
 func (r *Result) findRole(t render.Target) Role { return r.roles[Part{t.Environment, t.Unit}] }
@@ -105,7 +114,7 @@ func (l *loader) classifyProgram(b *Build, includers map[string][]*Build) Role {
 			continue
 		}
 
-		if isWithin(otherEntry, entry) || fragmentDir.MatchString(relativePath(otherEntry, entry)) {
+		if lang.IsWithin(otherEntry, entry) || fragmentDir.MatchString(relativePath(otherEntry, entry)) {
 			return Fragment
 		}
 		if b.Language == render.Kustomize {

@@ -255,7 +255,7 @@ func (r *subjectResolver) listSources(name string) (all []programSources) {
 		outline, err := outliner.Outline(o)
 		// A directory without a program, as opposed to one that fails, claims no files.
 		broken := slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code != "RENDER001" })
-		entry, _ := lang.SplitEntry(path.Clean(o.Entry))
+		entry, _ := lang.ResolveEntry(o.FS, path.Clean(o.Entry))
 		s := programSources{entry: filepath.Join(p.Root, entry), files: map[string]bool{}, broken: broken}
 		for _, file := range append(outline.Files, entry) {
 			s.files[filepath.Join(p.Root, file)] = true

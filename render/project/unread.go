@@ -49,7 +49,7 @@ func (l *loader) findUnreadFiles(r *Result) diag.List {
 		s.Dirs = []string{l.subdir}
 	}
 	for _, program := range r.Programs {
-		entry, _ := lang.SplitEntry(path.Join(l.subdir, program.Target.Entry))
+		entry, _ := lang.ResolveEntry(s.FS, path.Join(l.subdir, program.Target.Entry))
 		if info, err := fs.Stat(s.FS, entry); err == nil && info.IsDir() && !isFollowed(program) {
 			s.Dirs = append(s.Dirs, entry)
 		}

@@ -158,7 +158,7 @@ func (r *resolution) findApplicationDir(source lang.Value) (string, bool) {
 	return dir, true
 }
 
-func leavesRepository(name string) bool { return isWithin("..", path.Clean(name)) }
+func leavesRepository(name string) bool { return lang.IsWithin("..", path.Clean(name)) }
 
 // applySourceFiles merges the .argocd-source files of a directory into a source.
 func (r *resolution) applySourceFiles(source lang.Value, dir string) lang.Value {

@@ -32,6 +32,10 @@ const (
 func (r *resolution) readCheckout(s *source, spec lang.Value) {
 	for _, dir := range spec.Get("sparseCheckout").Items {
 		s.sparse = append(s.sparse, cleanPath(dir.Text))
+		isWorkingTree := s.pin == "" && (s.url == "" || r.isOwn(s.url))
+		if inside, ok := r.mapPath(dir.Text); ok && isWorkingTree && !r.exists(inside) {
+			r.fail(dir, "its source "+s.name+" checks out "+dir.Text+", which does not exist", "correct the path, or remove it")
+		}
 	}
 	for _, include := range spec.Get("include").Items {
 		if dir, ok := r.mapPath(cmp.Or(include.Get("toPath").Text, include.Get("repository", "name").Text)); ok {
@@ -71,14 +75,14 @@ func (r *resolution) findInCheckout(s *source, name string, at lang.Value) (stri
 // warnOfUnavailable names the other repositories in a directory that is used as a whole.
 func (r *resolution) warnOfUnavailable(s *source, dir string, at lang.Value) {
 	for _, name := range s.unavailable {
-		if isWithin(dir, name) {
+		if lang.IsWithin(dir, name) {
 			r.warn(at, "is built without "+name+", which its source includes from another repository", "")
 		}
 	}
 }
 
 func isWithinOneOf(dirs []string, name string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return isWithin(dir, name) })
+	return slices.ContainsFunc(dirs, func(dir string) bool { return lang.IsWithin(dir, name) })
 }
 
 // has reports whether the source shows a file of the module.
@@ -97,7 +101,7 @@ func (s *source) explainAbsence(name string) exclusion {
 // explainCheckout covers the causes that apply to directories too.
 func (s *source) explainCheckout(name string) exclusion {
 	full := path.Join(s.follower.Prefix, name)
-	overlaps := func(dir string) bool { return isWithin(dir, full) || isWithin(full, dir) }
+	overlaps := func(dir string) bool { return lang.IsWithin(dir, full) || lang.IsWithin(full, dir) }
 	switch {
 	case len(s.sparse) > 0 && !slices.ContainsFunc(s.sparse, overlaps):
 		return excludedAsSparse

@@ -127,12 +127,17 @@ var helmReleaseFields = fluxEntryFields.with(fieldTable{
 		"deletionPropagation": noEffect,
 		"keepHistory":         noEffect,
 	}),
+	"test": fieldTable{
+		"enable":         followed,
+		"filters":        fieldTable{"exclude": followed, "name": followed},
+		"ignoreFailures": noEffect,
+		"timeout":        noEffect,
+	},
 
 	"driftDetection":   noEffect,
 	"maxHistory":       noEffect,
 	"persistentClient": noEffect,
 	"storageNamespace": noEffect,
-	"test":             noEffect,
 	"waitStrategy":     noEffect,
 })
 

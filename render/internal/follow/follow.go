@@ -81,6 +81,8 @@ type Result struct {
 	Unreferenced, Deployed []string
 	// Unused names those of Unreferenced that nothing else is likely to deploy either.
 	Unused []string
+	// Ignored has the files of the units that Options.IsIgnored leaves out.
+	Ignored []string
 	// Attempts has the Builds with their origins, and what could not be built.
 	Attempts []Attempt
 	// HasEntryPoints reports whether there was anything to follow.
@@ -170,7 +172,7 @@ func (f *follower) collectResult() *Result {
 	dropSharedVariableWarnings(r.Attempts)
 	slices.Sort(r.Read)
 	r.Read = slices.Compact(r.Read)
-	r.Errors, r.Warnings = deduplicate(r.Errors), deduplicate(r.Warnings)
+	r.Errors, r.Warnings = diag.Deduplicate(r.Errors), diag.Deduplicate(r.Warnings)
 	return r
 }
 
@@ -179,6 +181,9 @@ func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 	isOff := u.isFollowed && f.isSwitchedOff(u)
 	isRoot := f.isRoot(u)
 	isIgnored := !isRoot && f.isIgnoredUnit(u)
+	if isIgnored {
+		r.Ignored = append(r.Ignored, f.listFiles(u)...)
+	}
 
 	switch {
 	case u.isReplaced || isIgnored || u.isFollowed && u.tree.replacesRoot:
@@ -241,15 +246,6 @@ func (r *Result) addTree(t *tree) (units []string) {
 	r.Read = append(r.Read, t.read...)
 	r.Charts = append(r.Charts, t.charts...)
 	return slices.Compact(units)
-}
-
-// deduplicate keeps the first of the diagnostics that several clusters share.
-func deduplicate(all diag.List) diag.List {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(all, func(d diag.Diagnostic) bool {
-		defer func() { seen[d.Error()] = true }()
-		return seen[d.Error()]
-	})
 }
 
 // dropSharedPatchWarnings keeps the warning about an entry point's patch only if the

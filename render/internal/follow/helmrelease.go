@@ -18,6 +18,7 @@ func (r *resolution) resolveHelmRelease() {
 		DisabledHooks: listDisabledHooks(r.spec),
 		ExemptsHooks:  r.spec.Get("postRenderStrategy").Text == "nohooks",
 	}
+	readTests(c.overrides.Release, r.spec.Get("test"))
 	if !r.findReleaseChart(&c) {
 		r.checkReleaseValues()
 		return
@@ -98,4 +99,15 @@ func (r *resolution) readValuesReference(c *chart, ref lang.Value) {
 		p.Value, p.IsString = strings.Trim(p.Value, `"'`), true
 	}
 	c.overrides.Parameters = append(c.overrides.Parameters, p)
+}
+
+func readTests(release *lang.FluxRelease, test lang.Value) {
+	release.RunsTests = isTrue(test.Get("enable"))
+	for _, filter := range test.Get("filters").Items {
+		if isTrue(filter.Get("exclude")) {
+			release.ExcludedTests = append(release.ExcludedTests, filter.Get("name").Text)
+		} else {
+			release.IncludedTests = append(release.IncludedTests, filter.Get("name").Text)
+		}
+	}
 }

@@ -45,6 +45,9 @@ func (r *resolution) findReleaseChart(c *chart) bool {
 	repository, name := path.Split(strings.TrimRight(spec.Get("url").Text, "/"))
 	at := spec.Get("ref")
 	version := cmp.Or(at.Get("digest").Text, at.Get("semver").Text, at.Get("tag").Text, "latest")
+	if at.Get("digest").Text == "" && at.Get("semver").Text == "" {
+		c.overrides.Release.Tag = version
+	}
 	return r.findDownload(c, lockfile.Request{Repository: repository, Name: name, Constraint: version}, ref)
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/object"
@@ -17,9 +16,6 @@ import (
 	"github.com/writ-dev/writ/render/schema"
 )
 
-// hashSuffix is what kustomize's generators append to a name.
-var hashSuffix = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
-
 // failIfMisnamed reports a missing object that the tree has under almost that name.
 func (r *resolution) failIfMisnamed(want object.Key, ref lang.Value) {
 	if !r.force || isTrue(ref.Get("optional")) {
@@ -29,7 +25,7 @@ func (r *resolution) failIfMisnamed(want object.Key, ref lang.Value) {
 	for key := range r.tree.objects {
 		switch {
 		case key.Group != want.Group || key.Kind != want.Kind || key.Namespace != want.Namespace:
-		case key.Group == "" && hashSuffix.ReplaceAllString(key.Name, "") == want.Name:
+		case key.Group == "" && typo.TrimHash(key.Name) == want.Name:
 			hints = append(hints, "its generator names it "+key.Name+": set disableNameSuffixHash, or configure a nameReference for this field")
 		case key.Group == sourceGroup && typo.Resembles(want.Name, key.Name):
 			hints = append(hints, fmt.Sprintf("did you mean %q?", key.Name))
@@ -68,7 +64,7 @@ func (f *follower) findUnentered(u *unit) diag.List {
 		}
 		for _, b := range root.tree.builds {
 			dir := path.Join(f.Dir, b.target.Entry)
-			if b.target.Settings.Language == string(render.YAML) && dir != "." && isWithin(dir, u.entry) {
+			if b.target.Settings.Language == string(render.YAML) && dir != "." && lang.IsWithin(dir, u.entry) {
 				return diag.List{{
 					Code: unread.Code, Pos: diag.Position{File: files[0]}, Message: "is not deployed: " + b.entry.String() + " does not enter subdirectories",
 					Notes: []diag.Note{{Pos: b.entry.doc.Origin.Pos, Text: "it reads " + dir}},

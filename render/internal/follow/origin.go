@@ -93,7 +93,7 @@ func (r *resolution) mapPath(name string) (string, bool) {
 
 // cutDir makes a clean path relative to a directory, and reports whether it is in it.
 func cutDir(name, dir string) (string, bool) {
-	if dir == "." || !isWithin(dir, name) {
+	if dir == "." || !lang.IsWithin(dir, name) {
 		return name, dir == "."
 	}
 	return cleanPath(name[len(dir):]), true

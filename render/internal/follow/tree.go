@@ -107,7 +107,7 @@ func (f *follower) buildTree(ctx context.Context, u *unit) error {
 	queue := t.addDocuments(u.bundle, nil)
 	// An entry point that builds its own file goes first: it may change its siblings.
 	for _, e := range queue {
-		if !e.hasPaths() || !slices.ContainsFunc(t.resolve(e, true).paths, func(dir string) bool { return isWithin(dir, e.doc.Origin.Pos.File) }) {
+		if !e.hasPaths() || !slices.ContainsFunc(t.resolve(e, true).paths, func(dir string) bool { return lang.IsWithin(dir, e.doc.Origin.Pos.File) }) {
 			continue
 		}
 		self := f.newTree(u)
@@ -219,7 +219,7 @@ func (r *resolution) isBuilt() bool {
 // an input that is not in the repository.
 func (t *tree) reportProblems(b *build) {
 	for _, d := range b.problems {
-		if d.Pos.File == "" || isWithin(lockfile.ChartDir, d.Pos.File) {
+		if d.Pos.File == "" || lang.IsWithin(lockfile.ChartDir, d.Pos.File) {
 			d.Pos = b.entry.doc.Origin.Pos
 		}
 		switch {

@@ -148,10 +148,6 @@ func isWithinAny(name string, has func(dir string) bool) bool {
 	return has(name) || name != "." && name != "/" && isWithinAny(path.Dir(name), has)
 }
 
-func isWithin(dir, name string) bool {
-	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
-}
-
 // findIncomplete returns the roots of the trees that lacked an object which is known
 // now, and adds that to their fallback.
 func (f *follower) findIncomplete() (roots []*unit) {

@@ -35,7 +35,7 @@ func (f *follower) isSwitchedOff(u *unit) bool {
 		}
 
 		isUnlisted := above != "" && other.tree.covered[above] && !u.tree.covered[above]
-		isUnpicked := isBase && !isWithin(bases, other.entry) && other.tree.hasEntryIn(bases)
+		isUnpicked := isBase && !lang.IsWithin(bases, other.entry) && other.tree.hasEntryIn(bases)
 		commented := other.tree.listCommentedPaths()
 		isCommented := commented[u.entry] || slices.ContainsFunc(f.listFiles(u), func(name string) bool { return commented[name] })
 		return isUnlisted || isUnpicked || isCommented
@@ -53,7 +53,7 @@ func (f *follower) findKustomizationAbove(u *unit) string {
 }
 
 func (t *tree) hasEntryIn(dir string) bool {
-	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.kind != helmRelease && isWithin(dir, e.doc.Origin.Pos.File) })
+	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.kind != helmRelease && lang.IsWithin(dir, e.doc.Origin.Pos.File) })
 }
 
 var commentedItem = regexp.MustCompile(`(?m)^[ \t]*#[ \t#]*- +([\w./-]+)`)

@@ -177,7 +177,7 @@ func (x *Index) Check(i int) []api.Problem {
 	return problems
 }
 
-// ListUnresolved returns the paths of a document's references that lead nowhere, whether or
+// ListUnresolved returns the paths of a document's dangling references, whether or
 // not there is evidence of a mistake.
 func (x *Index) ListUnresolved(i int) (paths []string) {
 	d := x.documents[i]

@@ -60,7 +60,7 @@ func Search(s Scope) Inventory {
 		w.read[r.File], w.digests[r.SHA256] = true, true
 	}
 	for _, o := range s.Programs {
-		name, _ := lang.SplitEntry(o.Entry)
+		name, _ := lang.ResolveEntry(w.FS, o.Entry)
 		w.entries[name] = append(w.entries[name], render.Language(o.Settings.Language))
 	}
 	for _, dir := range slices.Concat(s.Trees, s.Dirs) {
@@ -265,7 +265,7 @@ func (w *walker) outlinePrograms() {
 	var outliner render.Outliner
 	add := func(o render.Options, self string) {
 		outline, err := outliner.Outline(o)
-		entry, _ := lang.SplitEntry(o.Entry)
+		entry, _ := lang.ResolveEntry(w.FS, o.Entry)
 		if err != nil {
 			w.broken = append(w.broken, entry)
 		}

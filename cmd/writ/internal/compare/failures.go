@@ -145,15 +145,3 @@ func (c *comparison) listFailures() (failures []review.Failure) {
 	add(c.inherited, true)
 	return failures
 }
-
-// deduplicate keeps the first of the diagnostics that several programs share.
-func deduplicate(all diag.List) (distinct diag.List) {
-	seen := map[string]bool{}
-	for _, d := range all {
-		if !seen[d.Error()] {
-			seen[d.Error()] = true
-			distinct = append(distinct, d)
-		}
-	}
-	return distinct
-}

@@ -58,7 +58,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	if len(pairs) == 0 {
 		pairs = []review.Pair{{Old: &render.Bundle{}, New: &render.Bundle{}}}
 	}
-	ui.Warn(deduplicate(warnings))
+	ui.Warn(diag.Deduplicate(warnings))
 
 	r, err := review.Compare(o.Base, headName, pairs)
 	if err != nil {
@@ -74,7 +74,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 		files.addProject(p)
 	}
 	r.NotReviewed, r.Ignored = files.findUnreviewed()
-	return r, deduplicate(fatal).Err()
+	return r, diag.Deduplicate(fatal).Err()
 }
 
 // loadSides renders both revisions. A directory that is a project in either is one in
@@ -98,7 +98,7 @@ func loadSides(ctx context.Context, c project.Config, o Sources) (base, head *si
 	top := base.findMember(".")
 	hasParts := path.Base(base.config.Entry) == "..." || top.result != nil && len(top.result.ListDeployed()) > 0
 	if len(top.missing) > 0 && (!hasParts || top.result == nil) {
-		return nil, nil, nameRevision(o.Base, deduplicate(top.missing))
+		return nil, nil, nameRevision(o.Base, diag.Deduplicate(top.missing))
 	}
 	if err := checkSubmodules(ctx, c, o.Base, o.Head, len(base.listErrors()) > 0); err != nil {
 		return nil, nil, err
@@ -106,10 +106,10 @@ func loadSides(ctx context.Context, c project.Config, o Sources) (base, head *si
 
 	err = head.loadMembers(ctx, nested, hasParts)
 	if err == nil && !slices.ContainsFunc(head.listMembers(), func(m *member) bool { return m.result != nil }) {
-		err = deduplicate(head.listErrors()).Err()
+		err = diag.Deduplicate(head.listErrors()).Err()
 	}
 	if list, ok := errors.AsType[diag.List](err); ok && len(base.listErrors()) > 0 {
-		return nil, nil, deduplicate(slices.Concat(list, base.listErrors().Joined()))
+		return nil, nil, diag.Deduplicate(slices.Concat(list, base.listErrors().Joined()))
 	}
 	return base, head, nameRevision(o.Head, err)
 }
