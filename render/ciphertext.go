@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"encoding/base64"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -33,7 +34,10 @@ func (c *collector) replaceCiphertext(v lang.Value, origin Origin, apiVersion, k
 		return v, true
 	}
 	v, found := insertPlaceholders(v)
-	if isFile && !found {
+	hasValue := func(f lang.Field) bool { return f.Value.Kind != lang.String || f.Value.Text != "" }
+	values := slices.Concat(v.Get("data").Fields, v.Get("stringData").Fields)
+	isBlank := len(values) > 0 && !slices.ContainsFunc(values, hasValue) // SOPS does not encrypt an empty string
+	if isFile && !found && !isBlank {
 		c.fail(origin.Pos, origin.Path, "", "the Secret has SOPS metadata, but no encrypted string in data or stringData", "quote its values and encrypt it with: "+encryptCommand)
 		return v, false
 	}

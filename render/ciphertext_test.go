@@ -30,6 +30,7 @@ func TestCiphertextIsOnlyAWholeSecretValue(t *testing.T) {
 		{name: "another kind", kind: "ConfigMap", fields: `data: {k: "` + text + `"}`, err: "contains SOPS ciphertext"},
 		{name: "another kind, encoded", kind: "ConfigMap", fields: "binaryData: {k: " + encode(text) + "}", err: "contains SOPS ciphertext"},
 		{name: "another kind of file", kind: "ConfigMap", fields: "sops: {mac: m}", err: "only Secrets can be"},
+		{name: "only empty values", kind: "Secret", fields: `stringData: {k: ""}, sops: {mac: m}`},
 		{name: "values replaced by hand", kind: "Secret", fields: "stringData: {k: plain}, sops: {mac: m}", err: "no encrypted string"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -77,8 +77,8 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 		f.defaults = data
 	case name == f.file, base == "Chart.yaml" && path.Dir(path.Dir(name)) == f.file:
 		var metadata struct{ Name, Version string }
-		_ = yaml.Unmarshal(data, &metadata) // helm reports the error
-		f.chartName = metadata.Name
+		_ = yaml.Unmarshal(data, &metadata)                                        // helm reports the error
+		f.chartName = strings.ReplaceAll(strings.ToLower(metadata.Name), "_", "-") // it is the default release name
 		f.version = metadata.Version
 	}
 	if f.chart.FindNearest != nil {

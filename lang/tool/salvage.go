@@ -30,6 +30,8 @@ type Salvage struct {
 	LacksObjects bool
 	// HasUnknownEdits means that MayChange does not know all patches and transformers.
 	HasUnknownEdits bool
+	// ReplacesImages means that the build may have other images.
+	ReplacesImages bool
 
 	edits []edit
 }

@@ -49,6 +49,13 @@ func (s *salvager) recordEdits(file string, k lang.Value, documents []lang.Value
 	for _, r := range k.Get("replicas").Items {
 		s.addEdits(r, documents, []string{"spec", "replicas"})
 	}
+	addsPodLabels := func(labels lang.Value) bool {
+		return labels.Get("includeSelectors").Text == "true" || labels.Get("includeTemplates").Text == "true" || len(labels.Get("fields").Items) > 0
+	}
+	if len(k.Get("commonLabels").Fields) > 0 || slices.ContainsFunc(k.Get("labels").Items, addsPodLabels) {
+		s.addEdits(lang.Value{}, documents, []string{"spec", "selector", "matchLabels"})
+	}
+	s.ReplacesImages = s.ReplacesImages || len(k.Get("images").Items) > 0
 	if len(k.Get("transformers").Items)+len(k.Get("replacements").Items) > 0 {
 		s.HasUnknownEdits = true
 		s.LacksObjects = true

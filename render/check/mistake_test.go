@@ -105,9 +105,73 @@ func TestMissingKeysAndPorts(t *testing.T) {
 		return manifest("gateway.networking.k8s.io/v1", "HTTPRoute", "r", "spec: {"+spec+"}")
 	}
 	expectFinding(t, "use one of public", gateway, route("parentRefs: [{name: edge}]"))
+	expectFinding(t, "in the namespace shop", gateway, helmRelease("web", "route: {parentRefs: [{name: public, namespace: network}]}"))
 	expectFinding(t, "no listener web", gateway, route("parentRefs: [{name: public, sectionName: web}]"))
 	expectFinding(t, "no port 81", frontend, route("rules: [{backendRefs: [{name: frontend, port: 81}]}]"))
 	expectFinding(t, "", frontend, manifest("route.openshift.io/v1", "Route", "r", "spec: {to: {name: frontend}, port: {targetPort: 8080}}"))
+}
+
+func TestTargetsThatMayExistElsewhere(t *testing.T) {
+	certificate := manifest("cert-manager.io/v1", "Certificate", "c", "spec: {secretName: writ-unknown-domain-tls}")
+	expectFinding(t, "", certificate, secretReader("payments", "token"))
+	expectFinding(t, `did you mean "database"?`, certificate, database, secretReader("databse", "url"))
+
+	docs := []string{manifest("external-secrets.io/v1", "SecretStore", "local", "")}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		docs = append(docs, manifest("external-secrets.io/v1", "ExternalSecret", name, "spec: {secretStoreRef: {name: vault}}"))
+	}
+	expectFinding(t, "use one of local", docs[:2]...)
+	expectFinding(t, "", docs...)
+}
+
+func TestMissingNamespaces(t *testing.T) {
+	var docs []string
+	for _, name := range []string{"shop", "bank", "mail"} {
+		docs = append(docs, strings.Replace(shop, "shop", name, 1))
+	}
+	release := func(name string) string {
+		return manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "spec: {install: {createNamespace: true}}")
+	}
+	application := func(options string) string {
+		return manifest("argoproj.io/v1alpha1", "Application", "a", "spec: {source: {chart: wiki}, destination: {name: in-cluster, namespace: wiki}, syncPolicy: {syncOptions: ["+options+"]}}")
+	}
+
+	expectFinding(t, "Namespace wiki", append(docs, manifest("v1", "Secret", "wiki/s", ""), release("wiki/a"), release("wiki/b"))...)
+	expectFinding(t, "CreateNamespace=true", append(docs, application(""))...)
+	expectFinding(t, "", append(docs, application("CreateNamespace=true"))...)
+	expectFinding(t, "", application(""))
+}
+
+func TestReferenceGrants(t *testing.T) {
+	route := manifest("gateway.networking.k8s.io/v1", "HTTPRoute", "edge/r", "spec: {rules: [{backendRefs: [{name: frontend, namespace: shop, port: 80}]}]}")
+	grant := func(from, to string) string {
+		return manifest("gateway.networking.k8s.io/v1beta1", "ReferenceGrant", "g", "spec: {from: [{kind: HTTPRoute, namespace: "+from+"}], to: [{kind: Service, "+to+"}]}")
+	}
+
+	expectFinding(t, "", route)
+	expectFinding(t, "", route, frontend, grant("edge", ""))
+	expectFinding(t, "", route, grant("edge", "name: frontend"))
+	expectFinding(t, "no ReferenceGrant", route, shop, plainPod, frontend)
+	expectFinding(t, "no ReferenceGrant", route, grant("other", ""))
+	expectFinding(t, "no ReferenceGrant", route, grant("edge", "name: backend"))
+}
+
+func TestMalformedValues(t *testing.T) {
+	pod := func(image string) string { return strings.Replace(plainPod, "web:1", image, 1) }
+	expectFinding(t, "not an image reference", pod("example.com/web:1 @sha256:"+strings.Repeat("a", 64)))
+	expectFinding(t, "not an image reference", pod("example.com/Team/web:1"))
+	expectFinding(t, "not an image reference", pod("web:1:2"))
+	expectFinding(t, "", pod("example.com:5000/web:1@sha256:"+strings.Repeat("a", 64)))
+	expectFinding(t, "", pod("IMAGE"))
+	expectFinding(t, "", manifest("kyverno.io/v1", "Policy", "p", `spec: {containers: [{image: "*:*"}]}`))
+	expectFinding(t, "", pod("ko://example.com/web"))
+	expectFinding(t, "whitespace", manifest("example.com/v1", "Filter", "f", `spec: {image: "oci://example.com/f:1 "}`))
+
+	expectFinding(t, `did you mean "amd64"?`, webPod("nodeSelector: {kubernetes.io/arch: amd46},", ""))
+	expectFinding(t, `did you mean "baseline"?`, strings.Replace(shop, "shop", "shop, labels: {pod-security.kubernetes.io/enforce: baselin}", 1))
+	expectFinding(t, "has no name", helmRelease("web", "env: [{name: A, valueFrom: {secretKeyRef: {name: null, key: a}}}]"))
+	expectFinding(t, "", manifest("example.com/v1", "Binding", "b", "profile: {apiGroup: example.com/v1}"))
+	expectFinding(t, "", hostReader("IN SOA ns.dns.cluster.local."))
 }
 
 func TestSelectors(t *testing.T) {
@@ -130,6 +194,8 @@ func TestHostsAndRoutes(t *testing.T) {
 	expectFinding(t, "cluster's domain", hostReader("db.shop.svc.cluster.locla"))
 
 	expectFinding(t, "already routes a.example/", ingressTo("a", "api", ""), ingressTo("b", "web", ""))
+	below := func(doc, prefix string) string { return strings.Replace(doc, "path: /", "path: "+prefix, 1) }
+	expectFinding(t, "already routes", below(ingressTo("a", "api", ""), "/v1"), below(ingressTo("b", "web", ""), "/v1/"))
 	expectFinding(t, "", ingressTo("a", "api", ""), ingressTo("b", "web", "ingressClassName: internal"))
 }
 

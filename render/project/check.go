@@ -173,6 +173,11 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	addWarnings(report, l.findPolicyGaps(r))
 	if len(failures.Findings) == 0 && !o.Quick { // what a failed program would read is unknown
 		addWarnings(report, l.findUnreadFiles(r))
+	} else if !o.Quick {
+		addWarnings(report, l.dropIgnored(l.findStrays(r)))
+	}
+	if l.discovery != nil && !o.Quick && len(l.Units)+len(l.files) == 0 {
+		addNewFindings(report, l.findUnlisted(r, salvages))
 	}
 	report.Relocate(locate.From(p.Root))
 	report.Add(failures)

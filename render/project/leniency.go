@@ -60,11 +60,12 @@ func (o lenientObject) excuses(d diag.Diagnostic) bool {
 }
 
 // softenFindings turns the errors of bases and unused programs into warnings, and drops
-// the missing fields and objects that a user of them may supply.
+// the missing fields, variables and objects that a user of them may supply.
 func (r *Result) softenFindings(e Environment, report *check.Report) {
 	lenient := r.listLenientObjects(e)
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		isIncomplete := f.Code == api.CodeRequired && lenient[f.Object].excuses(f.Diagnostic)
+		hasVariable := f.Code == api.CodeInvalid && strings.Contains(f.Message, "${")
+		isIncomplete := (f.Code == api.CodeRequired || hasVariable) && lenient[f.Object].excuses(f.Diagnostic)
 		return isIncomplete || !r.isDeployable(e) && f.Code == check.CodeReference
 	})
 

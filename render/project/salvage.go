@@ -25,6 +25,8 @@ type salvage struct {
 	tool.Salvage
 	build     Build
 	documents []render.Document
+	// files are those of a kustomization, relative to the module root.
+	files []string
 }
 
 // salvageBuilds reads the failed kustomizations, and the charts that lack dependencies.
@@ -65,7 +67,9 @@ func (l *loader) salvageBuilds(ctx context.Context, r *Result) (all []*salvage, 
 
 func (l *loader) salvageKustomization(ctx context.Context, s *salvage) {
 	o := s.build.Target.Options(l.root.FS(), l.subdir, nil)
-	s.Salvage = tool.Kustomization{Dir: o.Entry, Overrides: o.Settings.Overrides}.Salvage(lang.NewReader(lang.Program{FS: o.FS}))
+	reader := lang.NewReader(lang.Program{FS: o.FS})
+	s.Salvage = tool.Kustomization{Dir: o.Entry, Overrides: o.Settings.Overrides}.Salvage(reader)
+	s.files = listFiles(reader.Reads())
 	s.Warnings = append(s.Warnings, content.CheckValues(s.Values)...)
 	if len(s.Documents) == 0 {
 		return

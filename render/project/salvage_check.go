@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -82,7 +84,8 @@ func (s *salvage) isLasting(d render.Document, f diag.Diagnostic) bool {
 	written := d.Origin.Value()
 	field, v, _ := d.Origin.Concrete(f.Path)
 	isEncrypted := written.Get("sops").Kind != lang.Null
-	if isEncrypted || content.IsVariable(f.Path) || s.MayChange(written, field) {
+	isReplaced := s.ReplacesImages && strings.HasSuffix(f.Path, ".image")
+	if isEncrypted || isReplaced || content.IsVariable(f.Path) || s.MayChange(written, field) {
 		return false
 	}
 
@@ -92,12 +95,41 @@ func (s *salvage) isLasting(d render.Document, f diag.Diagnostic) bool {
 	switch f.Code {
 	case api.CodeUnknownField, content.CodeSyntax:
 		return true
-	case api.CodeType, schema.CodeUnknownKind, content.CodeSuspicious:
+	case api.CodeType, schema.CodeUnknownKind, schema.CodeRemoved, content.CodeSuspicious:
 		return isFinal
+	case api.CodeInvalid, api.CodeUnsupported, api.CodeRequired, api.CodeDuplicate, api.CodeNotFound, "Repeated":
+		hasVariable := content.IsVariable(v.Text) || strings.Contains(f.Message, "${")
+		return s.isUnedited(d) && !hasVariable && !api.Secret.Is(d.Object) // a generator's malformed key may hold its value
 	case check.CodeReference:
-		return isFinal && s.build.Role == Deployable && s.isMisnamed(v.Text, f.Hint)
+		return isFinal && s.build.Role == Deployable && (s.isMisnamed(v.Text, f.Hint) || s.isMismatched(d, f))
 	}
 	return false
+}
+
+// isUnedited reports whether a kustomization deploys a document as it is written, so that the
+// rules which relate its fields apply.
+func (s *salvage) isUnedited(d render.Document) bool {
+	return s.build.Language == render.Kustomize && !s.HasUnknownEdits && !s.MayChange(d.Origin.Value(), "")
+}
+
+// isMismatched reports whether a finding is about a key, port or selector that disagrees
+// with another of the documents, which nothing edits.
+func (s *salvage) isMismatched(d render.Document, f diag.Diagnostic) bool {
+	k := d.Object.Key()
+	isTarget := func(object.Key) bool { return false }
+	if selector, ok := reference.FindSelector(k); ok && strings.HasPrefix(f.Path, "."+selector.Labels) {
+		isTarget = func(other object.Key) bool {
+			_, hasPods := reference.FindPodTemplate(other)
+			return hasPods && !selector.OfServices && other.Name == k.Name && other.Namespace == k.Namespace
+		}
+	}
+	for _, r := range reference.ListInTree(k, reference.Node{Value: d.Object.Tree()}) {
+		if r.PortPath == f.Path || slices.ContainsFunc(r.Keys, func(key reference.Node) bool { return key.Path == f.Path }) {
+			isTarget = func(other object.Key) bool { return other == r.Target }
+		}
+	}
+
+	return slices.ContainsFunc(s.documents, func(other render.Document) bool { return isTarget(other.Object.Key()) && s.isUnedited(other) })
 }
 
 // isMisnamed reports whether the hint for a dangling reference names one of the documents.

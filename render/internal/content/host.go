@@ -62,7 +62,7 @@ func (w *walker) collectHost(word string) {
 		w.warn(CodeSuspicious, w.formatPath(), "end the host name with "+clusterDomain, "%s looks like a misspelling of the cluster's domain", suffix)
 	case suffix == clusterDomain && at == 1 && (isURL || port != ""):
 		w.warn(CodeSuspicious, w.formatPath(), "use the form SERVICE.NAMESPACE."+clusterDomain, "the host name %s has no namespace", name)
-	case at < 0 && len(labels) == 4 && strings.HasSuffix(suffix, ".cluster.local") && labels[1] != "pod":
+	case at < 0 && len(labels) == 4 && strings.HasSuffix(suffix, ".cluster.local") && labels[1] != "pod" && labels[1] != "dns":
 		w.warn(CodeSuspicious, w.formatPath(), "use the form SERVICE.NAMESPACE."+clusterDomain, "the host name %s lacks the label svc", name)
 	case at >= 2 && (suffix == clusterDomain || at == len(labels)-1):
 		w.Hosts = append(w.Hosts, Host{Path: w.formatPath(), Service: labels[at-2], Namespace: labels[at-1], Port: port, IsQualified: true})

@@ -2,7 +2,10 @@ package content
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	imageref "github.com/distribution/reference"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -26,6 +29,12 @@ func (w *walker) checkText(name, text string) {
 		w.warn(CodeSuspicious, w.formatPath(), "give the template a value of the type that it formats", "contains the error text of a Go template")
 	}
 
+	if known := knownValues[name]; known != nil && !slices.Contains(known, text) && !IsVariable(text) {
+		if near := api.Nearest(text, known); near != "" {
+			w.warn(CodeSuspicious, w.formatPath(), api.DidYouMean(near), "%q looks like a misspelling of a well-known value", text)
+		}
+	}
+
 	switch name {
 	case "key", "topologyKey":
 		if near := findKnownKey(text); near != "" {
@@ -35,12 +44,15 @@ func (w *walker) checkText(name, text string) {
 		if host, near := findKnownSite(text); near != "" {
 			w.warn(CodeSuspicious, w.formatPath(), "use the host "+near, "%s looks like a misspelling of a well-known host", host)
 		}
+		w.checkAddress(name, text)
 	case "args", "extraArgs", "additionalArguments":
 		if isItem := w.steps[len(w.steps)-1].name == ""; isItem && strings.Contains(text, " --") && joinedFlags.MatchString(text) {
 			w.warn(CodeSuspicious, w.formatPath(), "make each flag an item of the list", "several flags are passed as one argument")
 		}
 	case "apiGroups", "apiGroup":
-		w.checkGroup(text)
+		if _, isBuiltIn := listResources()[w.key.Group]; isBuiltIn || name == "apiGroups" || w.isBelow("values") { // an operator may expect a version
+			w.checkGroup(text)
+		}
 	case "syncOptions", "argocd.argoproj.io/sync-options":
 		for option := range strings.SplitSeq(text, ",") {
 			option, _, _ = strings.Cut(strings.TrimSpace(option), "=")
@@ -51,11 +63,34 @@ func (w *walker) checkText(name, text string) {
 	}
 }
 
+// checkAddress checks an image or a URL. A bare word may be a placeholder for a later step.
+func (w *walker) checkAddress(name, text string) {
+	if IsVariable(text) || !strings.ContainsAny(text, "/:@") || strings.Contains(text, "\n") {
+		return
+	}
+	if strings.TrimSpace(text) != text {
+		w.warn(CodeSuspicious, w.formatPath(), "remove it", "starts or ends with whitespace")
+		return
+	}
+
+	_, hasPods := reference.FindPodTemplate(w.key) // a policy has patterns instead
+	if !hasPods || name != "image" || strings.HasPrefix(text, "ko://") || !w.isBelow("containers", "initContainers") {
+		return
+	}
+	if _, err := imageref.ParseNormalizedNamed(text); err != nil {
+		w.warn(CodeSuspicious, w.formatPath(), "use REGISTRY/NAME:TAG@DIGEST or a part of it, with a lower-case name", "%q is not an image reference", text)
+	}
+}
+
 // checkMap checks the current map by the name of its field.
 func (w *walker) checkMap(name string, n reference.Node) {
 	switch {
 	case name == "rules" && n.Text("expr") != "":
 		w.checkRule(n)
+	case (name == "secretKeyRef" || name == "configMapKeyRef") && w.isBelow("values", "valuesObject"):
+		if n.Has("key") && len(n.Find("*")) == 1 && w.isBelow("valueFrom") {
+			w.warn(CodeSuspicious, w.formatPath(), "name the object that has the key", "has no name")
+		}
 	case name == "envFrom" && w.isBelow("values", "valuesObject"):
 		// Rendering drops the secretRef: null that the wrong indentation leaves.
 		hasOnlyName := n.Has("name") && len(n.Find("*")) == 1

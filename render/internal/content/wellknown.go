@@ -51,6 +51,17 @@ var knownKeys = map[string][]string{
 	"gateway.networking.x-k8s.io": nil,
 }
 
+var securityLevels = []string{"baseline", "privileged", "restricted"}
+
+// knownValues has all values of some labels.
+var knownValues = map[string][]string{
+	"kubernetes.io/arch":                 {"386", "amd64", "arm", "arm64", "loong64", "ppc64", "ppc64le", "riscv64", "s390x"},
+	"kubernetes.io/os":                   {"linux", "windows"},
+	"pod-security.kubernetes.io/audit":   securityLevels,
+	"pod-security.kubernetes.io/enforce": securityLevels,
+	"pod-security.kubernetes.io/warn":    securityLevels,
+}
+
 var knownDomains = slices.Sorted(maps.Keys(knownKeys))
 
 var knownRegistries = []string{"docker.io", "ghcr.io", "gcr.io", "lscr.io", "mcr.microsoft.com", "public.ecr.aws", "quay.io", "registry.k8s.io", "icr.io", "ocir.io"}

@@ -51,6 +51,7 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 		case lang.IsAppleDouble(name):
 			r.warnOfAppleDouble(source.Get("path"), name)
 		case strings.Contains(string(data), skipMarker):
+			r.tree.optedOut[name] = true
 			r.accounted = append(r.accounted, name)
 		case isJsonnet && r.isDisabled("jsonnet"):
 			r.excluded = append(r.excluded, name)

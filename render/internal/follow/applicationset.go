@@ -40,8 +40,25 @@ func (r *resolution) resolveApplicationSet() {
 	if len(applications) > 0 {
 		b := r.addBuild(cmp.Or(r.doc.Origin.Pos.File, r.tree.root.entry), render.YAML, lang.Overrides{Documents: applications})
 		b.target.Namespace = r.namespace()
+	} else if r.isPartial {
+		r.skipGeneratedCharts()
 	} else if isIdle {
 		r.warn(r.spec.Get("generators"), "deploys nothing: its git generator selects no path", "write the patterns relative to the top of the repository")
+	}
+}
+
+// skipGeneratedCharts keeps the charts for which the template has values from being checked
+// with only their defaults.
+func (r *resolution) skipGeneratedCharts() {
+	for _, source := range listSources(r.spec.Get("template", "spec")) {
+		name := source.Get("path")
+		dir, ok := r.mapPath(name.Text)
+		isChart := ok && dir != "." && r.exists(path.Join(dir, "Chart.yaml"))
+		hasValues := len(pickFields(source.Get("helm"), "values", "valuesObject", "valueFiles", "parameters").Fields) > 0
+		if isChart && hasValues && r.isOwn(source.Get("repoURL").Text, name.Text) {
+			r.skipped = append(r.skipped, dir)
+			r.warn(name, "the chart "+dir+" is not checked: its values depend on a generator that is not followed", "")
+		}
 	}
 }
 

@@ -28,6 +28,9 @@ func (f *follower) recordFeatures(t *tree) {
 	f.hasGenerators = f.hasGenerators || t.isPartial
 }
 
+// toolGroups are the API groups of files that configure a command, and have no metadata.
+var toolGroups = []string{"kind.x-k8s.io/", "k3d.io/", "kubeadm.k8s.io/", "kubelet.config.k8s.io/", "apiserver.config.k8s.io/", "audit.k8s.io/", "skaffold/"}
+
 // renderUnit renders a unit once, like an entry point's build if it needs that. The
 // caller of Run reports its mistakes.
 func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
@@ -49,7 +52,8 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 
 	isDiscovered := f.Replace && !f.Declared[u.target.Unit]
 	needsDownload := len(problems) > 0 && problems[0].Code == codeNeedsDownload
-	if !f.isDeployed && !(isDiscovered && needsDownload) {
+	isForeign := len(problems) > 0 && mentions(f.FS, problems[0].Pos.File, toolGroups...)
+	if !f.isDeployed && !(isDiscovered && (needsDownload || isForeign)) {
 		return nil
 	}
 

@@ -43,6 +43,8 @@ type tree struct {
 	covered, skipped map[string]bool
 	// excluded has the entry point that leaves out each of some files.
 	excluded map[string]*entry
+	// optedOut has the files that ask Argo CD to skip them.
+	optedOut map[string]bool
 	// commented caches listCommentedPaths, once the tree is built.
 	commented map[string]bool
 	// apis caches listAPIs for a number of objects.
@@ -84,7 +86,7 @@ type build struct {
 func (f *follower) newTree(u *unit) *tree {
 	return &tree{
 		follower: f, root: u, name: u.target.Unit, seen: map[entryKey]*entry{}, objects: map[object.Key]render.Document{},
-		missed: map[object.Key]bool{}, covered: map[string]bool{}, skipped: map[string]bool{}, excluded: map[string]*entry{},
+		missed: map[object.Key]bool{}, covered: map[string]bool{}, skipped: map[string]bool{}, optedOut: map[string]bool{}, excluded: map[string]*entry{},
 	}
 }
 
@@ -270,7 +272,7 @@ func (t *tree) covers(u *unit) bool {
 		return true
 	}
 	files := t.listFiles(u)
-	return len(files) > 0 && !slices.ContainsFunc(files, func(name string) bool { return !t.covered[name] && t.excluded[name] == nil })
+	return len(files) > 0 && !slices.ContainsFunc(files, func(name string) bool { return !t.covered[name] && t.excluded[name] == nil && !t.optedOut[name] })
 }
 
 // namesPaths reports whether the tree is deployed by more than HelmReleases, which need

@@ -3,7 +3,6 @@ package follow
 import (
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -56,8 +55,6 @@ func (t *tree) hasEntryIn(dir string) bool {
 	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.kind != helmRelease && lang.IsWithin(dir, e.doc.Origin.Pos.File) })
 }
 
-var commentedItem = regexp.MustCompile(`(?m)^[ \t]*#[ \t#]*- +([\w./-]+)`)
-
 // listCommentedPaths returns the list items that the tree's kustomizations comment out.
 func (t *tree) listCommentedPaths() map[string]bool {
 	if t.commented != nil {
@@ -76,9 +73,8 @@ func (t *tree) listCommentedPaths() map[string]bool {
 		if !unread.IsKustomizationName(path.Base(name)) {
 			continue
 		}
-		data, _ := lang.ReadSource(t.FS, name) // then it has no comments
-		for _, m := range commentedItem.FindAllSubmatch(lang.DecodeText(data), -1) {
-			t.commented[path.Join(path.Dir(name), string(m[1]))] = true
+		for _, item := range unread.ListCommentedPaths(t.FS, name) {
+			t.commented[item] = true
 		}
 	}
 	return t.commented

@@ -19,7 +19,9 @@ type chart struct {
 	// dir is the directory that is deployed, if it is no remote chart.
 	dir              string
 	createsNamespace bool
-	references       []reference.Reference
+	// isLocalDownload marks an Application with one downloaded chart, for Argo CD's own cluster.
+	isLocalDownload bool
+	references      []reference.Reference
 }
 
 func readChart(k object.Key, root reference.Node) *chart {
@@ -37,6 +39,8 @@ func readChart(k object.Key, root reference.Node) *chart {
 	case "Application.argoproj.io":
 		c.namespace = spec.Text("destination.namespace")
 		c.createsNamespace = slices.Contains(spec.Texts("syncPolicy.syncOptions"), "CreateNamespace=true")
+		isLocal := spec.Text("destination.name") == "in-cluster" || strings.Contains(spec.Text("destination.server"), "kubernetes.default")
+		c.isLocalDownload = isLocal && spec.Has("source.chart")
 		for _, source := range append(spec.Find("source"), spec.Find("sources")...) {
 			c.names = slices.Concat(c.names, source.Texts("chart"), source.Texts("helm.releaseName"))
 			c.references = append(c.references, reference.ListInValues(c.namespace, source.Get("helm.valuesObject"))...)

@@ -18,6 +18,10 @@ import (
 // a namespace usually have all.
 var centralKinds = []string{"AppProject", "ClusterIssuer", "ClusterSecretStore", "Gateway", "Issuer", "Middleware", "SecretStore"}
 
+// maxDangling is how many documents may lack a target of a central kind. More show that such
+// objects are also defined elsewhere.
+const maxDangling = 3
+
 // genericWords do not show that two names belong to one application.
 var genericWords = []string{"app", "cm", "config", "configmap", "credentials", "creds", "data", "env", "key", "pvc", "sa", "secret", "secrets", "service", "storage", "svc", "tls", "token"}
 
@@ -40,6 +44,9 @@ func (x *Index) suggestTarget(d *document, r reference.Reference) string {
 	}
 	if hint := x.suggestScope(k); hint != "" {
 		return hint
+	}
+	if slices.Contains(centralKinds, k.Kind) && x.countDangling(k.Kind) > maxDangling {
+		return ""
 	}
 	if siblings := x.siblings[dropName(k)]; len(siblings) > 0 && slices.Contains(centralKinds, k.Kind) {
 		return "define it, or use one of " + formatNames(listNames(siblings))
@@ -67,6 +74,25 @@ func (x *Index) suggestTarget(d *document, r reference.Reference) string {
 		return "define it, or correct the name"
 	}
 	return "define it, or use one of " + formatNames(listNames(siblings))
+}
+
+// countDangling counts the documents that refer to a missing object of a kind.
+func (x *Index) countDangling(kind string) int {
+	count, isKnown := x.dangling[kind]
+	if isKnown {
+		return count
+	}
+
+	for _, d := range x.documents {
+		isDangling := func(r reference.Reference) bool {
+			return r.Target.Kind == kind && !isPreinstalled(r.Target) && len(x.find(d, r.Target)) == 0
+		}
+		if slices.ContainsFunc(d.all, isDangling) {
+			count++
+		}
+	}
+	x.dangling[kind] = count
+	return count
 }
 
 func (x *Index) suggestSpelling(k object.Key) string {
@@ -197,7 +223,7 @@ func (x *Index) findUnusedSibling(d *document, r reference.Reference, k object.K
 
 	bestScore := 0
 	for _, def := range x.listUnused(dropName(k)) {
-		if slices.ContainsFunc(followKeys(r, []definition{def}), func(l link) bool { return !l.isResolved() }) {
+		if !def.hasKeysOf(r) {
 			continue
 		}
 
@@ -250,35 +276,6 @@ func (x *Index) isUnused(def definition) bool {
 		return false
 	}
 	return !x.isDeclaredOpaquely(def.source, def.key)
-}
-
-// checkNamespace warns, at its first document, of a namespace that nothing creates.
-func (x *Index) checkNamespace(d *document) []api.Problem {
-	name := d.key.Namespace
-	if x.byNamespace[name][0] != d || d.isFloating() || x.hasNamespace(name) {
-		return nil
-	}
-
-	defined := listNames(x.siblings[api.Namespace.Key("", "")])
-	problem := api.Problem{Code: CodeReference, Path: ".metadata.namespace", Message: "no document defines Namespace " + name}
-	if near := typo.Find(name, defined); near != "" {
-		problem.Hint = api.DidYouMean(near)
-	} else if d.key.Kind == "HelmRelease" && len(defined)*10 >= len(x.byNamespace)*7 {
-		problem.Hint = "define it like the other namespaces, or correct the name"
-	} else {
-		return nil
-	}
-
-	for _, other := range x.documents {
-		if other != d && other.chart != nil && other.chart.namespace == name && other.chart.createsNamespace {
-			return nil
-		}
-	}
-	return []api.Problem{problem}
-}
-
-func (x *Index) hasNamespace(name string) bool {
-	return name == "" || isSystemNamespace(name) || len(x.byKey[api.Namespace.Key("", name)]) > 0 || len(x.patterns["Namespace"]) > 0
 }
 
 func countSharedWords(a, b string) (count int) {

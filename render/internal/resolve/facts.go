@@ -29,6 +29,8 @@ type Facts struct {
 	routes   []route
 	hosts    []content.Host
 	chart    *chart
+	// grant is the spec of a ReferenceGrant.
+	grant reference.Node
 	// release is the Helm release that rendered the object, if its labels say so.
 	release string
 	// isUnplaced says that the namespace in key is assumed.
@@ -74,6 +76,8 @@ func Collect(k object.Key, root reference.Node, hosts []content.Host) *Facts {
 		f.isDiscovered = slices.ContainsFunc(root.Get("metadata.labels").Keys(), func(label string) bool {
 			return containsAny(label, "grafana", "argocd.argoproj.io/secret-type", "gatus", "loki")
 		})
+	case "ReferenceGrant." + gatewayGroup:
+		f.grant = root.Get("spec")
 	case "Certificate.cert-manager.io":
 		names := root.Texts("spec.dnsNames")
 		if name := root.Text("spec.commonName"); len(names) > 0 && !slices.Contains(names, name) && !slices.ContainsFunc(names, content.IsVariable) {

@@ -31,12 +31,15 @@ type Index struct {
 	patterns map[string][]definition
 	// referenced has the targets of all references.
 	referenced map[object.Key]bool
+	// created has the namespaces that the controllers of charts create.
+	created map[string]bool
 	// opaque are the documents that may create unseen objects, by the namespace of those.
 	opaque         map[string][]*document
 	pods, services endpoints
 	routes         map[string]claim
 
 	// These are filled on demand.
+	dangling map[string]int
 	unused   map[object.Key][]definition
 	mentions map[string]map[string][]*document
 }
@@ -62,11 +65,13 @@ func NewIndex(documents []render.Document, facts []*Facts) *Index {
 		byKey:       make(map[object.Key][]definition, len(documents)),
 		patterns:    map[string][]definition{},
 		referenced:  map[object.Key]bool{},
+		created:     map[string]bool{},
 		opaque:      map[string][]*document{},
 		pods:        endpoints{},
 		services:    endpoints{},
 		routes:      map[string]claim{},
 		mentions:    map[string]map[string][]*document{},
+		dangling:    map[string]int{},
 		unused:      map[object.Key][]definition{},
 	}
 	for i := range documents {
@@ -84,6 +89,9 @@ func (x *Index) addDefinitions(d *document) {
 	x.pods.add(d.pods, d.isFloating())
 	x.services.add(d.service, d.isFloating())
 	x.addRoutes(d)
+	if c := d.chart; c != nil && c.createsNamespace && (c.namespace != d.key.Namespace || d.key.Kind != "HelmRelease") {
+		x.created[c.namespace] = true // a HelmRelease needs its own namespace first
+	}
 
 	for i := range d.targets {
 		def := definition{&d.targets[i], d}
@@ -162,7 +170,7 @@ func (t *target) matchesPattern(name string) bool {
 // Check returns the warnings about the document at an index.
 func (x *Index) Check(i int) []api.Problem {
 	d := x.documents[i]
-	problems := slices.Concat(x.checkRoutes(d), x.checkNamespace(d), x.checkCertificate(d))
+	problems := slices.Concat(x.checkRoutes(d), x.checkNamespace(d), x.checkDestination(d), x.checkCertificate(d))
 
 	reported := map[string]bool{}
 	for _, l := range x.listLinks(d) {
@@ -183,6 +191,9 @@ func (x *Index) ListUnresolved(i int) (paths []string) {
 	d := x.documents[i]
 	if !x.hasNamespace(d.key.Namespace) {
 		paths = append(paths, ".metadata.namespace")
+	}
+	if d.chart != nil && !x.hasNamespace(d.chart.namespace) {
+		paths = append(paths, destinationPath)
 	}
 	for _, l := range x.listLinks(d) {
 		if !l.isResolved() {

@@ -37,6 +37,7 @@ func (x *Index) listLinks(d *document) []link {
 	links := x.followSelector(d)
 	for _, r := range d.all {
 		links = append(links, x.followReference(d, r)...)
+		links = append(links, x.followGrant(d, r)...)
 	}
 	for _, h := range d.hosts {
 		links = append(links, x.followHost(d, h)...)
@@ -59,7 +60,10 @@ func (x *Index) followReference(d *document, r reference.Reference) []link {
 		r.Target.Namespace = "" // a flag of cert-manager decides
 	}
 
-	found := x.find(d, r.Target)
+	// A partly unknown name is only a guess, which a missing key disproves.
+	found := slices.DeleteFunc(slices.Clone(x.find(d, r.Target)), func(def definition) bool {
+		return content.IsVariable(def.key.Name) && !def.hasKeysOf(r)
+	})
 	if len(found) == 0 {
 		return []link{newMissingLink(r, func() string { return x.suggestTarget(d, r) })}
 	}
@@ -82,6 +86,10 @@ func newMissingLink(r reference.Reference, suggest func() string) link {
 		message += ", which is optional"
 	}
 	return link{path: r.Path, message: message, suggest: suggest, missing: r.Target}
+}
+
+func (def definition) hasKeysOf(r reference.Reference) bool {
+	return !slices.ContainsFunc(followKeys(r, []definition{def}), func(l link) bool { return !l.isResolved() })
 }
 
 func followKeys(r reference.Reference, found []definition) (links []link) {

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -54,6 +55,14 @@ func listRoutes(k object.Key, root reference.Node) (routes []route) {
 	return slices.DeleteFunc(routes, func(r route) bool { return content.IsVariable(r.match + r.backend) })
 }
 
+// normalizePath removes the trailing slash of a prefix, which does not affect what it matches.
+func normalizePath(text, pathType string) string {
+	if strings.HasSuffix(pathType, "Prefix") {
+		text = strings.TrimSuffix(text, "/")
+	}
+	return cmp.Or(text, "/")
+}
+
 func readIngressClass(root reference.Node) string {
 	return cmp.Or(root.Text("spec.ingressClassName"), root.Get("metadata.annotations").Member("kubernetes.io/ingress.class").Text(""))
 }
@@ -71,7 +80,7 @@ func listIngressRoutes(root reference.Node) (routes []route) {
 		}
 		for _, p := range rule.Find("http.paths") {
 			match := controller + strconv.FormatBool(p.Text("pathType") == "Exact")
-			routes = append(routes, route{match, rule.Text("host") + cmp.Or(p.Text("path"), "/"), p.Text("backend.service.name"), p.Path})
+			routes = append(routes, route{match, rule.Text("host") + normalizePath(p.Text("path"), p.Text("pathType")), p.Text("backend.service.name"), p.Path})
 		}
 	}
 	return routes
@@ -93,7 +102,7 @@ func listGatewayRoutes(k object.Key, spec reference.Node) (routes []route) {
 			for _, parent := range spec.Find("parentRefs") {
 				listener := path.Join(cmp.Or(parent.Text("namespace"), k.Namespace), parent.Text("name"), parent.Text("sectionName"), parent.Text("port"))
 				for _, host := range spec.Texts("hostnames") {
-					routes = append(routes, route{condition + listener, host + cmp.Or(m.Text("path.value"), "/"), backend, m.Path})
+					routes = append(routes, route{condition + listener, host + normalizePath(m.Text("path.value"), cmp.Or(m.Text("path.type"), "PathPrefix")), backend, m.Path})
 				}
 				if len(routes) > limit {
 					return routes

@@ -64,7 +64,7 @@ func DescribeSparePatch(name string) diag.Diagnostic {
 
 // FindStray returns a warning for an unread manifest if its directory has a program.
 func FindStray(fsys fs.FS, name string) diag.List {
-	if FindOwner(fsys, path.Dir(name)) == "" {
+	if FindOwner(fsys, path.Dir(name)) == "" || isCommentedOut(fsys, name) {
 		return nil
 	}
 	return diag.List{describeManifest(fsys, name)}
