@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
 	"github.com/writ-dev/writ/render/why"
 )
@@ -41,7 +42,8 @@ type Build struct {
 	// one that has failed, they are the files and directories that might.
 	Files []string
 
-	outline []string // of a failed program, relative to the module root
+	outline []string        // of a failed program, relative to the module root
+	attempt *follow.Attempt // nil for a unit
 }
 
 // ListBuilds returns the programs that were rendered, and those that failed. The result
@@ -102,6 +104,14 @@ func (b *Build) listReads() []string {
 		return b.outline
 	}
 	return listFiles(b.Bundle.Reads)
+}
+
+// listEntryFiles returns the sources of the entry point, relative to the module root.
+func (b *Build) listEntryFiles() []string {
+	if b.EntryPoint.IsZero() {
+		return nil
+	}
+	return b.attempt.ListEntryFiles()
 }
 
 // listFiles leaves out listings, absent files and the standard library.

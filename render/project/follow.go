@@ -107,6 +107,7 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 
 func (l *loader) convertAttempt(a follow.Attempt) Build {
 	b := Build{Rendering: a.Rendering, Failed: a.Failed, LacksValues: a.LacksValues, EntryPoint: a.EntryPoint.Object, Lineage: a.Lineage, outline: a.Paths}
+	b.attempt = &a
 	if b.Failed && !b.EntryPoint.IsZero() {
 		b.EntryFiles = l.resolveInModule(a.ListEntryFiles())
 	}

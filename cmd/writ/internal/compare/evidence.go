@@ -52,6 +52,7 @@ func newEvidence(base, head *side, reviewed string, changed []string) *evidence 
 }
 
 func (e *evidence) addProject(c *comparison) {
+	e.addHiddenInputs(c)
 	if c.isBroken || c.wasBroken {
 		e.gaps[c.next.dir] = reasonUnbuilt
 	}
