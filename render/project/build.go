@@ -30,6 +30,9 @@ type Build struct {
 	IsDeclared bool
 	// IsUnreferenced reports whether it was discovered, and no entry point builds it.
 	IsUnreferenced bool
+	// IsUndeclared reports whether writ.yaml names its programs, and neither it nor an entry
+	// point deploys this one.
+	IsUndeclared bool
 	// Role says whether its documents reach a cluster.
 	Role Role
 	// EntryPoint is the Flux or Argo CD object that names the program, if any.

@@ -32,7 +32,8 @@ const (
 	Unlisted
 	// SparePatch is an unlisted part of an object.
 	SparePatch
-	// Unused is not built by the entry points that deploy most of the repository.
+	// Unused is not built by the entry points that deploy most of the repository, or is not
+	// among the units of writ.yaml.
 	Unused
 )
 
@@ -62,6 +63,7 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		}
 	}
 
+	l.markUndeclared(r)
 	r.roles = map[Part]Role{}
 	for i := range r.builds {
 		b := &r.builds[i]
@@ -75,7 +77,7 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 			b.Role = l.classifyProgram(b, includers)
 		}
 		isUnused := slices.Contains(r.followed.unused, b.Target.Unit) || len(r.followed.deployed) > 0 && l.lacksInputs(b.Target)
-		if isUnused && !b.Role.isPartial() {
+		if (isUnused || b.IsUndeclared) && !b.Role.isPartial() {
 			b.Role = Unused
 		}
 		r.roles[Part{b.Target.Environment, b.Target.Unit}] = b.Role

@@ -128,6 +128,8 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 			dropped[findRoot(b)] = !isOnBothSides || otherRole == project.Fragment
 		case hasNewFailure && others[identifyBuild(b)].Lineage == nil && m.readsOnly(b, followed):
 			dropped[findRoot(b)] = true
+		case b.IsUndeclared && !others[identifyBuild(b)].IsUndeclared:
+			dropped[findRoot(b)] = m.readsOnly(b, deployed)
 		case isOnBothSides:
 		case c.isLoose(b):
 			dropped[findRoot(b)] = m.readsOnly(b, deployed)
@@ -161,9 +163,9 @@ func findRoot(b project.Build) project.Part {
 	return project.Part{Environment: b.Target.Environment, Unit: b.Lineage[0]}
 }
 
-// isLoose reports whether a kustomization or the entry points leave a program out.
+// isLoose reports whether writ.yaml, a kustomization or the entry points leave a program out.
 func (c *comparison) isLoose(b project.Build) bool {
-	return b.Role == project.Unlisted || b.IsUnreferenced && c.hasEntryPoints()
+	return b.IsUndeclared || b.Role == project.Unlisted || b.IsUnreferenced && c.hasEntryPoints()
 }
 
 func (m *member) listDeployed() []string {

@@ -59,13 +59,15 @@ func (c *comparison) classifyErrors() {
 // listUndeployedErrors returns the base's warnings that may be errors in the head only
 // because its entry points cover less. Deploying a broken program is a new error.
 func (c *comparison) listUndeployedErrors() diag.List {
+	before := indexBuilds(c.old.builds)
 	deployed := map[string]bool{}
 	for _, b := range c.next.builds {
 		if b.IsUnreferenced || b.Role != project.Deployable {
 			continue
 		}
 
-		if b.Failed && b.Target.Entry != "" && !c.old.hasFailed(b) {
+		isNewFailure := b.Failed && (!c.old.hasFailed(b) || b.IsDeclared && before[identifyBuild(b)].IsUndeclared)
+		if isNewFailure && b.Target.Entry != "" {
 			return nil
 		}
 		if !b.Failed {

@@ -18,8 +18,9 @@ import (
 
 // Labels of the parts that may not be deployed. See also project.Unreferenced.
 const (
-	labelUnlisted = "(not listed)"
-	labelBase     = "(base)"
+	labelUnlisted   = "(not listed)"
+	labelUndeclared = "(no unit)"
+	labelBase       = "(base)"
 )
 
 // part has the builds whose documents are compared as one set.
@@ -94,6 +95,10 @@ func (c *comparison) divideBuilds() map[project.Part]*part {
 	findPart := func(b project.Build) *part {
 		key := project.Part{Environment: b.Target.Environment}
 		switch {
+		case b.IsUndeclared && separate[b.Target.Unit]: // the other side may declare this name
+			key.Unit = b.Target.Unit + " " + labelUndeclared
+		case b.IsUndeclared:
+			key.Unit = labelUndeclared
 		case separate[b.Target.Unit]:
 			key.Unit = b.Target.Unit
 		case b.IsUnreferenced && c.hasEntryPoints():
@@ -219,6 +224,8 @@ func (c *comparison) namePart(key project.Part, p *part) string {
 
 	switch {
 	case key.Unit == "" || key.Unit == project.Unreferenced || key.Unit == labelUnlisted:
+		return name
+	case strings.HasSuffix(key.Unit, labelUndeclared):
 		return name
 	case p.formerUnit != "":
 		return name + " (was " + p.formerUnit + ")"

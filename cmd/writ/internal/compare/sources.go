@@ -49,6 +49,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	var pairs []review.Pair
 	var fatal, warnings diag.List
 	for _, p := range projects {
+		p.alignUndeclared()
 		p.classifyErrors()
 		p.selectBuilds()
 		pairs = append(pairs, p.listPairs(o.Target)...)
