@@ -21,7 +21,7 @@ func (e *evidence) findBlindSpot(b project.Build, name string) string {
 	if b.Role != project.Deployable {
 		return ""
 	}
-	if e.changesUnknownVariable(b, name) {
+	if e.changesUnknownVariable(b, name) || e.changesDefaultedVariable(b, name) {
 		return "it changes how a variable is used whose value is unknown"
 	}
 

@@ -107,6 +107,8 @@ func (e *evidence) addRead(s *side, b, other project.Build, file, name string) {
 		e.doubts[name] = reasonDefaults
 	case isIneffective && len(findVarying(b)) > 0:
 		e.doubts[name] = reasonVarying
+	case isIneffective && (s.dependsOnCluster(b, name) || e.findOpposite(s).dependsOnCluster(other, name)):
+		e.doubts[name] = reasonClusterState
 	case s == e.head:
 		e.read[name] = true
 	default:
@@ -116,6 +118,13 @@ func (e *evidence) addRead(s *side, b, other project.Build, file, name string) {
 	if reason := e.findBlindSpot(b, name); reason != "" {
 		e.gaps[name] = reason
 	}
+}
+
+func (e *evidence) findOpposite(s *side) *side {
+	if s == e.head {
+		return e.base
+	}
+	return e.head
 }
 
 // addUnfollowed records the sources of the entry points that change, and were not built.
