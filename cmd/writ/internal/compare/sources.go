@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -147,19 +146,4 @@ func matchProjects(base, head *side) (projects []*comparison) {
 		projects = append(projects, &comparison{old: old, next: head.findMember(old.dir)})
 	}
 	return projects
-}
-
-// comparePolicies returns a change of the project's list of policy files.
-func (c *comparison) comparePolicies() []review.Setting {
-	if c.old.result == nil || c.next.result == nil || c.old.isVacant() || c.next.isVacant() {
-		return nil
-	}
-
-	s := review.Setting{Environment: c.namePart(project.Part{}, nil), Name: "policies"}
-	s.Old = strings.Join(c.old.result.Project.File.Policies, ", ")
-	s.New = strings.Join(c.next.result.Project.File.Policies, ", ")
-	if s.Old == s.New {
-		return nil
-	}
-	return []review.Setting{s}
 }

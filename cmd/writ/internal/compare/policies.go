@@ -1,0 +1,49 @@
+package compare
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/review"
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// comparePolicies returns the changes of the project's policy files, and of their list.
+func (c *comparison) comparePolicies() (changes []review.Setting) {
+	if c.old.result == nil || c.next.result == nil {
+		return nil
+	}
+
+	add := func(name, old, next string) {
+		if old != next {
+			changes = append(changes, review.Setting{Environment: c.namePart(project.Part{}, nil), Name: name, Old: old, New: next})
+		}
+	}
+
+	before := c.old.result.Project.File.Policies
+	after := c.next.result.Project.File.Policies
+	if !c.old.isVacant() && !c.next.isVacant() {
+		add("policies", strings.Join(before, ", "), strings.Join(after, ", "))
+	}
+
+	for _, name := range after {
+		if slices.Contains(before, name) {
+			add("policy file "+name, c.old.digestFile(name), c.next.digestFile(name))
+		}
+	}
+	return changes
+}
+
+// digestFile returns a short digest of a project's file, or "" if it cannot be read. Line
+// endings do not count.
+func (m *member) digestFile(name string) string {
+	data, err := m.side.readFile(path.Join(m.dir, name))
+	if err != nil {
+		return ""
+	}
+
+	text := strings.ReplaceAll(string(data), "\r\n", "\n")
+	return "sha256:" + lang.Digest([]byte(text))[:12]
+}
