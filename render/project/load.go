@@ -43,6 +43,8 @@ type Result struct {
 	builds []Build
 	roles  map[Part]Role
 	reads  []lang.Read // those made outside of programs
+	// delegated is the result of ListDelegated.
+	delegated []string
 }
 
 // Environment holds the merged documents of one environment.
@@ -157,9 +159,10 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	}
 	r := &Result{Project: l.Project}
 	all := targets
+	targets = l.dropDelegated(r, all)
 	defer l.closeRenderer()
 	if l.Follow != nil {
-		if targets, err = l.followEntryPoints(ctx, all, &r.followed); err != nil {
+		if targets, err = l.followEntryPoints(ctx, targets, &r.followed); err != nil {
 			return nil, err
 		}
 	}
@@ -172,6 +175,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	if l.Discover {
 		l.recordBuilds(r, targets, bundles)
 		l.assignRoles(ctx, r)
+		l.shareResult(r)
 	}
 	l.reportFailures(r, targets)
 

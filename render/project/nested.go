@@ -33,6 +33,8 @@ type membership struct {
 	mayBeEmpty bool
 	// top is the project of the whole tree.
 	top *Project
+	// results has the loaded members with entry points, by directory. All members share it.
+	results map[string]*Result
 }
 
 // FindNested returns the directories below a DIR/... project that have a writ.yaml,
@@ -60,6 +62,9 @@ func (p *Project) FindNested() (dirs []string) {
 // [Project.FindNested]. Each member gets those of the selected environments and inputs
 // that it has, and need not have a program. Any other project is its own only member.
 // c is the Config with which the project was opened.
+//
+// Load the members in order, one at a time: each leaves out what the entry points of those
+// above it have built.
 func (p *Project) ListMembers(c Config, nested []string) []Member {
 	if !p.isTree() {
 		return []Member{{Dir: ".", Config: c}}
@@ -69,10 +74,11 @@ func (p *Project) ListMembers(c Config, nested []string) []Member {
 	excluded := slices.DeleteFunc(slices.Clone(nested), p.deploysOutside)
 
 	var members []Member
-	for _, dir := range append([]string{"."}, nested...) {
+	results := map[string]*Result{}
+	for _, dir := range append([]string{"."}, slices.Sorted(slices.Values(nested))...) {
 		m := Member{Dir: dir, Config: c}
 		m.Config.Discover = true
-		m.Config.member = &membership{nested: listBelow(dir, excluded), mayBeEmpty: true, top: p}
+		m.Config.member = &membership{nested: listBelow(dir, excluded), mayBeEmpty: true, top: p, results: results}
 		if dir != "." {
 			m.Config.Path = filepath.Join(p.Dir, dir, "...")
 			m.Config.Entry = ""

@@ -145,6 +145,9 @@ func (p *Project) reportMembers(ctx context.Context, c Config, o ReportOptions) 
 		if err == nil {
 			report, err = member.report(ctx, o)
 		}
+		if err == nil {
+			err = member.checkDelegated(ctx, report)
+		}
 		if len(nested) == 0 {
 			return report, err
 		}

@@ -122,6 +122,8 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 		otherRole, isOnBothSides := roles[findRoot(b)]
 		switch {
 		case !b.EntryPoint.IsZero() || b.IsDeclared:
+		case slices.Contains(other.result.ListDelegated(), b.Target.Unit):
+			dropped[findRoot(b)] = true
 		case b.Role == project.SparePatch || otherRole == project.SparePatch:
 			dropped[findRoot(b)] = true
 		case b.Role == project.Fragment:

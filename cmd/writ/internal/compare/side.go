@@ -197,4 +197,6 @@ func (m *member) relocate(pos diag.Position) diag.Position {
 }
 
 // isVacant reports whether the directory has no programs, or does not exist.
-func (m *member) isVacant() bool { return len(m.builds) == 0 && len(m.errors) == 0 }
+func (m *member) isVacant() bool {
+	return len(m.builds) == 0 && len(m.errors) == 0 && len(m.result.ListDelegated()) == 0
+}
