@@ -61,6 +61,8 @@ func (r Request) String() string {
 type Use struct {
 	Request
 	Pos diag.Position
+	// IsUndeployed reports whether it is in a program that nothing deploys.
+	IsUndeployed bool
 }
 
 // Chart is what a Request was resolved to.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -166,9 +167,20 @@ func (p *Project) ListCharts(ctx context.Context) (uses []lockfile.Use, problems
 	} else if err != nil {
 		return nil, nil, err
 	}
+
+	add := func(file string, found ...lockfile.Use) {
+		for _, use := range found {
+			isNeeded := slices.ContainsFunc(problems, func(d diag.Diagnostic) bool { return d.Pos == use.Pos })
+			use.IsUndeployed = !isNeeded && r != nil && r.isUndeployed(file)
+			uses = append(uses, use)
+		}
+	}
+
 	files := map[string]bool{}
 	if r != nil {
-		uses = r.followed.charts
+		for _, use := range r.followed.charts {
+			add(use.Pos.File, use)
+		}
 		for _, read := range l.collectReads(r.Programs) {
 			files[read.File] = files[read.File] || read.SHA256 != ""
 		}
@@ -187,14 +199,30 @@ func (p *Project) ListCharts(ctx context.Context) (uses []lockfile.Use, problems
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		dir, base := path.Dir(name), path.Base(name)
 		if files[name] && unread.IsKustomizationName(base) && p.Follow != nil {
-			uses = append(uses, tool.ListInflatedCharts(lang.NewReader(lang.Program{FS: l.root.FS()}), name)...)
+			add(name, tool.ListInflatedCharts(lang.NewReader(lang.Program{FS: l.root.FS()}), name)...)
 		}
 		isSubchart := path.Base(path.Dir(dir)) == "charts" && files[path.Join(dir, "../..", chartFile)]
 		if files[name] && (base == chartFile || base == "requirements.yaml") && !isSubchart {
 			downloads, _, err := tool.ListDependencies(lang.NewReader(lang.Program{FS: l.root.FS()}), dir)
-			uses, problems = append(uses, downloads...), append(problems, diag.From(err)...)
+			add(name, downloads...)
+			problems = append(problems, diag.From(err)...)
 		}
 	}
 	probe.RawErrors = false
 	return uses, diag.From(probe.Locate(problems.Err())), ctx.Err()
+}
+
+// isUndeployed reports whether a file of the module belongs to unused programs only.
+func (r *Result) isUndeployed(file string) (isUnused bool) {
+	coversFile := func(name string) bool { return name == "." || name == file || strings.HasPrefix(file, name+"/") }
+	for _, b := range r.builds {
+		if b.Role.isPartial() || !slices.ContainsFunc(b.listReads(), coversFile) {
+			continue
+		}
+		if b.Role != Unused {
+			return false
+		}
+		isUnused = true
+	}
+	return isUnused
 }

@@ -101,7 +101,9 @@ func FetchSources(ctx context.Context, c project.Config, base, head string, o fe
 	for _, revision := range revisions {
 		t, err := checkOut(ctx, selectWriter(head), revision, c)
 		if err == nil && t.exists {
-			err = t.locatePositions(fetch.Revision(ctx, t.config, t.findHome, o))
+			warnings, failure := fetch.Revision(ctx, t.config, t.findHome, o)
+			o.UI.Warn(diag.From(t.locatePositions(warnings.Err())))
+			err = t.locatePositions(failure)
 		}
 		if err != nil {
 			return fmt.Errorf("fetch for %s: %w", revision, err)

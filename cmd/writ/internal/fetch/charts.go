@@ -28,13 +28,16 @@ func (f *fetcher) downloadCharts(ctx context.Context, s *store, uses []lockfile.
 	var g errgroup.Group
 	g.SetLimit(parallelDownloads)
 	for _, use := range uses {
+		if !use.IsUndeployed {
+			f.needed[storedChart{s, use.Request}] = true
+		}
 		if s.tried[use.Request] {
 			continue
 		}
 		s.tried[use.Request] = true
 		pinned, isPinned := s.lock.GetChart(use.Request)
 		if !isPinned && f.Locked {
-			f.fail(s, newUnpinnedError(use.Pos, "the chart "+use.String()))
+			f.recordUnavailable(s, use.Request, newUnpinnedError(use.Pos, "the chart "+use.String()))
 			continue
 		} else if _, isPresent := s.readArchive(pinned); isPinned && isPresent && !f.Update {
 			continue
@@ -58,7 +61,11 @@ func (f *fetcher) downloadCharts(ctx context.Context, s *store, uses []lockfile.
 			continue
 		}
 		err := f.keepChart(s, d)
-		f.fail(s, err)
+		if d.err != nil {
+			f.recordUnavailable(s, d.Request, err)
+		} else {
+			f.fail(s, err)
+		}
 		changed = changed || err == nil
 	}
 	return changed, ctx.Err()

@@ -63,10 +63,13 @@ type fetcher struct {
 	// failures are those of downloads, and problems those of rendering.
 	failures, problems diag.List
 	downloads          int
+	// unavailable is not part of failures. needed has the charts that something deploys.
+	unavailable []unavailableChart
+	needed      map[storedChart]bool
 }
 
 func newFetcher(o Options) *fetcher {
-	return &fetcher{Options: o, helm: newHelm(o), stores: map[string]*store{}, installed: map[string]bool{}}
+	return &fetcher{Options: o, helm: newHelm(o), stores: map[string]*store{}, installed: map[string]bool{}, needed: map[storedChart]bool{}}
 }
 
 // All is writ fetch: it fetches for c and the projects and modules in it, removes unused
@@ -85,6 +88,9 @@ func All(ctx context.Context, c project.Config, o Options) error {
 	if err := f.fetchPaths(ctx, c, p.ListSubjects()); err != nil {
 		return err
 	}
+
+	needed, undeployed := f.divideUnavailable()
+	f.failures = slices.Concat(f.failures, needed, undeployed)
 	for _, root := range slices.Sorted(maps.Keys(f.stores)) {
 		if s := f.stores[root]; s.isWhole && len(f.problems) == 0 && len(f.failures) == 0 {
 			f.fail(s, s.prune(o))
@@ -103,9 +109,12 @@ func All(ctx context.Context, c project.Config, o Options) error {
 }
 
 // Missing fetches for the projects at paths, which replace c.Path. It removes no pins, and
-// leaves errors in the projects to the command that loads them next.
+// leaves errors in the projects to the command that loads them next. An unavailable chart
+// that nothing deploys is a warning.
 func Missing(ctx context.Context, c project.Config, paths []string, o Options) error {
-	return newFetcher(o).fetchMissing(ctx, c, paths)
+	warnings, err := newFetcher(o).fetchMissing(ctx, c, paths)
+	o.UI.Warn(warnings)
+	return err
 }
 
 // ReportFailures adds the errors of Missing to a report, in place of the advice to fetch.
@@ -118,23 +127,25 @@ func ReportFailures(report *check.Report, failures diag.List) {
 
 // Revision is Missing for a checkout of a Git revision. findHome maps a module root in it
 // to the working tree, where the charts and the new pins are kept for Share.
-func Revision(ctx context.Context, c project.Config, findHome func(root string) string, o Options) error {
+func Revision(ctx context.Context, c project.Config, findHome func(root string) string, o Options) (warnings diag.List, _ error) {
 	f := newFetcher(o)
 	f.findHome, f.Locked = findHome, false // no writ.lock changes
 	return f.fetchMissing(ctx, c, []string{c.Path})
 }
 
-func (f *fetcher) fetchMissing(ctx context.Context, c project.Config, paths []string) error {
+func (f *fetcher) fetchMissing(ctx context.Context, c project.Config, paths []string) (warnings diag.List, _ error) {
 	defer f.close()
 	c.DefaultToAll, c.Discover = true, true
 	for _, c.Path = range paths {
 		for _, m := range listMembers(c) {
 			if err := f.fetchPaths(ctx, m.Config, []string{m.Config.Path}); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
-	return f.failures.Err()
+
+	needed, undeployed := f.divideUnavailable()
+	return undeployed, append(f.failures, needed...).Err()
 }
 
 // listMembers returns the projects that check and diff load for c.
