@@ -26,6 +26,7 @@ func (c *comparison) adjustReview(r *review.Review) {
 		x := &r.Risks[i]
 		if p := c.parts[x.Environment]; p != nil {
 			p.adjustRisk(x)
+			c.adjustCascade(p, x)
 			c.relocate(&x.Object, x.Category == review.Deletion || x.Category == review.Orphaned)
 		}
 	}
