@@ -48,6 +48,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	var pairs []review.Pair
 	var fatal, warnings diag.List
 	for _, p := range projects {
+		p.old.adoptEnvironments(p.next)
 		p.alignUndeclared()
 		p.classifyErrors()
 		p.selectBuilds()
