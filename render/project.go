@@ -429,7 +429,11 @@ func (r *projectReader) path(n *yaml.Node, at string) string {
 		return ""
 	}
 	if !fs.ValidPath(p) || filepath.VolumeName(p) != "" {
-		r.fail(nodePos(n), at, fmt.Sprintf("%q is outside of the project", s), "use a path relative to "+ProjectFile)
+		hint := "use a relative path below the directory of " + ProjectFile
+		if strings.HasPrefix(at, ".jpath") {
+			hint = "remove it; projects share the lib directory beside a jsonnetfile.json above them"
+		}
+		r.fail(nodePos(n), at, fmt.Sprintf("%q is outside of the project", s), hint)
 		return ""
 	}
 	return p

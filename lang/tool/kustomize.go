@@ -344,7 +344,7 @@ func (b *builder) copyReference(ctx context.Context, from, ref string) (dir stri
 		return "", nil, diag.List{describeUnavailable(diag.Position{File: from}, ref)}
 	case path.IsAbs(slashed) || filepath.VolumeName(ref) != "" || !fs.ValidPath(name):
 		problems := lang.Failure(diag.Position{File: from}, ref, lang.ErrOutside)
-		problems[0].Hint = "use a relative path, and put a writ.yaml in a directory above both to make it the module root"
+		problems[0].Hint = "use a relative path, and make a directory above both the module root: name it with -J, or put a jsonnetfile.json with {} into it"
 		return "", nil, problems
 	}
 	switch info, err := b.reader.Stat(name); {

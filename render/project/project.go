@@ -395,7 +395,7 @@ func resolveSetting(flag, dir, root, base string) (string, error) {
 	if !locate.Within(root, abs) {
 		return "", diag.List{{
 			Code: "LANG002", Message: fmt.Sprintf("%s %s is outside of the module root %s", flag, dir, root),
-			Hint: "give -J a directory above both, or put a jsonnetfile.json, cue.mod/module.cue or writ.yaml into it to make it the module root",
+			Hint: "give -J a directory above both as well, or put a jsonnetfile.json or cue.mod/module.cue into it to make it the module root",
 		}}
 	}
 	below, err := filepath.Rel(base, abs)
