@@ -171,6 +171,8 @@ func (w *walker) mayEnter(dir string, entries []fs.DirEntry) bool {
 		return false
 	case !w.isInTree(dir):
 		return !isModule && !hasAny(entries, render.ProjectFile, ".git")
+	case isModule && !w.EnterModules && w.isCoveredByProjects(dir):
+		return false
 	case isModule && !w.EnterModules:
 		w.found.Skipped = append(w.found.Skipped, newWarning(dir, "is a separate module, so its programs are not rendered", "pass it as a path of its own, with /... appended"))
 		return false
