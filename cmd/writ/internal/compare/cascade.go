@@ -28,6 +28,8 @@ func (c *comparison) adjustCascade(p *part, x *review.Risk) {
 	if application := c.findOrphaning(b); !application.IsZero() {
 		x.Category = review.Orphaned
 		x.Text = "is no longer deployed but is kept in the cluster (" + application.Key().String() + " has no resources finalizer)"
+	} else if orphansResources(o) {
+		x.Text = "is deleted without its objects"
 	}
 }
 
@@ -42,7 +44,7 @@ func (c *comparison) removesNamespace(p *part, o object.Object) bool {
 // findOrphaning returns the removed Application that leaves a build's objects behind, or zero.
 func (c *comparison) findOrphaning(b project.Build) object.Object {
 	for !b.EntryPoint.IsZero() && !c.keepsEntryPoint(b) {
-		if b.EntryPoint.Kind() == "Application" && !slices.ContainsFunc(b.EntryPoint.Meta().Finalizers, isResourcesFinalizer) {
+		if orphansResources(b.EntryPoint) {
 			return b.EntryPoint
 		}
 
@@ -55,6 +57,11 @@ func (c *comparison) findOrphaning(b project.Build) object.Object {
 		b = c.before[parent]
 	}
 	return object.Object{}
+}
+
+func orphansResources(o object.Object) bool {
+	isApplication := o.Group() == "argoproj.io" && o.Kind() == "Application"
+	return isApplication && !slices.ContainsFunc(o.Meta().Finalizers, isResourcesFinalizer)
 }
 
 func isResourcesFinalizer(name string) bool {
