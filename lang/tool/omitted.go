@@ -51,22 +51,6 @@ type omissionSearch struct {
 	inputs            []HiddenInput
 }
 
-func (s *omissionSearch) readKustomization(dir string) (file string, k lang.Value) {
-	file, err := s.findFile(dir)
-	if err != nil {
-		return "", k
-	}
-	if s.isGenerated(dir) {
-		return file, s.generateKustomization(dir)
-	}
-
-	data, _ := s.reader.ReadFile(file)
-	if documents, _ := source.Parse(file, data); len(documents) > 0 {
-		k = documents[0]
-	}
-	return file, k
-}
-
 // searchDir reports whether a kustomization, or one that it includes, leaves something
 // out. If so, it adds its inputs.
 func (s *omissionSearch) searchDir(dir string) bool {
@@ -82,9 +66,7 @@ func (s *omissionSearch) searchDir(dir string) bool {
 
 	earlier := len(s.omitted)
 	k = s.omitUnavailable(file, s.applyOverrides(dir, k))
-	isBelow := func(name string) bool { return lang.IsWithin(dir, name) }
-	lacksSubdirectory := s.isGenerated(dir) && slices.ContainsFunc(s.request.Overrides.Unavailable, isBelow)
-	isIncomplete := len(s.omitted) > earlier || lacksSubdirectory
+	isIncomplete := len(s.omitted) > earlier || s.lacksSubdirectory(dir)
 
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers"} {
 		for _, item := range k.Get(field).Items {

@@ -72,6 +72,23 @@ func (b *builder) copyKustomization(ctx context.Context, file string) (text []by
 	return text, v, b.writeFile(path.Join(moduleDir, file), text)
 }
 
+// readKustomization returns null if the file is unusable, which the build reports.
+func (b *builder) readKustomization(dir string) (file string, k lang.Value) {
+	file, err := b.findFile(dir)
+	if err != nil {
+		return "", k
+	}
+	if b.isGenerated(dir) {
+		return file, b.generateKustomization(dir)
+	}
+
+	data, _ := b.reader.ReadFile(file)
+	if documents, _ := source.Parse(file, data); len(documents) > 0 {
+		k = documents[0]
+	}
+	return file, k
+}
+
 // generateKustomization lists Overrides.Files as resources.
 func (b *builder) generateKustomization(dir string) lang.Value {
 	o := b.request.Overrides
@@ -171,6 +188,13 @@ func (b *builder) omitUnavailable(file string, k lang.Value) lang.Value {
 func (b *builder) isUnavailable(name string) bool {
 	o := b.request.Overrides
 	return o != nil && slices.ContainsFunc(o.Unavailable, func(dir string) bool { return strings.HasPrefix(name+"/", dir+"/") })
+}
+
+// lacksSubdirectory reports whether the controller would list such a path in a generated
+// kustomization.
+func (b *builder) lacksSubdirectory(dir string) bool {
+	isBelow := func(name string) bool { return lang.IsWithin(dir, name) }
+	return b.isGenerated(dir) && slices.ContainsFunc(b.request.Overrides.Unavailable, isBelow)
 }
 
 func describeUnavailable(pos diag.Position, ref string) diag.Diagnostic {

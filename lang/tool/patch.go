@@ -49,7 +49,7 @@ func (b *builder) recordPatches(file string, kustomization lang.Value) {
 
 // warnOfUnusedPatches reports the targets and images that select nothing at any stage of the build.
 func (b *builder) warnOfUnusedPatches(output []lang.Value) {
-	if b.hasPlaceholder || len(b.omitted) > 0 {
+	if b.hasPlaceholder || len(b.omitted) > 0 || b.lacksSubdirectory(b.request.Dir) {
 		return
 	}
 	b.warnOfUnusedImages(output)

@@ -55,6 +55,9 @@ func (k Kustomization) Salvage(r *lang.Reader) Salvage {
 func (s *salvager) readDir(dir string, documents []lang.Value) []lang.Value {
 	s.visits++
 	file, k := s.readKustomization(dir)
+	if k.Kind == lang.Object {
+		k = s.applyOverrides(dir, k)
+	}
 	if k.Kind != lang.Object || slices.Contains(s.stack, dir) || s.visits > maxSalvaged {
 		s.LacksObjects = true
 		s.HasUnknownEdits = true
@@ -85,21 +88,6 @@ func (s *salvager) readDir(dir string, documents []lang.Value) []lang.Value {
 		documents[i] = renameObject(d, k)
 	}
 	return documents
-}
-
-// readKustomization returns null if the file is unusable, which the build reports.
-func (s *salvager) readKustomization(dir string) (file string, k lang.Value) {
-	file, err := s.findFile(dir)
-	if err != nil {
-		return "", k
-	}
-
-	if s.isGenerated(dir) {
-		k = s.generateKustomization(dir)
-	} else if documents, _ := source.Parse(file, []byte(s.readText(file).Text)); len(documents) > 0 {
-		k = documents[0]
-	}
-	return file, s.applyOverrides(dir, k)
 }
 
 func (s *salvager) readResource(file string, ref lang.Value) []lang.Value {

@@ -140,6 +140,11 @@ func TestMissingNamespaces(t *testing.T) {
 	expectFinding(t, "CreateNamespace=true", append(docs, application(""))...)
 	expectFinding(t, "", append(docs, application("CreateNamespace=true"))...)
 	expectFinding(t, "", application(""))
+
+	for _, name := range []string{"b", "c", "d", "e"} {
+		docs = append(docs, strings.Replace(application(""), "name: a,", "name: "+name+",", 1))
+	}
+	expectFinding(t, "", docs...)
 }
 
 func TestReferenceGrants(t *testing.T) {

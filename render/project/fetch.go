@@ -8,7 +8,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -214,7 +213,7 @@ func (p *Project) ListCharts(ctx context.Context) (uses []lockfile.Use, problems
 
 // isUndeployed reports whether a file of the module belongs to unused programs only.
 func (r *Result) isUndeployed(file string) (isUnused bool) {
-	coversFile := func(name string) bool { return name == "." || name == file || strings.HasPrefix(file, name+"/") }
+	coversFile := func(name string) bool { return lang.IsWithin(name, file) }
 	for _, b := range r.builds {
 		if b.Role.isPartial() || !slices.ContainsFunc(b.listReads(), coversFile) {
 			continue

@@ -2,8 +2,8 @@ package project
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render/internal/follow"
 )
 
@@ -28,5 +28,9 @@ func (l *loader) markUndeclared(r *Result) {
 
 // isFailedGenerator reports whether b stands for entry points that may deploy any directory.
 func isFailedGenerator(b Build) bool {
-	return b.Failed && !b.EntryPoint.IsZero() && strings.HasSuffix(b.EntryPoint.Kind(), "Set")
+	return b.Failed && isGenerator(b.EntryPoint)
+}
+
+func isGenerator(o object.Object) bool {
+	return !o.IsZero() && (o.Kind() == "ApplicationSet" || o.Kind() == "ResourceSet")
 }

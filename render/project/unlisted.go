@@ -5,7 +5,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -54,14 +53,10 @@ func (l *loader) findUnlisted(r *Result, salvages []*salvage) *check.Report {
 
 // hasUnfollowedGenerators reports whether something that was not built may name any directory.
 func hasUnfollowedGenerators(r *Result, salvages []*salvage) bool {
-	isGenerator := func(o object.Object) bool {
-		return !o.IsZero() && (o.Kind() == "ApplicationSet" || o.Kind() == "ResourceSet")
-	}
-
 	for _, s := range salvages {
 		if slices.ContainsFunc(s.documents, func(d render.Document) bool { return isGenerator(d.Object) }) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(r.builds, func(b Build) bool { return b.Failed && isGenerator(b.EntryPoint) })
+	return slices.ContainsFunc(r.builds, isFailedGenerator)
 }

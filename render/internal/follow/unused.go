@@ -14,7 +14,7 @@ import (
 )
 
 // UnusedNote is added to an error that is reported as a warning.
-const UnusedNote = "only a warning: no entry point deploys this"
+const UnusedNote = "only a warning: no entry point deploys this, and it is no unit of writ.yaml"
 
 // isSwitchedOff reports whether the kustomizations of another root leave a unit out: one
 // has it in a comment, one right above it does not list it, or they pick others from its

@@ -30,7 +30,27 @@ func (x *Index) checkDestination(d *document) []api.Problem {
 	if c == nil || !c.isLocalDownload || c.namespace == d.key.Namespace || x.hasNamespace(c.namespace) {
 		return nil
 	}
-	return x.describeMissingNamespace(destinationPath, c.namespace, "define it, or add the sync option CreateNamespace=true")
+
+	hint := ""
+	if x.countMissingDestinations() <= maxDangling {
+		hint = "define it, or add the sync option CreateNamespace=true"
+	}
+	return x.describeMissingNamespace(destinationPath, c.namespace, hint)
+}
+
+func (x *Index) countMissingDestinations() int {
+	count, isKnown := x.dangling[api.Namespace.Kind]
+	if isKnown {
+		return count
+	}
+
+	for _, d := range x.documents {
+		if d.chart != nil && !x.hasNamespace(d.chart.namespace) {
+			count++
+		}
+	}
+	x.dangling[api.Namespace.Kind] = count
+	return count
 }
 
 // describeMissingNamespace needs a similar name, or else a hint and documents that create
