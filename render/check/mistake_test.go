@@ -77,6 +77,7 @@ func TestMissingObjects(t *testing.T) {
 	expectFinding(t, "", plainPod, ingressTo("a", "grafana", ""))
 	expectFinding(t, "", shop, plainPod, frontend, ingressTo("a", "grafana", ""), helmRelease("grafana", ""))
 	expectFinding(t, `did you mean "database"?`, database, helmRelease("web", "auth: {existingSecret: databases}"))
+	expectFinding(t, `did you mean "database"?`, database, helmRelease("data", `auth: {existingSecret: "{{ .Release.Name }}-base"}`))
 
 	unplaced := `{apiVersion: bitnami.com/v1alpha1, kind: SealedSecret, metadata: {name: payments}}`
 	expectFinding(t, "", shop, database, unplaced, secretReader("payments", "url"))
@@ -217,6 +218,8 @@ func TestEmbeddedSyntax(t *testing.T) {
 	expectFinding(t, "", file("a.json", "{\n// why\n\"a\": 1,}"))
 	expectFinding(t, "", file("a.toml", "a = ${A}\nb = {{ .B }}\nc = writ-unknown-c"))
 	expectFinding(t, "", file("a.yaml", "a: !secret b"))
+	expectFinding(t, "", file("a.json", "op://vault/item/field"))
+	expectFinding(t, "", file("a.toml", `a = "{{ "{{ .a }}" }}"`))
 	expectFinding(t, "", file("a.yaml", "{{ if .A }}\na: b\n{{ end }}"))
 
 	expectFinding(t, "not valid YAML", manifest("v1", "Secret", "s", "data: {a.yaml: "+base64.StdEncoding.EncodeToString([]byte("a: *hunter2"))+"}"))

@@ -257,5 +257,7 @@ func (l *loader) findStrays(r *Result) (warnings diag.List) {
 			seen[file], warnings = true, append(warnings, unread.FindStray(l.root.FS(), file)...)
 		}
 	}
-	return append(warnings, r.findSparePatches()...)
+
+	isDeliberate := func(d diag.Diagnostic) bool { return unread.IsCommentedOut(l.root.FS(), d.Pos.File) }
+	return append(warnings, slices.DeleteFunc(r.findSparePatches(), isDeliberate)...)
 }

@@ -64,8 +64,7 @@ func (o lenientObject) excuses(d diag.Diagnostic) bool {
 func (r *Result) softenFindings(e Environment, report *check.Report) {
 	lenient := r.listLenientObjects(e)
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		hasVariable := f.Code == api.CodeInvalid && strings.Contains(f.Message, "${")
-		isIncomplete := (f.Code == api.CodeRequired || hasVariable) && lenient[f.Object].excuses(f.Diagnostic)
+		isIncomplete := (f.Code == api.CodeRequired || hasVariable(f.Diagnostic)) && lenient[f.Object].excuses(f.Diagnostic)
 		return isIncomplete || !r.isDeployable(e) && f.Code == check.CodeReference
 	})
 
@@ -74,8 +73,25 @@ func (r *Result) softenFindings(e Environment, report *check.Report) {
 		if o := lenient[f.Object]; f.Severity == check.Error && o.excuses(f.Diagnostic) {
 			f.Severity = check.Warning
 			f.Diagnostic = o.role.soften(f.Diagnostic)
+		} else if f.Severity == check.Error && hasVariable(f.Diagnostic) && r.lacksEntryPoint(f.Pos.File) {
+			f.Severity = check.Warning
+			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: whatever deploys this may substitute the variable"})
 		}
 	}
+}
+
+// hasVariable reports whether a value is invalid that has a variable such as ${HOST}.
+func hasVariable(d diag.Diagnostic) bool {
+	return d.Code == api.CodeInvalid && strings.Contains(d.Message, "${")
+}
+
+// lacksEntryPoint reports whether a repository may have entry points, and only programs that they
+// do not build read a file.
+func (r *Result) lacksEntryPoint(file string) bool {
+	mayHaveEntryPoints := len(r.followed.deployed) > 0 || slices.ContainsFunc(r.builds, func(b Build) bool { return b.Failed })
+	return mayHaveEntryPoints && !slices.ContainsFunc(r.builds, func(b Build) bool {
+		return !b.IsUnreferenced && slices.Contains(b.listReads(), file)
+	})
 }
 
 // isDeployable relies on groupPrograms, which keeps the other roles apart.

@@ -166,9 +166,11 @@ func (l *loader) classifyManifests(ctx context.Context, b *Build, patchable map[
 		return role
 	}
 
+	// Elsewhere, a whole object of the same name may be that of another cluster.
+	isAmongPatches := unread.FindOwner(l.root.FS(), path.Dir(files[0])) == render.Kustomize || strings.Contains(files[0], "patch")
 	for _, d := range b.Bundle.Documents {
 		hasTarget := patchable[object.Key{Kind: d.Object.Kind(), Name: d.Object.Name()}]
-		if hasTarget && role == Unlisted {
+		if hasTarget && role == Unlisted && isAmongPatches {
 			continue
 		}
 		hasOneSign := hasTarget || role == Unlisted

@@ -98,8 +98,8 @@ func (s *salvage) isLasting(d render.Document, f diag.Diagnostic) bool {
 	case api.CodeType, schema.CodeUnknownKind, schema.CodeRemoved, content.CodeSuspicious:
 		return isFinal
 	case api.CodeInvalid, api.CodeUnsupported, api.CodeRequired, api.CodeDuplicate, api.CodeNotFound, "Repeated":
-		hasVariable := content.IsVariable(v.Text) || strings.Contains(f.Message, "${")
-		return s.isUnedited(d) && !hasVariable && !api.Secret.Is(d.Object) // a generator's malformed key may hold its value
+		isVariable := content.IsVariable(v.Text) || hasVariable(f)
+		return s.isUnedited(d) && !isVariable && !api.Secret.Is(d.Object) // a generator's malformed key may hold its value
 	case check.CodeReference:
 		return isFinal && s.build.Role == Deployable && (s.isMisnamed(v.Text, f.Hint) || s.isMismatched(d, f))
 	}

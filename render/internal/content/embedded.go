@@ -112,8 +112,10 @@ const placeholderPattern = `\{\{.*?\}\}|\$+\{[^}\n]*\}|\$\(\w+\)|\$\w+|<[\w:#/.|
 
 var (
 	placeholder = regexp.MustCompile(placeholderPattern)
+	// secretAddress is replaced with the text by a tool such as op inject or vals.
+	secretAddress = regexp.MustCompile(`^[\w+]+://[^\n]+\n?$`)
 	// control matches templates that decide the structure of a text, not only its values.
-	control = regexp.MustCompile(`(?m)\{%|<%|\{\{-|\{\{ *(if|range|with|end|define|/\*|#)|indent \d|^\s*(` + placeholderPattern + `)\s*$`)
+	control = regexp.MustCompile(`(?m)\{%|<%|\{\{-|\{\{ *["\x60]|\{\{ *(if|range|with|end|define|/\*|#)|indent \d|^\s*(` + placeholderPattern + `)\s*$`)
 )
 
 // findError returns an error only if no value for the placeholders in text would avoid it.
@@ -121,7 +123,7 @@ func (f format) findError(text string) *syntaxError {
 	if strings.TrimSpace(text) == "" || strings.HasPrefix(text, "ENC[") || !utf8.ValidString(text) {
 		return nil
 	}
-	if f.parse(text) == nil || control.MatchString(text) {
+	if f.parse(text) == nil || control.MatchString(text) || secretAddress.MatchString(text) {
 		return nil
 	}
 

@@ -112,7 +112,7 @@ func (f *follower) relaxTarget(u *unit, problems diag.List) (t render.Target, ok
 	}
 	o := &lang.Overrides{Pos: diag.Position{File: files[0]}, IsFlux: f.usesFlux && !needsDownload, Decrypts: f.usesFlux, IsUnrestricted: isUnrestricted}
 	if hasVariables {
-		o.Variables = &lang.Variables{Missing: []string{"Kustomization that builds this"}}
+		o.Variables = &lang.Variables{Missing: []string{"Kustomization that is known to build this"}}
 	}
 	t = u.target
 	t.Settings.Overrides, t.Settings.Language = o, string(render.Kustomize)

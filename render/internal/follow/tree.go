@@ -43,6 +43,8 @@ type tree struct {
 	covered, skipped map[string]bool
 	// excluded has the entry point that leaves out each of some files.
 	excluded map[string]*entry
+	// unfollowed has the known beginnings of the paths that are deployed, but were not built.
+	unfollowed []string
 	// optedOut has the files that ask Argo CD to skip them.
 	optedOut map[string]bool
 	// commented caches listCommentedPaths, once the tree is built.

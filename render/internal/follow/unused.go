@@ -94,11 +94,19 @@ func (f *follower) deploysMostUnits() bool {
 	return !f.hasGenerators && replaced > 0 && replaced >= remaining
 }
 
-// mayBeUnused excludes a root that does not render, and programs in Writ's own languages.
+// mayBeUnused excludes a root that does not render, programs in Writ's own languages, and
+// what an entry point may name that was not followed.
 func (f *follower) mayBeUnused(u *unit) bool {
 	files := f.listFiles(u)
 	if len(files) == 0 || !yaml.HasExtension(files[0]) {
 		return false
+	}
+
+	mayName := func(prefix string) bool { return strings.HasPrefix(u.entry, prefix) }
+	for _, root := range f.units {
+		if root.isFollowed && slices.ContainsFunc(root.tree.unfollowed, mayName) && f.isRoot(root) {
+			return false
+		}
 	}
 
 	outline, _ := new(render.Outliner).Outline(u.target.Options(f.FS, f.Dir, nil)) // it lists what it can
@@ -112,6 +120,9 @@ func (r *Result) softenFindings(firstError, firstWarning int) {
 	r.Warnings = r.Warnings[:firstWarning+len(kept)]
 
 	for _, d := range r.Errors[firstError:] {
+		if d.Code == Code && strings.Contains(d.Message, "${") {
+			continue // the Kustomization that would list it may define the variable
+		}
 		d.Notes = append(slices.Clip(d.Notes), diag.Note{Text: UnusedNote})
 		r.Warnings = append(r.Warnings, d)
 	}

@@ -33,6 +33,9 @@ func readChart(k object.Key, root reference.Node) *chart {
 		c.names = slices.Concat(spec.Texts("releaseName"), spec.Texts("chart.spec.chart"), spec.Texts("values.fullnameOverride"))
 		c.createsNamespace = spec.IsTrue("install.createNamespace")
 		c.references = reference.ListInValues(c.namespace, spec.Get("values"))
+		if spec.Has("releaseName") || !spec.Has("targetNamespace") {
+			c.expandReleaseName(cmp.Or(spec.Text("releaseName"), k.Name))
+		}
 	case "Kustomization.kustomize.toolkit.fluxcd.io":
 		c.namespace = spec.Text("targetNamespace")
 		c.dir = path.Clean(spec.Text("path"))
@@ -54,6 +57,14 @@ func readChart(k object.Key, root reference.Node) *chart {
 
 	c.names = append(c.names, k.Name)
 	return c
+}
+
+// expandReleaseName evaluates the template with which values commonly name their objects.
+func (c *chart) expandReleaseName(release string) {
+	for i := range c.references {
+		target := &c.references[i].Target
+		target.Name = strings.ReplaceAll(target.Name, "{{ .Release.Name }}", release)
+	}
 }
 
 func readRelease(labels reference.Node) string {

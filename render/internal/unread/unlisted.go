@@ -26,8 +26,8 @@ func ListCommentedPaths(fsys fs.FS, file string) (paths []string) {
 	return paths
 }
 
-// isCommentedOut reports whether the kustomization beside a file leaves it out on purpose.
-func isCommentedOut(fsys fs.FS, name string) bool {
+// IsCommentedOut reports whether the kustomization beside a file leaves it out on purpose.
+func IsCommentedOut(fsys fs.FS, name string) bool {
 	file := findKustomization(fsys, path.Dir(name))
 	return file != "" && slices.Contains(ListCommentedPaths(fsys, file), name)
 }

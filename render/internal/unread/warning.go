@@ -59,12 +59,12 @@ func DescribeProgram(p Program) diag.Diagnostic {
 
 // DescribeSparePatch says why a part of an object is not validated.
 func DescribeSparePatch(name string) diag.Diagnostic {
-	return newWarning(name, "looks like a patch, but no kustomization lists it", "add it to patches, or remove it")
+	return newWarning(name, "looks like a patch, but no kustomization lists it", "add it to patches or resources, or remove it")
 }
 
 // FindStray returns a warning for an unread manifest if its directory has a program.
 func FindStray(fsys fs.FS, name string) diag.List {
-	if FindOwner(fsys, path.Dir(name)) == "" || isCommentedOut(fsys, name) {
+	if FindOwner(fsys, path.Dir(name)) == "" || IsCommentedOut(fsys, name) {
 		return nil
 	}
 	return diag.List{describeManifest(fsys, name)}
