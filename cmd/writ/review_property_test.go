@@ -81,9 +81,11 @@ func newReviewRepository(t *testing.T, tools string, random *rand.Rand) *reviewR
 // checkEdits commits an edit of each layout, and returns how many have an effect.
 func (r *reviewRepository) checkEdits(random *rand.Rand) (effective int) {
 	edited := map[string]string{}
+	deployed := map[string][]string{}
 	want := map[string]map[string]string{}
 	for _, dir := range slices.Sorted(maps.Keys(r.layouts)) {
 		before := r.buildMaps(dir)
+		deployed[dir] = slices.Collect(maps.Keys(before))
 		edited[dir] = r.editFile(dir, random)
 		r.writeFiles(r.repo.Dir)
 		want[dir] = subtractMaps(before, r.buildMaps(dir))
@@ -102,7 +104,8 @@ func (r *reviewRepository) checkEdits(random *rand.Rand) (effective int) {
 			continue
 		}
 
-		if diff := cmp.Diff(want[dir], listShownChanges(result, path.Base(dir)+"-")); diff != "" {
+		shown := listShownChanges(result, path.Base(dir)+"-", deployed[dir])
+		if diff := cmp.Diff(want[dir], shown); diff != "" {
 			r.t.Errorf("-tools +review:\n%s\n%s\n%+v", diff, r.repo.Git("diff", file), result.Environments)
 		}
 		if isListed && len(want[dir]) > 0 {
@@ -178,12 +181,18 @@ func subtractMaps(before, after map[string]map[string]string) map[string]string 
 	return changes
 }
 
-// listShownChanges is the review's version of subtractMaps.
-func listShownChanges(r review.Review, nameContains string) map[string]string {
+// listShownChanges is the review's version of subtractMaps. It leaves out the edit of an object
+// that the tools do not deploy, if the review says so too.
+func listShownChanges(r review.Review, nameContains string, deployed []string) map[string]string {
 	changes := map[string]string{}
 	for _, g := range r.Groups {
 		for _, o := range g.Objects {
 			if g.Kind != "ConfigMap" || !strings.Contains(o.Key.Name, nameContains) {
+				continue
+			}
+
+			isLabelled := strings.HasSuffix(o.Environment, "(not listed)") || strings.HasSuffix(o.Environment, "(no entry point)")
+			if g.Action == review.Changed && isLabelled && !slices.Contains(deployed, o.Key.Name) {
 				continue
 			}
 

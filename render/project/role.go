@@ -28,7 +28,8 @@ const (
 	Base
 	// Fragment is a base that exists only to be included, judging by its path.
 	Fragment
-	// Unlisted manifests are left out by the kustomization in or above their directory.
+	// Unlisted manifests are left out by the kustomization in or above their directory. So is
+	// a kustomization that the one above comments out.
 	Unlisted
 	// SparePatch is an unlisted part of an object.
 	SparePatch
@@ -122,6 +123,10 @@ func (l *loader) classifyProgram(b *Build, includers map[string][]*Build) Role {
 		if b.Language == render.Kustomize {
 			role = Base
 		}
+	}
+
+	if role == Deployable && b.Language == render.Kustomize && unread.IsCommentedOut(l.root.FS(), entry) {
+		return Unlisted
 	}
 	return role
 }

@@ -134,7 +134,7 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 			dropped[findRoot(b)] = m.readsOnly(b, deployed)
 		case isOnBothSides:
 		case c.isLoose(b):
-			dropped[findRoot(b)] = m.readsOnly(b, deployed)
+			dropped[findRoot(b)] = m.readsOnly(b, deployed) || m.readsOnly(b, listed)
 		default:
 			dropped[findRoot(b)] = m.readsOnly(b, listed)
 		}

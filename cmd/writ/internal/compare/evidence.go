@@ -103,7 +103,7 @@ func (e *evidence) addRead(s *side, b, other project.Build, file, name string) {
 	isIneffective := other.Bundle != nil && !showsEffect(other, b, file)
 	hasOnlyDefaults := b.Language == render.Helm && !b.IsDeclared && b.EntryPoint.IsZero()
 	switch {
-	case hasOnlyDefaults && (isIneffective || s.findAbove(name, isHelmfile) != ""):
+	case hasOnlyDefaults && (isIneffective || s.mayHaveOtherValues(name)):
 		e.doubts[name] = reasonDefaults
 	case isIneffective && len(findVarying(b)) > 0:
 		e.doubts[name] = reasonVarying

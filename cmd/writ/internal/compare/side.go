@@ -28,6 +28,8 @@ type side struct {
 	top      *project.Project
 	members  map[string]*member       // by directory
 	listings map[string][]fs.DirEntry // caches findAbove
+	// installers caches listInstallers.
+	installers [][]byte
 }
 
 // member is one project of a side.
