@@ -40,6 +40,8 @@ type followed struct {
 	deployed, unreferenced, unused []string
 	// builds has programs, and what could not be built.
 	builds []Build
+	// hasPlugins is follow.Result.HasPlugins.
+	hasPlugins bool
 	// ignored are the files of the units that lint.ignore leaves out.
 	ignored []string
 	// read are the files that decide what is built.
@@ -94,6 +96,7 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 			into.builds = append(into.builds, l.convertAttempt(a))
 		}
 		into.read = append(into.read, r.Read...)
+		into.hasPlugins = into.hasPlugins || r.HasPlugins
 		into.ignored = append(into.ignored, r.Ignored...)
 		into.unused = append(into.unused, r.Unused...)
 		into.programs, into.accounted = append(into.programs, r.Builds...), append(into.accounted, r.Accounted...)

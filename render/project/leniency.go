@@ -73,7 +73,7 @@ func (r *Result) softenFindings(e Environment, report *check.Report) {
 		if o := lenient[f.Object]; f.Severity == check.Error && o.excuses(f.Diagnostic) {
 			f.Severity = check.Warning
 			f.Diagnostic = o.role.soften(f.Diagnostic)
-		} else if f.Severity == check.Error && hasVariable(f.Diagnostic) && r.lacksEntryPoint(f.Pos.File) {
+		} else if f.Severity == check.Error && hasVariable(f.Diagnostic) && r.maySubstitute(f.Pos.File) {
 			f.Severity = check.Warning
 			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: whatever deploys this may substitute the variable"})
 		}
@@ -85,13 +85,11 @@ func hasVariable(d diag.Diagnostic) bool {
 	return d.Code == api.CodeInvalid && strings.Contains(d.Message, "${")
 }
 
-// lacksEntryPoint reports whether a repository may have entry points, and only programs that they
-// do not build read a file.
-func (r *Result) lacksEntryPoint(file string) bool {
-	mayHaveEntryPoints := len(r.followed.deployed) > 0 || slices.ContainsFunc(r.builds, func(b Build) bool { return b.Failed })
-	return mayHaveEntryPoints && !slices.ContainsFunc(r.builds, func(b Build) bool {
-		return !b.IsUnreferenced && slices.Contains(b.listReads(), file)
-	})
+// maySubstitute reports whether a file of a Flux or Argo CD repository may be deployed in a
+// way that was not followed: by a plugin, or without an entry point.
+func (r *Result) maySubstitute(file string) bool {
+	deploysFile := func(b Build) bool { return !b.IsUnreferenced && slices.Contains(b.listReads(), file) }
+	return r.followed.hasPlugins || len(r.followed.deployed) > 0 && !slices.ContainsFunc(r.builds, deploysFile)
 }
 
 // isDeployable relies on groupPrograms, which keeps the other roles apart.

@@ -85,6 +85,8 @@ type Result struct {
 	Ignored []string
 	// Attempts has the Builds with their origins, and what could not be built.
 	Attempts []Attempt
+	// HasPlugins reports whether a plugin may render the Builds of Applications instead.
+	HasPlugins bool
 	// HasEntryPoints reports whether there was anything to follow.
 	HasEntryPoints bool
 }
@@ -167,7 +169,9 @@ func (f *follower) collectResult() *Result {
 		f.collectUnit(r, u, deploysMost)
 	}
 
-	r.Warnings = append(r.Warnings, f.findExcludedManifests()...)
+	plugins := f.findDiscoveringPlugins(r.Attempts)
+	r.HasPlugins = len(plugins) > 0
+	r.Warnings = slices.Concat(r.Warnings, plugins, f.findExcludedManifests())
 	dropSharedPatchWarnings(r.Builds)
 	dropSharedVariableWarnings(r.Attempts)
 	slices.Sort(r.Read)
