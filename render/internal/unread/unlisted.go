@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-var commentedItem = regexp.MustCompile(`(?m)^[ \t]*#[ \t#]*- +(?:path: +)?["']?([\w./-]+)`)
+var commentedItem = regexp.MustCompile(`(?m)(?:^|\r)[ \t]*#[ \t#]*- +(?:path: +)?["']?([\w./-]+)`)
 
 // ListCommentedPaths returns the list items that a kustomization file comments out, as paths
 // of the module.
