@@ -92,6 +92,8 @@ type Options struct {
 	// keep and orphan are objects that the bundle lacks and that are not deleted.
 	// Those in keep stay in the release.
 	keep, orphan []object.Key
+	// repairs is the revision of ComputeRepair.
+	repairs int64
 }
 
 // Mover tells [Compute] about the pending documents of other releases, so that an
@@ -184,36 +186,50 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if o.Rollback > 0 {
 		p.skipLostSecrets()
 	}
-	if o.Forget {
-		if err := p.loadDeleteHooks(ctx); err != nil {
-			return nil, err
-		}
+
+	if o.repairs > 0 {
+		err = p.planRepair(ctx)
+	} else {
+		err = p.planRevision(ctx)
 	}
-	p.deleteHooks = p.listChangedDeleteHooks()
-	p.skipFinishedJobs()
-	if err := p.planDocuments(ctx); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	if err := p.prune(ctx); err != nil {
-		return nil, err
-	}
-	p.backend.orderItems(p.items)
-	if err := p.dryRun(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.planStages(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.planWaves(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.planCanaries(ctx); err != nil {
-		return nil, err
-	}
+
 	if err := p.verifyRollback(ctx); err != nil {
 		return nil, err
 	}
 	return p.finish(ctx)
+}
+
+// planRevision plans the changes that the documents ask for, and their stages.
+func (p *planner) planRevision(ctx context.Context) error {
+	if p.options.Forget {
+		if err := p.loadDeleteHooks(ctx); err != nil {
+			return err
+		}
+	}
+	p.deleteHooks = p.listChangedDeleteHooks()
+
+	p.skipFinishedJobs()
+	if err := p.planDocuments(ctx); err != nil {
+		return err
+	}
+	if err := p.prune(ctx); err != nil {
+		return err
+	}
+	p.backend.orderItems(p.items)
+	if err := p.dryRun(ctx); err != nil {
+		return err
+	}
+
+	if err := p.planStages(ctx); err != nil {
+		return err
+	}
+	if err := p.planWaves(ctx); err != nil {
+		return err
+	}
+	return p.planCanaries(ctx)
 }
 
 // ListKeys returns the set of objects that the release would contain after applying b,

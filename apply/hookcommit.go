@@ -36,6 +36,17 @@ func (r *hookRunner) amendSpec(current *release, pending Phase, objects []Object
 
 func (r *hookRunner) commitAmendment(ctx context.Context, current *release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
 	p := r.plan
+	if spec.PendingHooks == string(PhasePre) {
+		spec.Journal.Step = string(PhasePre)
+		spec.Journal.Written = slices.Clone(spec.Journal.Written)
+		for _, o := range objects {
+			if !slices.Contains(spec.Journal.Written, o.Key) {
+				spec.Journal.Written = append(spec.Journal.Written, o.Key)
+			}
+		}
+	} else {
+		spec.Journal = api.ReleaseJournal{}
+	}
 	rec, err := current.buildUpdate(p.Namespace, p.Release, spec)
 	if err != nil {
 		return nil, err

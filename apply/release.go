@@ -173,6 +173,10 @@ func itemKey(i api.InventoryItem) object.Key {
 // when the present one tells it already. The time is set when it happens.
 func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	r, b, o := p.release, p.recorded, p.options
+	if o.repairs > 0 {
+		return p.buildRepairRecord(plan)
+	}
+
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
@@ -182,13 +186,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		if p.Action == Delete || p.Action == Orphan {
 			continue
 		}
-		item := api.InventoryItem{Group: p.Key.Group, Kind: p.Key.Kind, Namespace: p.Key.Namespace, Name: p.Key.Name, RetainedFor: p.RetainedFor}
-		if p.Base != nil && p.Action != Replace {
-			item.UID = p.Base.UID
-		}
-		if p.Pos.IsValid() {
-			item.Origin = p.Pos.String()
-		}
+		item := p.buildInventoryItem()
 		if p.Action == Keep {
 			kept = append(kept, item)
 			continue
@@ -211,6 +209,18 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		return nil, err
 	}
 	return r.buildUpdate(o.Namespace, o.Release, spec)
+}
+
+// buildInventoryItem returns an object's entry. The commit adds the UID of a new one.
+func (o ObjectPlan) buildInventoryItem() api.InventoryItem {
+	item := api.InventoryItem{Group: o.Key.Group, Kind: o.Key.Kind, Namespace: o.Key.Namespace, Name: o.Key.Name, RetainedFor: o.RetainedFor}
+	if o.Base != nil && o.Action != Replace {
+		item.UID = o.Base.UID
+	}
+	if o.Pos.IsValid() {
+		item.Origin = o.Pos.String()
+	}
+	return item
 }
 
 // buildUpdate returns the record that gives the release a new spec.

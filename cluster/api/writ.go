@@ -402,6 +402,8 @@ type ReleaseSpec struct {
 	// Canary is set while a canary of the next revision is running, and after it has
 	// failed.
 	Canary *ReleaseCanary `json:"canary,omitempty"`
+	// Journal is set until every step of the last apply has passed.
+	Journal ReleaseJournal `json:"journal,omitempty,omitzero"`
 }
 
 // Application records one apply of a release.

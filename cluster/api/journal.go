@@ -1,0 +1,48 @@
+package api
+
+import "github.com/writ-dev/writ/cluster/object"
+
+// ReleaseJournal holds what the next apply must know about the steps of earlier ones.
+// A release whose steps have all passed has none.
+type ReleaseJournal struct {
+	// Step names the last step that wrote to the release before its next revision, such
+	// as "wave 1".
+	Step string `json:"step,omitempty"`
+	// Written lists the objects that steps have created, changed or deleted since the
+	// release's last revision.
+	Written []object.Key `json:"written,omitempty"`
+	// Incomplete is true if an interrupted commit may have changed objects that written
+	// does not list.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Results holds the results of hooks and of Jobs with a TTL, which outlast their
+	// objects.
+	Results []JobResult `json:"results,omitempty"`
+}
+
+// JobResult is what is known about the last run of a hook, or of a Job with a TTL.
+type JobResult struct {
+	// Key identifies the Job or Pod.
+	Key object.Key `json:"key"`
+	// Phase is the phase of a hook, such as "pre-apply". It is empty for other Jobs.
+	Phase string `json:"phase,omitempty"`
+	// Run identifies what was run: the digest of the Job's document, or the value of the
+	// hook's writ.dev/hook-run annotation.
+	Run string `json:"run"`
+	// Verdict is "passed", "failed" or "unknown".
+	Verdict Verdict `json:"verdict"`
+	// Message describes a failure.
+	Message string `json:"message,omitempty"`
+	// TTL is the Job's ttlSecondsAfterFinished. An apply that waits for the Job sets it
+	// only together with the verdict.
+	TTL *int32 `json:"ttl,omitempty"`
+}
+
+// Verdict is what the evidence says about a step of an apply.
+type Verdict string
+
+// The verdicts. Only VerdictPassed lets an apply continue.
+const (
+	VerdictPassed  Verdict = "passed"
+	VerdictFailed  Verdict = "failed"
+	VerdictUnknown Verdict = "unknown"
+)
