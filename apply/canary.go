@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
@@ -151,7 +152,7 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 			return fail(fmt.Errorf("canary.checks.%s: %w", name, err), "")
 		}
 	}
-	if last := p.release.spec.Canary; last.HasFailed(it.Key) && last.Digest == p.bundle.Digest {
+	if last := p.release.Spec.Canary; last.HasFailed(it.Key) && last.Digest == p.bundle.Digest {
 		p.warnings = append(p.warnings, "the last canary of these documents failed: "+last.Failure)
 	}
 	if _, n := pods(it.live); int64(slices.Max(c.ListSteps())) > n {
@@ -240,7 +241,7 @@ func (p *planner) listConsumers(ctx context.Context, it *item) ([]object.Key, er
 			kind      api.Kind
 			namespace string
 		}{{api.Service, it.Key.Namespace}, {api.DependencyKind, it.Key.Namespace}, {api.DependencyKind, ""}} {
-			live, err := listVisible(ctx, p.client, scope.kind, scope.namespace)
+			live, err := request.ListVisible(ctx, p.client, scope.kind, scope.namespace)
 			if err != nil {
 				return nil, err
 			}

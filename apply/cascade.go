@@ -10,6 +10,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -165,7 +166,7 @@ func (p *planner) findCascades(ctx context.Context) error {
 	delete(namespaces, "")
 	for _, k := range ownedKinds {
 		for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
-			objects, err := listVisible(ctx, p.client, k, namespace)
+			objects, err := request.ListVisible(ctx, p.client, k, namespace)
 			if err != nil {
 				return err
 			}

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
@@ -109,10 +110,10 @@ func commitPlan(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*R
 		if len(cm.tx.ops) == 0 {
 			return &Result{Revision: p.Revision}, nil
 		}
-		if err := cm.prove(ctx); err != nil {
+		if err := cm.verify(ctx); err != nil {
 			return nil, err
 		}
-		if err := cm.inhabited(ctx); err != nil {
+		if err := cm.checkBystanders(ctx); err != nil {
 			return nil, err
 		}
 		result, conflict, err := p.Target.backend().send(ctx, cm)
@@ -132,8 +133,8 @@ func (cm *commit) readResponse(res *api.TransactionResult, err error) (result *R
 		result, err = cm.done(res)
 		return result, false, err
 	case errors.As(err, &partial):
-		return nil, false, cm.stopped(partial)
-	case overtaken(err):
+		return nil, false, cm.explainPartial(partial)
+	case request.IsWriteConflict(err):
 		return nil, true, err
 	}
 	return nil, false, refusal(err, cm.tx.items)
@@ -176,11 +177,6 @@ func (p *Plan) checkCluster(ctx context.Context, c api.Client, server string) er
 	return diag.List{{Code: "FOREIGN", Message: fmt.Sprintf("the plan was made for another cluster: for %s, and this is %s", planned, actual), Hint: "choose the cluster with --kubeconfig or --context, or plan again"}}
 }
 
-// overtaken reports whether a precondition failed at commit.
-func overtaken(err error) bool {
-	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err)
-}
-
 // commit is one attempt to commit a plan.
 type commit struct {
 	client      api.Client
@@ -189,7 +185,7 @@ type commit struct {
 	plan        *Plan
 	options     CommitOptions
 	transaction string
-	release     *release
+	release     *record.Release
 	tx          transaction
 	// recorded caches the documents of the plan's record.
 	recorded []object.Object
@@ -233,11 +229,11 @@ func (cm *commit) prepare(ctx context.Context) error {
 	return checkStorageUnused(ctx, cm.client, cm.proof)
 }
 
-// inhabited refuses to delete a namespace or a definition with which something would
+// checkBystanders refuses to delete a namespace or a definition with which something would
 // go that was not there when the plan was made. No precondition can say that, so
 // this comes right before the transaction; what is created between the two is lost,
 // with Kubernetes until the last of its stages, which deletes.
-func (cm *commit) inhabited(ctx context.Context) error {
+func (cm *commit) checkBystanders(ctx context.Context) error {
 	p := &planner{client: cm.client, kinds: cm.kinds, items: cm.proof, options: Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace}}
 	foreign, err := p.findBystanders(ctx)
 	if err != nil || len(foreign) == 0 {
@@ -364,3 +360,12 @@ func isRecord(k api.Kind) bool {
 }
 
 func timestamp() metav1.Time { return metav1.NewTime(time.Now().UTC().Truncate(time.Second)) }
+
+// explainPartial returns the error of a commit that was applied in part.
+func (cm *commit) explainPartial(e *api.PartialError) error {
+	list := diag.From(refusal(e.Err, cm.tx.items))
+	return append(list, diag.Diagnostic{
+		Code: "PARTIAL", Message: fmt.Sprintf("%d of %d operations were applied and are not rolled back", e.Done, e.Operations),
+		Hint: cm.plan.formatResumeHint(),
+	})
+}

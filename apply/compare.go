@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -48,13 +49,13 @@ func (p *planner) compareDocument(it *item) (err error) {
 	}
 	live := it.live.Tree()
 	content := own(it.kind, live)
-	if it.Base, err = p.base(it.live, content); err != nil || it.previous.IsZero() || !p.release.holds(it.live) {
+	if it.Base, err = p.base(it.live, content); err != nil || it.previous.IsZero() || !p.release.Holds(it.live) {
 		return err
 	}
 	c, previous := &it.comparison, sent
 	if c.repeated = bytes.Equal(it.Object.JSON(), it.previous.JSON()); !c.repeated {
 		previous = it.previous.Tree()
-		c.repeated = diff.Identical(redactForRecord(it.Key, it.doc.Tree()), previous)
+		c.repeated = diff.Identical(record.Redact(it.Key, it.doc.Tree()), previous)
 		previous = own(it.kind, previous)
 	}
 	c.sent, c.inEffect = it.Object, c.repeated && isInEffect(sent, live, content)

@@ -13,6 +13,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -161,7 +163,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p := newPlanner(c, kinds, b, o)
-	p.release, p.given, p.warnings, p.alertOrigins = r, given, r.warnings, listAlertOrigins(b)
+	p.release, p.given, p.warnings, p.alertOrigins = r, given, r.Warnings, listAlertOrigins(b)
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
@@ -169,19 +171,19 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p.recorded = p.bundle
-	p.pack = sync.OnceValues(func() ([]byte, error) { return pack(p.recorded) })
+	p.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(documentsOf(p.recorded))) })
 	if err := p.separateHooks(); err != nil {
 		return nil, err
 	}
 	var reads errgroup.Group
-	reads.Go(func() error { return r.loadPrevious(ctx, c) })
+	reads.Go(func() error { return r.LoadPrevious(ctx, c) })
 	liveErr := p.live.expect(ctx, p.keys())
 	if err := cmp.Or(reads.Wait(), liveErr); err != nil {
 		return nil, err
 	}
 	p.warnIfIncomplete()
-	if r.damage != nil {
-		p.warnings = append(p.warnings, fmt.Sprintf("revision %d cannot be rolled back to: %v", r.spec.Revision, r.damage))
+	if r.Damage != nil {
+		p.warnings = append(p.warnings, fmt.Sprintf("revision %d cannot be rolled back to: %v", r.Spec.Revision, r.Damage))
 	}
 	if o.Rollback > 0 {
 		p.skipLostSecrets()
@@ -249,7 +251,7 @@ func ListKeys(ctx context.Context, c api.Client, b *render.Bundle, o Options) (m
 func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
 	return &planner{
 		client: c, backend: o.Target.backend(), kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
-		others: map[object.Key]*handover{}, skipped: map[object.Key]bool{}, scaleTargets: map[string]map[string]bool{},
+		others: map[object.Key]*record.Holder{}, skipped: map[object.Key]bool{}, scaleTargets: map[string]map[string]bool{},
 	}
 }
 
@@ -261,7 +263,7 @@ type planner struct {
 	live     *reader
 	bundle   *render.Bundle
 	options  Options
-	release  *release
+	release  *record.Release
 	sealer   secret.Sealer
 	items    []*item
 	warnings []string
@@ -270,7 +272,7 @@ type planner struct {
 	// given is the bundle as Compute received it.
 	given *render.Bundle
 	// others are the releases that objects are taken over from.
-	others    map[object.Key]*handover
+	others    map[object.Key]*record.Holder
 	conflicts []Conflict
 	drift     []Drift
 	defaulted int
@@ -330,8 +332,8 @@ func (p *planner) keys() []object.Key {
 	for _, d := range p.bundle.Documents {
 		keys = append(keys, d.Object.Key())
 	}
-	for _, i := range p.release.spec.Inventory {
-		keys = append(keys, itemKey(i))
+	for _, i := range p.release.Spec.Inventory {
+		keys = append(keys, record.ItemKey(i))
 	}
 	return keys
 }
@@ -355,7 +357,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		ClusterName: p.options.ClusterName, Server: p.options.Server, ServerSideApply: true,
 		Digest: p.bundle.Digest, Source: p.options.Source, Rollback: p.options.Rollback,
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
-		Held: len(p.release.spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
+		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
 	}
 	if p.options.Forget {
@@ -377,7 +379,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	plan.Rollouts, plan.Capacity = p.rollouts()
 	p.readers()
 	p.warnAboutPredecessors()
-	err := p.room(ctx, plan.Rollouts)
+	err := p.warnAboutQuotas(ctx, plan.Rollouts)
 	if err != nil {
 		return nil, err
 	}
@@ -394,7 +396,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	for _, h := range p.others {
-		rec, err := h.without(plan)
+		rec, err := buildHandover(h, plan)
 		if err != nil {
 			return nil, err
 		}
@@ -408,7 +410,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 // clusterID identifies a cluster as is usual: by the UID of its namespace
 // kube-system. It is empty where one may not read that.
 func clusterID(ctx context.Context, c api.Client) (string, error) {
-	o, err := get(ctx, c, api.Namespace.Key("", "kube-system"))
+	o, err := request.Get(ctx, c, api.Namespace.Key("", "kube-system"))
 	if apierrors.IsForbidden(err) || err == nil && o.IsZero() {
 		return "", nil
 	}

@@ -55,7 +55,7 @@ func (p *planner) findConflicts(it *item) error {
 	for i := range it.Changes {
 		it.Changes[i].By = foreign(owners, it.Changes[i].Path)
 	}
-	if !p.release.holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, "all") {
+	if !p.release.Holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, "all") {
 		return nil
 	}
 	live, err := ownership.Transfer(it.live, api.ManagerApply, it.Transfer)

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
@@ -18,21 +19,21 @@ import (
 
 // matchesRecorded reports whether a document equals one from a release's record.
 func matchesRecorded(doc, recorded object.Object) bool {
-	return !recorded.IsZero() && diff.Identical(redactForRecord(doc.Key(), doc.Tree()), recorded.Tree())
+	return !recorded.IsZero() && diff.Identical(record.Redact(doc.Key(), doc.Tree()), recorded.Tree())
 }
 
 // repeatsRevision reports whether the plan only restores the current revision.
 func (p *planner) repeatsRevision() bool {
 	r := p.release
-	if r.spec.Digest != p.recorded.Digest || p.options.Rollback > 0 || r.damage != nil || r.spec.PendingHooks == string(PhasePre) ||
-		r.isIncomplete() && r.object.Meta().Annotations[api.AnnotationIncomplete] != r.spec.Digest || !maps.Equal(r.spec.Inputs, p.recorded.PublicInputs()) {
+	if r.Spec.Digest != p.recorded.Digest || p.options.Rollback > 0 || r.Damage != nil || r.Spec.PendingHooks == string(PhasePre) ||
+		r.IsIncomplete() && r.Object.Meta().Annotations[api.AnnotationIncomplete] != r.Spec.Digest || !maps.Equal(r.Spec.Inputs, p.recorded.PublicInputs()) {
 		return false
 	}
 	return !slices.ContainsFunc(p.items, func(it *item) bool {
 		switch {
 		case it.Action == Keep, it.Action == Unchanged && it.Why == "":
 			return false
-		case it.Action == Delete && r.previous[it.Key].IsZero():
+		case it.Action == Delete && r.Previous[it.Key].IsZero():
 			return false // the revision has left it for later
 		case it.doc.IsZero() || it.From != "" || !matchesRecorded(it.doc, it.previous):
 			return true
@@ -68,7 +69,7 @@ func isOperational(path fieldpath.Path) bool {
 // findAddedFields sets it.added to the fields that were added by hand, for
 // Options.RevertAdditions. The apply takes them over, and so removes them.
 func (p *planner) findAddedFields(it *item) error {
-	if !p.options.RevertAdditions || !p.release.holds(it.live) {
+	if !p.options.RevertAdditions || !p.release.Holds(it.live) {
 		return nil
 	}
 	entries, err := ownership.ReadEntries(it.live)

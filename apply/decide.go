@@ -53,22 +53,22 @@ func (p *planner) planDocuments(ctx context.Context) error {
 // mayTakeOver asks Options.Mover about an existing object of another release. After a
 // move that stopped halfway, both releases list the object.
 func (p *planner) mayTakeOver(ctx context.Context, it *item) (bool, error) {
-	holder := p.release.findHolder(it.Key, it.live)
-	if p.options.Mover == nil || p.options.Adopt || it.live.IsZero() || holder == nil && p.release.holds(it.live) {
+	holder := p.release.FindHolder(it.Key, it.live)
+	if p.options.Mover == nil || p.options.Adopt || it.live.IsZero() || holder == nil && p.release.Holds(it.live) {
 		return false, nil
 	}
 	if holder == nil {
 		_, err := p.options.Mover.MayTakeOver(ctx, it.Key, nil, true)
 		return false, err
 	}
-	r, err := api.Decode[api.Release](holder.object)
+	r, err := api.Decode[api.Release](holder.Object)
 	if err == nil {
-		err = holder.loadPrevious(ctx, p.client)
+		err = holder.LoadPrevious(ctx, p.client)
 	}
 	if err != nil {
 		return false, err
 	}
-	return p.options.Mover.MayTakeOver(ctx, it.Key, r, holder.damage != nil || !holder.previous[it.Key].IsZero())
+	return p.options.Mover.MayTakeOver(ctx, it.Key, r, holder.Damage != nil || !holder.Previous[it.Key].IsZero())
 }
 
 const (
@@ -79,7 +79,7 @@ const (
 
 // checkDocument returns why a document cannot be part of the release, if it cannot.
 func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
-	holder := p.release.findHolder(it.Key, it.live)
+	holder := p.release.FindHolder(it.Key, it.live)
 	switch {
 	case it.kind.Kind == "" || it.kind.APIVersion() != it.doc.APIVersion() || p.live.unserved[it.Key]:
 		hint = "add its CustomResourceDefinition to the documents"
@@ -91,12 +91,12 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return codeRecord, "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
 	case record.IsReserved(it.Key) && !p.backend.servesWritKinds():
 		return codeRecord, reservedMessage, reservedHint
-	case holder != nil && !p.options.Adopt && !it.moved && !p.release.outranks(holder, it.live):
-		return "APPLY002", "belongs to release " + holder.name(), "remove it from one of the two releases; --adopt takes it over from the other; if only the project's directory name differs, set name in writ.yaml"
+	case holder != nil && !p.options.Adopt && !it.moved && !p.release.Outranks(holder, it.live):
+		return "APPLY002", "belongs to release " + holder.Name(), "remove it from one of the two releases; --adopt takes it over from the other; if only the project's directory name differs, set name in writ.yaml"
 	case it.live.IsZero():
 	case it.live.Meta().DeletionTimestamp != "":
 		return "APPLY003", "is being deleted", "plan again when it is gone"
-	case !p.release.holds(it.live) && !p.options.Adopt && !it.moved && !isHookOf(it.live, p.options.Namespace, p.options.Release):
+	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !isHookOf(it.live, p.options.Namespace, p.options.Release):
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint
 	}
@@ -108,18 +108,18 @@ const whyAdopted = "already exists; the release adopts it"
 // findPrevious finds the document that was last applied to an object, by this
 // release or by the one that it is adopted from.
 func (p *planner) findPrevious(ctx context.Context, it *item) error {
-	if it.live.IsZero() || p.release.holds(it.live) && !it.moved {
-		it.previous = p.release.previous[it.Key]
+	if it.live.IsZero() || p.release.Holds(it.live) && !it.moved {
+		it.previous = p.release.Previous[it.Key]
 		return nil
 	}
 	it.Why = whyAdopted
-	holder := p.release.findHolder(it.Key, it.live)
+	holder := p.release.FindHolder(it.Key, it.live)
 	if holder == nil {
 		return nil
 	}
-	err := holder.loadPrevious(ctx, p.client)
-	it.Why, it.From, it.previous = "adopted from release "+holder.name(), holder.name(), holder.previous[it.Key]
-	p.others[holder.object.Key()] = holder
+	err := holder.LoadPrevious(ctx, p.client)
+	it.Why, it.From, it.previous = "adopted from release "+holder.Name(), holder.Name(), holder.Previous[it.Key]
+	p.others[holder.Object.Key()] = holder
 	return err
 }
 

@@ -24,7 +24,7 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 	for _, h := range p.hooks { // its next run needs them
 		recordUses(uses, h.Object, nil)
 	}
-	rollsOut := p.release.isIncomplete() || slices.ContainsFunc(p.items, func(it *item) bool {
+	rollsOut := p.release.IsIncomplete() || slices.ContainsFunc(p.items, func(it *item) bool {
 		return it.Action != Unchanged && slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return hasKind(it.Key, k) })
 	})
 	holdsDeferred := map[object.Key]bool{}
@@ -50,7 +50,7 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 // isLeftOver reports whether an earlier apply has left an object of the inventory for later.
 func (p *planner) isLeftOver(k object.Key) bool {
 	r := p.release
-	return r.previous != nil && r.previous[k].IsZero() && r.damage == nil && !r.isIncomplete()
+	return r.Previous != nil && r.Previous[k].IsZero() && r.Damage == nil && !r.IsIncomplete()
 }
 
 // builtInFinalizers are removed by Kubernetes itself.
@@ -86,7 +86,7 @@ func (p *planner) deferOperators() {
 	if len(first) == 0 {
 		return
 	}
-	waits := p.options.Forget || p.recorded.Digest == p.release.spec.Digest
+	waits := p.options.Forget || p.recorded.Digest == p.release.Spec.Digest
 	for _, it := range p.items {
 		if it.Action == Delete && !it.Finalizing && (deletesWorkload || hasKind(it.Key, api.Namespace) || hasKind(it.Key, api.Definition)) {
 			if waits = true; !it.Deferred {

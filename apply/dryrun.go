@@ -20,7 +20,7 @@ import (
 // dryRun has the server merge and validate the plan, and takes what really
 // changes from the result.
 func (p *planner) dryRun(ctx context.Context) error {
-	p.revision = p.release.revision
+	p.revision = p.release.ClusterRevision
 	for {
 		t, err := p.buildTransaction()
 		if err != nil || len(t.ops) == 0 {
@@ -59,7 +59,7 @@ func (p *planner) buildTransaction() (*transaction, error) {
 		t.addItem(it)
 		draft.Objects = append(draft.Objects, it.ObjectPlan)
 	}
-	if len(t.ops) == 0 || p.bundle.Digest == p.release.spec.Digest {
+	if len(t.ops) == 0 || p.bundle.Digest == p.release.Spec.Digest {
 		return t, nil
 	}
 	rec, err := p.buildRecord(draft)
@@ -109,7 +109,7 @@ func (p *planner) markUnchanged(it *item) {
 		it.Why = cmp.Or(it.Why, "the release adopts its fields")
 	}
 	sameFields := diff.Applied(it.live, api.ManagerApply) == diff.Applied(it.result, api.ManagerApply)
-	if it.Why == "" && !p.isMarkDue(it) && (sameFields || p.bundle.Digest == p.release.spec.Digest && !p.release.isIncomplete()) {
+	if it.Why == "" && !p.isMarkDue(it) && (sameFields || p.bundle.Digest == p.release.Spec.Digest && !p.release.IsIncomplete()) {
 		it.Object, it.Transfer = object.Object{}, nil
 	}
 }

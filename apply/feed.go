@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -130,13 +130,13 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 			if revision > 0 {
 				watchErr = f.watch(ctx, s, revision)
 			}
-		case !listed && ctx.Err() == nil && (!unanswered(err) || time.Since(began) > patience):
+		case !listed && ctx.Err() == nil && (!request.IsUnanswered(err) || time.Since(began) > request.Patience):
 			f.send(ctx, news{err: err})
 			return
 		case ctx.Err() == nil:
 			f.send(ctx, news{scope: s, failure: err})
 		}
-		pause(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
+		request.Pause(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
 	}
 }
 
@@ -154,7 +154,7 @@ func (f *feed) list(ctx context.Context, s *watchScope) (items []object.Object, 
 		return nil, 0, fmt.Errorf("read %s: %w", s.kind.Resource, err)
 	}
 	for k := range s.wanted {
-		o, err := get(ctx, f.client, k)
+		o, err := request.Get(ctx, f.client, k)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -194,15 +194,6 @@ func (f *feed) send(ctx context.Context, n news) {
 	}
 }
 
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
 // groupOf is the group of an apiVersion.
 func groupOf(apiVersion string) string {
 	group, _, ok := strings.Cut(apiVersion, "/")
@@ -210,11 +201,4 @@ func groupOf(apiVersion string) string {
 		return ""
 	}
 	return group
-}
-
-func compareKeys(a, b object.Key) int {
-	return cmp.Or(
-		strings.Compare(a.Group, b.Group), strings.Compare(a.Kind, b.Kind),
-		strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name),
-	)
 }

@@ -33,7 +33,7 @@ func (p *planner) skipFinishedJobs() {
 			return false
 		}
 		live := p.live.objects[k]
-		finished := (live.IsZero() || live.Meta().DeletionTimestamp != "") && matchesRecorded(d.Object, p.release.previous[k])
+		finished := (live.IsZero() || live.Meta().DeletionTimestamp != "") && matchesRecorded(d.Object, p.release.Previous[k])
 		if finished {
 			p.finished = append(p.finished, k)
 		} else {

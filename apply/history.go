@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -18,7 +18,6 @@ import (
 type Revision struct {
 	// ReleaseRevision is the stored record.
 	*api.ReleaseRevision
-	object object.Object
 	client api.Client
 }
 
@@ -31,25 +30,31 @@ func (r Revision) Author() string {
 	return author.Username
 }
 
+// PublicInputs returns the revision's inputs, with those that may be secret redacted.
+func (r Revision) PublicInputs() map[string]string { return recordedInputs(r.Spec.Application) }
+
+// recordedInputs redacts all inputs of a record that may have stored a secret one.
+func recordedInputs(a api.Application) map[string]string {
+	if len(a.Inputs) == 0 || record.HasPublicInputs(a) {
+		return a.Inputs
+	}
+
+	redacted := map[string]string{}
+	for name := range a.Inputs {
+		redacted[name] = render.Redacted
+	}
+	return redacted
+}
+
 // History returns the stored revisions of a release, newest first. The result is empty
 // if the release does not exist.
 func History(ctx context.Context, c api.Client, namespace, release string) ([]Revision, error) {
-	list, err := c.List(ctx, api.RevisionKind, api.ListOptions{Namespace: namespace})
-	if err != nil {
-		return nil, fmt.Errorf("read the history of release %s/%s: %w", namespace, release, err)
+	stored, err := record.ListRevisions(ctx, c, namespace, release)
+	var revisions []Revision
+	for _, r := range stored {
+		revisions = append(revisions, Revision{r.ReleaseRevision, c})
 	}
-	var out []Revision
-	for _, o := range list.Items {
-		r, err := api.Decode[api.ReleaseRevision](o)
-		if err != nil {
-			return nil, err
-		}
-		if r.Spec.Release == release {
-			out = append(out, Revision{r, o, c})
-		}
-	}
-	slices.SortFunc(out, func(a, b Revision) int { return cmp.Compare(b.Spec.Revision, a.Spec.Revision) })
-	return out, nil
+	return revisions, err
 }
 
 // Find returns the revision with the given number from history, which must be ordered
@@ -77,8 +82,8 @@ func (r Revision) Bundle() (*render.Bundle, error) { return r.LoadBundle(context
 // Secrets have no values. The documents of a large release are stored separately, so
 // LoadBundle may read from the cluster.
 func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
-	docs, err := loadDocuments(ctx, r.client, r.Namespace, r.Spec.Release, r.Spec.Documents)
-	if errors.Is(err, errNoDocuments) {
+	docs, err := record.LoadDocuments(ctx, r.client, r.Namespace, r.Spec.Release, r.Spec.Documents)
+	if errors.Is(err, record.ErrNoDocuments) {
 		return nil, diag.List{{
 			Code: "REVISION", Message: fmt.Sprintf("cannot read revision %d of release %s/%s: %v", r.Spec.Revision, r.Namespace, r.Spec.Release, err),
 			Hint: "apply the sources of that revision; 'writ history' names them",
@@ -95,32 +100,11 @@ func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
 // Forget deletes a release's record and history, in one transaction on a Writ cluster.
 // It does not delete the release's objects. A missing release is not an error.
 func Forget(ctx context.Context, c api.Client, namespace, name string) error {
-	if err := deleteWitness(ctx, c, namespace, name); err != nil {
+	if err := record.DeleteWitness(ctx, c, namespace, name); err != nil {
 		return err
 	}
 	for range attempts {
-		live, err := get(ctx, c, api.ReleaseKind.Key(namespace, name))
-		if err != nil {
-			return err
-		}
-		revisions, err := History(ctx, c, namespace, name)
-		if err != nil {
-			return err
-		}
-		var t api.Transaction
-		if t.Operations, err = deleteUnusedChunks(ctx, c, namespace, name, nil); err != nil {
-			return err
-		}
-		for _, r := range revisions {
-			t.Operations = append(t.Operations, api.Operation{Action: api.ActionDelete, Object: identity(r.object), UID: string(r.UID)})
-		}
-		if !live.IsZero() {
-			t.Operations = append(t.Operations, api.Operation{Action: api.ActionDelete, Object: identity(live), UID: live.Meta().UID})
-		}
-		if len(t.Operations) == 0 {
-			return nil
-		}
-		if _, err = c.Transact(ctx, t); err == nil || !overtaken(err) {
+		if err := record.Delete(ctx, c, namespace, name); !request.IsWriteConflict(err) {
 			return err
 		}
 	}
@@ -141,8 +125,8 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 		if err != nil {
 			return nil, err
 		}
-		if current.isIncomplete() {
-			number = current.spec.Revision
+		if current.IsIncomplete() {
+			number = current.Spec.Revision
 		}
 	}
 	r, err := Find(revisions, number)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -14,27 +15,27 @@ import (
 // plan resumes an interrupted apply.
 
 // amendRelease commits objects and the phase of the pending hooks, without a new revision.
-func (r *hookRunner) amendRelease(ctx context.Context, current *release, pending Phase, objects []ObjectPlan) (*Result, error) {
-	if current.spec.PendingHooks == string(pending) && len(objects) == 0 {
+func (r *hookRunner) amendRelease(ctx context.Context, current *record.Release, pending Phase, objects []ObjectPlan) (*Result, error) {
+	if current.Spec.PendingHooks == string(pending) && len(objects) == 0 {
 		return &Result{}, nil
 	}
 	return r.commitAmendment(ctx, current, r.amendSpec(current, pending, objects), objects)
 }
 
 // amendSpec returns the current record with a phase, with objects in its inventory, and without a canary.
-func (r *hookRunner) amendSpec(current *release, pending Phase, objects []ObjectPlan) api.ReleaseSpec {
-	spec := current.spec
+func (r *hookRunner) amendSpec(current *record.Release, pending Phase, objects []ObjectPlan) api.ReleaseSpec {
+	spec := current.Spec
 	spec.Canary = nil
 	spec.PendingHooks, spec.Installing, spec.Inventory = string(pending), pending != "" && r.next.Installing, slices.Clone(spec.Inventory)
 	for _, entry := range r.next.Inventory {
-		if k := itemKey(entry); slices.ContainsFunc(objects, func(o ObjectPlan) bool { return o.Key == k }) {
-			spec.Inventory = append(slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return itemKey(i) == k }), entry)
+		if k := record.ItemKey(entry); slices.ContainsFunc(objects, func(o ObjectPlan) bool { return o.Key == k }) {
+			spec.Inventory = append(slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == k }), entry)
 		}
 	}
 	return spec
 }
 
-func (r *hookRunner) commitAmendment(ctx context.Context, current *release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
+func (r *hookRunner) commitAmendment(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
 	p := r.plan
 	if spec.PendingHooks == string(PhasePre) {
 		spec.Journal.Step = string(PhasePre)
@@ -47,7 +48,7 @@ func (r *hookRunner) commitAmendment(ctx context.Context, current *release, spec
 	} else {
 		spec.Journal = api.ReleaseJournal{}
 	}
-	rec, err := current.buildUpdate(p.Namespace, p.Release, spec)
+	rec, err := buildUpdate(current, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -75,20 +76,20 @@ func (r *hookRunner) rebaseRecord(ctx context.Context, rec *Record, committed []
 		written[o.Key] = true
 	}
 	for i, entry := range spec.Inventory {
-		if written[itemKey(entry)] {
-			spec.Inventory[i].UID = current.uids[itemKey(entry)]
+		if written[record.ItemKey(entry)] {
+			spec.Inventory[i].UID = current.UIDs[record.ItemKey(entry)]
 		}
 	}
-	return current.buildUpdate(r.plan.Namespace, r.plan.Release, spec)
+	return buildUpdate(current, spec)
 }
 
 // readRevision reads a plan's release, which must still be at a revision.
-func readRevision(ctx context.Context, c api.Client, p *Plan, revision int64) (*release, error) {
+func readRevision(ctx context.Context, c api.Client, p *Plan, revision int64) (*record.Release, error) {
 	current, err := readRelease(ctx, c, Options{Release: p.Release, Namespace: p.Namespace, Target: p.Target})
-	if err == nil && current.spec.Revision != revision {
+	if err == nil && current.Spec.Revision != revision {
 		err = diag.List{{
 			Code: "STALE", Object: p.Record.Object.Key().String(), Hint: "plan again",
-			Message: fmt.Sprintf("is at revision %d instead of %d, so the remaining stages did not run", current.spec.Revision, revision),
+			Message: fmt.Sprintf("is at revision %d instead of %d, so the remaining stages did not run", current.Spec.Revision, revision),
 		}}
 	}
 	return current, err

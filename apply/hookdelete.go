@@ -10,6 +10,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -30,17 +31,17 @@ func isDeleteHook(doc object.Object) bool {
 
 // listChangedDeleteHooks returns the delete hooks that an apply adds, changes or removes.
 func (p *planner) listChangedDeleteHooks() (keys []object.Key) {
-	if p.options.Forget || p.release.spec.Digest == p.recorded.Digest {
+	if p.options.Forget || p.release.Spec.Digest == p.recorded.Digest {
 		return nil
 	}
 	for _, h := range p.hooks {
-		if k := h.Object.Key(); isDeleteHook(h.Object) && !matchesRecorded(h.Object, p.release.previous[k]) {
+		if k := h.Object.Key(); isDeleteHook(h.Object) && !matchesRecorded(h.Object, p.release.Previous[k]) {
 			if keys = append(keys, k); secret.Is(k) {
 				p.warnings = append(p.warnings, k.String()+" will be missing when the delete hooks run: history keeps no Secret values; make it an ordinary object")
 			}
 		}
 	}
-	for k, doc := range p.release.previous {
+	for k, doc := range p.release.Previous {
 		isKept := slices.ContainsFunc(p.hooks, func(h hookDocument) bool { return h.Object.Key() == k && isDeleteHook(h.Object) })
 		if !isKept && isDeleteHook(doc) {
 			keys = append(keys, k)
@@ -54,11 +55,11 @@ func (p *planner) listChangedDeleteHooks() (keys []object.Key) {
 func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
 	r := p.release
 	skips := p.options.SkipHooks || p.options.Orphan
-	if r.damage != nil && !skips {
+	if r.Damage != nil && !skips {
 		p.warnings = append(p.warnings, "no delete hook runs, because the release's documents cannot be read")
 	}
-	resumes, declares := r.spec.PendingHooks == string(PhasePostDelete), false
-	for _, doc := range r.previous {
+	resumes, declares := r.Spec.PendingHooks == string(PhasePostDelete), false
+	for _, doc := range r.Previous {
 		declares = declares || isDeleteHook(doc)
 	}
 	if !resumes && (!declares || skips) {
@@ -74,7 +75,7 @@ func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
 		if !isDeleteHook(d.Object) {
 			continue
 		}
-		r.previous[d.Object.Key()] = d.Object // so that a failed run is pruned
+		r.Previous[d.Object.Key()] = d.Object // so that a failed run is pruned
 		switch spec, err := hook.Parse(d.Object); {
 		case skips:
 		case err != nil:
@@ -96,12 +97,12 @@ func (p *planner) readHookRevision(ctx context.Context) (Revision, *render.Bundl
 		return Revision{}, nil, err
 	}
 	for _, r := range history {
-		if r.Spec.Revision <= p.release.spec.Revision && r.Spec.Digest != p.bundle.Digest {
+		if r.Spec.Revision <= p.release.Spec.Revision && r.Spec.Digest != p.bundle.Digest {
 			b, err := r.LoadBundle(ctx)
 			return r, b, err
 		}
 	}
-	return Revision{}, nil, fmt.Errorf("the history of release %s has no revision with documents", p.release.name())
+	return Revision{}, nil, fmt.Errorf("the history of release %s has no revision with documents", p.release.Name())
 }
 
 // planDeleteStages is planStages for a release that is deleted.
@@ -109,7 +110,7 @@ func (p *planner) planDeleteStages(ctx context.Context) error {
 	var pre, post []Stage
 	var trials []*item
 	for _, d := range p.hooks {
-		before := slices.Contains(d.Before, annotation.Delete) && p.release.spec.Digest != p.bundle.Digest
+		before := slices.Contains(d.Before, annotation.Delete) && p.release.Spec.Digest != p.bundle.Digest
 		after := slices.Contains(d.After, annotation.Delete)
 		if !before && !after {
 			continue
@@ -172,7 +173,7 @@ func (p *planner) verifyDeleteHooks(ctx context.Context, trials []*item) error {
 		}
 		// One transaction cannot recreate it, so a copy under another name stands for it.
 		tree, stand := it.Object.Tree(), *it
-		err := unstructured.SetNestedField(tree, "writ-"+shortDigest([]byte(it.Key.Name)), "metadata", "name")
+		err := unstructured.SetNestedField(tree, "writ-"+record.ShortDigest([]byte(it.Key.Name)), "metadata", "name")
 		if err == nil {
 			stand.Object, err = object.FromTree(tree)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -98,7 +99,7 @@ type hookRunner struct {
 
 func newHookRunner(c api.Client, p *Plan, o CommitOptions) (*hookRunner, error) {
 	if p.Record == nil || p.Record.Object.IsZero() {
-		return nil, lie("", "", "the plan has hooks but no record")
+		return nil, rejectPlan("", "", "the plan has hooks but no record")
 	}
 	next, err := api.Decode[api.Release](p.Record.Object)
 	if err != nil {
@@ -122,7 +123,7 @@ func newHookRunner(c api.Client, p *Plan, o CommitOptions) (*hookRunner, error) 
 
 // formatRun returns the value of api.AnnotationHookRun.
 func (r *hookRunner) formatRun(phase Phase) string {
-	return fmt.Sprintf("%s/%s/%d/%s/%s", r.plan.Namespace, r.plan.Release, r.next.Revision, phase, shortDigest([]byte(r.plan.Digest)))
+	return fmt.Sprintf("%s/%s/%d/%s/%s", r.plan.Namespace, r.plan.Release, r.next.Revision, phase, record.ShortDigest([]byte(r.plan.Digest)))
 }
 
 func (r *hookRunner) isCurrent(phase Phase, live object.Object) bool {
@@ -131,7 +132,7 @@ func (r *hookRunner) isCurrent(phase Phase, live object.Object) bool {
 
 func (r *hookRunner) buildObject(phase Phase, h Hook) (o object.Object, err error) {
 	if o = h.Object; o.IsZero() || o.Key() != h.Key || !hook.IsDisposable(o) {
-		return o, lie(h.Key.String(), "", "the plan's hook has an invalid object")
+		return o, rejectPlan(h.Key.String(), "", "the plan's hook has an invalid object")
 	}
 	if secret.Is(h.Key) && !h.fromPlanner {
 		if o, err = findHookSecret(h.Key, r.commit); err != nil {
@@ -153,7 +154,7 @@ func (r *hookRunner) runPhase(ctx context.Context, phase Phase) error {
 	hooks := r.hooks[phase]
 	if r.NoRetry { // before anything is created: earlier hooks may have been deleted
 		for _, h := range hooks {
-			live, err := get(ctx, r.client, h.Key)
+			live, err := request.Get(ctx, r.client, h.Key)
 			if r.isCurrent(phase, live) && evaluateHook(live).State == converge.Failed {
 				err = errors.New(evaluateHook(live).Message)
 			}
@@ -189,7 +190,7 @@ func (r *hookRunner) runHook(ctx context.Context, phase Phase, h Hook) (last con
 		if started && err == nil {
 			status, err = r.readStatus(ctx, phase, h)
 		}
-		if unanswered(err) {
+		if request.IsUnanswered(err) {
 			status.Message = err.Error()
 		} else if err != nil {
 			return false, err
@@ -210,7 +211,7 @@ func (r *hookRunner) runHook(ctx context.Context, phase Phase, h Hook) (last con
 // startHook creates a hook's object, unless an interrupted apply has done so. It
 // returns false while the object of an earlier run is still there.
 func (r *hookRunner) startHook(ctx context.Context, phase Phase, h Hook) (bool, error) {
-	live, err := get(ctx, r.client, h.Key)
+	live, err := request.Get(ctx, r.client, h.Key)
 	switch {
 	case err != nil:
 		return false, err
@@ -242,7 +243,7 @@ func mustRunAgain(phase Phase, live object.Object) bool {
 }
 
 func (r *hookRunner) readStatus(ctx context.Context, phase Phase, h Hook) (converge.Status, error) {
-	live, err := get(ctx, r.client, h.Key)
+	live, err := request.Get(ctx, r.client, h.Key)
 	if err != nil {
 		return converge.Status{State: converge.Moving}, err
 	}
@@ -284,7 +285,7 @@ func (r *hookRunner) deleteSucceeded(ctx context.Context, phase Phase, hooks []H
 }
 
 func (r *hookRunner) deleteCurrent(ctx context.Context, phase Phase, h Hook) error {
-	live, err := get(ctx, r.client, h.Key)
+	live, err := request.Get(ctx, r.client, h.Key)
 	if !r.isCurrent(phase, live) {
 		return err
 	}
@@ -293,7 +294,7 @@ func (r *hookRunner) deleteCurrent(ctx context.Context, phase Phase, h Hook) err
 
 func (r *hookRunner) deleteObject(ctx context.Context, h Hook, live object.Object) error {
 	err := r.send(ctx, api.Operation{Action: api.ActionDelete, Object: h.Object, UID: live.Meta().UID, Propagation: "Background"})
-	if err != nil && !overtaken(err) {
+	if err != nil && !request.IsWriteConflict(err) {
 		return fmt.Errorf("delete hook %s: %w", h.Key, err)
 	}
 	return nil

@@ -106,13 +106,13 @@ func (p *planner) skipDocuments(explain func(object.Object) string) {
 // chooseHookPhases returns the phases whose hooks are due, and for which event.
 func (p *planner) chooseHookPhases() ([]Phase, annotation.Event) {
 	r := p.release
-	phases, revision, rollback := []Phase{PhasePre, PhasePost}, r.spec.Revision+1, p.options.Rollback
+	phases, revision, rollback := []Phase{PhasePre, PhasePost}, r.Spec.Revision+1, p.options.Rollback
 	changed := slices.ContainsFunc(p.items, func(it *item) bool { return it.Action != Unchanged && it.Action != Keep }) ||
-		slices.ContainsFunc(p.hooks, func(h hookDocument) bool { return !matchesRecorded(h.Object, r.previous[h.Object.Key()]) })
+		slices.ContainsFunc(p.hooks, func(h hookDocument) bool { return !matchesRecorded(h.Object, r.Previous[h.Object.Key()]) })
 	switch same := p.repeatsRevision(); {
-	case same && r.spec.PendingHooks == string(PhasePost):
-		phases, revision, rollback = phases[1:], r.spec.Revision, r.spec.Rollback
-	case same, !changed && r.spec.PendingHooks == "" && !r.isIncomplete():
+	case same && r.Spec.PendingHooks == string(PhasePost):
+		phases, revision, rollback = phases[1:], r.Spec.Revision, r.Spec.Rollback
+	case same, !changed && r.Spec.PendingHooks == "" && !r.IsIncomplete():
 		return nil, ""
 	}
 	switch {
@@ -138,7 +138,7 @@ func (p *planner) planStages(ctx context.Context) error {
 		return p.planDeleteStages(ctx)
 	}
 	phases, event := p.chooseHookPhases()
-	p.installing = event == annotation.Install || p.release.spec.Installing
+	p.installing = event == annotation.Install || p.release.Spec.Installing
 	stages := map[Phase][]Stage{}
 	var trials []*item
 	for _, d := range p.hooks {
@@ -297,8 +297,8 @@ func (p *planner) listRemovedHooks(ctx context.Context, held map[object.Key]bool
 	if err != nil {
 		return nil, err
 	}
-	keys := slices.DeleteFunc(slices.AppendSeq(stray, maps.Keys(p.release.previous)), func(k object.Key) bool {
-		return held[k] || p.skipped[k] || p.release.uids[k] != ""
+	keys := slices.DeleteFunc(slices.AppendSeq(stray, maps.Keys(p.release.Previous)), func(k object.Key) bool {
+		return held[k] || p.skipped[k] || p.release.UIDs[k] != ""
 	})
 	slices.SortFunc(keys, compareKeys)
 	for _, k := range slices.Compact(keys) {

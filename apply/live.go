@@ -1,14 +1,17 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -114,7 +117,7 @@ func (r *reader) chooseVersion(ctx context.Context, k object.Key) (kind api.Kind
 }
 
 func (r *reader) readOne(ctx context.Context, k object.Key) error {
-	o, err := get(ctx, r.client, k)
+	o, err := request.Get(ctx, r.client, k)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.objects[k] = o
@@ -148,29 +151,11 @@ func (r *reader) readByList(ctx context.Context, kind api.Kind, keys []object.Ke
 	return nil
 }
 
-// get reads one object; a zero object means that there is none.
-func get(ctx context.Context, c api.Client, k object.Key) (object.Object, error) {
-	o, err := c.Get(ctx, k)
-	if apierrors.IsNotFound(err) {
-		return object.Object{}, nil
-	}
-	if err != nil {
-		return object.Object{}, fmt.Errorf("read %s: %w", k, err)
-	}
-	return o, nil
-}
-
-// listVisible lists a kind in one namespace. It returns nothing if the user may
-// not list it or the cluster does not serve it.
-func listVisible(ctx context.Context, c api.Client, k api.Kind, namespace string) ([]object.Object, error) {
-	list, err := c.List(ctx, k, api.ListOptions{Namespace: namespace})
-	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", k.Resource, err)
-	}
-	return list.Items, nil
-}
-
 func hasKind(key object.Key, k api.Kind) bool { return key.Kind == k.Kind && key.Group == k.Group }
+
+func compareKeys(a, b object.Key) int {
+	return cmp.Or(
+		strings.Compare(a.Group, b.Group), strings.Compare(a.Kind, b.Kind),
+		strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name),
+	)
+}

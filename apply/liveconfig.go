@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -276,7 +277,7 @@ func (r *Run) annotatePod(ctx context.Context, d *delivery, version string) erro
 	if err == nil {
 		_, err = r.client.Update(ctx, o)
 	}
-	if overtaken(err) { // the next round reads it again
+	if request.IsWriteConflict(err) { // the next round reads it again
 		d.done = false
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -23,7 +24,7 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 func (g Goal) listUnready(ctx context.Context, c api.Client) ([]Progress, error) {
 	var pending []Progress
 	for _, k := range g.Gone {
-		if o, err := get(ctx, c, k); err != nil {
+		if o, err := request.Get(ctx, c, k); err != nil {
 			return nil, err
 		} else if !o.IsZero() {
 			pending = append(pending, Progress{Key: k, Status: describeDeleting(o)})
@@ -31,7 +32,7 @@ func (g Goal) listUnready(ctx context.Context, c api.Client) ([]Progress, error)
 	}
 	lists, classes := map[object.Key][]object.Object{}, classCache{}
 	for _, k := range g.Done {
-		o, err := get(ctx, c, k)
+		o, err := request.Get(ctx, c, k)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +76,7 @@ type classCache map[object.Key]object.Object
 func (cache classCache) load(ctx context.Context, c api.Client, o object.Object) {
 	k, ok := converge.FindStorageClass(o)
 	if _, loaded := cache[k]; ok && !loaded {
-		cache[k], _ = get(ctx, c, k) // without it, the claim's Events decide
+		cache[k], _ = request.Get(ctx, c, k) // without it, the claim's Events decide
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -54,10 +55,10 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 		Release: p.options.Release,
 		Synced:  p.options.Poll,
 		GetService: func(k object.Key) (object.Object, error) {
-			if _, pruned := p.release.uids[k]; pruned {
+			if _, pruned := p.release.UIDs[k]; pruned {
 				return object.Object{}, nil
 			}
-			return get(ctx, p.client, k)
+			return request.Get(ctx, p.client, k)
 		},
 	})
 	if err != nil {
@@ -93,15 +94,15 @@ func (p *planner) skipUnservedSources(ctx context.Context) (err error) {
 // adoptRetainedData gives an instance the claims and Secrets of its predecessor.
 func (p *planner) adoptRetainedData(ctx context.Context) error {
 	for doc := range documentsOf(p.bundle) {
-		if _, held := p.release.uids[doc.Key()]; held || lower.FindDataOwner(doc) == "" {
+		if _, held := p.release.UIDs[doc.Key()]; held || lower.FindDataOwner(doc) == "" {
 			continue
 		}
-		live, err := get(ctx, p.client, doc.Key())
+		live, err := request.Get(ctx, p.client, doc.Key())
 		if err != nil {
 			return err
 		}
-		if lower.FindDataOwner(live) == lower.FindDataOwner(doc) && p.release.others[doc.Key()] == nil {
-			p.release.uids[doc.Key()] = live.Meta().UID
+		if lower.FindDataOwner(live) == lower.FindDataOwner(doc) && p.release.Others[doc.Key()] == nil {
+			p.release.UIDs[doc.Key()] = live.Meta().UID
 			p.warnings = append(p.warnings, doc.Key().String()+" was retained from an earlier instance, and is used again")
 		}
 	}
@@ -113,7 +114,7 @@ func fillCredentials(ctx context.Context, c api.Client, documents []render.Docum
 	live := map[object.Key]object.Object{}
 	for _, d := range documents {
 		if k := d.Object.Key(); lower.NeedsSeed(d.Object) {
-			if live[k], err = get(ctx, c, k); err != nil {
+			if live[k], err = request.Get(ctx, c, k); err != nil {
 				return nil, err
 			}
 		}

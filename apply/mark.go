@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"slices"
 	"strings"
 
@@ -21,12 +19,6 @@ import (
 // markDigests is how many documents a mark remembers.
 const markDigests = keepRevisions + 2
 
-func digestDocument(doc object.Object) string {
-	text, _ := object.Marshal(redactForRecord(doc.Key(), doc.Tree())) // it was decoded from JSON
-	sum := sha256.Sum256(text)
-	return base64.RawURLEncoding.EncodeToString(sum[:20])
-}
-
 func (p *planner) needsMark(k object.Key) bool {
 	return !p.backend.trustsRecord(k, p.options.Namespace)
 }
@@ -41,10 +33,10 @@ func (p *planner) buildMark(it *item) string {
 	if owner != release {
 		digests = nil
 	}
-	if owner == "" && !it.previous.IsZero() && p.release.holds(it.live) {
-		digests = []string{digestDocument(it.previous)} // it is from before marks
+	if owner == "" && !it.previous.IsZero() && p.release.Holds(it.live) {
+		digests = []string{record.DigestDocument(it.previous)} // it is from before marks
 	}
-	current := digestDocument(it.doc)
+	current := record.DigestDocument(it.doc)
 	digests = slices.Insert(slices.DeleteFunc(digests, func(d string) bool { return d == current }), 0, current)
 	return release + " " + strings.Join(digests[:min(len(digests), markDigests)], " ")
 }
@@ -54,7 +46,7 @@ func (p *planner) buildMark(it *item) string {
 // wait for their own change, since a saved plan would need their values.
 func (p *planner) isMarkDue(it *item) bool {
 	return it.mark != "" && it.mark != it.live.Meta().Annotations[api.AnnotationRelease] &&
-		p.bundle.Digest != p.release.spec.Digest && !secret.Is(it.Key)
+		p.bundle.Digest != p.release.Spec.Digest && !secret.Is(it.Key)
 }
 
 // addMark sets a document's mark, unless that is empty.
@@ -80,34 +72,11 @@ func dropMark(meta map[string]any) {
 	}
 }
 
-// findHolder returns the other release that holds an object, or nil. live is zero
-// if the object does not exist.
-func (r *release) findHolder(k object.Key, live object.Object) *handover {
-	for _, h := range r.others[k] {
-		if r.backend.trustsRecord(k, h.object.Namespace()) || record.IsMarkedBy(live, h.name()) {
-			return h
-		}
-	}
-	// For an object from before marks, only the UID supports a claim.
-	for _, h := range r.others[k] {
-		if record.PredatesMarks(live) && slices.ContainsFunc(h.spec.Inventory, func(i api.InventoryItem) bool { return i.UID == live.Meta().UID }) {
-			return h
-		}
-	}
-	return nil
-}
-
-// outranks reports whether the release keeps an object from before marks that another
-// one lists too. Neither claim can be verified, and the other must not block this one.
-func (r *release) outranks(other *handover, live object.Object) bool {
-	return record.PredatesMarks(live) && r.holds(live) && !r.backend.trustsRecord(live.Key(), other.object.Namespace())
-}
-
 // findRival returns the release whose claim keeps an object from being pruned, or nil.
 // In its own namespace, a release yields only to a claim that can be verified.
-func (p *planner) findRival(k object.Key, live object.Object) *handover {
-	holder := p.release.findHolder(k, live)
-	if holder != nil && !p.needsMark(k) && p.release.outranks(holder, live) {
+func (p *planner) findRival(k object.Key, live object.Object) *record.Holder {
+	holder := p.release.FindHolder(k, live)
+	if holder != nil && !p.needsMark(k) && p.release.Outranks(holder, live) {
 		return nil
 	}
 	return holder

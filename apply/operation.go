@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // check refuses an object's plan that no computation makes: a plan may come
@@ -58,22 +58,9 @@ func (o *ObjectPlan) operations() []api.Operation {
 
 func (o *ObjectPlan) deletion() api.Operation {
 	return api.Operation{
-		Action: api.ActionDelete, Object: identity(o.Base.Object),
+		Action: api.ActionDelete, Object: request.Identify(o.Base.Object),
 		UID: o.Base.UID, ResourceVersion: o.Base.ResourceVersion, Propagation: "Background",
 	}
-}
-
-// identity is an object reduced to what names it.
-func identity(o object.Object) object.Object {
-	meta := map[string]any{"name": o.Name()}
-	if o.Namespace() != "" {
-		meta["namespace"] = o.Namespace()
-	}
-	id, err := object.FromTree(map[string]any{"apiVersion": o.APIVersion(), "kind": o.Kind(), "metadata": meta})
-	if err != nil {
-		return o // cannot be: the names were parsed from an object
-	}
-	return id
 }
 
 // transaction holds operations and, for each, the item that it belongs to.

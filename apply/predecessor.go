@@ -14,7 +14,7 @@ import (
 // keep that tool from deleting them. Writ does not change another tool's records.
 func (p *planner) warnAboutPredecessors() {
 	for _, it := range p.items {
-		if !p.options.Adopt || it.doc.IsZero() || it.live.IsZero() || p.release.holds(it.live) {
+		if !p.options.Adopt || it.doc.IsZero() || it.live.IsZero() || p.release.Holds(it.live) {
 			continue
 		}
 		for _, warning := range describePredecessors(it.live) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -56,7 +57,7 @@ func (p *planner) verifyByAuthor(ctx context.Context, changes []*item) error {
 	of := &api.RevisionReference{Namespace: revision.Namespace, Name: revision.Name, UID: string(revision.UID)}
 	_, err := p.client.Transact(ctx, api.Transaction{Operations: t.ops, DryRun: true, AsAuthorOf: of})
 	switch {
-	case err == nil || unanswered(err):
+	case err == nil || request.IsUnanswered(err):
 		return err
 	case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
 		return fmt.Errorf("%w: %w", errMoved, err)
@@ -92,7 +93,7 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 	var unmarked []string
 	for _, it := range changes {
 		isHook := slices.Contains(p.hookTrials, it)
-		if isHook && planned[digestDocument(it.doc)] && !lower.NeedsSeed(it.doc) {
+		if isHook && planned[record.DigestDocument(it.doc)] && !lower.NeedsSeed(it.doc) {
 			continue
 		}
 		suspect := isHook && p.needsMark(it.Key) || it.Action != Delete && mixed && lower.NeedsSeed(it.doc)
@@ -102,7 +103,7 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 		}
 		switch {
 		case !suspect && (it.Action == Delete || !p.needsMark(it.Key) || p.hasApplied(it.doc, live)):
-		case !suspect && record.PredatesMarks(live) && (it.live.IsZero() || p.release.uids[it.Key] == live.Meta().UID):
+		case !suspect && record.PredatesMarks(live) && (it.live.IsZero() || p.release.UIDs[it.Key] == live.Meta().UID):
 			unmarked = append(unmarked, it.Key.String())
 		default:
 			refused = append(refused, diag.Diagnostic{Code: "APPLY007", Object: it.Key.String(), Hint: trustHistoryHint, Message: fmt.Sprintf(
@@ -112,8 +113,8 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 	if len(refused)+len(unmarked) == 0 {
 		return nil
 	}
-	witness, err := readWitness(ctx, p.client, p.options.Namespace, p.options.Release)
-	if err != nil || slices.Contains(witness.listDigests(), digestRevision(slices.Collect(documentsOf(p.given)))) {
+	isVouched, err := record.HasWitness(ctx, p.client, p.options.Namespace, p.options.Release, slices.Collect(documentsOf(p.given)))
+	if err != nil || isVouched {
 		return err
 	}
 	if len(unmarked) > 0 {
@@ -127,7 +128,7 @@ func (p *Plan) digestDocuments() (map[string]bool, error) {
 	docs, err := p.unpackDocuments()
 	digests := map[string]bool{}
 	for _, doc := range docs {
-		digests[digestDocument(doc)] = true
+		digests[record.DigestDocument(doc)] = true
 	}
 	return digests, err
 }
@@ -140,13 +141,13 @@ func (p *Plan) unpackDocuments() ([]object.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return unpack(r.Spec.Documents)
+	return record.Unpack(r.Spec.Documents)
 }
 
 // hasApplied reports whether an object's mark has a document of this release.
 func (p *planner) hasApplied(doc, live object.Object) bool {
 	release, digests := record.ReadMark(live)
-	return release == p.options.Namespace+"/"+p.options.Release && slices.Contains(digests, digestDocument(doc))
+	return release == p.options.Namespace+"/"+p.options.Release && slices.Contains(digests, record.DigestDocument(doc))
 }
 
 // mixesCredentials reports whether a forged document could read or choose a generated
@@ -164,9 +165,25 @@ func (p *planner) mixesCredentials(ctx context.Context) (bool, error) {
 		}
 		marked = true
 		live, err := p.live.get(ctx, doc.Key())
-		if err != nil || !live.IsZero() && !p.hasApplied(doc, live) && !(record.PredatesMarks(live) && p.release.uids[doc.Key()] == live.Meta().UID) {
+		if err != nil || !live.IsZero() && !p.hasApplied(doc, live) && !(record.PredatesMarks(live) && p.release.UIDs[doc.Key()] == live.Meta().UID) {
 			return true, err
 		}
 	}
 	return marked && editable, nil
+}
+
+// addWitness vouches for the documents of a plan on Kubernetes, if a rollback to
+// them would need that and the user may. A rollback vouches for nothing.
+func addWitness(ctx context.Context, c api.Client, p *Plan) error {
+	isForeign := func(k object.Key) bool { return !p.Target.backend().trustsRecord(k, p.Namespace) }
+	// The record's documents include hooks, which Keys lacks.
+	hasHooks := len(p.Stages) > 0 || p.bundle == nil || slices.ContainsFunc(slices.Collect(documentsOf(p.bundle)), isDeleteHook)
+	if p.Target.ServesWritKinds() || p.Rollback > 0 || p.Record == nil || p.Record.Amends || !hasHooks && !slices.ContainsFunc(p.Keys(), isForeign) {
+		return nil
+	}
+	docs, err := p.unpackDocuments()
+	if err != nil || !slices.ContainsFunc(docs, func(doc object.Object) bool { return isForeign(doc.Key()) }) {
+		return err
+	}
+	return record.AddWitness(ctx, c, p.Namespace, p.Release, docs)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -18,7 +19,7 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 		kind, known := api.Lookup(k.Group, k.Kind)
 		if scope := kind.Key(k.Namespace, ""); known && !listed[scope] {
 			listed[scope] = true
-			objects, err := listVisible(ctx, p.client, kind, k.Namespace)
+			objects, err := request.ListVisible(ctx, p.client, kind, k.Namespace)
 			if err != nil {
 				return object.Object{}, err
 			}
@@ -30,8 +31,8 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 	}
 	// A retry and a rollback still answer for the instances that the last apply updated.
 	var pending []object.Key
-	if p.options.Rollback > 0 || p.recorded.Digest == p.release.spec.Digest {
-		pending = p.release.spec.Awaiting
+	if p.options.Rollback > 0 || p.recorded.Digest == p.release.Spec.Digest {
+		pending = p.release.Spec.Awaiting
 	}
 	for _, k := range slices.Concat(own, pending) {
 		o, err := read(k)

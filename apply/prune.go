@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -24,8 +25,8 @@ func (p *planner) prune(ctx context.Context) error {
 		return err
 	}
 	var gone []*item
-	for _, i := range slices.Concat(p.release.spec.Inventory, hooks) {
-		k := itemKey(i)
+	for _, i := range slices.Concat(p.release.Spec.Inventory, hooks) {
+		k := record.ItemKey(i)
 		if held[k] {
 			continue
 		}
@@ -46,7 +47,7 @@ func (p *planner) prune(ctx context.Context) error {
 			p.dropsLeftovers = p.dropsLeftovers || p.isLeftOver(k)
 			continue
 		case holder != nil:
-			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: release %s lists it too", k, holder.name()))
+			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: release %s lists it too", k, holder.Name()))
 			continue
 		case !p.mayPrune(live):
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: the release's record lists it, but its annotation %s does not name the release", k, api.AnnotationRelease))
@@ -72,7 +73,7 @@ func (p *planner) prune(ctx context.Context) error {
 		return err
 	}
 	p.items = append(p.items, gone...)
-	if err := p.keepInhabited(ctx); err != nil {
+	if err := p.keepNonEmpty(ctx); err != nil {
 		return err
 	}
 	p.deferOperators()
@@ -109,9 +110,9 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 	return nil
 }
 
-// keepInhabited keeps the Namespaces and CRDs whose deletion would take other
+// keepNonEmpty keeps the Namespaces and CRDs whose deletion would take other
 // objects along.
-func (p *planner) keepInhabited(ctx context.Context) error {
+func (p *planner) keepNonEmpty(ctx context.Context) error {
 	bystanders, err := p.findBystanders(ctx)
 	for it, objects := range bystanders {
 		until, in := "until it is empty", " in it"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -25,21 +26,21 @@ func ComputeRepair(ctx context.Context, c api.Client, b *render.Bundle, o Option
 	if err != nil {
 		return nil, err
 	}
-	if current.spec.Revision == 0 {
+	if current.Spec.Revision == 0 {
 		return &Plan{Release: o.Release, Namespace: o.Namespace, Target: o.Target}, nil
 	}
 
-	o.repairs = current.spec.Revision
+	o.repairs = current.Spec.Revision
 	o.Mover = nil
-	if b == nil || b.Digest != current.spec.Digest {
-		return ComputeRollback(ctx, c, current.spec.Revision, o)
+	if b == nil || b.Digest != current.Spec.Digest {
+		return ComputeRollback(ctx, c, current.Spec.Revision, o)
 	}
 	return Compute(ctx, c, b, o)
 }
 
 // planRepair plans the documents of a repair.
 func (p *planner) planRepair(ctx context.Context) error {
-	if p.release.spec.Revision != p.options.repairs {
+	if p.release.Spec.Revision != p.options.repairs {
 		return &StaleError{Moved: []Moved{{Key: api.ReleaseKind.Key(p.options.Namespace, p.options.Release), What: "was applied again"}}}
 	}
 
@@ -48,7 +49,7 @@ func (p *planner) planRepair(ctx context.Context) error {
 		return err
 	}
 	deletions := slices.DeleteFunc(p.items, func(it *item) bool {
-		isRecordedPolicy := lower.IsPolicy(it.live) && !p.release.previous[it.Key].IsZero()
+		isRecordedPolicy := lower.IsPolicy(it.live) && !p.release.Previous[it.Key].IsZero()
 		return it.Action != Delete || !isRecordedPolicy || !p.mayRepair(it.Key)
 	})
 	p.items = nil
@@ -73,28 +74,17 @@ func (p *planner) planRepair(ctx context.Context) error {
 func (p *planner) mayRepair(k object.Key) bool {
 	r := p.release
 	live := p.live.objects[k]
-	_, isListed := r.uids[k]
+	_, isListed := r.UIDs[k]
 
 	switch {
-	case hasKind(k, api.Job), canary.ReadState(live) != nil, slices.Contains(r.spec.Journal.Written, k):
+	case hasKind(k, api.Job), canary.ReadState(live) != nil, slices.Contains(r.Spec.Journal.Written, k):
 		return false
-	case !isListed && !r.previous[k].IsZero(): // another release has adopted it
+	case !isListed && !r.Previous[k].IsZero(): // another release has adopted it
 		return false
 	case !live.IsZero() && live.Meta().DeletionTimestamp != "":
 		return false
 	}
-	return !r.hasUnlistedWrites()
-}
-
-// hasUnlistedWrites reports whether an apply may have changed objects that the journal lacks.
-func (h *handover) hasUnlistedWrites() bool {
-	if h.object.IsZero() {
-		return false
-	}
-
-	interrupted := h.object.Meta().Annotations[api.AnnotationIncomplete]
-	predatesJournal := h.spec.PendingHooks == string(PhasePre) && h.spec.Journal.Step == ""
-	return interrupted != "" && interrupted != h.spec.Digest || predatesJournal || h.spec.Journal.Incomplete
+	return !r.HasUnlistedWrites()
 }
 
 // buildRepairRecord returns the current record with the inventory after a repair.
@@ -103,11 +93,11 @@ func (p *planner) buildRepairRecord(plan *Plan) (*Record, error) {
 		return nil, nil
 	}
 
-	spec := p.release.spec
+	spec := p.release.Spec
 	spec.Inventory = slices.Clone(spec.Inventory)
 	for _, o := range plan.Objects {
 		entry := o.buildInventoryItem()
-		i := slices.IndexFunc(spec.Inventory, func(listed api.InventoryItem) bool { return itemKey(listed) == o.Key })
+		i := slices.IndexFunc(spec.Inventory, func(listed api.InventoryItem) bool { return record.ItemKey(listed) == o.Key })
 
 		switch {
 		case i < 0:
@@ -118,5 +108,5 @@ func (p *planner) buildRepairRecord(plan *Plan) (*Record, error) {
 			spec.Inventory[i].UID = entry.UID
 		}
 	}
-	return p.release.buildUpdate(p.options.Namespace, p.options.Release, spec)
+	return buildUpdate(p.release, spec)
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/volume"
@@ -99,7 +100,7 @@ func findStorageUsers(ctx context.Context, c api.Client, o object.Object) (users
 	if !api.PersistentVolumeClaim.Is(o) {
 		return nil, nil
 	}
-	pods, err := listVisible(ctx, c, api.Pod, o.Namespace())
+	pods, err := request.ListVisible(ctx, c, api.Pod, o.Namespace())
 	for _, p := range pods {
 		if pod, err := api.Decode[corev1.Pod](p); err != nil || volume.HoldsClaim(pod, o.Name()) {
 			users = append(users, p.Key().String())

@@ -13,10 +13,10 @@ import (
 func (p *planner) warnIfIncomplete() {
 	const text = "the last apply of this release stopped halfway; "
 	switch o := p.options; {
-	case !p.release.isIncomplete(), o.Forget, o.Poll:
+	case !p.release.IsIncomplete(), o.Forget, o.Poll:
 	case o.Rollback > 0:
 		p.warnings = append(p.warnings, fmt.Sprintf(text+"this rollback restores revision %d", o.Rollback))
-	case p.release.spec.Canary != nil && p.release.spec.Canary.Failure == "":
+	case p.release.Spec.Canary != nil && p.release.Spec.Canary.Failure == "":
 		p.warnings = append(p.warnings, "the last apply of this release is held at a canary; this one takes over")
 	default:
 		p.warnings = append(p.warnings, text+"this one resumes it")

@@ -57,11 +57,11 @@ func (p *planner) findRetention(entry api.InventoryItem, live object.Object) int
 	}
 	last := entry.RetainedFor
 	if last == 0 && p.isRenamed(live) {
-		last = p.release.spec.Revision
+		last = p.release.Spec.Revision
 	}
 	// Expiry waits for new documents, so that the plan after an apply is empty.
-	oldest := p.release.spec.Revision + 2 - int64(countKept(p.options.KeepRevisions))
-	if last < oldest && p.bundle.Digest != p.release.spec.Digest {
+	oldest := p.release.Spec.Revision + 2 - int64(countKept(p.options.KeepRevisions))
+	if last < oldest && p.bundle.Digest != p.release.Spec.Digest {
 		return 0
 	}
 	return last
@@ -73,7 +73,7 @@ func (p *planner) isRenamed(old object.Object) bool {
 	keys, _ := old.Tree()["data"].(map[string]any)
 	stem := old.Name()[:strings.LastIndex(old.Name(), "-")+1]
 	for doc := range documentsOf(p.recorded) {
-		if k := doc.Key(); !secret.Is(k) || k.Namespace != old.Namespace() || !p.release.previous[k].IsZero() {
+		if k := doc.Key(); !secret.Is(k) || k.Namespace != old.Namespace() || !p.release.Previous[k].IsZero() {
 			continue
 		}
 		data, _ := secret.Fold(doc.Tree())["data"].(map[string]any)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -92,7 +93,7 @@ func (r *Run) runCanaries(ctx context.Context, s Stage) error {
 			return diag.List{{Code: "STALE", Pos: pending.Pos, Object: pending.Key.String(), Message: err.Error(), Hint: "see 'writ history'"}}
 		case !r.options.Poll && time.Since(observed) < patience && errors.As(err, new(*StaleError)):
 			err = nil // the next evaluation sees the other write
-		case !r.options.Poll && time.Since(observed) < patience && (unanswered(err) || apierrors.IsInternalError(err)):
+		case !r.options.Poll && time.Since(observed) < patience && (request.IsUnanswered(err) || apierrors.IsInternalError(err)):
 			for _, t := range trials { // a leader may be on its way
 				t.interrupted = true
 			}
@@ -118,7 +119,7 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 	for _, c := range s.Canaries {
 		planned := r.findPending(c.Key)
 		if planned == nil || planned.Action != Update || annotation.ValidateCanary(c.Canary) != nil {
-			return nil, lie(c.Key.String(), "", "the plan has an invalid canary")
+			return nil, rejectPlan(c.Key.String(), "", "the plan has an invalid canary")
 		}
 		t := &trial{Canary: c, doc: planned.Object, observedAt: r.options.Canary.ObservedAt}
 		if t.live, err = r.client.Get(ctx, c.Key); err != nil {
@@ -137,7 +138,7 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 		trials = append(trials, t)
 	}
 	if len(trials) == 0 {
-		return nil, lie("", "", "the plan has an empty canary")
+		return nil, rejectPlan("", "", "the plan has an empty canary")
 	}
 	restored, err := r.planRestores(ctx, func(k object.Key) bool {
 		return !slices.ContainsFunc(s.Canaries, func(c Canary) bool { return c.Key == k })
@@ -225,10 +226,10 @@ func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []Objec
 		return err
 	}
 	created := slices.DeleteFunc(slices.Clone(changes), func(o ObjectPlan) bool { return o.Action != Create })
-	running := api.ReleaseCanary{Digest: r.Plan.Digest, PendingHooks: current.spec.PendingHooks}
-	if last := current.spec.Canary; last != nil && last.Failure == "" {
+	running := api.ReleaseCanary{Digest: r.Plan.Digest, PendingHooks: current.Spec.PendingHooks}
+	if last := current.Spec.Canary; last != nil && last.Failure == "" {
 		running.Created, running.PendingHooks = slices.Clone(last.Created), last.PendingHooks
-	} else if current.isIncomplete() {
+	} else if current.IsIncomplete() {
 		running.PendingHooks = string(PhasePre)
 	}
 	for _, o := range created {
@@ -282,7 +283,7 @@ func (r *Run) advanceTrials(ctx context.Context, trials []*trial) (pending *tria
 }
 
 func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
-	live, err := get(ctx, r.client, t.Key)
+	live, err := request.Get(ctx, r.client, t.Key)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -21,7 +22,7 @@ func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (
 		if o.Base == nil || canary.ReadState(o.Base.Object) == nil || !matches(o.Key) {
 			continue
 		}
-		live, err := get(ctx, r.client, o.Key)
+		live, err := request.Get(ctx, r.client, o.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -57,14 +58,14 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
 	if err != nil {
 		return err
 	}
-	running := cmp.Or(current.spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
+	running := cmp.Or(current.Spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
 	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
 	if err != nil {
 		return err
 	}
 	spec := r.hooks.amendSpec(current, Phase(running.PendingHooks), nil)
 	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool {
-		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == itemKey(i) })
+		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == record.ItemKey(i) })
 	})
 	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
 	if _, err := r.hooks.commitAmendment(ctx, current, spec, append(changes, deletions...)); err != nil {
@@ -75,14 +76,14 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
 
 // planCleanup plans the deletion of a failed canary's objects. If one may hold data all
 // are kept, since it may need the others.
-func (r *Run) planCleanup(ctx context.Context, current *release, created []object.Key) (deletions []ObjectPlan, kept []object.Key, err error) {
+func (r *Run) planCleanup(ctx context.Context, current *record.Release, created []object.Key) (deletions []ObjectPlan, kept []object.Key, err error) {
 	keeps := false
 	for _, k := range slices.Backward(created) {
-		live, err := get(ctx, r.client, k)
+		live, err := request.Get(ctx, r.client, k)
 		if err != nil {
 			return nil, nil, err
 		}
-		if live.IsZero() || slices.Contains(kept, k) || !current.holds(live) || !current.backend.trustsRecord(k, r.Plan.Namespace) && !record.IsMarkedBy(live, current.name()) {
+		if live.IsZero() || slices.Contains(kept, k) || !current.Holds(live) || !r.Plan.Target.backend().trustsRecord(k, r.Plan.Namespace) && !record.IsMarkedBy(live, current.Name()) {
 			continue
 		}
 		d, _ := dependency(live)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -32,10 +34,10 @@ func (r *Run) defersDeletions() bool {
 
 // splitPlan verifies the whole plan against the cluster, and sets r.rest to what
 // PhaseApply commits, and r.waves. It returns the release, and the objects of PhasePrepare.
-func (r *Run) splitPlan(ctx context.Context) (current *release, early []ObjectPlan, err error) {
+func (r *Run) splitPlan(ctx context.Context) (current *record.Release, early []ObjectPlan, err error) {
 	cm, err := prepare(ctx, r.client, r.Plan, r.options.CommitOptions, rand.Text())
 	if err == nil {
-		err = cm.prove(ctx)
+		err = cm.verify(ctx)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -81,9 +83,9 @@ func (r *Run) splitPlan(ctx context.Context) (current *release, early []ObjectPl
 
 // retainInInventory makes a plan's record keep objects of the current inventory.
 // It removes a record that then has no news.
-func retainInInventory(p *Plan, current *release, retained map[object.Key]bool) error {
+func retainInInventory(p *Plan, current *record.Release, retained map[object.Key]bool) error {
 	if p.Record == nil {
-		return lie("", "", "the plan has deletions but no record")
+		return rejectPlan("", "", "the plan has deletions but no record")
 	}
 	next, err := api.Decode[api.Release](p.Record.Object)
 	if err != nil {
@@ -91,16 +93,16 @@ func retainInInventory(p *Plan, current *release, retained map[object.Key]bool) 
 	}
 	spec := next.Spec
 	spec.Inventory = slices.Clone(spec.Inventory)
-	for _, entry := range current.spec.Inventory {
-		if retained[itemKey(entry)] {
+	for _, entry := range current.Spec.Inventory {
+		if retained[record.ItemKey(entry)] {
 			spec.Inventory = append(spec.Inventory, entry)
 		}
 	}
-	if p.Record.Amends && !p.Asks() && !current.isIncomplete() && current.tells(spec, p.Finished) {
+	if p.Record.Amends && !p.Asks() && !current.IsIncomplete() && current.Matches(spec, p.Finished) {
 		p.Record = nil
 		return nil
 	}
-	p.Record, err = current.buildUpdate(p.Namespace, p.Release, spec)
+	p.Record, err = buildUpdate(current, spec)
 	return err
 }
 
@@ -152,7 +154,7 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if revision := r.Plan.findRevision(); current.spec.Digest != r.Plan.Digest || revision != 0 && revision != current.spec.Revision {
+	if revision := r.Plan.findRevision(); current.Spec.Digest != r.Plan.Digest || revision != 0 && revision != current.Spec.Revision {
 		for _, k := range r.Plan.ListDeferred() {
 			r.keep(k, "the release has been applied again")
 		}
@@ -162,7 +164,7 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.revision}
+	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.ClusterRevision}
 	p.resumeHint = r.Plan.formatResumeHint()
 	for _, it := range candidates {
 		if use := blocked[it.Key]; use.required && len(r.Plan.Keys()) > 0 { // else the release is being deleted
@@ -181,16 +183,16 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 	for _, kept := range r.Unpruned {
 		settled[kept.Key] = false
 	}
-	spec := current.spec
-	spec.Inventory, spec.Awaiting = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[itemKey(i)] }), nil
-	if len(p.Objects)+len(current.spec.Awaiting) > 0 || len(spec.Inventory) < len(current.spec.Inventory) {
-		p.Record, err = current.buildUpdate(p.Namespace, p.Release, spec)
+	spec := current.Spec
+	spec.Inventory, spec.Awaiting = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[record.ItemKey(i)] }), nil
+	if len(p.Objects)+len(current.Spec.Awaiting) > 0 || len(spec.Inventory) < len(current.Spec.Inventory) {
+		p.Record, err = buildUpdate(current, spec)
 	}
 	return p, err
 }
 
 // readDeferred returns the deferred deletions that are still due, and who uses them.
-func (r *Run) readDeferred(ctx context.Context, current *release) (candidates []*item, uses map[object.Key]use, err error) {
+func (r *Run) readDeferred(ctx context.Context, current *record.Release) (candidates []*item, uses map[object.Key]use, err error) {
 	collected := map[object.Key]bool{}
 	for _, o := range r.Plan.Objects {
 		for _, k := range o.ListDeleted() {
@@ -199,12 +201,12 @@ func (r *Run) readDeferred(ctx context.Context, current *release) (candidates []
 		if o.Action != Delete || !o.Deferred {
 			continue
 		}
-		live, err := get(ctx, r.client, o.Key)
+		live, err := request.Get(ctx, r.client, o.Key)
 		if err != nil {
 			return nil, nil, err
 		}
 		// Another release may have adopted it since. A removed hook is in no inventory.
-		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
+		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.Holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
 		if isOwn && live.Meta().DeletionTimestamp == "" {
 			candidates = append(candidates, &item{ObjectPlan: o, live: live})
 		}

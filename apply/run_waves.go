@@ -148,7 +148,7 @@ func (r *Run) commitWave(ctx context.Context, wave int) error {
 	if err != nil {
 		return err
 	}
-	if r.partial = current.isIncomplete(); len(r.waves[wave]) == 0 {
+	if r.partial = current.IsIncomplete(); len(r.waves[wave]) == 0 {
 		return nil
 	}
 	result, err := r.hooks.amendRelease(ctx, current, PhasePre, r.waves[wave])

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -42,11 +43,11 @@ func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Obje
 	if it.Object, err = addMark(doc, it.Object.Meta().Annotations[api.AnnotationRelease]); err != nil || !form.merged {
 		return err
 	}
-	holder := cmp.Or(cm.release.findHolder(it.Key, it.live), &cm.release.handover)
-	if err := holder.loadPrevious(ctx, cm.client); err != nil {
+	holder := cmp.Or(cm.release.FindHolder(it.Key, it.live), &cm.release.Holder)
+	if err := holder.LoadPrevious(ctx, cm.client); err != nil {
 		return err
 	}
-	it.previous = holder.previous[it.Key]
+	it.previous = holder.Previous[it.Key]
 	return newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{}).planTransfer(ctx, it)
 }
 
@@ -57,7 +58,7 @@ func (cm *commit) findRecordedDocument(ctx context.Context, k object.Key) (objec
 		if err != nil {
 			return object.Object{}, err
 		}
-		objects, err := unpack(r.Spec.Documents)
+		objects, err := record.Unpack(r.Spec.Documents)
 		if err != nil {
 			return object.Object{}, err
 		}
@@ -70,5 +71,5 @@ func (cm *commit) findRecordedDocument(ctx context.Context, k object.Key) (objec
 	if i := slices.IndexFunc(cm.recorded, func(o object.Object) bool { return o.Key() == k }); i >= 0 {
 		return cm.recorded[i], nil
 	}
-	return object.Object{}, lie(k.String(), "", "the plan changes an object that is not among its documents")
+	return object.Object{}, rejectPlan(k.String(), "", "the plan changes an object that is not among its documents")
 }

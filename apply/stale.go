@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -121,16 +122,16 @@ func (cm *commit) author(live object.Object, path string) string {
 	if owner.Manager != api.ManagerApply {
 		return ownerText(owner)
 	}
-	if r.holds(live) {
-		return r.text()
+	if r.Holds(live) {
+		return describeHolder(&r.Holder)
 	}
-	if h := r.findHolder(live.Key(), live); h != nil {
-		return h.text()
+	if h := r.FindHolder(live.Key(), live); h != nil {
+		return describeHolder(h)
 	}
 	return ownerText(owner)
 }
 
-// text names a release and who applied it last.
-func (h *handover) text() string {
-	return fmt.Sprintf("release %s, revision %d, applied by %s", h.name(), h.spec.Revision, cmp.Or(h.spec.AppliedBy, "an unknown user"))
+// describeHolder names a release and who applied it last.
+func describeHolder(h *record.Holder) string {
+	return fmt.Sprintf("release %s, revision %d, applied by %s", h.Name(), h.Spec.Revision, cmp.Or(h.Spec.AppliedBy, "an unknown user"))
 }

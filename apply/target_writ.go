@@ -5,6 +5,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -58,8 +59,8 @@ func (writBackend) findSavedForm(p *Plan, it *item) savedForm {
 // transaction was committed.
 func (writBackend) send(ctx context.Context, cm *commit) (result *Result, conflict bool, err error) {
 	res, err := cm.client.Transact(context.WithoutCancel(ctx), api.Transaction{Operations: cm.tx.ops})
-	if unanswered(err) || apierrors.IsInternalError(err) {
-		result, err = cm.findOut(ctx, err)
+	if request.IsUnanswered(err) || apierrors.IsInternalError(err) {
+		result, err = cm.resolveOutcome(ctx, err)
 		return result, false, err
 	}
 	return cm.readResponse(res, err)

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
@@ -200,7 +201,7 @@ func (t *transfer) drops(path fieldpath.Path) bool {
 // the workload as its scaleTargetRef. KEDA's ScaledObject uses the same field.
 func (p *planner) isAutoscaled(ctx context.Context, workload object.Key) (bool, error) {
 	if p.scaleTargets[workload.Namespace] == nil {
-		objects, err := listVisible(ctx, p.client, api.Autoscaler, workload.Namespace)
+		objects, err := request.ListVisible(ctx, p.client, api.Autoscaler, workload.Namespace)
 		if err != nil {
 			return false, err
 		}
@@ -211,7 +212,7 @@ func (p *planner) isAutoscaled(ctx context.Context, workload object.Key) (bool, 
 			}
 			for _, ref := range reference.List(o, reference.Scale) {
 				target := ref.Target.Kind + "/" + ref.Target.Name
-				targets[target] = targets[target] || i >= len(objects) || p.release == nil || p.options.Orphan || !p.release.holds(o)
+				targets[target] = targets[target] || i >= len(objects) || p.release == nil || p.options.Orphan || !p.release.Holds(o)
 			}
 		}
 		p.scaleTargets[workload.Namespace] = targets

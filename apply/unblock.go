@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -28,11 +29,11 @@ func (u unblocker) observe(ctx context.Context, p Progress) {
 	if p.Status.Reason != converge.ReasonOutdatedPod || !p.Event.IsZero() {
 		return
 	}
-	set, err := get(ctx, u.client, p.Key)
+	set, err := request.Get(ctx, u.client, p.Key)
 	if err != nil || set.IsZero() {
 		return
 	}
-	pods, _ := listVisible(ctx, u.client, api.Pod, p.Key.Namespace)
+	pods, _ := request.ListVisible(ctx, u.client, api.Pod, p.Key.Namespace)
 	for _, pod := range converge.ListBlockingPods(set, converge.View{Objects: pods}) {
 		u.deletePod(ctx, pod)
 	}
@@ -45,7 +46,7 @@ func (u unblocker) deletePod(ctx context.Context, pod object.Object) {
 	}
 	u.tried[uid] = true
 	status := converge.Status{State: converge.Done, Reason: "Deleted", Message: "deleted, because it blocked the rollout"}
-	if err := u.client.Delete(ctx, pod.Key(), uid); overtaken(err) {
+	if err := u.client.Delete(ctx, pod.Key(), uid); request.IsWriteConflict(err) {
 		return // its controller was faster
 	} else if err != nil {
 		status = converge.Status{State: converge.Stuck, Message: fmt.Sprintf("cannot be deleted: %v", err)}

@@ -12,7 +12,7 @@ import (
 // and no other manager has touched them. When in doubt, the server decides.
 func (p *planner) isUnchanged(it *item) bool {
 	c := it.comparison
-	if !c.repeated || len(it.added) > 0 || p.options.Adopt || p.release.isIncomplete() {
+	if !c.repeated || len(it.added) > 0 || p.options.Adopt || p.release.IsIncomplete() {
 		return false
 	}
 	if c.sent != it.Object { // ignored fields or an annotation were filled in since

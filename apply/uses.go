@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -75,7 +76,7 @@ func findUses(ctx context.Context, c api.Client, doomed, planned []*item, collec
 			if namespace == "" || !namespaces[namespace] {
 				continue
 			}
-			objects, err := listVisible(ctx, c, kind, namespace)
+			objects, err := request.ListVisible(ctx, c, kind, namespace)
 			if err != nil {
 				return nil, err
 			}

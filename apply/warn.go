@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -147,7 +148,7 @@ func (p *planner) readPlannedNamespace(ctx context.Context, name string) (object
 	if i := slices.IndexFunc(p.items, func(it *item) bool { return it.Key == key }); i >= 0 {
 		return p.items[i].result, nil
 	}
-	o, err := get(ctx, p.client, key)
+	o, err := request.Get(ctx, p.client, key)
 	if apierrors.IsForbidden(err) {
 		return object.Object{}, nil
 	}

@@ -1,5 +1,5 @@
-// Package record names the ConfigMaps that hold the history of releases, and reads
-// the marks that tie objects to a release where its record cannot be trusted.
+// Package record stores releases: their records, revisions and documents, and the marks
+// and witnesses that back a record where it cannot be trusted. It plans nothing.
 package record
 
 import (

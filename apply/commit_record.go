@@ -6,6 +6,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -24,14 +26,14 @@ func (cm *commit) records(ctx context.Context) error {
 	if rec.Object.IsZero() || rec.Object.Key() != k || rec.Object.APIVersion() != api.ReleaseKind.APIVersion() {
 		return fmt.Errorf("read plan: the record is not of %s", k)
 	}
-	if !cm.same(rec, cm.release.object) {
+	if !cm.same(rec, cm.release.Object) {
 		m := Moved{Key: k, What: "was applied again"}
-		if c := cm.release.spec.Canary; c != nil && c.Failure != "" {
+		if c := cm.release.Spec.Canary; c != nil && c.Failure != "" {
 			m.What = "had a canary that failed"
 		} else if c != nil {
 			m.What = "began a canary"
-		} else if !cm.release.object.IsZero() {
-			m.By = fmt.Sprintf("%s (revision %d, at %s)", orSomebody(cm.release.spec.AppliedBy), cm.release.spec.Revision, cm.release.spec.AppliedAt.UTC().Format("2006-01-02 15:04:05"))
+		} else if !cm.release.Object.IsZero() {
+			m.By = fmt.Sprintf("%s (revision %d, at %s)", orSomebody(cm.release.Spec.AppliedBy), cm.release.Spec.Revision, cm.release.Spec.AppliedAt.UTC().Format("2006-01-02 15:04:05"))
 		}
 		cm.moved = append(cm.moved, m)
 		return nil
@@ -44,7 +46,7 @@ func (cm *commit) records(ctx context.Context) error {
 		if other.Object.IsZero() || other.Object.Group() != api.Group || other.Object.Kind() != api.ReleaseKind.Kind || other.UID == "" {
 			return fmt.Errorf("read plan: objects are adopted from something that is not a release")
 		}
-		live, err := get(ctx, cm.client, other.Object.Key())
+		live, err := request.Get(ctx, cm.client, other.Object.Key())
 		if err != nil {
 			return err
 		}
@@ -88,7 +90,7 @@ func (t *transaction) addRecord(rec *Record, target Target, id string, annotatio
 	if err != nil {
 		return nil, err
 	}
-	stored, chunks, err := splitDocuments(decoded, target)
+	stored, chunks, err := record.SplitDocuments(decoded, target.backend().getInlineLimit())
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +104,7 @@ func (t *transaction) addRecord(rec *Record, target Target, id string, annotatio
 		return nil, err
 	}
 	revision, err := api.Encode(api.RevisionKind, &api.ReleaseRevision{
-		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: revisionName(typed.Name, typed.Spec.Revision), Annotations: annotations},
+		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: record.NameRevision(typed.Name, typed.Spec.Revision), Annotations: annotations},
 		Spec:       api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application},
 	})
 	if err != nil {
@@ -129,19 +131,19 @@ func countKept(option int) int {
 // trimHistory removes the oldest revisions, and the chunks that neither the
 // others nor the new one, which stores stored, refer to.
 func (cm *commit) trimHistory(ctx context.Context, stored []byte) error {
-	revisions, err := History(ctx, cm.client, cm.plan.Namespace, cm.plan.Release)
+	revisions, err := record.ListRevisions(ctx, cm.client, cm.plan.Namespace, cm.plan.Release)
 	if err != nil {
 		return err
 	}
 	kept := [][]byte{stored}
 	for _, r := range revisions {
-		if len(kept) < countKept(cm.options.KeepRevisions) && r.Spec.Revision <= cm.release.spec.Revision {
+		if len(kept) < countKept(cm.options.KeepRevisions) && r.Spec.Revision <= cm.release.Spec.Revision {
 			kept = append(kept, r.Spec.Documents)
 			continue
 		}
-		cm.tx.addHistory(api.RevisionKind, api.Operation{Action: api.ActionDelete, Object: identity(r.object), UID: string(r.UID)})
+		cm.tx.addHistory(api.RevisionKind, r.PlanDeletion())
 	}
-	unused, err := deleteUnusedChunks(ctx, cm.client, cm.plan.Namespace, cm.plan.Release, kept)
+	unused, err := record.DeleteUnusedChunks(ctx, cm.client, cm.plan.Namespace, cm.plan.Release, kept)
 	cm.tx.addHistory(api.ConfigMap, unused...)
 	return err
 }

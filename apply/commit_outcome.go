@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -17,31 +17,21 @@ import (
 
 const codeUnknown = "UNKNOWN"
 
-// patience is how long a lost server is waited for.
-const patience = 30 * time.Second
-
-// unanswered reports whether err leaves open what became of a transaction: the
-// connection broke, or the server could not say.
-func unanswered(err error) bool {
-	return apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err) ||
-		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-}
-
-// findOut learns what became of a transaction whose answer was lost, and never
+// resolveOutcome learns what became of a transaction whose answer was lost, and never
 // guesses: the Release carries the transaction's mark if it was committed. If
 // it was not, the same transaction is sent again, with the same preconditions:
 // then either this one commits, or it is refused since the first one did.
-func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
+func (cm *commit) resolveOutcome(ctx context.Context, cause error) (*Result, error) {
 	wait := cm.options.Patience
 	if wait <= 0 {
-		wait = patience
+		wait = request.Patience
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	var last []diag.Note
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		pause(ctx, min(100*time.Millisecond<<min(attempt, 4), time.Second))
-		result, err := cm.again(ctx)
+		request.Pause(ctx, min(100*time.Millisecond<<min(attempt, 4), time.Second))
+		result, err := cm.resend(ctx)
 		if err == nil {
 			return result, nil
 		}
@@ -56,7 +46,7 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 				break // without a record, its own changes look like anybody's
 			}
 		}
-		if !unanswered(err) {
+		if !request.IsUnanswered(err) {
 			last = []diag.Note{{Text: "the last attempt failed: " + err.Error()}}
 		}
 		if errors.Is(err, errNoTrace) {
@@ -67,12 +57,12 @@ func (cm *commit) findOut(ctx context.Context, cause error) (*Result, error) {
 		Code:    codeUnknown,
 		Notes:   last,
 		Message: fmt.Sprintf("the connection was lost during the commit, and it is unknown whether the plan was applied: %v", cause),
-		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s -n %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.Namespace, cm.release.spec.Revision+1, cm.transaction),
+		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s -n %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.Namespace, cm.release.Spec.Revision+1, cm.transaction),
 	}}
 }
 
-// again looks whether the transaction was committed, and else sends it again.
-func (cm *commit) again(ctx context.Context) (*Result, error) {
+// resend looks whether the transaction was committed, and else sends it again.
+func (cm *commit) resend(ctx context.Context) (*Result, error) {
 	if result, err := cm.findCommit(ctx); result != nil || err != nil {
 		return result, err
 	}
@@ -83,7 +73,7 @@ func (cm *commit) again(ctx context.Context) (*Result, error) {
 	cm.resent = append(cm.resent, next.tx.listRevisions()...)
 	res, err := cm.client.Transact(ctx, api.Transaction{Operations: next.tx.ops})
 	if err != nil {
-		if unanswered(err) || overtaken(err) {
+		if request.IsUnanswered(err) || request.IsWriteConflict(err) {
 			return nil, err
 		}
 		return nil, refusal(err, next.tx.items)
@@ -96,17 +86,17 @@ var errNoTrace = errors.New("the release has changed since, and its history does
 // findCommit returns nil if the transaction has not been committed so far.
 func (cm *commit) findCommit(ctx context.Context) (*Result, error) {
 	r, err := readRelease(ctx, cm.client, Options{Release: cm.plan.Release, Namespace: cm.plan.Namespace})
-	number := cm.release.spec.Revision + 1
+	number := cm.release.Spec.Revision + 1
 	switch {
 	case err != nil:
 		return nil, err
-	case r.spec.Transaction == cm.transaction:
-		return cm.committed(ctx, r.object, r.spec.Revision)
-	case r.spec.Revision == number-1, r.spec.Revision == number:
+	case r.Spec.Transaction == cm.transaction:
+		return cm.committed(ctx, r.Object, r.Spec.Revision)
+	case r.Spec.Revision == number-1, r.Spec.Revision == number:
 		return nil, nil
 	}
 	// A later apply has replaced the mark, so look for the revision that was sent.
-	stored, err := get(ctx, cm.client, api.RevisionKind.Key(cm.plan.Namespace, revisionName(cm.plan.Release, number)))
+	stored, err := request.Get(ctx, cm.client, api.RevisionKind.Key(cm.plan.Namespace, record.NameRevision(cm.plan.Release, number)))
 	if err != nil {
 		return nil, err
 	} else if stored.IsZero() {
@@ -141,7 +131,7 @@ func (cm *commit) committed(ctx context.Context, record object.Object, number in
 		if o.Action != Create && o.Action != Update && o.Action != Replace {
 			continue
 		}
-		live, err := get(ctx, cm.client, o.Key)
+		live, err := request.Get(ctx, cm.client, o.Key)
 		if err != nil {
 			return nil, err
 		}

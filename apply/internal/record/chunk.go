@@ -1,4 +1,4 @@
-package apply
+package record
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -42,27 +42,28 @@ func parseChunkIndex(stored []byte) (index chunkIndex, ok bool) {
 	return index, err == nil
 }
 
-func shortDigest(b []byte) string {
+// ShortDigest returns a digest that fits in a name or a label.
+func ShortDigest(b []byte) string {
 	digest := sha256.Sum256(b)
 	return hex.EncodeToString(digest[:12])
 }
 
 func (x chunkIndex) formatName(release string, i int) string {
-	return fmt.Sprintf("%s%s-%s-%d", record.ChunkPrefix, shortDigest([]byte(release)), x.Digest, i)
+	return fmt.Sprintf("%s%s-%s-%d", ChunkPrefix, ShortDigest([]byte(release)), x.Digest, i)
 }
 
-// splitDocuments returns what a release's record stores for its packed documents,
+// SplitDocuments returns what a release's record stores for its packed documents,
 // and the chunks that go with it.
-func splitDocuments(r *api.Release, target Target) (stored []byte, chunks []object.Object, err error) {
-	if len(r.Spec.Documents) <= target.backend().getInlineLimit() {
+func SplitDocuments(r *api.Release, inlineLimit int) (stored []byte, chunks []object.Object, err error) {
+	if len(r.Spec.Documents) <= inlineLimit {
 		return r.Spec.Documents, nil, nil
 	}
-	index := chunkIndex{Digest: shortDigest(r.Spec.Documents)}
+	index := chunkIndex{Digest: ShortDigest(r.Spec.Documents)}
 	for part := range slices.Chunk(r.Spec.Documents, chunkSize) {
 		chunk, err := api.Encode(api.ConfigMap, &corev1.ConfigMap{
 			ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: index.formatName(r.Name, index.Chunks), Labels: map[string]string{
 				"app.kubernetes.io/managed-by": api.ManagerApply, labelComponent: chunkComponent,
-				labelChunkRelease: shortDigest([]byte(r.Name)), labelChunkDigest: index.Digest,
+				labelChunkRelease: ShortDigest([]byte(r.Name)), labelChunkDigest: index.Digest,
 			}},
 			Data: map[string]string{"release": r.Name}, BinaryData: map[string][]byte{"documents": part},
 		})
@@ -75,27 +76,28 @@ func splitDocuments(r *api.Release, target Target) (stored []byte, chunks []obje
 	return stored, chunks, err
 }
 
-var errNoDocuments = errors.New("its documents are missing")
+// ErrNoDocuments means that the documents of a revision cannot be read.
+var ErrNoDocuments = errors.New("its documents are missing")
 
-// loadDocuments reads the documents that a record of a release stores. The error
-// wraps errNoDocuments if they were never stored or are damaged.
-func loadDocuments(ctx context.Context, c api.Client, namespace, release string, stored []byte) ([]object.Object, error) {
+// LoadDocuments reads the documents that a record of a release stores. The error
+// wraps ErrNoDocuments if they were never stored or are damaged.
+func LoadDocuments(ctx context.Context, c api.Client, namespace, release string, stored []byte) ([]object.Object, error) {
 	if len(stored) == 0 {
-		return nil, fmt.Errorf("%w: they were not recorded", errNoDocuments)
+		return nil, fmt.Errorf("%w: they were not recorded", ErrNoDocuments)
 	}
 	index, split := parseChunkIndex(stored)
 	if !split {
-		return unpack(stored)
+		return Unpack(stored)
 	}
 	var packed []byte
 	for i := 0; i < index.Chunks && len(packed) <= maxDocuments; i++ {
 		key := api.ConfigMap.Key(namespace, index.formatName(release, i))
-		o, err := get(ctx, c, key)
+		o, err := request.Get(ctx, c, key)
 		if err != nil {
 			return nil, err
 		}
 		if o.IsZero() {
-			return nil, fmt.Errorf("%w: %s was deleted", errNoDocuments, key)
+			return nil, fmt.Errorf("%w: %s was deleted", ErrNoDocuments, key)
 		}
 		chunk, err := api.Decode[corev1.ConfigMap](o)
 		if err != nil {
@@ -103,16 +105,16 @@ func loadDocuments(ctx context.Context, c api.Client, namespace, release string,
 		}
 		packed = append(packed, chunk.BinaryData["documents"]...)
 	}
-	if shortDigest(packed) != index.Digest {
-		return nil, fmt.Errorf("%w: a ConfigMap with the label %s=%s was edited", errNoDocuments, labelChunkDigest, index.Digest)
+	if ShortDigest(packed) != index.Digest {
+		return nil, fmt.Errorf("%w: a ConfigMap with the label %s=%s was edited", ErrNoDocuments, labelChunkDigest, index.Digest)
 	}
-	return unpack(packed)
+	return Unpack(packed)
 }
 
-// deleteUnusedChunks returns the deletions of a release's chunks that none of
+// DeleteUnusedChunks returns the deletions of a release's chunks that none of
 // the kept records refers to, including those that a failed apply left.
-func deleteUnusedChunks(ctx context.Context, c api.Client, namespace, release string, kept [][]byte) ([]api.Operation, error) {
-	selector := []string{labelComponent + "=" + chunkComponent, labelChunkRelease + "=" + shortDigest([]byte(release))}
+func DeleteUnusedChunks(ctx context.Context, c api.Client, namespace, release string, kept [][]byte) ([]api.Operation, error) {
+	selector := []string{labelComponent + "=" + chunkComponent, labelChunkRelease + "=" + ShortDigest([]byte(release))}
 	for _, stored := range kept {
 		if index, ok := parseChunkIndex(stored); ok {
 			selector = append(selector, labelChunkDigest+"!="+index.Digest)
@@ -127,7 +129,7 @@ func deleteUnusedChunks(ctx context.Context, c api.Client, namespace, release st
 	}
 	var ops []api.Operation
 	for _, o := range list.Items {
-		ops = append(ops, api.Operation{Action: api.ActionDelete, Object: identity(o), UID: o.Meta().UID})
+		ops = append(ops, api.Operation{Action: api.ActionDelete, Object: request.Identify(o), UID: o.Meta().UID})
 	}
 	return ops, nil
 }

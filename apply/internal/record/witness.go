@@ -1,4 +1,4 @@
-package apply
+package record
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -30,8 +30,8 @@ const witnessDigests = 100
 // readWitness returns a witness without content if it is absent or forbidden.
 func readWitness(ctx context.Context, c api.Client, namespace, release string) (w witness, err error) {
 	sum := sha256.Sum256([]byte(namespace + "/" + release))
-	w.key = api.ConfigMap.Key(metav1.NamespaceSystem, record.WitnessPrefix+hex.EncodeToString(sum[:]))
-	if w.live, err = get(ctx, c, w.key); apierrors.IsForbidden(err) {
+	w.key = api.ConfigMap.Key(metav1.NamespaceSystem, WitnessPrefix+hex.EncodeToString(sum[:]))
+	if w.live, err = request.Get(ctx, c, w.key); apierrors.IsForbidden(err) {
 		return witness{}, nil
 	}
 	return w, err
@@ -50,25 +50,20 @@ func (w witness) listDigests() []string {
 func digestRevision(docs []object.Object) string {
 	sum := sha256.New()
 	for _, doc := range docs {
-		sum.Write([]byte(digestDocument(doc)))
+		sum.Write([]byte(DigestDocument(doc)))
 	}
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// addWitness vouches for the documents of a plan on Kubernetes, if a rollback to
-// them would need that and the user may. A rollback vouches for nothing.
-func addWitness(ctx context.Context, c api.Client, p *Plan) error {
-	isForeign := func(k object.Key) bool { return !p.Target.backend().trustsRecord(k, p.Namespace) }
-	// The record's documents include hooks, which Keys lacks.
-	hasHooks := len(p.Stages) > 0 || p.bundle == nil || slices.ContainsFunc(slices.Collect(documentsOf(p.bundle)), isDeleteHook)
-	if p.Target.ServesWritKinds() || p.Rollback > 0 || p.Record == nil || p.Record.Amends || !hasHooks && !slices.ContainsFunc(p.Keys(), isForeign) {
-		return nil
-	}
-	docs, err := p.unpackDocuments()
-	if err != nil || !slices.ContainsFunc(docs, func(doc object.Object) bool { return isForeign(doc.Key()) }) {
-		return err
-	}
-	w, err := readWitness(ctx, c, p.Namespace, p.Release)
+// HasWitness reports whether an administrator has vouched for the documents of a revision.
+func HasWitness(ctx context.Context, c api.Client, namespace, release string, docs []object.Object) (bool, error) {
+	w, err := readWitness(ctx, c, namespace, release)
+	return slices.Contains(w.listDigests(), digestRevision(docs)), err
+}
+
+// AddWitness vouches for the documents of a revision, if the user may.
+func AddWitness(ctx context.Context, c api.Client, namespace, release string, docs []object.Object) error {
+	w, err := readWitness(ctx, c, namespace, release)
 	if err != nil || w.key.Name == "" {
 		return err
 	}
@@ -76,7 +71,7 @@ func addWitness(ctx context.Context, c api.Client, p *Plan) error {
 	digests := slices.Insert(slices.DeleteFunc(w.listDigests(), func(d string) bool { return d == digest }), 0, digest)
 	m := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.key.Namespace, Name: w.key.Name},
-		Data:       map[string]string{"release": p.Namespace + "/" + p.Release, "revisions": strings.Join(digests[:min(len(digests), witnessDigests)], "\n")},
+		Data:       map[string]string{"release": namespace + "/" + release, "revisions": strings.Join(digests[:min(len(digests), witnessDigests)], "\n")},
 	}
 	write := c.Create
 	if !w.live.IsZero() {
@@ -86,19 +81,19 @@ func addWitness(ctx context.Context, c api.Client, p *Plan) error {
 	if err == nil {
 		_, err = write(ctx, o)
 	}
-	if err != nil && !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) && !overtaken(err) { // a rollback then asks for --trust-history
+	if err != nil && !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) && !request.IsWriteConflict(err) { // a rollback then asks for --trust-history
 		return fmt.Errorf("write %s: %w", w.key, err)
 	}
 	return nil
 }
 
-// deleteWitness removes a release's witness, if there is one and the user may.
-func deleteWitness(ctx context.Context, c api.Client, namespace, release string) error {
+// DeleteWitness removes a release's witness, if there is one and the user may.
+func DeleteWitness(ctx context.Context, c api.Client, namespace, release string) error {
 	w, err := readWitness(ctx, c, namespace, release)
 	if err != nil || w.live.IsZero() {
 		return err
 	}
-	if err := c.Delete(ctx, w.key, w.live.Meta().UID); !apierrors.IsForbidden(err) && !overtaken(err) {
+	if err := c.Delete(ctx, w.key, w.live.Meta().UID); !apierrors.IsForbidden(err) && !request.IsWriteConflict(err) {
 		return err
 	}
 	return nil

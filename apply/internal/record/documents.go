@@ -1,18 +1,18 @@
-package apply
+package record
 
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render"
 )
 
 // maxDocuments bounds the documents of a release when unpacked, in bytes.
@@ -23,20 +23,20 @@ const maxDocuments = 64 << 20
 // equals a whole Secret value.
 const inputsRedacted = "inputs redacted"
 
-// redactForRecord returns a document as a Release stores it: the values of Secrets
+// Redact returns a document as a Release stores it: the values of Secrets
 // are blank, since only the names of their keys matter later.
-func redactForRecord(k object.Key, doc map[string]any) map[string]any {
+func Redact(k object.Key, doc map[string]any) map[string]any {
 	if !secret.Is(k) {
 		return doc
 	}
 	return secret.Hide(secret.Fold(doc), func(string) string { return "" })
 }
 
-// pack encodes the documents for a Release.
-func pack(b *render.Bundle) ([]byte, error) {
-	docs := make([]map[string]any, len(b.Documents))
-	for i, d := range b.Documents {
-		docs[i] = redactForRecord(d.Object.Key(), d.Object.Tree())
+// Pack encodes the documents for a Release.
+func Pack(documents []object.Object) ([]byte, error) {
+	docs := make([]map[string]any, len(documents))
+	for i, d := range documents {
+		docs[i] = Redact(d.Key(), d.Tree())
 	}
 	text, err := object.Marshal(docs)
 	if err != nil {
@@ -57,7 +57,8 @@ func pack(b *render.Bundle) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-func unpack(packed []byte) ([]object.Object, error) {
+// Unpack decodes the result of Pack.
+func Unpack(packed []byte) ([]object.Object, error) {
 	if len(packed) == 0 {
 		return nil, nil
 	}
@@ -79,29 +80,22 @@ func unpack(packed []byte) ([]object.Object, error) {
 	return docs, nil
 }
 
-// PublicInputs returns the revision's inputs, with those that may be secret redacted.
-func (r Revision) PublicInputs() map[string]string { return recordedInputs(r.Spec.Application) }
-
-// recordedInputs redacts all inputs of an older record, unless it is known to
-// have no Secret.
-func recordedInputs(a api.Application) map[string]string {
-	if _, split := parseChunkIndex(a.Documents); split || len(a.Inputs) == 0 {
-		return a.Inputs
+// HasPublicInputs reports whether a record's inputs are redacted, or it has no Secret.
+func HasPublicInputs(a api.Application) bool {
+	if _, split := parseChunkIndex(a.Documents); split {
+		return true
 	}
 	if r, err := gzip.NewReader(bytes.NewReader(a.Documents)); err == nil && r.Comment == inputsRedacted {
-		return a.Inputs
+		return true
 	}
-	docs, err := unpack(a.Documents)
-	if err != nil || len(a.Documents) == 0 || slices.ContainsFunc(docs, api.Secret.Is) {
-		return redactAll(a.Inputs)
-	}
-	return a.Inputs
+
+	docs, err := Unpack(a.Documents)
+	return err == nil && len(a.Documents) > 0 && !slices.ContainsFunc(docs, api.Secret.Is)
 }
 
-func redactAll(inputs map[string]string) map[string]string {
-	out := maps.Clone(inputs)
-	for name := range out {
-		out[name] = render.Redacted
-	}
-	return out
+// DigestDocument identifies a document as a record stores it.
+func DigestDocument(doc object.Object) string {
+	text, _ := object.Marshal(Redact(doc.Key(), doc.Tree())) // it was decoded from JSON
+	sum := sha256.Sum256(text)
+	return base64.RawURLEncoding.EncodeToString(sum[:20])
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/writ-dev/writ/cluster/quota"
 )
 
-// room warns of pods for which the cluster's quotas have no room: those are
+// warnAboutQuotas warns of pods for which the cluster's quotas have no room: those are
 // refused only when they are made, after the plan was applied. Quotas among the
 // documents are left out, since checking the documents tells of them.
-func (p *planner) room(ctx context.Context, rollouts []Rollout) error {
+func (p *planner) warnAboutQuotas(ctx context.Context, rollouts []Rollout) error {
 	namespaces := map[string]bool{}
 	for _, r := range rollouts {
 		if r.Starts > 0 {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -16,14 +18,14 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// prove finds out whether a plan that was read from a file does what it says,
+// verify finds out whether a plan that was read from a file does what it says,
 // by a dry run: anybody can write a file, and what was reviewed is what it says.
-func (cm *commit) prove(ctx context.Context) error {
+func (cm *commit) verify(ctx context.Context) error {
 	if !cm.plan.fromFile {
 		return nil
 	}
 	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.tx.ops, DryRun: true})
-	if overtaken(err) || unanswered(err) {
+	if request.IsWriteConflict(err) || request.IsUnanswered(err) {
 		return nil // the commit finds the same, and says it
 	}
 	if err != nil {
@@ -44,8 +46,8 @@ func (cm *commit) prove(ctx context.Context) error {
 	}
 	for _, it := range cm.proof {
 		if it.Action == Update || it.Action == Replace || it.Action == Unchanged && !it.Object.IsZero() {
-			if path, ok := honest(it); !ok {
-				return lie(it.Key.String(), path, "the plan would make changes that it does not list")
+			if path, ok := matchesListed(it); !ok {
+				return rejectPlan(it.Key.String(), path, "the plan would make changes that it does not list")
 			}
 		}
 	}
@@ -55,21 +57,21 @@ func (cm *commit) prove(ctx context.Context) error {
 		return err
 	}
 	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsAddresses(opened, closed, p.listClosures()) {
-		return lie("", "", "the plan's access changes differ from those that it lists")
+		return rejectPlan("", "", "the plan's access changes differ from those that it lists")
 	}
-	return cm.proveRecord()
+	return cm.verifyRecord()
 }
 
-func lie(object, path, message string) error {
+func rejectPlan(object, path, message string) error {
 	return diag.List{{Code: "PLAN", Object: object, Path: path, Message: message + "; nothing was applied", Hint: "plan again"}}
 }
 
 // allocated matches the fields that get another value in each dry run of a creation.
 var allocated = regexp.MustCompile(`^\.spec\.(clusterIP|healthCheckNodePort|ports\[.*\]\.nodePort)|kube-api-access-|/kubernetes\.io/serviceaccount\]`)
 
-// honest compares the changes that an item's plan tells with those it makes,
+// matchesListed compares the changes that an item's plan tells with those it makes,
 // and returns a path where they differ. Values of Secrets are not in a plan.
-func honest(it *item) (path string, ok bool) {
+func matchesListed(it *item) (path string, ok bool) {
 	made, shown := it.becomes(), it.Changes
 	if it.Action == Replace {
 		sent := it.Object.Tree()
@@ -139,9 +141,9 @@ func findAddress(a Access) Access {
 	return Access{Namespace: a.Namespace, Consumer: a.Consumer, Target: address}
 }
 
-// proveRecord holds the Release to be written against the plan: an inventory
+// verifyRecord holds the Release to be written against the plan: an inventory
 // that names more would have the next application delete it.
-func (cm *commit) proveRecord() error {
+func (cm *commit) verifyRecord() error {
 	if cm.plan.Record == nil {
 		return nil
 	}
@@ -154,31 +156,31 @@ func (cm *commit) proveRecord() error {
 		want[k] = true
 	}
 	for _, i := range r.Spec.Inventory {
-		if !want[itemKey(i)] {
-			return lie(itemKey(i).String(), "", "the plan's record names an object that the plan does not have")
+		if !want[record.ItemKey(i)] {
+			return rejectPlan(record.ItemKey(i).String(), "", "the plan's record names an object that the plan does not have")
 		}
-		delete(want, itemKey(i))
+		delete(want, record.ItemKey(i))
 	}
 	if len(want) > 0 {
-		return lie("", "", "the plan's record leaves objects of the plan out")
+		return rejectPlan("", "", "the plan's record leaves objects of the plan out")
 	}
-	docs, err := unpack(r.Spec.Documents)
+	docs, err := record.Unpack(r.Spec.Documents)
 	if err != nil {
-		return lie("", "", err.Error())
+		return rejectPlan("", "", err.Error())
 	}
-	revision, digest := cm.release.spec.Revision+1, cm.plan.Digest
+	revision, digest := cm.release.Spec.Revision+1, cm.plan.Digest
 	if cm.plan.Record.Amends {
-		revision, digest = cm.release.spec.Revision, cm.release.spec.Digest
+		revision, digest = cm.release.Spec.Revision, cm.release.Spec.Digest
 	}
 	if r.Spec.Digest != cm.plan.Digest || r.Spec.Digest != digest || r.Spec.Revision != revision {
-		return lie("", "", "the plan's record is for other documents or another revision")
+		return rejectPlan("", "", "the plan's record is for other documents or another revision")
 	}
 	for _, d := range docs {
 		want[d.Key()] = true
 	}
 	for _, o := range cm.plan.Objects {
 		if o.Action == Create && !want[o.Key] {
-			return lie(o.Key.String(), "", "the plan creates an object that is not among its documents")
+			return rejectPlan(o.Key.String(), "", "the plan creates an object that is not among its documents")
 		}
 	}
 	return nil
