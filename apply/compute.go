@@ -224,6 +224,7 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.dryRun(ctx); err != nil {
 		return err
 	}
+	p.planJobResults()
 
 	if err := p.planStages(ctx); err != nil {
 		return err
@@ -285,6 +286,8 @@ type planner struct {
 	scaleTargets map[string]map[string]bool
 	// finished are the Jobs that their TTL has removed, and expiring the others with a TTL.
 	finished, expiring []object.Key
+	// results are those of the expiring Jobs.
+	results []api.JobResult
 	// awaited is api.ReleaseSpec.Awaiting.
 	awaited []object.Key
 	// alertOrigins is api.ReleaseSpec.AlertOrigins.

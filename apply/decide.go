@@ -138,6 +138,7 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 	if err := p.markTransientConsumer(it); err != nil {
 		return err
 	}
+	p.planExpiringJob(it)
 	if err := p.planIgnoredFields(ctx, it); err != nil {
 		return err
 	}

@@ -297,6 +297,10 @@ func (p *planner) listRemovedHooks(ctx context.Context, held map[object.Key]bool
 	if err != nil {
 		return nil, err
 	}
+	for _, result := range p.release.Spec.Journal.Results {
+		stray = append(stray, result.Key)
+	}
+
 	keys := slices.DeleteFunc(slices.AppendSeq(stray, maps.Keys(p.release.Previous)), func(k object.Key) bool {
 		return held[k] || p.skipped[k] || p.release.UIDs[k] != ""
 	})

@@ -95,7 +95,8 @@ type Plan struct {
 	// Stages orders the plan's hooks, waves and canaries. It is empty if there are
 	// none.
 	Stages []Stage `json:"stages,omitempty"`
-	// Finished lists the Jobs that were deleted after their TTL. They do not run again.
+	// Finished lists the Jobs that have succeeded and were deleted after their TTL. They
+	// do not run again.
 	Finished []object.Key `json:"finished,omitempty"`
 	// DeleteHooks lists the delete hooks that the plan adds, changes or removes. This
 	// plan does not run them.

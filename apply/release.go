@@ -65,8 +65,15 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		return nil, nil
 	}
 	spec.Awaiting = p.awaited
+	spec.Journal.Results = slices.Clone(p.results)
 	if (!plan.Empty() || p.dropsLeftovers) && p.repeatsRevision() {
 		spec.Application = r.Spec.Application
+		spec.Canary = r.Spec.Canary
+		for _, result := range r.Spec.Journal.Results {
+			if result.Phase != "" && result.Phase == spec.PendingHooks {
+				record.SetResult(&spec.Journal, result)
+			}
+		}
 	}
 	if spec.Documents, err = p.pack(); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/wait"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -41,7 +42,7 @@ func (p *Plan) formatWaveHint(err error) string {
 		return p.formatResumeHint()
 	}
 	for _, x := range waiting.Pending {
-		if k := x.Key; x.hasFailed() && (hasKind(k, api.Job) || hasKind(k, api.Pod)) {
+		if k := x.Key; x.hasFailed() && x.Status.Reason != wait.ReasonVanished && (hasKind(k, api.Job) || hasKind(k, api.Pod)) {
 			return fmt.Sprintf("a failed %s runs again only if you change it or delete it with 'kubectl delete %s %s -n %s'; then %s",
 				k.Kind, strings.ToLower(k.Kind), k.Name, k.Namespace, p.formatResumeHint())
 		}

@@ -3,30 +3,25 @@ package apply
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// stages is the order of every apply. A failure skips the remaining stages, and
+// phases is the order of every apply. A failure skips the remaining ones, and
 // PhaseRollback follows it.
-var stages = []struct {
-	phase Phase
-	run   func(*Run, context.Context) error
-}{
-	{PhasePrepare, (*Run).prepare},
-	{PhasePre, (*Run).runPreHooks},
-	{PhaseWave, (*Run).runWaves},
-	{PhaseApply, (*Run).commit},
-	{PhaseWait, (*Run).wait},
-	{PhasePost, (*Run).runPostHooks},
-	{PhasePrune, (*Run).prune},
-}
+var phases = []Phase{PhasePrepare, PhasePre, PhaseWave, PhaseApply, PhaseWait, PhasePost, PhasePrune}
+
+// enclosingPhases has the phases that run as part of another.
+var enclosingPhases = map[Phase]Phase{PhaseCanary: PhaseWave, PhasePreDelete: PhasePre, PhasePostDelete: PhasePost}
 
 const defaultTimeout = 5 * time.Minute
+
+// DefaultSettle is the default of [RunOptions.Settle].
+const DefaultSettle = 5 * time.Second
 
 // RunOptions configure a [Run]. The zero value uses the defaults.
 type RunOptions struct {
@@ -34,6 +29,9 @@ type RunOptions struct {
 	CommitOptions
 	// Timeout limits each wait for the release. Zero means 5 minutes.
 	Timeout time.Duration
+	// Settle is the [Goal.Settle] of each wait. Zero means [DefaultSettle], and a
+	// negative value means none.
+	Settle time.Duration
 	// NoWait skips the wait for readiness in [PhaseWait]. It also skips [PhasePrune]
 	// unless the release is ready immediately; a later apply prunes what is left.
 	NoWait bool
@@ -67,23 +65,25 @@ type Run struct {
 	// Unconfirmed lists the live-reloaded ConfigMaps whose delivery to a pod could not
 	// be verified, with the reasons.
 	Unconfirmed []Progress
+	// Unverified lists the objects whose readiness cannot be known, with the reasons.
+	Unverified []Progress
 	// Lag is set if nodes have not confirmed a change of Dependencies or Ingresses.
 	// It is never set with NoWait or Poll.
 	Lag *NodeLag
 
 	client  api.Client
 	options RunOptions
-	hooks   *hookRunner // nil if the plan has no stages
-	// rest is what PhaseApply commits, and prepared what PhasePrepare did.
-	rest     *Plan
-	prepared []object.Object
-	// audience must confirm what PhaseWave and PhaseApply commit.
+	journal *journal
+	// steps and phases are those that remain.
+	steps  []step
+	phases []Phase
+	batches
+	// audience must confirm the last commit.
 	audience audience
-	// next is the index of the next stage.
-	next int
+	// jobs has the last status of each Job that was waited for.
+	jobs map[object.Key]converge.Status
 	// pruneAtOnce commits deferred deletions with the rest.
 	pruneAtOnce bool
-	waveState
 }
 
 // NewRun returns a Run for p. Nothing happens until [Run.Execute] or
@@ -96,7 +96,10 @@ func NewRun(c api.Client, p *Plan, o RunOptions) *Run {
 	if o.Report == nil {
 		o.Report = func(context.Context, *Run, Phase, error) {}
 	}
-	return &Run{Plan: p, client: c, options: o, rest: p}
+	o.Settle = cmp.Or(o.Settle, DefaultSettle)
+
+	j := &journal{client: c, plan: p, options: o.CommitOptions}
+	return &Run{Plan: p, client: c, options: o, journal: j, phases: phases, jobs: map[object.Key]converge.Status{}}
 }
 
 // Execute runs all remaining stages, and stops at the first failure. In addition to the
@@ -105,140 +108,52 @@ func NewRun(c api.Client, p *Plan, o RunOptions) *Run {
 func (r *Run) Execute(ctx context.Context) error { return r.ExecuteThrough(ctx, PhasePrune) }
 
 // ExecuteThrough is like [Run.Execute], but returns after the phase last. A later call
-// continues with the next phase. last must be one of PhasePrepare, PhasePre, PhaseWave,
-// PhaseApply, PhaseWait, PhasePost and PhasePrune; with any other value, all remaining
-// stages run.
+// continues with the next phase. [PhaseCanary] stands for [PhaseWave], and the phases of
+// delete hooks for those that they replace.
 func (r *Run) ExecuteThrough(ctx context.Context, last Phase) error {
-	for r.next < len(stages) && (r.next == 0 || stages[r.next-1].phase != last) {
-		s := stages[r.next]
-		err := s.run(r, ctx)
-		if r.options.Report(ctx, r, s.phase, err); err != nil {
-			return r.rollBack(ctx, s.phase, err)
+	if r.steps == nil {
+		r.steps = r.listSteps()
+	}
+
+	last = cmp.Or(enclosingPhases[last], last)
+	if !slices.Contains(phases, last) {
+		last = PhasePrune
+	}
+
+	for slices.Contains(r.phases, last) {
+		if err := r.executePhase(ctx, r.phases[0]); err != nil {
+			return err
 		}
-		r.next++
+		r.phases = r.phases[1:]
 	}
 	return nil
 }
 
-// prepare validates the whole plan, splits off what happens before and after its
-// commit, and commits what the pre-apply hooks need.
-func (r *Run) prepare(ctx context.Context) (err error) {
-	p, o := r.Plan, r.options.CommitOptions
-	if r.isIdle() {
-		return nil
-	}
-	if err := p.validate(ctx, r.client, o); err != nil {
-		return err
-	}
-	if len(p.Stages) > 0 {
-		if r.hooks, err = newHookRunner(r.client, p, o); err != nil {
-			return err
+func (r *Run) executePhase(ctx context.Context, phase Phase) error {
+	for len(r.steps) > 0 && r.steps[0].phase == phase {
+		s := r.steps[0]
+		last, err := drive(ctx, s.action, s.timeout)
+		if err != nil || last.verdict != api.VerdictPassed {
+			return r.stop(ctx, r.buildOutcome(s, last, err))
 		}
+		r.steps = r.steps[1:]
 	}
-	if len(p.ListHooks(PhasePre)) == 0 && !r.defersDeletions() && !p.HasWaves() && !p.HasCanaries() {
-		return nil
+
+	r.options.Report(ctx, r, phase, nil)
+	return nil
+}
+
+// stop ends a Run at a step that has not passed.
+func (r *Run) stop(ctx context.Context, o outcome) error {
+	err := r.buildError(o)
+	r.options.Report(ctx, r, o.step.phase, err)
+
+	if len(r.steps) > 1 && r.steps[1].followsFailure {
+		_, _ = r.steps[1].advance(ctx) // what it cannot record stays unknown
 	}
-	current, early, err := r.splitPlan(ctx)
-	if err != nil || len(p.ListHooks(PhasePre)) == 0 {
+
+	if ctx.Err() != nil || !o.callsForRollback(r.options.Rollback) {
 		return err
 	}
-	prepared, err := r.hooks.amendRelease(ctx, current, PhasePre, early)
-	if err != nil {
-		return err
-	}
-	r.prepared = prepared.Objects
-	r.rest.Record, err = r.hooks.rebaseRecord(ctx, r.rest.Record, early)
-	return err
-}
-
-// isIdle reports whether a controller has nothing to commit.
-func (r *Run) isIdle() bool { return r.options.Poll && r.Plan.Empty() && r.Plan.Record == nil }
-
-func (r *Run) runPreHooks(ctx context.Context) error {
-	if r.hooks == nil {
-		return nil
-	}
-	pre, _ := r.Plan.findHookPhases()
-	return r.hooks.runPhase(ctx, pre)
-}
-
-func (r *Run) commit(ctx context.Context) error {
-	if r.isIdle() {
-		return nil
-	}
-	if !r.Plan.HasWaves() { // else runWaves has found it
-		r.audience = r.findAudience(ctx, r.rest)
-	}
-	result, err := commitPlan(ctx, r.client, r.rest, r.options.CommitOptions)
-	if stale := new(StaleError); errors.As(err, &stale) {
-		stale.afterHooks = len(r.Plan.ListHooks(PhasePre)) > 0
-	}
-	if err != nil && r.Plan.HasCanaries() && !r.Plan.HasWaves() {
-		return r.explainPromotion(err)
-	}
-	if err != nil && r.Plan.HasWaves() {
-		return r.explainWaves(0, err)
-	} else if err != nil {
-		return err
-	}
-	result.Objects, r.Result = append(r.prepared, result.Objects...), result
-	if r.hooks != nil { // only now, so that a retry of the commit finds that they have succeeded
-		pre, _ := r.Plan.findHookPhases()
-		err = r.hooks.deleteSucceeded(ctx, pre, r.hooks.hooks[pre])
-	}
-	return cmp.Or(err, addWitness(context.WithoutCancel(ctx), r.client, r.Plan))
-}
-
-func (r *Run) wait(ctx context.Context) error {
-	if err := r.deliverConfigs(ctx); err != nil || r.options.NoWait {
-		return err
-	}
-	return r.awaitGoal(ctx, r.buildGoal(), r.options.Poll && len(r.Plan.ListHooks(PhasePost)) == 0, r.waitForRelease)
-}
-
-// awaitGoal checks a goal once, or else waits for it with block.
-func (r *Run) awaitGoal(ctx context.Context, goal Goal, once bool, block func(context.Context, Goal, func(Progress)) error) error {
-	unblock := newUnblocker(r)
-	if !once {
-		return block(ctx, goal, func(p Progress) {
-			r.options.Progress(p)
-			unblock.observe(ctx, p)
-		})
-	}
-	pending, err := goal.listUnready(ctx, r.client)
-	if err != nil || len(pending) == 0 {
-		return err
-	}
-	cause := context.DeadlineExceeded
-	for _, p := range pending {
-		if unblock.observe(ctx, p); p.hasFailed() {
-			cause = ErrFailed
-		}
-	}
-	return &WaitError{Pending: pending, Cause: cause}
-}
-
-// buildGoal returns what PhaseWait waits for.
-func (r *Run) buildGoal() Goal {
-	goal, skipped := r.Plan.Goal(), map[object.Key]bool{}
-	for _, o := range r.Plan.Objects {
-		// Without blocking, only the deletions that the next plan remembers can be waited for.
-		skipped[o.Key] = o.Deferred && !r.pruneAtOnce || (r.options.Poll || r.options.NoWait) && !o.Finalizing
-	}
-	goal.Gone = slices.DeleteFunc(goal.Gone, func(k object.Key) bool { return skipped[k] })
-	return goal
-}
-
-func (r *Run) waitFor(ctx context.Context, goal Goal, progress func(Progress)) error {
-	waitCtx, cancel := context.WithTimeout(ctx, r.options.Timeout)
-	defer cancel()
-	err := Wait(waitCtx, r.client, goal, progress)
-	if err != nil && ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
-}
-
-func (r *Run) runPostHooks(ctx context.Context) error {
-	return RunPostHooks(ctx, r.client, r.Plan, r.options.CommitOptions)
+	return r.rollBack(ctx, err)
 }

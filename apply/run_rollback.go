@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // RollbackOptions configure how a [Run] rolls back a failed apply.
@@ -34,67 +31,9 @@ type RollbackOptions struct {
 	KeepData bool
 }
 
-// RollbackError reports a failed apply that called for a rollback, and the outcome of
-// that rollback. It does not unwrap to Cause or Err; inspect those fields directly.
-type RollbackError struct {
-	// Cause is the error of the failed apply.
-	Cause error
-	// Revision is the revision to restore, or zero if there was none.
-	Revision int64
-	// Skipped explains why no rollback was attempted. It is meaningful only if Revision
-	// is zero.
-	Skipped string
-	// Committed reports whether the rollback's plan was committed.
-	Committed bool
-	// Err is set if the rollback failed or did not become ready.
-	Err error
-	// Kept lists the objects that were retained because of [RollbackOptions.KeepData].
-	Kept []object.Key
-}
-
-// Error describes the cause and the outcome of the rollback.
-func (e *RollbackError) Error() string {
-	return errors.Join(e.Cause, errors.New(e.Describe()), e.Err).Error()
-}
-
-// Describe returns the outcome of the rollback in one line.
-func (e *RollbackError) Describe() string {
-	switch {
-	case e.Revision == 0:
-		return "not rolled back: " + e.Skipped
-	case e.Err != nil:
-		return fmt.Sprintf("the rollback to revision %d failed too", e.Revision)
-	}
-	text := fmt.Sprintf("the apply failed and was rolled back to revision %d", e.Revision)
-	if len(e.Kept) > 0 {
-		text += ", except for " + cascadeText(e.Kept)
-	}
-	return text
-}
-
-// IsPartial reports whether err, returned by a [Run] of p before its commit completed,
-// left some of p's objects applied.
-func (p *Plan) IsPartial(err error) bool {
-	if e, ok := errors.AsType[*CanaryError](err); ok {
-		return e.Partial
-	}
-	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool {
-		return d.Code == "PARTIAL" || d.Code == "HOOK" && len(p.Stages) > 0 && p.Stages[0].Phase == PhasePrepare
-	})
-}
-
-// rollBack is PhaseRollback. It returns cause unchanged if that calls for no rollback.
-func (r *Run) rollBack(ctx context.Context, failed Phase, cause error) error {
+// rollBack is PhaseRollback.
+func (r *Run) rollBack(ctx context.Context, cause error) error {
 	o := r.options.Rollback
-	applied := r.Result != nil || failed == PhaseWait || r.Plan.IsPartial(cause)
-	permanent := errors.Is(cause, ErrFailed) || errors.As(cause, new(*HookError)) && !errors.Is(cause, context.DeadlineExceeded)
-	// If only deletions have failed, the new revision is ready and the old one is incomplete.
-	var waiting *WaitError
-	onlyDeletions := failed == PhasePrune || errors.As(cause, &waiting) && !slices.ContainsFunc(waiting.Pending, func(p Progress) bool { return p.Status.Reason != reasonDeleting })
-	canary, isCanary := errors.AsType[*CanaryError](cause)
-	if o == nil || isCanary && (canary.Failure == "" || !canary.Partial) || ctx.Err() != nil || !applied || onlyDeletions || !permanent && time.Now().Before(o.NotBefore) {
-		return cause
-	}
 	e := &RollbackError{Cause: cause, Revision: o.Revision}
 	if e.Revision == 0 {
 		if e.Revision, e.Skipped = r.Plan.findPreviousRevision(); e.Revision == 0 {

@@ -182,3 +182,21 @@ func (p *Plan) printStages(out *printer) {
 		}
 	}
 }
+
+// HasWaves reports whether the plan's objects are committed in several waves.
+func (p *Plan) HasWaves() bool {
+	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return s.Phase == PhaseWave })
+}
+
+// indexWaves returns the wave of the objects of PhaseWave.
+func (p *Plan) indexWaves() map[object.Key]int {
+	waves := map[object.Key]int{}
+	for _, s := range p.Stages {
+		for _, k := range s.Members {
+			if s.Phase == PhaseWave {
+				waves[k] = s.Weight
+			}
+		}
+	}
+	return waves
+}

@@ -17,18 +17,22 @@ type unblocker struct {
 	progress func(Progress)
 	// tried has the UIDs of the pods so far.
 	tried map[string]bool
+	// handled has the statuses so far, each of which names a pod.
+	handled map[converge.Status]bool
 }
 
 func newUnblocker(r *Run) unblocker {
-	return unblocker{r.client, r.options.Progress, map[string]bool{}}
+	return unblocker{r.client, r.options.Progress, map[string]bool{}, map[converge.Status]bool{}}
 }
 
 // observe acts on the status of an object that is waited for. If it fails, the
 // status still names the pod to delete.
 func (u unblocker) observe(ctx context.Context, p Progress) {
-	if p.Status.Reason != converge.ReasonOutdatedPod || !p.Event.IsZero() {
+	if p.Status.Reason != converge.ReasonOutdatedPod || u.handled[p.Status] {
 		return
 	}
+	u.handled[p.Status] = true
+
 	set, err := request.Get(ctx, u.client, p.Key)
 	if err != nil || set.IsZero() {
 		return

@@ -5,14 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/wait"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -28,7 +25,9 @@ type Progress struct {
 	Event object.Object
 }
 
-func (p Progress) hasFailed() bool { return p.Status.State == converge.Failed }
+func (p Progress) hasFailed() bool    { return p.Status.State == converge.Failed }
+func (p Progress) isPending() bool    { return p.Status.State != converge.Done }
+func (p Progress) isUnverified() bool { return p.Status.Reason == converge.ReasonUnverified }
 
 // ErrFailed is the cause of a [WaitError] or [CanaryError] when an object has failed
 // permanently, so that waiting longer cannot help.
@@ -92,18 +91,15 @@ type Goal struct {
 	// NotBefore drops existing Events that last occurred before this time. It is for
 	// Kubernetes, where Events may be stored with a separate revision sequence.
 	NotBefore time.Time
-	// Expiring lists the Jobs in Done that have a TTL. A missing one counts as
-	// complete.
+	// Expiring lists the Jobs in Done that have a TTL. One that is removed before its
+	// result is seen ends the wait with [ErrFailed].
 	Expiring []object.Key
 	// NeedsCurrentInstances reports a Dependency as stuck if its instance is outdated.
 	NeedsCurrentInstances bool
-
-	// spreading are the Dependencies in Done that also wait, briefly, for their nodes.
-	spreading []object.Key
+	// Settle is how long a container without a probe must have run to count as ready,
+	// unless its workload has [api.AnnotationSettle].
+	Settle time.Duration
 }
-
-// earlierEventDelay is how long Events up to Goal.Since are held back.
-const earlierEventDelay = 10 * time.Second
 
 // Goal returns the state that the cluster must reach after p is applied.
 func (p *Plan) Goal() Goal {
@@ -118,22 +114,13 @@ func (p *Plan) Goal() Goal {
 			if !o.NoWait {
 				g.Done = append(g.Done, o.Key)
 			}
-			if findJobTTL(o.Object) != nil || o.Base != nil && findJobTTL(o.Base.Object) != nil {
+			if o.isExpiring() {
 				g.Expiring = append(g.Expiring, o.Key)
 			}
 		}
 	}
 	g.Done = append(g.Done, p.Provisioned...)
 	return g
-}
-
-// evaluate is converge.Of for an object in g.Done.
-func (g Goal) evaluate(o object.Object, v converge.View) converge.Status {
-	s := converge.Of(o, v)
-	if g.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && api.DependencyKind.Is(o) {
-		s.State = converge.Stuck
-	}
-	return s
 }
 
 // Wait watches the cluster until goal is reached. It calls progress, which must not be
@@ -143,277 +130,34 @@ func (g Goal) evaluate(o object.Object, v converge.View) converge.Status {
 // If ctx ends first or an object fails permanently, the error is a [*WaitError]. A
 // stuck object does not end the wait, because an outside change may unblock it.
 func Wait(ctx context.Context, c api.Client, goal Goal, progress func(Progress)) error {
-	scopes, err := listWatchScopes(ctx, c, goal)
-	if err != nil {
-		return err
+	s := &awaitStep{client: c, goal: goal.convert(c), timeout: noTimeout, progress: progress}
+	last, err := drive(ctx, s, noTimeout)
+	if pending, ok := errors.AsType[*WaitError](last.cause); ok && err != nil {
+		pending.Cause = err
+		return pending
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	f := newFeed(ctx, c, scopes)
-	defer f.wait()
-	defer cancel()
+	return cmp.Or(err, last.cause)
+}
 
-	w := &waiter{
-		goal: goal, objects: slices.Concat(goal.Done, goal.Gone), progress: progress, failures: map[*watchScope]error{},
-		last: map[object.Key]converge.Status{}, seen: map[object.Key]object.Object{}, unread: len(scopes),
-		classes: classCache{}, ready: map[object.Key]bool{},
-	}
-	overdue := time.After(earlierEventDelay)
-	var nodesOverdue <-chan time.Time
-	for {
-		if w.unread == 0 {
-			for _, k := range goal.Done {
-				w.classes.load(ctx, c, w.seen[k])
-			}
-			if w.judge() {
-				return nil
-			}
-			if w.failed() {
-				return w.pending(ErrFailed)
-			}
-		}
-		if !w.awaitsOnlyNodes() {
-			nodesOverdue = nil
-		} else if nodesOverdue == nil {
-			nodesOverdue = time.After(nodePatience)
-		}
-		select {
-		case <-nodesOverdue:
-			w.nodesOverdue = true
-		case <-ctx.Done():
-			if w.nodesOverdue = nodesOverdue != nil && errors.Is(ctx.Err(), context.DeadlineExceeded); w.nodesOverdue && w.judge() {
-				return nil
-			}
-			return w.pending(ctx.Err())
-		case <-overdue:
-			w.overdue = true
-		case n := <-f.news:
-			// Take everything that has arrived before evaluating.
-			err := w.take(n)
-			for range len(f.news) {
-				err = cmp.Or(err, w.take(<-f.news))
-			}
-			if err != nil {
-				return err
-			}
-		}
+// Look is the non-blocking form of [Wait]. It checks each object once and returns the
+// status of those that are missing or not ready.
+func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, error) {
+	result, err := wait.Look(ctx, c, Goal{Done: objects}.convert(c))
+	return selectProgress(result, Progress.isPending), err
+}
+
+func (g Goal) convert(c api.Client) wait.Goal {
+	return wait.Goal{
+		Done: g.Done, Gone: g.Gone, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore,
+		NeedsCurrentInstances: g.NeedsCurrentInstances, Settle: g.Settle, FindKind: newKinds(c, nil).live,
 	}
 }
 
-// waiter keeps what has been seen of the cluster.
-type waiter struct {
-	goal     Goal
-	objects  []object.Key // those of the goal
-	progress func(Progress)
-	last     map[object.Key]converge.Status
-	seen     map[object.Key]object.Object
-	// events are those not told yet.
-	events []object.Object
-	// overdue is set once earlierEventDelay has passed.
-	overdue bool
-	// nodesOverdue is set once nothing but nodes was pending for nodePatience.
-	nodesOverdue bool
-	// failures has the error of each scope that is not followed at present.
-	failures map[*watchScope]error
-	// unread counts the scopes that have not been listed yet.
-	unread  int
-	classes classCache
-	// ready are the objects that were done and have not changed since.
-	ready map[object.Key]bool
-}
-
-// isStale reports whether e is from an earlier run and k's status does not confirm it.
-func (w *waiter) isStale(e *corev1.Event, k object.Key) bool {
-	revision, err := strconv.ParseUint(e.ResourceVersion, 10, 64)
-	return err == nil && revision <= w.goal.Since && !strings.Contains(w.last[k].Message, e.Message)
-}
-
-// take updates what has been seen, and returns the feed's error.
-func (w *waiter) take(n news) error {
-	if n.scope != nil {
-		w.failures[n.scope] = n.failure
-	}
-	if n.first {
-		w.unread--
-	}
-	if n.again {
-		for k := range w.seen {
-			if k == n.scope.kind.Key(n.scope.namespace, k.Name) {
-				delete(w.seen, k)
-				delete(w.ready, k)
-			}
+func selectProgress(result wait.Result, matches func(Progress) bool) (selected []Progress) {
+	for _, p := range result.Statuses {
+		if matches(Progress(p)) {
+			selected = append(selected, Progress(p))
 		}
 	}
-	for _, e := range n.events {
-		if e.Object.IsZero() {
-			continue
-		}
-		k := e.Object.Key()
-		if last, ok := w.seen[k]; ok && slices.Contains(w.goal.Expiring, k) && converge.Of(last, converge.View{}).State == converge.Failed {
-			continue // its removal must not hide the failure
-		}
-		delete(w.ready, k)
-		if e.Type == api.Deleted {
-			delete(w.seen, k)
-			continue
-		}
-		w.seen[k] = e.Object
-		if api.EventKind.Is(e.Object) && !n.again && !(n.first && occurredBefore(e.Object, w.goal.NotBefore)) {
-			w.events = append(w.events, e.Object)
-		}
-	}
-	return n.err
-}
-
-// occurredBefore reports whether an Event last occurred before t.
-func occurredBefore(o object.Object, t time.Time) bool {
-	e, err := api.Decode[corev1.Event](o)
-	if err != nil {
-		return false
-	}
-	times := []time.Time{e.LastTimestamp.Time, e.EventTime.Time}
-	if e.Series != nil {
-		times = append(times, e.Series.LastObservedTime.Time)
-	}
-	last := slices.MaxFunc(times, time.Time.Compare)
-	if last.IsZero() {
-		last = e.CreationTimestamp.Time
-	}
-	return last.Before(t)
-}
-
-// judge reports what is new, and whether all is done.
-func (w *waiter) judge() bool {
-	views := w.buildViews()
-	done := true
-	for _, k := range w.objects {
-		if w.ready[k] {
-			continue
-		}
-		s := w.status(k, views[k.Namespace])
-		// An unbound claim stops being ready when a pod starts to use it.
-		_, unbound := converge.FindStorageClass(w.seen[k])
-		w.ready[k] = s.State == converge.Done && !unbound
-		if old, told := w.last[k]; !told || old != s {
-			w.last[k] = s
-			w.progress(Progress{Key: k, Status: s})
-		}
-		done = done && s.State == converge.Done
-	}
-	w.tell()
-	return done
-}
-
-// buildViews returns a View for each namespace.
-func (w *waiter) buildViews() map[string]converge.View {
-	byNamespace := map[string][]object.Object{}
-	for k, o := range w.seen {
-		byNamespace[k.Namespace] = append(byNamespace[k.Namespace], o)
-	}
-	views := map[string]converge.View{}
-	for namespace, objects := range byNamespace {
-		slices.SortFunc(objects, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
-		views[namespace] = converge.View{Objects: append(objects, w.classes.list()...)}
-	}
-	return views
-}
-
-func (w *waiter) failed() bool {
-	return slices.ContainsFunc(w.objects, func(k object.Key) bool { return w.last[k].State == converge.Failed })
-}
-
-func (w *waiter) status(k object.Key, view converge.View) converge.Status {
-	o, exists := w.seen[k]
-	switch goes := slices.Contains(w.goal.Gone, k); {
-	case goes && exists:
-		return describeDeleting(o)
-	case goes:
-		return converge.Status{State: converge.Done, Message: "gone"}
-	case exists:
-		s := w.goal.evaluate(o, view)
-		if s.State == converge.Done && slices.Contains(w.goal.spreading, k) {
-			return evaluateSpread(o, s, w.nodesOverdue)
-		}
-		return s
-	case slices.Contains(w.goal.Expiring, k):
-		return converge.Status{State: converge.Done, Message: "removed after its TTL"}
-	}
-	return converge.Status{State: converge.Moving, Reason: "NotFound", Message: "does not exist"}
-}
-
-const reasonDeleting = "Deleting"
-
-func describeDeleting(o object.Object) converge.Status {
-	return converge.Status{State: converge.Moving, Reason: reasonDeleting, Message: converge.DescribeDeletion(o)}
-}
-
-// tell passes events on that are about an object waited for that is not done,
-// or about something below it.
-func (w *waiter) tell() {
-	var held []object.Object
-	for _, o := range w.events {
-		e, err := api.Decode[corev1.Event](o)
-		if err != nil {
-			continue
-		}
-		k, ok := w.about(e.InvolvedObject)
-		if !ok || w.last[k].State == converge.Done || w.isAboutStoppingPod(e) {
-			continue
-		}
-		switch stale := w.isStale(e, k); {
-		case stale && e.InvolvedObject.Kind == api.Pod.Kind:
-		case stale && !w.overdue:
-			held = append(held, o)
-		default:
-			w.progress(Progress{Key: k, Status: w.last[k], Event: o})
-		}
-	}
-	w.events = held
-}
-
-// isAboutStoppingPod reports whether an Event is a failed probe of a pod that is being replaced.
-func (w *waiter) isAboutStoppingPod(e *corev1.Event) bool {
-	pod, ok := w.seen[api.Pod.Key(e.InvolvedObject.Namespace, e.InvolvedObject.Name)]
-	return ok && e.Reason == converge.ReasonProbeFailed && (pod.Meta().DeletionTimestamp != "" || pod.Meta().UID != string(e.InvolvedObject.UID))
-}
-
-// about finds the object waited for that a reference is to, or is below.
-func (w *waiter) about(ref corev1.ObjectReference) (object.Key, bool) {
-	k := object.Key{Group: ref.GroupVersionKind().Group, Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
-	for range 4 { // an Event's Pod, its ReplicaSet, its Deployment
-		if slices.Contains(w.objects, k) {
-			return k, true
-		}
-		o, ok := w.seen[k]
-		if !ok {
-			return k, false
-		}
-		owner := o.Controller()
-		if owner == nil {
-			return k, false
-		}
-		k = object.Key{Group: groupOf(owner.APIVersion), Kind: owner.Kind, Namespace: k.Namespace, Name: owner.Name}
-	}
-	return k, false
-}
-
-func (w *waiter) pending(cause error) error {
-	e := &WaitError{Cause: cause}
-	for _, k := range w.objects {
-		s, ok := w.last[k]
-		if !ok {
-			s = converge.Status{State: converge.Moving, Message: "no status yet"}
-		}
-		if s.State == converge.Failed || s.State != converge.Done && cause != ErrFailed {
-			e.Pending = append(e.Pending, Progress{Key: k, Status: s})
-		}
-	}
-	for _, err := range w.failures {
-		if err != nil {
-			e.Unread = append(e.Unread, err.Error())
-		}
-	}
-	slices.Sort(e.Unread)
-	e.Unread = slices.Compact(e.Unread)
-	return e
+	return selected
 }

@@ -69,7 +69,7 @@ func ListViewKinds(k object.Key) []api.Kind {
 
 // Of returns the status of o.
 func Of(o object.Object, v View) Status {
-	if o.Meta().DeletionTimestamp != "" {
+	if o.Meta().DeletionTimestamp != "" && !isFinishedJob(o) {
 		return Status{Moving, "Terminating", DescribeDeletion(o)}
 	}
 	var s Status
@@ -177,6 +177,9 @@ func dependency(o object.Object, v View) (Status, error) {
 	d, err := api.Decode[api.Dependency](o)
 	if err != nil {
 		return Status{}, err
+	}
+	if c := meta.FindStatusCondition(d.Status.Conditions, "Ready"); c != nil && c.ObservedGeneration > 0 && c.ObservedGeneration < d.Generation {
+		return describeUnobserved(d.Generation), nil
 	}
 	reason, message := "", ""
 	for _, c := range d.Status.Conditions {

@@ -27,7 +27,7 @@ func job(o object.Object, v View) (Status, error) {
 		if c.Reason == batchv1.JobReasonSuccessPolicy {
 			progress += ", which meets its successPolicy"
 		}
-		return Status{Done, "Complete", progress}, nil
+		return Status{Done, reasonComplete, progress}, nil
 	}
 	if c := cmp.Or(conditions[batchv1.JobFailed], conditions[batchv1.JobFailureTarget]); c != nil {
 		s := Status{Failed, c.Reason, "the job failed: " + c.Message}
@@ -46,4 +46,26 @@ func job(o object.Object, v View) (Status, error) {
 		return Status{Done, "Suspended", "suspended"}, nil // as its spec says
 	}
 	return v.because(Status{Moving, "Running", progress}, v.below(o.Meta().UID, "", "Pod")), nil
+}
+
+const reasonComplete = "Complete"
+
+// FindVerdict returns how a Job with the status s has ended.
+func FindVerdict(s Status) api.Verdict {
+	switch {
+	case s.State == Failed:
+		return api.VerdictFailed
+	case s.State == Done && s.Reason == reasonComplete:
+		return api.VerdictPassed
+	}
+	return api.VerdictUnknown
+}
+
+// isFinishedJob reports whether o has a result, which counts even while its TTL removes it.
+func isFinishedJob(o object.Object) bool {
+	if !api.Job.Is(o) {
+		return false
+	}
+	s, err := job(o, View{})
+	return err == nil && FindVerdict(s) != api.VerdictUnknown
 }

@@ -37,7 +37,7 @@ func computeKstatus(o object.Object) (Status, error) {
 	u.SetGeneration(o.Meta().Generation)
 	result, err := kstatus.Compute(u)
 	if err != nil {
-		return Status{Done, "UnknownStatus", "not waited for: its status has no standard conditions"}, nil
+		return Unverified("its status has no standard conditions"), nil
 	}
 	reason := ""
 	if len(result.Conditions) > 0 {
@@ -45,7 +45,10 @@ func computeKstatus(o object.Object) (Status, error) {
 	}
 	switch result.Status {
 	case kstatus.CurrentStatus:
-		return Status{Done, "", "ready"}, nil
+		if isBuiltIn(o) {
+			return Status{Done, "", "ready"}, nil
+		}
+		return verifyCurrent(status, o.Meta().Generation), nil
 	case kstatus.FailedStatus: // its controller may still recover
 		return Status{Stuck, reason, cmp.Or(result.Message, "is stalled")}, nil
 	}

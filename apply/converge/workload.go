@@ -46,6 +46,17 @@ func deployment(o object.Object, v View) (Status, error) {
 	return v.because(Status{Moving, "Progressing", moving}, newestPods(o, v)), nil
 }
 
+// ListPods returns the pods of a workload, without those of a Deployment's earlier versions.
+func ListPods(o object.Object, v View) []object.Object {
+	switch {
+	case api.Pod.Is(o):
+		return []object.Object{o}
+	case api.Deployment.Is(o):
+		return newestPods(o, v)
+	}
+	return v.below(o.Meta().UID, "", api.Pod.Kind)
+}
+
 // newestPods are the pods of a Deployment's newest ReplicaSet: trouble of the
 // version that is being replaced is no news.
 func newestPods(o object.Object, v View) []object.Object {

@@ -37,18 +37,23 @@ func TestFailedJobStaysFailedAfterItsTTL(t *testing.T) {
 	w.source("shop", func(*api.SourceSpec) {})
 	w.failWork()
 	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Unhealthy", "work")
-	w.expireWork()
-	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Unhealthy", "change its document")
+	if w.expireWork() {
+		t.Fatal("the failed Job has expired")
+	}
 
 	w.commit(formatExpiringJob() + configMap("other", "red"))
-	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Unhealthy", "change its document")
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Unhealthy", "the job failed")
 	if w.color("other") != "red" {
 		t.Error("the failed Job blocks other changes")
 	}
 	w.commit(strings.Replace(formatExpiringJob(), "job:1", "job:2", 1) + configMap("other", "red"))
 	wantReady(t, w.sync("shop", func(*api.Source) {}), false, gitsync.Progressing, "work")
-	w.expireWork()
-	wantReady(t, w.sync("shop", func(*api.Source) {}), true, "Succeeded", "")
+
+	// A Job that vanishes has not passed.
+	if err := w.system.Delete(t.Context(), work, ""); err != nil {
+		t.Fatal(err)
+	}
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, gitsync.Progressing, "work")
 }
 
 func TestWaveJobRunsOnceDespiteItsTTL(t *testing.T) {

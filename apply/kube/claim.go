@@ -41,6 +41,18 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation) (*claim, error) {
 		return nil, err
 	}
 	h.extend()
+	if next.Spec.PendingHooks == record.PendingRevision { // the step has begun, even if it does not end
+		h.present.Spec.PendingHooks = next.Spec.PendingHooks
+		h.present.Spec.Installing = next.Spec.Installing
+		h.present.Spec.Journal.Step = next.Spec.Journal.Step
+		h.present.Spec.Journal.Written = next.Spec.Journal.Written
+		h.present.Spec.Journal.Incomplete = next.Spec.Journal.Incomplete
+	}
+	for _, result := range next.Spec.Journal.Results {
+		if result.Verdict != api.VerdictUnknown || record.FindResult(h.present.Spec.Journal, result.Key, result.Phase) == nil {
+			record.SetResult(&h.present.Spec.Journal, result)
+		}
+	}
 	if len(h.present.Spec.Documents) > maxRecord/2 {
 		// An unmarked record can be nearly full. Its revision has the documents too.
 		h.present.Spec.Documents = nil

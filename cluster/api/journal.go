@@ -30,8 +30,6 @@ type JobResult struct {
 	Run string `json:"run"`
 	// Verdict is "passed", "failed" or "unknown".
 	Verdict Verdict `json:"verdict"`
-	// Message describes a failure.
-	Message string `json:"message,omitempty"`
 	// TTL is the Job's ttlSecondsAfterFinished. An apply that waits for the Job sets it
 	// only together with the verdict.
 	TTL *int32 `json:"ttl,omitempty"`

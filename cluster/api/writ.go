@@ -39,6 +39,12 @@ const (
 	// AnnotationIgnoreFields in a document lists the paths of fields that keep
 	// their live values.
 	AnnotationIgnoreFields = "writ.dev/ignore-fields"
+	// AnnotationWait, set to "false" in a document, makes an apply report the object as
+	// not verified instead of waiting for it.
+	AnnotationWait = "writ.dev/wait"
+	// AnnotationSettle on a workload is how long a new container without a probe must
+	// keep running before an apply counts it as ready, such as "30s".
+	AnnotationSettle = "writ.dev/settle"
 	// AnnotationHookRun on a hook's object identifies the apply that created it, as
 	// NAMESPACE/RELEASE/REVISION/PHASE/DIGEST.
 	AnnotationHookRun = "writ.dev/hook-run"

@@ -27,6 +27,9 @@ func ExtractApplied(k api.Kind, live object.Object, manager string) (map[string]
 	//lint:ignore SA1019 AsTyped rejects fields that the schema lacks, which a newer Kubernetes may have
 	tree := typed.AsTypedUnvalidated(value.NewValueInterface(whole.Object), f.typ.Schema, f.typ.TypeRef)
 	whole.Object, _ = tree.ExtractItems(FindApplied(entries, manager).Leaves()).AsValue().Unstructured().(map[string]any)
+	if whole.Object["metadata"] == nil { // empty annotations leave a null, in which no name can be set
+		delete(whole.Object, "metadata")
+	}
 	whole.SetGroupVersionKind(k.GVK())
 	whole.SetNamespace(live.Namespace())
 	whole.SetName(live.Name())

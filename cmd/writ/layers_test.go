@@ -146,7 +146,7 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile r
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
+apply: apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
@@ -155,6 +155,7 @@ apply/gitsync: apply/kube cluster/workflow apply/internal/notify apply apply/git
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/request: cluster/api cluster/object
+apply/internal/wait: apply/converge apply/internal/request cluster/api cluster/object render/annotation
 apply/internal/record: apply/internal/request apply/secret cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
 apply/internal/lower: cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render

@@ -54,6 +54,9 @@ func runTests(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, "install the command for the tests:", err)
 		return 1
 	}
+
+	// Most pods of the tests have no probe. Only the scripts about that pay for the wait.
+	os.Setenv("WRIT_SETTLE", "0")
 	return m.Run()
 }
 
@@ -110,6 +113,7 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			e.Setenv("GOFLAGS", "-buildvcs=false")
 			e.Setenv("KUBECTL", filepath.Join(binDir, "kubectl"))
 			e.Setenv("NO_COLOR", "1")
+			e.Setenv("WRIT_SETTLE", "0")
 			// No script may contact a public registry: nothing listens on this port.
 			e.Setenv("WRIT_REGISTRY_MIRRORS", "*=127.0.0.1:1")
 			for name, v := range more {

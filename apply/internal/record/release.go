@@ -61,17 +61,6 @@ func (h *Holder) IsIncomplete() bool {
 	return h.Spec.PendingHooks == PendingRevision || !h.Object.IsZero() && h.Object.Meta().Annotations[api.AnnotationIncomplete] != ""
 }
 
-// HasUnlistedWrites reports whether an apply may have changed objects that the journal lacks.
-func (h *Holder) HasUnlistedWrites() bool {
-	if h.Object.IsZero() {
-		return false
-	}
-
-	interrupted := h.Object.Meta().Annotations[api.AnnotationIncomplete]
-	predatesJournal := h.Spec.PendingHooks == PendingRevision && h.Spec.Journal.Step == ""
-	return interrupted != "" && interrupted != h.Spec.Digest || predatesJournal || h.Spec.Journal.Incomplete
-}
-
 // Release is the record of one release, with the claims of the others.
 type Release struct {
 	Holder

@@ -134,6 +134,9 @@ func (p *progress) formatLine(k object.Key) string {
 	case converge.Stuck, converge.Failed:
 		mark = terminal.Paint(p.ErrColor, terminal.Red, "✗")
 	}
+	if s.Reason == converge.ReasonUnverified {
+		mark = terminal.Paint(p.ErrColor, terminal.Yellow, "?")
+	}
 	text := s.Message
 	if s.State != converge.Done && s.Reason != "" && s.Reason != apply.ReasonCanary && !strings.Contains(text, s.Reason) && !strings.HasPrefix(text, "is being deleted") {
 		text = strings.TrimSpace(s.Reason + " " + text)

@@ -1,15 +1,18 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -80,7 +83,7 @@ func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, 
 	c.announces = true
 	out.Revision, err = c.Commit(ctx, o, consent)
 	switch {
-	case c.run.Result == nil:
+	case c.run == nil || c.run.Result == nil:
 		out.Status = classifyCommitError(c.Plan, err)
 	case isUnchanged(c.Plan):
 		out.Status = statusUnchanged
@@ -95,9 +98,14 @@ func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
 // Commit runs the stages up to the commit without asking, and returns the cluster's
 // new revision. Finish runs the others.
 func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
+	settle, err := readSettle()
+	if err != nil {
+		return 0, err
+	}
+
 	c.options, c.shown = o, newProgress(c.ui)
 	options := apply.RunOptions{
-		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait,
+		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle,
 		Progress: func(p apply.Progress) {
 			if c.shown.update(p); p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Failed {
 				printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
@@ -116,7 +124,7 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	}
 	c.run = apply.NewRun(c.Cluster.Client, c.Plan, options)
 
-	err := c.run.ExecuteThrough(ctx, apply.PhaseApply)
+	err = c.run.ExecuteThrough(ctx, apply.PhaseApply)
 	isOfStage := errors.As(err, new(*apply.HookError)) || errors.As(err, new(*apply.WaveError))
 	c.isBlocked = isOfStage && errors.Is(err, context.DeadlineExceeded)
 
@@ -125,6 +133,20 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 		return 0, err
 	}
 	return c.run.Result.Revision, err
+}
+
+// readSettle returns apply.RunOptions.Settle.
+func readSettle() (time.Duration, error) {
+	text := os.Getenv("WRIT_SETTLE")
+	if text == "" {
+		return apply.DefaultSettle, nil
+	}
+
+	settle, err := time.ParseDuration(text)
+	if err != nil || settle < 0 {
+		return 0, terminal.UsageError(fmt.Sprintf("WRIT_SETTLE is %q; set it to a duration such as 10s, or to 0", text))
+	}
+	return cmp.Or(settle, -1), nil
 }
 
 // IsBlocked reports whether Commit timed out on a hook or a wave that may still succeed.
@@ -172,6 +194,8 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 			summary = "ready, but not on every node,"
 		} else if len(r.Unconfirmed) > 0 {
 			summary = "ready, but with unconfirmed files,"
+		} else if len(r.Unverified) > 0 {
+			summary = fmt.Sprintf("ready, but %d not verified,", len(r.Unverified))
 		}
 		fmt.Fprintf(c.ui.Err, "%s after %s\n", summary, time.Since(c.committed).Round(time.Millisecond))
 	case phase == apply.PhasePrune:

@@ -49,29 +49,36 @@ func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (
 }
 
 // abortTrials restores the held Deployments, deletes what was created for them, and records the failure.
-func (r *Run) abortTrials(ctx context.Context, failed *trial) error {
-	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
+func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key, err error) {
+	current, err := r.journal.read(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	changes, err := r.planRestores(ctx, func(object.Key) bool { return true })
 	if err != nil {
-		return err
+		return nil, err
 	}
 	running := cmp.Or(current.Spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
 	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	spec := r.hooks.amendSpec(current, Phase(running.PendingHooks), nil)
-	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool {
-		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == record.ItemKey(i) })
-	})
+
+	isDeleted := func(k object.Key) bool {
+		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == k })
+	}
+	spec := current.CopySpec()
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(record.ItemKey(i)) })
+	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
 	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
-	if _, err := r.hooks.commitAmendment(ctx, current, spec, append(changes, deletions...)); err != nil {
-		return err
+	spec.PendingHooks = running.PendingHooks
+	if spec.PendingHooks != record.PendingRevision { // the canary was all that preceded the revision
+		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}
+		spec.Installing = spec.Installing && spec.PendingHooks != ""
 	}
-	return &CanaryError{Key: failed.Key, Pos: failed.Pos, Failure: failed.result.Failure, Err: ErrFailed, Kept: kept, Partial: running.PendingHooks == string(PhasePre)}
+
+	_, err = r.journal.amend(ctx, current, spec, append(changes, deletions...))
+	return kept, err
 }
 
 // planCleanup plans the deletion of a failed canary's objects. If one may hold data all

@@ -1,11 +1,10 @@
-package apply
+package wait
 
 import (
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -31,7 +30,7 @@ type watchScope struct {
 }
 
 // listWatchScopes returns what must be watched for a goal.
-func listWatchScopes(ctx context.Context, c api.Client, goal Goal) ([]*watchScope, error) {
+func listWatchScopes(ctx context.Context, goal Goal) ([]*watchScope, error) {
 	scopes := map[object.Key]*watchScope{}
 	ensure := func(kind api.Kind, namespace string) *watchScope {
 		id := kind.Key(namespace, "")
@@ -40,10 +39,9 @@ func listWatchScopes(ctx context.Context, c api.Client, goal Goal) ([]*watchScop
 		}
 		return scopes[id]
 	}
-	served := newKinds(c, nil)
 	for i, k := range slices.Concat(goal.Done, goal.Gone) {
 		stays := i < len(goal.Done)
-		kind, ok, err := served.live(ctx, k)
+		kind, ok, err := goal.FindKind(ctx, k)
 		switch {
 		case err != nil:
 			return nil, err
@@ -79,12 +77,14 @@ func (s *watchScope) isSettled(items []object.Object) bool {
 	return !s.explains
 }
 
-// news is what a feed has of one scope: everything (first, or again after a gap
-// in the watch), or one change.
-type news struct {
-	scope        *watchScope
-	first, again bool
-	events       []api.Event
+// update is a list of one scope, or one change in it.
+type update struct {
+	scope *watchScope
+	// isFirst marks the first list, and isRelist one after a gap in the watch.
+	isFirst, isRelist bool
+	// isForbidden says that only the wanted objects could be read.
+	isForbidden bool
+	events      []api.Event
 	// failure is why the scope is not followed at present, and err ends the feed.
 	failure, err error
 }
@@ -92,14 +92,16 @@ type news struct {
 // feed lists and watches several scopes until its context ends.
 type feed struct {
 	client  api.Client
-	news    chan news
+	updates chan update
+	// changed has a token if an update may be unread.
+	changed chan struct{}
 	listing chan struct{} // a semaphore
 	group   sync.WaitGroup
 }
 
 // newFeed starts one goroutine for each scope; wait waits for them.
 func newFeed(ctx context.Context, c api.Client, scopes []*watchScope) *feed {
-	f := &feed{client: c, news: make(chan news, 256), listing: make(chan struct{}, maxConcurrentLists)}
+	f := &feed{client: c, updates: make(chan update, 256), changed: make(chan struct{}, 1), listing: make(chan struct{}, maxConcurrentLists)}
 	for _, s := range scopes {
 		f.group.Go(func() { f.run(ctx, s) })
 	}
@@ -118,7 +120,7 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 		items, revision, err := f.list(ctx, s)
 		switch {
 		case err == nil:
-			n := news{scope: s, first: !listed, again: listed, failure: watchErr}
+			n := update{scope: s, isFirst: !listed, isRelist: listed, isForbidden: revision == 0, failure: watchErr}
 			listed = true
 			for _, item := range items {
 				n.events = append(n.events, api.Event{Type: api.Added, Object: item})
@@ -131,10 +133,10 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 				watchErr = f.watch(ctx, s, revision)
 			}
 		case !listed && ctx.Err() == nil && (!request.IsUnanswered(err) || time.Since(began) > request.Patience):
-			f.send(ctx, news{err: err})
+			f.send(ctx, update{err: err})
 			return
 		case ctx.Err() == nil:
-			f.send(ctx, news{scope: s, failure: err})
+			f.send(ctx, update{scope: s, failure: err})
 		}
 		request.Pause(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
 	}
@@ -177,7 +179,7 @@ func (f *feed) watch(ctx context.Context, s *watchScope, from uint64) error {
 		for e := range events {
 			if err = e.Err; err == nil && e.Type != api.Bookmark {
 				worked = true
-				f.send(ctx, news{scope: s, events: []api.Event{e}})
+				f.send(ctx, update{scope: s, events: []api.Event{e}})
 			}
 		}
 	}
@@ -187,18 +189,14 @@ func (f *feed) watch(ctx context.Context, s *watchScope, from uint64) error {
 	return fmt.Errorf("the watch of %s failed, so they were polled: %w", s.kind.Resource, err)
 }
 
-func (f *feed) send(ctx context.Context, n news) {
+func (f *feed) send(ctx context.Context, u update) {
 	select {
-	case f.news <- n:
+	case f.updates <- u:
 	case <-ctx.Done():
 	}
-}
 
-// groupOf is the group of an apiVersion.
-func groupOf(apiVersion string) string {
-	group, _, ok := strings.Cut(apiVersion, "/")
-	if !ok {
-		return ""
+	select {
+	case f.changed <- struct{}{}:
+	default:
 	}
-	return group
 }

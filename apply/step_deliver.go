@@ -22,7 +22,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // Nodes refresh a pod's files about once a minute, and at once when its annotations
@@ -41,113 +40,58 @@ type commandClient interface {
 	ReadOutput(ctx context.Context, namespace, pod, container string, command ...string) ([]byte, error)
 }
 
-func isLiveConfig(o object.Object) bool {
-	return !o.IsZero() && api.ConfigMap.Is(o) && o.Meta().Annotations[api.AnnotationConfigUpdate] == api.ConfigUpdateLive
+// deliverStep refreshes the pods that mount a live ConfigMap of the release, and passes
+// when they have its files. It also completes what an earlier apply began.
+type deliverStep struct {
+	*Run
+	configs map[string]map[string]*corev1.ConfigMap
+	shown   map[object.Key]converge.Status
+	pause   time.Duration
 }
 
-// configMount is a container's mount of a ConfigMap.
-type configMount struct {
-	container, configMap string
-	corev1.VolumeMount
-	items []corev1.KeyToPath
-}
-
-func (m configMount) hasSubPath() bool { return m.SubPath+m.SubPathExpr != "" }
-
-// listConfigMounts returns those of a pod's containers and sidecars.
-func listConfigMounts(spec *corev1.PodSpec) (mounts []configMount) {
-	sources := map[string][]corev1.ConfigMapProjection{}
-	for _, v := range spec.Volumes {
-		if c := v.ConfigMap; c != nil {
-			sources[v.Name] = []corev1.ConfigMapProjection{{LocalObjectReference: c.LocalObjectReference, Items: c.Items}}
-		}
-		for _, s := range cmp.Or(v.Projected, &corev1.ProjectedVolumeSource{}).Sources {
-			if s.ConfigMap != nil {
-				sources[v.Name] = append(sources[v.Name], *s.ConfigMap)
-			}
+func (s *deliverStep) advance(ctx context.Context) (_ status, err error) {
+	if s.configs == nil {
+		s.shown = map[object.Key]converge.Status{}
+		if s.configs, err = s.readLiveConfigs(ctx); err != nil {
+			return status{}, err
 		}
 	}
-	sidecars := slices.DeleteFunc(slices.Clone(spec.InitContainers), func(c corev1.Container) bool { return c.RestartPolicy == nil })
-	for _, c := range slices.Concat(spec.Containers, sidecars) {
-		for _, m := range c.VolumeMounts {
-			for _, s := range sources[m.Name] {
-				mounts = append(mounts, configMount{c.Name, s.Name, m, s.Items})
-			}
-		}
+
+	pending, err := s.refreshPods(ctx, s.configs)
+	if err != nil {
+		return status{}, cmp.Or(ctx.Err(), err)
 	}
-	return mounts
+	if s.options.NoWait {
+		return passed, nil
+	}
+
+	s.reportDelivery(s.shown, pending)
+	if len(pending) == 0 {
+		return passed, nil
+	}
+	s.pause = growPause(s.pause)
+	return retryAfter(s.pause, &WaitError{Pending: pending, Cause: context.DeadlineExceeded}), nil
 }
 
-// planLiveConfigs says what a change of a live ConfigMap does, and where it does not arrive.
-func (p *planner) planLiveConfigs(ctx context.Context) error {
-	checked := map[string]bool{}
-	for _, source := range p.items {
-		if !isLiveConfig(source.doc) {
-			continue
-		}
-		if namespace := source.Key.Namespace; !checked[namespace] {
-			checked[namespace] = true
-			if _, err := p.client.List(ctx, api.Pod, api.ListOptions{Namespace: namespace, FieldSelector: "metadata.name=none"}); apierrors.IsForbidden(err) {
-				return diag.List{{Code: "LIVE", Pos: source.Pos, Object: source.Key.String(), Message: "live configuration needs the rights to list and update pods", Hint: "ask for the role edit"}}
-			}
-		}
-		if source.Action != Update {
-			continue
-		}
-		source.Why = cmp.Or(source.Why, "running pods get the new files")
-		for _, it := range p.items {
-			spec, n := pods(it.result)
-			if n > 0 && it.Action != Create && restarts(it) == "" && it.Key.Namespace == source.Key.Namespace &&
-				slices.ContainsFunc(listConfigMounts(spec), func(m configMount) bool { return m.configMap == source.Key.Name && m.hasSubPath() }) {
-				p.warnings = append(p.warnings, fmt.Sprintf("%s mounts %s with subPath, which gets no update until its pods restart; mount the directory", it.Key, source.Key))
-			}
-		}
-	}
-	return nil
-}
-
-// deliverConfigs refreshes the pods that mount a live ConfigMap of the release, and waits
-// until they have its files. It also completes what an earlier apply began.
-func (r *Run) deliverConfigs(ctx context.Context) error {
-	configs := map[string]map[string]*corev1.ConfigMap{} // by namespace and name
+// readLiveConfigs returns the release's live ConfigMaps by namespace and name.
+func (r *Run) readLiveConfigs(ctx context.Context) (map[string]map[string]*corev1.ConfigMap, error) {
+	configs := map[string]map[string]*corev1.ConfigMap{}
 	for _, o := range r.Plan.Objects {
 		if o.Action == Delete || o.Action == Orphan || o.NoWait || !isLiveConfig(cmp.Or(o.Object, o.baseObject())) {
 			continue
 		}
 		live, err := r.client.Get(ctx, o.Key)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if configs[o.Key.Namespace] == nil {
 			configs[o.Key.Namespace] = map[string]*corev1.ConfigMap{}
 		}
 		if configs[o.Key.Namespace][o.Key.Name], err = api.Decode[corev1.ConfigMap](live); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	deadline := time.Now().Add(r.options.Timeout)
-	if r.options.Poll {
-		deadline = time.Now().Add(deliveryPatience)
-	}
-	waited := map[object.Key]converge.Status{}
-	for pause := minLeasePause; len(configs) > 0; pause = min(2*pause, maxLeasePause) {
-		pending, err := r.refreshPods(ctx, configs)
-		if err != nil || r.options.NoWait {
-			return cmp.Or(ctx.Err(), err)
-		}
-		r.reportDelivery(waited, pending)
-		if len(pending) == 0 {
-			break
-		} else if time.Now().After(deadline) {
-			return &WaitError{Pending: pending, Cause: context.DeadlineExceeded}
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return configs, nil
 }
 
 // reportDelivery reports the ConfigMaps whose status differs from that in shown.

@@ -2,32 +2,25 @@ package apply
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 
-	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/wait"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // A node whose agent is down keeps its last access rules and routes. A Run gives nodes
 // a moment to confirm a change, and then reports them instead of failing.
 
-const (
-	// nodePatience bounds a wait for nodes. It is more than two heartbeats.
-	nodePatience = 5 * time.Second
-	// The pause between two readings of the Leases doubles within these bounds.
-	minLeasePause, maxLeasePause = 20 * time.Millisecond, 500 * time.Millisecond
-
-	reasonNodesBehind = "NodesBehind"
-)
+// growPause returns the next pause between two readings of what nodes report.
+func growPause(last time.Duration) time.Duration {
+	return min(max(2*last, 20*time.Millisecond), 500*time.Millisecond)
+}
 
 // NodeLag reports that some nodes have not confirmed a change to access rules or
 // routes.
@@ -53,6 +46,10 @@ func (l *NodeLag) Describe() string {
 type audience struct {
 	all   bool
 	nodes []string
+	// revision is that of the commit.
+	revision uint64
+	// lags says that a Dependency has not reached all its nodes.
+	lags bool
 }
 
 func (r *Run) awaitsNodes() bool {
@@ -88,56 +85,37 @@ func (r *Run) findAudience(ctx context.Context, p *Plan) (a audience) {
 	return a
 }
 
-// waitForRelease is waitFor that also waits for nodes.
-func (r *Run) waitForRelease(ctx context.Context, goal Goal, progress func(Progress)) error {
-	if !r.awaitsNodes() {
-		return r.waitFor(ctx, goal, progress)
-	}
-	for _, o := range r.Plan.Objects {
-		if hasKind(o.Key, api.DependencyKind) && changesSpec(o) {
-			goal.spreading = append(goal.spreading, o.Key)
-		}
-	}
-	lags := false
-	err := r.waitFor(ctx, goal, func(p Progress) {
-		if p.Status.Reason == reasonNodesBehind && p.Status.State != converge.Done {
-			p.Status.Reason = "" // an ordinary step, which the message explains
-		}
-		lags = lags || p.Status.Reason == reasonNodesBehind
-		progress(p)
-	})
-	if err != nil {
-		return err
-	}
-	if lags { // every live node has sent a heartbeat since
-		behind, _ := r.listNodesBehind(ctx, audience{all: true}, r.Result.Revision)
-		r.recordLag(behind)
-	}
-	r.awaitNodes(ctx, r.audience, r.Result.Revision)
-	return ctx.Err()
+// nodesStep waits briefly for the Run's audience, and adds the nodes that do not confirm
+// to Run.Lag. It does not wait for nodes that are known to be behind or not ready.
+type nodesStep struct {
+	*Run
+	deadline time.Time
+	pause    time.Duration
 }
 
-// awaitNodes waits briefly for an audience to apply a revision, and adds those that do
-// not to r.Lag. It does not wait for nodes that are known to be behind or not ready.
-func (r *Run) awaitNodes(ctx context.Context, a audience, revision uint64) {
+func (s *nodesStep) advance(ctx context.Context) (status, error) {
+	a := s.audience
+	if s.deadline.IsZero() {
+		s.deadline = time.Now().Add(min(wait.NodePatience, s.options.Timeout))
+		if a.lags { // every live node has sent a heartbeat since
+			behind, _ := s.listNodesBehind(ctx, audience{all: true, revision: a.revision})
+			s.recordLag(behind)
+		}
+	}
 	if !a.all && len(a.nodes) == 0 {
-		return
+		return passed, nil
 	}
-	deadline := time.Now().Add(min(nodePatience, r.options.Timeout))
-	for pause := minLeasePause; ; pause = min(2*pause, maxLeasePause) {
-		behind, isAwaited := r.listNodesBehind(ctx, a, revision)
-		if !isAwaited || time.Now().After(deadline) {
-			if len(behind) > 0 {
-				r.recordLag(behind)
-			}
-			return
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
+
+	behind, isAwaited := s.listNodesBehind(ctx, a)
+	if isAwaited && time.Now().Before(s.deadline) {
+		s.pause = growPause(s.pause)
+		return retryAfter(s.pause, context.DeadlineExceeded), nil
 	}
+
+	if len(behind) > 0 {
+		s.recordLag(behind)
+	}
+	return passed, ctx.Err()
 }
 
 func (r *Run) recordLag(nodes []string) {
@@ -149,8 +127,8 @@ func (r *Run) recordLag(nodes []string) {
 }
 
 // listNodesBehind returns nothing if the user may not list Nodes and Leases.
-func (r *Run) listNodesBehind(ctx context.Context, a audience, revision uint64) (behind []string, isAwaited bool) {
-	ctx, cancel := context.WithTimeout(ctx, nodePatience)
+func (r *Run) listNodesBehind(ctx context.Context, a audience) (behind []string, isAwaited bool) {
+	ctx, cancel := context.WithTimeout(ctx, wait.NodePatience)
 	defer cancel()
 	leases, err := r.client.List(ctx, api.Lease, api.ListOptions{Namespace: corev1.NamespaceNodeLease})
 	if err != nil {
@@ -159,7 +137,7 @@ func (r *Run) listNodesBehind(ctx context.Context, a audience, revision uint64) 
 	for _, lease := range leases.Items {
 		name := lease.Name()
 		applied, reports := api.ReadAppliedRevision(lease.Meta().Annotations)
-		if !reports || applied >= revision || !a.all && !slices.Contains(a.nodes, name) {
+		if !reports || applied >= a.revision || !a.all && !slices.Contains(a.nodes, name) {
 			continue
 		}
 		stored, err := r.client.Get(ctx, api.Node.Key("", name))
@@ -172,32 +150,4 @@ func (r *Run) listNodesBehind(ctx context.Context, a audience, revision uint64) 
 		}
 	}
 	return behind, isAwaited
-}
-
-// evaluateSpread holds back a granted Dependency until its nodes have applied it, or
-// the wait for them is over.
-func evaluateSpread(o object.Object, granted converge.Status, isOver bool) converge.Status {
-	d, err := api.Decode[api.Dependency](o)
-	if err != nil {
-		return granted
-	}
-	nodes := d.Status.Nodes
-	if c := meta.FindStatusCondition(d.Status.Conditions, "Ready"); c != nil && c.ObservedGeneration < d.Generation {
-		nodes.Applied = 0 // the count is of the former rules
-	}
-	if nodes.Applied >= nodes.Total {
-		return granted
-	}
-	count := fmt.Sprintf("%d of %d nodes", nodes.Applied, nodes.Total)
-	if isOver {
-		return converge.Status{State: converge.Done, Reason: reasonNodesBehind, Message: granted.Message + ", but in force on only " + count}
-	}
-	return converge.Status{State: converge.Moving, Reason: reasonNodesBehind, Message: "in force on " + count}
-}
-
-// awaitsOnlyNodes reports whether all that is pending is held back by evaluateSpread.
-func (w *waiter) awaitsOnlyNodes() bool {
-	return w.unread == 0 && !slices.ContainsFunc(w.objects, func(k object.Key) bool {
-		return w.last[k].State != converge.Done && w.last[k].Reason != reasonNodesBehind
-	})
 }

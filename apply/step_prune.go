@@ -2,14 +2,13 @@ package apply
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/wait"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -30,55 +29,6 @@ func (p *Plan) ListDeferred() (keys []object.Key) {
 // defersDeletions reports whether some deleted objects stay in the inventory until PhasePrune.
 func (r *Run) defersDeletions() bool {
 	return !r.pruneAtOnce && slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Action == Delete && (o.Deferred || o.Finalizing) })
-}
-
-// splitPlan verifies the whole plan against the cluster, and sets r.rest to what
-// PhaseApply commits, and r.waves. It returns the release, and the objects of PhasePrepare.
-func (r *Run) splitPlan(ctx context.Context) (current *record.Release, early []ObjectPlan, err error) {
-	cm, err := prepare(ctx, r.client, r.Plan, r.options.CommitOptions, rand.Text())
-	if err == nil {
-		err = cm.verify(ctx)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	rest := *r.Plan
-	rest.Objects, rest.fromFile, r.rest = nil, false, &rest // it is verified
-	defers, retained := r.defersDeletions(), map[object.Key]bool{}
-	waves := r.Plan.indexWaves()
-	r.waves = map[int][]ObjectPlan{}
-	for _, it := range cm.proof {
-		o := it.ObjectPlan
-		o.Sealed = false
-		switch wave, inWave := waves[o.Key]; {
-		case r.Plan.isPrepared(o.Key):
-			early = append(early, o)
-			continue
-		case o.Action == Create && r.Plan.precedesCanary(o.Key):
-			r.canaryObjects = append(r.canaryObjects, o)
-			continue
-		case inWave && o.Action.isWrite():
-			if r.options.Poll && setsOnlyTTL(o) {
-				break
-			} else if r.options.Poll {
-				if o, err = withholdTTL(o); err != nil {
-					return nil, nil, err
-				}
-			}
-			r.waves[wave] = append(r.waves[wave], o)
-			continue
-		case defers && o.Action == Delete && o.Deferred:
-			retained[o.Key] = true
-			continue
-		case defers && o.Action == Delete && o.Finalizing:
-			retained[o.Key] = true // a plan that resumes this one must wait for it too
-		}
-		rest.Objects = append(rest.Objects, o)
-	}
-	if defers {
-		err = retainInInventory(&rest, cm.release, retained)
-	}
-	return cm.release, early, err
 }
 
 // retainInInventory makes a plan's record keep objects of the current inventory.
@@ -106,66 +56,89 @@ func retainInInventory(p *Plan, current *record.Release, retained map[object.Key
 	return err
 }
 
-// prune commits the deferred deletions, and waits until those objects are gone. It also
-// records that the provisioned instances are ready.
-func (r *Run) prune(ctx context.Context) (err error) {
+// listPruneSteps returns the steps that commit the deferred deletions and wait until those
+// objects are gone. They also record that the provisioned instances are ready.
+func (r *Run) listPruneSteps() []step {
 	if !r.defersDeletions() && (r.pruneAtOnce || len(r.Plan.Provisioned) == 0) {
 		return nil
 	}
 	if r.options.NoWait {
-		if pending, err := r.buildGoal().listUnready(ctx, r.client); err != nil || len(pending) > 0 {
-			for _, k := range r.Plan.ListDeferred() {
-				r.keep(k, "the release is not ready")
-			}
-			return nil // an apply that does not wait needs no right to read the status
-		}
+		return []step{{phase: PhasePrune, action: once(r.pruneIfReady)}}
 	}
-	var p *Plan
-	var result *Result
-	var nodes audience
-	for range attempts {
-		if p, err = r.planPrune(ctx); err != nil || p.Record == nil {
+
+	gone := r.await((&Plan{Target: r.Plan.Target, Created: r.Plan.Created, Revision: r.Plan.Revision}).Goal(), r.options.Timeout)
+	prune := func(ctx context.Context) (err error) {
+		gone.goal.Gone, err = r.prune(ctx)
+		return err
+	}
+	return []step{
+		{phase: PhasePrune, action: once(prune)},
+		{phase: PhasePrune, action: gone, timeout: r.options.Timeout},
+		{phase: PhasePrune, action: &nodesStep{Run: r}, timeout: noTimeout},
+	}
+}
+
+func (r *Run) pruneIfReady(ctx context.Context) error {
+	// An apply that does not wait needs no right to read the status.
+	result, err := wait.Look(ctx, r.client, r.awaitRelease(0).goal)
+	if err != nil || len(selectProgress(result, Progress.isPending)) > 0 {
+		for _, k := range r.Plan.ListDeferred() {
+			r.keep(k, "the release is not ready")
+		}
+		return nil
+	}
+
+	_, err = r.prune(ctx)
+	return err
+}
+
+// prune commits the deferred deletions that are safe now, and sets r.Unpruned to the others.
+func (r *Run) prune(ctx context.Context) (deleted []object.Key, err error) {
+	err = retryStale(func() error {
+		r.Unpruned = nil
+		r.audience = audience{}
+		current, err := r.journal.readLatest(ctx)
+		if err != nil {
 			return err
 		}
-		nodes = r.findAudience(ctx, p)
-		if result, err = commitPlan(ctx, r.client, p, r.options.CommitOptions); !errors.As(err, new(*StaleError)) {
-			break
+
+		revision := r.Plan.findRevision()
+		if current.Spec.Digest != r.Plan.Digest || revision != 0 && revision != current.Spec.Revision {
+			for _, k := range r.Plan.ListDeferred() {
+				r.keep(k, "the release has been applied again")
+			}
+			return nil
 		}
-	}
-	if err != nil || r.options.NoWait {
-		return err
-	}
-	if err := r.waitFor(ctx, p.Goal(), r.options.Progress); err != nil {
-		return err
-	}
-	r.awaitNodes(ctx, nodes, result.Revision)
-	return ctx.Err()
+
+		p, err := r.planPrune(ctx, current)
+		if err != nil {
+			return err
+		}
+		r.audience = r.findAudience(ctx, p)
+		result, err := r.journal.amend(ctx, current, r.buildPrunedSpec(current), p.Objects)
+		if err != nil {
+			return err
+		}
+
+		r.audience.revision = result.Revision
+		deleted = p.Goal().Gone
+		return nil
+	})
+	return deleted, err
 }
 
 func (r *Run) keep(k object.Key, why string) {
 	r.Unpruned = append(r.Unpruned, Progress{Key: k, Status: converge.Status{State: converge.Moving, Reason: "NotPruned", Message: why}})
 }
 
-// planPrune plans the deferred deletions that are safe now, as an amendment of the
-// release's revision. It sets r.Unpruned to the others.
-func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
-	r.Unpruned = nil
-	current, err := readRelease(ctx, r.client, Options{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target})
-	if err != nil {
-		return nil, err
-	}
-	if revision := r.Plan.findRevision(); current.Spec.Digest != r.Plan.Digest || revision != 0 && revision != current.Spec.Revision {
-		for _, k := range r.Plan.ListDeferred() {
-			r.keep(k, "the release has been applied again")
-		}
-		return &Plan{}, nil
-	}
+// planPrune plans the deferred deletions that are safe now.
+func (r *Run) planPrune(ctx context.Context, current *record.Release) (*Plan, error) {
 	candidates, blocked, err := r.readDeferred(ctx, current)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Release: r.Plan.Release, Namespace: r.Plan.Namespace, Target: r.Plan.Target, ServerSideApply: true, Created: r.Plan.Created, Revision: current.ClusterRevision}
-	p.resumeHint = r.Plan.formatResumeHint()
+
+	p := &Plan{}
 	for _, it := range candidates {
 		if use := blocked[it.Key]; use.required && len(r.Plan.Keys()) > 0 { // else the release is being deleted
 			r.keep(it.Key, use.user.String()+" still uses it")
@@ -176,6 +149,11 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 			p.Objects = append(p.Objects, it.ObjectPlan)
 		}
 	}
+	return p, nil
+}
+
+// buildPrunedSpec returns the record without the objects that are deleted.
+func (r *Run) buildPrunedSpec(current *record.Release) api.ReleaseSpec {
 	settled := map[object.Key]bool{}
 	for _, o := range r.Plan.Objects {
 		settled[o.Key] = o.Action == Delete || o.Finalizing && !o.NoWait
@@ -183,12 +161,11 @@ func (r *Run) planPrune(ctx context.Context) (*Plan, error) {
 	for _, kept := range r.Unpruned {
 		settled[kept.Key] = false
 	}
-	spec := current.Spec
-	spec.Inventory, spec.Awaiting = slices.DeleteFunc(slices.Clone(spec.Inventory), func(i api.InventoryItem) bool { return settled[record.ItemKey(i)] }), nil
-	if len(p.Objects)+len(current.Spec.Awaiting) > 0 || len(spec.Inventory) < len(current.Spec.Inventory) {
-		p.Record, err = buildUpdate(current, spec)
-	}
-	return p, err
+
+	spec := current.CopySpec()
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return settled[record.ItemKey(i)] })
+	spec.Awaiting = nil
+	return spec
 }
 
 // readDeferred returns the deferred deletions that are still due, and who uses them.

@@ -58,58 +58,95 @@ type trial struct {
 	interrupted bool
 }
 
-// runCanaries takes a stage's Deployments through their steps. All pass, or all are restored.
-func (r *Run) runCanaries(ctx context.Context, s Stage) error {
-	trials, err := r.startTrials(ctx, s)
-	if err != nil {
-		return err
+// canaryStep takes a stage's Deployments through their steps. All pass, or all are restored.
+type canaryStep struct {
+	*Run
+	stage  Stage
+	trials []*trial
+	// subject is the trial that has failed, or else one that has not passed.
+	subject *trial
+	isHeld  bool
+	// kept is CanaryError.Kept.
+	kept []object.Key
+	// evaluatedAt is when all trials were last evaluated.
+	evaluatedAt time.Time
+}
+
+func (s *canaryStep) advance(ctx context.Context) (_ status, err error) {
+	if !s.isHeld {
+		s.subject = nil
+		if s.trials, err = s.startTrials(ctx, s.stage); err != nil {
+			return status{}, err
+		}
+		s.isHeld = true
+		s.evaluatedAt = time.Now()
 	}
-	pause, patience := 5*time.Second, time.Duration(0)
-	for _, t := range trials {
+
+	pause, patience := s.chooseIntervals()
+	s.subject, err = s.advanceTrials(ctx, s.trials)
+	isPatient := ctx.Err() == nil && time.Since(s.evaluatedAt) < patience
+
+	switch {
+	case err == nil && s.subject == nil:
+		s.ignoreScaling()
+		return passed, nil
+	case err == nil && s.subject.result.Failure != "":
+		return s.abort(ctx)
+	case err == nil:
+		s.evaluatedAt = time.Now()
+		return retryAfter(pause, context.DeadlineExceeded), nil
+	case isPatient && errors.As(err, new(*StaleError)): // the next evaluation sees the other write
+		return retryAfter(pause, err), nil
+	case isPatient && (request.IsUnanswered(err) || apierrors.IsInternalError(err)): // a leader may be on its way
+		s.reportOutage(err)
+		return retryAfter(pause, err), nil
+	}
+	return status{}, cmp.Or(ctx.Err(), err)
+}
+
+// chooseIntervals returns the pause between evaluations, and how long these may fail.
+func (s *canaryStep) chooseIntervals() (pause, patience time.Duration) {
+	pause = 5 * time.Second
+	for _, t := range s.trials {
 		duration, timeout := t.ParseDurations()
-		pause, patience = min(pause, max(duration/30, hookPollInterval)), max(patience, timeout)
+		pause = min(pause, max(duration/30, hookPollInterval))
+		patience = max(patience, timeout)
 	}
-	for observed := time.Now(); ; {
-		pending, err := r.advanceTrials(ctx, trials)
-		switch {
-		case err == nil && pending == nil:
-			r.ignoreScaling()
-			return nil
-		case err == nil && pending.result.Failure != "":
-			for range attempts {
-				if err = r.abortTrials(context.WithoutCancel(ctx), pending); !errors.As(err, new(*StaleError)) {
-					break
-				}
-			}
-			if errors.Is(err, ErrFailed) {
-				return err
-			}
-			err = fmt.Errorf("%s, but the new pods could not be removed: %w", pending.result.Failure, err)
-		case err == nil && r.options.Poll:
-			err = context.DeadlineExceeded
-		case err == nil:
-			observed = time.Now()
-		case errors.Is(err, errTakenOver):
-			return diag.List{{Code: "STALE", Pos: pending.Pos, Object: pending.Key.String(), Message: err.Error(), Hint: "see 'writ history'"}}
-		case !r.options.Poll && time.Since(observed) < patience && errors.As(err, new(*StaleError)):
-			err = nil // the next evaluation sees the other write
-		case !r.options.Poll && time.Since(observed) < patience && (request.IsUnanswered(err) || apierrors.IsInternalError(err)):
-			for _, t := range trials { // a leader may be on its way
-				t.interrupted = true
-			}
-			r.options.Progress(Progress{Key: pending.Key, Status: converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: "canary: the cluster cannot be read: " + err.Error()}})
-			err = nil
-		}
-		if err == nil {
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
-		}
-		if err = cmp.Or(ctx.Err(), err); err != nil {
-			return &CanaryError{Key: pending.Key, Pos: pending.Pos, Err: err, State: pending.state.Message, Partial: true}
-		}
+	return pause, patience
+}
+
+func (s *canaryStep) reportOutage(err error) {
+	for _, t := range s.trials {
+		t.interrupted = true
 	}
+	message := "canary: the cluster cannot be read: " + err.Error()
+	s.options.Progress(Progress{Key: s.subject.Key, Status: converge.Status{State: converge.Moving, Reason: ReasonCanary, Message: message}})
+}
+
+func (s *canaryStep) abort(ctx context.Context) (status, error) {
+	err := retryStale(func() (err error) {
+		s.kept, err = s.abortTrials(context.WithoutCancel(ctx), s.subject)
+		return err
+	})
+	if err != nil {
+		return status{}, fmt.Errorf("%s, but the new pods could not be removed: %w", s.subject.result.Failure, err)
+	}
+
+	s.isHeld = false
+	return fail(ErrFailed), nil
+}
+
+func (s *canaryStep) buildError(o outcome) error {
+	t := s.subject
+	switch {
+	case t == nil: // it did not start
+		return o.cause
+	case errors.Is(o.cause, errTakenOver):
+		return diag.List{{Code: "STALE", Pos: t.Pos, Object: t.Key.String(), Message: o.cause.Error(), Hint: "see 'writ history'"}}
+	case s.isHeld:
+		return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, State: t.state.Message, Partial: o.partial}
+	}
+	return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, Failure: t.result.Failure, Kept: s.kept, Partial: o.partial}
 }
 
 // startTrials commits the stage's new objects, and holds its Deployments at their first step.
@@ -187,41 +224,12 @@ func planUpdate(live, doc object.Object) ObjectPlan {
 	return ObjectPlan{Key: live.Key(), Action: Update, Base: newBase(live), Object: doc, Ignored: []string{pathReplicas}}
 }
 
-func newBase(live object.Object) *Base {
-	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: live}
-}
-
-// listPending returns the objects that PhaseWave and PhaseApply commit.
-func (r *Run) listPending() (pending []*ObjectPlan) {
-	lists := [][]ObjectPlan{r.rest.Objects}
-	for wave, objects := range r.waves {
-		if !slices.Contains(r.appliedWaves, wave) {
-			lists = append(lists, objects)
-		}
-	}
-	for _, objects := range lists {
-		for i := range objects {
-			pending = append(pending, &objects[i])
-		}
-	}
-	return pending
-}
-
-func (r *Run) findPending(k object.Key) *ObjectPlan {
-	for _, o := range r.listPending() {
-		if o.Key == k {
-			return o
-		}
-	}
-	return nil
-}
-
 // commitTrials commits changes of a running canary, and records what they create.
 func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []ObjectPlan) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	current, err := readRevision(ctx, r.client, r.Plan, r.hooks.next.Revision-1)
+	current, err := r.journal.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -233,17 +241,19 @@ func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []Objec
 		running.PendingHooks = string(PhasePre)
 	}
 	for _, o := range created {
-		running.Created = append(running.Created, o.Key)
+		if _, isRestored := current.UIDs[o.Key]; !isRestored { // else the old pods need it too
+			running.Created = append(running.Created, o.Key)
+		}
 	}
-	spec := r.hooks.amendSpec(current, PhasePre, created)
+	spec := r.journal.buildAhead(current, string(PhaseCanary), created)
 	spec.Canary = &running
-	result, err := r.hooks.commitAmendment(ctx, current, spec, changes)
+	result, err := r.journal.amend(ctx, current, spec, changes)
 	if err != nil {
 		return err
 	}
 	for _, o := range result.Objects {
 		if planned := r.findPending(o.Key()); planned == nil {
-			r.prepared = append(r.prepared, o)
+			r.committed = append(r.committed, o)
 		} else {
 			planned.Base = newBase(o)
 		}

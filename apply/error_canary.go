@@ -75,12 +75,3 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	}
 	return list
 }
-
-// explainPromotion adds to the error of the commit after a canary that this is still held.
-func (r *Run) explainPromotion(err error) error {
-	if stale, ok := errors.AsType[*StaleError](err); ok {
-		stale.betweenWaves = true
-	}
-	c := r.Plan.Stages[slices.IndexFunc(r.Plan.Stages, func(s Stage) bool { return s.Phase == PhaseCanary })].Canaries[0]
-	return &CanaryError{Key: c.Key, Pos: c.Pos, Err: err, State: "the end of its canary", Partial: true}
-}

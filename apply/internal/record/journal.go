@@ -1,0 +1,69 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// CopySpec returns the spec for an amendment to edit.
+func (h *Holder) CopySpec() api.ReleaseSpec {
+	spec := h.Spec
+	spec.Inventory = slices.Clone(spec.Inventory)
+	spec.Journal.Written = slices.Clone(spec.Journal.Written)
+	spec.Journal.Results = slices.Clone(spec.Journal.Results)
+
+	// On Kubernetes, an amendment removes the mark of an interrupted commit.
+	if h.HasUnlistedWrites() {
+		spec.Journal.Incomplete = true
+		spec.PendingHooks = PendingRevision
+	}
+	return spec
+}
+
+// FindResult returns the result of a hook or, without a phase, of a Job. It may be nil.
+func FindResult(j api.ReleaseJournal, k object.Key, phase string) *api.JobResult {
+	for i, r := range j.Results {
+		if r.Key == k && r.Phase == phase {
+			return &j.Results[i]
+		}
+	}
+	return nil
+}
+
+// SetResult adds a result, or replaces that of an earlier run.
+func SetResult(j *api.ReleaseJournal, r api.JobResult) {
+	if earlier := FindResult(*j, r.Key, r.Phase); earlier != nil {
+		*earlier = r
+		return
+	}
+	j.Results = append(j.Results, r)
+}
+
+// DropPassedJobs removes the results that go without saying: a Job of the current revision
+// that has none has passed.
+func DropPassedJobs(spec *api.ReleaseSpec) {
+	if spec.PendingHooks != PendingRevision {
+		DropResults(&spec.Journal, func(r api.JobResult) bool { return r.Phase == "" && r.Verdict == api.VerdictPassed })
+	}
+}
+
+// DropResults removes the results that match.
+func DropResults(j *api.ReleaseJournal, matches func(api.JobResult) bool) {
+	j.Results = slices.DeleteFunc(j.Results, matches)
+	if len(j.Results) == 0 {
+		j.Results = nil // so that an empty journal is omitted
+	}
+}
+
+// HasUnlistedWrites reports whether an apply may have changed objects that the journal lacks.
+func (h *Holder) HasUnlistedWrites() bool {
+	if h.Object.IsZero() {
+		return false
+	}
+
+	interrupted := h.Object.Meta().Annotations[api.AnnotationIncomplete]
+	predatesJournal := h.Spec.PendingHooks == PendingRevision && h.Spec.Journal.Step == ""
+	return interrupted != "" && interrupted != h.Spec.Digest || predatesJournal || h.Spec.Journal.Incomplete
+}

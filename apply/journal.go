@@ -1,0 +1,211 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// journal makes every write of a Run to its release. Each write commits a step's objects
+// together with what the next plan must know of them: see api.ReleaseJournal. Only
+// commitRevision adds a revision.
+type journal struct {
+	client  api.Client
+	plan    *Plan
+	options CommitOptions
+	// next is the spec of the plan's record.
+	next api.ReleaseSpec
+	// revision is the one that the release must be at.
+	revision int64
+	// isAhead says that the cluster has changes which no revision records.
+	isAhead bool
+	// known has the objects whose changes ahead of the revision the plan accounts for.
+	known map[object.Key]bool
+}
+
+// open reads the plan's record, which a plan with stages must have.
+func (j *journal) open() error {
+	rec := j.plan.Record
+	if rec == nil || rec.Object.IsZero() {
+		if len(j.plan.Stages) > 0 {
+			return rejectPlan("", "", "the plan has hooks but no record")
+		}
+		return nil
+	}
+
+	next, err := api.Decode[api.Release](rec.Object)
+	if err != nil {
+		return err
+	}
+	j.next = next.Spec
+	j.revision = next.Spec.Revision
+	if !rec.Amends {
+		j.revision--
+	}
+	return nil
+}
+
+// begin notes the release as it is before the first of several commits.
+func (j *journal) begin(current *record.Release) {
+	j.isAhead = current.IsIncomplete()
+	j.known = map[object.Key]bool{}
+	for _, k := range current.Spec.Journal.Written {
+		j.known[k] = true
+	}
+}
+
+// readLatest reads the release, whoever has applied it last.
+func (j *journal) readLatest(ctx context.Context) (*record.Release, error) {
+	return readRelease(ctx, j.client, Options{Release: j.plan.Release, Namespace: j.plan.Namespace, Target: j.plan.Target})
+}
+
+// read reads the release, which must not have got another apply's revision.
+func (j *journal) read(ctx context.Context) (*record.Release, error) {
+	current, err := j.readLatest(ctx)
+	if err == nil && current.Spec.Revision != j.revision {
+		return nil, diag.List{{
+			Code: "STALE", Object: j.plan.Record.Object.Key().String(), Hint: "plan again",
+			Message: fmt.Sprintf("is at revision %d instead of %d, so the remaining stages did not run", current.Spec.Revision, j.revision),
+		}}
+	}
+	return current, err
+}
+
+// amend commits objects and a new spec of the current revision.
+func (j *journal) amend(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
+	rec, err := buildUpdate(current, spec)
+	if err != nil {
+		return nil, err
+	}
+	if unchanged, err := current.Encode(current.Spec); err != nil || len(objects) == 0 && bytes.Equal(unchanged.JSON(), rec.Object.JSON()) {
+		return &Result{}, err
+	}
+
+	p := j.plan
+	result, err := commitPlan(ctx, j.client, &Plan{
+		Release: p.Release, Namespace: p.Namespace, Target: p.Target, ServerSideApply: true, Created: p.Created,
+		Objects: objects, Record: rec, resumeHint: p.formatResumeHint(),
+	}, j.options)
+	if err == nil {
+		j.isAhead = spec.PendingHooks == record.PendingRevision
+	}
+	return result, err
+}
+
+// buildAhead returns the spec with which a step commits objects ahead of their revision.
+func (j *journal) buildAhead(current *record.Release, step string, objects []ObjectPlan) api.ReleaseSpec {
+	spec := current.CopySpec()
+	if len(objects) > 0 || spec.Journal.Step == "" {
+		spec.Journal.Step = step
+	}
+	spec.PendingHooks = record.PendingRevision // older clients read only this
+	spec.Installing = j.next.Installing
+
+	written := map[object.Key]bool{}
+	for _, o := range objects {
+		written[o.Key] = true
+		j.known[o.Key] = true
+		if !slices.Contains(spec.Journal.Written, o.Key) {
+			spec.Journal.Written = append(spec.Journal.Written, o.Key)
+		}
+		if result := record.FindResult(j.next.Journal, o.Key, ""); result != nil {
+			record.SetResult(&spec.Journal, *result)
+		}
+	}
+
+	for _, entry := range j.next.Inventory {
+		if k := record.ItemKey(entry); written[k] {
+			spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == k })
+			spec.Inventory = append(spec.Inventory, entry)
+		}
+	}
+	return spec
+}
+
+// edit commits a change of the record alone.
+func (j *journal) edit(ctx context.Context, change func(*api.ReleaseSpec)) error {
+	return retryStale(func() error {
+		current, err := j.read(ctx)
+		if err != nil {
+			return err
+		}
+
+		spec := current.CopySpec()
+		change(&spec)
+		_, err = j.amend(ctx, current, spec, nil)
+		return err
+	})
+}
+
+// retryStale repeats a read and its write while other writes come between them.
+func retryStale(write func() error) (err error) {
+	for range attempts {
+		if err = write(); !errors.As(err, new(*StaleError)) {
+			break
+		}
+	}
+	return err
+}
+
+// commitRevision commits the objects that no earlier step has, with the plan's record.
+func (j *journal) commitRevision(ctx context.Context, rest Plan) (result *Result, err error) {
+	if rest.Record != nil && j.known != nil {
+		if rest.Record, err = j.rebase(ctx, &rest); err != nil {
+			return nil, err
+		}
+	}
+
+	if result, err = commitPlan(ctx, j.client, &rest, j.options); err != nil {
+		return nil, err
+	}
+	j.revision = j.next.Revision
+	j.isAhead = false
+	return result, nil
+}
+
+// rebase returns the record of rest with what the earlier steps have written: the UIDs of
+// their objects, and the results of their Jobs.
+func (j *journal) rebase(ctx context.Context, rest *Plan) (*Record, error) {
+	current, err := j.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(current.Spec.Journal.Written, func(k object.Key) bool { return !j.known[k] }); i >= 0 {
+		return nil, &StaleError{Moved: []Moved{{Key: current.Spec.Journal.Written[i], What: "was written by another apply"}}}
+	}
+	planned, err := api.Decode[api.Release](rest.Record.Object)
+	if err != nil {
+		return nil, err
+	}
+
+	pending := map[object.Key]bool{}
+	for _, o := range rest.Objects {
+		pending[o.Key] = o.Action.isWrite()
+	}
+
+	spec := planned.Spec
+	spec.Inventory = slices.Clone(spec.Inventory)
+	for i, entry := range spec.Inventory {
+		if k := record.ItemKey(entry); entry.UID == "" && !pending[k] {
+			spec.Inventory[i].UID = current.UIDs[k]
+		}
+	}
+
+	spec.Journal.Results = nil
+	for _, result := range planned.Spec.Journal.Results {
+		stored := record.FindResult(current.Spec.Journal, result.Key, result.Phase)
+		if stored != nil && stored.Verdict != api.VerdictUnknown && stored.Run == result.Run && !pending[result.Key] {
+			result = *stored
+		}
+		record.SetResult(&spec.Journal, result)
+	}
+	record.DropPassedJobs(&spec)
+	return buildUpdate(current, spec)
+}

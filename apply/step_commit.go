@@ -1,0 +1,178 @@
+package apply
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// batches divides a plan's objects among the steps that commit them.
+type batches struct {
+	// early precede the hooks, and canaryObjects a canary.
+	early, canaryObjects []ObjectPlan
+	waves                map[int][]ObjectPlan
+	// rest is what PhaseApply commits.
+	rest *Plan
+
+	appliedWaves []int
+	// committed has the objects that are written so far.
+	committed []object.Object
+}
+
+// prepare validates the whole plan, divides it, and commits what the pre-apply hooks need.
+func (r *Run) prepare(ctx context.Context) error {
+	p := r.Plan
+	r.batches = batches{rest: p, waves: map[int][]ObjectPlan{}}
+	if err := p.validate(ctx, r.client, r.options.CommitOptions); err != nil {
+		return err
+	}
+	if err := r.journal.open(); err != nil {
+		return err
+	}
+	if err := r.validateHooks(); err != nil {
+		return err
+	}
+
+	r.audience = r.findAudience(ctx, p)
+	isOneCommit := len(p.ListHooks(PhasePre)) == 0 && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions()
+	if isOneCommit && len(r.journal.next.Journal.Results) == 0 {
+		return nil
+	}
+
+	current, err := r.dividePlan(ctx)
+	if err != nil || len(p.ListHooks(PhasePre)) == 0 {
+		return err
+	}
+	spec := r.journal.buildAhead(current, string(PhasePrepare), r.early)
+	r.registerHooks(&spec.Journal)
+	return r.commitAhead(ctx, current, spec, r.early)
+}
+
+// dividePlan verifies the whole plan against the cluster, and fills r.batches.
+func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
+	cm, err := prepare(ctx, r.client, r.Plan, r.options.CommitOptions, rand.Text())
+	if err != nil {
+		return nil, err
+	}
+	if err := cm.verify(ctx); err != nil {
+		return nil, err
+	}
+	r.journal.begin(cm.release)
+
+	r.rest = new(*r.Plan)
+	r.rest.Objects = nil
+	r.rest.fromFile = false // it is verified
+	defers := r.defersDeletions()
+	waves := r.Plan.indexWaves()
+	retained := map[object.Key]bool{}
+
+	for _, it := range cm.proof {
+		o := it.ObjectPlan
+		o.Sealed = false
+		wave, isInWave := waves[o.Key]
+		if isAwaited := isInWave || !r.options.NoWait && !r.pruneAtOnce; isAwaited {
+			if o, err = r.withholdTTL(o); err != nil {
+				return nil, err
+			}
+		}
+
+		// A plan that resumes this one must wait for a finalizer too.
+		retained[o.Key] = defers && o.Action == Delete && (o.Deferred || o.Finalizing)
+		switch {
+		case r.Plan.isPrepared(o.Key):
+			r.early = append(r.early, o)
+		case o.Action == Create && r.Plan.precedesCanary(o.Key):
+			r.canaryObjects = append(r.canaryObjects, o)
+		case isInWave && o.Action.isWrite():
+			r.waves[wave] = append(r.waves[wave], o)
+			retained[o.Key] = false
+		case retained[o.Key] && o.Deferred:
+		case o.Action == Unchanged && o.isExpiring(): // it may be gone by then
+		default:
+			r.rest.Objects = append(r.rest.Objects, o)
+		}
+	}
+
+	if defers {
+		err = retainInInventory(r.rest, cm.release, retained)
+	}
+	return cm.release, err
+}
+
+// commitAhead commits objects before the revision that has them.
+func (r *Run) commitAhead(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) error {
+	if len(objects) > 0 && spec.Canary != nil && spec.Canary.Failure == "" {
+		spec.Canary = nil // they may need what was created for it
+	}
+
+	result, err := r.journal.amend(ctx, current, spec, objects)
+	if err == nil {
+		r.committed = append(r.committed, result.Objects...)
+	}
+	return err
+}
+
+func (r *Run) commitWave(wave int) once {
+	return func(ctx context.Context) error {
+		current, err := r.journal.read(ctx)
+		if err != nil {
+			return err
+		}
+
+		if objects := r.waves[wave]; len(objects) > 0 {
+			spec := r.journal.buildAhead(current, fmt.Sprint("wave ", wave), objects)
+			if err := r.commitAhead(ctx, current, spec, objects); err != nil {
+				return err
+			}
+		}
+
+		r.appliedWaves = append(r.appliedWaves, wave)
+		return nil
+	}
+}
+
+func (r *Run) commitRevision(ctx context.Context) error {
+	result, err := r.journal.commitRevision(ctx, *r.rest)
+	if err != nil {
+		return err
+	}
+
+	result.Objects = append(r.committed, result.Objects...)
+	r.Result = result
+	r.audience.revision = result.Revision
+	return addWitness(context.WithoutCancel(ctx), r.client, r.Plan)
+}
+
+// listPending returns the objects that PhaseWave and PhaseApply commit.
+func (b *batches) listPending() (pending []*ObjectPlan) {
+	lists := [][]ObjectPlan{b.rest.Objects}
+	for wave, objects := range b.waves {
+		if !slices.Contains(b.appliedWaves, wave) {
+			lists = append(lists, objects)
+		}
+	}
+	for _, objects := range lists {
+		for i := range objects {
+			pending = append(pending, &objects[i])
+		}
+	}
+	return pending
+}
+
+func (b *batches) findPending(k object.Key) *ObjectPlan {
+	for _, o := range b.listPending() {
+		if o.Key == k {
+			return o
+		}
+	}
+	return nil
+}
+
+func newBase(live object.Object) *Base {
+	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: live}
+}

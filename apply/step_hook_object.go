@@ -1,0 +1,209 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// formatRun returns the value of api.AnnotationHookRun.
+func (h *hookStep) formatRun() string {
+	p := h.Plan
+	return fmt.Sprintf("%s/%s/%d/%s/%s", p.Namespace, p.Release, h.journal.next.Revision, h.phase, record.ShortDigest([]byte(p.Digest)))
+}
+
+func (h *hookStep) isCurrent(live object.Object) bool {
+	return !live.IsZero() && live.Meta().Annotations[api.AnnotationHookRun] == h.formatRun()
+}
+
+// buildObject returns the hook's object as it is created.
+func (h *hookStep) buildObject() (o object.Object, err error) {
+	if o = h.Object; o.IsZero() || o.Key() != h.Key || !hook.IsDisposable(o) {
+		return o, rejectPlan(h.Key.String(), "", "the plan's hook has an invalid object")
+	}
+	if secret.Is(h.Key) && !h.fromPlanner {
+		if o, err = findHookSecret(h.Key, h.options.CommitOptions); err != nil {
+			return o, err
+		}
+	}
+
+	if ttl := findJobTTL(o); ttl != nil && *ttl < minHookTTL {
+		if o, err = setJobTTL(o.Tree(), minHookTTL); err != nil {
+			return o, err
+		}
+	}
+	return annotateRun(o, h.formatRun())
+}
+
+func annotateRun(o object.Object, run string) (object.Object, error) {
+	tree := o.Tree()
+	if err := unstructured.SetNestedField(tree, run, "metadata", "annotations", api.AnnotationHookRun); err != nil {
+		return o, err
+	}
+	return object.FromTree(tree)
+}
+
+// findHookSecret returns a hook Secret's document: a plan file lacks its values.
+func findHookSecret(k object.Key, o CommitOptions) (object.Object, error) {
+	if o.Bundle != nil {
+		for doc := range documentsOf(o.Bundle) {
+			if doc.Key() == k {
+				return prepareDocument(api.Secret, doc)
+			}
+		}
+	}
+	return object.Object{}, diag.List{{
+		Code: "SEALED", Object: k.String(), Message: "the plan does not hold the values of this hook", Hint: "also pass the directory that it was made from",
+	}}
+}
+
+// startHook creates a hook's object, unless an interrupted apply has done so. It
+// returns false while the object of an earlier run is still there.
+func (h *hookStep) startHook(ctx context.Context) (bool, error) {
+	doc, err := h.buildObject()
+	if err != nil {
+		return false, err
+	}
+
+	live, err := request.Get(ctx, h.client, h.Key)
+	switch {
+	case err != nil:
+		return false, err
+	case live.IsZero():
+	case live.Meta().DeletionTimestamp != "":
+		return false, nil
+	case h.isCurrent(live) && secret.Is(h.Key): // the run's digest does not cover its values
+		err := h.send(ctx, api.Operation{Action: api.ActionApply, Object: doc, UID: live.Meta().UID, FieldManager: api.ManagerApply, Force: true})
+		return err == nil, err
+	case h.isCurrent(live) && !mustRunAgain(h.phase, live):
+		return true, nil
+	case live.Meta().UID != h.Replaces && !isHookOf(live, h.Plan.Namespace, h.Plan.Release):
+		return false, errors.New("an object of that name was created outside this release")
+	default:
+		return false, h.deleteObject(ctx, live)
+	}
+	if err := h.deleteEarlierRuns(ctx); err != nil {
+		return false, err
+	}
+	err = h.send(ctx, api.Operation{Action: api.ActionCreate, Object: doc, FieldManager: api.ManagerApply})
+	return err == nil, err
+}
+
+// mustRunAgain reports whether the result of an interrupted run cannot be used. That of a
+// pre-delete hook, such as a backup, may be of any age.
+func mustRunAgain(phase Phase, live object.Object) bool {
+	state := evaluateHook(live).State
+	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && (api.Job.Is(live) || api.Pod.Is(live))
+}
+
+func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
+	live, err := request.Get(ctx, h.client, h.Key)
+	if err != nil {
+		return converge.Status{State: converge.Moving}, err
+	}
+	if !h.isCurrent(live) {
+		return converge.Status{}, errors.New("it was deleted before it finished")
+	}
+	status := evaluateHook(live)
+	if status.State != converge.Done && api.Job.Is(live) {
+		if explained, err := Look(ctx, h.client, []object.Key{h.Key}); err == nil && len(explained) > 0 {
+			status = explained[0].Status // with the trouble of its pods
+		}
+	}
+	return status, nil
+}
+
+// evaluateHook is converge.Of, except that a Job or Pod must run to completion
+// and other kinds only have to exist.
+func evaluateHook(live object.Object) converge.Status {
+	if !api.Job.Is(live) && !api.Pod.Is(live) {
+		return converge.Status{State: converge.Done}
+	}
+	s := converge.Of(live, converge.View{})
+	switch phase, _, _ := unstructured.NestedString(live.Tree(), "status", "phase"); {
+	case phase == "Failed":
+		s.State = converge.Failed
+	case s.State == converge.Done && phase != "Succeeded" && converge.FindVerdict(s) != api.VerdictPassed:
+		s.State = converge.Moving
+	}
+	return s
+}
+
+func (h *hookStep) deleteCurrent(ctx context.Context) error {
+	live, err := request.Get(ctx, h.client, h.Key)
+	if !h.isCurrent(live) {
+		return err
+	}
+	return h.deleteObject(ctx, live)
+}
+
+func (h *hookStep) deleteObject(ctx context.Context, live object.Object) error {
+	// On Kubernetes, the annotation lets a hook be deleted without a write of its release.
+	doc, err := annotateRun(request.Identify(live), h.formatRun())
+	if err != nil {
+		return err
+	}
+
+	err = h.send(ctx, api.Operation{Action: api.ActionDelete, Object: doc, UID: live.Meta().UID, Propagation: "Background"})
+	if err != nil && !request.IsWriteConflict(err) {
+		return fmt.Errorf("delete hook %s: %w", live.Key(), err)
+	}
+	return nil
+}
+
+// deleteEarlierRuns deletes the objects of earlier versions of a hook, also those
+// that failed and so never became part of a revision.
+func (h *hookStep) deleteEarlierRuns(ctx context.Context) error {
+	if readNamePrefix(h.Object) == "" {
+		return nil
+	}
+	kind, served, err := newKinds(h.client, h.Plan.documents).of(ctx, h.Key)
+	if err != nil || !served {
+		return err
+	}
+	list, err := h.client.List(ctx, kind, api.ListOptions{Namespace: h.Key.Namespace})
+	if err != nil {
+		return fmt.Errorf("list its earlier runs: %w", err)
+	}
+	docs, err := h.Plan.unpackDocuments()
+	if err != nil {
+		return err
+	}
+	var wanted []object.Key
+	for _, doc := range docs {
+		wanted = append(wanted, doc.Key())
+	}
+	for _, o := range h.Plan.Objects {
+		wanted = append(wanted, o.Key)
+	}
+	for _, s := range h.Plan.Stages {
+		for _, other := range s.Hooks {
+			wanted = append(wanted, other.Key)
+		}
+	}
+	for _, live := range list.Items {
+		if h.sharesPrefix(live, h.Plan.Namespace, h.Plan.Release) && !slices.Contains(wanted, live.Key()) {
+			if err := h.deleteObject(ctx, live); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (h *hookStep) send(ctx context.Context, op api.Operation) error {
+	_, err := h.client.Transact(ctx, api.Transaction{Operations: []api.Operation{op}})
+	return err
+}

@@ -1,0 +1,68 @@
+package apply_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+const (
+	jobComplete = `{"startTime":"2026-01-01T00:00:00Z","completionTime":"2026-01-01T00:00:01Z","succeeded":1,
+		"conditions":[{"type":"SuccessCriteriaMet","status":"True"},{"type":"Complete","status":"True"}]}`
+	jobFailed = `{"startTime":"2026-01-01T00:00:00Z","failed":1,"conditions":[{"type":"FailureTarget","status":"True"},{"type":"Failed","status":"True"}]}`
+)
+
+func TestExpiredJobNeedsEvidence(t *testing.T) {
+	key := api.Job.Key("default", "work")
+	doc := strings.Replace(job("work", `"ttlSecondsAfterFinished":0,`), `"image"`, `"securityContext":{},"args":[],"image"`, 1)
+
+	for name, c := range map[string]struct {
+		options apply.RunOptions
+		// status is how the Job ends while it is waited for. Without one, it is deleted.
+		status string
+		err    error
+		why    string
+	}{
+		"passed":   {status: jobComplete},
+		"failed":   {status: jobFailed, err: apply.ErrFailed, why: "its last run failed"},
+		"vanished": {err: apply.ErrFailed, why: "before its result was read"},
+		"no wait":  {options: apply.RunOptions{NoWait: true}, why: "before its result was read"},
+		"polled":   {options: apply.RunOptions{Poll: true}, err: context.DeadlineExceeded, why: "before its result was read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			b := bundle(t, doc)
+			remove := func() { _ = w.user.Delete(t.Context(), key, "") } // it may be gone
+			c.options.Progress = func(p apply.Progress) {
+				if p.Status.State == converge.Moving && c.status != "" {
+					w.status(key, c.status)
+				} else if p.Status.State == converge.Moving {
+					remove()
+				}
+			}
+
+			if err := apply.NewRun(w.user, w.plan(b), c.options).Execute(t.Context()); !errors.Is(err, c.err) {
+				t.Fatalf("got %v, want %v", err, c.err)
+			}
+			if name != "vanished" {
+				if p := w.plan(b); !p.Empty() || p.Record != nil || len(p.Drift) > 0 {
+					t.Errorf("the next plan has %s and the drift %v", p.Counts(), p.Drift)
+				}
+				if hasTTL := strings.Contains(string(w.get(key).JSON()), `"ttlSecondsAfterFinished":0`); hasTTL == c.options.Poll {
+					t.Errorf("the Job has its TTL: %t", hasTTL)
+				}
+			}
+
+			remove()
+			p := w.plan(b)
+			if p.Empty() != (c.why == "") || !p.Empty() && !strings.Contains(p.Objects[0].Why, c.why) {
+				t.Errorf("after its removal the plan has %+v, want the reason %q", p.Objects, c.why)
+			}
+		})
+	}
+}
