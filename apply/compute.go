@@ -163,7 +163,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p := newPlanner(c, kinds, b, o)
-	p.release, p.given, p.warnings, p.alertOrigins = r, given, r.Warnings, listAlertOrigins(b)
+	p.release, p.given, p.warnings = r, given, r.Warnings
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
@@ -171,7 +171,10 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p.recorded = p.bundle
-	p.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(documentsOf(p.recorded))) })
+	if p.origins, err = p.findOrigins(ctx, b); err != nil {
+		return nil, err
+	}
+	p.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(documentsOf(p.recorded)), p.origins) })
 	if err := p.separateHooks(); err != nil {
 		return nil, err
 	}
@@ -290,8 +293,7 @@ type planner struct {
 	results []api.JobResult
 	// awaited is api.ReleaseSpec.Awaiting.
 	awaited []object.Key
-	// alertOrigins is api.ReleaseSpec.AlertOrigins.
-	alertOrigins map[string]string
+	origins record.Origins
 	// dropsLeftovers says that an object which was left for later is gone.
 	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.

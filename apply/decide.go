@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 // planDocuments plans every document of the bundle.
@@ -32,6 +33,9 @@ func (p *planner) planDocuments(ctx context.Context) error {
 		if code, message, hint := p.checkDocument(ctx, it); code != "" {
 			errs = append(errs, diag.Diagnostic{Code: code, Pos: it.Pos, Object: it.Key.String(), Message: message, Hint: hint})
 			continue
+		}
+		for _, problem := range annotation.ValidateWait(it.doc) {
+			errs = append(errs, diag.Diagnostic{Code: problem.Code, Pos: it.origin.Field(problem.Path), Object: it.Key.String(), Path: problem.Path, Message: problem.Message})
 		}
 		if err := p.findPrevious(ctx, it); err != nil {
 			return err

@@ -1,19 +1,16 @@
 package apply
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
-	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -245,45 +242,6 @@ func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
 		return fmt.Errorf("%w: %w", errMoved, err)
 	}
 	return refusal(err, t.items)
-}
-
-// planPreparation returns the stage that applies what pre-apply hooks need, if any.
-func (p *planner) planPreparation(pre []Stage) []Stage {
-	hooks := (&Plan{Stages: pre}).ListHooks(PhasePre)
-	var keys []object.Key
-	for _, it := range p.items {
-		if (it.Action == Create || it.Action == Update || it.Action == Replace) && slices.ContainsFunc(hooks, it.isNeededBy) {
-			keys = append(keys, it.Key)
-		}
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	return []Stage{{Phase: PhasePrepare, Objects: keys}}
-}
-
-// isNeededBy reports whether an object is applied before a pre-apply hook. Changes
-// to what running workloads use wait, unless an annotation says otherwise.
-func (it *item) isNeededBy(h Hook) bool {
-	if spec, _ := hook.Parse(it.doc); spec.Prerequisite || givesAccessTo(it.doc, h.Key) {
-		return true
-	}
-	// A generated policy isolates the pods that it selects, so the new ones go together.
-	return it.Action == Create && (isNamedBy(it.doc, h) || lower.IsPolicy(it.doc) || api.Namespace.Is(it.doc))
-}
-
-// isNamedBy reports whether a hook's pods mount o or run as it.
-func isNamedBy(o object.Object, h Hook) bool {
-	mountable := api.ConfigMap.Is(o) || api.Secret.Is(o) || api.ServiceAccount.Is(o) || api.PersistentVolumeClaim.Is(o)
-	return mountable && o.Namespace() == h.Key.Namespace && bytes.Contains(h.Object.JSON(), []byte(`ame":`+strconv.Quote(o.Name()))) // name, secretName, ...
-}
-
-// givesAccessTo reports whether doc is a Dependency of a workload, or was generated from one.
-func givesAccessTo(doc object.Object, workload object.Key) bool {
-	if d, _ := dependency(doc); d != nil {
-		return doc.Namespace() == workload.Namespace && d.Spec.Consumer.Kind == workload.Kind && d.Spec.Consumer.Name == workload.Name
-	}
-	return doc.Meta().Annotations[lower.AnnotationConsumer] == workload.Namespace+"/"+workload.Kind+"/"+workload.Name
 }
 
 // isHookOf reports whether a release created a live object as a hook.

@@ -73,13 +73,18 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 // listOwnInstances returns the workloads that the release's Dependencies provision.
 func (p *planner) listOwnInstances() (keys []object.Key) {
 	for _, it := range p.items {
-		if !hasKind(it.Key, api.DependencyKind) {
-			continue
+		if hasKind(it.Key, api.DependencyKind) {
+			keys = append(keys, it.listInstances()...)
 		}
-		for _, o := range readClosure(it.result) {
-			if k := o.Key(it.Key.Namespace); hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) {
-				keys = append(keys, k)
-			}
+	}
+	return keys
+}
+
+// listInstances returns the workloads that a Dependency provisions.
+func (it *item) listInstances() (keys []object.Key) {
+	for _, o := range readClosure(it.result) {
+		if k := o.Key(it.Key.Namespace); hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) {
+			keys = append(keys, k)
 		}
 	}
 	return keys

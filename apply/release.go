@@ -43,13 +43,17 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.Spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
-	}, AlertOrigins: p.alertOrigins}
+	}, AlertOrigins: p.origins.Alerts}
+	origins := p.origins.Objects
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {
 		if p.Action == Delete || p.Action == Orphan {
 			continue
 		}
 		item := p.buildInventoryItem()
+		if o.Rollback > 0 {
+			item.Origin = origins[p.Key.String()]
+		}
 		if p.Action == Keep {
 			kept = append(kept, item)
 			continue

@@ -24,12 +24,12 @@ func (r *Run) buildOutcome(s step, last status, err error) outcome {
 	o := outcome{step: s, cause: cmp.Or(err, last.cause), permanent: last.verdict == api.VerdictFailed}
 	o.partial = r.Result != nil || !slices.Contains(r.phases, PhaseApply)
 
-	switch a := s.action.(type) {
-	case *hookStep:
+	switch canary, isCanary := s.action.(*canaryStep); {
+	case s.hook != nil:
 		o.partial = o.partial || r.Plan.Stages[0].Phase == PhasePrepare
 		o.permanent = !errors.Is(o.cause, context.DeadlineExceeded)
-	case *canaryStep:
-		o.partial = r.journal.isAhead || a.isHeld
+	case isCanary:
+		o.partial = r.journal.isAhead || canary.isHeld
 	default:
 		followsWave := r.Plan.HasWaves() && r.journal.isAhead && s.phase != PhasePrepare
 		o.partial = o.partial || followsWave || r.Plan.IsPartial(o.cause)
@@ -55,11 +55,11 @@ func (o outcome) callsForRollback(options *RollbackOptions) bool {
 
 // buildError returns the exported error of an outcome.
 func (r *Run) buildError(o outcome) error {
-	switch a := o.step.action.(type) {
-	case *hookStep:
-		return a.buildError(o.cause)
-	case *canaryStep:
-		return a.buildError(o)
+	if o.step.hook != nil {
+		return o.step.hook.buildError(o.cause)
+	}
+	if canary, isCanary := o.step.action.(*canaryStep); isCanary {
+		return canary.buildError(o)
 	}
 
 	if isCommit := o.step.phase == PhaseApply && r.Result == nil; !isCommit && o.step.phase != PhaseWave {

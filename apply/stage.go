@@ -58,6 +58,8 @@ type Stage struct {
 	// Members lists the objects of wave number Weight. In [PhaseApply], it lists those
 	// of the remaining waves, and is empty if that stage only deletes.
 	Members []object.Key `json:"members,omitempty"`
+	// Providers lists the new workloads that must be ready before the hooks start.
+	Providers []object.Key `json:"providers,omitempty"`
 	// Hooks lists the hooks, which run one at a time.
 	Hooks []Hook `json:"hooks,omitempty"`
 	// Canaries lists the canaries, which run together.
@@ -163,6 +165,9 @@ func (p *Plan) printStages(out *printer) {
 		}
 		for _, k := range slices.Concat(s.Objects, s.Created) {
 			out.line("", "       %s", k)
+		}
+		for _, k := range s.Providers {
+			out.line("", "       wait for %s", k)
 		}
 		for _, c := range s.Canaries {
 			out.line(green, "       %s", c.Describe(p.Target))

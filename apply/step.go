@@ -55,6 +55,8 @@ type step struct {
 	phase Phase
 	// wave is the number of the step's wave, in PhaseWave.
 	wave int
+	// hook is the hook that the step runs or precedes.
+	hook *hookStep
 	// timeout is how long the step may stay unknown before the Run stops.
 	timeout time.Duration
 	// followsFailure makes it run even if the step before it has not passed.

@@ -71,8 +71,15 @@ func (r *Run) listHookSteps(phase, hookPhase Phase) (steps []step) {
 		return nil
 	}
 
+	timeout := hooks[0].settings.Timeout
+	for _, s := range r.Plan.Stages {
+		if s.Phase == hookPhase && len(s.Providers) > 0 {
+			steps = append(steps, step{phase: phase, hook: hooks[0], action: r.await(r.Plan.buildGoal(s.Providers), timeout), timeout: timeout})
+		}
+	}
+
 	for _, h := range hooks {
-		steps = append(steps, step{phase: phase, action: h, timeout: h.settings.Timeout})
+		steps = append(steps, step{phase: phase, hook: h, action: h, timeout: timeout})
 	}
 	steps = append(steps, step{phase: phase, action: once(func(ctx context.Context) error { return deleteSucceeded(ctx, hooks) })})
 	if phase == PhasePost {
@@ -171,6 +178,9 @@ func (h *hookStep) recallResult(ctx context.Context) (status, error) {
 func (h *hookStep) buildError(cause error) error {
 	if errors.As(cause, new(*HookError)) {
 		return cause
+	}
+	if errors.As(cause, new(*WaitError)) {
+		cause = fmt.Errorf("not started, because what it depends on is not ready: %w", cause)
 	}
 	return &HookError{Phase: h.phase, Key: h.Key, Pos: h.Pos, Err: cause, resumeHint: h.Plan.formatResumeHint()}
 }

@@ -66,7 +66,7 @@ func (r *Run) listPruneSteps() []step {
 		return []step{{phase: PhasePrune, action: once(r.pruneIfReady)}}
 	}
 
-	gone := r.await((&Plan{Target: r.Plan.Target, Created: r.Plan.Created, Revision: r.Plan.Revision}).Goal(), r.options.Timeout)
+	gone := r.await(r.Plan.buildGoal(nil), r.options.Timeout)
 	prune := func(ctx context.Context) (err error) {
 		gone.goal.Gone, err = r.prune(ctx)
 		return err

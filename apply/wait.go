@@ -103,8 +103,7 @@ type Goal struct {
 
 // Goal returns the state that the cluster must reach after p is applied.
 func (p *Plan) Goal() Goal {
-	g := Goal{NeedsCurrentInstances: p.changesClass()}
-	p.Target.backend().limitEvents(p, &g)
+	g := p.buildGoal(nil)
 	for _, o := range p.Objects {
 		switch {
 		case o.Action == Delete, o.Finalizing && !o.NoWait:
@@ -120,6 +119,12 @@ func (p *Plan) Goal() Goal {
 		}
 	}
 	g.Done = append(g.Done, p.Provisioned...)
+	return g
+}
+
+func (p *Plan) buildGoal(done []object.Key) Goal {
+	g := Goal{Done: done, NeedsCurrentInstances: p.changesClass()}
+	p.Target.backend().limitEvents(p, &g)
 	return g
 }
 

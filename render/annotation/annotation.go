@@ -24,7 +24,7 @@ func Validate(doc object.Object) (problems, warnings []api.Problem) {
 	if _, err := ParseCanary(doc); err != nil {
 		problems = append(problems, api.Problem{Code: "CANARY", Path: api.FieldPath(at, api.AnnotationCanary), Message: err.Error()})
 	}
-	problems = append(problems, validateWait(doc)...)
+	problems = append(problems, ValidateWait(doc)...)
 	if mode, ok := doc.Meta().Annotations[api.AnnotationConfigUpdate]; ok && (mode != api.ConfigUpdateLive || !api.ConfigMap.Is(doc)) {
 		problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: api.FieldPath(at, api.AnnotationConfigUpdate), Message: `it must be "live", and on a ConfigMap`})
 	}

@@ -25,7 +25,8 @@ func ParseSettle(o object.Object, fallback time.Duration) (time.Duration, error)
 	return settle, nil
 }
 
-func validateWait(doc object.Object) (problems []api.Problem) {
+// ValidateWait returns the problems of the annotations that say how a document is waited for.
+func ValidateWait(doc object.Object) (problems []api.Problem) {
 	report := func(name, message string) {
 		problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: api.FieldPath(".metadata.annotations", name), Message: message})
 	}

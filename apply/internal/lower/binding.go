@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -46,12 +47,30 @@ func (c *compiler) bindConsumers() {
 	for _, namespace := range c.listNamespaces() {
 		for _, w := range c.workloads[namespace] {
 			if logins[w.key] != nil {
-				name := shorten("writ-logins-" + strings.ToLower(w.key.Kind) + "-" + w.key.Name)
+				name := shorten(loginsPrefix + strings.ToLower(w.key.Kind) + "-" + w.key.Name)
 				c.generateSecret(w.key, metav1.ObjectMeta{Namespace: namespace, Name: name}, logins[w.key])
 				c.mountSecret(w.key, name, func(map[string]any) string { return api.ConsumersPath })
 			}
 		}
 	}
+}
+
+const loginsPrefix = "writ-logins-"
+
+// OnlyAddsLogins reports whether a change is to a provider's logins, and revokes none.
+func OnlyAddsLogins(before, after object.Object) bool {
+	if !api.Secret.Is(after) || !strings.HasPrefix(after.Name(), loginsPrefix) {
+		return false
+	}
+
+	kept, _, _ := unstructured.NestedStringMap(after.Tree(), "data")
+	logins, _, _ := unstructured.NestedStringMap(before.Tree(), "data")
+	for name, password := range logins {
+		if kept[name] != password {
+			return false
+		}
+	}
+	return true
 }
 
 // findProvider returns the workload behind an Offer.

@@ -10,6 +10,9 @@ import (
 // annotationInstance is the "class/name" of the instance that an object belongs to.
 const annotationInstance = "writ.dev/instance"
 
+// IsOfInstance reports whether o was generated from a Blueprint.
+func IsOfInstance(o object.Object) bool { return o.Meta().Annotations[annotationInstance] != "" }
+
 // FindDataOwner returns the instance whose data o holds, or "".
 func FindDataOwner(o object.Object) string {
 	if o.IsZero() || !holdsData(o) {

@@ -82,12 +82,20 @@ var ErrNoDocuments = errors.New("its documents are missing")
 // LoadDocuments reads the documents that a record of a release stores. The error
 // wraps ErrNoDocuments if they were never stored or are damaged.
 func LoadDocuments(ctx context.Context, c api.Client, namespace, release string, stored []byte) ([]object.Object, error) {
+	packed, err := loadPacked(ctx, c, namespace, release, stored)
+	if err != nil {
+		return nil, err
+	}
+	return Unpack(packed)
+}
+
+func loadPacked(ctx context.Context, c api.Client, namespace, release string, stored []byte) ([]byte, error) {
 	if len(stored) == 0 {
 		return nil, fmt.Errorf("%w: they were not recorded", ErrNoDocuments)
 	}
 	index, split := parseChunkIndex(stored)
 	if !split {
-		return Unpack(stored)
+		return stored, nil
 	}
 	var packed []byte
 	for i := 0; i < index.Chunks && len(packed) <= maxDocuments; i++ {
@@ -108,7 +116,7 @@ func LoadDocuments(ctx context.Context, c api.Client, namespace, release string,
 	if ShortDigest(packed) != index.Digest {
 		return nil, fmt.Errorf("%w: a ConfigMap with the label %s=%s was edited", ErrNoDocuments, labelChunkDigest, index.Digest)
 	}
-	return Unpack(packed)
+	return packed, nil
 }
 
 // DeleteUnusedChunks returns the deletions of a release's chunks that none of

@@ -33,7 +33,7 @@ func Redact(k object.Key, doc map[string]any) map[string]any {
 }
 
 // Pack encodes the documents for a Release.
-func Pack(documents []object.Object) ([]byte, error) {
+func Pack(documents []object.Object, origins Origins) ([]byte, error) {
 	docs := make([]map[string]any, len(documents))
 	for i, d := range documents {
 		docs[i] = Redact(d.Key(), d.Tree())
@@ -48,6 +48,9 @@ func Pack(documents []object.Object) ([]byte, error) {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
 	w.Comment = inputsRedacted
+	if w.Extra, err = origins.encode(); err != nil {
+		return nil, err
+	}
 	if _, err := w.Write(text); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
+      schedulerName: none
       containers:
       - {name: main, image: "web:$V", envFrom: [{configMapRef: {name: files-$V}}], readinessProbe: {tcpSocket: {port: 80}}}
 ---
@@ -30,7 +31,7 @@ metadata:
   annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-delete-policy: hook-succeeded}
 spec:
   backoffLimit: 0
-  template: {spec: {restartPolicy: Never, containers: [{name: main, image: "migrate:$V"}]}}
+  template: {spec: {schedulerName: none, restartPolicy: Never, containers: [{name: main, image: "migrate:$V"}]}}
 ---
 kind: Job
 apiVersion: batch/v1
@@ -40,7 +41,7 @@ metadata:
 spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 0
-  template: {spec: {restartPolicy: Never, containers: [{name: main, image: "seed:$V"}]}}
+  template: {spec: {schedulerName: none, restartPolicy: Never, containers: [{name: main, image: "seed:$V"}]}}
 ---
 kind: Job
 apiVersion: batch/v1
@@ -49,4 +50,4 @@ metadata:
   annotations: {helm.sh/hook: post-upgrade, helm.sh/hook-delete-policy: hook-succeeded}
 spec:
   backoffLimit: 0
-  template: {spec: {restartPolicy: Never, containers: [{name: main, image: "verify:$V"}]}}
+  template: {spec: {schedulerName: none, restartPolicy: Never, containers: [{name: main, image: "verify:$V"}]}}

@@ -1,9 +1,28 @@
 package apply
 
 import (
+	"context"
+
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
 )
+
+// findOrigins returns the source positions to record. declared is the bundle before its
+// Monitors are compiled.
+func (p *planner) findOrigins(ctx context.Context, declared *render.Bundle) (record.Origins, error) {
+	if restored := p.options.Restores.ReleaseRevision; restored != nil {
+		return record.LoadOrigins(ctx, p.client, restored)
+	}
+
+	origins := record.Origins{Objects: map[string]string{}, Alerts: listAlertOrigins(declared)}
+	for _, d := range p.recorded.Documents {
+		if d.Origin.Pos.IsValid() {
+			origins.Objects[d.Object.Key().String()] = d.Origin.Pos.String()
+		}
+	}
+	return origins, nil
+}
 
 // listAlertOrigins returns api.ReleaseSpec.AlertOrigins for a bundle, or nil.
 func listAlertOrigins(b *render.Bundle) (origins map[string]string) {
