@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,6 +71,23 @@ func (m *Mirror) Fetch(ctx context.Context, r Remote) (Commit, error) {
 	}
 	w.tidy(ctx)
 	return Commit{ID: id, Ref: target.Ref}, nil
+}
+
+// CopyCommit fetches a commit from the mirror in dir, which may be in use.
+func (m *Mirror) CopyCommit(ctx context.Context, dir, id string) error {
+	if !objectID.MatchString(id) {
+		return fail(RefNotFound, "%q is not a commit", id)
+	}
+
+	from := Mirror{o: Options{Dir: dir}}
+	address := url.URL{Scheme: "file", Path: filepath.ToSlash(from.objects())}
+	local := *m
+	local.o.AllowFile = true
+	_, err := local.Fetch(ctx, Remote{URL: address.String(), Ref: id})
+	if ReasonOf(err) == RefNotFound {
+		return fail(RefNotFound, "this machine has no copy of commit %s", id)
+	}
+	return err
 }
 
 // target is what is to be fetched.

@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -89,6 +90,14 @@ func (c Commit) String() string {
 		return algorithm + c.ID
 	}
 	return shortRef(c.Ref) + "@" + algorithm + c.ID
+}
+
+// ParseCommit reverses [Commit.String]. The Ref of the result is a short name.
+func ParseCommit(revision string) Commit {
+	return Commit{
+		ID:  revision[strings.LastIndexByte(revision, ':')+1:],
+		Ref: revision[:max(0, strings.LastIndexByte(revision, '@'))],
+	}
 }
 
 // Error is why a remote's commit is not here.

@@ -17,6 +17,20 @@ import (
 // canaryInterval is how often a running canary is evaluated.
 const canaryInterval = 3 * time.Second
 
+// isCanaryRunning reports whether a canary may need evaluation. A pass that has failed
+// to read the release assumes so for a while, instead of backing off.
+func (p *pass) isCanaryRunning() bool {
+	if !isRollingOut(&p.source.Status) {
+		return false
+	}
+	if p.release == nil {
+		return time.Since(p.memory.observed) < time.Minute
+	}
+
+	c := p.release.Spec.Canary
+	return p.memory.observed.After(p.began) || c != nil && c.Failure == ""
+}
+
 func (p *pass) buildCanaryOptions(ctx context.Context) apply.CanaryOptions {
 	o := apply.CanaryOptions{ObservedAt: p.memory.observed}
 	// The server's own client has no route to the metrics. Only administrators' Sources use it.

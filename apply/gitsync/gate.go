@@ -17,7 +17,7 @@ import (
 // hold returns what has to be approved before the plan is applied, or nil. An approval
 // is for these documents and these reasons, and is used once.
 func (p *pass) hold() *api.SourcePending {
-	reasons := reasons(p.changes, p.source.Spec.Gates)
+	reasons := append(reasons(p.changes, p.source.Spec.Gates), p.listUpgradeReasons()...)
 	if retry := p.describeRetry(); retry != "" {
 		reasons = slices.Insert(reasons, 0, retry)
 	}
@@ -57,6 +57,9 @@ func (p *pass) hold() *api.SourcePending {
 // the status test guesses. So a plan that writes a Secret is approved for its commit only.
 func (p *pass) listApprovalScopes() []string {
 	documents := fmt.Sprintf("%q %q", p.made.release, p.plan.Digest)
+	if p.made.settings != noSettings {
+		documents += p.made.settings
+	}
 	commit := documents + p.commit.ID
 	if writesSecret(p.plan) {
 		return []string{commit}

@@ -6,8 +6,11 @@
 // It is a loop over Sources like those of the control plane, and keeps nothing
 // that counts. What was applied is in the Release, what is to be said in the
 // Source's status: whoever dies at any point leaves either the old state or the
-// new one, and the next looks again. What cannot be fetched, rendered or applied
-// leaves what was applied last as it is.
+// new one, and the next looks again.
+//
+// A Source has two jobs. advance.go moves its release to the newest commit, which
+// load.go fetches and renders in the background. Whenever that fails, hangs or waits,
+// maintain.go keeps the live revision true: it continues a begun rollout and repairs drift.
 //
 // How a directory becomes documents is for whoever starts the loop to say; this
 // package knows no language.
@@ -99,6 +102,9 @@ type Loop struct {
 	o       Options
 	counts  *counts
 	renders chan struct{} // holds a token for each that is going on
+	// loadSlots holds a token for each of the loads that is at work.
+	loadSlots chan struct{}
+	loads     sync.WaitGroup
 
 	notifyHosts notify.Hosts
 	senders     sync.WaitGroup
@@ -131,7 +137,16 @@ type memory struct {
 	mark  string
 	// fetched is the fetch that was used last, and due when the next is wanted.
 	fetched, due time.Time
-	settled      *settled
+	// woken is when another Source last had news for this one; guarded by Loop.mu.
+	woken time.Time
+	// load is set until a pass takes its result. While it runs, it owns fetched and newest.
+	load *load
+	// newest is the last candidate that was loaded.
+	newest *candidate
+	// live has the candidate that was applied last, and begun that of the last rollout.
+	live, begun restoration
+	// settled is about the last plan of a commit, and repaired about that of a repair.
+	settled, repaired *settled
 	// undone is the plan that began the current rollout, for its rollback.
 	undone *apply.Plan
 	// observed is when a pass last left a canary running.
@@ -153,6 +168,7 @@ func New(o Options) (*Loop, error) {
 	}
 	l := &Loop{o: o, counts: newCounts(), renders: make(chan struct{}, rendersAtOnce), memories: map[object.Key]*memory{}, repositories: map[string]*repository{}, holders: map[string]object.Key{}}
 	l.notifyHosts, l.flushing = hosts, make(chan struct{})
+	l.loadSlots = make(chan struct{}, atOnce)
 	l.flush = sync.OnceFunc(func() { close(l.flushing) })
 	return l, nil
 }
@@ -160,6 +176,7 @@ func New(o Options) (*Loop, error) {
 // Controller makes the loop's controller. It may be called again once the previous
 // controller has stopped, as for each term of a leader.
 func (l *Loop) Controller(env controller.Env) (*controller.Controller, error) {
+	l.loads.Wait()
 	env = env.WithDefaults()
 	c, err := controller.New(controller.Options{
 		Name: "sync", Env: env, Workers: atOnce, MinBackoff: time.Second,
@@ -267,6 +284,7 @@ func (l *Loop) Run(ctx context.Context, c api.Client, log *slog.Logger) error {
 		return err
 	}
 	defer l.senders.Wait()
+	defer l.loads.Wait()
 	if l.o.Target.ServesWritKinds() {
 		return run.Run(ctx)
 	}
@@ -278,8 +296,22 @@ func (l *Loop) Run(ctx context.Context, c api.Client, log *slog.Logger) error {
 
 // Sync syncs one Source, once. Its notifications are sent until ctx ends: see FlushNotifications.
 func (l *Loop) Sync(ctx context.Context, c api.Client, k object.Key) error {
-	_, err := l.sync(ctx, controller.Env{Client: c}.WithDefaults(), k)
-	return err
+	env := controller.Env{Client: c}.WithDefaults()
+	for {
+		result, err := l.sync(ctx, env, k)
+		if err != nil || result.RequeueAfter == 0 {
+			return err
+		}
+
+		pending := l.memory(k).load
+		if pending == nil {
+			return nil
+		}
+		select {
+		case <-pending.done:
+		case <-time.After(result.RequeueAfter):
+		}
+	}
 }
 
 // sync looks at one Source, brings the cluster to what it asks for, and says in
@@ -306,26 +338,19 @@ func (l *Loop) sync(ctx context.Context, env controller.Env, k object.Key) (cont
 	s.Status.Conditions = slices.Clone(s.Status.Conditions)
 	p := &pass{loop: l, env: env, object: o, source: &s, before: &typed.Status, memory: l.memory(k), began: time.Now()}
 	p.outbox = l.openOutbox(env, o, typed)
-	if !s.Spec.Suspend {
-		passCtx, cancel := context.WithTimeout(ctx, passTime)
-		p.run(passCtx)
-		cancel()
-		defer l.wake(p.siblings, k) // afterwards, so that they do not slow this Source down
-	}
-	if ctx.Err() != nil {
-		return controller.Result{}, ctx.Err() // what was interrupted tells nothing
-	}
-	if err := p.tell(ctx); apierrors.IsNotFound(err) {
+	p.mark = s.Annotations[api.AnnotationSync]
+
+	delay, err := p.run(ctx)
+	l.wake(p.siblings, k) // afterwards, so that they do not slow this Source down
+	switch {
+	case ctx.Err() != nil:
+		return controller.Result{}, ctx.Err()
+	case apierrors.IsNotFound(err):
 		return controller.Result{}, nil // it was removed meanwhile, which is an event of its own
-	} else if err != nil {
+	case err != nil:
 		return controller.Result{}, fmt.Errorf("write the status of Source %s/%s: %w%s", k.Namespace, k.Name, err, p.describeUnrecorded())
 	}
-	if s.Spec.Suspend {
-		return controller.Result{}, nil
-	}
-	again := p.again()
-	p.memory.due = time.Now().Add(again)
-	return controller.Result{RequeueAfter: again}, nil
+	return controller.Result{RequeueAfter: delay}, nil
 }
 
 // forget drops what was kept for a Source that is gone.
@@ -333,11 +358,14 @@ func (l *Loop) forget(k object.Key) {
 	l.counts.forget(k)
 	l.mu.Lock()
 	m := l.memories[k]
-	delete(l.memories, k)
+	isLoading := m != nil && m.load.isRunning() // it uses the repository, and its end leads here again
+	if !isLoading {
+		delete(l.memories, k)
+	}
 	maps.DeleteFunc(l.holders, func(_ string, holder object.Key) bool { return holder == k })
 	l.mu.Unlock()
 	if m != nil {
 		m.outbox.close()
-		l.leave(m.repository)
+		l.leave(m.repository) // does nothing while the memory is kept
 	}
 }

@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -82,7 +83,7 @@ func (l *Loop) serveHook(w http.ResponseWriter, r *http.Request, c api.Client, t
 	}
 	k := api.SourceKind.Key(parts[0], parts[1])
 	s, token, err := l.hooked(r.Context(), c, parts[0], parts[1])
-	if err != nil || !signed(r.Header, body, token) {
+	if err != nil || !isAuthentic(r.Header, body, token) {
 		// Which of the two it is tells strangers what there is.
 		http.Error(w, "no Source of this name has a webhook with this token", http.StatusForbidden)
 		return
@@ -117,6 +118,13 @@ func (l *Loop) hooked(ctx context.Context, c api.Client, namespace, name string)
 		return nil, nil, err
 	}
 	return s, secret.Data[hookKey], nil
+}
+
+// isAuthentic accepts the token with or without the white space around it, such as the
+// final newline of a file.
+func isAuthentic(h http.Header, body, token []byte) bool {
+	trimmed := bytes.TrimSpace(token)
+	return len(trimmed) > 0 && (signed(h, body, trimmed) || signed(h, body, token))
 }
 
 // signed says whether a request is from who has the token.

@@ -18,7 +18,7 @@ import (
 func TestHooks(t *testing.T) {
 	w := newWorld(t)
 	w.commit(configMap("a", "red"))
-	w.secret("hook", map[string][]byte{"token": []byte("s3cret")})
+	w.secret("hook", map[string][]byte{"token": []byte("s3cret\n")})
 	w.source("shop", func(s *api.SourceSpec) {
 		s.Ref, s.Webhook = "main", &api.SourceWebhook{SecretRef: corev1.LocalObjectReference{Name: "hook"}}
 	})
@@ -46,6 +46,7 @@ func TestHooks(t *testing.T) {
 		{"no name", "/hooks/default", "X-Gitlab-Token", "s3cret", push, http.StatusNotFound},
 		{"another branch", "/hooks/default/shop", "X-Gitlab-Token", "s3cret", strings.Replace(push, "heads/main", "heads/x", 1), http.StatusOK},
 		{"GitHub", "/hooks/default/shop", "X-Hub-Signature-256", signature(push, "s3cret"), push, http.StatusAccepted},
+		{"signed with the newline", "/hooks/default/shop", "X-Hub-Signature-256", signature(push, "s3cret\n"), push, http.StatusAccepted},
 		{"GitLab", "/hooks/default/shop", "X-Gitlab-Token", "s3cret", push, http.StatusAccepted},
 		{"plain", "/hooks/default/shop", "Authorization", "Bearer s3cret", "", http.StatusAccepted},
 	} {

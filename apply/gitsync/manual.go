@@ -60,7 +60,7 @@ func findOwner(ctx context.Context, sources, releases api.Client, plan *apply.Pl
 // the plan would revert, or returns "".
 func (p *pass) describeManualChange() string {
 	switch r := p.release.Spec; {
-	case p.plan.Empty(), p.before.Release != p.made.release, r.Digest == p.plan.Digest, strings.HasPrefix(r.AppliedBy, appliedByPrefix):
+	case p.plan.Empty(), p.before.Release != p.made.release, p.repeatsRelease(), strings.HasPrefix(r.AppliedBy, appliedByPrefix):
 		return ""
 	case p.release.ResourceVersion == "":
 		return "the deletion of release " + p.made.release
@@ -71,11 +71,19 @@ func (p *pass) describeManualChange() string {
 	}
 }
 
+// repeatsRelease reports whether the plan has the documents of the release's revision. A
+// rollback can restore other settings under the same digest.
+func (p *pass) repeatsRelease() bool {
+	addsRevision := p.plan.Record != nil && !p.plan.Record.Amends
+	revertsSettings := p.release.Spec.Rollback > 0 && addsRevision && !p.loop.o.Target.ServesWritKinds()
+	return p.release.Spec.Digest == p.plan.Digest && !revertsSettings
+}
+
 // revertsRollback reports whether the plan would restore the documents that were
 // rolled back. Resuming a Source asks for exactly that, so it does not count.
 func (p *pass) revertsRollback() bool {
 	// A rollback also ends a partial apply, and then leaves the release complete.
-	same := p.before.Digest == p.made.digest ||
+	same := p.candidate.matchesApplied(p.before) ||
 		p.before.PartialRevision == p.commit.String() && p.release.Annotations[api.AnnotationIncomplete] == "" && p.release.Spec.PendingHooks != string(apply.PhasePre)
 	return p.release.Spec.Rollback > 0 && p.describeManualChange() != "" && same &&
 		!meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended)

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/internal/notify"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -30,6 +31,7 @@ func (p *pass) buildMessage() (m notify.Message, ok bool) {
 	m = notify.Message{Namespace: s.Namespace, Source: s.Name, Repo: s.Spec.Repo, Reason: ready.Reason, Time: p.env.Now().UTC()}
 	if p.reported.ID != "" {
 		m.Revision, m.Commit = p.reported.String(), p.reported.ID
+		m.Ref = git.ParseCommit(m.Revision).Ref
 	}
 	target := s.Name + " -n " + s.Namespace
 	switch rolledBack := s.Status.Rollout != nil && s.Status.Rollout.Failure != ""; {

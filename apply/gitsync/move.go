@@ -25,8 +25,6 @@ type mover struct {
 	// sources are all others, once they are needed.
 	sources []*api.Source
 	listed  bool
-	// documents has the keys of each rendered Source; nil if that failed.
-	documents map[object.Key]map[object.Key]bool
 	// awaited are the objects that another Source has yet to give up.
 	awaited []object.Key
 	// failure is a transient error that kept a Source from being rendered.
@@ -106,10 +104,17 @@ func (m *mover) findDocument(ctx context.Context, s *api.Source, k object.Key) (
 	if strings.TrimSuffix(s.Spec.Repo, ".git") != strings.TrimSuffix(own.Repo, ".git") || s.Spec.Ref != own.Ref {
 		return false, false
 	}
-	keys, listed := m.documents[keyOf(s)]
-	if !listed {
+
+	cache := m.pass.candidate.siblingKeys
+	keys, listed := cache[getSpecVersion(s)]
+	if !listed && m.pass.offline {
+		return true, true // nothing that it may have is deleted or taken
+	}
+	if !listed && m.failure == nil {
 		keys = m.listKeys(ctx, s)
-		m.documents[keyOf(s)] = keys
+		if m.failure == nil {
+			cache[getSpecVersion(s)] = keys
+		}
 	}
 	return keys[k], keys != nil
 }

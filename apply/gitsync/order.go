@@ -25,15 +25,15 @@ type ordering struct {
 }
 
 // checkDependencies reports whether the commit may be applied now. Correcting
-// the drift of an applied commit does not wait.
+// the drift of an applied commit does not wait, nor does a rollout that has begun.
 func (p *pass) checkDependencies(ctx context.Context) bool {
 	o := ordering{pass: p, visited: map[object.Key]bool{}}
 	cycle := o.visit(ctx, p.source, []string{p.source.Namespace + "/" + p.source.Name}, "")
-	isNew := p.before.AppliedRevision != p.commit.String() || p.before.Digest != p.made.digest
+	isNew := p.before.AppliedRevision != p.commit.String() || !p.candidate.matchesApplied(p.before)
 	switch {
 	case cycle != nil:
 		p.fail(api.SourceApplied, reasonCycle, false, fmt.Errorf(".spec.dependsOn has a cycle: %s", strings.Join(cycle, " -> ")))
-	case o.blocked != nil && isNew:
+	case o.blocked != nil && isNew && !p.candidate.hasBegun(p.before):
 		p.fail(api.SourceApplied, DependencyNotReady, true, o.blocked)
 	default:
 		o.visited = nil

@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/internal/notify"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -132,8 +133,10 @@ func (b *outbox) post(ctx context.Context, c api.Client, m notify.Message, retry
 			continue
 		}
 		m.Context = cmp.Or(r.spec.Context, "writ/"+m.Namespace+"/"+m.Source)
+		r.queueSuperseded(m)
 		r.delivery.Revision, r.delivery.State, r.delivery.Delivered, r.refused = m.Revision, m.State, false, false
-		if r.queue = append(r.queue, m); len(r.queue) > maxQueued {
+		r.queue = append(r.queue, m)
+		for len(r.queue) > maxQueued {
 			b.env.Logger.Warn("notification dropped", logSource, b.source.Key().String(), "type", r.spec.Type, "commit", r.queue[1].Revision)
 			r.queue = slices.Delete(r.queue, 1, 2) // the first is being sent
 		}
@@ -150,6 +153,23 @@ func (b *outbox) post(ctx context.Context, c api.Client, m notify.Message, retry
 			})
 		}
 	}
+}
+
+// queueSuperseded ends the commit status that would stay pending once next is sent.
+func (r *receiver) queueSuperseded(next notify.Message) {
+	last := git.ParseCommit(r.delivery.Revision)
+	isOpen := r.delivery.State == notify.Pending || r.delivery.State == notify.Waiting
+	if !isOpen || last.ID == next.Commit || !notify.IsCommitStatus(r.spec) {
+		return
+	}
+
+	final := next
+	final.Revision = r.delivery.Revision
+	final.Commit = last.ID
+	final.Ref = last.Ref
+	final.State = notify.Superseded
+	final.Text = fmt.Sprintf("superseded by %.12s", next.Commit)
+	r.queue = append(r.queue, final)
 }
 
 // accepts reports whether a message is news. A commit that has a result does not become

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -78,4 +79,37 @@ func TestNotifications(t *testing.T) {
 	w.sync("shop", func(*api.Source) {})
 	expect(w.commit("apiVersion: v1\nkind: Secret\nmetadata: {name: s}\ndata: {a: *hunter2}\n"), "failure", "RenderFailed: manifests.yaml")
 	expect(w.commit(configMap("b", "red")), "waiting", "writ sync approve shop")
+}
+
+func TestSupersededCommitGetsFinalStatus(t *testing.T) {
+	t.Parallel()
+	received := make(chan string, 10)
+	forge := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var status struct{ Ref, State string }
+		if err := json.NewDecoder(r.Body).Decode(&status); err != nil {
+			t.Error(err)
+		}
+		received <- path.Base(r.URL.Path) + " " + status.Ref + " " + status.State
+	}))
+	t.Cleanup(forge.Close)
+
+	w := newWorld(t)
+	w.endTerm()
+	loop, err := gitsync.New(gitsync.Options{Dir: t.TempDir(), AllowFile: true, Render: renderHere, NotifyHosts: []string{forge.URL}})
+	check(t, err)
+	w.beginTerm(loop)
+
+	w.secret("status", map[string][]byte{"token": []byte("example")})
+	first := w.commit(webWith("one"))
+	w.source("shop", func(s *api.SourceSpec) {
+		s.Notifications = []api.SourceNotification{{Type: api.NotifyGitLab, SecretRef: corev1.LocalObjectReference{Name: "status"}, APIURL: forge.URL, Repository: "team/shop"}}
+	})
+	second := w.commit(webWith("two"))
+	w.sync("shop", unchanged)
+
+	for _, want := range []string{first + " main pending", first + " main canceled", second + " main pending"} {
+		if got := <-received; got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
 }

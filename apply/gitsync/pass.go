@@ -2,7 +2,6 @@ package gitsync
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,6 +31,16 @@ type pass struct {
 	memory *memory
 	outbox *outbox
 	began  time.Time
+	// mark is the value of api.AnnotationSync that the pass answers.
+	mark string
+	// offline is set for the pass that continues a rollout without the repository, and
+	// continued is that pass.
+	offline   bool
+	continued *pass
+	// candidate is nil if the commit could not be fetched or rendered.
+	candidate *candidate
+	// recorder has the reads of the last plan; it is nil if none was attempted.
+	recorder *recorder
 	// client has the rights of the Source, and env.Client those of the controller.
 	client api.Client
 	// release is the record that the plan starts from.
@@ -64,15 +73,6 @@ type pass struct {
 	// approved is for api.SourceRollout.
 	approved []string
 	failure  *failure
-}
-
-// made is a rendering in short.
-type made struct {
-	release, digest string
-	documents       int
-	// secrets is a digest of the Secrets, which digest does not cover. It stays in
-	// memory.
-	secrets [sha256.Size]byte
 }
 
 // failure is what kept a pass from applying. stage is the condition that is not
@@ -121,43 +121,61 @@ func (p *pass) fail(stage, reason string, passing bool, err error) {
 	p.failure = &failure{stage: stage, reason: reason, err: err, passing: passing}
 }
 
-// run goes from the repository to the cluster as far as it gets.
-func (p *pass) run(ctx context.Context) {
-	if !p.admit(ctx) || !p.read(ctx) {
-		return
+// run does both jobs of a Source, writes its status, and returns when to look again.
+func (p *pass) run(ctx context.Context) (time.Duration, error) {
+	if p.source.Spec.Suspend {
+		return 0, p.tell(ctx)
 	}
-	if s := p.memory.settled; s.same(p) && s.holds(ctx, p.client) {
-		s.commit, p.applied = p.commit.ID, true
-		return
-	}
-	p.memory.settled = nil
-	if !p.checkDependencies(ctx) {
-		return
-	}
-	var err error
-	// The release is read last, so that a rollback is either seen or makes the plan stale.
-	if p.plan, err = p.compute(ctx); err == nil {
-		p.release, err = getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release)
-	}
-	if err != nil {
-		p.refused(err)
-		return
-	}
-	p.source.Status.Warnings = bounded(p.plan.Warnings)
-	// Claiming after the dry run keeps a Source without rights from blocking the owner.
-	if err := p.loop.claim(ctx, p.env.Client, p.source, p.made.release, p.release); err != nil {
-		p.fail(api.SourceApplied, reasonTaken, transient(err), err)
-		return
-	}
-	p.changes = p.omitAccepted()
-	if !p.changes.Empty() && len(p.plan.Stages) == 0 && p.same(&p.source.Status) && p.source.Spec.Drift == "report" {
-		if p.drift = bounded(p.changes.Differences()); p.before.Rollout == nil || !p.omitCorrections() {
-			p.applied = true
-			return
+
+	work, cancel := context.WithTimeout(ctx, passTime)
+	defer cancel()
+	if p.admit(work) {
+		if !p.pollLoad(ctx) {
+			return p.maintainDuringLoad(work)
 		}
+		p.runJobs(work)
+	} else if !p.memory.load.isRunning() {
+		p.memory.load = nil // its commit would be outdated by the time that it can be used
 	}
-	if p.pending = p.hold(); p.pending == nil {
-		p.runStages(ctx)
+	if ctx.Err() != nil {
+		return 0, ctx.Err() // what was interrupted tells nothing
+	}
+	if err := p.tell(ctx); err != nil {
+		return 0, err
+	}
+
+	delay := p.again()
+	p.memory.due = time.Now().Add(delay)
+	if p.continued != nil {
+		delay = min(delay, p.continued.again())
+	}
+	if p.isOutdated() {
+		delay = time.Millisecond
+	}
+	return delay, nil
+}
+
+// runJobs moves to the newest commit. Unless that succeeds, which also corrects drift,
+// it maintains the live revision.
+func (p *pass) runJobs(ctx context.Context) {
+	if p.candidate != nil {
+		p.advance(ctx)
+	}
+
+	if p.applied {
+		p.recordRevision(&p.source.Status)
+		p.reportMaintenance(ctx, nil)
+	} else {
+		p.maintain(ctx)
+	}
+	p.trackFormerReleases(ctx)
+}
+
+// fork returns a pass of the same Source and status, for another commit.
+func (p *pass) fork() *pass {
+	return &pass{
+		loop: p.loop, env: p.env, object: p.object, source: p.source, before: p.before,
+		memory: p.memory, outbox: p.outbox, client: p.client, mark: p.mark, began: time.Now(),
 	}
 }
 
@@ -183,74 +201,39 @@ func (p *pass) stuck() bool {
 	return slices.ContainsFunc(p.unready, func(x apply.Progress) bool { return x.Status.State.Trouble() })
 }
 
-// read fetches the commit and makes its documents. It is false when there is
-// nothing more to do: for a failure, or since all is as it was.
-func (p *pass) read(ctx context.Context) bool {
-	spec := &p.source.Spec
-	remote, err := p.remote(ctx)
-	if err != nil {
-		p.fail(api.SourceFetched, reasonSecret, true, err)
-		return false
-	}
-	r := p.loop.join(p.source, p.memory)
-	signers := git.Signers{}
-	if spec.Verify != nil {
-		signers = git.Signers{AllowedSigners: spec.Verify.AllowedSigners, OpenPGP: spec.Verify.OpenPGPKeys}
-	}
-	tree, moved, err := r.open(ctx, p.loop.o, remote, signers, p.loop.wanted(p.memory))
-	defer func() { tree.close() }()
-	if moved {
-		p.siblings = p.loop.members(r.id, tree.changed)
-	}
-	p.memory.fetched = tree.fetched
-	if err == nil || git.ReasonOf(err) == git.Unverified {
-		p.reported = tree.Commit
-	}
-	if err != nil {
-		reason := git.ReasonOf(err)
-		p.fail(api.SourceFetched, string(reason), reason == git.Unreachable || reason == git.Failed, err)
-		return false
-	}
-	p.commit, p.signer = tree.Commit, tree.signer
-	p.source.Status.SkippedSubmodules = bounded(tree.skipped)
-	if s := p.memory.settled; s.of(p) && s.holds(ctx, p.client) {
-		p.made, p.applied = &s.made, true
-		return false
-	}
-	p.rendering, err = r.render(ctx, p.loop, p.source, tree.tree)
-	if err != nil {
-		p.fail(api.SourceRendered, reasonRender, ctx.Err() != nil, err)
-		return false
-	}
-	if err := p.decryptRendering(ctx); err != nil {
-		p.fail(api.SourceRendered, reasonDecrypt, true, err)
-		return false
-	}
-	p.made = &made{p.rendering.Namespace + "/" + p.rendering.Release, p.rendering.Digest, len(p.rendering.Documents), sha256.Sum256(p.rendering.Secrets())}
-	return true
-}
-
 // wake looks at the other Sources of a repository than the one being synced, since
 // it has another commit.
 func (l *Loop) wake(members []object.Key, synced object.Key) {
+	for _, k := range members {
+		if k == synced {
+			continue
+		}
+
+		l.mu.Lock()
+		if m := l.memories[k]; m != nil {
+			m.woken = time.Now()
+		}
+		l.mu.Unlock()
+		l.enqueue(k)
+	}
+}
+
+// enqueue asks the controller, if there is one, for a pass.
+func (l *Loop) enqueue(k object.Key) {
 	l.mu.Lock()
 	c := l.controller
 	l.mu.Unlock()
-	if c == nil {
-		return
-	}
-	for _, k := range members {
-		if k != synced {
-			c.Enqueue(k)
-		}
+	if c != nil {
+		c.Enqueue(k)
 	}
 }
 
 // compute plans the commit.
 func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
-	o, m := p.buildPlanOptions(), &mover{pass: p, documents: map[object.Key]map[object.Key]bool{}}
+	o, m := p.buildPlanOptions(), &mover{pass: p}
 	o.Mover = m
-	plan, err := apply.Compute(ctx, p.client, p.rendering.Bundle, o)
+	p.recorder = newRecorder(p.client, o)
+	plan, err := apply.Compute(ctx, p.recorder, p.rendering.Bundle, o)
 	if p.source.Status.Awaiting = m.awaited[:min(len(m.awaited), maxAwaited)]; m.failure != nil {
 		return nil, fmt.Errorf("%w: %w", errMovesUnknown, m.failure)
 	}
@@ -259,17 +242,26 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 
 var errMovesUnknown = errors.New("find the objects that move between Sources")
 
-// buildPlanOptions treats what others have set as drift, which is taken over.
+// buildPlanOptions returns the options for a plan of the commit.
 func (p *pass) buildPlanOptions() apply.Options {
+	o := p.buildReleaseOptions(p.rendering.Namespace, p.rendering.Release)
+	o.Source = "git " + p.commit.ID[:min(len(p.commit.ID), 12)]
+	o.Adopt = p.source.Spec.Adopt
+	o.SkipCanaries = p.source.SkipsCanaries(p.commit.ID)
+	return o
+}
+
+// buildReleaseOptions treats what others have set as drift, which is taken over.
+func (p *pass) buildReleaseOptions(namespace, release string) apply.Options {
 	spec := &p.source.Spec
 	var ignored []apply.IgnoreRule
 	for _, rule := range spec.IgnoreFields {
 		ignored = append(ignored, apply.IgnoreRule(rule))
 	}
 	return apply.Options{
-		Release: p.rendering.Release, Namespace: p.rendering.Namespace, Target: p.loop.o.Target,
-		By: appliedByPrefix + p.source.Namespace + "/" + p.source.Name, Source: "git " + p.commit.ID[:min(len(p.commit.ID), 12)],
-		Adopt: spec.Adopt, ForceFields: []string{"all"}, Orphan: !spec.PrunesRemoved(),
+		Release: release, Namespace: namespace, Target: p.loop.o.Target,
+		By:          appliedByPrefix + p.source.Namespace + "/" + p.source.Name,
+		ForceFields: []string{"all"}, Orphan: !spec.PrunesRemoved(),
 		RevertAdditions: true, IgnoreFields: ignored, Poll: true,
 	}
 }
@@ -295,7 +287,7 @@ func transient(err error) bool {
 // then. It does not tell values of Secrets, which another commit or spec may have
 // changed.
 func (p *pass) same(s *api.SourceStatus) bool {
-	return s.PartialRevision == "" && s.Digest == p.made.digest && s.Release == p.made.release &&
+	return s.PartialRevision == "" && p.candidate.matchesApplied(s) &&
 		(s.AppliedRevision == p.commit.String() && s.ObservedGeneration == p.source.Generation || !slices.ContainsFunc(p.plan.Objects, changesSecret))
 }
 
@@ -316,7 +308,7 @@ func (p *pass) again() time.Duration {
 	if p.failure != nil && p.failure.reason == reasonCanaryFailed {
 		return time.Millisecond // the next pass offers the approval of a retry
 	}
-	if p.memory.observed.After(p.began) {
+	if p.isCanaryRunning() {
 		return min(every, canaryInterval)
 	}
 	if r := p.source.Status.Rollout; p.failure != nil && p.failure.reason == Progressing && r != nil && p.plan.HasWaves() {

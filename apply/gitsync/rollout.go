@@ -61,12 +61,16 @@ func (p *pass) beginRollout() {
 	} else if p.before.Release == p.made.release {
 		next.ReadyRevision, next.ReadyCommit = p.release.Spec.Revision, s.AppliedRevision
 	}
-	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && next.Digest != p.made.digest {
+	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && !p.candidate.matchesRollout(&next) {
+		next.SettingsDigest = p.made.settings
 		next.Digest, next.StartedAt = p.made.digest, metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
 		p.memory.undone = p.plan
 	}
 	next.Pruning, next.Approved = p.plan.ListDeferred(), p.approved
+	next.Revision = p.commit.String()
+	next.Release = p.made.release
 	s.Rollout = &next
+	p.memory.begun = restoration{revision: next.Revision, candidate: p.candidate}
 }
 
 // buildRunOptions returns how this pass runs the stages.
@@ -77,7 +81,7 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 		CommitOptions: apply.CommitOptions{Bundle: p.rendering.Bundle, Consent: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true}},
 	}
 	limit, _ := time.ParseDuration(p.source.Spec.RollbackAfter) // admission has validated it
-	if limit > 0 && rollout.Digest == p.made.digest && rollout.ReadyRevision > 0 {
+	if limit > 0 && p.candidate.matchesRollout(rollout) && rollout.ReadyRevision > 0 {
 		o.Rollback = &apply.RollbackOptions{
 			Options: p.buildPlanOptions(), Revision: rollout.ReadyRevision, KeepData: true,
 			NotBefore: rollout.StartedAt.Add(limit), Timeout: min(limit, maxRollbackWait),
@@ -97,7 +101,7 @@ func (p *pass) endRollout(run *apply.Run) {
 		return
 	}
 	// The commit is ready, so what is left has no deadline.
-	rollout := &api.SourceRollout{ReadyRevision: p.release.Spec.Revision, ReadyCommit: p.commit.String()}
+	rollout := &api.SourceRollout{ReadyRevision: p.release.Spec.Revision, ReadyCommit: p.commit.String(), Revision: p.commit.String(), Release: p.made.release}
 	if run.Result != nil {
 		rollout.ReadyRevision = max(rollout.ReadyRevision, run.Result.Release)
 	}
@@ -154,7 +158,7 @@ func (p *pass) describeRetry() string {
 		return "retries the failed canary of " + c.Failure
 	}
 	rollout := p.before.Rollout
-	if rollout == nil || rollout.Failure == "" || rollout.Digest != p.made.digest {
+	if rollout == nil || rollout.Failure == "" || !p.candidate.matchesRollout(rollout) {
 		return ""
 	}
 	return fmt.Sprintf("retries what revision %d rolled back: %s", p.release.Spec.Revision, rollout.Failure)

@@ -2,67 +2,49 @@ package gitsync
 
 import (
 	"context"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
-// settled is a state in which a plan had nothing to do. While the documents and
-// the versions of the live objects stay the same, the next one has not either.
+// settled has the inputs of a plan that had nothing to do.
 type settled struct {
-	commit     string
-	generation int64
-	made       made
-	versions   map[object.Key]string
+	spec specVersion
+	// rendering is made.whole, or empty for a plan of the recorded documents.
+	rendering string
+	reads     *readSet
 }
 
-// settle remembers the state that p.plan was computed against, or, where it was
-// applied, has led to.
-func settle(ctx context.Context, p *pass, result *apply.Result) *settled {
-	s := &settled{commit: p.commit.ID, generation: p.source.Generation, made: *p.made, versions: map[object.Key]string{}}
-	for _, o := range p.plan.Objects {
-		if o.Base != nil && o.Action != apply.Delete && o.Action != apply.Orphan {
-			s.versions[o.Key] = o.Base.ResourceVersion
-		} else if o.Action == apply.Create {
-			s.versions[o.Key] = ""
-		}
-	}
-	release := p.release
-	if result != nil {
-		for _, o := range result.Objects {
-			s.versions[o.Key()] = o.Meta().ResourceVersion
-		}
+// isCurrent reports whether planning a rendering can be skipped. s may be nil.
+func (s *settled) isCurrent(ctx context.Context, p *pass, rendering string) bool {
+	return s != nil && s.spec == getSpecVersion(p.source) && s.rendering == rendering && s.reads.isCurrent(ctx, p.client)
+}
+
+// settle returns the evidence that the next pass has nothing to do, or nil if there is
+// none. Only an empty plan is evidence, so it plans again after a write.
+func (p *pass) settle(ctx context.Context) *settled {
+	plan := p.plan
+	if !isFinal(plan) {
 		var err error
-		if release, err = getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release); err != nil || release.Spec.Revision != result.Release {
+		plan, err = p.compute(ctx)
+		if err != nil || !isFinal(plan) {
 			return nil
 		}
 	}
-	s.versions[api.ReleaseKind.Key(p.rendering.Namespace, p.rendering.Release)] = release.ResourceVersion
-	return s
-}
 
-// of says whether the state is of the commit that p has fetched.
-func (s *settled) of(p *pass) bool {
-	return s != nil && s.generation == p.source.Generation && s.commit == p.commit.ID
-}
-
-// same says whether it is of the documents that p has made.
-func (s *settled) same(p *pass) bool {
-	return s != nil && s.generation == p.source.Generation && s.made == *p.made
-}
-
-// holds says whether the live objects are as they were.
-func (s *settled) holds(ctx context.Context, c api.Client) bool {
-	for k, version := range s.versions {
-		o, err := c.Get(ctx, k)
-		if err != nil || o.Meta().ResourceVersion != version {
-			return false
-		}
+	unready, err := apply.Look(ctx, p.recorder, plan.Goal().Done)
+	if err != nil || len(unready) > 0 {
+		return nil
 	}
-	return true
+	return &settled{getSpecVersion(p.source), p.made.whole, p.recorder.reads}
+}
+
+// isFinal reports whether a plan writes nothing, and leaves nothing for later.
+func isFinal(plan *apply.Plan) bool {
+	return plan.Empty() && plan.Record == nil && !slices.ContainsFunc(plan.Objects, isKept)
 }
 
 // getRelease returns an empty Release if there is none.

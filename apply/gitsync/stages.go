@@ -23,13 +23,17 @@ import (
 // in case this process dies.
 func (p *pass) runStages(ctx context.Context) {
 	earlier := p.source.Status.Rollout
+	begun := p.memory.begun
 	p.beginRollout()
 	staged := !p.loop.o.Target.IsTransactional()
 	if staged && !p.changes.Empty() {
 		status := *p.before
 		status.Conditions, status.Rollout = slices.Clone(status.Conditions), p.source.Status.Rollout
-		status.FetchedRevision, status.PartialRevision = p.commit.String(), p.commit.String()
-		p.set(&status, api.SourceReady, metav1.ConditionFalse, Progressing, fmt.Sprintf("applying %s: %s", p.commit, p.plan.Counts()))
+		status.PartialRevision = p.commit.String()
+		if !p.offline {
+			status.FetchedRevision = p.commit.String()
+			p.set(&status, api.SourceReady, metav1.ConditionFalse, Progressing, fmt.Sprintf("applying %s: %s", p.commit, p.plan.Counts()))
+		}
 		if err := p.writeStatus(ctx, status); err != nil {
 			p.fail(api.SourceApplied, reasonCluster, true, fmt.Errorf("write status: %w", err))
 			return
@@ -52,7 +56,7 @@ func (p *pass) runStages(ctx context.Context) {
 	case err == nil:
 		p.applied = true
 		if p.endRollout(run); len(p.drift)+len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept) {
-			p.memory.settled = settle(ctx, p, run.Result)
+			p.memory.settled = p.settle(ctx)
 		}
 	case errors.As(err, &rollback):
 		p.reportRollback(rollback)
@@ -74,6 +78,7 @@ func (p *pass) runStages(ctx context.Context) {
 		p.fail(api.SourceApplied, reasonCluster, true, p.rendering.Locate(err))
 	default:
 		p.source.Status.Rollout = earlier
+		p.memory.begun = begun
 		p.refused(err)
 		// The lock that a killed apply left on the release expires within seconds.
 		p.failure.passing = p.failure.passing || staged

@@ -89,7 +89,7 @@ func (p *pass) describeUnrecorded() string {
 // judge brings a status up to what the pass has found.
 func (p *pass) judge(s *api.SourceStatus) {
 	s.ObservedGeneration = p.source.Generation
-	s.SyncHandled = p.source.Annotations[api.AnnotationSync]
+	s.SyncHandled = p.mark
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceReconciling)
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceStalled)
 	if isUnrestricted(p.source) && p.loop.o.Target.ServesWritKinds() {
@@ -154,14 +154,22 @@ func (p *pass) recordRevision(s *api.SourceStatus) {
 		s.AppliedAt = metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
 	}
 	s.AppliedRevision, s.Digest, s.Release, s.Signer = p.commit.String(), p.made.digest, p.made.release, p.signer
+	s.SettingsDigest = p.made.settings
+	s.SpecDigest = p.made.request
+	p.memory.live = restoration{revision: s.AppliedRevision, candidate: p.candidate}
+	if s.Rollout == nil {
+		p.memory.begun = restoration{}
+	}
 }
 
 // praise says that the cluster is as the repository, and how its objects are.
 func (p *pass) praise(s *api.SourceStatus) {
 	s.Failures = 0
-	p.recordRevision(s)
 	message := s.AppliedRevision + " is applied"
 	p.set(s, api.SourceApplied, metav1.ConditionTrue, reasonSucceeded, message)
+	if len(s.FormerReleases) > 0 {
+		message += " (left behind: release " + strings.Join(s.FormerReleases, ", ") + ")"
+	}
 	if len(p.drift) > 0 && len(p.unready) == 0 {
 		p.set(s, api.SourceReady, metav1.ConditionTrue, reasonDrifted, message+", and has drifted: "+strings.Join(p.drift, "; "))
 		return
@@ -206,23 +214,31 @@ func describe(err error) string {
 	return strings.Join(lines, "\n")
 }
 
-// record writes Events of what is new.
-func (p *pass) record(ctx context.Context) {
-	event := func(kind, reason, message string) {
-		p.env.Record(ctx, component, p.object, kind, reason, strings.ReplaceAll(message, "\n", "; "))
-	}
+func (p *pass) recordEvent(ctx context.Context, kind, reason, message string) {
+	p.env.Record(ctx, component, p.object, kind, reason, strings.ReplaceAll(message, "\n", "; "))
+}
+
+// recordApply writes the Events of a plan that was committed.
+func (p *pass) recordApply(ctx context.Context) {
 	s := &p.source.Status
 	if p.result != nil && !p.plan.Empty() {
 		p.env.Logger.Info("applied", logSource, p.object.Key().String(), "commit", s.AppliedRevision, "revision", p.result.Revision, "did", p.plan.Counts().String())
 		if change := p.describeManualChange(); change != "" {
-			event(corev1.EventTypeWarning, "Reverted", s.AppliedRevision+" reverted "+change)
+			p.recordEvent(ctx, corev1.EventTypeWarning, "Reverted", s.AppliedRevision+" reverted "+change)
 		}
 		why := ""
 		if p.same(p.before) {
 			why = ", to correct drift: " + strings.Join(bounded(p.plan.Differences()), "; ")
 		}
-		event(corev1.EventTypeNormal, "Applied", fmt.Sprintf("%s at revision %d: %s%s", s.AppliedRevision, p.result.Revision, p.plan.Counts(), why))
+		p.recordEvent(ctx, corev1.EventTypeNormal, "Applied", fmt.Sprintf("%s at revision %d: %s%s", s.AppliedRevision, p.result.Revision, p.plan.Counts(), why))
 	}
+}
+
+// record writes Events of what is new.
+func (p *pass) record(ctx context.Context) {
+	p.recordApply(ctx)
+
+	s := &p.source.Status
 	was, is := meta.FindStatusCondition(p.before.Conditions, api.SourceReady), meta.FindStatusCondition(s.Conditions, api.SourceReady)
 	// How a pod fails to start is told ever anew: once is enough.
 	if is == nil || was != nil && was.Status == is.Status && was.Reason == is.Reason && (was.Message == is.Message || is.Reason == reasonStuck) {
@@ -230,6 +246,6 @@ func (p *pass) record(ctx context.Context) {
 	}
 	if is.Status == metav1.ConditionFalse && is.Reason != Progressing || is.Reason == reasonDrifted {
 		p.env.Logger.Warn("not in sync", logSource, p.object.Key().String(), "reason", is.Reason, "message", is.Message)
-		event(corev1.EventTypeWarning, is.Reason, is.Message)
+		p.recordEvent(ctx, corev1.EventTypeWarning, is.Reason, is.Message)
 	}
 }

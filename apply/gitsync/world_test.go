@@ -26,7 +26,7 @@ import (
 // world is a cluster's registry with the loop at work, and a repository.
 type world struct {
 	t       testing.TB
-	client  *registry.Client
+	client  api.Client
 	system  *registry.Client
 	repo    *gittest.Repository
 	hooks   *gitsync.Loop
@@ -74,6 +74,7 @@ func (w *world) beginTerm(loop *gitsync.Loop) {
 		if err := <-done; err != nil {
 			w.t.Error(err)
 		}
+		loop.WaitForLoads()
 	})
 	w.t.Cleanup(w.endTerm)
 }
@@ -98,6 +99,7 @@ func renderHere(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, e
 	if err != nil {
 		return nil, err
 	}
+	b.Kubernetes = p.Kubernetes
 	return []*gitsync.Rendering{{Bundle: b, Release: p.Name, Namespace: cmp.Or(p.Namespace, "default"), Locate: func(err error) error { return err }}}, nil
 }
 

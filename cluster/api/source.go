@@ -1,6 +1,7 @@
 package api
 
 import (
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +19,9 @@ const (
 	AnnotationApprove = "writ.dev/approve"
 	// AnnotationSync requests an immediate sync whenever its value changes.
 	AnnotationSync = "writ.dev/sync"
+	// AnnotationSkipCanaries names a commit that is rolled out without canaries, by at
+	// least the first 7 digits of its ID.
+	AnnotationSkipCanaries = "writ.dev/skip-canaries"
 )
 
 // The condition types of a Source. Reconciling and Stalled are present only while they
@@ -33,6 +37,9 @@ const (
 	// SourceUnrestricted marks a Source that applies with the controller's
 	// permissions.
 	SourceUnrestricted = "Unrestricted"
+	// SourceMaintained is present, and false, while the newest commit is not applied
+	// and an earlier rollout is unfinished or drift cannot be corrected.
+	SourceMaintained = "Maintained"
 )
 
 // Source configures GitOps sync: a directory in a Git repository is continuously
@@ -237,7 +244,7 @@ type SourceStatus struct {
 	// ObservedGeneration is the generation of the Source that the conditions describe.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Conditions describe the state of the sync. Their types are Ready, Fetched,
-	// Rendered, Applied, Reconciling, Stalled, Suspended and Unrestricted.
+	// Rendered, Applied, Maintained, Reconciling, Stalled, Suspended and Unrestricted.
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// FetchedRevision is the last fetched commit, in the form "main@sha1:0123…".
 	FetchedRevision string `json:"fetchedRevision,omitempty"`
@@ -245,6 +252,15 @@ type SourceStatus struct {
 	AppliedRevision string `json:"appliedRevision,omitempty"`
 	// Digest identifies the applied manifests.
 	Digest string `json:"digest,omitempty"`
+	// SettingsDigest identifies the project's settings that the manifests were applied
+	// with.
+	SettingsDigest string `json:"settingsDigest,omitempty"`
+	// SpecDigest identifies the path, environment and inputs that the applied commit
+	// was rendered with.
+	SpecDigest string `json:"specDigest,omitempty"`
+	// FormerReleases lists the releases, as "namespace/name", that the Source left
+	// behind when its project moved to another namespace or name.
+	FormerReleases []string `json:"formerReleases,omitempty"`
 	// Signer is the signer of the applied commit, if spec.verify is set.
 	Signer string `json:"signer,omitempty"`
 	// Release is the release that owns the objects, as "namespace/name".
@@ -286,6 +302,12 @@ type SourceRollout struct {
 	// Digest identifies the manifests that are not ready yet. It is unset for a drift
 	// correction.
 	Digest string `json:"digest,omitempty"`
+	// SettingsDigest identifies the project's settings for those manifests.
+	SettingsDigest string `json:"settingsDigest,omitempty"`
+	// Revision is the commit that is being applied.
+	Revision string `json:"revision,omitempty"`
+	// Release is the release that is being applied, as "namespace/name".
+	Release string `json:"release,omitempty"`
 	// StartedAt is when the manifests were applied. It is unset for a drift
 	// correction.
 	StartedAt metav1.Time `json:"startedAt,omitempty,omitzero"`
@@ -331,6 +353,12 @@ func (s *Source) DescribeFailure() string {
 // IsApproved reports whether the pending plan has been approved, and only awaits a sync.
 func (s *Source) IsApproved() bool {
 	return s.Status.Pending != nil && s.Annotations[AnnotationApprove] == s.Status.Pending.Approval
+}
+
+// SkipsCanaries reports whether [AnnotationSkipCanaries] names the commit with this ID.
+func (s *Source) SkipsCanaries(commit string) bool {
+	prefix := s.Annotations[AnnotationSkipCanaries]
+	return len(prefix) >= 7 && strings.HasPrefix(commit, prefix)
 }
 
 // PrunesRemoved reports whether objects that were removed from the configuration are

@@ -22,6 +22,14 @@ const (
 	Waiting = "waiting" // for approval
 	Success = "success"
 	Failure = "failure"
+	// Superseded ends the commit status of a commit that was replaced before it had a result.
+	Superseded = "superseded"
+)
+
+// The names of the states in a commit status.
+var (
+	gitHubStates = map[string]string{Pending: "pending", Waiting: "pending", Success: "success", Failure: "failure", Superseded: "error"}
+	gitLabStates = map[string]string{Pending: "pending", Waiting: "pending", Success: "success", Failure: "failed", Superseded: "canceled"}
 )
 
 // Message is the result of a commit, and the body of a generic webhook.
@@ -37,6 +45,8 @@ type Message struct {
 	Reason   string    `json:"reason"`
 	Text     string    `json:"message"`
 	Time     time.Time `json:"time"`
+	// Ref is the branch or tag that led to Commit, if any.
+	Ref string `json:"-"`
 }
 
 // Receiver is a notification with the data of its Secret.
@@ -105,22 +115,18 @@ func (r Receiver) buildStatus(q request, m Message) (_ request, err error) {
 	if err != nil {
 		return q, err
 	}
-	state := m.State
-	if state == Waiting {
-		state = Pending
-	}
 	var body map[string]string
 	if r.Type == api.NotifyGitHub {
 		owner, name, _ := strings.Cut(project, "/")
 		base += "/repos/" + url.PathEscape(owner) + "/" + url.PathEscape(name)
-		body = map[string]string{"state": state, "context": shorten(m.Context, maxGitLabText), "description": shorten(m.Text, maxGitHubText)}
+		body = map[string]string{"state": gitHubStates[m.State], "context": shorten(m.Context, maxGitLabText), "description": shorten(m.Text, maxGitHubText)}
 		q.header.Set("Accept", "application/vnd.github+json")
 	} else {
-		if state == Failure {
-			state = "failed"
-		}
 		base += "/projects/" + url.PathEscape(project)
-		body = map[string]string{"state": state, "name": shorten(m.Context, maxGitLabText), "description": shorten(m.Text, maxGitLabText)}
+		body = map[string]string{"state": gitLabStates[m.State], "name": shorten(m.Context, maxGitLabText), "description": shorten(m.Text, maxGitLabText)}
+		if m.Ref != "" { // without it, GitLab picks any branch that has the commit
+			body["ref"] = m.Ref
+		}
 	}
 	q.header.Set("Authorization", "Bearer "+token)
 	if q.url, err = url.Parse(base + "/statuses/" + m.Commit); err != nil {

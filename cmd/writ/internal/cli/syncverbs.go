@@ -34,14 +34,23 @@ func (a *app) editing(cmd *cobra.Command, edit func(*api.Source, []string) error
 }
 
 func (a *app) syncNowCmd() *cobra.Command {
-	return a.editing(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "now NAME",
 		Short: "Sync a Source immediately",
 		Long: `Sync the Source NAME without waiting for its poll interval, and wait for the result. The
 exit code is 1 if the commit was not applied.`,
-		Example: `  git push && writ sync now shop`,
-		Args:    cobra.ExactArgs(1),
-	}, gitops.RequireActive)
+		Example: `  git push && writ sync now shop
+  writ sync now shop --skip-canaries-for $(git rev-parse HEAD)`,
+		Args: cobra.ExactArgs(1),
+	}
+	commit := cmd.Flags().String("skip-canaries-for", "", "roll out this `commit` without its canaries")
+
+	return a.editing(cmd, func(s *api.Source, args []string) error {
+		if err := gitops.RequireActive(s, args); err != nil || !cmd.Flags().Changed("skip-canaries-for") {
+			return err
+		}
+		return gitops.SkipCanaries(s, *commit)
+	})
 }
 
 func (a *app) syncApproveCmd() *cobra.Command {

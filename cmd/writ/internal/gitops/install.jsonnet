@@ -77,6 +77,7 @@ local roles = [
       rule('writ.dev', 'sources', read + ['update']),
       rule('writ.dev', 'sources/status', ['update']),
       rule('', 'serviceaccounts', ['get', 'impersonate']),
+      rule('', 'namespaces', ['get']),
       rule('', 'events', ['get', 'create', 'update']),
     ],
   },

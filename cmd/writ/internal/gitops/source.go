@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
 	"strings"
 	"time"
 
@@ -131,6 +132,18 @@ func Approve(s *api.Source, expected []string) error {
 		return diag.List{{Code: "SYNC", Message: fmt.Sprintf("the pending approval is %s, not %s", p.Approval, expected[0]), Hint: hint}}
 	}
 	s.Annotations[api.AnnotationApprove] = p.Approval
+	return nil
+}
+
+var commitPrefix = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
+
+// SkipCanaries lets one commit roll out without its canaries.
+func SkipCanaries(s *api.Source, commit string) error {
+	if !commitPrefix.MatchString(commit) {
+		return terminal.UsageError("--skip-canaries-for: want at least 7 digits of a commit ID, as 'git rev-parse HEAD' prints it")
+	}
+
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, api.AnnotationSkipCanaries, commit)
 	return nil
 }
 
@@ -269,6 +282,12 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 	}
 	for _, warning := range s.Status.Warnings {
 		line("warning", "%s", warning)
+	}
+	for _, release := range s.Status.FormerReleases {
+		line("warning", "%s", gitsync.DescribeFormerRelease(release))
+	}
+	if c := meta.FindStatusCondition(s.Status.Conditions, api.SourceMaintained); c != nil && !s.Spec.Suspend {
+		line("live", "%s", c.Message)
 	}
 	for _, dir := range s.Status.SkippedSubmodules {
 		line("skipped", "submodule %s", dir)
