@@ -55,6 +55,9 @@ func TestUpgradeThatRestartsPodsWaits(t *testing.T) {
 		if s := w.sync("shop", approveID(id)); w.color("two") == "" {
 			t.Fatalf("not applied after the approval: %+v", s.Status)
 		}
+
+		w.rollBack()
+		wantReady(t, upgrade("1"), false, "ApprovalNeeded", "reverts the rollback")
 	})
 }
 

@@ -82,8 +82,10 @@ func (p *pass) repeatsRelease() bool {
 // revertsRollback reports whether the plan would restore the documents that were
 // rolled back. Resuming a Source asks for exactly that, so it does not count.
 func (p *pass) revertsRollback() bool {
+	// An upgrade of Writ may render the same commit differently.
+	sameCommit := p.before.Digest != "" && p.candidate.hasAppliedOrigin(p.before)
 	// A rollback also ends a partial apply, and then leaves the release complete.
-	same := p.candidate.matchesApplied(p.before) ||
+	same := sameCommit || p.candidate.matchesApplied(p.before) ||
 		p.before.PartialRevision == p.commit.String() && p.release.Annotations[api.AnnotationIncomplete] == "" && p.release.Spec.PendingHooks != string(apply.PhasePre)
 	return p.release.Spec.Rollback > 0 && p.describeManualChange() != "" && same &&
 		!meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended)

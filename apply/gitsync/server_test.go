@@ -107,7 +107,7 @@ func (w *world) hasEvent(reason string) bool {
 
 // renamingClient stores the labels and annotations that are generated for Kubernetes
 // under another prefix, because Writ's server reserves theirs.
-type renamingClient struct{ api.Client }
+type renamingClient struct{ *kube.Cluster }
 
 var (
 	toStored   = strings.NewReplacer(`writ.dev/workload`, `writ.test/workload`, `writ.dev/access"`, `writ.test/access"`, `writ.dev/consumer`, `writ.test/consumer`)
@@ -123,12 +123,12 @@ func rename(r *strings.Replacer, o object.Object) object.Object {
 }
 
 func (c renamingClient) Get(ctx context.Context, k object.Key) (object.Object, error) {
-	o, err := c.Client.Get(ctx, k)
+	o, err := c.Cluster.Get(ctx, k)
 	return rename(fromStored, o), err
 }
 
 func (c renamingClient) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
-	list, err := c.Client.List(ctx, k, o)
+	list, err := c.Cluster.List(ctx, k, o)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (c renamingClient) Transact(ctx context.Context, t api.Transaction) (*api.T
 		t.Operations[i].Planned = rename(toStored, op.Planned)
 	}
 
-	result, err := c.Client.Transact(ctx, t)
+	result, err := c.Cluster.Transact(ctx, t)
 	if result != nil {
 		for i, o := range result.Objects {
 			result.Objects[i] = rename(fromStored, o)
