@@ -100,7 +100,7 @@ func TestAppliedCommitHasEmptyPlan(t *testing.T) {
 		}
 		for step := range steps {
 			event := random.IntN(len(events))
-			isDown := random.IntN(4) == 0
+			isDown := random.IntN(2) == 0
 			t.Logf("step %d: event %d, Git is down: %t", step, event, isDown)
 
 			events[event]()
