@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -55,9 +56,11 @@ func (p *planner) findConflicts(it *item) error {
 	for i := range it.Changes {
 		it.Changes[i].By = foreign(owners, it.Changes[i].Path)
 	}
-	if !p.release.Holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, "all") {
+	if !p.release.Holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, forceAll) {
 		return nil
 	}
+	p.addEditConflicts(it, owners)
+
 	live, err := ownership.Transfer(it.live, api.ManagerApply, it.Transfer)
 	if err != nil {
 		return err
@@ -94,7 +97,7 @@ func (p *planner) addConflicts(it *item, field fieldpath.Path, by diff.Owner) {
 	was, _ := ownership.FindValue(it.live.Tree(), field)
 	is, _ := ownership.FindValue(it.result.Tree(), field)
 	path := diff.FormatPath(field)
-	if reflect.DeepEqual(was, is) || slices.Contains(p.options.ForceFields, path) {
+	if reflect.DeepEqual(was, is) || p.isForced(it, path) {
 		return // equal values differed only in spelling, such as 1000m and 1
 	}
 	shown := slices.DeleteFunc(slices.Clone(it.Changes), func(c FieldChange) bool { return !diff.Contains(path, c.Path) })
@@ -102,7 +105,7 @@ func (p *planner) addConflicts(it *item, field fieldpath.Path, by diff.Owner) {
 		shown = p.changes(it, []diff.Change{{Path: path, Old: was, New: is}})
 	}
 	for _, c := range shown {
-		if !slices.Contains(p.options.ForceFields, c.Path) {
+		if !p.isForced(it, c.Path) {
 			p.conflicts = append(p.conflicts, Conflict{Key: it.Key, Path: c.Path, Live: c.Old, Wanted: c.New, By: by, Pos: c.Pos})
 		}
 	}
@@ -113,10 +116,15 @@ func (p *Plan) refused() error {
 	var list diag.List
 	for _, c := range p.Conflicts {
 		live, wanted := c.formatValues()
+		outcome := " to take it over, or leave it out of the documents"
+		if c.Wanted == nil {
+			outcome = " to remove it, or make the same change in the documents"
+		}
+
 		list = append(list, diag.Diagnostic{
 			Code: "CONFLICT", Pos: c.Pos, Object: c.Key.String(), Path: c.Path,
 			Message: fmt.Sprintf("was set to %s by %s; the documents want %s", live, ownerText(c.By), wanted),
-			Hint:    "plan with --force-field " + c.Path + " to take it over, or leave it out of the documents",
+			Hint:    "plan with --force-field " + shellword.Quote(c.Path) + outcome,
 		})
 	}
 	return list.Err()

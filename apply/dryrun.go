@@ -20,6 +20,10 @@ import (
 // dryRun has the server merge and validate the plan, and takes what really
 // changes from the result.
 func (p *planner) dryRun(ctx context.Context) error {
+	if err := validateForceFields(p.options.ForceFields); err != nil {
+		return err
+	}
+
 	p.revision = p.release.ClusterRevision
 	for {
 		t, err := p.buildTransaction()
@@ -39,16 +43,23 @@ func (p *planner) dryRun(ctx context.Context) error {
 			if err := checkStorageUnused(ctx, p.client, p.items); err != nil {
 				return err
 			}
-		case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
+		case isMoved(err):
 			return fmt.Errorf("%w: %w", errMoved, err)
 		default:
 			if rejected := p.checkTransitionRules(false); rejected != nil {
 				return rejected
 			}
-			return refusal(err, t.items)
+
+			removed, trialErr := p.removeBlockingEdits(ctx, err, t.items)
+			if !removed {
+				return cmp.Or(trialErr, refusal(err, t.items))
+			}
 		}
 	}
 }
+
+// isMoved reports whether a dry run failed because an object changed after it was read.
+func isMoved(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
 
 // buildTransaction returns the operations of the dry run. New documents come
 // with a draft of their record, so that size limits, quotas and missing rights

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/annotation"
 )
@@ -31,18 +32,29 @@ func (r IgnoreRule) matches(k object.Key) bool {
 	return match(r.Group, k.Group) && match(r.Kind, k.Kind) && match(r.Namespace, k.Namespace) && match(r.Name, k.Name)
 }
 
+// resolvePath returns the paths, as plans print them, that a user's path names in a
+// version of the item's object.
+func (it *item) resolvePath(tree map[string]any, steps []pathexpr.Step) []string {
+	if api.Secret.Is(it.doc) && steps[0].Text == "stringData" {
+		steps = slices.Clone(steps)
+		steps[0].Text = "data"
+	}
+	return expandPath(it.kind, tree, "", steps)
+}
+
 // expandPath returns the paths that steps name in a tree.
-func expandPath(k api.Kind, tree map[string]any, prefix string, steps []string) (paths []string) {
+func expandPath(k api.Kind, tree map[string]any, prefix string, steps []pathexpr.Step) (paths []string) {
 	if len(steps) == 0 {
-		return []string{prefix}
+		return []string{diff.Keyed(k, tree, prefix)}
 	}
-	if steps[0] != "[*]" {
-		return expandPath(k, tree, prefix+steps[0], steps[1:])
+	if steps[0].Kind != pathexpr.Wildcard {
+		return expandPath(k, tree, prefix+steps[0].String(), steps[1:])
 	}
-	v, _ := diff.Get(k, tree, prefix)
+
+	v, _ := diff.Get(k, tree, diff.Keyed(k, tree, prefix))
 	list, _ := v.([]any)
 	for i := range list {
-		paths = append(paths, expandPath(k, tree, prefix+"["+strconv.Itoa(i)+"]", steps[1:])...)
+		paths = append(paths, expandPath(k, tree, pathexpr.AppendIndex(prefix, i), steps[1:])...)
 	}
 	return paths
 }
@@ -56,19 +68,16 @@ func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 		}
 	}
 	for _, pattern := range patterns {
-		steps, err := annotation.ParseFieldPath(pattern)
-		if err != nil {
+		if _, err := annotation.ParseFieldPath(pattern); err != nil {
 			return diag.List{{
 				Code: "IGNORE", Pos: it.Pos, Object: it.Key.String(), Message: "ignored fields: " + err.Error(),
 				Hint: annotation.FieldPathHint,
 			}}
 		}
-		if api.Secret.Is(it.doc) && steps[0] == ".stringData" {
-			steps[0] = ".data"
-		}
-		sent := it.Object.Tree()
-		for _, path := range expandPath(it.kind, sent, "", steps) {
-			if path = diff.Keyed(it.kind, sent, path); !it.needsInitialValue(path) {
+
+		steps, _ := pathexpr.Parse(pattern) // validated above
+		for _, path := range it.resolvePath(it.Object.Tree(), steps) {
+			if !it.needsInitialValue(path) {
 				it.Ignored = append(it.Ignored, path)
 			}
 		}
@@ -101,7 +110,7 @@ func (it *item) needsInitialValue(path string) bool {
 // is inactive at zero replicas, so a document may still scale to and from zero.
 func (p *planner) yieldToAutoscaler(ctx context.Context, it *item) error {
 	const path = ".spec.replicas"
-	if !bytes.Contains(it.Object.JSON(), []byte(`"replicas"`)) || it.ignores(path) || slices.Contains(p.options.ForceFields, path) {
+	if !bytes.Contains(it.Object.JSON(), []byte(`"replicas"`)) || it.ignores(path) || p.isForced(it, path) {
 		return nil
 	}
 	if _, err := p.isAutoscaled(ctx, it.Key); err != nil || !p.scaleTargets[it.Key.Namespace][it.Key.Kind+"/"+it.Key.Name] {

@@ -1,11 +1,12 @@
 package apply
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
-	"github.com/writ-dev/writ/render/annotation"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 func FuzzFieldPath(f *testing.F) {
@@ -13,8 +14,9 @@ func FuzzFieldPath(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		steps, err := annotation.ParseFieldPath(text)
-		if err != nil {
+		steps, err := pathexpr.Parse(text)
+		isWord := func(s pathexpr.Step) bool { return s.Kind == pathexpr.Word }
+		if err != nil || slices.ContainsFunc(steps, isWord) {
 			return
 		}
 		tree := map[string]any{"spec": map[string]any{"a.b/c": "x", "containers": []any{map[string]any{"name": "a", "image": "i"}}}}

@@ -175,7 +175,7 @@ func trimBOM(b []byte) []byte { return []byte(strings.TrimPrefix(string(b), "\uF
 func TestPaths(t *testing.T) {
 	got := lang.JoinIndex(lang.JoinField(lang.JoinField("", "spec"), "containers"), 0)
 	got = lang.JoinField(lang.JoinField(got, `app.kubernetes.io/"name"`), "x-y")
-	if want := `.spec.containers[0]["app.kubernetes.io/\"name\""].x-y`; got != want {
+	if want := `.spec.containers[0]["app.kubernetes.io/\"name\""]["x-y"]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

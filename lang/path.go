@@ -4,37 +4,18 @@ import (
 	"io/fs"
 	"iter"
 	"path"
-	"strconv"
 	"strings"
+
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // JoinField extends a path by a member: ".spec" and "replicas" make
-// ".spec.replicas". A name that is not a plain word is quoted in brackets:
+// ".spec.replicas". A name that is not an identifier is quoted in brackets:
 // .metadata.labels["app.kubernetes.io/name"].
-func JoinField(path, name string) string {
-	if plainName(name) {
-		return path + "." + name
-	}
-	return path + "[" + strconv.Quote(name) + "]"
-}
+func JoinField(path, name string) string { return pathexpr.AppendField(path, name) }
 
 // JoinIndex extends a path by a list element: ".spec.containers[0]".
-func JoinIndex(path string, i int) string {
-	return path + "[" + strconv.Itoa(i) + "]"
-}
-
-func plainName(s string) bool {
-	for i := range len(s) {
-		c := s[i]
-		switch {
-		case c == '_' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z':
-		case i > 0 && (c == '-' || '0' <= c && c <= '9'):
-		default:
-			return false
-		}
-	}
-	return s != ""
-}
+func JoinIndex(path string, i int) string { return pathexpr.AppendIndex(path, i) }
 
 // All yields v and everything inside it with its path, parents first and in
 // the order of the tree. The path of v itself is "".
@@ -97,25 +78,23 @@ type Element struct {
 
 // WrittenPath is the path that a person means, who may leave out the first dot,
 // write one before a bracket, and write "." for all of a value.
-func WrittenPath(text string) string {
-	text = strings.TrimPrefix(text, ".")
-	if text == "" || text[0] == '[' {
-		return text
-	}
-	return "." + text
-}
+func WrittenPath(text string) string { return pathexpr.NormalizeStart(text) }
 
 // SplitPath takes a path apart that is written as the Join functions do, and
 // reports whether it is one.
 func SplitPath(path string) ([]Element, bool) {
 	var elements []Element
 	for path != "" {
-		name, index, rest, ok := step(path)
-		if !ok {
+		var step pathexpr.Step
+		step, path = pathexpr.Cut(path)
+		switch step.Kind {
+		case pathexpr.Field:
+			elements = append(elements, Element{Name: step.Text, Index: -1})
+		case pathexpr.Index:
+			elements = append(elements, Element{Index: step.Index})
+		default:
 			return nil, false
 		}
-		elements = append(elements, Element{name, index})
-		path = rest
 	}
 	return elements, true
 }
@@ -131,32 +110,6 @@ func JoinPath(elements []Element) string {
 		}
 	}
 	return path
-}
-
-// step splits the first element off a path: a name with index -1, or an index.
-func step(path string) (name string, index int, rest string, ok bool) {
-	if path[0] == '.' {
-		rest = path[1:]
-		end := strings.IndexAny(rest, ".[")
-		if end < 0 {
-			end = len(rest)
-		}
-		return rest[:end], -1, rest[end:], end > 0
-	}
-	if strings.HasPrefix(path, `["`) {
-		quoted, err := strconv.QuotedPrefix(path[1:])
-		if err != nil || !strings.HasPrefix(path[1+len(quoted):], "]") {
-			return "", 0, "", false
-		}
-		name, err = strconv.Unquote(quoted)
-		return name, -1, path[len(quoted)+2:], err == nil
-	}
-	end := strings.IndexByte(path, ']')
-	if path[0] != '[' || end < 0 {
-		return "", 0, "", false
-	}
-	index, err := strconv.Atoi(path[1:end])
-	return "", index, path[end+1:], err == nil && index >= 0
 }
 
 // SplitEntry takes the name of a package off an entry, as CUE writes it: DIR:NAME,

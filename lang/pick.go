@@ -6,27 +6,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
 // Pick is At for a path that a person gave: where there is nothing, the error
 // says what there is.
 func (v Value) Pick(path string) (Value, error) {
-	elements, ok := SplitPath(WrittenPath(path))
-	if !ok {
+	at := WrittenPath(path)
+	if _, ok := pathexpr.Split(at); !ok {
 		return v, diag.List{{Code: "LANG008", Message: path + " is not a valid path", Hint: `paths are like .a.b[0]["c/d"]`}}
 	}
-	part, ok := v.Inside(elements)
-	for n := len(elements) - 1; !ok && n >= 0; n-- {
-		around, found := v.Inside(elements[:n])
-		if !found {
-			continue
-		}
-		name := "the value"
-		if n > 0 {
-			name = JoinPath(elements[:n])
-		}
-		return v, diag.List{{Code: "LANG008", Message: "there is nothing at " + path, Hint: name + " " + around.contents()}}
+
+	nearest, part, ok := v.Resolve(at)
+	if !ok {
+		hint := cmp.Or(nearest, "the value") + " " + part.contents()
+		return v, diag.List{{Code: "LANG008", Message: "there is nothing at " + path, Hint: hint}}
 	}
 	return part, nil
 }

@@ -106,11 +106,13 @@ func Evaluate(ctx context.Context, o Options) (lang.Value, error) {
 // may also lead to a definition, which is no part of the value; then whole may be nil.
 func Part(ctx context.Context, o Options, path string, whole error) (lang.Value, error) {
 	at := lang.WrittenPath(path)
+	isFieldPath := strings.HasPrefix(at, ".") || strings.HasPrefix(at, `["`)
 	problems, ok := errors.AsType[diag.List](whole)
-	if whole != nil && !ok || !strings.HasPrefix(at, ".") || slices.ContainsFunc(problems, func(d diag.Diagnostic) bool { return d.Code == lang.CodeTime || d.Code == lang.CodeMemory }) {
+	if whole != nil && !ok || !isFieldPath || slices.ContainsFunc(problems, func(d diag.Diagnostic) bool { return d.Code == lang.CodeTime || d.Code == lang.CodeMemory }) {
 		return lang.Value{}, whole
 	}
-	part, err := Look(ctx, o, at)
+
+	part, err := Look(ctx, o, "."+strings.TrimPrefix(at, ".")) // the dot marks an expression as a path
 	switch {
 	case err != nil:
 		return lang.Value{}, err
@@ -122,6 +124,10 @@ func Part(ctx context.Context, o Options, path string, whole error) (lang.Value,
 
 // incomplete says what is missing at a path, of what is wrong with the program.
 func incomplete(at string, shape lang.Shape, problems diag.List) error {
+	if elements, ok := lang.SplitPath(at); ok && !strings.Contains(at, "#") {
+		at = lang.JoinPath(elements) // as the problems spell it
+	}
+
 	inside := slices.DeleteFunc(slices.Clone(problems), func(d diag.Diagnostic) bool {
 		rest, ok := strings.CutPrefix(d.Path, at)
 		return !ok || rest != "" && rest[0] != '.' && rest[0] != '['

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/tanka"
@@ -73,7 +74,7 @@ func (c *collector) chooseInline(v lang.Value, want string) error {
 	case len(similar) == 1:
 		c.env.chosen = similar[0]
 	case mustChoose:
-		hint := "select one: --env " + c.env.names[0]
+		hint := "select one: --env " + shellword.Quote(c.env.names[0])
 		if want != "" {
 			hint = "name the environment " + want + " in " + ProjectFile + " after one of them"
 		}

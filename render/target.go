@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
@@ -113,7 +114,7 @@ func (p *Project) Targets(dir fs.FS, s Select) ([]Target, error) {
 				if _, err := fs.Stat(dir, name); errors.Is(err, fs.ErrNotExist) {
 					problems := lang.Failure(u.Pos, u.Entry, err)
 					if u.Helm != nil {
-						problems[0].Hint = "vendor the chart: run 'helm pull REPO/CHART --untar --untardir " + path.Dir(u.Entry) + "'"
+						problems[0].Hint = "vendor the chart: run 'helm pull REPO/CHART --untar --untardir " + shellword.Quote(path.Dir(u.Entry)) + "'"
 					}
 					return nil, problems
 				}
@@ -206,7 +207,7 @@ func (p *Project) Selected(names []string) ([]Environment, error) {
 		return nil, diag.List{{
 			Code: "PROJECT", Pos: p.Environments[0].Pos,
 			Message: "the project has environments: " + strings.Join(known, ", "),
-			Hint:    "select one: --env " + known[0],
+			Hint:    "select one: --env " + shellword.Quote(known[0]),
 		}}
 	case slices.Contains(names, allEnvironments):
 		return p.Environments, nil

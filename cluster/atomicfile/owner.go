@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // owner has IDs of -1 where they are unknown.
@@ -72,7 +74,7 @@ func InheritOwners(dir string) error {
 		err = SyncTree(dir)
 	}
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("set the owner of files in %s: %w; run: chown -R %d:%d %s", dir, err, want.uid, want.gid, dir)
+		return fmt.Errorf("set the owner of files in %s: %w; run: chown -R %d:%d %s", dir, err, want.uid, want.gid, shellword.Quote(dir))
 	}
 	return nil
 }

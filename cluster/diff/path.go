@@ -1,13 +1,13 @@
 package diff
 
 import (
-	"strconv"
-	"strings"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
-// Keyed rewrites a path that names list elements by index, within tree, into
+// Keyed rewrites a path that names list elements by index or selector, within tree, into
 // the form of Change.Path: elements of keyed lists by key. The rewritten path
 // finds the same field in another version of the object. What cannot be
 // followed stays as it is.
@@ -16,63 +16,58 @@ func Keyed(k api.Kind, tree map[string]any, path string) string {
 	var v any = tree
 	out := ""
 	for path != "" {
-		var step string
-		step, path = cut(path)
-		if name, ok := memberName(step); ok {
-			m, _ := v.(map[string]any)
-			v, s = m[name], s.member(name)
-			out += step
+		step, rest := pathexpr.Cut(path)
+		fields, isObject := v.(map[string]any)
+		if step.Kind == pathexpr.Field || isObject && step.NamesField() {
+			out = pathexpr.AppendField(out, step.Text)
+			v = fields[step.Text]
+			s = s.member(step.Text)
+			path = rest
 			continue
 		}
+
 		list, _ := v.([]any)
-		i, err := strconv.Atoi(strings.Trim(step, "[]"))
-		if err != nil || i < 0 || i >= len(list) {
-			return out + step + path
+		i := findElement(s.keys, list, step)
+		if i < 0 && step.Kind == pathexpr.Selector {
+			i = slices.IndexFunc(list, func(element any) bool { return isSelected(element, step) })
 		}
-		key := ""
+		if i < 0 {
+			return out + path
+		}
+
 		if _, ok := keyed(s.keys, list); ok {
-			key = elementKey(s.keys, list[i])
+			out += "[" + elementKey(s.keys, list[i]) + "]"
+		} else {
+			out = pathexpr.AppendIndex(out, i)
 		}
-		if key != "" {
-			step = "[" + key + "]"
-		}
-		v, s = list[i], s.element()
-		out += step
+		v = list[i]
+		s = s.element()
+		path = rest
 	}
 	return out
 }
 
-// cut takes the first step, ".name" or "[...]", off a path.
-func cut(path string) (step, rest string) {
-	if strings.HasPrefix(path, `["`) {
-		if quoted, err := strconv.QuotedPrefix(path[1:]); err == nil && strings.HasPrefix(path[1+len(quoted):], "]") {
-			end := len(quoted) + 2
-			return path[:end], path[end:]
-		}
-		return path, ""
+// findElement returns the index that a step names by number or by complete key, or -1.
+func findElement(keys []string, list []any, step pathexpr.Step) int {
+	if step.Kind == pathexpr.Index && step.Index < len(list) {
+		return step.Index
 	}
-	if path[0] == '[' {
-		if end := strings.IndexByte(path, ']'); end > 0 {
-			return path[:end+1], path[end+1:]
-		}
-		return path, ""
+
+	index, _ := keyed(keys, list)
+	if i, ok := index[step.Text]; ok {
+		return i
 	}
-	if end := strings.IndexAny(path[1:], ".["); end >= 0 {
-		return path[:end+1], path[end+1:]
-	}
-	return path, ""
+	return -1
 }
 
-// memberName is the member that a step names, if it is no list index.
-func memberName(step string) (string, bool) {
-	if name, ok := strings.CutPrefix(step, "."); ok {
-		return name, true
-	}
-	if strings.HasPrefix(step, `["`) {
-		name, err := strconv.Unquote(strings.TrimSuffix(step[1:], "]"))
-		return name, err == nil
-	}
-	return "", false
+func isSelected(element any, step pathexpr.Step) bool {
+	fields, _ := element.(map[string]any)
+	return step.Selects(func(name string) (string, bool) {
+		if text, ok := scalarText(fields[name]); ok {
+			return text, true
+		}
+		return keyDefaults[name], true
+	})
 }
 
 // Get returns the value at a path in the form of Change.Path, and whether there
@@ -81,33 +76,30 @@ func Get(k api.Kind, tree map[string]any, path string) (any, bool) {
 	s := rootShape(k)
 	var v any = tree
 	for path != "" {
-		var step string
-		step, path = cut(path)
-		if name, ok := memberName(step); ok {
-			m, _ := v.(map[string]any)
-			if v, ok = m[name]; !ok {
+		var step pathexpr.Step
+		step, path = pathexpr.Cut(path)
+		if step.Kind == pathexpr.Field {
+			fields, _ := v.(map[string]any)
+			child, ok := fields[step.Text]
+			if !ok {
 				return nil, false
 			}
-			s = s.member(name)
+			v = child
+			s = s.member(step.Text)
 			continue
 		}
+
 		list, _ := v.([]any)
-		id := strings.Trim(step, "[]")
-		if id == "order" {
+		if step.Kind == pathexpr.Word && step.Text == "order" {
 			return keyList(s.keys, list), true
 		}
-		i, err := strconv.Atoi(id)
-		if err != nil {
-			index, _ := keyed(s.keys, list)
-			var ok bool
-			if i, ok = index[id]; !ok {
-				return nil, false
-			}
-		}
-		if i < 0 || i >= len(list) {
+
+		i := findElement(s.keys, list, step)
+		if i < 0 {
 			return nil, false
 		}
-		v, s = list[i], s.element()
+		v = list[i]
+		s = s.element()
 	}
 	return v, true
 }

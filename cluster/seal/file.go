@@ -9,6 +9,7 @@ import (
 	"runtime"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // CreateFile makes a key file with one new key. It replaces none.
@@ -74,7 +75,7 @@ func checkMode(path string) error {
 		return fmt.Errorf("read key file: %w", err)
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 {
-		return fmt.Errorf("key file %s: readable by other users (mode %04o); run: chmod 600 %s", path, mode, path)
+		return fmt.Errorf("key file %s: readable by other users (mode %04o); run: chmod 600 %s", path, mode, shellword.Quote(path))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // keysEvery is how often the key file is looked at.
@@ -38,7 +39,7 @@ func (s *Server) openKeys() (*seal.Ring, error) {
 		return nil, fmt.Errorf("the key file %s is missing, and the data in %s is encrypted with its key %s; restore the file", path, s.o.Data, id)
 	}
 	if s.o.EncryptionKeyFile != "" {
-		return nil, fmt.Errorf("key file %s does not exist; create it with: writ key new %s", path, path)
+		return nil, fmt.Errorf("key file %s does not exist; create it with: writ key new %s", path, shellword.Quote(path))
 	}
 	if err := atomicfile.MkdirAll(s.o.Data, atomicfile.Options{Mode: 0o700}); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
@@ -60,7 +61,7 @@ func (s *Server) keepSealed(ctx context.Context, node *consensus.Node, keys *sea
 				}
 			} else {
 				stale = false
-				s.o.Logger.Warn("all data is encrypted with the first key of the key file; remove older keys with: writ key prune "+s.keyFile()+" --data "+s.o.Data, "key", keys.Primary().String())
+				s.o.Logger.Warn("all data is encrypted with the first key of the key file; remove older keys with: writ key prune "+shellword.Quote(s.keyFile())+" --data "+shellword.Quote(s.o.Data), "key", keys.Primary().String())
 			}
 		}
 		select {

@@ -47,7 +47,7 @@ func (l *loader) expression(c *cue.Context, v cue.Value, p *build.Instance) (*la
 
 // looked is what the expression is about, which may be no value.
 func (l *loader) looked(c *cue.Context, v cue.Value, p *build.Instance) (cue.Value, error) {
-	if elements, ok := lang.SplitPath(l.program.Expression); ok && l.program.Expression[0] == '.' {
+	if elements, ok := lang.SplitPath(lang.WrittenPath(l.program.Expression)); ok && l.program.Expression[0] == '.' {
 		return at(v, elements), nil
 	}
 	source := []byte(l.program.Expression)

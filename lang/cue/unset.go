@@ -6,6 +6,7 @@ import (
 
 	"cuelang.org/go/cue"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -28,7 +29,7 @@ func (l *loader) blameInputs(list diag.List, v cue.Value) diag.List {
 			continue
 		}
 		missing[u.pos] = true
-		hint := "set it with --input " + u.input + "=VALUE"
+		hint := "set it with --input " + shellword.Quote(u.input) + "=VALUE"
 		if l.program.Tests {
 			hint = "give the test an env, or the input: inputs: " + u.input + ": VALUE"
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
@@ -150,7 +151,7 @@ func classify(message string) (code, hint string) {
 		return stackCode, "look for a function or field that refers to itself, or raise the limit: --stack, or limits.stack in writ.yaml"
 	case strings.Contains(lower, "undefined external variable"):
 		_, name, _ := strings.Cut(message, ": ")
-		return "LANG005", "give it as an input: --input " + name + "=VALUE"
+		return "LANG005", "give it as an input: --input " + shellword.Quote(name) + "=VALUE"
 	case strings.Contains(lower, "couldn't manifest function"):
 		return "JSONNET005", "call the function, or hide its field with ::"
 	case strings.Contains(lower, "field does not exist"):

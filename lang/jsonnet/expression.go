@@ -26,7 +26,7 @@ const (
 func (e *evaluation) expression() (*lang.Result, error) {
 	source := e.program.Expression
 	if strings.HasPrefix(source, ".") {
-		source = "$" + source
+		source = "$" + lang.WrittenPath(source)
 	}
 	if err := checkNesting(lang.ExpressionFile, []byte(source)); err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/Masterminds/semver/v3"
 	"sigs.k8s.io/yaml"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
@@ -130,7 +131,7 @@ func (d *dependency) applyLock(locked []lockfile.Use, index int, dir string) err
 	}
 	return diag.List{{
 		Code: codeExternal, Pos: d.Pos, Message: fmt.Sprintf("%s has no version for the dependency %s", locked[0].Pos.File, d.Request),
-		Hint: "run 'helm dependency update " + dir + "' in the module root, or delete that file",
+		Hint: "run 'helm dependency update " + shellword.Quote(dir) + "' in the module root, or delete that file",
 	}}
 }
 
@@ -220,7 +221,7 @@ func (f *chartFiles) injectDownload(d dependency) error {
 	if err != nil {
 		return diag.List{{
 			Code: codeExternal, Pos: d.Pos, Message: "the dependency " + d.Request.String() + " is neither downloaded nor vendored",
-			Hint: lockfile.FetchHint + ", or vendor it with 'helm dependency build " + path.Dir(d.Pos.File) + "'",
+			Hint: lockfile.FetchHint + ", or vendor it with 'helm dependency build " + shellword.Quote(path.Dir(d.Pos.File)) + "'",
 		}}
 	}
 	if err := lockfile.VerifyArchive(f.reader, name); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	source "github.com/writ-dev/writ/lang/yaml"
@@ -43,7 +44,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	files := chartFiles{chart: c, file: c.Path, archiveValues: map[string][]byte{}}
 	if info, err := r.Stat(c.Path); err != nil {
 		problems := lang.Failure(diag.Position{}, c.Path, err)
-		problems[0].Hint = cmp.Or(problems[0].Hint, "vendor the chart: run 'tk tool charts vendor', or 'helm pull REPO/CHART --untar --untardir "+path.Dir(c.Path)+"'")
+		problems[0].Hint = cmp.Or(problems[0].Hint, "vendor the chart: run 'tk tool charts vendor', or 'helm pull REPO/CHART --untar --untardir "+shellword.Quote(path.Dir(c.Path))+"'")
 		return out, problems
 	} else if info.IsDir() {
 		files.file = path.Join(c.Path, "Chart.yaml")
@@ -218,7 +219,7 @@ func (f *chartFiles) diagnoseChart(err error) error {
 	d := &problems[0]
 	if _, names, ok := strings.Cut(d.Message, "missing in charts/ directory: "); ok {
 		d.Code, d.Message = codeExternal, "chart dependencies are not vendored: "+names
-		d.Hint = "run 'helm dependency build " + f.chart.Path + "' in the module root, and commit the result"
+		d.Hint = "run 'helm dependency build " + shellword.Quote(f.chart.Path) + "' in the module root, and commit the result"
 	} else if m := templateError.FindStringSubmatch(d.Message); m != nil && f.copied[path.Join(f.chart.Path, m[1])] {
 		d.Pos.File = path.Join(f.chart.Path, m[1])
 		d.Pos.Line, _ = strconv.Atoi(m[2]) // there may be none

@@ -8,34 +8,35 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // FieldPathHint is the fix for an error of ParseFieldPath.
-const FieldPathHint = `write paths as plans print them: .spec.replicas, .metadata.labels["example.com/team"], .spec.containers[name=web].image`
+const FieldPathHint = pathexpr.Hint
 
 // ListIgnoredPaths returns the entries of a document's api.AnnotationIgnoreFields.
 func ListIgnoredPaths(doc object.Object) []string {
 	return pathWord.FindAllString(doc.Meta().Annotations[api.AnnotationIgnoreFields], -1)
 }
 
-var (
-	pathStep = regexp.MustCompile(`\.[\w$-]+|\["[^"\\]+"\]|\[(?:\*|\d+|\w+=[^\]]+)\]`)
-	// pathWord is one entry of a list of paths. Brackets may contain separators.
-	pathWord = regexp.MustCompile(`(?:\[[^\]]*\]|[^\s,])+`)
-)
+// pathWord is one entry of a list of paths. Brackets may contain separators.
+var pathWord = regexp.MustCompile(`(?:\[[^\]]*\]|[^\s,])+`)
 
 // ParseFieldPath splits a path into steps, spelled as package diff spells them.
 func ParseFieldPath(path string) ([]string, error) {
-	dotted := "." + strings.TrimPrefix(path, ".")
-	steps := pathStep.FindAllString(dotted, -1)
-	if strings.Join(steps, "") != dotted {
-		return nil, fmt.Errorf("invalid field path %q", path)
+	parsed, err := pathexpr.Parse(path)
+	if err != nil {
+		return nil, err
 	}
-	for i, step := range steps {
-		if name, ok := ParseMember(step); ok {
-			steps[i] = api.FieldPath("", name)
+
+	var steps []string
+	for _, step := range parsed {
+		if step.Kind == pathexpr.Word { // such as containers[web], which would never match
+			return nil, fmt.Errorf("invalid field path %q", path)
 		}
+		steps = append(steps, step.String())
 	}
+
 	if slices.Contains([]string{".apiVersion", ".kind", ".metadata", ".metadata.name", ".metadata.namespace"}, strings.Join(steps, "")) {
 		return nil, fmt.Errorf("%s identifies the object and cannot be ignored", path)
 	}
@@ -44,16 +45,24 @@ func ParseFieldPath(path string) ([]string, error) {
 
 // ParseMember returns the name in a step, unless that selects a list element.
 func ParseMember(step string) (name string, ok bool) {
-	if strings.HasPrefix(step, `["`) {
-		return step[2 : len(step)-2], true
+	parsed, _ := pathexpr.Cut(step)
+	if parsed.Kind != pathexpr.Field {
+		return step, false
 	}
-	return strings.CutPrefix(step, ".")
+	return parsed.Text, true
 }
 
 // CutLastStep splits a path before its last step.
 func CutLastStep(path string) (parent, step string) {
-	if steps := pathStep.FindAllString(path, -1); len(steps) > 0 && strings.HasSuffix(path, steps[len(steps)-1]) {
-		step = steps[len(steps)-1]
+	for rest := pathexpr.NormalizeStart(path); rest != ""; {
+		step = rest
+		_, rest = pathexpr.Cut(rest)
 	}
-	return strings.TrimSuffix(path, step), step
+
+	last, _ := pathexpr.Cut(step)
+	parent, ok := strings.CutSuffix(path, step)
+	if !ok || last.Kind == pathexpr.Invalid || last.Kind == pathexpr.Word {
+		return path, ""
+	}
+	return parent, step
 }

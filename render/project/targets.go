@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
@@ -86,7 +87,7 @@ func (p *Project) suggestParentProject() string {
 	targets, _ := parent.Targets(root.FS(), render.Select{Environments: []string{"all"}})
 	for _, t := range targets {
 		if t.Unit != "" && (t.Entry == here || path.Dir(t.Entry) == here) {
-			return fmt.Sprintf("%s has environments; give its directory instead, and this unit: %s --unit %s", file, filepath.Dir(file), t.Unit)
+			return fmt.Sprintf("%s has environments; give its directory instead, and this unit: %s --unit %s", file, shellword.Quote(filepath.Dir(file)), shellword.Quote(t.Unit))
 		}
 	}
 	return fmt.Sprintf("%s has environments; add this directory to its units, and give its directory instead", file)

@@ -135,6 +135,8 @@ var identifier = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompil
 // anything.
 func stepTo(name string, isPath, bare bool) string {
 	switch {
+	case isPath && !bare && identifier().MatchString(strings.ReplaceAll(name, "-", "_")):
+		return "." + name // what the user has begun to type
 	case isPath && !bare:
 		return lang.JoinField("", name)
 	case identifier().MatchString(name) && bare:

@@ -234,6 +234,10 @@ func (s *Session) why(ctx context.Context, text string) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
+	if whole, err := s.value(ctx); err == nil {
+		at, _, _ = whole.Resolve(at) // evaluators know no selectors
+	}
+
 	asker := why.Asker{
 		FS: s.source.FS, Dir: s.source.Dir, Project: s.source.Project,
 		Select: s.given, Evaluators: s.source.Evaluators,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -71,7 +72,7 @@ func Find(all []Rendering, n Name) ([]Found, error) {
 		if ok {
 			return nil, diag.List{{
 				Code: "WHY001", Message: fmt.Sprintf("several units render %s", k),
-				Hint: "select one: --unit " + f.Target.Unit,
+				Hint: "select one: --unit " + shellword.Quote(f.Target.Unit),
 			}}
 		}
 		seen[f.Target.Environment] = k

@@ -3,6 +3,8 @@ package hostcheck
 import (
 	"regexp"
 	"strings"
+
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // InstallProfileArgs follow the path of writ in the command that installs its AppArmor profile.
@@ -16,7 +18,6 @@ const (
 var (
 	// go run starts a program from its work directory, or from the build cache.
 	temporaryPath = regexp.MustCompile(`/go-build|/[0-9a-f]{64}-d/`)
-	plainPath     = regexp.MustCompile(`^[\w/.+-]+$`)
 )
 
 // IsTemporary reports whether go run built an executable. No profile can name its path.
@@ -29,8 +30,6 @@ func describeAppArmorFix(executable string) string {
 	case IsTemporary(executable):
 		return "`go run` cannot have a profile, so run `go build -o bin/writ ./cmd/writ && bin/writ" + InstallProfileArgs +
 			"` and then use bin/writ, or " + liftAppArmor
-	case !plainPath.MatchString(executable):
-		executable = "'" + strings.ReplaceAll(executable, "'", `'\''`) + "'"
 	}
-	return "install Writ's profile with `" + executable + InstallProfileArgs + "`, or " + liftAppArmor
+	return "install Writ's profile with `" + shellword.Quote(executable) + InstallProfileArgs + "`, or " + liftAppArmor
 }

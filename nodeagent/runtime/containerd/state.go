@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
@@ -160,7 +161,7 @@ func (r *Runtime) recoverContainer(ctx context.Context, stored containers.Contai
 	var spec specs.Spec
 	err = errors.Join(json.Unmarshal([]byte(stored.Labels[recordLabel]), &saved), json.Unmarshal(stored.Spec.GetValue(), &spec))
 	p := r.pods[saved.Sandbox]
-	remove := fmt.Sprintf("`ctr -a %s -n %s task rm -f %s`", r.o.Socket, r.daemon.DefaultNamespace(), stored.ID)
+	remove := fmt.Sprintf("`ctr -a %s -n %s task rm -f %s`", shellword.Quote(r.o.Socket), r.daemon.DefaultNamespace(), stored.ID)
 	switch {
 	case status == tasktypes.Status_UNKNOWN, status == tasktypes.Status_CREATED, status == tasktypes.Status_STOPPED && p == nil:
 		return r.daemon.deleteContainer(ctx, stored.ID)

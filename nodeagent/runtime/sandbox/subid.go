@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 const (
@@ -125,7 +127,7 @@ func (s subIDs) fixCommand() string {
 	name := s.name
 	if name == "" { // newuidmap and usermod need an account.
 		name = fmt.Sprint("user", s.uid)
-		commands = append(commands, fmt.Sprintf("sudo useradd --uid %d %s", s.uid, name))
+		commands = append(commands, fmt.Sprintf("sudo useradd --uid %d %s", s.uid, shellword.Quote(name)))
 	}
 	var flags string
 	if s.users.count() < highestImageID {
@@ -135,7 +137,7 @@ func (s subIDs) fixCommand() string {
 		flags += fmt.Sprintf(" --add-subgids %d-%d", s.groups.free, s.groups.free+subIDCount-1)
 	}
 	if flags != "" {
-		commands = append(commands, "sudo usermod"+flags+" "+name)
+		commands = append(commands, "sudo usermod"+flags+" "+shellword.Quote(name))
 	}
 	return strings.Join(commands, " && ")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/runner"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 func (a *app) runCmd() *cobra.Command {
@@ -35,11 +36,11 @@ command starts the steps, so the remaining ones wait until it is run again.`,
 			o.Command = "writ run " + o.Name
 			for _, name := range []string{"namespace", "target", "context", "kubeconfig"} {
 				if f := cmd.Flag(name); f.Changed {
-					o.Command += " --" + name + " " + f.Value.String()
+					o.Command += " --" + name + " " + shellword.Quote(f.Value.String())
 				}
 			}
 			for _, name := range a.cluster.Environments {
-				o.Command += " --env " + name
+				o.Command += " --env " + shellword.Quote(name)
 			}
 			return runner.Run(cmd.Context(), a.ui, c.Direct, o)
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/fetch"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
@@ -339,7 +340,7 @@ func copyTree(from, to string) error {
 // rewriteHint adapts the hint about a missing download, which the user cannot put in a
 // checkout. It leaves other hints unchanged.
 func (t *checkout) rewriteHint(d diag.Diagnostic) string {
-	fix := "run 'writ diff --base " + t.name + " --fetch', which downloads what that revision needs"
+	fix := "run 'writ diff --base " + shellword.Quote(t.name) + " --fetch', which downloads what that revision needs"
 	switch {
 	case t.staleVendor && strings.HasPrefix(d.Hint, "run jb install"):
 		return "vendor lacks the packages of " + t.name + ", and they are not tracked by Git: " + fix

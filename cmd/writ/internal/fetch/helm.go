@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
@@ -177,7 +178,7 @@ func (h *helm) findRepository(ctx context.Context, address string) (*repository,
 		}
 	}
 	if name, ok := strings.CutPrefix(address, "@"); ok {
-		return nil, diag.Diagnostic{Message: "helm has no repository named " + name, Hint: "run 'helm repo add " + name + " URL'"}
+		return nil, diag.Diagnostic{Message: "helm has no repository named " + name, Hint: "run 'helm repo add " + shellword.Quote(name) + " URL'"}
 	}
 	return nil, nil
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // runDir holds the kubeconfig of one writ up and, without --data, its state.
@@ -42,7 +43,7 @@ func openRunDir(project string) (*runDir, error) {
 		defer lock.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, fmt.Errorf("%s is already up (process %s); stop that one first, or use 'writ apply %s' to change it",
-				project, readLockHolder(lock), project)
+				project, readLockHolder(lock), shellword.Quote(project))
 		}
 		return nil, fmt.Errorf("lock the project: %w", err)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
@@ -262,7 +263,7 @@ func printUsage(ui *terminal.Printer, run *runDir) {
 	}
 
 	ui.Step("look", "writ get all%[1]s · writ get refused%[1]s · writ logs -f deployment/NAME%[1]s", flag)
-	ui.Step("kubectl", "export KUBECONFIG=%s", run.kubeconfig())
+	ui.Step("kubectl", "export KUBECONFIG=%s", shellword.Quote(run.kubeconfig()))
 	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
 }
 

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 //go:embed units
@@ -46,7 +46,7 @@ type Join struct {
 
 // FormatCommand returns the line that joins in the foreground.
 func (j Join) FormatCommand() string {
-	join := "--join " + quote(j.Server) + " --token " + j.Token
+	join := "--join " + shellword.Quote(j.Server) + " --token " + j.Token
 	switch {
 	case j.ForServers:
 		return "writ server " + readFlags("server") + " " + join
@@ -70,7 +70,7 @@ func (j Join) FormatAdvice() string {
   writ systemd %[1]s >/etc/systemd/system/writ-%[1]s.service
   (umask 077; mkdir -p /etc/writ; printf '%%s\n' %[2]s WRIT_TOKEN=%[3]s >>/etc/writ/%[1]s.env)
   systemctl enable --now writ-%[1]s
-`, name, quote(variable), j.Token)
+`, name, shellword.Quote(variable), j.Token)
 	if !j.ForServers {
 		advice += "note      without root or containerd, end the first line after the token\n"
 	}
@@ -81,10 +81,10 @@ const loopbackNote = "only this machine can reach the server; for others, restar
 
 // FormatServing returns what a server prints when it is ready.
 func FormatServing(s *server.Server) string {
-	admin := quote(s.AdminKubeconfig())
+	admin := shellword.Quote(s.AdminKubeconfig())
 	text := fmt.Sprintf("serving   %s\nadmin     export KUBECONFIG=%s\n", s.URL(), admin)
 	if isLoopback(s.AdvertisedURL()) {
-		return text + fmt.Sprintf("nodes     writ agent --kubeconfig %s\nnote      %s\n", quote(s.NodeKubeconfig()), loopbackNote)
+		return text + fmt.Sprintf("nodes     writ agent --kubeconfig %s\nnote      %s\n", shellword.Quote(s.NodeKubeconfig()), loopbackNote)
 	}
 	return text + fmt.Sprintf(`remote    copy %s to use %s from another machine
 nodes     writ token create --kubeconfig %s
@@ -99,14 +99,4 @@ func isLoopback(server string) bool {
 	}
 	ip, _ := netip.ParseAddr(u.Hostname())
 	return ip.IsLoopback() || u.Hostname() == "localhost"
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// quote makes text one word of a POSIX shell.
-func quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

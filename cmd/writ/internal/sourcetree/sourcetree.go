@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -147,7 +148,7 @@ func CheckDocs(pages []lang.Page, name, out string) error {
 	}
 	var problems diag.List
 	for _, o := range old {
-		problems = append(problems, diag.Diagnostic{Code: "DOCS", Message: filepath.ToSlash(o), Hint: fmt.Sprintf("run: writ docs %s --out %s", name, out)})
+		problems = append(problems, diag.Diagnostic{Code: "DOCS", Message: filepath.ToSlash(o), Hint: fmt.Sprintf("run: writ docs %s --out %s", shellword.Quote(name), shellword.Quote(out))})
 	}
 	return problems.Err()
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
@@ -144,7 +145,7 @@ func (c *converter) loadProject(ctx context.Context, o Options) error {
 	for _, v := range o.Variables {
 		name, value, ok := strings.Cut(v, "=")
 		if given[name] = value; !ok {
-			return diag.List{{Code: code, Message: "--var " + v + " has no value", Hint: "write --var " + v + "=VALUE"}}
+			return diag.List{{Code: code, Message: "--var " + v + " has no value", Hint: "write --var " + shellword.Quote(v) + "=VALUE"}}
 		}
 	}
 	variables, err := dotenv.GetEnvFromFile(given, c.envFiles)
