@@ -73,10 +73,30 @@ func (f *File) findOtherKeyType() string {
 			if !strings.EqualFold(top.Name, "sops") { // as encoding/json matches it
 				continue
 			}
-			for _, field := range top.Value.Fields {
-				if field.Name != "age" && len(field.Value.Items)+len(field.Value.Fields) > 0 {
-					return field.Name
-				}
+			if name := findOtherKeys(top.Value); name != "" {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// findOtherKeys is findOtherKeyType for one document's metadata, or for a key group.
+func findOtherKeys(keys lang.Value) string {
+	for _, field := range keys.Fields {
+		if field.Name == "age" || len(field.Value.Items)+len(field.Value.Fields) == 0 {
+			continue
+		}
+		if field.Name != "key_groups" || field.Value.Kind != lang.List {
+			return field.Name
+		}
+
+		for _, group := range field.Value.Items {
+			if group.Kind != lang.Object {
+				return field.Name
+			}
+			if name := findOtherKeys(group); name != "" {
+				return name
 			}
 		}
 	}
