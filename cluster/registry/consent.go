@@ -28,6 +28,10 @@ func (t *tx) recordConsent(outs []outcome) error {
 			}
 		}
 	}
+
+	if err := t.restoreConsent(outs); err != nil {
+		return err
+	}
 	if len(rewritten) == 0 {
 		return nil
 	}
