@@ -49,6 +49,8 @@ type HelmSettings struct {
 	// KubeVersion and APIVersions fill .Capabilities.
 	KubeVersion string   `json:"kubeVersion,omitempty"`
 	APIVersions []string `json:"apiVersions,omitempty"`
+	// IsUpgrade is .Release.IsUpgrade, and the opposite of .Release.IsInstall.
+	IsUpgrade bool `json:"isUpgrade,omitempty"`
 
 	SkipCRDs             bool `json:"skipCRDs,omitempty"`
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`

@@ -62,6 +62,7 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 	chart := tool.Chart{Settings: p.Settings.Helm, FindNearest: api.Nearest}
 	chart.Settings.APIVersions = slices.Concat(listBuiltInAPIs(chart.Settings.KubeVersion), chart.Settings.APIVersions)
 	if e.language == Kustomize {
+		chart.Settings.IsUpgrade = false // kustomize always renders an install
 		result.Value.Items, err = tool.Kustomization{Dir: p.Entry, Overrides: p.Settings.Overrides, Charts: chart}.Build(ctx, reader)
 	} else {
 		var both tool.Renderings

@@ -84,9 +84,36 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 	if f.chart.FindNearest != nil {
 		f.usage.addFile(name, data)
 	}
+	f.warnOfRevision(name, data, depth)
 	f.usesClock = f.usesClock || clockCall.Match(data)
 	f.usesKeys = f.usesKeys || mayCallKeys(name, data)
 	return nil
+}
+
+var revisionUse = regexp.MustCompile(`\{\{-?\s*([^-/\s}][^}]*)?\.Release\.Revision\b`)
+
+// warnOfRevision reports a template that reads .Release.Revision, which helm template
+// cannot set. A chart that a controller renders is not affected.
+func (f *chartFiles) warnOfRevision(name string, data []byte, depth int) {
+	isTemplate := strings.Contains(name, "templates/") && path.Base(name) != "NOTES.txt"
+	if !isTemplate || f.chart.Overrides != nil || !bytes.Contains(data, []byte(".Release.Revision")) {
+		return
+	}
+	match := revisionUse.FindIndex(data)
+	if match == nil {
+		return
+	}
+
+	pos := f.locateChart()
+	if depth == 0 {
+		pos = diag.Position{File: name, Line: 1 + bytes.Count(data[:match[1]], []byte("\n"))}
+	}
+	f.reader.Warn(diag.Diagnostic{
+		Code:    codeRevision,
+		Pos:     pos,
+		Message: path.Base(name) + " reads .Release.Revision, which is always 1 in Writ",
+		Hint:    "to run a Job on each upgrade, make it a hook; to restart pods, use a checksum of their configuration",
+	})
 }
 
 func (f *chartFiles) inspectArchive(name string, data []byte, depth int) error {

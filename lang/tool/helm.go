@@ -72,6 +72,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	files.warnOfMiscasedDefaults()
 	if files.isSalvaged() {
 		documents, err := files.renderOwnTemplates(ctx, args)
+		documents = files.separateHooks(documents)
 		return Renderings{documents, documents}, err
 	}
 
@@ -105,13 +106,14 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	}
 	files.locateFields(out[0])
 	if c.Overrides == nil {
-		return out, nil
+		return Renderings{files.separateHooks(out[0]), files.separateHooks(out[1])}, nil
 	}
 	documents, warnings := out.maskDifferences()
 	r.Warn(warnings...)
 	if documents, err = files.applyPostRenderers(ctx, documents, runs[0]); err != nil {
 		return out, err
 	}
+	documents = files.separateHooks(documents)
 	return Renderings{documents, documents}, nil
 }
 
@@ -130,6 +132,9 @@ func (f *chartFiles) prepareArguments() ([]string, error) {
 	args := []string{
 		"template", "--namespace=" + cmp.Or(s.Namespace, "default"), fmt.Sprint("--include-crds=", !s.SkipCRDs),
 		fmt.Sprint("--skip-tests=", f.chart.SkipTests && !f.getRelease().RunsTests), fmt.Sprint("--no-hooks=", f.chart.NoHooks),
+	}
+	if s.IsUpgrade {
+		args = append(args, "--is-upgrade")
 	}
 	if s.SkipSchemaValidation {
 		args = append(args, "--skip-schema-validation")

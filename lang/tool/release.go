@@ -189,6 +189,6 @@ func findPlainCRDs(output []printed) map[string]bool {
 }
 
 func listHookEvents(document lang.Value) []string {
-	events := document.Get("metadata", "annotations", "helm.sh/hook").Text
+	events := document.Get("metadata", "annotations", hookAnnotation).Text
 	return strings.Fields(strings.ReplaceAll(strings.ToLower(events), ",", " "))
 }

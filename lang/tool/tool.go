@@ -36,6 +36,7 @@ const (
 	codeExternal   = "TOOL003"
 	codeUnstable   = "TOOL004"
 	codeUnconfined = "TOOL005"
+	codeRevision   = "TOOL007"
 
 	moduleDir  = "module" // the copy, in the private directory
 	maxMessage = 4000

@@ -30,6 +30,9 @@ func Validate(doc object.Object) (problems, warnings []api.Problem) {
 	}
 	switch hook, err := ParseHook(doc); {
 	case err == nil:
+		if hook.ignoredPolicy != "" {
+			warnings = append(warnings, api.Problem{Code: "HOOK", Path: at, Message: hook.ignoredPolicy})
+		}
 		if _, err := ParseWave(doc); err != nil && hook.Written == "" {
 			problems = append(problems, api.Problem{Code: "HOOK", Path: api.FieldPath(at, Wave), Message: err.Error()})
 		}

@@ -1,6 +1,7 @@
 package annotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,6 +39,9 @@ type Hook struct {
 	Unsupported string
 	// Written is the annotation that makes the document a hook, as "name: value".
 	Written string
+
+	// ignoredPolicy is the warning about an unknown delete policy.
+	ignoredPolicy string
 }
 
 // Runs reports whether the document is a hook that runs for any event.
@@ -102,8 +106,9 @@ func (s *Hook) readSettings(annotations map[string]string) (err error) {
 		case "hookfailed":
 			s.DeleteOnFailure = true
 		case "beforehookcreation": // always done
-		default:
-			return fmt.Errorf("annotation %s: unknown policy %q, expected before-hook-creation, hook-succeeded or hook-failed", name, policy)
+		default: // Helm and Argo CD ignore it too
+			s.ignoredPolicy = fmt.Sprintf("annotation %s: unknown policy %q is ignored; use before-hook-creation, hook-succeeded or hook-failed", name, policy)
+			s.Unsupported = cmp.Or(s.Unsupported, s.ignoredPolicy)
 		}
 	}
 	s.Weight, err = readInteger(annotations, Wave, helm+"-weight")

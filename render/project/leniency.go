@@ -7,6 +7,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/schema"
@@ -76,8 +77,20 @@ func (r *Result) softenFindings(e Environment, report *check.Report) {
 		} else if f.Severity == check.Error && hasVariable(f.Diagnostic) && r.maySubstitute(f.Pos.File) {
 			f.Severity = check.Warning
 			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: whatever deploys this may substitute the variable"})
+		} else if f.Severity == check.Error && f.Code == "HOOK" && r.isFromFollowedChart(f.Object) {
+			f.Severity = check.Warning
+			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: the controller that deploys this chart ignores an invalid setting"})
 		}
 	}
+}
+
+// isFromFollowedChart reports whether Flux or Argo CD renders an object from a chart.
+func (r *Result) isFromFollowedChart(key string) bool {
+	hasKey := func(d render.Document) bool { return d.Object.Key().String() == key }
+	return slices.ContainsFunc(r.builds, func(b Build) bool {
+		isFollowedChart := b.isDeployedByController() && b.Language == render.Helm
+		return isFollowedChart && b.Bundle != nil && slices.ContainsFunc(b.Bundle.Documents, hasKey)
+	})
 }
 
 // hasVariable reports whether a value is invalid that has a variable such as ${HOST}.

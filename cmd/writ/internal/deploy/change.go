@@ -62,7 +62,7 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 			err = c.planBuiltImages(ctx, e.Spec.Name)
 		}
 	case saved.Target == c.kind && p != nil:
-		c.bundle, err = p.Decrypt(ctx, e.Bundle, nil)
+		c.bundle, err = c.restoreBundle(ctx, p, *e, saved)
 	case saved.Target == c.kind:
 	case saved.Target == apply.Kube:
 		err = terminal.UsageError("the plan is for a Kubernetes cluster; apply it with --target kube")
@@ -82,7 +82,7 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 func (c *Cluster) PlanEnvironment(ctx context.Context, p *project.Project, e project.Environment, o apply.Options) (*Change, error) {
 	o.Source = git.DescribeWorkTree(ctx, p.Dir)
 	o.Release, o.Namespace = p.Release(e.Spec)
-	b, err := p.Decrypt(ctx, e.Bundle, nil)
+	b, err := c.prepareBundle(ctx, p, e, o)
 	if err != nil {
 		return &Change{Cluster: c}, err
 	}
