@@ -241,6 +241,7 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 	meta, _ := v.Field("metadata")
 	if meta.Kind != lang.Object {
 		c.fail(near, path, "", kind+" has no metadata", "add metadata.name, or move the file elsewhere if it is not an API object")
+		c.errs[len(c.errs)-1].Cause = diag.NoMetadata
 		return
 	}
 	name, ok := stringField(meta, "name")

@@ -292,6 +292,7 @@ func expand(dir fs.FS, u Unit) ([]Unit, error) {
 		d := diag.Diagnostic{Code: "PROJECT", Pos: u.Pos, Message: fmt.Sprintf("no directory and no program matches %q", u.Entry)}
 		if u.optional {
 			d.Message = "nothing to render in the directory or its subdirectories"
+			d.Cause = diag.NoPrograms
 			if m := innerModule(dir, path.Dir(u.Entry)); m != "" {
 				d.Hint = "name " + m + " in it, which is a separate module"
 			}

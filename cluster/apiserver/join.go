@@ -9,8 +9,10 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/registry"
 )
@@ -138,7 +140,9 @@ func (s *Server) cancelOnRevocation(r *http.Request, node string) (_ *http.Reque
 }
 
 func revokedError(node string) error {
-	return apierrors.NewUnauthorized(fmt.Sprintf("the certificate of node %q is revoked: its Node was deleted, or the name belongs to another key; join again with the line that 'writ token create' prints", node))
+	err := apierrors.NewUnauthorized(fmt.Sprintf("the certificate of node %q is revoked: its Node was deleted, or the name belongs to another key; join again with the line that 'writ token create' prints", node))
+	err.ErrStatus.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: api.CauseRevoked}}}
+	return err
 }
 
 // unauthorizedError hides why authentication failed, unless err is meant for the client.

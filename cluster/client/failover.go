@@ -46,7 +46,7 @@ func (c *Client) sendToAny(ctx context.Context, r request) (*http.Response, erro
 			}
 			// Also after the caller's deadline, which may be shorter than any timeout here.
 			c.servers.skipServer(server)
-			if first = cmp.Or(first, err); hadNoEffect(err) || r.isRepeatable() && err.Error() == api.MessageLeaderLost {
+			if first = cmp.Or(first, err); hadNoEffect(err) || r.isRepeatable() && api.IsLeaderLost(err) {
 				leaderless = err
 			} else if sent && !r.isRepeatable() {
 				return nil, err

@@ -342,7 +342,10 @@ func (l *loader) loadPackage(pos token.Pos, importPath string) *build.Instance {
 		}
 	}
 	if len(inst.Files) == 0 {
-		return fail("CUE006", "cannot find package "+strconv.Quote(importPath), l.importHint(p))
+		hint, cause := l.importHint(p)
+		fail("CUE006", "cannot find package "+strconv.Quote(importPath), hint)
+		l.failed[len(l.failed)-1].Cause = cause
+		return inst
 	}
 	inst.PkgName = inst.Files[0].PackageName()
 	inst.Module = m.path

@@ -201,7 +201,7 @@ func (l *loader) verifyModule(m module) error {
 		if pinned, ok := lock.GetModule(download); ok {
 			err = pinned.Verify(l.reader, m.root)
 		} else if l.program.Settings.Modules == "" {
-			err = diag.List{{Code: lockfile.Code, Pos: d.pos, Message: "the module " + download.String() + " is not pinned in " + lockfile.Name, Hint: lockfile.FetchHint}}
+			err = diag.List{{Code: lockfile.Code, Pos: d.pos, Message: "the module " + download.String() + " is not pinned in " + lockfile.Name, Hint: lockfile.FetchHint, Cause: diag.NotFetched}}
 		}
 		l.dependencies[i].verified = err == nil
 		return err
@@ -291,7 +291,7 @@ func below(importPath, modulePath string) (string, bool) {
 	return strings.CutPrefix(importPath, modulePath+"/")
 }
 
-func (l *loader) importHint(p ast.ImportPath) string {
+func (l *loader) importHint(p ast.ImportPath) (string, diag.Cause) {
 	if _, ok := below(p.Path, libraryModule); ok {
 		var names []string
 		entries, _ := l.reader.ReadDir(lang.LibraryPrefix + "cue")
@@ -300,20 +300,20 @@ func (l *loader) importHint(p ast.ImportPath) string {
 				names = append(names, libraryModule+"/"+e.Name())
 			}
 		}
-		return "import one of the library's packages: " + strings.Join(names, ", ")
+		return "import one of the library's packages: " + strings.Join(names, ", "), ""
 	}
 	if of := l.dependencies.holding(p); len(of) > 0 {
 		m, isDownload := of[0].getDownload()
 		if _, err := l.reader.Stat(l.root(of[0])); err != nil && isDownload {
-			return lockfile.FetchHint + " to download module " + m.String()
+			return lockfile.FetchHint + " to download module " + m.String(), diag.NotFetched
 		}
-		return "check the import path: module " + of[0].path + " in " + l.root(of[0]) + " has no such package"
+		return "check the import path: module " + of[0].path + " in " + l.root(of[0]) + " has no such package", ""
 	}
 	if dir, ok := l.inModule(p); ok {
-		return "it is a package of this module, which has no CUE files in its directory " + dir
+		return "it is a package of this module, which has no CUE files in its directory " + dir, ""
 	}
 	if !l.module.real {
-		return "add a cue.mod/module.cue, or copy the package to " + path.Join("cue.mod/pkg", p.Path)
+		return "add a cue.mod/module.cue, or copy the package to " + path.Join("cue.mod/pkg", p.Path), ""
 	}
-	return "copy the package to " + path.Join(l.module.root, "cue.mod/pkg", p.Path) + "; nothing is downloaded while rendering"
+	return "copy the package to " + path.Join(l.module.root, "cue.mod/pkg", p.Path) + "; nothing is downloaded while rendering", ""
 }

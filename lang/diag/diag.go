@@ -72,6 +72,8 @@ type Diagnostic struct {
 	Notes []Note `json:"notes,omitempty"`
 	// Hint suggests a fix.
 	Hint string `json:"hint,omitempty"`
+	// Cause is set for the problems that callers handle and that Code does not identify.
+	Cause Cause `json:"cause,omitempty"`
 }
 
 // Error formats d as "position: object: path: message", omitting the empty parts. It

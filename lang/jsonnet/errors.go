@@ -56,6 +56,9 @@ func diagnose(entry string, err error) diag.List {
 		d.Message = "the program failed without a message"
 	}
 	d.Code, d.Hint = classify(d.Message)
+	if strings.Contains(d.Message, noPackages) { // go-jsonnet keeps only the text of an importer's error
+		d.Cause = diag.NotInstalled
+	}
 	return diag.List{d}
 }
 
@@ -129,7 +132,7 @@ func trace(d *diag.Diagnostic, frames []jsonnet.TraceFrame) {
 }
 
 // stackCode is the code of calls that nest too deep.
-const stackCode = "JSONNET004"
+const stackCode = lang.CodeCallDepth
 
 // missingCode is the code of fields that an object does not have.
 const missingCode = "JSONNET006"

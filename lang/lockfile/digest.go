@@ -26,7 +26,8 @@ func VerifyArchive(r *lang.Reader, name string) error {
 	if (Chart{Digest: DigestArchive(data)}).Path() != name {
 		return diag.List{{
 			Code: Code, Pos: diag.Position{File: name}, Message: "the downloaded chart " + name + " does not match its digest in " + Name,
-			Hint: FetchHint + " to download it again",
+			Cause: diag.NotFetched,
+			Hint:  FetchHint + " to download it again",
 		}}
 	}
 	return nil
@@ -57,7 +58,7 @@ func (m Module) Verify(r *lang.Reader, dir string) error {
 	}
 
 	if err == nil && digest != m.Digest {
-		return diag.List{{Code: Code, Pos: m.Pos, Message: "the module " + m.String() + " in " + dir + " does not match its digest", Hint: suggestRepair(r, dir)}}
+		return diag.List{{Code: Code, Pos: m.Pos, Message: "the module " + m.String() + " in " + dir + " does not match its digest", Hint: suggestRepair(r, dir), Cause: diag.NotFetched}}
 	}
 	return err
 }

@@ -176,7 +176,7 @@ func (f *File) FindChart(r *lang.Reader, request Request, pos diag.Position) (st
 			return c.Path(), nil
 		}
 	}
-	return "", diag.List{{Code: Code, Pos: pos, Message: "the chart " + request.String() + " is not downloaded", Hint: FetchHint}}
+	return "", diag.List{{Code: Code, Pos: pos, Message: "the chart " + request.String() + " is not downloaded", Hint: FetchHint, Cause: diag.NotFetched}}
 }
 
 // Encode returns the text of the file, with sorted entries.

@@ -221,7 +221,8 @@ func (f *chartFiles) injectDownload(d dependency) error {
 	if err != nil {
 		return diag.List{{
 			Code: codeExternal, Pos: d.Pos, Message: "the dependency " + d.Request.String() + " is neither downloaded nor vendored",
-			Hint: lockfile.FetchHint + ", or vendor it with 'helm dependency build " + shellword.Quote(path.Dir(d.Pos.File)) + "'",
+			Cause: diag.NotFetched,
+			Hint:  lockfile.FetchHint + ", or vendor it with 'helm dependency build " + shellword.Quote(path.Dir(d.Pos.File)) + "'",
 		}}
 	}
 	if err := lockfile.VerifyArchive(f.reader, name); err != nil {

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -119,7 +118,7 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 
 // isNothingToRender reports whether err says that a tree has no programs.
 func isNothingToRender(err error) bool {
-	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return strings.HasPrefix(d.Message, "nothing to render") })
+	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Cause == diag.NoPrograms })
 }
 
 // isEmptyMember reports whether discovery has found no program, and needs none.

@@ -42,7 +42,9 @@ func newUnknownFilter(e Environment) func(diag.Diagnostic) bool {
 func (l *loader) explainDroppedQuotes(e Environment, report *check.Report) {
 	for i := range report.Findings {
 		f := &report.Findings[i]
-		if f.Code != api.CodeType || !strings.HasPrefix(f.Hint, "quote it") || !slices.ContainsFunc(e.Programs, isFollowed) {
+		fix, _ := api.Problem{Code: f.Code, Hint: f.Hint}.Fix()
+		needsQuotes := fix.Quote || f.Hint == api.QuoteSecret
+		if f.Code != api.CodeType || !needsQuotes || !slices.ContainsFunc(e.Programs, isFollowed) {
 			continue
 		}
 		data, _ := lang.ReadSource(l.root.FS(), f.Pos.File) // then the advice stays

@@ -25,7 +25,9 @@ func newNoLeaderError() error {
 }
 
 func newLostLeaderError() error {
-	return apierrors.NewServiceUnavailable(api.MessageLeaderLost)
+	err := apierrors.NewServiceUnavailable(api.MessageLeaderLost)
+	err.ErrStatus.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: api.CauseLeaderLost}}}
+	return err
 }
 
 // Wrap puts the Member in front of the API's handler.

@@ -125,6 +125,12 @@ func (v *verifier) fail(pos diag.Position, code, hint, format string, args ...an
 	v.problems = append(v.problems, diag.Diagnostic{Code: code, Pos: pos, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
+// failUninstalled is fail for a problem that jb install fixes.
+func (v *verifier) failUninstalled(pos diag.Position, code, hint, format string, args ...any) {
+	v.fail(pos, code, hint, format, args...)
+	v.problems[len(v.problems)-1].Cause = diag.NotInstalled
+}
+
 // file reads a jsonnetfile, and tells whether there is one.
 func (v *verifier) file(name string) (File, bool) {
 	data, err := v.reader.ReadFile(name)
@@ -153,7 +159,7 @@ func (v *verifier) verify() {
 		return
 	}
 	if !ok {
-		v.fail(diag.Position{File: FileName}, "VENDOR003", install+" and commit the lock file", "%s is missing, so the packages in %s cannot be verified", LockName, VendorDir)
+		v.failUninstalled(diag.Position{File: FileName}, "VENDOR003", install+" and commit the lock file", "%s is missing, so the packages in %s cannot be verified", LockName, VendorDir)
 		return
 	}
 	locked, dirs := map[string]bool{}, make([]string, len(lock.Dependencies))
@@ -201,7 +207,7 @@ func (v *verifier) require(f File, by string, locked map[string]bool) {
 		if by != "" {
 			message += fmt.Sprintf("; %s needs it", by)
 		}
-		v.fail(d.Pos, "VENDOR003", install, "%s", message)
+		v.failUninstalled(d.Pos, "VENDOR003", install, "%s", message)
 	}
 }
 
@@ -232,11 +238,11 @@ func (v *verifier) vendored(d Dependency, dir string) bool {
 		v.fail(d.Pos, "LANG002", "make a common parent directory the module root: pass it with -J, or render it with --entry or an entry in its writ.yaml",
 			"package %s in %s is a symlink that points outside the module", d.Name, VendorDir)
 	case errors.Is(err, fs.ErrNotExist):
-		v.fail(d.Pos, "VENDOR001", install, "package %s is not in %s", d.Name, VendorDir)
+		v.failUninstalled(d.Pos, "VENDOR001", install, "package %s is not in %s", d.Name, VendorDir)
 	case err != nil:
 		v.problems = append(v.problems, lang.Failure(d.Pos, dir, err)...)
 	case !info.IsDir():
-		v.fail(d.Pos, "VENDOR001", install, "package %s is not a directory in %s", d.Name, VendorDir)
+		v.failUninstalled(d.Pos, "VENDOR001", install, "package %s is not a directory in %s", d.Name, VendorDir)
 	case d.Local:
 		return true
 	case d.Sum == "":
@@ -244,6 +250,7 @@ func (v *verifier) vendored(d Dependency, dir string) bool {
 			Code: "VENDOR004", Pos: d.Pos,
 			Message: fmt.Sprintf("package %s has no checksum in %s, so it cannot be verified", d.Name, LockName),
 			Hint:    install + ", which adds it",
+			Cause:   diag.NotInstalled,
 		}
 		if dir != path.Join(VendorDir, d.Name) { // the first versions of jb wrote none
 			v.warnings = append(v.warnings, unknown)

@@ -6,7 +6,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -64,7 +63,7 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		}
 		return nil
 	}
-	isOther := func(d diag.Diagnostic) bool { return !strings.HasSuffix(d.Message, " has no metadata") }
+	isOther := func(d diag.Diagnostic) bool { return d.Cause != diag.NoMetadata }
 	if len(problems) > 0 && u.bundle != nil && len(u.bundle.Documents) == 0 && !slices.ContainsFunc(problems, isOther) {
 		u.warning = &diag.Diagnostic{
 			Code: unread.Code, Pos: problems[0].Pos, Message: "seems to configure another tool, so its directory is not checked: " + problems[0].Message,

@@ -10,7 +10,6 @@ import (
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -88,14 +87,14 @@ func isSameError(a, b diag.Diagnostic) bool {
 
 // isSetupError reports whether the command line or the machine is at fault, not the sources.
 func isSetupError(d diag.Diagnostic) bool {
-	return d.Pos.File == "" || d.Code == codeToolMissing || strings.HasPrefix(d.Hint, lockfile.FetchHint)
+	return d.Pos.File == "" || d.Code == codeToolMissing || d.Cause == diag.NotFetched
 }
 
 // isUnsafeToShow reports whether an error keeps its object out of the review. A malformed
 // Secret may have its values where they are not hidden.
 func isUnsafeToShow(d diag.Diagnostic, isInherited bool) bool {
 	const codeConflict = "RENDER005"
-	if d.Object == "" || d.Code == codeConflict || strings.HasPrefix(d.Hint, lockfile.FetchHint) {
+	if d.Object == "" || d.Code == codeConflict || d.Cause == diag.NotFetched {
 		return false
 	}
 

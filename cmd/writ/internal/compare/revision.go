@@ -342,9 +342,9 @@ func copyTree(from, to string) error {
 func (t *checkout) rewriteHint(d diag.Diagnostic) string {
 	fix := "run 'writ diff --base " + shellword.Quote(t.name) + " --fetch', which downloads what that revision needs"
 	switch {
-	case t.staleVendor && strings.HasPrefix(d.Hint, "run jb install"):
+	case t.staleVendor && d.Cause == diag.NotInstalled:
 		return "vendor lacks the packages of " + t.name + ", and they are not tracked by Git: " + fix
-	case strings.HasPrefix(d.Hint, lockfile.FetchHint):
+	case d.Cause == diag.NotFetched:
 		return fix
 	case d.Code == lockfile.Code:
 		return "compare with a revision whose " + lockfile.Name + " this Writ can read"

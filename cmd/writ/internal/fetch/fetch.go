@@ -120,7 +120,7 @@ func Missing(ctx context.Context, c project.Config, paths []string, o Options) e
 // ReportFailures adds the errors of Missing to a report, in place of the advice to fetch.
 func ReportFailures(report *check.Report, failures diag.List) {
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return strings.HasPrefix(f.Hint, lockfile.FetchHint) && slices.ContainsFunc(failures, func(d diag.Diagnostic) bool { return d.Pos == f.Pos })
+		return f.Cause == diag.NotFetched && slices.ContainsFunc(failures, func(d diag.Diagnostic) bool { return d.Pos == f.Pos })
 	})
 	report.Fail(failures)
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -59,11 +59,11 @@ func (r Restrictions) openCache(tree string) (*cache.Cache, error) {
 func (r Restrictions) explainCaps(err error) error {
 	l := r.resolveLimits()
 	caps := map[string]string{"time": l.Time.String(), "memory": formatSize(l.Memory), "stack": fmt.Sprint(l.Stack)}
+	limitByCode := map[string]string{lang.CodeTime: "time", lang.CodeMemory: "memory", lang.CodeStack: "stack", lang.CodeCallDepth: "stack"}
+
 	return locate.MapDiagnostics(err, func(d *diag.Diagnostic) {
-		for name, most := range caps {
-			if strings.Contains(d.Hint, "limits."+name) {
-				d.Hint += fmt.Sprintf("; the sync controller caps it at %s, which an administrator can change with 'writ server --sync-max-%s' or 'writ sync run --max-%[2]s'", most, name)
-			}
+		if name, ok := limitByCode[d.Code]; ok {
+			d.Hint += fmt.Sprintf("; the sync controller caps it at %s, which an administrator can change with 'writ server --sync-max-%s' or 'writ sync run --max-%[2]s'", caps[name], name)
 		}
 	})
 }

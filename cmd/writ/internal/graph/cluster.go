@@ -134,6 +134,7 @@ func (m *Model) addHealth() {
 	for namespace, workloads := range m.workloads {
 		for _, w := range workloads {
 			n := m.nodes[newNode(namespace, w.Kind(), w.Name()).ID]
+			n.Availability = readAvailability(w)
 			n.Health = converge.Of(w, converge.View{Objects: owned[n.ID]})
 			if failure := findLastFailure(w, owned[n.ID]); failure.State.Trouble() {
 				n.Health = failure

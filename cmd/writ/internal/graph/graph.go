@@ -37,6 +37,8 @@ type Node struct {
 	// Class is the ServiceClass that it is an instance of.
 	Class  string          `json:"class,omitempty"`
 	Health converge.Status `json:"health,omitzero"`
+	// Availability is known for the live workloads that keep pods running.
+	Availability Availability `json:"-"`
 }
 
 func newNode(namespace, kind, name string) Node {

@@ -3,10 +3,10 @@ package identity
 import (
 	"context"
 	"net/netip"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 )
 
@@ -36,8 +36,8 @@ func (id *Identity) ConfirmRevocation(ctx context.Context, refusal error) error 
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	// Only the message tells this from other causes, on the servers of all releases.
-	if _, err = c.Version(ctx); apierrors.IsUnauthorized(err) && strings.Contains(err.Error(), " is revoked") {
+
+	if _, err = c.Version(ctx); api.IsRevoked(err) {
 		return &RevokedError{Address: id.Address, Err: refusal}
 	}
 	return refusal

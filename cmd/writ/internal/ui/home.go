@@ -59,7 +59,7 @@ func chooseEdgeTone(e graph.Edge) string {
 func (s *server) describeNode(n graph.Node, alerts []api.Alert) *node {
 	d := &node{ID: n.ID, Tone: chooseTone(n.Health.State), Round: n.Namespace == "", name: linkNode(n.ID)}
 	d.health = cell{Text: cmp.Or(n.Health.Message, string(n.Health.State), "no live state"), Class: d.Tone}
-	if d.Tone == toneGood && strings.HasPrefix(d.health.Text, "0 of 0 ") {
+	if d.Tone == toneGood && n.Availability == graph.ScaledToZero {
 		d.Tone, d.health = toneUnknown, cell{Text: "has no replicas", Class: toneUnknown}
 	}
 	if d.name.Link != "" {

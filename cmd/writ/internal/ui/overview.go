@@ -58,7 +58,7 @@ func (s *server) addDocumentEdges(ctx context.Context, o *overview) error {
 	slices.SortStableFunc(o.Nodes, func(a, b graph.Node) int { return cmp.Compare(a.ID, b.ID) })
 	o.Nodes = slices.CompactFunc(o.Nodes, func(a, b graph.Node) bool { return a.ID == b.ID })
 	for i, e := range o.Edges {
-		if to, _ := o.findNode(e.To); strings.HasPrefix(to.Health.Message, "0 of ") {
+		if to, _ := o.findNode(e.To); to.Availability.IsDown() {
 			o.Edges[i].Phase, o.Edges[i].Reason = access.Pending, to.Name+": "+to.Health.Message
 		}
 	}

@@ -120,7 +120,7 @@ func describeSync(source *api.Source) cell {
 	tone := map[metav1.ConditionStatus]string{metav1.ConditionTrue: toneGood, metav1.ConditionFalse: toneBad}[ready.Status]
 	message := ready.Message
 	if len(source.Status.Drift) > 0 && ready.Status == metav1.ConditionTrue {
-		message, _, _ = strings.Cut(message, ": ") // the rest is the drift, with its values
+		message = source.Status.AppliedRevision + " is applied, and has drifted" // the condition shows values
 	}
 	return cell{Text: ready.Reason, Detail: hideCredentials(message), Class: cmp.Or(tone, toneWarning)}
 }

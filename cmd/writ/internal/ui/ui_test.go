@@ -203,6 +203,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	b.Warnings = diag.List{{Code: "SecretInputExposed", Object: api.Deployment.Key("default", "exposed").String()}}
 	source := `{apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: default}, spec: {repo: "https://u:hunter2@git.example/r?token=hunter2", inputs: {a: hunter2}},
   status: {drift: ['Deployment.apps default/web .spec.env[name=A].value is "hunter2", not "a; b is hunter2"', ConfigMap default/c is missing],
+    appliedRevision: main,
     conditions: [{type: Ready, status: "True", reason: Drifted, message: 'main is applied, and has drifted: Pod default/p .a is "hunter2", not "b"'}],
     warnings: ["fetch https://u:sha@hunter2@git.example/r"], pending: {revision: "main@sha1:12", approval: abc, reasons: [deletes a claim]}}}`
 	f.answer("/sources/s", 200, string(parseObject(source).JSON()))

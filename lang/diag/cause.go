@@ -1,0 +1,16 @@
+package diag
+
+// Cause identifies a condition independently of a [Diagnostic]'s wording.
+type Cause string
+
+// The causes.
+const (
+	// NotFetched means that a chart or module needs to be downloaded by writ fetch.
+	NotFetched Cause = "NotFetched"
+	// NotInstalled means that Jsonnet packages need to be installed by jb.
+	NotInstalled Cause = "NotInstalled"
+	// NoPrograms means that a directory tree has nothing to render.
+	NoPrograms Cause = "NoPrograms"
+	// NoMetadata means that a document has a kind but no metadata.
+	NoMetadata Cause = "NoMetadata"
+)
