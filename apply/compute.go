@@ -313,6 +313,8 @@ type item struct {
 	comparison comparison
 	// result is what the object becomes; zero when deleted.
 	result object.Object
+	// immutable is the field that makes it a replacement.
+	immutable string
 	// rejection is why a replaced object cannot be updated.
 	rejection diag.List
 	// contents caches readContents.

@@ -147,3 +147,11 @@ func IsPlan(text []byte) bool {
 	}
 	return has["release"] && has["digest"] && has["objects"]
 }
+
+// markAdoptions completes a plan of a version that told of adoptions only in words.
+func (p *Plan) markAdoptions() {
+	for i, o := range p.Objects {
+		p.Objects[i].Adopted = o.Adopted || o.Why == whyAdopted || o.From != ""
+		p.Objects[i].AdoptsFields = o.AdoptsFields || o.Action == Unchanged && o.Why != "" && !p.Objects[i].Adopted
+	}
+}

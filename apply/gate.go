@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // Consent limits what a commit may delete or replace. [Apply] and [Run] enforce it with
@@ -124,7 +125,9 @@ func (o ObjectPlan) checkProtection(live object.Object, c Consent) diag.List {
 	}}
 }
 
-func formatReplaceFlag(k object.Key) string { return "--allow-replace " + k.Kind + "/" + k.Name }
+func formatReplaceFlag(k object.Key) string {
+	return "--allow-replace " + shellword.Quote(k.Kind+"/"+k.Name)
+}
 
 // describeLoss says which data is lost when live is replaced by doc, or deleted
 // if doc is zero. It returns "" if none is.

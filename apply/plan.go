@@ -154,6 +154,10 @@ type ObjectPlan struct {
 	// Why gives the reason for an action that is not evident from the bundle, such as a
 	// replacement, a deletion or an adoption.
 	Why string `json:"why,omitempty"`
+	// Adopted reports whether the release takes over an existing object, and AdoptsFields
+	// whether it takes over another tool's fields of an otherwise unchanged one.
+	Adopted      bool `json:"adopted,omitempty"`
+	AdoptsFields bool `json:"adoptsFields,omitempty"`
 	// From is the release that the object is adopted from, as "namespace/name".
 	From string `json:"from,omitempty"`
 	// Lost describes what a replacement permanently loses, such as the object's UID.
@@ -262,7 +266,7 @@ func (p *Plan) Asks() bool {
 }
 
 // onlyTaken reports whether an object stays as it is, but becomes the release's.
-func (o ObjectPlan) onlyTaken() bool { return o.Action == Unchanged && o.Why != "" }
+func (o ObjectPlan) onlyTaken() bool { return o.Action == Unchanged && (o.Adopted || o.AdoptsFields) }
 
 // Count returns the number of objects whose action is a.
 func (p *Plan) Count(a Action) int {

@@ -108,5 +108,11 @@ func (p *planner) buildRepairRecord(plan *Plan) (*Record, error) {
 			spec.Inventory[i].UID = entry.UID
 		}
 	}
+
+	// Generated policies follow outside Services, and the next repair must know which exist.
+	var err error
+	if spec.Documents, err = p.pack(); err != nil {
+		return nil, err
+	}
 	return buildUpdate(p.release, spec)
 }

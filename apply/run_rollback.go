@@ -90,7 +90,7 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 			o.keep, e.Kept = append(o.keep, x.Key), append(e.Kept, x.Key)
 		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance
 			o.orphan = append(o.orphan, x.Key)
-		case before.Why == whyAdopted || before.From != "" || before.Action == Replace: // a replacement hides an adoption
+		case before.Adopted || before.Action == Replace: // older plans do not mark a replacement as adopted
 			o.Orphan = true // it may need what the apply created
 		case before.Base != nil:
 			o.keep = append(o.keep, x.Key)

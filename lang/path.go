@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/writ-dev/writ/internal/pathexpr"
+	"github.com/writ-dev/writ/lang/pathexpr"
 )
 
 // JoinField extends a path by a member: ".spec" and "replicas" make

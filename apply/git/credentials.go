@@ -3,8 +3,9 @@ package git
 import (
 	"cmp"
 	"net/url"
-	"path/filepath"
 	"strings"
+
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // defaultUsername goes with a token.
@@ -33,8 +34,8 @@ func (w *workshop) https(settings []setting, c Credentials) ([]setting, error) {
 	if err := w.write("password", []byte(c.Password+"\n")); err != nil {
 		return nil, err
 	}
-	helper := "!f() { test \"$1\" = get || exit 0; printf 'username='; cat " + shellQuote(w.path("username")) +
-		"; printf 'password='; cat " + shellQuote(w.path("password")) + "; }; f"
+	helper := "!f() { test \"$1\" = get || exit 0; printf 'username='; cat " + shellword.Quote(w.path("username")) +
+		"; printf 'password='; cat " + shellword.Quote(w.path("password")) + "; }; f"
 	return append(settings, setting{"credential", "helper", helper}), nil
 }
 
@@ -66,12 +67,8 @@ func (w *workshop) ssh(c Credentials) error {
 		return fail(InvalidRemote, "a repository over ssh needs a private key")
 	}
 	for i, word := range command {
-		command[i] = shellQuote(word)
+		command[i] = shellword.Quote(word)
 	}
 	w.env = append(w.env, "GIT_SSH_VARIANT=ssh", "GIT_SSH_COMMAND="+strings.Join(command, " "))
 	return nil
-}
-
-func shellQuote(s string) string {
-	return "'" + strings.ReplaceAll(filepath.ToSlash(s), "'", `'\''`) + "'"
 }

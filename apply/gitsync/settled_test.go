@@ -73,7 +73,7 @@ func TestAppliedCommitHasEmptyPlan(t *testing.T) {
 	}
 
 	runOnTargets(t, func(t *testing.T, w *serverWorld) {
-		random := rand.New(rand.NewPCG(1, 2))
+		random := rand.New(rand.NewPCG(3, 4))
 		pick := func(values ...string) string { return values[random.IntN(len(values))] }
 		formatManifests := func() string {
 			return consumer + configMap("a", pick("red", "blue")) + configMap(pick("b", "c"), "red")

@@ -2,7 +2,6 @@ package review
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
@@ -126,7 +126,7 @@ func (c *comparison) recordBrokenReferences(p Pair) {
 }
 
 func describeGate(old, new object.Object) string {
-	needs := fmt.Sprintf("needs --allow-replace %s/%s", new.Kind(), new.Name())
+	needs := "needs --allow-replace " + shellword.Quote(new.Kind()+"/"+new.Name())
 	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
 		return needs + ", because it is marked " + keep
 	}

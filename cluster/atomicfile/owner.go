@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // owner has IDs of -1 where they are unknown.

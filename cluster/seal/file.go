@@ -9,7 +9,7 @@ import (
 	"runtime"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // CreateFile makes a key file with one new key. It replaces none.

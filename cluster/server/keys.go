@@ -12,7 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/seal"
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // keysEvery is how often the key file is looked at.

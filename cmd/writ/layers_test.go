@@ -14,12 +14,12 @@ import (
 // layers is the house plan: what each package may import of its own module.
 // Adding a line, or a word to a line, is a design decision, not a build fix.
 const layers = `
-internal/pathexpr:
-internal/shellword:
+lang/pathexpr:
+lang/shellword:
 lang/diag:
-lang: lang/diag lang/internal/command internal/pathexpr
-lang/cue: lang lang/diag lang/lockfile internal/shellword
-lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback internal/shellword
+lang: lang/diag lang/internal/command lang/pathexpr
+lang/cue: lang lang/diag lang/lockfile lang/shellword
+lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback lang/shellword
 lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
 lang/jsonnet/internal/engine: lang lang/diag lang/jsonnet/internal/syntax
@@ -30,16 +30,16 @@ lang/confine:
 lang/internal/command: lang/confine
 lang/internal/fallback:
 lang/tanka: lang lang/diag
-lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine lang/lockfile internal/shellword
+lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine lang/lockfile lang/shellword
 lang/lockfile: lang lang/diag lang/yaml
 stdlib:
 cluster/object:
-cluster/api: cluster/object internal/pathexpr
-cluster/atomicfile: internal/shellword
+cluster/api: cluster/object lang/pathexpr
+cluster/atomicfile: lang/shellword
 cluster/builtin:
 cluster/builtin/gen:
 cluster/access: cluster/api cluster/object cluster/podstate cluster/internal/blueprint cluster/internal/index
-cluster/diff: cluster/object cluster/api internal/pathexpr
+cluster/diff: cluster/object cluster/api lang/pathexpr
 cluster/ownership: cluster/builtin cluster/api cluster/object
 cluster/policy: cluster/expression cluster/api cluster/object
 cluster/schedule:
@@ -57,7 +57,7 @@ cluster/expression:
 cluster/structural: cluster/expression cluster/api
 cluster/store: cluster/object
 cluster/store/proposertest: cluster/store cluster/object
-cluster/seal: cluster/atomicfile internal/shellword
+cluster/seal: cluster/atomicfile lang/shellword
 cluster/audit:
 cluster/fair:
 cluster/h2:
@@ -92,7 +92,7 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object cluster/internal/index
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series internal/shellword
+cluster/server: cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series lang/shellword
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index cluster/object
@@ -108,10 +108,10 @@ cluster/internal/monitoring: cluster/access cluster/alerting cluster/api cluster
 cluster/internal/series: cluster/atomicfile cluster/alerting
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
-render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy internal/shellword internal/pathexpr
+render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
-render/annotation: cluster/alerting cluster/api cluster/object internal/pathexpr
+render/annotation: cluster/alerting cluster/api cluster/object lang/pathexpr
 render/internal/content: lang/diag lang/yaml cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
 render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
 render/internal/lifecycle/genfields: cluster/object cluster/reference
@@ -122,10 +122,10 @@ render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag render/internal/mention cluster/object
 render/locate: lang/diag lang
 render/test: cluster/access cluster/alerting cluster/object render render/check lang lang/diag stdlib cluster/api render/internal/junit render/locate render/project render/internal/catalog
-render/why: render lang lang/diag stdlib cluster/api cluster/object internal/shellword
+render/why: render lang lang/diag stdlib cluster/api cluster/object lang/shellword
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
-render/project: cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool internal/shellword
+render/project: cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool lang/shellword
 render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
 render/internal/editorcopy:
 render/internal/typo: cluster/api
@@ -142,16 +142,16 @@ render/internal/follow: render/internal/content lang/tool render/internal/appset
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
 render/importer/internal/adopt: cluster/reference cluster/api cluster/object lang lang/diag render render/importer/internal/source
-render/importer/internal/compose: lang lang/diag lang/yaml render/importer/internal/source render/internal/mention internal/shellword
+render/importer/internal/compose: lang lang/diag lang/yaml render/importer/internal/source render/internal/mention lang/shellword
 render/importer/internal/source: lang lang/cue
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile render/internal/editorcopy
 apply/converge: cluster/object cluster/api cluster/volume
-apply/git: cluster/atomicfile
+apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation internal/pathexpr internal/shellword
+apply: apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
-apply/review: apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
+apply/review: lang/shellword apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
 apply/internal/notify: cluster/api
 apply/gitsync: apply/kube cluster/workflow apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
 apply/internal/display: cluster/api cluster/diff cluster/object
@@ -167,10 +167,10 @@ apply/internal/canary: cluster/client apply/converge cluster/alerting cluster/ap
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
-nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup nodeagent/internal/hostcheck internal/shellword
-nodeagent/internal/hostcheck: internal/shellword
+nodeagent/runtime/sandbox: nodeagent/runtime nodeagent/image cluster/podsecurity nodeagent/runtime/internal/setup nodeagent/internal/hostcheck lang/shellword
+nodeagent/internal/hostcheck: lang/shellword
 nodeagent/testenv: nodeagent/internal/hostcheck
-nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup cluster/atomicfile internal/shellword
+nodeagent/runtime/containerd: nodeagent/image nodeagent/runtime nodeagent/runtime/internal/cgroup nodeagent/runtime/internal/logger nodeagent/runtime/internal/setup cluster/atomicfile lang/shellword
 nodeagent/runtime/containerd/containerdtest: nodeagent/runtime/containerd nodeagent/runtime/internal/cgroup nodeagent/testenv
 nodeagent/runtime/internal/cgroup:
 nodeagent/runtime/internal/logger: nodeagent/image nodeagent/logs nodeagent/runtime nodeagent/runtime/internal/cgroup
@@ -192,8 +192,8 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
 nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace internal/shellword
-cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why internal/shellword
+cmd/writ/internal/cli: cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword
+cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why lang/shellword
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/clustercrds: cluster/api cluster/object render render/project
@@ -212,15 +212,15 @@ cmd/writ/internal/crash:
 cmd/writ/internal/hello:
 cmd/writ/internal/inspect: cluster/api cluster/client cluster/object cmd/writ/internal/terminal cluster/access cmd/writ/internal/graph
 cmd/writ/internal/identity: cluster/api cluster/auth cluster/client cluster/jointoken cmd/writ/internal/setup
-cmd/writ/internal/setup: cluster/server internal/shellword
-cmd/writ/internal/localcluster: cmd/writ/internal/ui apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine cluster/atomicfile internal/shellword
+cmd/writ/internal/setup: cluster/server lang/shellword
+cmd/writ/internal/localcluster: cmd/writ/internal/ui apply cluster/api cluster/client cluster/server cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/published cmd/writ/internal/quickstart cmd/writ/internal/terminal cmd/writ/internal/undeclared nodeagent nodeagent/image nodeagent/runtime/sandbox render render/check render/project cmd/writ/internal/hello cmd/writ/internal/identity nodeagent/runtime nodeagent/runtime/containerd cmd/writ/internal/watch lang/diag render/locate lang/confine cluster/atomicfile lang/shellword
 cmd/writ/internal/watch:
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile lang
 cmd/writ/internal/debug: lang lang/diag lang/jsonnet render render/project render/test
 cmd/writ/internal/outline:
 cmd/writ/internal/workspace: cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib
 cmd/writ/internal/lsp: render/locate cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
-cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile internal/shellword
+cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile lang/shellword
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/api cluster/client cmd/writ/internal/terminal
@@ -228,7 +228,7 @@ cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
 cmd/writ/internal/health: apply cluster/affinity cluster/api cluster/client cluster/controller cluster/podstate cluster/volume cmd/writ/internal/members cmd/writ/internal/terminal
-cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host internal/shellword
+cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host lang/shellword
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
 examples/guestbook/api:
 examples/guestbook/intruder:

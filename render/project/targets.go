@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/locate"
 )

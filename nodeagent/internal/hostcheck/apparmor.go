@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // InstallProfileArgs follow the path of writ in the command that installs its AppArmor profile.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/runner"
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 )
 
 func (a *app) runCmd() *cobra.Command {

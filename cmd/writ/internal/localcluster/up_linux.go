@@ -24,7 +24,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
-	"github.com/writ-dev/writ/internal/shellword"
+	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"

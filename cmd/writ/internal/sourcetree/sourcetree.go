@@ -12,9 +12,9 @@ import (
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
-	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/docs"
 	"github.com/writ-dev/writ/render/locate"

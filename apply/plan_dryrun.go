@@ -117,10 +117,11 @@ func (p *planner) markUnchanged(it *item) {
 	it.Action = Unchanged
 	adopts := p.options.Adopt && it.Transfer != nil && slices.ContainsFunc(it.Transfer.From, func(manager string) bool { return manager != api.ManagerApply })
 	if adopts {
+		it.AdoptsFields = true
 		it.Why = cmp.Or(it.Why, "the release adopts its fields")
 	}
 	sameFields := diff.Applied(it.live, api.ManagerApply) == diff.Applied(it.result, api.ManagerApply)
-	if it.Why == "" && !p.isMarkDue(it) && (sameFields || p.bundle.Digest == p.release.Spec.Digest && !p.release.IsIncomplete()) {
+	if !it.onlyTaken() && !p.isMarkDue(it) && (sameFields || p.bundle.Digest == p.release.Spec.Digest && !p.release.IsIncomplete()) {
 		it.Object, it.Transfer = object.Object{}, nil
 	}
 }

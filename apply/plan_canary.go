@@ -172,7 +172,7 @@ func (p *planner) explainSkippedCanary(ctx context.Context, it *item, held *cana
 		return "canaries are skipped", nil
 	case it.Action == Replace:
 		return "it is deleted and recreated", nil
-	case it.Why == whyAdopted || it.From != "" || !canary.IsOwned(it.live):
+	case it.Adopted || !canary.IsOwned(it.live):
 		return "the release has yet to own its fields", nil
 	case running == 0 || wanted == 0:
 		return "it has no replicas", nil

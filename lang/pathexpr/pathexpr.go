@@ -5,6 +5,8 @@
 //	.spec.ports[port=80,protocol=TCP].name
 //
 // Saved plans contain printed paths, so the printed form must not change.
+//
+// This package is a building block of Writ. docs/architecture.md lists those for users.
 package pathexpr
 
 import (

@@ -1,4 +1,6 @@
 // Package shellword quotes the arguments of the commands that Writ prints.
+//
+// This package is a building block of Writ. docs/architecture.md lists those for users.
 package shellword
 
 import (

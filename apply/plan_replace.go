@@ -39,7 +39,11 @@ func (p *planner) planReplacements(err error, items []*item) bool {
 		if it.Action != Update || !isReplaceable(it.kind) || !it.kind.Custom && (c.code != api.CodeImmutable || c.path == "") {
 			continue
 		}
-		it.Action, it.Why, it.Lost, it.Transfer = Replace, cmp.Or(c.path, "it")+inPlace, lost(it), nil
+		it.Action = Replace
+		it.immutable = cmp.Or(c.path, "it")
+		it.Why = it.immutable + inPlace
+		it.Lost = lost(it)
+		it.Transfer = nil
 		it.ReplaceAllowed = matchSelectors(p.options.AllowReplace, it.Key)
 		replaced[it] = true
 	}

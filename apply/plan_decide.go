@@ -116,6 +116,7 @@ func (p *planner) findPrevious(ctx context.Context, it *item) error {
 		it.previous = p.release.Previous[it.Key]
 		return nil
 	}
+	it.Adopted = true
 	it.Why = whyAdopted
 	holder := p.release.FindHolder(it.Key, it.live)
 	if holder == nil {

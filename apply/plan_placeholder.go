@@ -39,7 +39,7 @@ func (p *planner) omitFilledPlaceholders(it *item) error {
 			switch {
 			case !wanted || name == nil || sameJSON(want, have) || !isFilled(want, have, e.Manager):
 			case was != nil && (!isFilled(was, have, e.Manager) || sameJSON(was, have)): // the document clears the field
-			case slices.Contains(p.options.ForceFields, diff.FormatPath(path)):
+			case p.isForced(it, diff.FormatPath(path)):
 			case secret.Is(it.Key): // a saved plan reads a Secret's document again
 				it.Ignored = append(it.Ignored, diff.FormatPath(path))
 			default:

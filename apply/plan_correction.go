@@ -31,7 +31,7 @@ func (p *planner) repeatsRevision() bool {
 	}
 	return !slices.ContainsFunc(p.items, func(it *item) bool {
 		switch {
-		case it.Action == Keep, it.Action == Unchanged && it.Why == "":
+		case it.Action == Keep, it.Action == Unchanged && !it.onlyTaken():
 			return false
 		case it.Action == Delete && r.Previous[it.Key].IsZero():
 			return false // the revision has left it for later

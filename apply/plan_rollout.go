@@ -125,7 +125,7 @@ func (it *item) planRollout() Rollout {
 		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + number(it.live, "status", "updatedReplicas", 0)}
 	}
 	if it.Action == Replace {
-		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: strings.TrimSuffix(it.Why, inPlace), Pos: it.Pos}
+		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.immutable, Pos: it.Pos}
 	}
 	for _, c := range it.Changes {
 		if it.Action == Update && strings.HasPrefix(c.Path, api.InTemplate) && it.rollsPods() {
