@@ -95,6 +95,7 @@ $(BIN)/writ-%:
 RUN.script  := TestScripts/^%$$
 RUN.apply   := ^Test(Apply|Kube)$$/^%$$
 RUN.kube    := $(RUN.apply)
+RUN.kubealone := ^TestKube$$/alone/^%$$
 RUN.kubesync := TestKubeSyncWorkflows/^%$$
 RUN.recommend := TestRecommend/^%$$
 RUN.kubenode := TestKubeNode/^%$$

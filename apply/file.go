@@ -94,7 +94,12 @@ func readPlan(body []byte) (*Plan, error) {
 	d.UseNumber()
 	d.DisallowUnknownFields()
 	p := &Plan{fromFile: true}
-	return p, d.Decode(p)
+	if err := d.Decode(p); err != nil {
+		return p, err
+	}
+
+	p.markAdoptions()
+	return p, nil
 }
 
 // restored is Plan as Encode wrote it, where another program has only changed white

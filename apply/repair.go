@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
@@ -43,6 +44,9 @@ func (p *planner) planRepair(ctx context.Context) error {
 	if p.release.Spec.Revision != p.options.repairs {
 		return &StaleError{Moved: []Moved{{Key: api.ReleaseKind.Key(p.options.Namespace, p.options.Release), What: "was applied again"}}}
 	}
+	if p.release.HasUnlistedWrites() {
+		return errors.New("its last apply stopped halfway, and it is unknown which objects that changed; complete it or roll it back")
+	}
 
 	// Only a generated policy can leave the same documents, when its Service is gone.
 	if err := p.prune(ctx); err != nil {
@@ -81,10 +85,8 @@ func (p *planner) mayRepair(k object.Key) bool {
 		return false
 	case !isListed && !r.Previous[k].IsZero(): // another release has adopted it
 		return false
-	case !live.IsZero() && live.Meta().DeletionTimestamp != "":
-		return false
 	}
-	return !r.HasUnlistedWrites()
+	return live.IsZero() || live.Meta().DeletionTimestamp == ""
 }
 
 // buildRepairRecord returns the current record with the inventory after a repair.

@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
 )
 
 // candidate is a commit that is verified, rendered and decrypted for one Source.
@@ -44,6 +47,34 @@ type made struct {
 
 // noSettings differs from the empty digest in the status of an earlier version.
 const noSettings = "none"
+
+// selectRendering replaces p.rendering if its charts are upgraded and not installed.
+func (p *pass) selectRendering(ctx context.Context) error {
+	install := p.rendering
+	if install.RenderUpgrade == nil {
+		return nil
+	}
+
+	var upgrade *Rendering
+	renderUpgrade := func() (_ *render.Bundle, err error) {
+		p.loop.renders <- struct{}{}
+		defer func() { <-p.loop.renders }()
+
+		if upgrade, err = install.RenderUpgrade(ctx); err != nil {
+			return nil, err
+		}
+		return upgrade.Bundle, nil
+	}
+
+	selected, err := apply.SelectRendering(ctx, p.client, install.Bundle, renderUpgrade, p.buildPlanOptions())
+	if apierrors.IsForbidden(err) {
+		return suggestNamespace(p.source, install, err)
+	}
+	if err == nil && selected != install.Bundle {
+		p.rendering = upgrade
+	}
+	return err
+}
 
 // buildCandidate decrypts and summarizes p.rendering.
 func (p *pass) buildCandidate(ctx context.Context) (*candidate, error) {

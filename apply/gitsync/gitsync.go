@@ -95,6 +95,8 @@ type Rendering struct {
 	// DecryptSecrets returns Bundle with its SOPS-encrypted Secrets decrypted by
 	// ageKeys, which is never empty. Without it, such a bundle is refused.
 	DecryptSecrets func(ctx context.Context, ageKeys []string) (*render.Bundle, error)
+	// RenderUpgrade, which is set if the project has Helm charts, renders it as an upgrade.
+	RenderUpgrade func(context.Context) (*Rendering, error)
 }
 
 // Loop syncs the Sources of one cluster.

@@ -44,38 +44,19 @@ func formatRetryHint(k object.Key) string {
 	return "push a fix, or delete " + k.String() + " to run it again"
 }
 
-// expiringJobInterval is how often a Job with a TTL is looked at, to see how it ends.
-const expiringJobInterval = 5 * time.Second
-
-// executeRun runs the stages. If a Job has failed and expired, it stops after the commit,
-// as it would if the Job were still there.
+// executeRun runs the stages. It stops after the commit if a Job has failed and expired
+// under a version of Writ that kept this in the status instead of the journal.
 func (p *pass) executeRun(ctx context.Context, run *apply.Run) error {
+	rollout := p.source.Status.Rollout
+	rollout.FailedJobs = slices.DeleteFunc(slices.Clone(rollout.FailedJobs), func(k object.Key) bool { return !slices.Contains(p.plan.Finished, k) })
+
 	waiting := &apply.WaitError{Cause: apply.ErrFailed}
-	for _, k := range p.source.Status.Rollout.FailedJobs {
-		if slices.Contains(p.plan.Finished, k) {
-			status := converge.Status{State: converge.Failed, Message: "the job failed and is gone; change its document to run it again"}
-			waiting.Pending = append(waiting.Pending, apply.Progress{Key: k, Status: status})
-		}
+	for _, k := range rollout.FailedJobs {
+		status := converge.Status{State: converge.Failed, Message: "the job failed and is gone; change its document to run it again"}
+		waiting.Pending = append(waiting.Pending, apply.Progress{Key: k, Status: status})
 	}
 	if len(waiting.Pending) == 0 {
 		return run.Execute(ctx)
 	}
 	return cmp.Or(run.ExecuteThrough(ctx, apply.PhaseApply), error(waiting))
-}
-
-func listFailedJobs(pending []apply.Progress) (keys []object.Key) {
-	for _, x := range pending {
-		if x.Status.State == converge.Failed && x.Key == api.Job.Key(x.Key.Namespace, x.Key.Name) {
-			keys = append(keys, x.Key)
-		}
-	}
-	return keys
-}
-
-// awaitsExpiringJob reports whether a Job with a TTL is still running.
-func (p *pass) awaitsExpiringJob() bool {
-	expiring := p.plan.Goal().Expiring
-	return slices.ContainsFunc(p.unready, func(x apply.Progress) bool {
-		return x.Status.State != converge.Failed && slices.Contains(expiring, x.Key)
-	})
 }

@@ -131,8 +131,11 @@ func (p *pass) readCommit(ctx context.Context, r *repository, since time.Time) {
 	}
 
 	p.rendering, err = r.render(ctx, p.loop, p.source, tree.tree)
+	if err == nil {
+		err = p.selectRendering(ctx)
+	}
 	if err != nil {
-		p.fail(api.SourceRendered, reasonRender, ctx.Err() != nil, err)
+		p.fail(api.SourceRendered, reasonRender, ctx.Err() != nil || transient(err), err)
 		return
 	}
 	if p.candidate, err = p.buildCandidate(ctx); err != nil {

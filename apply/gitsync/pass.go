@@ -299,9 +299,6 @@ func changesSecret(o apply.ObjectPlan) bool {
 func (p *pass) again() time.Duration {
 	every := max(p.source.Spec.Every(), firstRetry)
 	if len(p.unready) > 0 {
-		if p.awaitsExpiringJob() {
-			every = min(every, expiringJobInterval)
-		}
 		// Often at first, then ever less: it may take long, or for ever.
 		return min(every, max(time.Second, time.Since(p.source.Status.AppliedAt.Time)/4))
 	}

@@ -73,5 +73,8 @@ func (p *pass) renderFromMirror(ctx context.Context, commit git.Commit) (*candid
 		return nil, err
 	}
 	p.rendering = renderings[0]
+	if err := p.selectRendering(ctx); err != nil {
+		return nil, err
+	}
 	return p.buildCandidate(ctx)
 }

@@ -94,6 +94,10 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 // endRollout records a Run that has completed all its stages.
 func (p *pass) endRollout(run *apply.Run) {
 	p.source.Status.Rollout, p.memory.undone = nil, nil
+	for _, x := range run.Unverified {
+		p.source.Status.Warnings = append(p.source.Status.Warnings, fmt.Sprintf("%s is %s", x.Key, x.Status.Message))
+	}
+	p.source.Status.Warnings = bounded(p.source.Status.Warnings)
 	for _, x := range run.Unconfirmed {
 		p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, fmt.Sprintf("%s is not confirmed: %s", x.Key, x.Status.Message)))
 	}

@@ -68,7 +68,6 @@ func (p *pass) runStages(ctx context.Context) {
 		p.reportWave(wave)
 	case errors.As(err, &waiting):
 		p.applied, p.unready = true, waiting.Pending
-		p.source.Status.Rollout.FailedJobs = listFailedJobs(waiting.Pending)
 	case slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" }):
 		p.source.Status.PartialRevision = p.commit.String()
 		p.fail(api.SourceApplied, reasonPartial, true, fmt.Errorf("%s\n%s", describe(p.rendering.Locate(err)), p.describeProgress(ctx)))

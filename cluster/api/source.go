@@ -319,8 +319,8 @@ type SourceRollout struct {
 	Pruning []object.Key `json:"pruning,omitempty"`
 	// Approved identifies the approved changes of waves that are not applied yet.
 	Approved []string `json:"approved,omitempty"`
-	// FailedJobs lists the Jobs that were observed to fail. They still count as failed
-	// after their TTL has removed them.
+	// FailedJobs lists the Jobs that failed and expired under an earlier version of Writ.
+	// The release's journal has the others.
 	FailedJobs []object.Key `json:"failedJobs,omitempty"`
 	// Failure explains why the manifests were rolled back.
 	Failure string `json:"failure,omitempty"`

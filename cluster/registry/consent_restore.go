@@ -1,10 +1,11 @@
 package registry
 
 import (
+	"slices"
+
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"slices"
 )
 
 // restoreConsent ties Dependencies to the Offers that a release brings back, as in a

@@ -34,6 +34,11 @@ func TestApply(t *testing.T) {
 func TestKube(t *testing.T) {
 	kubeconfig := startKubernetes(t)
 	mustRunWrit(t, kubeconfig, "sync", "install", "--no-controller", "--yes")
+
+	// The controller of such a script would also sync the Sources of the others.
+	t.Run("alone", func(t *testing.T) {
+		testscript.Run(t, scripts(t, "testdata/kubealone", map[string]string{"KUBECONFIG": kubeconfig, "TARGET": "kube"}))
+	})
 	runApplyScripts(t, "kube", kubeconfig)
 }
 

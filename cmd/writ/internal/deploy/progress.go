@@ -75,13 +75,13 @@ var podUID = regexp.MustCompile(`\([0-9a-f-]{36}\)`)
 var podName = regexp.MustCompile(`; pod \S+: `)
 
 // identifyStatus returns the same text for statuses that differ only in which pod
-// has a problem, or how often. ErrImagePull and ImagePullBackOff alternate.
+// has a problem, or how often. A failure and its back-off alternate.
 func identifyStatus(s converge.Status) string {
-	if s.Reason == "ErrImagePull" || s.Reason == "ImagePullBackOff" {
+	switch s.Reason {
+	case "ErrImagePull", "ImagePullBackOff":
 		return "ImagePull"
-	}
-	if _, ending, ok := strings.Cut(s.Message, ", last "); ok {
-		return ending // how a container ended
+	case "Error", "OOMKilled", "CrashLoopBackOff":
+		return "Exit"
 	}
 	if parts := podName.Split(s.Message, 2); len(parts) == 2 || s.State.Trouble() {
 		return digits.ReplaceAllString(parts[len(parts)-1], "")
@@ -125,6 +125,9 @@ func (p *progress) redraw() {
 	p.drawn = len(p.order)
 }
 
+// spelledOutReasons add nothing to their messages.
+var spelledOutReasons = []string{apply.ReasonCanary, converge.ReasonNoStatus, "Deleting", "Terminating", "Settling", "Vanished"}
+
 func (p *progress) formatLine(k object.Key) string {
 	s := p.state[k]
 	mark := terminal.Paint(p.ErrColor, terminal.Yellow, "…")
@@ -138,7 +141,7 @@ func (p *progress) formatLine(k object.Key) string {
 		mark = terminal.Paint(p.ErrColor, terminal.Yellow, "?")
 	}
 	text := s.Message
-	if s.State != converge.Done && s.Reason != "" && s.Reason != apply.ReasonCanary && !strings.Contains(text, s.Reason) && !strings.HasPrefix(text, "is being deleted") {
+	if s.State != converge.Done && !slices.Contains(spelledOutReasons, s.Reason) && !strings.Contains(text, s.Reason) {
 		text = strings.TrimSpace(s.Reason + " " + text)
 	}
 	if p.Live && len(text) > 100 { // a wrapped line cannot be redrawn

@@ -29,10 +29,10 @@ func TestProgressNamesEachCauseOnce(t *testing.T) {
 	shown := newProgress(&terminal.Printer{Err: &out})
 	for _, s := range []converge.Status{
 		{State: converge.Moving, Message: "0 of 2 pods ready"},
-		{State: converge.Stuck, Message: "0 of 2 pods ready; pod web-a: container c: has exited 2 times, last with exit code 3"},
+		{State: converge.Stuck, Reason: "CrashLoopBackOff", Message: "0 of 2 pods ready; pod web-a: container c: has exited 2 times, last with exit code 3"},
 		{State: converge.Moving, Message: "0 of 2 pods ready"},
-		{State: converge.Stuck, Message: "0 of 2 pods ready; pod web-b: container c: has exited 3 times, last with exit code 3"},
-		{State: converge.Stuck, Message: "1 of 2 pods ready; pod web-b: container c has terminated, last with exit code 3"},
+		{State: converge.Stuck, Reason: "CrashLoopBackOff", Message: "0 of 2 pods ready; pod web-b: container c: has exited 3 times, last with exit code 3"},
+		{State: converge.Stuck, Reason: "Error", Message: "1 of 2 pods ready; pod web-b: container c has terminated, last with exit code 3"},
 		{State: converge.Stuck, Message: "1 of 2 pods ready; pod web-b: cannot be scheduled"},
 		{State: converge.Done, Message: "2 of 2 pods ready"},
 	} {

@@ -39,15 +39,30 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 		if err := s.cluster.Verify(all[i].Spec); err != nil {
 			return nil, relocateToRepository(locate.Error(err, p.Dir), r.Tree)
 		}
-		one := &gitsync.Rendering{Bundle: all[i].Bundle, Locate: func(err error) error { return relocateToRepository(p.Locate(err), r.Tree) }}
-		one.DecryptSecrets = func(ctx context.Context, ageKeys []string) (*render.Bundle, error) {
-			b, err := p.Decrypt(s.restrictions.confineTools(ctx), all[i].Bundle, ageKeys)
-			return b, relocateToRepository(err, r.Tree)
-		}
-		one.Release, one.Namespace = p.Release(all[i].Spec)
-		out = append(out, one)
+		out = append(out, s.buildRendering(p, all[i], r.Tree))
 	}
 	return out, nil
+}
+
+func (s sourceRenderer) buildRendering(p *project.Project, e project.Environment, tree string) *gitsync.Rendering {
+	one := &gitsync.Rendering{Bundle: e.Bundle, Locate: func(err error) error { return relocateToRepository(p.Locate(err), tree) }}
+	one.Release, one.Namespace = p.Release(e.Spec)
+	one.DecryptSecrets = func(ctx context.Context, ageKeys []string) (*render.Bundle, error) {
+		b, err := p.Decrypt(s.restrictions.confineTools(ctx), one.Bundle, ageKeys)
+		return b, relocateToRepository(err, tree)
+	}
+	if !e.HasCharts() {
+		return one
+	}
+
+	one.RenderUpgrade = func(ctx context.Context) (_ *gitsync.Rendering, err error) {
+		upgrade := e
+		if upgrade.Bundle, err = p.LoadUpgrade(s.restrictions.confineTools(ctx), e); err != nil {
+			return nil, relocateToRepository(s.restrictions.explainCaps(err), tree)
+		}
+		return s.buildRendering(p, upgrade, tree), nil
+	}
+	return one
 }
 
 func (s sourceRenderer) loadProject(ctx context.Context, r gitsync.Request) (*project.Result, error) {
