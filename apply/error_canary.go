@@ -6,23 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// CanaryError reports that an apply stopped in [PhaseCanary]. Either the canary failed
-// and was removed, or it is held: its pods keep running beside the old ones, and the
-// next apply resumes it.
+// CanaryError reports that an apply stopped in [PhaseCanary]. Either the canary was
+// removed, or it is held: its pods keep running beside the old ones until the next apply
+// resumes it or a sweeper ends it. See [NewCanarySweeper].
 type CanaryError struct {
 	// Key identifies the Deployment.
 	Key object.Key
 	// Pos is the source position of the Deployment.
 	Pos diag.Position
-	// Failure names the check that failed. It is empty while the canary is held.
+	// Failure names the check that failed. It is empty if the canary has not failed.
 	Failure string
+	// Removed reports whether the new pods were removed, after a failure or an interruption.
+	Removed bool
 	// Err is [ErrFailed] for a failed canary, and otherwise the reason that the apply
 	// stopped. With [RunOptions.Poll], it wraps [context.DeadlineExceeded] if the
 	// canary only needs more time.
@@ -33,6 +34,9 @@ type CanaryError struct {
 	Kept []object.Key
 	// Partial reports whether changes were applied that no revision records.
 	Partial bool
+
+	cause        canary.Cause
+	onKubernetes bool
 }
 
 // Error describes the cause and the state of the Deployment.
@@ -46,32 +50,57 @@ func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
 
 func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
-	if e.Failure == "" {
-		if !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
-			list = diag.From(e.Err)
-		}
+	if e.Failure == "" && !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
+		list = slices.Clone(diag.From(e.Err))
+	}
+
+	switch {
+	case e.Failure == "" && !e.Removed:
 		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
 		d.Hint = "apply again to continue, or run 'writ rollback' to remove the new pods"
-		return append(slices.Clone(list), d)
-	}
-	d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
-	d.Hint = fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
-	switch {
-	case e.Failure == canary.FailureReleased:
+		return append(list, d)
+	case e.Failure == "":
+		d.Message = "the canary was interrupted, and its new pods were removed; the old pods keep serving"
+		d.Hint = "apply again to repeat it"
+	case e.cause == canary.CauseReleased:
 		d.Message = fmt.Sprintf("the canary was stopped: %s; the old version is restored", e.Failure)
-		fallthrough
-	case e.Failure == canary.FailureTemplate || e.Failure == canary.FailurePaused:
-		d.Hint = "apply again, and do not edit the Deployment until its canary ends"
-	case strings.HasSuffix(e.Failure, "has no data"):
-		d.Hint = "the new pods need requests, and a successful scrape that has the series; 'writ get alerts' shows failed scrapes"
-	case strings.HasPrefix(e.Failure, "inconclusive"):
-		d.Hint = "fix the cause, or raise the canary's timeout, and apply again"
+		d.Hint = e.suggestFix()
+	default:
+		d.Message = fmt.Sprintf("the canary was stopped: %s; the old pods keep serving", e.Failure)
+		d.Hint = e.suggestFix()
 	}
+
 	if len(e.Kept) > 0 {
 		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
 	}
-	if list = (diag.List{d}); e.Partial {
+	list = append(list, d)
+	if e.Partial {
 		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: "'writ rollback' reverts them"})
 	}
 	return list
+}
+
+// suggestFix returns the hint for a failure.
+func (e *CanaryError) suggestFix() string {
+	const needsData = "the new pods need requests, and a successful scrape that has the series; "
+
+	switch {
+	case e.cause == canary.CauseEdit, e.cause == canary.CauseReleased:
+		return "apply again, and do not edit the Deployment until its canary ends"
+	case e.cause == canary.CauseEarlierAlert:
+		return "apply again when the alert has resolved; if the old version is what is broken, use --skip-canaries"
+	case e.cause == canary.CausePendingAlert:
+		return "fix the cause, or raise the canary's timeout above the alert's 'for', and apply again"
+	case e.cause == canary.CauseUnmonitored && e.onKubernetes:
+		return "set kubernetes.prometheus.labels in writ.yaml to the labels by which Prometheus selects rules and PodMonitors; if it is only slow, raise the canary's timeout"
+	case e.cause == canary.CauseNoData && e.onKubernetes:
+		return needsData + "Prometheus shows failed scrapes at /targets"
+	case e.cause == canary.CauseNoData:
+		return needsData + "'writ get alerts' shows failed scrapes"
+	case e.cause != canary.CauseCheck:
+		return "fix the cause, or raise the canary's timeout, and apply again"
+	case e.onKubernetes: // it deletes a pod's log with the pod
+		return "fix the cause and apply again"
+	}
+	return fmt.Sprintf("see 'writ logs deployment/%s -n %s --since 1h', fix the cause and apply again", e.Key.Name, e.Key.Namespace)
 }

@@ -32,9 +32,16 @@ type Canary struct {
 	Pos diag.Position `json:"pos,omitzero"`
 	// Canary holds the configured steps and checks.
 	api.Canary
-	// Alerts lists the workloads whose new alerts fail the canary: the Deployment and
+	// Alerts lists the workloads whose alerts the canary watches: the Deployment and
 	// its consumers.
 	Alerts []object.Key `json:"alerts,omitempty"`
+	// Rules lists the declared alerts of those workloads, each of which must be evaluated.
+	Rules []CanaryRule `json:"rules,omitempty"`
+	// Scraped reports whether the new pods must be scraped.
+	Scraped bool `json:"scraped,omitempty"`
+	// MetricsDeferred reports whether the way in which the new pods are to be scraped is
+	// applied only after the canary.
+	MetricsDeferred bool `json:"metricsDeferred,omitempty"`
 	// Prometheus is the Service to query for metrics on Kubernetes.
 	Prometheus string `json:"prometheus,omitempty"`
 }
@@ -52,11 +59,27 @@ func DescribeCanary(live object.Object) string {
 	return ""
 }
 
-// IsCanaryAbandoned reports whether the current step of a live Deployment's canary is
-// more than a minute overdue at now, which means that no apply is evaluating it.
+// IsCanaryAbandoned reports whether a live Deployment has a canary that no apply is
+// evaluating at now: its heartbeat has stopped, or it has none and its step is overdue.
 func IsCanaryAbandoned(live object.Object, now time.Time) bool {
 	s := canary.ReadState(live)
-	return s != nil && now.Sub(s.Due) > maxAbsence
+	if s == nil {
+		return false
+	}
+	if last, ok := canary.ReadHeartbeat(live); ok {
+		return now.Sub(last) > canary.MaxSilence
+	}
+	return now.Sub(s.Due) > maxAbsence
+}
+
+// ListCanaryPods returns the new pods of a Deployment's canary. They still exist while
+// [RunOptions.Progress] reports its failure.
+func ListCanaryPods(ctx context.Context, c api.Client, deployment object.Key) ([]*corev1.Pod, error) {
+	live, err := c.Get(ctx, deployment)
+	if err != nil {
+		return nil, err
+	}
+	return canary.ListPods(ctx, c, live)
 }
 
 // planCanaries adds a stage before each commit that has Deployments with a canary.
@@ -96,11 +119,24 @@ func (p *planner) planCanaries(ctx context.Context) error {
 			if err := p.dryRunCanary(ctx, slices.Concat(committed, created)); err != nil {
 				return err
 			}
+			if err := p.planCanaryNeeds(ctx, &s, committed, created); err != nil {
+				return err
+			}
 			p.stages = append(p.stages, s)
 		}
 		p.stages, committed = append(p.stages, next), append(committed, members...)
 	}
 	return nil
+}
+
+// hasHeldDeployment does not go by the record, which the end of an abandoned canary leaves as it is.
+func (p *planner) hasHeldDeployment() bool {
+	for k := range p.release.UIDs {
+		if canary.ReadState(p.live.objects[k]) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (it *item) declaresCanary() bool {
@@ -202,7 +238,7 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 		switch {
 		case !hasCanary && isRead && !isLiveConfig(it.doc):
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
-		case !hasCanary:
+		case !hasCanary, isRead && it.onlyAddsKeys(p.listAddedKeys(it)):
 		case isRead && isLiveConfig(it.doc):
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"
 		case isRead, it.Action == Update && givesAccessTo(it.doc, deployment.Key) && changesSpec(it.ObjectPlan):
@@ -219,6 +255,9 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 // describeHolds explains the changes that return a held Deployment to its old pods.
 func (p *planner) describeHolds(ctx context.Context) {
 	for _, it := range p.items {
+		if !p.options.Poll && IsCanaryAbandoned(it.live, time.Now()) {
+			p.warnings = append(p.warnings, fmt.Sprintf("the new pods of %s serve, but no apply is checking them; this one checks or removes them", it.Key))
+		}
 		if held := canary.ReadState(it.live); held != nil && it.Action == Update {
 			sets, _ := canary.ListSets(ctx, p.client, it.live) // without them the plan counts all pods
 			if s := canary.FindSet(sets, it.result); s != nil && s.Name == held.Stable {
@@ -334,6 +373,9 @@ func (c Canary) Describe(target Target) string {
 	}
 	if len(workloads) > 0 {
 		checks = append(checks, "alerts of "+some(workloads))
+	}
+	if c.MetricsDeferred {
+		checks = append(checks, "but not the metrics of the new pods")
 	}
 	duration, _ := c.ParseDurations()
 	return fmt.Sprintf("%s: %s of the new pods for %s; checks %s", c.Key, strings.Join(steps, ", then "), canary.FormatDuration(duration), strings.Join(checks, ", "))

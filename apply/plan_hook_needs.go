@@ -23,7 +23,8 @@ type hookNeeds struct {
 	declarations []object.Object
 	needed       map[object.Key]bool
 	// providers must be ready first.
-	providers []object.Key
+	providers  []object.Key
+	extensions []Extension
 }
 
 // planPreparation returns the stage that applies what pre-apply hooks need, if any. It
@@ -46,14 +47,18 @@ func (p *planner) planPreparation(pre []Stage) []Stage {
 			keys = append(keys, it.Key)
 		}
 	}
-	if len(keys) == 0 {
+
+	s := Stage{Phase: PhasePrepare, Objects: keys}
+	s.extend(slices.DeleteFunc(n.extensions, func(e Extension) bool { return n.needed[e.Key] })...)
+	if len(s.Objects)+len(s.Extended) == 0 {
 		return nil
 	}
-	return []Stage{{Phase: PhasePrepare, Objects: keys}}
+	return []Stage{s}
 }
 
 // addConsumer adds what the pods of a hook or a provider need.
 func (n *hookNeeds) addConsumer(consumer Hook) {
+	n.extensions = append(n.extensions, n.listKeyExtensions(consumer.Object)...)
 	for _, it := range n.items {
 		if !it.doc.IsZero() && it.isNeededBy(consumer) {
 			n.add(it)

@@ -61,14 +61,24 @@ func addMark(doc object.Object, mark string) (object.Object, error) {
 	return object.FromTree(tree)
 }
 
-// dropMark removes the mark from metadata, without modifying its annotations.
+// dropMark removes the mark and a canary's heartbeat from metadata.
 func dropMark(meta map[string]any) {
-	if annotations, _ := meta["annotations"].(map[string]any); annotations[api.AnnotationRelease] != nil {
-		annotations = with(annotations, api.AnnotationRelease, nil)
-		delete(annotations, api.AnnotationRelease)
-		if meta["annotations"] = annotations; len(annotations) == 0 {
-			delete(meta, "annotations")
-		}
+	dropEntry(meta, "annotations", api.AnnotationRelease)
+	dropEntry(meta, "labels", api.LabelCanaryHeartbeat)
+}
+
+// dropEntry removes a label or an annotation, without modifying the map that has it.
+func dropEntry(meta map[string]any, field, key string) {
+	entries, _ := meta[field].(map[string]any)
+	if entries[key] == nil {
+		return
+	}
+
+	entries = with(entries, key, nil)
+	delete(entries, key)
+	meta[field] = entries
+	if len(entries) == 0 {
+		delete(meta, field)
 	}
 }
 

@@ -17,7 +17,7 @@ func (p *planner) warnIfIncomplete() {
 	case !p.release.IsIncomplete(), o.Forget, o.Poll:
 	case o.Rollback > 0:
 		p.warnings = append(p.warnings, fmt.Sprintf(text+"this rollback restores revision %d", o.Rollback))
-	case p.release.Spec.Canary != nil && p.release.Spec.Canary.Failure == "":
+	case p.hasHeldDeployment():
 		p.warnings = append(p.warnings, "the last apply of this release is held at a canary; this one takes over")
 	default:
 		p.warnings = append(p.warnings, text+"this one resumes it")

@@ -134,6 +134,7 @@ func (r *Run) executePhase(ctx context.Context, phase Phase) error {
 		s := r.steps[0]
 		last, err := drive(ctx, s.action, s.timeout)
 		if err != nil || last.verdict != api.VerdictPassed {
+			r.abandonCanaries(ctx, s, last)
 			return r.stop(ctx, r.buildOutcome(s, last, err))
 		}
 		r.steps = r.steps[1:]

@@ -74,8 +74,8 @@ func (r *Run) buildError(o outcome) error {
 		return r.buildWaveError(o)
 	}
 	for _, s := range r.Plan.Stages {
-		if len(s.Canaries) > 0 {
-			return &CanaryError{Key: s.Canaries[0].Key, Pos: s.Canaries[0].Pos, Err: o.cause, State: "the end of its canary", Partial: true}
+		if len(s.Canaries) > 0 && !r.holds.areGone {
+			return &CanaryError{Key: s.Canaries[0].Key, Pos: s.Canaries[0].Pos, Err: o.cause, State: "the end of its canary", Partial: true, Removed: r.holds.areEnded}
 		}
 	}
 	return o.cause

@@ -66,6 +66,8 @@ type Stage struct {
 	Canaries []Canary `json:"canaries,omitempty"`
 	// Created lists the entries of [Plan.Objects] that are created before the canaries.
 	Created []object.Key `json:"created,omitempty"`
+	// Extended lists the parts of updates that are applied before the hooks or the canaries.
+	Extended []Extension `json:"extended,omitempty"`
 }
 
 // Hook is an object that is recreated before or after an apply. A Job or Pod
@@ -165,6 +167,9 @@ func (p *Plan) printStages(out *printer) {
 		}
 		for _, k := range slices.Concat(s.Objects, s.Created) {
 			out.line("", "       %s", k)
+		}
+		for _, e := range s.Extended {
+			out.line("", "       %s: %s", e.Key, e.describe())
 		}
 		for _, k := range s.Providers {
 			out.line("", "       wait for %s", k)

@@ -66,6 +66,8 @@ type canaryStep struct {
 	// subject is the trial that has failed, or else one that has not passed.
 	subject *trial
 	isHeld  bool
+	// isTakenOver says that the record may belong to another apply by now.
+	isTakenOver bool
 	// kept is CanaryError.Kept.
 	kept []object.Key
 	// evaluatedAt is when all trials were last evaluated.
@@ -75,6 +77,9 @@ type canaryStep struct {
 func (s *canaryStep) advance(ctx context.Context) (_ status, err error) {
 	if !s.isHeld {
 		s.subject = nil
+		if err := s.commitExtensions(ctx, s.stage); err != nil {
+			return status{}, err
+		}
 		if s.trials, err = s.startTrials(ctx, s.stage); err != nil {
 			return status{}, err
 		}
@@ -84,6 +89,7 @@ func (s *canaryStep) advance(ctx context.Context) (_ status, err error) {
 
 	pause, patience := s.chooseIntervals()
 	s.subject, err = s.advanceTrials(ctx, s.trials)
+	s.isTakenOver = errors.Is(err, errTakenOver)
 	isPatient := ctx.Err() == nil && time.Since(s.evaluatedAt) < patience
 
 	switch {
@@ -136,6 +142,21 @@ func (s *canaryStep) abort(ctx context.Context) (status, error) {
 	return fail(ErrFailed), nil
 }
 
+// cleanUp deletes what was created for a canary that was ended without a verdict. If that
+// fails, the release stays incomplete, and the next apply finds the objects.
+func (s *canaryStep) cleanUp(ctx context.Context) {
+	s.isHeld = false
+	if s.isTakenOver || len(s.trials) == 0 {
+		return
+	}
+
+	s.subject = cmp.Or(s.subject, s.trials[0])
+	_ = retryStale(func() (err error) {
+		s.kept, err = s.abortTrials(ctx, s.subject)
+		return err
+	})
+}
+
 func (s *canaryStep) buildError(o outcome) error {
 	t := s.subject
 	switch {
@@ -146,11 +167,14 @@ func (s *canaryStep) buildError(o outcome) error {
 	case s.isHeld:
 		return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, State: t.state.Message, Partial: o.partial}
 	}
-	return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, Failure: t.result.Failure, Kept: s.kept, Partial: o.partial}
+	return &CanaryError{
+		Key: t.Key, Pos: t.Pos, Err: o.cause, Failure: t.result.Failure, Removed: true, Kept: s.kept, Partial: o.partial,
+		cause: t.result.Cause, onKubernetes: !s.Plan.Target.ServesWritKinds(),
+	}
 }
 
 // startTrials commits the stage's new objects, and holds its Deployments at their first step.
-// One that is held for the same template continues at its step. Others that are held are restored.
+// One that is held for the same template continues at its step.
 func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err error) {
 	changes := slices.DeleteFunc(slices.Clone(r.canaryObjects), func(o ObjectPlan) bool { return !slices.Contains(s.Created, o.Key) })
 	for _, c := range s.Canaries {
@@ -177,13 +201,9 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 	if len(trials) == 0 {
 		return nil, rejectPlan("", "", "the plan has an empty canary")
 	}
-	restored, err := r.planRestores(ctx, func(k object.Key) bool {
-		return !slices.ContainsFunc(s.Canaries, func(c Canary) bool { return c.Key == k })
-	})
-	if err != nil {
-		return nil, err
-	}
-	return trials, r.commitTrials(ctx, trials, append(changes, restored...))
+
+	r.holds.trials = append(r.holds.trials, trials...)
+	return trials, r.commitTrials(ctx, trials, changes)
 }
 
 func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error) {
@@ -269,7 +289,7 @@ func (r *Run) commitTrials(ctx context.Context, trials []*trial, changes []Objec
 func (r *Run) newObserver(c Canary) canary.Observer {
 	o := canary.Observer{
 		Client: r.client, Metrics: r.options.Canary.Metrics, Kubernetes: !r.Plan.Target.ServesWritKinds(),
-		Prometheus: c.Prometheus, Checks: c.Checks, Alerts: c.Alerts,
+		Prometheus: c.Prometheus, Checks: c.Checks, Alerts: c.Alerts, Rules: c.Rules, Scraped: c.Scraped,
 	}
 	if o.Metrics == nil {
 		o.Metrics, _ = r.client.(MetricsClient)
@@ -277,12 +297,15 @@ func (r *Run) newObserver(c Canary) canary.Observer {
 	return o
 }
 
-var errTakenOver = errors.New("its canary was ended or taken over by another apply, so the remaining stages did not run")
+var errTakenOver = errors.New("its canary was ended or taken over by another apply, or removed as abandoned, so the remaining stages did not run")
 
 // advanceTrials evaluates each trial once. It returns one that has failed, or else one
 // that has not passed, or else nil.
 func (r *Run) advanceTrials(ctx context.Context, trials []*trial) (pending *trial, err error) {
 	for _, t := range trials {
+		if err := r.writeHeartbeats(ctx, trials); err != nil { // each evaluation may be slow
+			return t, err
+		}
 		if err := r.advanceTrial(ctx, t); err != nil || t.result.Failure != "" {
 			return t, err
 		} else if !t.result.Passed {
@@ -297,9 +320,8 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	// A write whose response was lost has left t.state.
 	held := canary.ReadAnnotation(live)
-	if held == nil || !reflect.DeepEqual(held, canary.ReadAnnotation(t.live)) && !reflect.DeepEqual(*held, t.state) {
+	if !t.owns(held) {
 		return errTakenOver
 	}
 	t.live, t.state = live, *held

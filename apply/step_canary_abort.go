@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
-
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -16,45 +14,38 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// planRestores plans the end of the hold for the release's Deployments that match.
-func (r *Run) planRestores(ctx context.Context, matches func(object.Key) bool) (changes []ObjectPlan, err error) {
+// planRestores plans the end of the hold for the release's Deployments.
+func (r *Run) planRestores(ctx context.Context) (changes []ObjectPlan, err error) {
 	for _, o := range r.listPending() {
-		if o.Base == nil || canary.ReadState(o.Base.Object) == nil || !matches(o.Key) {
+		if o.readHold() == nil {
 			continue
 		}
 		live, err := request.Get(ctx, r.client, o.Key)
 		if err != nil {
 			return nil, err
 		}
-		held := canary.ReadAnnotation(live)
-		if held == nil {
+		if canary.ReadAnnotation(live) == nil {
 			continue
 		}
-		sets, err := canary.ListSets(ctx, r.client, live)
-		i := slices.IndexFunc(sets, func(s *appsv1.ReplicaSet) bool { return s.Name == held.Stable })
-		if err != nil || i < 0 {
-			return nil, cmp.Or(err, fmt.Errorf("ReplicaSet %s of the old pods is gone", held.Stable))
-		}
-		doc, err := canary.Restore(live, held, sets[i])
+
+		doc, transfer, err := canary.PlanEnd(ctx, r.client, live)
 		if err != nil {
 			return nil, err
 		}
 		restore := planUpdate(live, doc)
-		if restore.Transfer, err = canary.TakeAdditions(live, doc); err != nil {
-			return nil, err
-		}
+		restore.Transfer = transfer
 		changes = append(changes, restore)
 	}
 	return changes, nil
 }
 
-// abortTrials restores the held Deployments, deletes what was created for them, and records the failure.
+// abortTrials restores the held Deployments, deletes what was created for them, and records the failure, if any.
 func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key, err error) {
 	current, err := r.journal.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := r.planRestores(ctx, func(object.Key) bool { return true })
+	changes, err := r.planRestores(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +61,10 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key
 	spec := current.CopySpec()
 	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(record.ItemKey(i)) })
 	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
-	spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Failure: fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure), FailedAt: timestamp()}
+	spec.Canary = nil
+	if failure := failed.result.Failure; failure != "" {
+		spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Deployment: &failed.Key, Failure: fmt.Sprintf("%s: %s", failed.Key, failure), FailedAt: timestamp()}
+	}
 	spec.PendingHooks = running.PendingHooks
 	if spec.PendingHooks != record.PendingRevision { // the canary was all that preceded the revision
 		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}

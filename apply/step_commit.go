@@ -22,6 +22,7 @@ type batches struct {
 	appliedWaves []int
 	// committed has the objects that are written so far.
 	committed []object.Object
+	holds     holds
 }
 
 // prepare validates the whole plan, divides it, and commits what the pre-apply hooks need.
@@ -45,12 +46,19 @@ func (r *Run) prepare(ctx context.Context) error {
 	}
 
 	current, err := r.dividePlan(ctx)
-	if err != nil || len(p.ListHooks(PhasePre)) == 0 {
+	if err != nil {
 		return err
 	}
+	if err := r.endInheritedHolds(ctx, current); err != nil || len(p.ListHooks(PhasePre)) == 0 {
+		return err
+	}
+
 	spec := r.journal.buildAhead(current, string(PhasePrepare), r.early)
 	r.registerHooks(&spec.Journal)
-	return r.commitAhead(ctx, current, spec, r.early)
+	if err := r.commitAhead(ctx, current, spec, r.early); err != nil {
+		return err
+	}
+	return r.commitExtensions(ctx, p.Stages[0])
 }
 
 // dividePlan verifies the whole plan against the cluster, and fills r.batches.
@@ -106,8 +114,8 @@ func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
 
 // commitAhead commits objects before the revision that has them.
 func (r *Run) commitAhead(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) error {
-	if len(objects) > 0 && spec.Canary != nil && spec.Canary.Failure == "" {
-		spec.Canary = nil // they may need what was created for it
+	if len(objects) > 0 {
+		forgetRunningCanary(&spec)
 	}
 
 	result, err := r.journal.amend(ctx, current, spec, objects)
@@ -115,6 +123,14 @@ func (r *Run) commitAhead(ctx context.Context, current *record.Release, spec api
 		r.committed = append(r.committed, result.Objects...)
 	}
 	return err
+}
+
+// forgetRunningCanary keeps a failure from deleting what was created for an earlier canary,
+// since objects that are written after it may need that.
+func forgetRunningCanary(spec *api.ReleaseSpec) {
+	if spec.Canary != nil && spec.Canary.Failure == "" {
+		spec.Canary = nil
+	}
 }
 
 func (r *Run) commitWave(wave int) once {
@@ -145,7 +161,10 @@ func (r *Run) commitRevision(ctx context.Context) error {
 	result.Objects = append(r.committed, result.Objects...)
 	r.Result = result
 	r.audience.revision = result.Revision
-	return addWitness(context.WithoutCancel(ctx), r.client, r.Plan)
+	if err := addWitness(context.WithoutCancel(ctx), r.client, r.Plan); err != nil {
+		return err
+	}
+	return r.endUnwrittenHolds(ctx)
 }
 
 // listPending returns the objects that PhaseWave and PhaseApply commit.
@@ -171,6 +190,13 @@ func (b *batches) findPending(k object.Key) *ObjectPlan {
 		}
 	}
 	return nil
+}
+
+// rebaseObject keeps the Run's own write from making a later commit stale.
+func (b *batches) rebaseObject(written object.Object) {
+	if planned := b.findPending(written.Key()); planned != nil {
+		planned.Base = newBase(written)
+	}
 }
 
 func newBase(live object.Object) *Base {

@@ -56,8 +56,7 @@ func (w *work) sortPhases() phases {
 func (w *work) do(ctx context.Context) (*api.TransactionResult, error) {
 	p := w.sortPhases()
 	if p.release < 0 {
-		// A hook names its release itself.
-		if slices.ContainsFunc(p.objects, func(i int) bool { return w.ops[i].Object.Meta().Annotations[api.AnnotationHookRun] == "" }) {
+		if slices.ContainsFunc(p.objects, func(i int) bool { return needsRecord(w.ops[i]) }) {
 			return nil, apierrors.NewBadRequest("a transaction that changes objects must record them in a release")
 		}
 		if _, err := w.objects(ctx, p.objects); err != nil {
@@ -93,6 +92,21 @@ func (w *work) do(ctx context.Context) (*api.TransactionResult, error) {
 	}
 	return w.result(), nil
 }
+
+// needsRecord reports whether an operation must be part of a write of its release. A hook
+// names its release itself.
+func needsRecord(op api.Operation) bool {
+	return op.Object.Meta().Annotations[api.AnnotationHookRun] == "" && !updatesCanary(op)
+}
+
+func updatesCanary(op api.Operation) bool {
+	return op.Action == api.ActionApply && !op.Planned.IsZero() && api.Deployment.Is(op.Planned) &&
+		op.Planned.Meta().Annotations[api.AnnotationCanaryState] != ""
+}
+
+// isUnlockedCanaryWrite reports whether the transaction is the heartbeat or the end of a
+// canary. No claim on the release keeps it from undoing another apply's write.
+func (w *work) isUnlockedCanaryWrite() bool { return len(w.ops) == 1 && updatesCanary(w.ops[0]) }
 
 func (w *work) finish(ctx context.Context, held *claim, p phases) (err error) {
 	if w.results[p.release], err = held.finish(w); err != nil {

@@ -128,6 +128,9 @@ func (w *work) refreshOperation(ctx context.Context, op *api.Operation) error {
 		return err
 	}
 	if live.Meta().ResourceVersion != op.ResourceVersion && (op.Planned.IsZero() || !reflect.DeepEqual(dropStatus(live), dropStatus(op.Planned))) {
+		if w.isUnlockedCanaryWrite() {
+			return apierrors.NewConflict(schema.GroupResource{Group: live.Group(), Resource: live.Kind()}, live.Name(), fmt.Errorf("it was changed concurrently"))
+		}
 		op.Force = false
 	}
 	if op.Transfer != nil {

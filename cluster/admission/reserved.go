@@ -56,7 +56,7 @@ func isReserved(key string) bool {
 		key != api.AnnotationTunnel && key != api.AnnotationApplied && key != api.AnnotationBindings && key != api.AnnotationRotate &&
 		key != api.AnnotationIgnoreFields && key != api.AnnotationHookRun && key != api.AnnotationTransient && key != api.AnnotationRelease && key != api.AnnotationShareHosts &&
 		key != api.AnnotationCanary && key != api.AnnotationSkipCanaries && key != api.AnnotationCanaryState && key != api.AnnotationConfigUpdate && key != api.AnnotationConfigVersion &&
-		key != api.AnnotationWait && key != api.AnnotationSettle &&
+		key != api.AnnotationWait && key != api.AnnotationSettle && key != api.LabelCanaryHeartbeat &&
 		key != api.AnnotationRun && key != api.LabelWorkflow && key != api.AnnotationTier && !strings.HasPrefix(key, api.AnnotationStepPrefix)
 }
 

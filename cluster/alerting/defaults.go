@@ -30,7 +30,7 @@ func ListDefaults() []Rule {
 			"0 of {{ $value }} pods are ready"),
 		newRule("VolumeFull", Critical, 0, nearlyFull(workload+", "+LabelClaim, MetricVolumeFree, MetricVolumeSize),
 			"the disk of claim {{ $labels.persistentvolumeclaim }} is over 90% full"),
-		newRule("ScrapeFailed", Warning, 2*time.Minute, "count by ("+workload+") ("+MetricUp+" == 0)",
+		newRule(AlertScrapeFailed, Warning, 2*time.Minute, "count by ("+workload+") ("+MetricUp+" == 0)",
 			"the metrics of {{ $value }} pods cannot be read; their Events say why"),
 		newRule("SyncFailed", Warning, 0, MetricSyncFailing+" == 1", "Source {{ $labels.source }} fails to sync"),
 		newRule("DiskFull", Critical, 0, nearlyFull(LabelNode, MetricDiskFree, MetricDiskSize), "the disk of node {{ $labels.node }} is over 90% full"),

@@ -16,6 +16,9 @@ const (
 	// AnnotationCanaryState is set on a Deployment while an apply holds back its
 	// rollout.
 	AnnotationCanaryState = "writ.dev/canary-state"
+	// LabelCanaryHeartbeat on a held Deployment is the Unix time at which an apply last
+	// confirmed that it is checking the new pods.
+	LabelCanaryHeartbeat = "writ.dev/canary-heartbeat"
 )
 
 // Canary configures how a Deployment's new pods are tested before the old ones are
@@ -79,11 +82,18 @@ type ReleaseCanary struct {
 	// Failure names the Deployment and the check that failed. It is empty unless the
 	// canary has failed.
 	Failure string `json:"failure,omitempty"`
+	// Deployment identifies the Deployment whose canary has failed.
+	Deployment *object.Key `json:"deployment,omitempty"`
 	// FailedAt is the time at which the canary failed.
 	FailedAt metav1.Time `json:"failedAt,omitempty,omitzero"`
 }
 
 // HasFailed reports whether c records a failure of the given Deployment. c may be nil.
 func (c *ReleaseCanary) HasFailed(deployment object.Key) bool {
+	if c != nil && c.Deployment != nil {
+		return *c.Deployment == deployment
+	}
+
+	// Older records have only the text.
 	return c != nil && strings.HasPrefix(c.Failure, deployment.String()+": ")
 }

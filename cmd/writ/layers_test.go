@@ -148,7 +148,7 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile r
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
+apply: cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: lang/shellword apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
@@ -163,7 +163,7 @@ apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac c
 apply/internal/lower: cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
-apply/internal/canary: cluster/client apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
+apply/internal/canary: apply/internal/request cluster/controller cluster/client apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
@@ -201,7 +201,7 @@ cmd/writ/internal/undeclared: cluster/api cluster/access
 cmd/writ/internal/destination: cluster/api cluster/client lang/diag render render/check
 cmd/writ/internal/deploy: apply apply/converge apply/git apply/kube cluster/api cluster/client cluster/object cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render render/check render/locate render/project apply/gitsync cluster/atomicfile nodeagent/image
 cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/internal/terminal cluster/affinity cluster/controller cluster/volume
-cmd/writ/internal/gitops: apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache cmd/writ/internal/election lang
+cmd/writ/internal/gitops: cluster/controller apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache cmd/writ/internal/election lang
 cmd/writ/internal/election: cluster/api
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
 cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile

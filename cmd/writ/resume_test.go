@@ -29,6 +29,8 @@ var resumeImages = []string{"migrate:2", "seed:2", "web:2", "verify:2"}
 const resumeSamples = 6
 
 func testResume(t *testing.T, target, kubeconfig string) {
+	t.Run("canary", func(t *testing.T) { testCanaryEnds(t, target, kubeconfig) })
+
 	for _, driver := range []string{"apply", "sync"} {
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()

@@ -125,6 +125,9 @@ func scripts(t *testing.T, dir string, more map[string]string) testscript.Params
 			if cond == "root" {
 				return testenv.IsRoot(), nil
 			}
+			if cond == "full" {
+				return testenv.IsFull(), nil
+			}
 			if cond == "kubectl" {
 				found := os.Getenv("WRIT_KUBECTL") != ""
 				if !found && os.Getenv("CI") != "" {

@@ -20,6 +20,34 @@ type Result struct {
 	Passed bool
 	// Failure names the check that failed, or says that the canary is inconclusive.
 	Failure string
+	Cause   Cause
+}
+
+// Cause classifies a failure.
+type Cause int
+
+// The causes of failures. All but CauseCheck are inconclusive.
+const (
+	CauseCheck Cause = iota
+	CauseEdit
+	// CauseReleased is an edit that has ended the hold.
+	CauseReleased
+	CauseTimeout
+	CauseNoData
+	CauseEarlierAlert
+	CausePendingAlert
+	// CauseUnmonitored is a rule that is not loaded, or a pod that is not a target.
+	CauseUnmonitored
+)
+
+// Gap is evidence that a step lacks. The zero Gap means none.
+type Gap struct {
+	Cause   Cause
+	Message string
+}
+
+func newGap(cause Cause, format string, args ...any) Gap {
+	return Gap{Cause: cause, Message: fmt.Sprintf(format, args...)}
 }
 
 // Evaluate returns the state that follows s. A step has two clocks: Observed runs while
@@ -28,6 +56,12 @@ type Result struct {
 // timeout. The state changes only if a clock starts or the message does.
 func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Result) {
 	steps := c.ListSteps()
+	if o.Edit.Failure != "" {
+		return s, o.Edit
+	}
+	if s.Tested != "" && (o.Set == nil || o.Set.Name != s.Tested) {
+		return s, failureTemplate
+	}
 	if failure := findFailure(c, s, o); failure != "" {
 		return s, Result{Failure: failure}
 	}
@@ -41,15 +75,19 @@ func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Resul
 			s.Ready, s.Observed = nil, 0
 		}
 	}
-	missing := describeUnready(o, ready, want)
-	if missing == "" {
-		s.Ready, missing = ready, describeMissingData(c, o)
+
+	gap := Gap{Cause: CauseTimeout, Message: describeUnready(o, ready, want)}
+	if gap.Message == "" {
+		s.Ready = ready
+		gap = findMissingData(c, o)
 	}
-	s, missing = s.switchClock(missing == "", now), alerting.CleanText(missing)
+	missing := alerting.CleanText(gap.Message)
+	s = s.switchClock(missing == "", now)
+
 	duration, timeout := c.ParseDurations()
 	switch elapsed := now.Sub(s.Since); {
 	case !s.Observing && s.Waited+elapsed >= timeout:
-		return s, Result{Failure: fmt.Sprintf("inconclusive after waiting %s: %s", FormatDuration(timeout), missing)}
+		return s, Result{Failure: fmt.Sprintf("inconclusive after waiting %s: %s", FormatDuration(timeout), missing), Cause: gap.Cause}
 	case s.Observing && s.Observed+elapsed >= duration && s.Step == len(steps)-1:
 		return s, Result{Passed: true}
 	case s.Observing && s.Observed+elapsed >= duration:
@@ -119,11 +157,6 @@ func listReady(pods []*corev1.Pod) map[string]int64 {
 
 // findFailure returns the first check that fails. Causes come before their effects.
 func findFailure(c api.Canary, s State, o Observation) string {
-	if o.Edit != "" {
-		return o.Edit
-	} else if s.Tested != "" && (o.Set == nil || o.Set.Name != s.Tested) {
-		return FailureTemplate
-	}
 	if len(o.Refusals) > 0 {
 		return "check refused connections failed: " + o.Refusals[0]
 	}
@@ -177,19 +210,28 @@ func describeUnready(o Observation, ready map[string]int64, want int32) string {
 	return text
 }
 
-// describeMissingData returns "" if every check has a result.
-func describeMissingData(c api.Canary, o Observation) string {
+// findMissingData returns the zero Gap if every check has a result.
+func findMissingData(c api.Canary, o Observation) Gap {
 	if o.Unread != nil {
-		return o.Unread.Error()
+		return newGap(CauseTimeout, "%v", o.Unread)
 	}
+	if o.Gap.Message != "" {
+		return o.Gap
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(c.Checks)) {
 		if len(o.Values[name]) == 0 {
-			return "check " + name + " has no data"
+			return newGap(CauseNoData, "check %s has no data", name)
 		}
+	}
+
+	if len(o.EarlierAlerts) > 0 {
+		a := o.EarlierAlerts[0]
+		return newGap(CauseEarlierAlert, "alert %s of %s/%s began before the canary, and is still %s", a.Name, a.Namespace, a.Workload, a.State)
 	}
 	if len(o.Alerts) > 0 {
 		a := o.Alerts[0]
-		return fmt.Sprintf("alert %s of %s/%s is pending", a.Name, a.Namespace, a.Workload)
+		return newGap(CausePendingAlert, "alert %s of %s/%s is pending", a.Name, a.Namespace, a.Workload)
 	}
-	return ""
+	return Gap{}
 }

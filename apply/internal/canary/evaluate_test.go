@@ -57,6 +57,8 @@ func TestEvaluate(t *testing.T) {
 			o.Alerts = []api.Alert{{Name: "Slow", Namespace: "shop", Workload: "Deployment/web", State: state}}
 		}, a)
 	}
+	earlier := observe(func(o *Observation) { o.EarlierAlerts = alert(api.AlertFiring).Alerts }, a)
+	unloaded := observe(func(o *Observation) { o.Gap = Gap{Message: "no rule"} }, a)
 	down := observe(func(o *Observation) { o.Unread = errors.New("connection refused") }, a)
 	single := observe(func(o *Observation) { o.Replicas = 1 }, a)
 
@@ -79,6 +81,9 @@ func TestEvaluate(t *testing.T) {
 		"a gap does not count":   {{0, one, "observing"}, {50, down, "connection refused"}, {70, one, "step 1"}, {79, one, "step 1"}, {80, one, "step 2"}},
 		"gaps add up":            {{0, down, "refused"}, {20, one, "observing"}, {21, down, "refused"}, {31, down, "failed: inconclusive after waiting 30s: connection refused"}},
 		"pending alert":          {{0, one, "observing"}, {59, alert(api.AlertPending), "is pending"}, {70, alert(api.AlertPending), "step 1"}},
+		"earlier alert":          {{0, earlier, "began before the canary"}, {30, earlier, "failed: inconclusive"}},
+		"earlier alert ends":     {{0, earlier, "still firing"}, {20, one, "observing"}, {79, one, "step 1"}, {80, one, "step 2"}},
+		"unloaded rule":          {{0, unloaded, "no rule"}, {99, unloaded, "failed: inconclusive after waiting 30s: no rule"}},
 		"firing alert":           {{0, alert(api.AlertFiring), "check alerts failed: Slow of shop/Deployment/web"}},
 		"edited template":        {{0, one, "observing"}, {1, observe(func(o *Observation) { o.Set.Name = "other" }, b), "the pod template was changed"}},
 	} {

@@ -47,12 +47,16 @@ type Observer struct {
 	Checks     map[string]api.CanaryCheck
 	// Alerts are the workloads whose alerts count.
 	Alerts []object.Key
+	// Rules are their declared alerts.
+	Rules []Rule
+	// Scraped says that the new pods must be scraped.
+	Scraped bool
 }
 
 // Observation is one reading of a held Deployment.
 type Observation struct {
 	// Edit is the failure if the hold was edited. Nothing else is then read.
-	Edit     string
+	Edit     Result
 	Replicas int32
 	// Set is the ReplicaSet of the Deployment's template, if it exists yet.
 	Set *appsv1.ReplicaSet
@@ -60,8 +64,10 @@ type Observation struct {
 	Pods []*corev1.Pod
 	// Refusals describe the connections that were refused to Pods, but not to the old ones.
 	Refusals []string
-	// Alerts have become active since the first of Pods was created.
-	Alerts []api.Alert
+	// Alerts have become active since the first of Pods was created, and EarlierAlerts before.
+	Alerts, EarlierAlerts []api.Alert
+	// Gap says why the absence of alerts proves nothing.
+	Gap Gap
 	// Values has the results of each check, without NaN.
 	Values map[string][]float64
 	// Unread says why alerts or metrics could not be read, or the pods' status may be stale.
@@ -75,6 +81,30 @@ func ListSets(ctx context.Context, c api.Client, live object.Object) ([]*appsv1.
 		return nil, err
 	}
 	return listControlled[appsv1.ReplicaSet](ctx, c, api.ReplicaSet, d, d.Spec.Selector)
+}
+
+// ListPods returns the new pods of a held Deployment.
+func ListPods(ctx context.Context, c api.Client, live object.Object) ([]*corev1.Pod, error) {
+	sets, err := ListSets(ctx, c, live)
+	held := ReadAnnotation(live)
+	if err != nil || held == nil {
+		return nil, err
+	}
+
+	tested := cmp.Or(findNamedSet(sets, held.Tested), FindSet(sets, live))
+	if tested == nil {
+		return nil, nil
+	}
+	return listControlled[corev1.Pod](ctx, c, api.Pod, tested, tested.Spec.Selector)
+}
+
+func findNamedSet(sets []*appsv1.ReplicaSet, name string) *appsv1.ReplicaSet {
+	for _, s := range sets {
+		if s.Name == name {
+			return s
+		}
+	}
+	return nil
 }
 
 func listControlled[T appsv1.ReplicaSet | corev1.Pod](ctx context.Context, c api.Client, k api.Kind, owner metav1.Object, selector *metav1.LabelSelector) (items []*T, err error) {
@@ -132,7 +162,7 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 	d, err := api.Decode[appsv1.Deployment](live)
 	if err != nil {
 		return o, err
-	} else if o.Edit = findEdit(d); o.Edit != "" {
+	} else if o.Edit = findEdit(d); o.Edit.Failure != "" {
 		return o, nil
 	}
 	sets, err := ListSets(ctx, r.Client, live)
@@ -159,10 +189,11 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 		o.Unread = errNoMetrics
 		return o, nil
 	}
-	var checksErr, alertsErr error
+	var checksErr, rulesErr, alertsErr error
 	o.Values, checksErr = r.queryChecks(ctx, d, o.Pods)
-	o.Alerts, alertsErr = r.listNewAlerts(ctx, o.Pods)
-	o.Unread = cmp.Or(r.pingNodes(ctx, o.Pods), checksErr, alertsErr)
+	o.Gap, rulesErr = r.findGap(ctx, d, o.Pods) // first, so that the alerts are no older than the evaluations
+	o.Alerts, o.EarlierAlerts, alertsErr = r.listActiveAlerts(ctx, live.Key(), o.Pods)
+	o.Unread = cmp.Or(r.pingNodes(ctx, o.Pods), checksErr, rulesErr, alertsErr)
 	return o, nil
 }
 
@@ -220,23 +251,38 @@ func (r Observer) queryChecks(ctx context.Context, d *appsv1.Deployment, pods []
 	}
 	values := map[string][]float64{}
 	for _, name := range slices.Sorted(maps.Keys(r.Checks)) {
-		var data struct {
-			Result []struct{ Value [2]sampleField }
-		}
+		var samples []sample
 		expr, err := subject.ScopeToPods(r.Checks[name].Expr, names)
 		if err == nil {
-			_, err = r.Metrics.QueryPrometheus(ctx, r.Prometheus, "query", url.Values{"query": {expr}}, &data)
+			samples, err = r.query(ctx, expr, time.Time{})
 		}
 		if err != nil {
 			return values, fmt.Errorf("check %s: query Prometheus: %w", name, err)
 		}
-		for _, sample := range data.Result {
+		for _, sample := range samples {
 			if v := float64(sample.Value[1]); !math.IsNaN(v) {
 				values[name] = append(values[name], v)
 			}
 		}
 	}
 	return values, nil
+}
+
+// query evaluates an expression at a time. Zero means now.
+func (r Observer) query(ctx context.Context, expr string, at time.Time) ([]sample, error) {
+	form := url.Values{"query": {expr}}
+	if !at.IsZero() {
+		form.Set("time", at.Format(time.RFC3339Nano))
+	}
+
+	var data struct{ Result []sample }
+	_, err := r.Metrics.QueryPrometheus(ctx, r.Prometheus, "query", form, &data)
+	return data.Result, err
+}
+
+type sample struct {
+	Metric map[string]string
+	Value  [2]sampleField
 }
 
 // sampleField is a sample's time, which is a number, or its value, which is a string.
@@ -248,19 +294,56 @@ func (f *sampleField) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-func (r Observer) listNewAlerts(ctx context.Context, pods []*corev1.Pod) ([]api.Alert, error) {
+// listActiveAlerts divides the alerts that count by whether they are older than the pods.
+func (r Observer) listActiveAlerts(ctx context.Context, tested object.Key, pods []*corev1.Pod) (recent, earlier []api.Alert, _ error) {
 	if len(r.Alerts) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	alerts, err := r.listAlerts(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("check alerts: %w", err)
+		return nil, nil, fmt.Errorf("check alerts: %w", err)
 	}
-	first := slices.MinFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
-	return slices.DeleteFunc(alerts, func(a api.Alert) bool {
-		counts := slices.ContainsFunc(r.Alerts, func(k object.Key) bool { return k.Namespace == a.Namespace && k.Kind+"/"+k.Name == a.Workload })
-		return !counts || a.Severity == alerting.Info || a.State == api.AlertResolved || a.ActiveAt.Before(first.CreationTimestamp.Time)
-	}), nil
+
+	first := slices.MinFunc(pods, compareCreation)
+	for _, a := range alerts {
+		switch {
+		case !r.countsAlert(a, tested):
+		case a.ActiveAt.Before(first.CreationTimestamp.Time):
+			earlier = append(earlier, a)
+		default:
+			recent = append(recent, a)
+		}
+	}
+	return recent, earlier, nil
+}
+
+func compareCreation(a, b *corev1.Pod) int {
+	return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
+}
+
+func (r Observer) countsAlert(a api.Alert, tested object.Key) bool {
+	kind, name, _ := strings.Cut(a.Workload, "/")
+	workload := api.WorkloadReference{Kind: kind, Name: name}.Key(a.Namespace)
+	if !slices.Contains(r.Alerts, workload) || a.Severity == alerting.Info || a.State == api.AlertResolved {
+		return false
+	}
+
+	isDeclared := false
+	for _, rule := range r.Rules {
+		isItsFailure := a.Name == alerting.AlertRuleFailed && a.Labels[alerting.LabelRule] == rule.Name
+		if rule.Workload == workload && (rule.Name == a.Name || isItsFailure) {
+			if !rule.Superseded {
+				return true
+			}
+			isDeclared = true
+		}
+	}
+	if isDeclared {
+		return false
+	}
+
+	// The old pods may have no metrics yet, and findGap covers the new ones.
+	return a.Name != alerting.AlertScrapeFailed || workload != tested
 }
 
 func (r Observer) listAlerts(ctx context.Context) (alerts []api.Alert, err error) {

@@ -3,7 +3,7 @@
 // The new template goes into the Deployment itself, with no unavailable pods, a surge of
 // the step's size, and a minReadySeconds that never passes. The new pods are then ready
 // endpoints, but the controller replaces no old one. The state is an annotation of the
-// same write, so any process can continue. This package only reads the cluster.
+// same write, so any process can continue. A heartbeat label shows that one does.
 package canary
 
 import (
@@ -72,22 +72,22 @@ func ReadAnnotation(o object.Object) *State {
 }
 
 // The failures that an edit of a held Deployment causes.
-const (
-	FailureTemplate = "inconclusive: the pod template was changed during the canary"
-	FailurePaused   = "inconclusive: the Deployment was paused during the canary"
-	FailureReleased = "inconclusive: minReadySeconds or the strategy was changed during the canary, which may have replaced old pods"
+var (
+	failureTemplate = Result{Cause: CauseEdit, Failure: "inconclusive: the pod template was changed during the canary"}
+	failurePaused   = Result{Cause: CauseEdit, Failure: "inconclusive: the Deployment was paused during the canary"}
+	failureReleased = Result{Cause: CauseReleased, Failure: "inconclusive: minReadySeconds or the strategy was changed during the canary, which may have replaced old pods"}
 )
 
-// findEdit returns the failure for an edit of the fields that hold a rollout, or "".
-func findEdit(d *appsv1.Deployment) string {
+// findEdit returns the failure for an edit of the fields that hold a rollout, if any.
+func findEdit(d *appsv1.Deployment) Result {
 	rolling := d.Spec.Strategy.RollingUpdate
 	switch {
 	case int64(d.Spec.MinReadySeconds) != holdSeconds || rolling == nil || rolling.MaxUnavailable.String() != "0":
-		return FailureReleased
+		return failureReleased
 	case d.Spec.Paused:
-		return FailurePaused
+		return failurePaused
 	}
-	return ""
+	return Result{}
 }
 
 // Identify returns the State.ID for a document.
@@ -147,7 +147,7 @@ func Hold(live, doc object.Object, s *State, n int32) (object.Object, error) {
 	if err := unstructured.SetNestedField(held, string(text), "metadata", "annotations", api.AnnotationCanaryState); err != nil {
 		return doc, err
 	}
-	return object.FromTree(held)
+	return addHeartbeat(held)
 }
 
 func listHoldingFields(surge int32) map[string]any {
@@ -177,8 +177,11 @@ func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Ob
 	}
 	object.DropNulls(spec)
 	unstructured.RemoveNestedField(doc, "metadata", "annotations", api.AnnotationCanaryState)
-	if annotations, _, _ := unstructured.NestedStringMap(doc, "metadata", "annotations"); len(annotations) == 0 {
-		unstructured.RemoveNestedField(doc, "metadata", "annotations")
+	unstructured.RemoveNestedField(doc, "metadata", "labels", api.LabelCanaryHeartbeat)
+	for _, field := range []string{"annotations", "labels"} {
+		if entries, _, _ := unstructured.NestedStringMap(doc, "metadata", field); len(entries) == 0 {
+			unstructured.RemoveNestedField(doc, "metadata", field)
+		}
 	}
 	return object.FromTree(doc)
 }

@@ -46,8 +46,8 @@ func (r *round) evaluateDefaults(ctx context.Context) {
 }
 
 func (t *tenant) addRuleFailure(name string, labels map[string]string, err error) {
-	labels["rule"] = name
-	t.addProblem("RuleFailed", labels, fmt.Sprintf("alert %s cannot be evaluated: %v", name, err))
+	labels[alerting.LabelRule] = name
+	t.addProblem(alerting.AlertRuleFailed, labels, fmt.Sprintf("alert %s cannot be evaluated: %v", name, err))
 }
 
 // evaluateTenant replaces a namespace's alerts. A rule that fails keeps its own.
@@ -93,6 +93,7 @@ func (r *round) evaluateMonitors(ctx context.Context, t *tenant, previous, next 
 				next[key], err = rule.Evaluate(ctx, r.ruleEngine, view, previous[key], r.at)
 			}
 			r.evaluations.Release(1)
+			r.noteEvaluation(t, subject, name, err)
 			if spent, count = spent+time.Since(start), count+len(next[key]); err != nil {
 				t.addRuleFailure(name, subject.Labels(), err)
 			}

@@ -126,10 +126,12 @@ func (s *Service) answerQuery(q *query) error {
 	switch path := strings.TrimPrefix(q.URL.Path, api.PathPrometheus+"/api/v1/"); {
 	case path == "query" || path == "query_range":
 		return q.evaluate(ctx, s.queryEngine, path == "query_range")
+	case path == "rules":
+		return sendData(q.w, s.listRules(permitted), nil)
 	case path == "series" || path == "labels" || strings.HasPrefix(path, "label/") && strings.HasSuffix(path, "/values"):
 		return q.listMetadata(ctx, path)
 	}
-	return queryError{errors.New("below /api/v1/, Writ serves query, query_range, series, labels and label/NAME/values"), http.StatusNotFound, "not_found"}
+	return queryError{errors.New("below /api/v1/, Writ serves query, query_range, rules, series, labels and label/NAME/values"), http.StatusNotFound, "not_found"}
 }
 
 func (q *query) evaluate(ctx context.Context, engine *promql.Engine, isRange bool) error {

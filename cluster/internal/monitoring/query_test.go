@@ -20,6 +20,11 @@ func TestQueriesSeeOnlyPermittedNamespaces(t *testing.T) {
 	f.expectQuery("a", `hidden{namespace="b"}`, "forbidden")
 	f.expectQuery("nobody", "up", "forbidden")
 	f.expectAlerts("a")
+	for user, isVisible := range map[string]bool{"a": false, "b": true} {
+		if status, body := f.get(user, "rules", nil); status != 200 || strings.Contains(body, `"health":"ok"`) != isVisible {
+			t.Errorf("the rules of %s: got %d %s", user, status, body)
+		}
+	}
 	for _, path := range []string{"series", "labels", "label/pod/values", "label/__name__/values"} {
 		status, body := f.get("a", path, url.Values{"match[]": {`{__name__=~".+"}`}})
 		if status != 200 || len(body) < 35 || strings.Contains(body, "secret") || strings.Contains(body, "hidden") || strings.Contains(body, "tenant") {

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -64,6 +65,8 @@ type Service struct {
 	evaluations *semaphore.Weighted
 	queries     *fair.Limiter
 	events      eventLog
+	// rules has the declared rules of the last round, by tenant.
+	rules atomic.Pointer[map[string][]alerting.RuleStatus]
 }
 
 // Open reads the history and alerts of earlier runs.
@@ -123,6 +126,7 @@ type tenant struct {
 	builtin   []series.Sample
 	pods      []workloadPod
 	monitors  []*api.Monitor
+	rules     []alerting.RuleStatus
 	// defaults has the results of the default rules, by rule.
 	defaults map[string][]api.Alert
 	// problems are alerts about the monitoring itself.
@@ -157,6 +161,9 @@ func (s *Service) runRound(ctx context.Context, at time.Time) {
 		})
 	}
 	all.Wait()
+	if ctx.Err() == nil {
+		r.publishRules()
+	}
 	r.resolveDeleted()
 	s.alerts.save()
 	for _, receiver := range s.receivers {

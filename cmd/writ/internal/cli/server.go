@@ -87,6 +87,7 @@ authorized clients at /metrics.`,
 			if o.Join != "" {
 				o.JoinToken = cmp.Or(o.JoinToken, os.Getenv("WRIT_TOKEN"))
 			}
+			gitops.AddCanarySweeper(&o)
 			if syncSources {
 				if err := gitops.AddToServer(&o, syncFiles, restrictions); err != nil {
 					return err

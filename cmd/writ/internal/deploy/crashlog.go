@@ -53,6 +53,36 @@ func printFailingContainers(ctx context.Context, ui *terminal.Printer, c *client
 	}
 }
 
+// printCanaryLogs prints recent logs of a failed canary's new pods, the unhealthy ones first.
+func printCanaryLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, deployment object.Key) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	pods, err := apply.ListCanaryPods(ctx, c, deployment)
+	if err != nil {
+		ui.Step("warning", "the logs of the new pods cannot be read: %v", err)
+		return
+	}
+
+	slices.SortStableFunc(pods, func(a, b *corev1.Pod) int { return countUnhealthy(b) - countUnhealthy(a) })
+	for _, pod := range pods[:min(len(pods), failingPods)] {
+		for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			hasRun := s.State.Running != nil || findLastExit(s) != nil
+			if hasRun && !printLogTail(ctx, ui, c, pod, s) {
+				ui.Step("warning", "the log of pod/%s, container %s cannot be read", pod.Name, s.Name)
+			}
+		}
+	}
+}
+
+func countUnhealthy(pod *corev1.Pod) (n int) {
+	for _, s := range pod.Status.ContainerStatuses {
+		if !s.Ready || s.RestartCount > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // belongsTo reports whether o is one of the wanted objects, or controlled by one.
 func belongsTo(ctx context.Context, c *client.Client, o object.Object, wanted map[object.Key]bool) bool {
 	for range 3 { // a Pod, its ReplicaSet, its Deployment
@@ -85,7 +115,7 @@ func isFailing(s corev1.ContainerStatus) bool {
 	return !s.Ready && (s.RestartCount > 0 || t != nil && t.ExitCode != 0)
 }
 
-// printLogTail prints the end of the log of the container's latest finished run.
+// printLogTail prints the end of the log of the container's latest finished run, or of its first.
 func printLogTail(ctx context.Context, ui *terminal.Printer, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) bool {
 	lines, ok := readLogTail(ctx, c, pod, s)
 	if !ok {
@@ -108,7 +138,7 @@ func printLogTail(ctx context.Context, ui *terminal.Printer, c *client.Client, p
 // readLogTail reads the run that the status points to. The node may be a restart ahead of
 // the status or behind it, so the other run is read if that one has no lines.
 func readLogTail(ctx context.Context, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) (lines []string, ok bool) {
-	restarted := s.State.Terminated == nil && (s.State.Waiting == nil || s.State.Waiting.Reason != "CrashLoopBackOff")
+	restarted := (s.RestartCount > 0 || findLastExit(s) != nil) && s.State.Terminated == nil && (s.State.Waiting == nil || s.State.Waiting.Reason != "CrashLoopBackOff")
 	for _, previous := range []bool{restarted, !restarted} {
 		log, err := c.Logs(ctx, pod.Namespace, pod.Name, client.LogOptions{
 			Container: s.Name, TailLines: new(int64(failingLines)), LimitBytes: 16 << 10, Previous: previous,

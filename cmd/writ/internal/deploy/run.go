@@ -108,7 +108,7 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle,
 		Progress: func(p apply.Progress) {
 			if c.shown.update(p); p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Failed {
-				printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
+				printCanaryLogs(ctx, c.ui, c.Direct, p.Key)
 			}
 		},
 		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},

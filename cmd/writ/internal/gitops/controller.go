@@ -11,9 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/gitsync"
+	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cmd/writ/internal/election"
 )
@@ -34,6 +39,7 @@ type Controller struct {
 	LeaderElect bool
 	Namespace   string
 
+	target  apply.Target
 	leading atomic.Bool
 }
 
@@ -42,6 +48,12 @@ func (c *Controller) Run(ctx context.Context) error {
 	if _, err := ListSources(ctx, c.Client, ""); err != nil {
 		return err
 	}
+
+	target, err := detectTarget(ctx, c.Client)
+	if err != nil {
+		return err
+	}
+	c.target = target
 
 	hostname, _ := os.Hostname() // the random suffix alone is unique
 	elector := &election.Elector{Client: c.Client, Logger: c.Logger, Namespace: c.Namespace, Name: leaseName, Identity: hostname + "_" + rand.Text()}
@@ -70,7 +82,18 @@ func (c *Controller) Run(ctx context.Context) error {
 func (c *Controller) lead(ctx context.Context) error {
 	c.leading.Store(true)
 	defer c.leading.Store(false)
-	return c.Loop.Run(ctx, c.Client, c.Logger)
+	if c.target.ServesWritKinds() { // the server ends abandoned canaries itself
+		return c.Loop.Run(ctx, c.Client, c.Logger)
+	}
+
+	sweeper, err := apply.NewCanarySweeper(controller.Env{Client: &kube.Cluster{Client: c.Client}, Logger: c.Logger})
+	if err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return sweeper.Run(ctx) })
+	group.Go(func() error { return c.Loop.Run(ctx, c.Client, c.Logger) })
+	return group.Wait()
 }
 
 func (c *Controller) newHandler(elector *election.Elector) http.Handler {

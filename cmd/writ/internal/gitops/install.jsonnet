@@ -71,7 +71,7 @@ local extendRole(role, verbs) = rbac('ClusterRole', name + '-' + role) {
 local roles = [
   extendRole('view', read),
   extendRole('admin', read + ['create', 'update', 'patch', 'delete', 'deletecollection']),
-  // Secrets and managed objects are reached only by impersonation.
+  // Secrets are read and commits are applied only by impersonation.
   rbac('ClusterRole', name) {
     rules: [
       rule('writ.dev', 'sources', read + ['update']),
@@ -79,6 +79,9 @@ local roles = [
       rule('', 'serviceaccounts', ['get', 'impersonate']),
       rule('', 'namespaces', ['get']),
       rule('', 'events', ['get', 'create', 'update']),
+      // To end abandoned canaries, also those of releases without a Source.
+      rule('apps', 'deployments', read + ['patch']),
+      rule('apps', 'replicasets', ['list']),
     ],
   },
 ];

@@ -41,6 +41,11 @@ func AddToServer(o *server.Options, allowFile bool, r Restrictions) error {
 	return nil
 }
 
+// AddCanarySweeper makes a server end abandoned canaries, whether or not it syncs.
+func AddCanarySweeper(o *server.Options) {
+	o.Loops = append(o.Loops, apply.NewCanarySweeper)
+}
+
 // loopback connects a server to its own API, where requests are authorized and
 // audited. In-process clients are neither.
 type loopback struct {

@@ -38,6 +38,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	}
 	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, Monitoring: o.Monitoring, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
 	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived(), NotifyHosts: o.NotifyHosts}
+	gitops.AddCanarySweeper(&options)
 	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
 		return nil, err
 	}

@@ -33,3 +33,18 @@ func (s *server) readCanary(ctx context.Context, r request) (view, error) {
 	}
 	return v, err
 }
+
+// hasHeldDeployment reads a release's Deployments, because an abandoned canary is ended
+// without a write of the release.
+func (s *server) hasHeldDeployment(ctx context.Context, r *api.Release) bool {
+	for _, item := range r.Spec.Inventory {
+		if item.Group != api.Deployment.Group || item.Kind != api.Deployment.Kind {
+			continue
+		}
+		live, err := s.Client.Get(ctx, api.Deployment.Key(item.Namespace, item.Name))
+		if err == nil && apply.DescribeCanary(live) != "" {
+			return true
+		}
+	}
+	return false
+}

@@ -50,7 +50,7 @@ func (s *server) readReleases(ctx context.Context, _ request) (view, error) {
 		name := linkObject(api.ReleaseKind.Key(r.Namespace, r.Name))
 		if c := r.Spec.Canary; c != nil && c.Failure != "" {
 			name.Class, name.Detail = toneBad, name.Detail+" · the last canary failed: "+c.Failure
-		} else if c != nil {
+		} else if c != nil && s.hasHeldDeployment(ctx, r) {
 			name.Class, name.Detail = toneWarning, name.Detail+" · a canary is running or held"
 		} else if r.Annotations[api.AnnotationIncomplete] != "" || r.Spec.PendingHooks != "" {
 			name.Class, name.Detail = toneWarning, name.Detail+" · the last apply has not finished"

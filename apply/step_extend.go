@@ -1,0 +1,90 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
+)
+
+// commitExtensions commits Stage.Extended. Like a wave, it stays applied after a failure.
+func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
+	if len(s.Extended) == 0 {
+		return nil
+	}
+
+	var changes []ObjectPlan
+	for _, e := range s.Extended {
+		planned := r.findPending(e.Key)
+		if planned == nil || planned.Action != Update {
+			return rejectPlan(e.Key.String(), "", "the plan extends an object that it does not update")
+		}
+		live, err := r.client.Get(ctx, e.Key) // a saved plan has no Secret values
+		if err != nil {
+			return err
+		}
+		doc, err := e.buildDocument(live, planned.Object)
+		if err != nil {
+			return err
+		}
+		changes = append(changes, ObjectPlan{Key: e.Key, Action: Update, Base: planned.Base, Object: doc, Ignored: planned.Ignored})
+	}
+
+	current, err := r.journal.read(ctx)
+	if err != nil {
+		return err
+	}
+	spec := r.journal.buildAhead(current, string(s.Phase), changes)
+	forgetRunningCanary(&spec)
+	result, err := r.journal.amend(ctx, current, spec, changes)
+	if err != nil {
+		return err
+	}
+
+	for _, o := range result.Objects {
+		r.rebaseObject(o)
+	}
+	return nil
+}
+
+// buildDocument returns the document that adds the extension's part of planned to live.
+func (e Extension) buildDocument(live, planned object.Object) (object.Object, error) {
+	doc := planned.Tree()
+	spec, _ := live.Tree()["spec"].(map[string]any)
+
+	switch {
+	case api.ConfigMap.Is(live):
+		return e.addKeys(api.ConfigMap, live, planned)
+	case api.Secret.Is(live):
+		return e.addKeys(api.Secret, live, planned)
+	case api.MonitorKind.Is(live):
+		wanted, _ := doc["spec"].(map[string]any)
+		doc["spec"] = with(spec, "metrics", wanted["metrics"])
+	case lower.IsForPrometheus(live):
+		doc["spec"] = spec
+	default:
+		return live, rejectPlan(e.Key.String(), "", "the plan extends an object of an unsupported kind")
+	}
+	return object.FromTree(doc)
+}
+
+func (e Extension) addKeys(kind api.Kind, live, planned object.Object) (object.Object, error) {
+	doc, err := ownership.ExtractApplied(kind, live, api.ManagerApply)
+	if err != nil {
+		return live, err
+	}
+
+	tree := planned.Tree()
+	for _, field := range dataFields {
+		wanted, _ := tree[field].(map[string]any)
+		for _, key := range e.DataKeys {
+			if value, ok := wanted[key]; ok {
+				owned, _ := doc[field].(map[string]any)
+				doc[field] = with(owned, key, value)
+			}
+		}
+	}
+	return object.FromTree(doc)
+}
