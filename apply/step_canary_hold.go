@@ -37,7 +37,7 @@ type holds struct {
 	areEnded, areGone bool
 }
 
-// readHold returns the state of a Deployment that was held when it was planned, or nil.
+// readHold returns the state of a Deployment whose base is held, or nil.
 func (o ObjectPlan) readHold() *canary.State {
 	if o.Base == nil {
 		return nil

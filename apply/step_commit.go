@@ -41,7 +41,8 @@ func (r *Run) prepare(ctx context.Context) error {
 
 	r.audience = r.findAudience(ctx, p)
 	isOneCommit := len(p.ListHooks(PhasePre)) == 0 && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions()
-	if isOneCommit && len(r.journal.next.Journal.Results) == 0 {
+	inheritsHolds := len(p.Stages) > 0 && slices.ContainsFunc(p.Objects, func(o ObjectPlan) bool { return o.readHold() != nil })
+	if isOneCommit && !inheritsHolds && len(r.journal.next.Journal.Results) == 0 {
 		return nil
 	}
 
