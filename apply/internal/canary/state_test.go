@@ -13,17 +13,17 @@ func TestFindEdit(t *testing.T) {
 		want string
 	}{
 		"scaled":          {func(s *appsv1.DeploymentSpec) { s.Replicas = new(int32(5)) }, ""},
-		"paused":          {func(s *appsv1.DeploymentSpec) { s.Paused = true }, FailurePaused},
-		"minReadySeconds": {func(s *appsv1.DeploymentSpec) { s.MinReadySeconds = 1 }, FailureReleased},
-		"maxUnavailable":  {func(s *appsv1.DeploymentSpec) { s.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1)) }, FailureReleased},
-		"Recreate":        {func(s *appsv1.DeploymentSpec) { s.Strategy = appsv1.DeploymentStrategy{Type: "Recreate"} }, FailureReleased},
+		"paused":          {func(s *appsv1.DeploymentSpec) { s.Paused = true }, failurePaused.Failure},
+		"minReadySeconds": {func(s *appsv1.DeploymentSpec) { s.MinReadySeconds = 1 }, failureReleased.Failure},
+		"maxUnavailable":  {func(s *appsv1.DeploymentSpec) { s.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1)) }, failureReleased.Failure},
+		"Recreate":        {func(s *appsv1.DeploymentSpec) { s.Strategy = appsv1.DeploymentStrategy{Type: "Recreate"} }, failureReleased.Failure},
 	} {
 		d := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{
 			MinReadySeconds: int32(holdSeconds),
 			Strategy:        appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt32(0))}},
 		}}
 		test.edit(&d.Spec)
-		if got := findEdit(d); got != test.want {
+		if got := findEdit(d).Failure; got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
