@@ -24,6 +24,10 @@ func (cm *commit) verify(ctx context.Context) error {
 	if !cm.plan.fromFile {
 		return nil
 	}
+	if err := cm.checkDataLoss(); err != nil {
+		return err
+	}
+
 	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.tx.ops, DryRun: true})
 	if request.IsWriteConflict(err) || request.IsUnanswered(err) {
 		return nil // the commit finds the same, and says it

@@ -366,6 +366,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
+		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
 	}
 	if p.options.Forget {
 		plan.resumeHint = fmt.Sprintf("run 'writ delete %s -n %s' to resume", plan.Release, plan.Namespace)

@@ -29,6 +29,8 @@ type Consent struct {
 	// Replace lists the protected objects that may be replaced, as KIND/NAME or
 	// KIND/NAMESPACE/NAME. KIND is spelled as for kubectl. See [FormatSelector].
 	Replace []string
+	// DeleteData allows deleting claims and volumes in spite of [Plan.ProtectsData].
+	DeleteData bool
 }
 
 // manyDeletes is how many deletions need no consent in a release that survives.
@@ -40,7 +42,7 @@ func (p *Plan) CheckConsent(c Consent) error {
 	if err := p.checkSelectors(c.Replace); err != nil {
 		return err
 	}
-	var errs diag.List
+	errs := p.checkDataLoss(c)
 	for _, o := range p.Objects {
 		if o.Base != nil {
 			errs = append(errs, o.checkProtection(o.Base.Object, c)...)

@@ -107,6 +107,7 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 	}
 	spec.PendingHooks = record.PendingRevision // older clients read only this
 	spec.Installing = j.next.Installing
+	spec.ProtectData = spec.ProtectData || j.next.ProtectData
 
 	written := map[object.Key]bool{}
 	for _, o := range objects {

@@ -121,6 +121,9 @@ type Plan struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Held is the number of objects in the release before the plan is applied.
 	Held int `json:"held,omitempty"`
+	// ProtectsData reports whether deleting data needs [Consent.DeleteData], because the
+	// project or the release's record has protectData set.
+	ProtectsData bool `json:"protectsData,omitempty"`
 	// Conflicts lists field ownership conflicts. A plan with any cannot be applied.
 	Conflicts []Conflict `json:"conflicts,omitempty"`
 	// Drift lists the live fields that differ from what the release last applied.

@@ -48,12 +48,19 @@ func readClosure(o object.Object) []api.ProvisionedObject {
 	return nil
 }
 
-// releasesData reports whether the plan deletes claims that a Dependency provisioned.
-func (p *Plan) releasesData(dependency object.Key) bool {
-	return slices.ContainsFunc(p.Closures, func(c Closure) bool {
-		return c.Dependency == dependency.Namespace+"/"+dependency.Name &&
-			slices.ContainsFunc(c.Released, func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained })
-	})
+// listReleasedClaims returns the claims that a Dependency provisioned and the plan deletes.
+func (p *Plan) listReleasedClaims(dependency object.Key) (claims []object.Key) {
+	for _, c := range p.Closures {
+		if c.Dependency != dependency.Namespace+"/"+dependency.Name {
+			continue
+		}
+		for _, o := range c.Released {
+			if o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained {
+				claims = append(claims, o.Key(dependency.Namespace))
+			}
+		}
+	}
+	return claims
 }
 
 func (p *Plan) printClosures(out *printer) {

@@ -48,7 +48,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	options := r.options
 	options.Bundle, options.Rollback, options.Poll = plan.bundle, nil, false
 	options.Timeout, options.AllowDeletes = cmp.Or(o.Timeout, options.Timeout), -1
-	options.Consent = &Consent{Replace: o.AllowReplace}
+	options.Consent = &Consent{Replace: o.AllowReplace, DeleteData: r.options.mergeConsent().DeleteData}
 	if hooks := options.Hooks; hooks != nil {
 		options.Hooks = &HookOptions{Timeout: cmp.Or(o.Timeout, hooks.Timeout), Progress: hooks.Progress}
 	}
@@ -79,14 +79,16 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 	for _, x := range o.Undoes.Objects {
 		undone[x.Key] = x
 	}
+
+	protectsData := back.ProtectsData && !r.options.mergeConsent().DeleteData
 	for _, x := range back.Objects {
 		before := undone[x.Key]
-		holdsData := x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && back.releasesData(x.Key)
+		holdsData := x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && len(back.listReleasedClaims(x.Key)) > 0
 		switch {
 		case x.Action != Delete:
 		case before.Action == Delete || before.Action == Keep: // an earlier apply left it for later
 			o.keep = append(o.keep, x.Key)
-		case r.options.Rollback.KeepData && (before.Base != nil || holdsData):
+		case r.options.Rollback.KeepData && (before.Base != nil || holdsData), protectsData && len(back.ListLostData(x)) > 0:
 			o.keep, e.Kept = append(o.keep, x.Key), append(e.Kept, x.Key)
 		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance
 			o.orphan = append(o.orphan, x.Key)

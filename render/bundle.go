@@ -52,6 +52,8 @@ type Bundle struct {
 	Warnings diag.List
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes
+	// ProtectData is [Project.ProtectData].
+	ProtectData bool
 }
 
 // WithDocuments returns a copy with documents that are derived from b's, in apply

@@ -72,6 +72,8 @@ type Project struct {
 	Ignores []Ignore
 	// Kubernetes is nil if the file has no such section.
 	Kubernetes *Kubernetes
+	// ProtectData makes deleting claims and volumes need explicit consent.
+	ProtectData bool
 }
 
 // Unit is one program, or all that a pattern matches.
@@ -245,6 +247,7 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	s := lang.Settings{Search: above.Search, Modules: above.Modules}.Below(up)
 	p.Search, p.Modules, p.Limits, p.Kubernetes = s.Search, s.Modules, above.Limits, above.Kubernetes
 	p.ReferenceJsonnet = above.ReferenceJsonnet
+	p.ProtectData = above.ProtectData
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
 	}
@@ -314,7 +317,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -346,6 +349,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.limits(v)
 		case "kubernetes":
 			r.p.Kubernetes = r.readKubernetes(v, ".kubernetes")
+		case "protectData":
+			r.p.ProtectData = r.readBool(v, ".protectData")
 		case "lint":
 			r.lint(v)
 		}

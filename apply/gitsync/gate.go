@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/apply/internal/lower"
-	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -32,7 +30,7 @@ func (p *pass) hold() *api.SourcePending {
 	}
 	var uids []string
 	for _, o := range p.plan.Objects {
-		if o.Action == apply.Replace || len(listLostData(o)) > 0 { // an approval does not extend to the object's successor
+		if o.Action == apply.Replace || len(p.plan.ListLostData(o)) > 0 { // an approval does not extend to the object's successor
 			uids = append(uids, o.Base.UID)
 		}
 	}
@@ -76,7 +74,7 @@ func writesSecret(plan *apply.Plan) bool {
 
 // consentTo allows all that a plan destroys, once hold has let it pass.
 func consentTo(plan *apply.Plan) *apply.Consent {
-	c := &apply.Consent{MaxDeletes: new(-1)}
+	c := &apply.Consent{MaxDeletes: new(-1), DeleteData: true}
 	for _, o := range plan.Objects {
 		if o.ExplainProtection() != "" {
 			c.Replace = append(c.Replace, apply.FormatSelector(o.Key))
@@ -92,7 +90,7 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 		if o.Action == apply.Delete || o.Action == apply.Replace {
 			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))
 		}
-		if lost := listLostData(o); gates.DeleteData != "allow" && len(lost) > 0 {
+		if lost := plan.ListLostData(o); gates.DeleteData != "allow" && len(lost) > 0 {
 			all = append(all, "deletes the data of "+strings.Join(bounded(lost), ", "))
 		}
 		if why := o.ExplainProtection(); why != "" {
@@ -118,19 +116,6 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 
 func describeDeleteCount(plan *apply.Plan) string {
 	return fmt.Sprintf("deletes %d of %d objects", plan.Count(apply.Delete)+plan.Count(apply.Replace), plan.Held)
-}
-
-// listLostData names the claims and volumes that go with an object, unless it allows that.
-func listLostData(o apply.ObjectPlan) (names []string) {
-	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || protect.AllowsPrune(o.Object) || lower.FindDataOwner(o.Base.Object) != "" { // an instance with deletionPolicy: delete
-		return nil
-	}
-	for _, k := range o.ListDeleted() {
-		if k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name) || k == api.PersistentVolume.Key("", k.Name) {
-			names = append(names, k.String())
-		}
-	}
-	return names
 }
 
 // maxLines is how many lines of a kind a status holds.

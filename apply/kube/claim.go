@@ -41,6 +41,7 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation) (*claim, error) {
 		return nil, err
 	}
 	h.extend()
+	h.present.Spec.ProtectData = h.present.Spec.ProtectData || next.Spec.ProtectData
 	if next.Spec.PendingHooks == record.PendingRevision { // the step has begun, even if it does not end
 		h.present.Spec.PendingHooks = next.Spec.PendingHooks
 		h.present.Spec.Installing = next.Spec.Installing

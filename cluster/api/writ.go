@@ -408,6 +408,9 @@ type ReleaseSpec struct {
 	// Canary is set while a canary of the next revision is running, and after it has
 	// failed.
 	Canary *ReleaseCanary `json:"canary,omitempty"`
+	// ProtectData is the project's setting of that name: deleting the release's claims
+	// and volumes needs explicit consent.
+	ProtectData bool `json:"protectData,omitempty"`
 	// Journal is set until every step of the last apply has passed.
 	Journal ReleaseJournal `json:"journal,omitempty,omitzero"`
 }

@@ -310,6 +310,10 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 		e.Kubernetes = settings
 	}
+	if r.Project.File.ProtectData && e.Bundle != nil {
+		e.Bundle = new(*e.Bundle)
+		e.ProtectData = true
+	}
 	return e, err
 }
 

@@ -44,6 +44,7 @@ With --env, RELEASE defaults to that environment's.`,
 		},
 	}
 	f := cmd.Flags()
+	f.BoolVar(&o.DeleteClaims, "delete-claims", false, deleteClaimsUsage)
 	a.namespaceFlag(cmd, &o.Namespace)
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan the objects and delete only the release record")
 	f.BoolVar(&o.SkipHooks, "no-hooks", false, "do not run pre-delete and post-delete hooks")

@@ -92,4 +92,6 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")
 }
 
-const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data (repeatable)"
+const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data or stops its pods (repeatable)"
+
+const deleteClaimsUsage = "allow deleting claims and volumes, and their data, in spite of protectData in writ.yaml"

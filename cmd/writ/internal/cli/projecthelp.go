@@ -42,6 +42,7 @@ programs and environments. Each environment is a separate release. All fields ar
   registry: registry.example.com/team      # where apply pushes them; an environment can override it
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
   schemas: [crds]                          # CRDs for validating custom resources
+  protectData: true                        # deleting claims and volumes needs --delete-claims
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR
   jpath: [jsonnet]                         # Jsonnet import paths, searched before lib and vendor
   jsonnet: writ                            # the Jsonnet evaluator; or go-jsonnet, which is slower

@@ -126,6 +126,8 @@ type Options struct {
 	Timeout     time.Duration
 	// RollbackOnFailure restores the previous revision if the apply does not become ready.
 	RollbackOnFailure bool
+	// DeleteClaims is apply.Consent.DeleteData.
+	DeleteClaims bool
 }
 
 // WritePlan saves a plan and prints its checksum.
@@ -201,12 +203,17 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 	}
 	ui := c.ui
 	change.printPlan(o)
+
+	consent := apply.Consent{MaxDeletes: new(-1), DeleteData: o.DeleteClaims}
+	if err := change.Plan.CheckConsent(consent); err != nil { // before prompting
+		return err
+	}
 	if !o.Yes {
 		if err := ui.Confirm("remove this release from " + c.name + "?"); err != nil {
 			return err
 		}
 	}
-	revision, err := change.Commit(ctx, o, apply.Consent{MaxDeletes: new(-1)})
+	revision, err := change.Commit(ctx, o, consent)
 	if err != nil {
 		return err
 	}

@@ -220,6 +220,7 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	if claims := change.Plan.DeletedClaims(); len(claims) > 0 && !o.DeleteClaims {
 		return nil, fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
 	}
+	consent.DeleteData = o.DeleteClaims
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
 		return nil, commitWithoutPods(ctx, ui, change, consent)

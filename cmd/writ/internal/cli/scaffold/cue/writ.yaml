@@ -5,6 +5,8 @@ environments:
     inputs: {replicas: 1}
   prod:
     inputs: {replicas: 3}
+# Deleting claims and volumes needs --delete-claims, even with --yes.
+protectData: true
 # On Kubernetes, declared dependencies become NetworkPolicies.
 kubernetes:
   dependencies: enforce

@@ -5,6 +5,8 @@ environments:
     namespace: web-dev
   prod:
     namespace: web
+# Deleting claims and volumes needs --delete-claims, even with --yes.
+protectData: true
 # On Kubernetes, declared dependencies become NetworkPolicies.
 kubernetes:
   dependencies: enforce
