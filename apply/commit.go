@@ -301,7 +301,7 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 // drift records what differs between the live object and the one planned
 // against.
 func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool, error) {
-	if live.Meta().ResourceVersion == o.Base.ResourceVersion {
+	if live.Meta().ResourceVersion == o.Base.ResourceVersion || o.Action == Delete && o.LeftBy != "" {
 		return false, nil
 	}
 	by := func(path string) string { return cm.author(live, path) }

@@ -223,8 +223,18 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.prune(ctx); err != nil {
 		return err
 	}
+	if err := p.planTemplateGrowth(ctx); err != nil {
+		return err
+	}
+
 	p.backend.orderItems(p.items)
 	if err := p.dryRun(ctx); err != nil {
+		return err
+	}
+	if err := p.planClaimGrowth(ctx); err != nil {
+		return err
+	}
+	if err := p.planDisruptions(ctx); err != nil {
 		return err
 	}
 	p.planJobResults()
@@ -256,6 +266,7 @@ func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
 	return &planner{
 		client: c, backend: o.Target.backend(), kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
 		others: map[object.Key]*record.Holder{}, skipped: map[object.Key]bool{}, scaleTargets: map[string]map[string]bool{},
+		listed: map[object.Key][]object.Object{},
 	}
 }
 
@@ -298,6 +309,8 @@ type planner struct {
 	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.
 	provisioned []object.Object
+	// listed caches listVisible.
+	listed map[object.Key][]object.Object
 	hookPlan
 }
 
@@ -331,6 +344,12 @@ type item struct {
 	added []fieldpath.Path
 	// mark is the api.AnnotationRelease to apply, if the object needs one.
 	mark string
+	// retires says that a pruned workload serves until the release is ready, and services
+	// are those that select its pods.
+	retires  bool
+	services []object.Key
+	// successor is the item that a deletion makes way for.
+	successor *item
 }
 
 // keys are all objects that the plan is about.

@@ -49,7 +49,7 @@ func (p *Plan) CheckConsent(c Consent) error {
 		}
 	}
 	if p.ExceedsDeletes(c.MaxDeletes) {
-		verb, n := "deletes", p.Count(Delete)+p.Count(Replace)
+		verb, n := "deletes", p.countDestroyed()
 		if p.Count(Replace) > 0 {
 			verb = "deletes or replaces"
 		}
@@ -64,11 +64,22 @@ func (p *Plan) CheckConsent(c Consent) error {
 // ExceedsDeletes reports whether p's deletions and replacements exceed limit, which is
 // interpreted as [Consent.MaxDeletes].
 func (p *Plan) ExceedsDeletes(limit *int) bool {
-	n := p.Count(Delete) + p.Count(Replace)
+	n := p.countDestroyed()
 	if limit != nil {
 		return *limit >= 0 && n > *limit
 	}
 	return n > 0 && len(p.Keys()) == 0 || n > manyDeletes && 2*n > p.Held
+}
+
+// countDestroyed counts deletions and replacements. A Deployment counts for its ReplicaSets.
+func (p *Plan) countDestroyed() (n int) {
+	for _, o := range p.Objects {
+		isLeftBehind := o.LeftBy != "" && hasKind(o.Key, api.ReplicaSet)
+		if o.Action == Delete && !isLeftBehind || o.Action == Replace && !o.onlyGrows() {
+			n++
+		}
+	}
+	return n
 }
 
 // Guard calls [Plan.CheckConsent] with a deletion limit that is interpreted as
@@ -98,10 +109,10 @@ func (o ObjectPlan) ExplainProtection() string {
 }
 
 func (o ObjectPlan) explainProtection(live object.Object) string {
-	if o.Action != Replace || o.ReplaceAllowed {
+	if o.Action != Replace || o.ReplaceAllowed || o.onlyGrows() {
 		return ""
 	}
-	loss := describeLoss(live, o.Object)
+	loss := cmp.Or(describeLoss(live, o.Object), o.Disruption)
 	if marker := cmp.Or(protect.FindKeepMarker(live), protect.FindKeepMarker(o.Object)); marker != "" {
 		return strings.TrimSuffix("it is marked "+marker+", and "+loss, ", and ")
 	}

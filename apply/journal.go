@@ -127,6 +127,7 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 			spec.Inventory = append(spec.Inventory, entry)
 		}
 	}
+	j.plan.recordLeftBehind(&spec, func(set ObjectPlan) bool { return written[api.Deployment.Key(set.Key.Namespace, set.LeftBy)] })
 	return spec
 }
 
@@ -198,6 +199,8 @@ func (j *journal) rebase(ctx context.Context, rest *Plan) (*Record, error) {
 			spec.Inventory[i].UID = current.UIDs[k]
 		}
 	}
+
+	j.plan.recordLeftBehind(&spec, func(set ObjectPlan) bool { return set.Deferred && !pending[set.Key] })
 
 	spec.Journal.Results = nil
 	for _, result := range planned.Spec.Journal.Results {

@@ -57,10 +57,17 @@ func (o *ObjectPlan) operations() []api.Operation {
 }
 
 func (o *ObjectPlan) deletion() api.Operation {
-	return api.Operation{
+	op := api.Operation{
 		Action: api.ActionDelete, Object: request.Identify(o.Base.Object),
 		UID: o.Base.UID, ResourceVersion: o.Base.ResourceVersion, Propagation: "Background",
 	}
+	if o.KeepsPods {
+		op.Propagation = "Orphan"
+	}
+	if o.LeftBy != "" {
+		op.ResourceVersion = "" // orphaning it changes that
+	}
+	return op
 }
 
 // transaction holds operations and, for each, the item that it belongs to.

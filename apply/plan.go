@@ -167,6 +167,16 @@ type ObjectPlan struct {
 	Lost []string `json:"lost,omitempty"`
 	// DataLoss describes the data that a deletion or replacement destroys, if any.
 	DataLoss string `json:"dataLoss,omitempty"`
+	// Disruption describes how a replacement endangers a service, if it does.
+	Disruption string `json:"disruption,omitempty"`
+	// KeepsPods reports whether a replacement leaves the workload's pods running.
+	KeepsPods bool `json:"keepsPods,omitempty"`
+	// LeftBy is set on a pruned ReplicaSet. It names the Deployment whose new selector
+	// leaves it behind.
+	LeftBy string `json:"leftBy,omitempty"`
+	// Unlisted reports whether an updated object stays outside the release, as the claims
+	// of a StatefulSet do.
+	Unlisted bool `json:"unlisted,omitempty"`
 	// ReplaceAllowed reports whether [Options.AllowReplace] matches the object.
 	ReplaceAllowed bool `json:"replaceAllowed,omitempty"`
 	// Deferred reports whether a [Run] deletes the object only once the release is
@@ -287,7 +297,7 @@ func (p *Plan) Count(a Action) int {
 func (p *Plan) Keys() []object.Key {
 	var keys []object.Key
 	for _, o := range p.Objects {
-		if o.Action != Delete && o.Action != Orphan {
+		if o.Action != Delete && o.Action != Orphan && !o.Unlisted {
 			keys = append(keys, o.Key)
 		}
 	}

@@ -128,7 +128,7 @@ func (p *planner) findCascades(ctx context.Context) error {
 	namespaces := map[string]bool{}
 	var destroyed []*item
 	for _, it := range p.items {
-		if it.Action == Delete || it.Action == Replace {
+		if it.Action == Delete || it.Action == Replace && !it.KeepsPods {
 			destroyed, causes[it.live.Meta().UID], namespaces[it.Key.Namespace] = append(destroyed, it), it, true
 			it.DataLoss = describeLoss(it.live, it.Object)
 		}

@@ -28,10 +28,10 @@ func (p *Plan) DeletedClaims() []object.Key {
 // ListDeleted returns the objects that o permanently deletes, including those in
 // Cascade. It returns nil for a replacement, which has its own consent rules.
 func (o ObjectPlan) ListDeleted() []object.Key {
-	switch o.Action {
-	case Delete:
+	switch {
+	case o.Action == Delete:
 		return append([]object.Key{o.Key}, o.Cascade...)
-	case Update:
+	case o.Action == Update, o.onlyGrows():
 		return o.Cascade
 	}
 	return nil
@@ -40,7 +40,7 @@ func (o ObjectPlan) ListDeleted() []object.Key {
 // listScaledAwayClaims returns the claims that a StatefulSet with the retention
 // policy whenScaled: Delete gives up in an update.
 func (it *item) listScaledAwayClaims() (claims []object.Key) {
-	if it.Action != Update || !api.StatefulSet.Is(it.live) {
+	if it.Action != Update && !it.onlyGrows() || !api.StatefulSet.Is(it.live) {
 		return nil
 	}
 	was, errWas := api.Decode[appsv1.StatefulSet](it.live)

@@ -144,6 +144,7 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 		return err
 	}
 	p.planExpiringJob(it)
+	p.keepGrownSizes(it)
 	if err := p.planIgnoredFields(ctx, it); err != nil {
 		return err
 	}

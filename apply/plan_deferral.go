@@ -32,13 +32,15 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 		// A rollback cannot bring data back, even if no pod uses it now.
 		isData := hasKind(it.Key, api.PersistentVolumeClaim) || hasKind(it.Key, api.PersistentVolume) || lower.FindDataOwner(it.live) != ""
 		switch u := uses[it.Key]; {
-		case it.Action != Delete:
+		case it.Action != Delete, it.successor != nil:
+		case u.ending && it.Deferred:
 		case u.ending:
 			it.Deferred, it.Why = true, it.Why+"; deleted after the rollout of "+u.user.String()
 		case u.required:
+			it.Deferred = false
 			it.Action, it.Why = Keep, "is kept while "+u.user.String()+" uses it"
 		case isData && rollsOut, holdsDeferred[it.Key], p.isLeftOver(it.Key) && it.retainedFor == 0 && len(listOperatorFinalizers(it.live)) == 0:
-			it.Deferred, it.Why = true, it.Why+"; deleted once the release is ready"
+			it.deferDeletion()
 		}
 		if it.Deferred {
 			holdsDeferred[api.Namespace.Key("", it.Key.Namespace)] = true
@@ -88,7 +90,7 @@ func (p *planner) deferOperators() {
 	}
 	waits := p.options.Forget || p.recorded.Digest == p.release.Spec.Digest
 	for _, it := range p.items {
-		if it.Action == Delete && !it.Finalizing && (deletesWorkload || hasKind(it.Key, api.Namespace) || hasKind(it.Key, api.Definition)) {
+		if it.Action == Delete && !it.Finalizing && it.successor == nil && (deletesWorkload || hasKind(it.Key, api.Namespace) || hasKind(it.Key, api.Definition)) {
 			if waits = true; !it.Deferred {
 				it.Deferred, it.Why = true, it.Why+"; deleted after "+some(first)
 			}
@@ -111,6 +113,7 @@ func (p *planner) moveDeletionsFirst(err error, items []*item) (moved bool) {
 		for i := at + 1; at >= 0 && i < len(p.items); i++ {
 			if it := p.items[i]; it.Action == Delete && (!it.Deferred || !isUsable(it.Key)) && holding.Explains(it.live, rejected.Key, c.message) {
 				it.Deferred, it.Why = false, "no longer in the bundle; deleted first, to make way for "+rejected.Key.String()
+				it.successor = rejected
 				p.items, moved = slices.Insert(slices.Delete(p.items, i, i+1), at, it), true
 				break
 			}

@@ -24,8 +24,13 @@ func (p *planner) prune(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	left, err := p.planSelectorChanges(ctx)
+	if err != nil {
+		return err
+	}
+
 	var gone []*item
-	for _, i := range slices.Concat(p.release.Spec.Inventory, hooks) {
+	for _, i := range slices.Concat(p.release.Spec.Inventory, hooks, left) {
 		k := record.ItemKey(i)
 		if held[k] {
 			continue
@@ -43,7 +48,7 @@ func (p *planner) prune(ctx context.Context) error {
 		}
 		terminating := !live.IsZero() && live.Meta().DeletionTimestamp != ""
 		switch holder := p.findRival(k, live); {
-		case live.IsZero() || live.Key() != k || terminating && len(listOperatorFinalizers(live)) == 0:
+		case live.IsZero() || live.Key() != k || terminating && len(listOperatorFinalizers(live)) == 0, p.isTakenBack(live):
 			p.dropsLeftovers = p.dropsLeftovers || p.isLeftOver(k)
 			continue
 		case holder != nil:
@@ -58,6 +63,10 @@ func (p *planner) prune(ctx context.Context) error {
 		}
 		it := &item{kind: kind, live: live, retainedFor: i.RetainedFor}
 		it.Key, it.Action, it.Why = k, Delete, "no longer in the bundle"
+		it.LeftBy = p.findFormerOwner(live)
+		if it.LeftBy != "" {
+			it.Why = "has the old selector of Deployment " + it.LeftBy
+		}
 		if it.Base, err = p.base(live, own(kind, live.Tree())); err != nil {
 			return err
 		}
@@ -69,10 +78,13 @@ func (p *planner) prune(ctx context.Context) error {
 		gone = append(gone, it)
 	}
 	slices.Reverse(gone)
+	if err := p.planRetirements(ctx, gone); err != nil {
+		return err
+	}
 	if err := p.deferUsed(ctx, gone); err != nil {
 		return err
 	}
-	p.items = append(p.items, gone...)
+	p.addPruned(gone)
 	if err := p.keepNonEmpty(ctx); err != nil {
 		return err
 	}
@@ -99,7 +111,7 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"
-	case p.options.Orphan || slices.Contains(p.options.orphan, it.Key):
+	case p.options.Orphan && (it.LeftBy == "" || p.options.Forget) || slices.Contains(p.options.orphan, it.Key):
 		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = Keep, retainedFor

@@ -47,7 +47,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	origins := p.origins.Objects
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {
-		if p.Action == Delete || p.Action == Orphan {
+		if p.Action == Delete || p.Action == Orphan || p.Unlisted {
 			continue
 		}
 		item := p.buildInventoryItem()

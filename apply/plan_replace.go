@@ -42,7 +42,11 @@ func (p *planner) planReplacements(err error, items []*item) bool {
 		it.Action = Replace
 		it.immutable = cmp.Or(c.path, "it")
 		it.Why = it.immutable + inPlace
-		it.Lost = lost(it)
+		if it.KeepsPods {
+			it.Why += "; its pods keep running"
+		} else {
+			it.Lost = lost(it)
+		}
 		it.Transfer = nil
 		it.ReplaceAllowed = matchSelectors(p.options.AllowReplace, it.Key)
 		replaced[it] = true

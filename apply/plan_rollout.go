@@ -90,7 +90,7 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	for _, it := range p.items {
 		was, had := pods(it.live)
 		is, has := pods(it.result)
-		if it.Action == Orphan || it.Action == Keep || was == nil && is == nil {
+		if it.Action == Orphan || it.Action == Keep || it.LeftBy != "" || was == nil && is == nil {
 			continue
 		}
 		addRequests(before, was, had)
@@ -124,11 +124,11 @@ func (it *item) planRollout() Rollout {
 	if it.endsCanary {
 		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + number(it.live, "status", "updatedReplicas", 0)}
 	}
-	if it.Action == Replace {
+	if it.Action == Replace && !it.onlyGrows() {
 		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.immutable, Pos: it.Pos}
 	}
 	for _, c := range it.Changes {
-		if it.Action == Update && strings.HasPrefix(c.Path, api.InTemplate) && it.rollsPods() {
+		if (it.Action == Update || it.onlyGrows()) && strings.HasPrefix(c.Path, api.InTemplate) && it.rollsPods() {
 			return Rollout{Key: it.Key, Starts: has, Stops: had, Path: c.Path, Pos: c.Pos}
 		}
 	}

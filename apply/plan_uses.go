@@ -65,7 +65,7 @@ func findUses(ctx context.Context, c api.Client, doomed, planned []*item, collec
 	for _, it := range slices.Concat(planned, doomed) {
 		if spec, n := pods(it.live); spec != nil {
 			byUID[it.live.Meta().UID], namespaces[it.Key.Namespace] = it, namespaces[it.Key.Namespace] || everywhere
-			if n > 0 && it.Action == Update && replacesPods(it.kind) { // this needs no right to list pods
+			if it.retires || n > 0 && it.Action == Update && replacesPods(it.kind) { // this needs no right to list pods
 				users = append(users, it.live)
 			}
 		}
@@ -127,7 +127,7 @@ func needs(user object.Object, k object.Key) bool {
 // recordUses notes what user refers to. workload is the item that it belongs to, if any.
 func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
 	spec, _ := pods(user)
-	if spec == nil || workload != nil && (workload.Action == Delete || workload.Action == Replace) {
+	if spec == nil || workload != nil && !workload.retires && (workload.Action == Delete || workload.Action == Replace) {
 		return
 	}
 	var next []reference.Reference
@@ -141,7 +141,7 @@ func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
 			continue
 		}
 		u.required = !ref.Optional
-		u.ending = workload != nil && !workload.doc.IsZero() && !slices.ContainsFunc(next, func(r reference.Reference) bool { return r.Target == ref.Target && (!r.Optional || ref.Optional) })
+		u.ending = workload != nil && (workload.retires || !workload.doc.IsZero()) && !slices.ContainsFunc(next, func(r reference.Reference) bool { return r.Target == ref.Target && (!r.Optional || ref.Optional) })
 		if known, doomed := uses[ref.Target]; doomed && u.outranks(known) {
 			uses[ref.Target] = u
 		}

@@ -25,7 +25,18 @@ func (a Action) isWrite() bool { return a == Create || a == Update || a == Repla
 // planWaves adds a stage for each wave that must be ready before a later change.
 // A drift correction has none, and neither has a change of only the first wave.
 func (p *planner) planWaves(ctx context.Context) error {
-	waves, err := p.assignWaves(ctx)
+	switches := p.findSwitches()
+	err := p.addWaves(ctx, switches)
+	if len(switches) == 0 || !errors.As(err, new(diag.List)) {
+		return err
+	}
+
+	p.warnings = append(p.warnings, "traffic switches before the new pods are ready, because the other changes are not valid without that: "+diag.From(err)[0].Message)
+	return p.addWaves(ctx, nil)
+}
+
+func (p *planner) addWaves(ctx context.Context, switches map[*item]bool) error {
+	waves, err := p.assignWaves(ctx, switches)
 	if err != nil || waves == nil || p.repeatsRevision() {
 		return err
 	}
@@ -77,10 +88,11 @@ func (p *planner) listMembers(waves map[*item]int, from, to int) (keys []object.
 	return keys
 }
 
-// assignWaves returns the wave of each object, or nil if the documents have only one.
+// assignWaves returns the wave of each object, or nil if the documents have only one
+// and there are no switches.
 // No pod starts before the rules about it: policies and namespaces go with the first
 // wave, a Dependency goes with its consumer, and rules are deleted with their pods.
-func (p *planner) assignWaves(ctx context.Context) (map[*item]int, error) {
+func (p *planner) assignWaves(ctx context.Context, switches map[*item]bool) (map[*item]int, error) {
 	waves, first, last := map[*item]int{}, math.MaxInt, math.MinInt
 	var workloads []*item
 	for _, it := range p.items {
@@ -97,7 +109,7 @@ func (p *planner) assignWaves(ctx context.Context) (map[*item]int, error) {
 			workloads = append(workloads, it)
 		}
 	}
-	if first >= last {
+	if first > last || first == last && len(switches) == 0 {
 		return nil, nil
 	}
 	given, err := p.kinds.place(ctx, p.given, p.options.Namespace, p.options.Target)
@@ -111,7 +123,7 @@ func (p *planner) assignWaves(ctx context.Context) (map[*item]int, error) {
 	next := afterWaves
 	for _, it := range slices.Backward(p.items) {
 		if it.doc.IsZero() {
-			if it.Action == Delete { // one that precedes an object makes way for it
+			if it.Action == Delete || it.Unlisted { // one that precedes an object makes way for it
 				waves[it] = next
 			}
 			continue
@@ -128,13 +140,17 @@ func (p *planner) assignWaves(ctx context.Context) (map[*item]int, error) {
 		}
 		next = waves[it]
 	}
+
+	delaySwitches(waves, switches, last)
 	return waves, nil
 }
 
 // checkPolicySelectors refuses to point a policy at other pods while later waves
 // have yet to replace those that it selects now.
 func (p *planner) checkPolicySelectors(waves map[*item]int, first int) error {
-	if !slices.ContainsFunc(p.items, func(it *item) bool { return waves[it] > first && it.Action.isWrite() && replacesPods(it.kind) }) {
+	if !slices.ContainsFunc(p.items, func(it *item) bool {
+		return waves[it] > first && !it.retires && it.LeftBy == "" && it.Action.isWrite() && replacesPods(it.kind)
+	}) {
 		return nil
 	}
 	for _, it := range p.items {

@@ -27,7 +27,7 @@ func (w *work) step(ctx context.Context, i int) (done int, err error) {
 	case api.ActionDelete:
 		w.results[i] = op.Object
 		remove := w.remove
-		if w.replaces(i) && api.StatefulSet.Is(op.Object) {
+		if w.replaces(i) && api.StatefulSet.Is(op.Object) && op.Propagation != string(metav1.DeletePropagationOrphan) {
 			remove = w.removeKeepingClaims
 		}
 		if err := remove(ctx, op); err != nil || !w.replaces(i) && !w.deletesFirst(i) {

@@ -133,6 +133,9 @@ func describeGate(old, new object.Object) string {
 	if protect.DescribeDataLoss(new.Key()) != "" && !protect.AllowsReplace(new) {
 		return needs
 	}
+	if _, hasCanary := new.Meta().Annotations[api.AnnotationCanary]; hasCanary && !protect.AllowsReplace(new) {
+		return needs + ", because its canary is skipped"
+	}
 	return ""
 }
 

@@ -39,6 +39,7 @@ func (t *tx) create(o object.Object, validation string) (outcome, error) {
 // are, before it has defaults, which are nobody's.
 func (t *tx) createShaped(k api.Kind, tree map[string]any, own func(api.Kind, map[string]any) error) (outcome, error) {
 	t.stamp(k, tree)
+	t.continueWorkload(k, tree)
 	namespace, _ := metadata(tree)["namespace"].(string)
 	if err := t.namespaceOpen(k, namespace, treeName(tree)); err != nil {
 		return outcome{}, err

@@ -179,9 +179,13 @@ func needsConfirmation(pod, node object.Object) bool {
 // orphan frees the dependents of an object, wherever they are, in the same
 // transaction, so that nothing collects them afterwards.
 func (t *tx) orphan(owner object.Object) {
-	for _, o := range t.dependents(owner) {
+	done := &orphaning{owner: owner, before: t.dependents(owner)}
+	for _, o := range done.before {
 		t.disown(o, owner.Meta().UID)
+		orphan, _ := t.get(o.Key())
+		done.after = append(done.after, orphan)
 	}
+	t.lastOrphaning = done
 }
 
 // dependents are the objects that name an owner.

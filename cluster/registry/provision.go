@@ -47,7 +47,9 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 			errs[i] = t.stageStatus(stored, clearOutdated(d.Status))
 		case !d.Spec.Target.Provisions():
 		case !t.asks(o, api.DependencyKind).IsZero():
+			t.keptSizes = nil
 			errs[i] = t.provisionClosure(d)
+			outs[i].warnings = append(outs[i].warnings, t.keptSizes...)
 		case d.IsOutdated():
 			_, errs[i] = t.updateInstance(d)
 		}
@@ -168,6 +170,7 @@ func (t *tx) applyProvisioned(o object.Object, offer object.Key, class string) (
 		return outcome{}, fmt.Errorf("%s is still being deleted; try again when it is gone", o.Key())
 	}
 	tree := o.Tree()
+	t.keepGrownSize(o, tree)
 	for name, value := range marks {
 		child(metadata(tree), "labels")[name] = value
 	}

@@ -45,12 +45,16 @@ type tx struct {
 	stagedCRD bool
 	// warnings are for the client of the present operation.
 	warnings []string
+	// keptSizes are the warnings of keepGrownSize.
+	keptSizes []string
 	// outlook is made when it is first asked, with everything staged.
 	outlook *access.Outlook
 	dryRun  bool
 	// attempts counts the open savepoints, and overwrites is their undo log.
 	attempts   int
 	overwrites []overwrite
+	// lastOrphaning is for continueWorkload.
+	lastOrphaning *orphaning
 }
 
 type groupKind struct{ group, kind string }

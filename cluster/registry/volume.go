@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/quota"
@@ -87,7 +88,7 @@ func (t *tx) isUnusedStorage(o object.Object) bool {
 func (t *tx) keepReplacedClaims(tree map[string]any) error {
 	namespace, _ := metadata(tree)["namespace"].(string)
 	s := t.staged[api.StatefulSet.Key(namespace, treeName(tree))]
-	if s == nil || s.live.IsZero() || !s.next.IsZero() {
+	if s == nil || s.live.IsZero() || !s.next.IsZero() || metadata(tree)["uid"] == s.live.Meta().UID {
 		return nil
 	}
 	for _, o := range t.dependents(s.live) {
@@ -96,6 +97,24 @@ func (t *tx) keepReplacedClaims(tree map[string]any) error {
 		}
 	}
 	return nil
+}
+
+// keepGrownSize raises the request in the tree of a provisioned claim to the live one, so
+// that a rollback of the instance's parameters succeeds.
+func (t *tx) keepGrownSize(o object.Object, tree map[string]any) {
+	if !api.PersistentVolumeClaim.Is(o) {
+		return
+	}
+	live := access.Find[corev1.PersistentVolumeClaim](view{t}, o.Key())
+	next, err := api.Decode[corev1.PersistentVolumeClaim](o)
+	if live == nil || err != nil {
+		return // admission reports an invalid one
+	}
+
+	if size := live.Spec.Resources.Requests.Storage(); size.Cmp(*next.Spec.Resources.Requests.Storage()) > 0 {
+		child(child(child(tree, "spec"), "resources"), "requests")["storage"] = size.String()
+		t.keptSizes = append(t.keptSizes, fmt.Sprintf("%s keeps the size %s, because volumes cannot shrink", o.Key(), size))
+	}
 }
 
 // validateClaim checks the size of a new or resized claim.

@@ -45,10 +45,8 @@ func FindKeepMarker(o object.Object) string {
 		if m.name == fluxPrune { // Flux also reads it as a label
 			text += "," + o.Meta().Labels[m.name]
 		}
-		for value := range strings.SplitSeq(text, ",") {
-			if strings.EqualFold(strings.TrimSpace(value), m.value) {
-				return m.name + ": " + m.value
-			}
+		if hasOption(text, m.value) {
+			return m.name + ": " + m.value
 		}
 	}
 	return ""
@@ -62,6 +60,15 @@ func AllowsReplace(doc object.Object) bool {
 // AllowsPrune reports whether an object consents to the loss of its data by pruning.
 func AllowsPrune(o object.Object) bool {
 	return !o.IsZero() && o.Meta().Annotations[api.AnnotationPrune] == "allow"
+}
+
+// IsPrunedLast reports whether o has Argo CD's sync option PruneLast.
+func IsPrunedLast(o object.Object) bool {
+	return hasOption(o.Meta().Annotations["argocd.argoproj.io/sync-options"], "PruneLast=true")
+}
+
+func hasOption(list, option string) bool {
+	return slices.ContainsFunc(strings.Split(list, ","), func(value string) bool { return strings.EqualFold(strings.TrimSpace(value), option) })
 }
 
 // stateless lists, by API group, the kinds that their document fully describes.

@@ -3,9 +3,12 @@ package risk
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
@@ -30,6 +33,9 @@ func (f *ImmutableFields) FindChanged(old, new object.Object) ([]string, error) 
 	was, is := old.Tree(), new.Tree()
 	if api.PersistentVolumeClaim.Is(new) {
 		assumeBound(was, is)
+	}
+	if api.StatefulSet.Is(new) {
+		assumeGrown(was, is)
 	}
 	admission.DefaultTree(kind, was)
 	admission.DefaultTree(kind, is)
@@ -62,6 +68,29 @@ func assumeBound(versions ...map[string]any) {
 	for _, tree := range versions {
 		tree["status"] = map[string]any{"phase": "Bound"}
 	}
+}
+
+// assumeGrown raises the sizes of a StatefulSet's claim templates, as an apply does in place.
+func assumeGrown(was, is map[string]any) {
+	before, _ := findSpec(was)["volumeClaimTemplates"].([]any)
+	after, _ := findSpec(is)["volumeClaimTemplates"].([]any)
+
+	for i := range min(len(before), len(after)) {
+		old := findRequests(before[i])
+		next := findRequests(after[i])
+		oldSize, oldErr := resource.ParseQuantity(fmt.Sprint(old["storage"]))
+		nextSize, nextErr := resource.ParseQuantity(fmt.Sprint(next["storage"]))
+		if oldErr == nil && nextErr == nil && nextSize.Cmp(oldSize) > 0 {
+			old["storage"] = next["storage"]
+		}
+	}
+}
+
+func findRequests(claim any) map[string]any {
+	tree, _ := claim.(map[string]any)
+	resources, _ := findSpec(tree)["resources"].(map[string]any)
+	requests, _ := resources["requests"].(map[string]any)
+	return requests
 }
 
 func (f *ImmutableFields) evaluateRules(old, new object.Object) ([]string, error) {

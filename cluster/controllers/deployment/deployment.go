@@ -23,6 +23,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -126,15 +128,22 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	return controller.Result{RequeueAfter: p.again}, nil
 }
 
-// sets returns the ReplicaSets that o controls and that are not going.
+// sets returns the ReplicaSets that o controls and that are not going. Those of an
+// earlier selector are left to the apply that changed it.
 func (r *reconciler) sets(ctx context.Context, o object.Object) ([]set, error) {
 	controlled, err := controller.ListControlled(ctx, r.Client, api.ReplicaSet, o)
 	if err != nil {
 		return nil, err
 	}
+	selector, err := metav1.LabelSelectorAsSelector(api.WorkloadSelector(o))
+	if err != nil {
+		return nil, err
+	}
+
 	var sets []set
 	for _, item := range controlled {
-		if item.Meta().DeletionTimestamp != "" {
+		isLeftBehind := !selector.Matches(labels.Set(item.Meta().Labels)) && !api.IsAdopted(item.Meta().Labels)
+		if item.Meta().DeletionTimestamp != "" || isLeftBehind {
 			continue
 		}
 		rs, err := api.Decode[appsv1.ReplicaSet](item)

@@ -1,0 +1,231 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/serving"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Volumes grow in place and never shrink. A StatefulSet's claim templates are immutable,
+// so it is recreated around its pods, and its claims are updated one by one.
+
+const storagePath = ".spec.resources.requests.storage"
+
+// volumeSize is the request of a claim or a claim template.
+type volumeSize struct {
+	name, path string
+	size       *resource.Quantity
+}
+
+// listSizes returns the requests of a claim or a StatefulSet. The server reports invalid ones.
+func listSizes(o object.Object) (sizes []volumeSize) {
+	switch {
+	case o.IsZero():
+	case api.PersistentVolumeClaim.Is(o):
+		if claim, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil {
+			sizes = append(sizes, volumeSize{claim.Name, storagePath, claim.Spec.Resources.Requests.Storage()})
+		}
+	case api.StatefulSet.Is(o):
+		set, err := api.Decode[appsv1.StatefulSet](o)
+		if err != nil {
+			return nil
+		}
+		for i, claim := range set.Spec.VolumeClaimTemplates {
+			path := api.IndexPath(".spec.volumeClaimTemplates", i) + storagePath
+			sizes = append(sizes, volumeSize{claim.Name, diff.Keyed(api.StatefulSet, o.Tree(), path), claim.Spec.Resources.Requests.Storage()})
+		}
+	}
+	return sizes
+}
+
+// listLarger returns the requests of a that exceed the same ones of b.
+func listLarger(a, b object.Object) []volumeSize {
+	others := listSizes(b)
+	return slices.DeleteFunc(listSizes(a), func(v volumeSize) bool {
+		return !slices.ContainsFunc(others, func(other volumeSize) bool { return other.name == v.name && v.size.Cmp(*other.size) > 0 })
+	})
+}
+
+// keepGrownSizes ignores the sizes that are below the live ones, unless the user has just
+// lowered them.
+func (p *planner) keepGrownSizes(it *item) {
+	if p.options.Rollback == 0 && (it.previous.IsZero() || len(listLarger(it.previous, it.doc)) > 0) {
+		return
+	}
+
+	for _, grown := range listLarger(it.live, it.doc) {
+		isInPlace := func(v volumeSize) bool { return v.name == grown.name && v.path == grown.path }
+		if slices.ContainsFunc(listSizes(it.doc), isInPlace) {
+			it.Ignored = append(it.Ignored, grown.path)
+			p.warnings = append(p.warnings, fmt.Sprintf("%s keeps the size %s for %s, because volumes cannot shrink", it.Key, grown.size, grown.name))
+		}
+	}
+}
+
+// planTemplateGrowth keeps the pods of the StatefulSets that only a size makes replacements.
+func (p *planner) planTemplateGrowth(ctx context.Context) error {
+	for _, it := range p.items {
+		if it.Action != Update || !hasKind(it.Key, api.StatefulSet) {
+			continue
+		}
+
+		// The last growth has made the release the owner of the fields that it carried.
+		if p.options.Rollback == 0 && !p.release.IsIncomplete() && !it.previous.IsZero() {
+			if err := it.carryPodSettings(); err != nil {
+				return err
+			}
+		}
+
+		trial := *it
+		trial.Ignored = nil
+		for _, grown := range listLarger(it.Object, it.live) {
+			trial.Ignored = append(trial.Ignored, grown.path)
+		}
+		if len(trial.Ignored) == 0 {
+			continue
+		}
+		if err := trial.copyIgnoredValues(); err != nil {
+			return err
+		}
+
+		err := p.dryRunItems(ctx, []*item{&trial})
+		if errors.As(err, new(diag.List)) {
+			continue // the plan's dry run finds it again
+		} else if err != nil {
+			return err
+		}
+
+		it.KeepsPods = true
+		if err := it.carryPodSettings(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// carryPodSettings copies the fields that no document sets, and whose loss would stop pods.
+func (it *item) carryPodSettings() (err error) {
+	tree := it.Object.Tree()
+	for printed, path := range map[string][]string{
+		".spec.replicas": {"spec", "replicas"},
+		`.spec.template.metadata.annotations["kubectl.kubernetes.io/restartedAt"]`: {"spec", "template", "metadata", "annotations", "kubectl.kubernetes.io/restartedAt"},
+	} {
+		value, isLive, _ := unstructured.NestedFieldNoCopy(it.live.Tree(), path...)
+		_, isSet, _ := unstructured.NestedFieldNoCopy(tree, path...)
+		_, wasSet, _ := unstructured.NestedFieldNoCopy(treeOf(it.previous), path...)
+		owner, _ := diff.OwnersOf(it.live).Of(printed)
+		isAtRisk := it.KeepsPods || owner.Manager == api.ManagerApply
+		if !isLive || isSet || wasSet || !isAtRisk {
+			continue
+		}
+		if err := unstructured.SetNestedField(tree, value, path...); err != nil {
+			return err
+		}
+	}
+
+	it.Object, err = object.FromTree(tree)
+	return err
+}
+
+// onlyGrows reports whether a replacement amounts to an update with larger claim templates.
+func (o ObjectPlan) onlyGrows() bool {
+	return o.Action == Replace && o.KeepsPods && hasKind(o.Key, api.StatefulSet)
+}
+
+// planClaimGrowth adds the claims that are smaller than a template which has grown since
+// the last revision.
+func (p *planner) planClaimGrowth(ctx context.Context) error {
+	for _, set := range slices.Clone(p.items) {
+		if !hasKind(set.Key, api.StatefulSet) || !p.mayHaveGrown(set) {
+			continue
+		}
+
+		claims, err := p.client.List(ctx, api.PersistentVolumeClaim, api.ListOptions{Namespace: set.Key.Namespace})
+		if apierrors.IsForbidden(err) {
+			p.warnings = append(p.warnings, fmt.Sprintf("the existing claims of %s keep their size: %v", set.Key, err))
+			continue
+		} else if err != nil {
+			return fmt.Errorf("list the claims of %s: %w", set.Key, err)
+		}
+
+		for _, claim := range claims.Items {
+			if err := p.growClaim(ctx, set, claim); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p *planner) mayHaveGrown(set *item) bool {
+	return len(listLarger(set.result, set.live)) > 0 || p.release.IsIncomplete() && len(listLarger(set.result, set.previous)) > 0
+}
+
+// growClaim plans the update of a StatefulSet's claim, or warns that it keeps its size.
+func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) error {
+	template := serving.FindClaimTemplate(set.result, live.Name())
+	sizes := listSizes(live)
+	if template == nil || len(sizes) == 0 || live.Meta().DeletionTimestamp != "" || slices.Contains(set.listScaledAwayClaims(), live.Key()) {
+		return nil
+	}
+	wanted := template.Spec.Resources.Requests.Storage()
+	if wanted.Cmp(*sizes[0].size) <= 0 {
+		return nil
+	}
+
+	warning := fmt.Sprintf("%s keeps the size %s instead of %s: ", live.Key(), sizes[0].size, wanted)
+	if slices.Contains(p.keys(), live.Key()) || p.release.FindHolder(live.Key(), live) != nil {
+		p.warnings = append(p.warnings, warning+"its own document sets its size")
+		return nil
+	}
+
+	it, err := p.buildClaimUpdate(set, live, wanted)
+	if err != nil {
+		return err
+	}
+	result, err := p.client.Transact(ctx, api.Transaction{Operations: it.operations(), DryRun: true})
+	switch {
+	case isMoved(err):
+		return fmt.Errorf("%w: %w", errMoved, err)
+	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):
+		p.warnings = append(p.warnings, warning+diag.From(refusal(err, []*item{it}))[0].Message)
+		return nil
+	case err != nil:
+		return err
+	}
+
+	it.result = result.Objects[0]
+	it.Changes = p.changes(it, it.becomes())
+	p.items = slices.Insert(p.items, slices.Index(p.items, set), it)
+	return nil
+}
+
+func (p *planner) buildClaimUpdate(set *item, live object.Object, size *resource.Quantity) (it *item, err error) {
+	it = &item{kind: api.PersistentVolumeClaim, live: live, ObjectPlan: ObjectPlan{
+		Key: live.Key(), Action: Update, Pos: set.Pos, Why: "grows with " + set.Key.String(), Unlisted: true, NoWait: true,
+	}}
+	if it.Base, err = p.base(live, own(it.kind, live.Tree())); err != nil {
+		return nil, err
+	}
+
+	tree := request.Identify(live).Tree()
+	if err := unstructured.SetNestedField(tree, size.String(), "spec", "resources", "requests", "storage"); err != nil {
+		return nil, err
+	}
+	it.Object, err = object.FromTree(tree)
+	return it, err
+}
