@@ -193,6 +193,11 @@ func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) 
 		return nil
 	}
 
+	if claim, err := api.Decode[corev1.PersistentVolumeClaim](live); err != nil || claim.Status.Phase != corev1.ClaimBound {
+		p.warnings = append(p.warnings, warning+"it is not bound")
+		return err
+	}
+
 	it, err := p.buildClaimUpdate(set, live, wanted)
 	if err != nil {
 		return err

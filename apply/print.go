@@ -270,10 +270,13 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		out.line(red, "      also deletes: %s", cascadeText(o.Cascade))
 	}
 	// Derived again, because the plan may come from a file.
-	if o.Base != nil && (o.Action == Delete || o.Action == Replace || o.DataLoss != "") {
+	if o.Base != nil && (o.Action == Delete || o.Action == Replace && !o.onlyGrows() || o.DataLoss != "") {
 		if loss := cmp.Or(o.DataLoss, describeLoss(o.Base.Object, o.Object)); loss != "" {
 			out.line(red, "      DATA LOSS: %s", loss)
 		}
+	}
+	if o.Disruption != "" {
+		out.line(red, "      %s", o.Disruption)
 	}
 	if o.ExplainProtection() != "" {
 		out.line(red, "      protected: the apply is refused without %s", formatReplaceFlag(o.Key))

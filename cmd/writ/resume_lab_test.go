@@ -27,7 +27,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-type resumeOptions struct{ target, kubeconfig, driver, namespace string }
+type resumeOptions struct{ target, kubeconfig, driver, namespace, sources string }
 
 // resumeLab is a namespace with version 1 of testdata/resume, and the sources of version 2.
 // The control plane and the client are real. A proxy between them kills the client, and
@@ -85,7 +85,7 @@ func (l *resumeLab) create(text string) {
 }
 
 func (l *resumeLab) writeVersion(version string) {
-	template, err := os.ReadFile("testdata/resume/app.yaml")
+	template, err := os.ReadFile(filepath.Join("testdata/resume", l.sources))
 	l.must(err)
 	text := strings.ReplaceAll(string(template), "$V", version)
 	if version == "1" {
@@ -268,10 +268,15 @@ func (l *resumeLab) deleteJob(name string) {
 // awaitNoJobs waits for the TTL controller.
 func (l *resumeLab) awaitNoJobs() {
 	l.t.Helper()
+	l.awaitNone(api.Job, func(object.Object) bool { return true })
+}
+
+func (l *resumeLab) awaitNone(kind api.Kind, matches func(object.Object) bool) {
+	l.t.Helper()
 	deadline := time.Now().Add(20 * time.Second)
-	for jobs := l.list(api.Job); len(jobs) > 0; jobs = l.list(api.Job) {
+	for objects := l.list(kind); slices.ContainsFunc(objects, matches); objects = l.list(kind) {
 		if time.Now().After(deadline) {
-			l.t.Fatalf("%s is left over", jobs[0].Key())
+			l.t.Fatalf("%s is left over", objects[slices.IndexFunc(objects, matches)].Key())
 		}
 		time.Sleep(50 * time.Millisecond)
 	}

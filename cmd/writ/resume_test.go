@@ -32,10 +32,11 @@ func testResume(t *testing.T, target, kubeconfig string) {
 	t.Run("canary", func(t *testing.T) { testCanaryEnds(t, target, kubeconfig) })
 
 	for _, driver := range []string{"apply", "sync"} {
+		t.Run("succession-"+driver, func(t *testing.T) { testSuccession(t, target, kubeconfig, driver) })
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()
 			start := func(t *testing.T, name string) *resumeLab {
-				return newResumeLab(t, resumeOptions{target, kubeconfig, driver, driver + "-" + name})
+				return newResumeLab(t, resumeOptions{target, kubeconfig, driver, driver + "-" + name, "app.yaml"})
 			}
 
 			undisturbed := start(t, "undisturbed")
