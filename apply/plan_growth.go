@@ -84,7 +84,7 @@ func (p *planner) planTemplateGrowth(ctx context.Context) error {
 		}
 
 		// The last growth has made the release the owner of the fields that it carried.
-		if p.options.Rollback == 0 && !p.release.IsIncomplete() && !it.previous.IsZero() {
+		if !it.previous.IsZero() {
 			if err := it.carryPodSettings(); err != nil {
 				return err
 			}

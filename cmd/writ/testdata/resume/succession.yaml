@@ -10,6 +10,7 @@ spec:
   template:
     metadata: {labels: {app: renamed-$V}}
     spec:
+      schedulerName: none
       containers:
       - {name: main, image: "web:$V", envFrom: [{configMapRef: {name: renamed-$V}}], readinessProbe: {tcpSocket: {port: 80}}}
 ---
@@ -25,5 +26,6 @@ spec:
   template:
     metadata: {labels: {app: reselected-$V}}
     spec:
+      schedulerName: none
       containers:
       - {name: main, image: "web:$V", envFrom: [{configMapRef: {name: reselected-$V}}], readinessProbe: {tcpSocket: {port: 80}}}
