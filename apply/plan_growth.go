@@ -11,12 +11,14 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -118,17 +120,27 @@ func (p *planner) planTemplateGrowth(ctx context.Context) error {
 }
 
 // carryPodSettings copies the fields that no document sets, and whose loss would stop pods.
-func (it *item) carryPodSettings() (err error) {
+func (it *item) carryPodSettings() error {
+	entries, err := ownership.ReadEntries(it.live)
+	if err != nil {
+		return err
+	}
+	applied := ownership.FindApplied(entries, api.ManagerApply)
+
 	tree := it.Object.Tree()
-	for printed, path := range map[string][]string{
-		".spec.replicas": {"spec", "replicas"},
-		`.spec.template.metadata.annotations["kubectl.kubernetes.io/restartedAt"]`: {"spec", "template", "metadata", "annotations", "kubectl.kubernetes.io/restartedAt"},
+	for _, path := range [][]string{
+		{"spec", "replicas"},
+		{"spec", "template", "metadata", "annotations", "kubectl.kubernetes.io/restartedAt"},
 	} {
+		var field fieldpath.Path
+		for _, name := range path {
+			field = append(field, fieldpath.PathElement{FieldName: &name})
+		}
+
 		value, isLive, _ := unstructured.NestedFieldNoCopy(it.live.Tree(), path...)
 		_, isSet, _ := unstructured.NestedFieldNoCopy(tree, path...)
 		_, wasSet, _ := unstructured.NestedFieldNoCopy(treeOf(it.previous), path...)
-		owner, _ := diff.OwnersOf(it.live).Of(printed)
-		isAtRisk := it.KeepsPods || owner.Manager == api.ManagerApply
+		isAtRisk := it.KeepsPods || applied.Has(field)
 		if !isLive || isSet || wasSet || !isAtRisk {
 			continue
 		}

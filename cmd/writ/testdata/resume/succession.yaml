@@ -1,4 +1,4 @@
-{apiVersion: v1, kind: ConfigMap, metadata: {name: renamed-$V}}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: renamed-$V}, data: {A: b}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: renamed}, spec: {selector: {app: renamed-$V}, ports: [{port: 80}]}}
 ---
@@ -14,7 +14,7 @@ spec:
       containers:
       - {name: main, image: "web:$V", envFrom: [{configMapRef: {name: renamed-$V}}], readinessProbe: {tcpSocket: {port: 80}}}
 ---
-{apiVersion: v1, kind: ConfigMap, metadata: {name: reselected-$V}}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: reselected-$V}, data: {A: b}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: reselected}, spec: {selector: {app: reselected-$V}, ports: [{port: 80}]}}
 ---
