@@ -32,7 +32,7 @@ type canaryLab struct {
 // testCanaryEnds stops applies while they hold a Deployment.
 func testCanaryEnds(t *testing.T, target, kubeconfig string) {
 	t.Parallel()
-	l := canaryLab{newResumeLab(t, resumeOptions{target, kubeconfig, "apply", "canary"}), api.Deployment.Key("canary", "web")}
+	l := canaryLab{newResumeLab(t, resumeOptions{target, kubeconfig, "apply", "canary", "app.yaml"}), api.Deployment.Key("canary", "web")}
 
 	t.Log("cancelled between the pass and the promotion")
 	ctx, cancel := context.WithCancel(t.Context())
