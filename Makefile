@@ -223,7 +223,7 @@ $(KUBE)/etcd:
 $(KUBE)/kube-%:
 	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-$*
 
-TEST_KUBE = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m ./cmd/writ
+TEST_KUBE = WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout $(if $(WRIT_FULL),60m,20m) ./cmd/writ
 
 .PHONY: kube
 kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver $(KUBE)/kube-controller-manager ## Test against a Kubernetes control plane built from source.

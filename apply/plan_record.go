@@ -70,7 +70,8 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	}
 	spec.Awaiting = p.awaited
 	spec.Journal.Results = slices.Clone(p.results)
-	if (!plan.Empty() || p.dropsLeftovers) && p.repeatsRevision() {
+	isCorrection := !plan.Empty() || p.dropsLeftovers || r.IsIncomplete()
+	if isCorrection && p.repeatsRevision() {
 		spec.Application = r.Spec.Application
 		spec.Canary = r.Spec.Canary
 		for _, result := range r.Spec.Journal.Results {
