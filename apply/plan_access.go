@@ -79,6 +79,9 @@ func (c *accessComparison) compareDeclared(isHidden func(object.Key) bool) (open
 	if err := c.carryConsent(earlier); err != nil {
 		return nil, nil, err
 	}
+	if err := c.restoreConsent(); err != nil {
+		return nil, nil, err
+	}
 	resolve := func(s access.State) access.Snapshot {
 		connections := access.ListConnections(s, isHidden)
 		if c.hidesDependencies != nil {
@@ -135,6 +138,32 @@ func (c *accessComparison) carryConsent(earlier access.State) error {
 		d = d.DeepCopy()
 		d.Status.Consent, _ = access.DecideConsent(earlier, d)
 		if c.after[k], err = api.Encode(api.DependencyKind, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreConsent predicts the access that returns with an Offer.
+func (c *accessComparison) restoreConsent() (err error) {
+	created := map[object.Key]bool{}
+	for k, o := range c.after {
+		isNew := c.before[k].IsZero() || c.before[k].Meta().UID != o.Meta().UID
+		if hasKind(k, api.OfferKind) && isNew && !c.provisioned[k] {
+			created[k] = true
+		}
+	}
+	if len(created) == 0 {
+		return nil
+	}
+
+	state := buildState(c.after)
+	for o := range state.List(api.Group, api.DependencyKind.Kind, "") {
+		d := access.RestoreConsent(state, o, created)
+		if d == nil {
+			continue
+		}
+		if c.after[o.Key()], err = api.Encode(api.DependencyKind, d); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
 )
 
 // A record is a Release or a ReleaseRevision, kept as a ConfigMap of another
@@ -235,11 +236,18 @@ func (c *Cluster) identify(ctx context.Context, release object.Key, spec map[str
 			return nil
 		}
 		if err == nil && (record.IsMarkedBy(live, release.Namespace+"/"+release.Name) ||
-			record.IsEditable(live.Key(), release.Namespace) && diff.Applied(live, api.ManagerApply) != "") {
+			record.IsEditable(live.Key(), release.Namespace) && mayBeApplied(live)) {
 			item["uid"] = live.Meta().UID
 		}
 		return err
 	})
+}
+
+// mayBeApplied reports whether Writ may have created an object. One with nothing but a
+// name has no field manager.
+func mayBeApplied(live object.Object) bool {
+	entries, err := ownership.ReadEntries(live)
+	return err == nil && len(entries) == 0 || diff.Applied(live, api.ManagerApply) != ""
 }
 
 func keyOf(item map[string]any) object.Key {

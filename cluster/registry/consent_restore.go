@@ -17,14 +17,18 @@ func (t *tx) restoreConsent(outs []outcome) error {
 	}
 
 	for _, o := range slices.Collect(t.each(api.Group, api.DependencyKind.Kind, "")) {
-		if err := t.repinConsent(o, offers); err != nil {
+		d := access.RestoreConsent(view{t}, o, offers)
+		if d == nil {
+			continue
+		}
+		if err := t.stageStatus(o, d.Status); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// findRestoredOffers returns the Offers that the transaction adds to an existing release.
+// findRestoredOffers returns the Offers that the transaction adds to a release.
 func (t *tx) findRestoredOffers(outs []outcome) map[object.Key]bool {
 	created := map[object.Key]bool{}
 	for _, o := range outs {
@@ -39,7 +43,7 @@ func (t *tx) findRestoredOffers(outs []outcome) map[object.Key]bool {
 	restored := map[object.Key]bool{}
 	for _, o := range outs {
 		record := t.asks(o, api.ReleaseKind)
-		if record.IsZero() || o.created {
+		if record.IsZero() {
 			continue
 		}
 		release, err := api.Decode[api.Release](record)
@@ -55,34 +59,4 @@ func (t *tx) findRestoredOffers(outs []outcome) map[object.Key]bool {
 		}
 	}
 	return restored
-}
-
-// repinConsent replaces the UIDs of the given Offers in a Dependency on a Service.
-func (t *tx) repinConsent(dependency object.Object, offers map[object.Key]bool) error {
-	shared, err := api.Decode[api.Dependency](dependency)
-	if err != nil || shared.Status.Consent == nil || shared.Spec.Target.Class != "" {
-		return nil
-	}
-
-	services := slices.Clone(shared.Status.Consent.Services)
-	for i, c := range services {
-		if offers[api.OfferKind.Key(c.Namespace, c.Name)] && t.isNamespaceOlder(c.Namespace, dependency) {
-			services[i].OfferUID = ""
-		}
-	}
-	if slices.Equal(services, shared.Status.Consent.Services) {
-		return nil
-	}
-
-	d := *shared
-	d.Status.Consent = &api.Consent{Services: services}
-	decided, _ := access.Decide(view{t}, &d)
-	return t.stageStatus(dependency, decided.Status)
-}
-
-// isNamespaceOlder reports whether a namespace existed when o was created. A newer one
-// may belong to another provider than the consumer chose.
-func (t *tx) isNamespaceOlder(name string, o object.Object) bool {
-	namespace, ok := view{t}.Get(api.Namespace.Key("", name))
-	return ok && namespace.Meta().CreationTimestamp <= o.Meta().CreationTimestamp
 }

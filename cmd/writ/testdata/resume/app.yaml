@@ -7,7 +7,6 @@ data: {a: b}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: unused-$V}
-data: {a: b}
 ---
 apiVersion: apps/v1
 kind: Deployment
