@@ -138,5 +138,9 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 		return nil, err
 	}
 	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
-	return Compute(ctx, c, b, o)
+	plan, err := Compute(ctx, c, b, o)
+	if newest := revisions[0].Spec; err == nil && number == 0 && newest.Rollback > 0 && newest.Rollback != o.Rollback {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("this restores revision %d, which revision %d rolled back", o.Rollback, newest.Revision))
+	}
+	return plan, err
 }

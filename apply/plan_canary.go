@@ -149,12 +149,21 @@ func (it *item) declaresCanary() bool {
 
 // planCanary returns nil if an item needs no canary, or cannot have one.
 func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
-	if !it.declaresCanary() || it.Action == Create {
+	if !it.declaresCanary() {
 		return nil, nil
 	}
 	fail := func(err error, hint string) (*Canary, error) {
 		return nil, diag.List{{Code: codeCanary, Pos: it.Pos, Object: it.Key.String(), Message: err.Error(), Hint: hint}}
 	}
+	if p.evadesCanary(it) {
+		restore := fmt.Sprintf("writ rollback %s %d -n %s", p.options.Release, p.release.Spec.Revision, p.options.Namespace)
+		return fail(errors.New("its last canary has not passed, and cannot run again without the old pods"), "restore them with '"+restore+"', or pass --skip-canaries")
+	}
+	if it.Action == Create {
+		p.warnAboutRename(it)
+		return nil, nil
+	}
+
 	spec, err := annotation.ParseCanary(it.doc)
 	if err != nil {
 		return fail(err, "")
@@ -196,6 +205,30 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 	}
 	p.warnAboutUntested(it, true)
 	return c, nil
+}
+
+// evadesCanary reports whether a template would go untested only because the Deployment was
+// deleted or scaled to zero since its canary began.
+func (p *planner) evadesCanary(it *item) bool {
+	last := p.release.Spec.Canary
+	isOpen := last != nil && (last.Failure == "" || last.HasFailed(it.Key))
+	if !isOpen || p.options.SkipCanaries || it.previous.IsZero() {
+		return false
+	}
+
+	_, had := pods(it.previous)
+	_, running := pods(it.live)
+	_, wanted := pods(it.result)
+	return had > 0 && running == 0 && wanted > 0 && canary.Identify(it.doc) != canary.Identify(it.previous)
+}
+
+func (p *planner) warnAboutRename(it *item) {
+	for _, old := range p.items {
+		if old.retires && old.LeftBy == "" && p.maySucceed(it, old) {
+			p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because it is new; if it succeeds %s, rename it and change its pods in separate applies", it.Key, old.Key))
+			return
+		}
+	}
 }
 
 func (p *planner) explainSkippedCanary(ctx context.Context, it *item, held *canary.State) (string, error) {

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // hookNeeds collects what must precede the pre-apply hooks: their own objects, and the
@@ -60,8 +62,12 @@ func (p *planner) planPreparation(pre []Stage) []Stage {
 func (n *hookNeeds) addConsumer(consumer Hook) {
 	n.extensions = append(n.extensions, n.listKeyExtensions(consumer.Object)...)
 	for _, it := range n.items {
-		if !it.doc.IsZero() && it.isNeededBy(consumer) {
+		switch {
+		case it.doc.IsZero():
+		case it.isNeededBy(consumer):
 			n.add(it)
+		case it.Action.isWrite() && readsConfig(consumer.Object, it.Key):
+			n.addChangedConfig(it, consumer)
 		}
 	}
 
@@ -80,6 +86,27 @@ func (n *hookNeeds) addConsumer(consumer Hook) {
 			n.addService(api.Service.Key(cmp.Or(offer.Namespace, d.Namespace), offer.Name))
 		}
 	}
+}
+
+// addChangedConfig adds a ConfigMap or Secret, unless pods of the last revision read it too.
+func (n *hookNeeds) addChangedConfig(config *item, consumer Hook) {
+	i := slices.IndexFunc(n.items, func(it *item) bool {
+		return !n.isNew(it) && !isHookOf(it.live, n.options.Namespace, n.options.Release) && readsConfig(it.live, config.Key)
+	})
+
+	switch {
+	case i < 0:
+		n.add(config)
+	case !config.onlyAddsKeys(n.listAddedKeys(config)):
+		n.warnings = append(n.warnings, fmt.Sprintf(
+			"%s runs with the old values of %s, which %s reads too; for the new ones, give it a %s of its own", consumer.Key, config.Key, n.items[i].Key, config.Key.Kind))
+	}
+}
+
+// readsConfig reports whether k is a ConfigMap or Secret that a workload's pods read.
+func readsConfig(workload object.Object, k object.Key) bool {
+	isConfig := hasKind(k, api.ConfigMap) || hasKind(k, api.Secret)
+	return isConfig && slices.ContainsFunc(reference.List(workload, reference.Pod), func(r reference.Reference) bool { return r.Target == k })
 }
 
 func (n *hookNeeds) add(it *item) {

@@ -60,6 +60,9 @@ func (p *planner) addSwitch(switches map[*item]bool, change *item) {
 	for _, it := range p.items {
 		isConsumer := it.Action == Update && givesAccessTo(change.live, it.Key)
 		isNewRoute := change.Action == Delete && it.Action == Create && serving.IsRoute(change.Key) && serving.IsRoute(it.Key)
+		if isConsumer && change.Action == Update && hasReadyPods(it.live) && restarts(it) != "" {
+			p.warnings = append(p.warnings, fmt.Sprintf("the old pods of %s lose their access during its rollout, because %s changes its target; to avoid this, give the dependency a new name", it.Key, change.Key))
+		}
 		if isConsumer || isNewRoute || it == change.successor {
 			switches[it] = true
 		}

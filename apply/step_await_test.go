@@ -22,8 +22,12 @@ func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
 	}{
 		"settled":            {state: formatRunning(time.Minute)},
 		"node's clock ahead": {state: formatRunning(-time.Hour), want: context.DeadlineExceeded},
-		"exited":             {state: `{"terminated":{"exitCode":1}}`, want: context.DeadlineExceeded},
-		"new with a probe":   {state: formatRunning(0), probe: `,"readinessProbe":{"tcpSocket":{"port":80}}`},
+		"crashed later before": {
+			state: formatRunning(10*time.Second) + `,"lastState":{"terminated":{"exitCode":1,"startedAt":"2026-01-01T00:00:00Z","finishedAt":"2026-01-01T00:00:59Z"}}`,
+			want:  context.DeadlineExceeded,
+		},
+		"exited":           {state: `{"terminated":{"exitCode":1}}`, want: context.DeadlineExceeded},
+		"new with a probe": {state: formatRunning(0), probe: `,"readinessProbe":{"tcpSocket":{"port":80}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

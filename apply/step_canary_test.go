@@ -39,7 +39,7 @@ var canaryKey = api.Deployment.Key("default", "web")
 
 // runInconclusiveCanary applies a second version through c. No controller runs here,
 // so its canary must end as inconclusive, with the first version restored.
-func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOptions) {
+func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOptions) *render.Bundle {
 	buildVersion := func(image string) *render.Bundle {
 		return bundle(t, strings.Replace(deployment("web", image, ""), `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{timeout: 5s}"}`, 1))
 	}
@@ -70,6 +70,7 @@ func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOpti
 	if image, held := readDeployment().Spec.Template.Spec.Containers[0].Image, apply.DescribeCanary(w.get(canaryKey)); image != "web:1" || held != "" {
 		t.Errorf("the Deployment has the image %s and the canary %q", image, held)
 	}
+	return o.Bundle
 }
 
 // An edit just before any of a canary's later writes must not leave the Deployment held.
@@ -145,3 +146,21 @@ func TestCanaryOutlastsLostWrite(t *testing.T) {
 type noMetrics struct{ apply.MetricsClient }
 
 func (noMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
+
+// Deleting a Deployment must not be a way around its failed canary.
+func TestFailedCanaryOutlastsItsDeployment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	failed := runInconclusiveCanary(t, w, w.user, apply.RunOptions{})
+	if err := w.user.Delete(t.Context(), canaryKey, ""); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := apply.Compute(t.Context(), w.user, failed, apply.Options{Release: "app"})
+	if !strings.Contains(fmt.Sprint(err), "its last canary has not passed") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if _, err := apply.Compute(t.Context(), w.user, failed, apply.Options{Release: "app", SkipCanaries: true}); err != nil {
+		t.Error(err)
+	}
+}

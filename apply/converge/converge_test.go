@@ -130,6 +130,8 @@ func TestOf(t *testing.T) {
 		{"custom without a status", customWith(``), nil, Done, "not verified"},
 		{"custom with an old condition", customWith(`"conditions":[{"type":"Ready","status":"True","observedGeneration":1}]`), nil, Moving, "generation 2"},
 		{"custom without a generation", customWith(`"conditions":[{"type":"Ready","status":"True"}]`), nil, Done, "not verified"},
+		{"custom in a failed phase", customWith(`"observedGeneration":2,"phase":"Failed"`), nil, Stuck, "its phase is Failed"},
+		{"custom degraded", customWith(`"conditions":[{"type":"Degraded","status":"True"}]`), nil, Stuck, "Degraded is True"},
 		{"custom unavailable", customWith(`"observedGeneration":2,"conditions":[{"type":"Available","status":"False"}]`), nil, Moving, "Available is False"},
 		{"CRD new", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"c"}}`, nil, Moving, "in progress"},
 		{"config map", `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c"}}`, nil, Done, ""},

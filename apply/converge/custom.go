@@ -45,6 +45,9 @@ func isBuiltIn(o object.Object) bool {
 // readyConditions are the types of the conditions that mean ready, the most telling first.
 var readyConditions = []string{"Ready", "Available", "Programmed", "Healthy", "Accepted"}
 
+// failures are the phases and conditions that count if there is none of readyConditions.
+var failures = []string{"Failed", "Error", "Degraded"}
+
 // verifyCurrent looks for evidence in a status that kstatus has found no fault with.
 func verifyCurrent(fields map[string]any, generation int64) Status {
 	var status struct {
@@ -76,6 +79,15 @@ func verifyCurrent(fields map[string]any, generation int64) Status {
 				return Status{Done, "", "ready"}
 			}
 		}
+	}
+
+	for _, c := range status.Conditions {
+		if slices.Contains(failures, c.Type) && c.Status == metav1.ConditionTrue {
+			return Status{Stuck, c.Reason, cmp.Or(c.Message, c.Type+" is True")}
+		}
+	}
+	if phase, _ := fields["phase"].(string); slices.Contains(failures, phase) {
+		return Status{Stuck, phase, "its phase is " + phase}
 	}
 
 	_, hasConditions := fields["conditions"]

@@ -76,7 +76,7 @@ func (h *claim) read(ctx context.Context, k object.Key) error {
 		return err
 	}
 	if since, err := time.Parse(time.RFC3339, held.Data[markApplying]); err == nil && time.Since(since) < silence {
-		return apierrors.NewBadRequest(fmt.Sprintf("release %s/%s is being applied by %s right now; nothing was applied", k.Namespace, k.Name, held.Data[markApplier]))
+		return apierrors.NewBadRequest(fmt.Sprintf("release %s/%s is being applied by %s right now; nothing was applied; if that apply was killed, try again in %s", k.Namespace, k.Name, held.Data[markApplier], silence))
 	}
 	live, err := h.cluster.record(ctx, kept)
 	if err != nil {

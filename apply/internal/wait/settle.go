@@ -69,7 +69,9 @@ func (e *evaluator) hasSettled(pod *corev1.Pod, settle time.Duration) bool {
 		if s.State.Running == nil {
 			return false
 		}
-		if due := e.started[containerRun{string(pod.UID), s.Name, s.RestartCount}].Add(settle); time.Now().Before(due) {
+
+		started := e.started[containerRun{string(pod.UID), s.Name, s.RestartCount}]
+		if due := started.Add(settle + measureEarlyCrash(s)); time.Now().Before(due) {
 			e.recheckAt(due)
 			return false
 		}
@@ -77,6 +79,16 @@ func (e *evaluator) hasSettled(pod *corev1.Pod, settle time.Duration) bool {
 
 	// The workload's status may have arrived before the pod's.
 	return pod.Status.Phase != corev1.PodPending || pod.Spec.NodeName == ""
+}
+
+// measureEarlyCrash returns how long a container's last run took, if it crashed within a
+// minute. The next run has to outlast that.
+func measureEarlyCrash(s corev1.ContainerStatus) time.Duration {
+	last := s.LastTerminationState.Terminated
+	if last == nil || last.ExitCode == 0 || last.FinishedAt.Sub(last.StartedAt.Time) > time.Minute {
+		return 0
+	}
+	return last.FinishedAt.Sub(last.StartedAt.Time)
 }
 
 // noteStarts records when a pod's running containers began. The node's clock is used only

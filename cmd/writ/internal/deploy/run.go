@@ -158,7 +158,7 @@ func (c *Change) Finish(ctx context.Context) error {
 	if c.announces && errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)) {
 		return diag.List{{
 			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.run.Result.Revision),
-			Hint: fmt.Sprintf("see 'writ get all'; 'writ rollback %s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, formatTargetFlag(c.Plan.Target)),
+			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, formatTargetFlag(c.Plan.Target)),
 		}}
 	}
 	return c.explainRunError(err)
