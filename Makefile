@@ -203,8 +203,10 @@ test-install: dist ## Install from an archive and with go install, and run a new
 	cd .ci/tools && $(GO) test ./notices
 	.ci/test-install.sh $(BIN)/dist
 
+PINNED = $(if $(RELEASED),$(BIN)/writ-$(shell sed -n 's/^ *WRIT_VERSION: //p' examples/review/github.yaml))
+
 .PHONY: templates
-templates: released $(TOOLS)/helm ## Run the CI templates on a new project, with the version that they install.
+templates: $(PINNED) $(TOOLS)/helm ## Run the CI templates on a new project, with the version that they install.
 	WRIT_TEMPLATES=1 WRIT_TOOLS=$(TOOLS) $(GO) test -vet=off -count=1 -timeout 20m -run TestTemplate ./cmd/writ
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,

@@ -9,7 +9,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 9bdf54ccfb9ba1a4847050074042df99537deb27
+  WRIT_VERSION: 475b5e6368f4199cfb783d3c1fb8c9da3e9720fa
 # Two runs for one pull request could both create a comment.
 concurrency:
   group: ${{ github.workflow }}-${{ github.event.pull_request.number }}

@@ -34,7 +34,7 @@ writ-review:
   image: golang:1.26
   variables:
     CONFIG: config
-    WRIT_VERSION: 9bdf54ccfb9ba1a4847050074042df99537deb27 # a tag or commit
+    WRIT_VERSION: 475b5e6368f4199cfb783d3c1fb8c9da3e9720fa # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project.
