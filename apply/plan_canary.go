@@ -407,7 +407,7 @@ func (c Canary) Describe(target Target) string {
 	if len(workloads) > 0 {
 		checks = append(checks, "alerts of "+some(workloads))
 	}
-	if c.MetricsDeferred {
+	if c.MetricsDeferred && !c.Scraped {
 		checks = append(checks, "but not the metrics of the new pods")
 	}
 	duration, _ := c.ParseDurations()

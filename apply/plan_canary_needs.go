@@ -45,8 +45,27 @@ func (p *planner) planCanaryNeeds(ctx context.Context, s *Stage, committed, crea
 		if err := p.addForeignMonitors(ctx, &s.Canaries[i]); err != nil {
 			return err
 		}
+		p.planDeferredMetrics(&s.Canaries[i])
 	}
 	return nil
+}
+
+// planDeferredMetrics handles a scrape that changes after the canary. If the workload has
+// alerts, their silence is evidence only if the present scrape works for the new pods.
+func (p *planner) planDeferredMetrics(c *Canary) {
+	if !c.MetricsDeferred {
+		return
+	}
+
+	effect := "may not see the new pods' metrics"
+	isOwnAlert := func(r CanaryRule) bool { return r.Workload == c.Key && (!r.Superseded || r.Expr != "") }
+	if slices.ContainsFunc(c.Rules, isOwnAlert) {
+		c.Scraped = true
+		effect = "passes only if the new pods can be scraped as before"
+	}
+
+	p.warnings = append(p.warnings, fmt.Sprintf(
+		"the metrics settings of %s change only after its canary, which %s; apply the two changes one after the other", c.Key, effect))
 }
 
 // planMonitoring adds the rules and the scrape that an item declares for a canary. It
@@ -70,8 +89,6 @@ func (p *planner) planMonitoring(c *Canary, it *item, isWritten bool) (needsExte
 		c.Scraped = true
 	default:
 		c.MetricsDeferred = true
-		p.warnings = append(p.warnings, fmt.Sprintf(
-			"%s changes only after the canary of %s, whose alerts and checks may not see the new pods' metrics; apply the two changes one after the other", it.Key, c.Key))
 	}
 
 	// Prometheus selects its objects by their labels.
