@@ -82,7 +82,7 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 	if r != nil {
 		l.warn(diag.From(l.Locate(r.followed.warnings.Err())))
 	}
-	if err == nil && l.isTree() && l.Warn != nil {
+	if err == nil && (l.isTree() || l.WarnUnread) && l.Warn != nil {
 		l.warn(diag.From(l.Locate(l.findUnreadFiles(r).Err())))
 	}
 	return r, err

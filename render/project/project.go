@@ -77,6 +77,9 @@ type Config struct {
 	// ClassifyInputs determines which inputs flow into a Secret, at the cost of extra
 	// evaluations.
 	ClassifyInputs bool
+	// WarnUnread passes the manifests that nothing reads to [Runtime.Warn]. For DIR/...
+	// that is the default.
+	WarnUnread bool
 	// Prove verifies that the output is reproducible, by rendering again in a different
 	// process environment and comparing the results. It requires [Runtime.Workers].
 	Prove bool

@@ -229,7 +229,10 @@ func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *a
 	} else if likely, _, err := destination.Connect(request); unnamed && err == nil {
 		setFallbackNamespace(p, likely.Namespace)
 	}
+
+	p.WarnUnread = true
 	r, err := p.Load(ctx)
+	p.WarnUnread = false // once is enough
 	if err != nil {
 		return nil, nil, err
 	}
