@@ -70,6 +70,7 @@ func (p *pass) beginRollout() {
 	next.Revision = p.commit.String()
 	next.Release = p.made.release
 	s.Rollout = &next
+	s.CanaryLogs = nil
 	p.memory.begun = restoration{revision: next.Revision, candidate: p.candidate}
 }
 

@@ -41,6 +41,7 @@ func (p *pass) runStages(ctx context.Context) {
 	}
 	options := p.buildRunOptions()
 	options.Canary = p.buildCanaryOptions(ctx)
+	options.Progress = p.captureCanaryLogs(ctx, options.Canary.Metrics)
 	run := apply.NewRun(p.client, p.plan, options)
 	err := p.executeRun(ctx, run)
 	// A pass that only resumes later stages has applied nothing new.

@@ -290,6 +290,9 @@ type SourceStatus struct {
 	// Rollout describes the apply in progress. It is set from the apply until its
 	// objects are ready and pruning has finished.
 	Rollout *SourceRollout `json:"rollout,omitempty"`
+	// CanaryLogs holds the last log lines of a failed canary's pods, or why they could
+	// not be read. The next apply clears it.
+	CanaryLogs []string `json:"canaryLogs,omitempty"`
 	// Awaiting lists objects in the configuration that already exist and have another
 	// owner.
 	Awaiting []object.Key `json:"awaiting,omitempty"`

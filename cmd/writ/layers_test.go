@@ -148,12 +148,12 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile r
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
+apply: cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: lang/shellword apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
 apply/internal/notify: cluster/api
-apply/gitsync: apply/kube cluster/workflow apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
+apply/gitsync: cluster/alerting apply/internal/canary apply/internal/request apply/kube cluster/workflow apply/internal/notify apply apply/git apply/secret render lang/diag cluster/controller cluster/metrics cluster/api cluster/object cluster/admission apply/internal/lower apply/internal/protect apply/converge apply/internal/record
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/request: cluster/api cluster/object

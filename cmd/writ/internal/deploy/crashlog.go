@@ -1,8 +1,6 @@
 package deploy
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,8 +15,8 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
-// Limits on the logs that are shown after a failed wait.
-const failingPods, failingLines = 3, 10
+// failingPods limits the logs that are shown after a failed wait.
+const failingPods = 3
 
 // printFailingContainers prints recent logs of the pending objects' failing containers, as
 // far as they are readable. It lists per namespace, since the user may lack cluster-wide
@@ -44,8 +42,9 @@ func printFailingContainers(ctx context.Context, ui *terminal.Printer, c *client
 			return
 		}
 		if pod, err := api.Decode[corev1.Pod](o); err == nil && belongsTo(ctx, c, o, wanted) {
-			for _, s := range pod.Status.ContainerStatuses {
-				if isFailing(s) && printLogTail(ctx, ui, c, pod, s) {
+			for _, tail := range apply.ReadCrashLogs(ctx, c, pod) {
+				if tail.Err == nil {
+					printLogTail(ui, tail)
 					shown++
 				}
 			}
@@ -55,32 +54,13 @@ func printFailingContainers(ctx context.Context, ui *terminal.Printer, c *client
 
 // printCanaryLogs prints recent logs of a failed canary's new pods, the unhealthy ones first.
 func printCanaryLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, deployment object.Key) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	pods, err := apply.ListCanaryPods(ctx, c, deployment)
+	tails, err := apply.ReadCanaryLogs(ctx, c, c, deployment)
 	if err != nil {
 		ui.Step("warning", "the logs of the new pods cannot be read: %v", err)
-		return
 	}
-
-	slices.SortStableFunc(pods, func(a, b *corev1.Pod) int { return countUnhealthy(b) - countUnhealthy(a) })
-	for _, pod := range pods[:min(len(pods), failingPods)] {
-		for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-			hasRun := s.State.Running != nil || findLastExit(s) != nil
-			if hasRun && !printLogTail(ctx, ui, c, pod, s) {
-				ui.Step("warning", "the log of pod/%s, container %s cannot be read", pod.Name, s.Name)
-			}
-		}
+	for _, tail := range tails {
+		printLogTail(ui, tail)
 	}
-}
-
-func countUnhealthy(pod *corev1.Pod) (n int) {
-	for _, s := range pod.Status.ContainerStatuses {
-		if !s.Ready || s.RestartCount > 0 {
-			n++
-		}
-	}
-	return n
 }
 
 // belongsTo reports whether o is one of the wanted objects, or controlled by one.
@@ -105,54 +85,14 @@ func belongsTo(ctx context.Context, c *client.Client, o object.Object, wanted ma
 	return false
 }
 
-// findLastExit returns how the container's latest finished run ended, or nil.
-func findLastExit(s corev1.ContainerStatus) *corev1.ContainerStateTerminated {
-	return cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated)
-}
+func printLogTail(ui *terminal.Printer, tail apply.LogTail) {
+	if tail.Err != nil {
+		ui.Step("warning", "%s", terminal.Sanitize(tail.Title))
+		return
+	}
 
-func isFailing(s corev1.ContainerStatus) bool {
-	t := findLastExit(s)
-	return !s.Ready && (s.RestartCount > 0 || t != nil && t.ExitCode != 0)
-}
-
-// printLogTail prints the end of the log of the container's latest finished run, or of its first.
-func printLogTail(ctx context.Context, ui *terminal.Printer, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) bool {
-	lines, ok := readLogTail(ctx, c, pod, s)
-	if !ok {
-		return false
-	}
-	exit := ""
-	if t := findLastExit(s); t != nil {
-		exit = fmt.Sprintf(", exit code %d", t.ExitCode)
-	}
-	fmt.Fprintf(ui.Err, "  the last lines of pod/%s, container %s%s, started %d times:\n", pod.Name, s.Name, exit, s.RestartCount+1)
-	if len(lines) == 0 {
-		lines = []string{"(no output)"}
-	}
-	for _, line := range lines {
+	fmt.Fprintf(ui.Err, "  %s\n", tail.Title)
+	for _, line := range tail.Lines {
 		fmt.Fprintf(ui.Err, "    %s\n", terminal.Sanitize(line))
 	}
-	return true
-}
-
-// readLogTail reads the run that the status points to. The node may be a restart ahead of
-// the status or behind it, so the other run is read if that one has no lines.
-func readLogTail(ctx context.Context, c *client.Client, pod *corev1.Pod, s corev1.ContainerStatus) (lines []string, ok bool) {
-	restarted := (s.RestartCount > 0 || findLastExit(s) != nil) && s.State.Terminated == nil && (s.State.Waiting == nil || s.State.Waiting.Reason != "CrashLoopBackOff")
-	for _, previous := range []bool{restarted, !restarted} {
-		log, err := c.Logs(ctx, pod.Namespace, pod.Name, client.LogOptions{
-			Container: s.Name, TailLines: new(int64(failingLines)), LimitBytes: 16 << 10, Previous: previous,
-		})
-		if err != nil {
-			continue
-		}
-		for scanner := bufio.NewScanner(log); scanner.Scan(); {
-			lines = append(lines, scanner.Text())
-		}
-		log.Close()
-		if ok = true; len(lines) > 0 {
-			break
-		}
-	}
-	return lines, ok
 }

@@ -298,6 +298,9 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 	if s.Spec.Suspend {
 		line("suspended", "until 'writ sync resume %s%s'", s.Name, FormatNamespaceFlag(s.Namespace))
 	}
+	for _, text := range s.Status.CanaryLogs {
+		line("canary", "%s", terminal.Sanitize(text))
+	}
 	if p := s.Status.Pending; p != nil {
 		line("waits", "%s", strings.Join(p.Reasons, "\n"))
 		if len(p.Changes) > 0 {
