@@ -96,6 +96,8 @@ type Options struct {
 	keep, orphan []object.Key
 	// repairs is the revision of ComputeRepair.
 	repairs int64
+	// completes says that Rollback is the current revision, for ComputeRemainder.
+	completes bool
 }
 
 // Mover tells [Compute] about the pending documents of other releases, so that an

@@ -25,7 +25,8 @@ func matchesRecorded(doc, recorded object.Object) bool {
 // repeatsRevision reports whether the plan only restores the current revision.
 func (p *planner) repeatsRevision() bool {
 	r := p.release
-	if r.Spec.Digest != p.recorded.Digest || p.options.Rollback > 0 || r.Damage != nil || r.Spec.PendingHooks == string(PhasePre) ||
+	isRollback := p.options.Rollback > 0 && !p.options.completes
+	if r.Spec.Digest != p.recorded.Digest || isRollback || r.Damage != nil || r.Spec.PendingHooks == string(PhasePre) ||
 		r.IsIncomplete() && r.Object.Meta().Annotations[api.AnnotationIncomplete] != r.Spec.Digest || !maps.Equal(r.Spec.Inputs, p.recorded.PublicInputs()) {
 		return false
 	}

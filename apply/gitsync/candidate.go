@@ -23,6 +23,8 @@ type candidate struct {
 	spec      specVersion
 	rendering *Rendering
 	made      *made
+	// isRecorded says that the documents are in the release, and rendering has no bundle.
+	isRecorded bool
 	// siblingKeys caches the objects that other Sources have at the commit.
 	siblingKeys map[specVersion]map[object.Key]bool
 }

@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 // The reasons of the condition api.SourceMaintained, besides those of a rollout.
 const (
 	reasonRepairFailed = "RepairFailed"
+	reasonDriftUnknown = "DriftUnknown"
 	reasonNoCommit     = "CommitUnavailable"
 )
 
@@ -28,7 +30,9 @@ func (p *pass) maintain(ctx context.Context) {
 	hasTried := p.recorder != nil && p.candidate.hasBegun(s)
 	if isRollingOut(s) && !hasTried {
 		problem = p.continueRollout(ctx)
+		p.refreshProgress(problem)
 	}
+	isStopped := problem != nil && problem.reason == reasonNoCommit
 
 	if p.continued != nil && p.continued.applied {
 		p.drift = p.continued.drift
@@ -40,8 +44,36 @@ func (p *pass) maintain(ctx context.Context) {
 		problem = &failure{reason: reasonRepairFailed, err: err}
 	}
 
+	if unknown := p.listUnknownDrift(ctx, isStopped); len(unknown) > 0 {
+		problem = cmp.Or(problem, &failure{reason: reasonDriftUnknown})
+		problem.err = errors.Join(problem.err, fmt.Errorf("drift is unknown for %s", strings.Join(unknown, ", ")))
+	}
+
 	s.Drift = p.drift
 	p.reportMaintenance(ctx, problem)
+}
+
+// refreshProgress replaces what an earlier pass has said about the rollout's progress by the
+// result of continueRollout. A pass that has no commit would leave it there.
+func (p *pass) refreshProgress(problem *failure) {
+	s := &p.source.Status
+	status := metav1.ConditionTrue
+	reason := reasonSucceeded
+	message := s.AppliedRevision + " is applied"
+	if problem != nil {
+		status = metav1.ConditionFalse
+		reason = problem.reason
+		message = problem.err.Error()
+	}
+
+	if hasReason(s, api.SourceApplied, Progressing, Suspended, reasonNoCommit) {
+		p.set(s, api.SourceApplied, status, reason, message)
+	}
+	if hasReason(s, api.SourceReady, Progressing, Suspended) {
+		const loading = "fetching and rendering the newest commit"
+		p.set(s, api.SourceReady, metav1.ConditionFalse, Progressing, loading+"; "+message)
+		p.set(s, api.SourceReconciling, metav1.ConditionTrue, Progressing, loading)
+	}
 }
 
 // maintainDuringLoad is the whole pass while a load runs. It leaves alone what the status
@@ -67,7 +99,8 @@ func (p *pass) continueRollout(ctx context.Context) *failure {
 	revision := s.Rollout.Revision
 	c, err := p.findBegunCandidate(ctx)
 	if err != nil {
-		return &failure{reason: reasonNoCommit, err: fmt.Errorf("the rollout of %s cannot continue until a commit can be applied: %s", revision, describe(err))}
+		err = fmt.Errorf("the rollout of %s waits for Git to provide a commit that can be applied: %s%s", revision, describe(err), p.inspectCanaries(ctx))
+		return &failure{reason: reasonNoCommit, err: err}
 	}
 
 	// These belong to the newest commit.
@@ -100,6 +133,9 @@ func (p *pass) continueRollout(ctx context.Context) *failure {
 func (p *pass) findBegunCandidate(ctx context.Context) (*candidate, error) {
 	s := &p.source.Status
 	c, err := p.restoreCandidate(ctx, s.Rollout.Revision, &p.memory.begun)
+	if errors.Is(err, errNoCopy) {
+		return p.findRecordedCandidate(ctx)
+	}
 	if err == nil && !c.hasBegun(s) {
 		return nil, errors.New("the commit now renders other documents")
 	}

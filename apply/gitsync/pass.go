@@ -37,6 +37,8 @@ type pass struct {
 	// continued is that pass.
 	offline   bool
 	continued *pass
+	// watchesCanary says that the status describes canary pods that sync does not evaluate.
+	watchesCanary bool
 	// candidate is nil if the commit could not be fetched or rendered.
 	candidate *candidate
 	// recorder has the reads of the last plan; it is nil if none was attempted.
@@ -124,7 +126,7 @@ func (p *pass) fail(stage, reason string, passing bool, err error) {
 // run does both jobs of a Source, writes its status, and returns when to look again.
 func (p *pass) run(ctx context.Context) (time.Duration, error) {
 	if p.source.Spec.Suspend {
-		return 0, p.tell(ctx)
+		return p.reportSuspension(ctx)
 	}
 
 	work, cancel := context.WithTimeout(ctx, passTime)
@@ -148,6 +150,9 @@ func (p *pass) run(ctx context.Context) (time.Duration, error) {
 	p.memory.due = time.Now().Add(delay)
 	if p.continued != nil {
 		delay = min(delay, p.continued.again())
+	}
+	if p.watchesCanary {
+		delay = min(delay, canaryInterval)
 	}
 	if p.isOutdated() {
 		delay = time.Millisecond
@@ -230,6 +235,10 @@ func (l *Loop) enqueue(k object.Key) {
 
 // compute plans the commit.
 func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
+	if p.candidate.isRecorded {
+		return p.computeFromRecord(ctx)
+	}
+
 	o, m := p.buildPlanOptions(), &mover{pass: p}
 	o.Mover = m
 	p.recorder = newRecorder(p.client, o)

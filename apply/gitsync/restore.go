@@ -2,6 +2,7 @@ package gitsync
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
@@ -14,6 +15,8 @@ const (
 	restoreTime  = 30 * time.Second
 	restoreRetry = 5 * time.Minute
 )
+
+var errNoCopy = errors.New("this controller has no copy of the commit")
 
 // restoration is the candidate of a revision, or the error of the last attempt to restore it.
 type restoration struct {
@@ -50,7 +53,8 @@ func (p *pass) renderFromMirror(ctx context.Context, commit git.Commit) (*candid
 
 	p.commit = commit
 	if err := mirror.CopyCommit(ctx, filepath.Join(o.Dir, repositoryID(p.source)), commit.ID); err != nil {
-		return nil, err
+		p.env.Logger.Info("cannot restore a commit", logSource, p.object.Key().String(), "commit", commit.ID, "error", err)
+		return nil, errNoCopy
 	}
 	if signers := getSigners(p.source); !signers.IsZero() {
 		if p.signer, err = mirror.Verify(ctx, commit.ID, signers); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -98,7 +99,7 @@ func (p *pass) judge(s *api.SourceStatus) {
 		meta.RemoveStatusCondition(&s.Conditions, api.SourceUnrestricted)
 	}
 	if p.source.Spec.Suspend {
-		p.set(s, api.SourceSuspended, metav1.ConditionTrue, "Suspended", "nothing is synced until .spec.suspend is false")
+		p.set(s, api.SourceSuspended, metav1.ConditionTrue, Suspended, "nothing is synced until .spec.suspend is false")
 		return
 	}
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceSuspended)
@@ -201,6 +202,12 @@ func (p *pass) set(s *api.SourceStatus, condition string, status metav1.Conditio
 	})
 }
 
+// hasReason reports whether a condition is present with one of the reasons.
+func hasReason(s *api.SourceStatus, condition string, reasons ...string) bool {
+	c := meta.FindStatusCondition(s.Conditions, condition)
+	return c != nil && slices.Contains(reasons, c.Reason)
+}
+
 // describe is an error with its hints, a line for each thing wrong.
 func describe(err error) string {
 	var lines []string
@@ -244,7 +251,7 @@ func (p *pass) record(ctx context.Context) {
 	if is == nil || was != nil && was.Status == is.Status && was.Reason == is.Reason && (was.Message == is.Message || is.Reason == reasonStuck) {
 		return
 	}
-	if is.Status == metav1.ConditionFalse && is.Reason != Progressing || is.Reason == reasonDrifted {
+	if is.Status == metav1.ConditionFalse && !hasReason(s, api.SourceReady, Progressing, Suspended) || is.Reason == reasonDrifted {
 		p.env.Logger.Warn("not in sync", logSource, p.object.Key().String(), "reason", is.Reason, "message", is.Message)
 		p.recordEvent(ctx, corev1.EventTypeWarning, is.Reason, is.Message)
 	}

@@ -38,7 +38,7 @@ const (
 	// permissions.
 	SourceUnrestricted = "Unrestricted"
 	// SourceMaintained is present, and false, while the newest commit is not applied
-	// and an earlier rollout is unfinished or drift cannot be corrected.
+	// and an earlier rollout is unfinished or drift cannot be detected or corrected.
 	SourceMaintained = "Maintained"
 )
 

@@ -324,6 +324,8 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 		line("notify", "%s", describeDelivery(s, d))
 	}
 	switch c := meta.FindStatusCondition(s.Status.Conditions, api.SourceReady); {
+	case c != nil && c.Reason == gitsync.Suspended:
+		line("ready", "no: %s", c.Message)
 	case s.Spec.Suspend, c != nil && c.Reason == gitsync.ApprovalNeeded: // printed above
 	case c == nil:
 		line("ready", "%s", "not yet known; no controller has synced it")
