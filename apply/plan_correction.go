@@ -22,12 +22,19 @@ func matchesRecorded(doc, recorded object.Object) bool {
 	return !recorded.IsZero() && diff.Identical(record.Redact(doc.Key(), doc.Tree()), recorded.Tree())
 }
 
+// hasBegunNextRevision reports whether an apply has stopped before adding its revision.
+func hasBegunNextRevision(r *record.Release) bool {
+	if r.Spec.PendingHooks == string(PhasePre) {
+		return true
+	}
+	return r.IsIncomplete() && r.Object.Meta().Annotations[api.AnnotationIncomplete] != r.Spec.Digest
+}
+
 // repeatsRevision reports whether the plan only restores the current revision.
 func (p *planner) repeatsRevision() bool {
 	r := p.release
 	isRollback := p.options.Rollback > 0 && !p.options.completes
-	if r.Spec.Digest != p.recorded.Digest || isRollback || r.Damage != nil || r.Spec.PendingHooks == string(PhasePre) ||
-		r.IsIncomplete() && r.Object.Meta().Annotations[api.AnnotationIncomplete] != r.Spec.Digest || !maps.Equal(r.Spec.Inputs, p.recorded.PublicInputs()) {
+	if r.Spec.Digest != p.recorded.Digest || isRollback || r.Damage != nil || hasBegunNextRevision(r) || !maps.Equal(r.Spec.Inputs, p.recorded.PublicInputs()) {
 		return false
 	}
 	return !slices.ContainsFunc(p.items, func(it *item) bool {

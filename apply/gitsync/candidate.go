@@ -50,7 +50,7 @@ type made struct {
 // noSettings differs from the empty digest in the status of an earlier version.
 const noSettings = "none"
 
-// selectRendering replaces p.rendering if its charts are upgraded and not installed.
+// selectRendering replaces the decrypted p.rendering if its charts are upgraded and not installed.
 func (p *pass) selectRendering(ctx context.Context) error {
 	install := p.rendering
 	if install.RenderUpgrade == nil {
@@ -72,10 +72,18 @@ func (p *pass) selectRendering(ctx context.Context) error {
 	if apierrors.IsForbidden(err) {
 		return suggestNamespace(p.source, install, err)
 	}
-	if err == nil && selected != install.Bundle {
+	if err != nil || selected == install.Bundle {
+		return err
+	}
+
+	// The live commit stays an install while a later one is being rolled out.
+	s := p.before
+	isSuperseded := s.AppliedRevision == p.commit.String() && s.Rollout != nil && s.Rollout.Revision != s.AppliedRevision
+	wasInstall := s.Digest == install.Digest && s.Digest != upgrade.Digest
+	if !p.offline || !isSuperseded || !wasInstall {
 		p.rendering = upgrade
 	}
-	return err
+	return nil
 }
 
 // buildCandidate decrypts and summarizes p.rendering.

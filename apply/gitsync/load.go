@@ -132,6 +132,10 @@ func (p *pass) readCommit(ctx context.Context, r *repository, since time.Time) {
 
 	p.rendering, err = r.render(ctx, p.loop, p.source, tree.tree)
 	if err == nil {
+		if err := p.decryptRendering(ctx); err != nil {
+			p.fail(api.SourceRendered, reasonDecrypt, true, err)
+			return
+		}
 		err = p.selectRendering(ctx)
 	}
 	if err != nil {

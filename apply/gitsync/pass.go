@@ -33,8 +33,8 @@ type pass struct {
 	began  time.Time
 	// mark is the value of api.AnnotationSync that the pass answers.
 	mark string
-	// offline is set for the pass that continues a rollout without the repository, and
-	// continued is that pass.
+	// offline is set for a pass that works without the repository, and continued is the
+	// one that has continued a rollout.
 	offline   bool
 	continued *pass
 	// watchesCanary says that the status describes canary pods that sync does not evaluate.

@@ -77,6 +77,10 @@ func (p *pass) renderFromMirror(ctx context.Context, commit git.Commit) (*candid
 		return nil, err
 	}
 	p.rendering = renderings[0]
+	p.offline = true
+	if err := p.decryptRendering(ctx); err != nil {
+		return nil, err
+	}
 	if err := p.selectRendering(ctx); err != nil {
 		return nil, err
 	}

@@ -11,12 +11,13 @@ import (
 // prepareBundle returns the decrypted documents of e, with its charts rendered as an
 // install or an upgrade of the release.
 func (c *Cluster) prepareBundle(ctx context.Context, p *project.Project, e project.Environment, o apply.Options) (*render.Bundle, error) {
-	if !e.HasCharts() {
-		return p.Decrypt(ctx, e.Bundle, nil)
+	install, err := p.Decrypt(ctx, e.Bundle, nil)
+	if err != nil || !e.HasCharts() {
+		return install, err
 	}
 
 	renderUpgrade := func() (*render.Bundle, error) { return p.LoadUpgrade(ctx, e) }
-	b, err := apply.SelectRendering(ctx, c, e.Bundle, renderUpgrade, c.completeOptions(o))
+	b, err := apply.SelectRendering(ctx, c, install, renderUpgrade, c.completeOptions(o))
 	if err != nil {
 		return nil, c.explainPlanError(err)
 	}
