@@ -466,16 +466,7 @@ func (c *collector) unite() {
 			continue
 		}
 		if first := c.docs[len(c.docs)-1]; !bytes.Equal(d.Object.JSON(), first.Object.JSON()) {
-			hint := "give one of them another name or namespace, or remove it"
-			if path.Dir(d.Origin.Pos.File) != path.Dir(first.Origin.Pos.File) {
-				hint += "; if they are for different clusters, render their directories separately"
-			}
-			c.errs = append(c.errs, diag.Diagnostic{
-				Code: "RENDER005", Pos: d.Origin.Pos, Object: d.Object.Key().String(),
-				Message: "is defined twice with different content",
-				Notes:   []diag.Note{{Pos: first.Origin.Pos, Text: "the other definition"}},
-				Hint:    hint,
-			})
+			c.errs = append(c.errs, describeDuplicate(first, d))
 		}
 	}
 }
