@@ -31,9 +31,6 @@ func ComputeRemainder(ctx context.Context, c api.Client, digest string, o Option
 	if err != nil {
 		return nil, err
 	}
-	if plan.Record != nil && !plan.Record.Amends {
-		return nil, errors.New("applying the recorded documents would add a revision")
-	}
 
 	for doc := range documentsOf(plan.bundle) {
 		spec, _ := hook.Parse(doc) // the plan has validated it
@@ -41,6 +38,9 @@ func ComputeRemainder(ctx context.Context, c api.Client, digest string, o Option
 		if mayBeDue && secret.Is(doc.Key()) {
 			return nil, fmt.Errorf("the values of hook %s are not recorded", doc.Key())
 		}
+	}
+	if plan.Record != nil && !plan.Record.Amends {
+		return nil, errors.New("applying the recorded documents would add a revision")
 	}
 	return plan, nil
 }

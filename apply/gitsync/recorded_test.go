@@ -26,15 +26,18 @@ func (w *world) finishPod(name string) {
 	})
 }
 
-// loseGitBeforeHook commits a revision whose post-apply hook has not run, and then starts
-// a controller that has neither a mirror nor the repository.
+// loseGitBeforeHook commits a revision whose post-apply hook has not run, and then calls loseGit.
 func (w *serverWorld) loseGitBeforeHook(kind string) (restore func()) {
 	w.commit(tokenSecret)
 	w.source("shop", asDeployer)
 	w.commit(tokenSecret + podWith("first") +
 		"---\n{apiVersion: v1, kind: " + kind + ", metadata: {name: hook, annotations: {helm.sh/hook: post-upgrade}}, data: {color: blue}}\n")
 	w.sync("shop", unchanged)
+	return w.loseGit()
+}
 
+// loseGit finishes the Pod first, and starts a controller without a mirror or the repository.
+func (w *serverWorld) loseGit() (restore func()) {
 	w.endTerm()
 	w.finishPod("first")
 	restore = w.hideRepository()
@@ -62,6 +65,17 @@ func TestRolloutCompletesFromRecord(t *testing.T) {
 		check(t, err)
 		if r := release.Spec; r.Revision != 2 || r.Rollback != 0 {
 			t.Errorf("got revision %d, which restores %d; want 2 and no rollback", r.Revision, r.Rollback)
+		}
+	})
+}
+
+func TestWaitCompletesFromRecord(t *testing.T) {
+	runOnTargets(t, func(t *testing.T, w *serverWorld) {
+		w.commit(podWith("first"))
+		w.source("shop", asDeployer)
+		w.loseGit()
+		if s := w.sync("shop", unchanged); s.Status.Rollout != nil || mentions(s, api.SourceMaintained) {
+			t.Errorf("the rollout has not ended: %+v", s.Status)
 		}
 	})
 }
