@@ -31,9 +31,19 @@ func (p *pass) captureCanaryLogs(ctx context.Context, logs apply.MetricsClient) 
 
 	return func(x apply.Progress) {
 		if x.Status.Reason == apply.ReasonCanary && x.Status.State == converge.Failed {
-			p.source.Status.CanaryLogs = p.cleanLogs(p.readCanaryLogs(ctx, logs, x.Key))
+			p.saveCanaryLogs(x.Key, p.cleanLogs(p.readCanaryLogs(ctx, logs, x.Key)))
 		}
 	}
+}
+
+// saveCanaryLogs keeps another namespace's logs out of the status, whose readers may have no
+// rights there.
+func (p *pass) saveCanaryLogs(deployment object.Key, lines []string) {
+	if deployment.Namespace != p.source.Namespace {
+		p.env.Logger.Warn("a canary failed", logSource, p.object.Key().String(), "logs", strings.Join(lines, "\n"))
+		lines = []string{fmt.Sprintf("%s is outside the Source's namespace, so the last lines of its pods are only in the sync controller's log", deployment)}
+	}
+	p.source.Status.CanaryLogs = lines
 }
 
 func (p *pass) readCanaryLogs(ctx context.Context, logs apply.MetricsClient, deployment object.Key) []string {
