@@ -239,6 +239,9 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.planDisruptions(ctx); err != nil {
 		return err
 	}
+	if err := p.planAccessCopies(ctx); err != nil {
+		return err
+	}
 	p.planJobResults()
 
 	if err := p.planStages(ctx); err != nil {
@@ -311,6 +314,8 @@ type planner struct {
 	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.
 	provisioned []object.Object
+	// oldTargets are the pruned Services that old pods still call.
+	oldTargets map[object.Key]*item
 	// listed caches listVisible.
 	listed map[object.Key][]object.Object
 	hookPlan

@@ -74,7 +74,7 @@ func (p *Plan) ExceedsDeletes(limit *int) bool {
 // countDestroyed counts deletions and replacements. A Deployment counts for its ReplicaSets.
 func (p *Plan) countDestroyed() (n int) {
 	for _, o := range p.Objects {
-		isLeftBehind := o.LeftBy != "" && hasKind(o.Key, api.ReplicaSet)
+		isLeftBehind := o.LeftBy != "" && hasKind(o.Key, api.ReplicaSet) || isAccessCopy(o.baseObject())
 		if o.Action == Delete && !isLeftBehind || o.Action == Replace && !o.onlyGrows() {
 			n++
 		}

@@ -28,6 +28,8 @@ type journal struct {
 	isAhead bool
 	// known has the objects whose changes ahead of the revision the plan accounts for.
 	known map[object.Key]bool
+	// copies are the deferred deletions of what commitAccessCopies has created.
+	copies []ObjectPlan
 }
 
 // open reads the plan's record, which a plan with stages must have.
@@ -201,6 +203,9 @@ func (j *journal) rebase(ctx context.Context, rest *Plan) (*Record, error) {
 	}
 
 	j.plan.recordLeftBehind(&spec, func(set ObjectPlan) bool { return set.Deferred && !pending[set.Key] })
+	for _, o := range j.copies {
+		spec.Inventory = append(spec.Inventory, o.buildInventoryItem())
+	}
 
 	spec.Journal.Results = nil
 	for _, result := range planned.Spec.Journal.Results {

@@ -101,6 +101,8 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		}
 	}
 	switch {
+	case isAccessCopy(it.live):
+		it.Why = "keeps the access of old pods"
 	case p.skipped[it.Key]:
 		it.Action, it.Why = Keep, "stays as it is, because its document is skipped"
 	case successor != "":

@@ -25,6 +25,7 @@ func (p *planner) planRetirements(ctx context.Context, pruned []*item) error {
 		return nil
 	}
 
+	p.deferOldTargets(pruned)
 	for _, it := range pruned {
 		if it.Action != Delete {
 			continue
@@ -86,7 +87,7 @@ func (p *planner) keepsServing(old *item) bool {
 	}
 
 	for _, service := range old.services {
-		if _, isOwn := p.release.UIDs[service]; !isOwn {
+		if _, isOwn := p.release.UIDs[service]; !isOwn || p.oldTargets[service] != nil {
 			return true
 		}
 	}
@@ -258,15 +259,18 @@ func deferNeeds(old *item, pruned []*item) {
 	}
 
 	for _, service := range pruned {
-		if !slices.Contains(services, service.Key) {
-			continue
+		if slices.Contains(services, service.Key) {
+			deferService(service, pruned)
 		}
+	}
+}
 
-		service.deferDeletion()
-		offer := api.OfferKind.Key(service.Key.Namespace, service.Key.Name)
-		if i := slices.IndexFunc(pruned, func(it *item) bool { return it.Key == offer }); i >= 0 {
-			pruned[i].deferDeletion()
-		}
+// deferService keeps a pruned Service with its Offer.
+func deferService(service *item, pruned []*item) {
+	service.deferDeletion()
+	offer := api.OfferKind.Key(service.Key.Namespace, service.Key.Name)
+	if i := slices.IndexFunc(pruned, func(it *item) bool { return it.Key == offer }); i >= 0 {
+		pruned[i].deferDeletion()
 	}
 }
 

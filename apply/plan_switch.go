@@ -24,6 +24,7 @@ func (p *planner) findSwitches() map[*item]bool {
 		for _, it := range p.items {
 			switch {
 			case !it.Action.isWrite() || it.Deferred:
+			case isReassigned(it, old) && it.KeepsAccess:
 			case isReassigned(it, old):
 				p.warnings = append(p.warnings, fmt.Sprintf("%s stops applying to %s while that still serves; to avoid this, give it a new name", it.Key, old.Key))
 			case backend.IsReachedThrough(it.live) && !backend.IsReachedThrough(it.doc):
@@ -60,7 +61,7 @@ func (p *planner) addSwitch(switches map[*item]bool, change *item) {
 	for _, it := range p.items {
 		isConsumer := it.Action == Update && givesAccessTo(change.live, it.Key)
 		isNewRoute := change.Action == Delete && it.Action == Create && serving.IsRoute(change.Key) && serving.IsRoute(it.Key)
-		if isConsumer && change.Action == Update && hasReadyPods(it.live) && restarts(it) != "" {
+		if isConsumer && change.Action == Update && !change.KeepsAccess && hasReadyPods(it.live) && restarts(it) != "" {
 			p.warnings = append(p.warnings, fmt.Sprintf("the old pods of %s lose their access during its rollout, because %s changes its target; to avoid this, give the dependency a new name", it.Key, change.Key))
 		}
 		if isConsumer || isNewRoute || it == change.successor {

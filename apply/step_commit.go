@@ -54,6 +54,15 @@ func (r *Run) prepare(ctx context.Context) error {
 		return err
 	}
 
+	if err := r.commitAccessCopies(ctx, r.early); err != nil {
+		return err
+	}
+	if len(r.journal.copies) > 0 {
+		if current, err = r.journal.read(ctx); err != nil {
+			return err
+		}
+	}
+
 	spec := r.journal.buildAhead(current, string(PhasePrepare), r.early)
 	r.registerHooks(&spec.Journal)
 	if err := r.commitAhead(ctx, current, spec, r.early); err != nil {
@@ -136,6 +145,10 @@ func forgetRunningCanary(spec *api.ReleaseSpec) {
 
 func (r *Run) commitWave(wave int) once {
 	return func(ctx context.Context) error {
+		if err := r.commitAccessCopies(ctx, r.waves[wave]); err != nil {
+			return err
+		}
+
 		current, err := r.journal.read(ctx)
 		if err != nil {
 			return err
@@ -154,6 +167,10 @@ func (r *Run) commitWave(wave int) once {
 }
 
 func (r *Run) commitRevision(ctx context.Context) error {
+	if err := r.commitAccessCopies(ctx, r.rest.Objects); err != nil {
+		return err
+	}
+
 	result, err := r.journal.commitRevision(ctx, *r.rest)
 	if err != nil {
 		return err

@@ -155,7 +155,7 @@ func (r *Run) planPrune(ctx context.Context, current *record.Release) (*Plan, er
 // buildPrunedSpec returns the record without the objects that are deleted.
 func (r *Run) buildPrunedSpec(current *record.Release) api.ReleaseSpec {
 	settled := map[object.Key]bool{}
-	for _, o := range r.Plan.Objects {
+	for _, o := range slices.Concat(r.journal.copies, r.Plan.Objects) {
 		settled[o.Key] = o.Action == Delete || o.Finalizing && !o.NoWait
 	}
 	for _, kept := range r.Unpruned {
@@ -171,7 +171,7 @@ func (r *Run) buildPrunedSpec(current *record.Release) api.ReleaseSpec {
 // readDeferred returns the deferred deletions that are still due, and who uses them.
 func (r *Run) readDeferred(ctx context.Context, current *record.Release) (candidates []*item, uses map[object.Key]use, err error) {
 	collected := map[object.Key]bool{}
-	for _, o := range r.Plan.Objects {
+	for _, o := range slices.Concat(r.journal.copies, r.Plan.Objects) {
 		for _, k := range o.ListDeleted() {
 			collected[k] = true
 		}

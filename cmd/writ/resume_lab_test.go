@@ -93,6 +93,9 @@ func (l *resumeLab) writeVersion(version string) {
 	}
 
 	files := map[string]string{"writ.yaml": "name: app\nnamespace: " + l.namespace + "\n", "app.yaml": text}
+	if strings.Contains(text, "kind: Dependency") {
+		files["writ.yaml"] += "kubernetes: {dependencies: enforce}\n"
+	}
 	l.repo.Commit(files)
 	for name, content := range files {
 		l.must(os.WriteFile(filepath.Join(l.dir, name), []byte(content), 0o600))

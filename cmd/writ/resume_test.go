@@ -20,6 +20,7 @@ func TestKubeResume(t *testing.T) {
 	kubeconfig := startKubernetes(t)
 	mustRunWrit(t, kubeconfig, "sync", "install", "--no-controller", "--yes")
 	testResume(t, "kube", kubeconfig)
+
 }
 
 // resumeImages are those of the steps that can fail, in order.
@@ -33,6 +34,7 @@ func testResume(t *testing.T, target, kubeconfig string) {
 
 	for _, driver := range []string{"apply", "sync"} {
 		t.Run("succession-"+driver, func(t *testing.T) { testSuccession(t, target, kubeconfig, driver) })
+		t.Run("retarget-"+driver, func(t *testing.T) { testRetarget(t, target, kubeconfig, driver) })
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()
 			start := func(t *testing.T, name string) *resumeLab {

@@ -1,0 +1,146 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/serving"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// A Dependency has one target, but while its Service is renamed, the consumer's old and
+// new pods call different ones. A Run therefore copies the Dependency, or its policies,
+// before it changes them. The copy is in the inventory and in no revision, so any plan
+// prunes it.
+
+const accessCopyPrefix = "writ-retiring-"
+
+func isAccessRule(o object.Object) bool {
+	return !o.IsZero() && (api.DependencyKind.Is(o) || lower.IsPolicy(o))
+}
+
+func isAccessCopy(o object.Object) bool {
+	return isAccessRule(o) && strings.HasPrefix(o.Name(), accessCopyPrefix)
+}
+
+// findTarget returns the Service of a Dependency or of its egress policy, or the zero Key.
+func findTarget(o object.Object) object.Key {
+	return cmp.Or(serving.FindTarget(o), lower.FindTarget(o))
+}
+
+// deferOldTargets keeps the copies of earlier applies, and the pruned Services that old
+// pods still call.
+func (p *planner) deferOldTargets(pruned []*item) {
+	called := map[object.Key]bool{}
+	for _, it := range p.items {
+		if p.isRetargeted(it) {
+			called[findTarget(it.live)] = true
+		}
+	}
+	for _, it := range pruned {
+		if isAccessCopy(it.live) {
+			it.deferDeletion()
+			called[findTarget(it.live)] = true
+		}
+	}
+
+	p.oldTargets = map[object.Key]*item{}
+	for _, it := range pruned {
+		if it.Action == Delete && called[it.Key] {
+			p.oldTargets[it.Key] = it
+			deferService(it, pruned)
+		}
+	}
+}
+
+// isRetargeted reports whether a rule leaves a Service that running pods may call.
+func (p *planner) isRetargeted(it *item) bool {
+	if it.Action != Update {
+		return false
+	}
+	if old := findTarget(it.live); old.Name == "" || old == findTarget(it.doc) {
+		return false
+	}
+
+	for k, live := range p.live.objects {
+		if givesAccessTo(it.live, k) && !live.IsZero() {
+			return hasReadyPods(live) || number(live, "status", "replicas", 0) > 0
+		}
+	}
+	return false
+}
+
+// planAccessCopies marks the rules whose old form outlasts their change.
+func (p *planner) planAccessCopies(ctx context.Context) error {
+	if len(p.oldTargets) == 0 {
+		return nil
+	}
+
+	for _, rule := range p.items {
+		service := p.oldTargets[findTarget(rule.live)]
+		if service == nil || !service.Deferred || !p.isRetargeted(rule) {
+			continue
+		}
+
+		for _, it := range p.items {
+			isProviderHalf := it.Action.isWrite() && !it.Deferred && lower.IsIngressFor(it.live, rule.live)
+			if it.KeepsAccess || it != rule && !isProviderHalf {
+				continue
+			}
+			if err := p.planAccessCopy(ctx, it); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p *planner) planAccessCopy(ctx context.Context, it *item) error {
+	planned, err := buildAccessCopy(it.live)
+	if err != nil {
+		return err
+	}
+
+	if p.live.objects[planned.Key].IsZero() {
+		err = p.dryRunItems(ctx, []*item{{ObjectPlan: planned, kind: it.kind}})
+	}
+	if errors.As(err, new(diag.List)) {
+		p.warnings = append(p.warnings, fmt.Sprintf("old pods lose the access of %s during their rollout, because a copy of it is refused: %s", it.Key, diag.From(err)[0].Message))
+		return nil
+	}
+
+	it.KeepsAccess = true
+	it.Why = cmp.Or(it.Why, "changes its target") + "; the old access lasts until the release is ready"
+	return err
+}
+
+// buildAccessCopy plans the copy of a live rule. Its name is the same in every attempt.
+func buildAccessCopy(live object.Object) (ObjectPlan, error) {
+	tree := live.Tree()
+	delete(tree, "status")
+	unstructured.RemoveNestedField(tree, "spec", "start") // new pods must not wait for the old target
+
+	identity := fmt.Append(nil, live.Name(), findTarget(live), tree["spec"])
+	meta := map[string]any{"namespace": live.Namespace(), "name": fmt.Sprintf("%s%.8x", accessCopyPrefix, sha256.Sum256(identity))}
+	if lower.IsPolicy(live) {
+		for _, field := range []string{"labels", "annotations"} {
+			meta[field], _, _ = unstructured.NestedFieldNoCopy(tree, "metadata", field)
+		}
+	}
+	tree["metadata"] = meta
+
+	o, err := object.FromTree(tree)
+	if err != nil {
+		return ObjectPlan{}, err
+	}
+	return ObjectPlan{Key: o.Key(), Action: Create, Object: o}, nil
+}

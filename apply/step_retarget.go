@@ -1,0 +1,63 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// commitAccessCopies copies the rules among objects that have KeepsAccess. It is a commit
+// of its own, so that the copies exist before the rules change.
+func (r *Run) commitAccessCopies(ctx context.Context, objects []ObjectPlan) error {
+	copies, err := r.listMissingCopies(ctx, objects)
+	if err != nil || len(copies) == 0 {
+		return err
+	}
+	current, err := r.journal.read(ctx)
+	if err != nil {
+		return err
+	}
+
+	spec := r.journal.buildAhead(current, "keep access", copies)
+	for _, o := range copies {
+		spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == o.Key })
+		spec.Inventory = append(spec.Inventory, o.buildInventoryItem())
+	}
+	result, err := r.journal.amend(ctx, current, spec, copies)
+	if err != nil {
+		return err
+	}
+
+	for _, o := range result.Objects {
+		r.journal.copies = append(r.journal.copies, ObjectPlan{Key: o.Key(), Action: Delete, Deferred: true, Base: newBase(o)})
+	}
+	return nil
+}
+
+// listMissingCopies leaves out the copies that an earlier attempt has made.
+func (r *Run) listMissingCopies(ctx context.Context, objects []ObjectPlan) (copies []ObjectPlan, err error) {
+	for _, o := range objects {
+		if !o.KeepsAccess || !r.defersDeletions() {
+			continue
+		}
+
+		live, err := r.client.Get(ctx, o.Key) // a plan file could misstate it
+		if err != nil {
+			return nil, err
+		}
+		if !isAccessRule(live) {
+			return nil, rejectPlan(o.Key.String(), "", "the plan keeps the access of an object that gives none")
+		}
+
+		planned, err := buildAccessCopy(live)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Key == planned.Key }) {
+			copies = append(copies, planned)
+		}
+	}
+	return copies, nil
+}
