@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
@@ -167,7 +168,7 @@ func (p *planner) planClaimGrowth(ctx context.Context) error {
 		}
 
 		claims, err := p.client.List(ctx, api.PersistentVolumeClaim, api.ListOptions{Namespace: set.Key.Namespace})
-		if apierrors.IsForbidden(err) {
+		if apierrors.IsForbidden(err) && !p.mustGrow(set) {
 			p.warnings = append(p.warnings, fmt.Sprintf("the existing claims of %s keep their size: %v", set.Key, err))
 			continue
 		} else if err != nil {
@@ -187,7 +188,13 @@ func (p *planner) mayHaveGrown(set *item) bool {
 	return len(listLarger(set.result, set.live)) > 0 || p.release.IsIncomplete() && len(listLarger(set.result, set.previous)) > 0
 }
 
-// growClaim plans the update of a StatefulSet's claim, or warns that it keeps its size.
+// mustGrow reports whether a claim that keeps its size fails the plan. For an instance it
+// does, as on Writ's cluster.
+func (p *planner) mustGrow(set *item) bool {
+	return lower.IsOfInstance(set.result) && p.options.Rollback == 0
+}
+
+// growClaim plans the update of a StatefulSet's claim, or reports that it keeps its size.
 func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) error {
 	template := serving.FindClaimTemplate(set.result, live.Name())
 	sizes := listSizes(live)
@@ -199,15 +206,23 @@ func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) 
 		return nil
 	}
 
-	warning := fmt.Sprintf("%s keeps the size %s instead of %s: ", live.Key(), sizes[0].size, wanted)
-	if slices.Contains(p.keys(), live.Key()) || p.release.FindHolder(live.Key(), live) != nil {
-		p.warnings = append(p.warnings, warning+"its own document sets its size")
+	keepSize := func(why string) error {
+		if p.mustGrow(set) {
+			return diag.List{{
+				Code: api.CodeClosure, Pos: set.Pos, Object: set.Key.String(),
+				Message: fmt.Sprintf("%s cannot grow from %s to %s: %s", live.Key(), sizes[0].size, wanted, why),
+				Hint:    "keep the size until the claim is bound and its StorageClass has allowVolumeExpansion",
+			}}
+		}
+		p.warnings = append(p.warnings, fmt.Sprintf("%s keeps the size %s instead of %s: %s", live.Key(), sizes[0].size, wanted, why))
 		return nil
+	}
+	if slices.Contains(p.keys(), live.Key()) || p.release.FindHolder(live.Key(), live) != nil {
+		return keepSize("its own document sets its size")
 	}
 
 	if claim, err := api.Decode[corev1.PersistentVolumeClaim](live); err != nil || claim.Status.Phase != corev1.ClaimBound {
-		p.warnings = append(p.warnings, warning+"it is not bound")
-		return err
+		return keepSize("it is not bound")
 	}
 
 	it, err := p.buildClaimUpdate(set, live, wanted)
@@ -219,8 +234,7 @@ func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) 
 	case isMoved(err):
 		return fmt.Errorf("%w: %w", errMoved, err)
 	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):
-		p.warnings = append(p.warnings, warning+diag.From(refusal(err, []*item{it}))[0].Message)
-		return nil
+		return keepSize(diag.From(refusal(err, []*item{it}))[0].Message)
 	case err != nil:
 		return err
 	}

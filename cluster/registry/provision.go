@@ -171,6 +171,9 @@ func (t *tx) applyProvisioned(o object.Object, offer object.Key, class string) (
 	}
 	tree := o.Tree()
 	t.keepGrownSize(o, tree)
+	if err := t.resizeClaimTemplates(o, tree); err != nil {
+		return outcome{}, err
+	}
 	for name, value := range marks {
 		child(metadata(tree), "labels")[name] = value
 	}

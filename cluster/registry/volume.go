@@ -112,7 +112,7 @@ func (t *tx) keepGrownSize(o object.Object, tree map[string]any) {
 	}
 
 	if size := live.Spec.Resources.Requests.Storage(); size.Cmp(*next.Spec.Resources.Requests.Storage()) > 0 {
-		child(child(child(tree, "spec"), "resources"), "requests")["storage"] = size.String()
+		setClaimSize(tree, size)
 		t.keptSizes = append(t.keptSizes, fmt.Sprintf("%s keeps the size %s, because volumes cannot shrink", o.Key(), size))
 	}
 }

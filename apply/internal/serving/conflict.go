@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -71,8 +69,7 @@ func FindClaimTemplate(workload object.Object, claim string) *corev1.PersistentV
 	}
 
 	for i, template := range set.Spec.VolumeClaimTemplates {
-		ordinal, hasPrefix := strings.CutPrefix(claim, template.Name+"-"+set.Name+"-")
-		if _, err := strconv.ParseUint(ordinal, 10, 32); hasPrefix && err == nil {
+		if volume.IsFromTemplate(claim, set.Name, template.Name) {
 			return &set.Spec.VolumeClaimTemplates[i]
 		}
 	}
