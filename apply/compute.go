@@ -355,6 +355,8 @@ type item struct {
 	// are those that select its pods.
 	retires  bool
 	services []object.Key
+	// recreation is set if an interrupted apply has deleted the workload but not its pods.
+	recreation *api.Recreation
 	// successor is the item that a deletion makes way for.
 	successor *item
 }

@@ -145,7 +145,11 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 	}
 	p.planExpiringJob(it)
 	p.keepGrownSizes(it)
+	it.recreation = p.findRecreation(it)
 	if err := p.planIgnoredFields(ctx, it); err != nil {
+		return err
+	}
+	if err := it.restorePodSettings(); err != nil {
 		return err
 	}
 	if it.mark = p.buildMark(it); it.live.IsZero() {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
@@ -120,6 +121,8 @@ func (p *planner) planTemplateGrowth(ctx context.Context) error {
 	return nil
 }
 
+var restartedAtPath = []string{"spec", "template", "metadata", "annotations", record.AnnotationRestartedAt}
+
 // carryPodSettings copies the fields that no document sets, and whose loss would stop pods.
 func (it *item) carryPodSettings() error {
 	entries, err := ownership.ReadEntries(it.live)
@@ -131,7 +134,7 @@ func (it *item) carryPodSettings() error {
 	tree := it.Object.Tree()
 	for _, path := range [][]string{
 		{"spec", "replicas"},
-		{"spec", "template", "metadata", "annotations", "kubectl.kubernetes.io/restartedAt"},
+		restartedAtPath,
 	} {
 		var field fieldpath.Path
 		for _, name := range path {

@@ -95,7 +95,7 @@ func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 // with its list element, or because it is new in the document.
 func (it *item) needsInitialValue(path string) bool {
 	if it.live.IsZero() {
-		return true
+		return it.recreation == nil || path != replicasField
 	}
 	has := func(tree map[string]any, path string) bool { _, ok := diff.Get(it.kind, tree, path); return ok }
 	live := it.live.Tree()

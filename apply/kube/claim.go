@@ -30,7 +30,7 @@ type claim struct {
 
 // claim writes the record of a release that op is about to replace, if it is
 // still the one that op was made for and nobody else is at it.
-func (c *Cluster) claim(ctx context.Context, op api.Operation) (*claim, error) {
+func (c *Cluster) claim(ctx context.Context, op api.Operation, recreations []api.Recreation) (*claim, error) {
 	next, err := api.Decode[api.Release](op.Object)
 	if err != nil {
 		return nil, err
@@ -41,6 +41,9 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation) (*claim, error) {
 		return nil, err
 	}
 	h.extend()
+	for _, r := range recreations {
+		record.SetRecreation(&h.present.Spec.Journal, r)
+	}
 	h.present.Spec.ProtectData = h.present.Spec.ProtectData || next.Spec.ProtectData
 	if next.Spec.PendingHooks == record.PendingRevision { // the step has begun, even if it does not end
 		h.present.Spec.PendingHooks = next.Spec.PendingHooks

@@ -71,7 +71,7 @@ func (w *work) do(ctx context.Context) (*api.TransactionResult, error) {
 	if len(p.open) > 0 { // the new namespace must get into the inventory
 		claimCtx = context.WithoutCancel(ctx)
 	}
-	held, err := w.cluster.claim(claimCtx, w.ops[p.release])
+	held, err := w.cluster.claim(claimCtx, w.ops[p.release], w.listRecreations())
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,19 @@ type ReleaseJournal struct {
 	// Results holds the results of hooks and of Jobs with a TTL, which outlast their
 	// objects.
 	Results []JobResult `json:"results,omitempty"`
+	// Recreating lists the workloads that an unfinished commit on Kubernetes deletes and
+	// creates again while their pods run.
+	Recreating []Recreation `json:"recreating,omitempty"`
+}
+
+// Recreation holds the settings that a recreated workload needs to keep its pods.
+type Recreation struct {
+	// Key identifies the workload.
+	Key object.Key `json:"key"`
+	// Replicas is its number of pods.
+	Replicas *int32 `json:"replicas,omitempty"`
+	// RestartedAt is the time of its last 'kubectl rollout restart'.
+	RestartedAt string `json:"restartedAt,omitempty"`
 }
 
 // JobResult is what is known about the last run of a hook, or of a Job with a TTL.

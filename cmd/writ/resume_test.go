@@ -21,6 +21,9 @@ func TestKubeResume(t *testing.T) {
 	mustRunWrit(t, kubeconfig, "sync", "install", "--no-controller", "--yes")
 	testResume(t, "kube", kubeconfig)
 
+	for _, name := range []string{"growth-manual", "growth-autoscaled"} {
+		t.Run(name, func(t *testing.T) { testInterruptedGrowth(t, kubeconfig, name) })
+	}
 }
 
 // resumeImages are those of the steps that can fail, in order.

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"encoding/json"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -66,4 +67,27 @@ func (h *Holder) HasUnlistedWrites() bool {
 	interrupted := h.Object.Meta().Annotations[api.AnnotationIncomplete]
 	predatesJournal := h.Spec.PendingHooks == PendingRevision && h.Spec.Journal.Step == ""
 	return interrupted != "" && interrupted != h.Spec.Digest || predatesJournal || h.Spec.Journal.Incomplete
+}
+
+// AnnotationRestartedAt is what 'kubectl rollout restart' sets in a pod template.
+const AnnotationRestartedAt = "kubectl.kubernetes.io/restartedAt"
+
+// DescribeRecreation returns the journal's entry for a workload's document.
+func DescribeRecreation(workload object.Object) api.Recreation {
+	var spec struct {
+		Replicas *int32 `json:"replicas"`
+	}
+	_ = json.Unmarshal(workload.MemberJSON("spec"), &spec) // the dry run has validated it
+
+	r := api.Recreation{Key: workload.Key(), Replicas: spec.Replicas}
+	if template, _ := api.PodTemplate(workload); template != nil {
+		r.RestartedAt = template.Annotations[AnnotationRestartedAt]
+	}
+	return r
+}
+
+// SetRecreation adds an entry, or replaces that of an earlier attempt.
+func SetRecreation(j *api.ReleaseJournal, r api.Recreation) {
+	j.Recreating = slices.DeleteFunc(j.Recreating, func(earlier api.Recreation) bool { return earlier.Key == r.Key })
+	j.Recreating = append(j.Recreating, r)
 }
