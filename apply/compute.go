@@ -314,6 +314,8 @@ type planner struct {
 	dropsLeftovers bool
 	// provisioned are the workloads that the dry run wrote for instances.
 	provisioned []object.Object
+	// missingApprovals are those of the dry run.
+	missingApprovals []api.MissingApproval
 	// oldTargets are the pruned Services that old pods still call.
 	oldTargets map[object.Key]*item
 	// listed caches listVisible.
@@ -428,6 +430,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if plan.Opened, plan.Closed, err = p.backend.compareAccess(ctx, p); err != nil {
 		return nil, err
 	}
+	plan.MissingApprovals = p.planApprovals()
 	if plan.Record, err = p.buildRecord(plan); err != nil {
 		return nil, err
 	}

@@ -110,6 +110,9 @@ type Plan struct {
 	// Provisioned lists the workloads of provisioned instances that must become ready:
 	// those of the release's Dependencies, and those that a changed class updates.
 	Provisioned []object.Key `json:"provisioned,omitempty"`
+	// MissingApprovals lists the manual approvals that a rollback cannot restore. The
+	// release is not ready without them.
+	MissingApprovals []api.MissingApproval `json:"missingApprovals,omitempty"`
 	// Rollouts lists the workloads whose pods start or stop.
 	Rollouts []Rollout `json:"rollouts,omitempty"`
 	// Capacity lists the resources whose total requests change.

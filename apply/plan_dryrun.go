@@ -34,6 +34,7 @@ func (p *planner) dryRun(ctx context.Context) error {
 		switch {
 		case err == nil:
 			p.revision, p.warnings, p.provisioned = res.Revision, append(p.warnings, res.Warnings...), res.Provisioned
+			p.missingApprovals = res.MissingApprovals
 			if err := p.checkTransitionRules(true); err != nil {
 				return err
 			}

@@ -69,6 +69,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		return nil, nil
 	}
 	spec.Awaiting = p.awaited
+	spec.MissingApprovals = plan.MissingApprovals
 	spec.Journal.Results = slices.Clone(p.results)
 	isCorrection := !plan.Empty() || p.dropsLeftovers || r.IsIncomplete()
 	if isCorrection && p.repeatsRevision() {

@@ -127,7 +127,8 @@ func (r *Run) awaitRelease(timeout time.Duration) *awaitStep {
 
 func (r *Run) awaitWave(wave Stage, timeout time.Duration) *awaitStep {
 	part := *r.Plan
-	part.Provisioned = nil // a Dependency is ready only if its instance is
+	part.Provisioned = nil      // a Dependency is ready only if its instance is
+	part.MissingApprovals = nil // they must not hold back the later waves
 	part.Objects = slices.DeleteFunc(slices.Clone(part.Objects), func(o ObjectPlan) bool {
 		return !slices.Contains(wave.Members, o.Key) || targetsService(o)
 	})

@@ -96,6 +96,8 @@ type Goal struct {
 	Expiring []object.Key
 	// NeedsCurrentInstances reports a Dependency as stuck if its instance is outdated.
 	NeedsCurrentInstances bool
+	// Approvals lists the approvals without which an Offer in Done is stuck.
+	Approvals []api.MissingApproval
 	// Settle is how long a container without a probe must have run to count as ready,
 	// unless its workload has [api.AnnotationSettle].
 	Settle time.Duration
@@ -119,6 +121,7 @@ func (p *Plan) Goal() Goal {
 		}
 	}
 	g.Done = append(g.Done, p.Provisioned...)
+	g.Approvals = p.MissingApprovals
 	return g
 }
 
@@ -153,7 +156,7 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 
 func (g Goal) convert(c api.Client) wait.Goal {
 	return wait.Goal{
-		Done: g.Done, Gone: g.Gone, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore,
+		Done: g.Done, Gone: g.Gone, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore, Approvals: g.Approvals,
 		NeedsCurrentInstances: g.NeedsCurrentInstances, Settle: g.Settle, FindKind: newKinds(c, nil).live,
 	}
 }

@@ -138,8 +138,13 @@ func updateConsent(s State, d *api.Dependency, c *api.ServiceConsent) (reason st
 	switch {
 	case c.OfferUID != string(offer.UID):
 		return ReasonReplaced
-	case offer.Spec.Approval == api.ApprovalManual && offer.UID != "" && !slices.Contains(offer.Spec.Approved, consumer):
-		return ReasonNotApproved // documents have no UIDs to approve
+	case offer.UID != "" && !offer.Approves(consumer): // documents have no UIDs to approve
+		if c.ApprovedByUID == c.OfferUID {
+			c.ApprovedByUID = ""
+		}
+		return ReasonNotApproved
+	case offer.Spec.Approval == api.ApprovalManual:
+		c.ApprovedByUID = c.OfferUID
 	}
 	return ""
 }
@@ -164,7 +169,8 @@ func describeRefusal(d *api.Dependency, service object.Key, reason string) *Refu
 		r.Hint = fmt.Sprintf(`ask its owner to add "//%s:%s" to the visibility of an Offer %s`, d.Namespace, d.Spec.Consumer.Name, name)
 	case ReasonNotApproved:
 		r.Phase, r.Message = AwaitingConsent, fmt.Sprintf("Offer %s has not approved %s", name, NameConsumer(d))
-		r.Hint = fmt.Sprintf("ask its owner to run 'writ offer approve %s %s -n %s'", service.Name, NameConsumer(d), service.Namespace)
+		missing := api.MissingApproval{Offer: api.OfferKind.Key(service.Namespace, service.Name), Consumer: NameConsumer(d)}
+		r.Hint = fmt.Sprintf("ask its owner to run '%s'", missing.FormatCommand())
 	case ReasonReplaced:
 		r.Message = fmt.Sprintf("the consent for Service %s was for an Offer, Service or consumer that has been recreated", name)
 		r.Hint = "delete this Dependency and apply it again"

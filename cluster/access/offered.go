@@ -1,7 +1,6 @@
 package access
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -24,7 +23,7 @@ func ListOffered(s State, isHidden func(namespace string) bool) (all []Connectio
 		for _, consumer := range offer.Status.Consumers {
 			namespace, workload, _ := strings.Cut(consumer.Workload, "/")
 			_, name, _ := strings.Cut(workload, "/")
-			isApproved := offer.Spec.Approval != api.ApprovalManual || slices.Contains(offer.Spec.Approved, consumer.UID)
+			isApproved := offer.Approves(consumer.UID)
 			if !isHidden(namespace) || !isApproved || !IsVisible(offer, namespace, name) {
 				continue
 			}

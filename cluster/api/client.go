@@ -140,6 +140,9 @@ type TransactionResult struct {
 	Objects []object.Object `json:"objects"`
 	// Warnings are the server's warnings, each prefixed with its object.
 	Warnings []string `json:"warnings,omitempty"`
+	// MissingApprovals lists, in a dry run, the manual approvals that written consumers
+	// lack, and those that a recreated Offer has lost.
+	MissingApprovals []MissingApproval `json:"missingApprovals,omitempty"`
 	// Provisioned lists, in a dry run, the workloads that the server would create or
 	// change for provisioned instances. It includes only those that the user may read.
 	Provisioned []object.Object `json:"provisioned,omitempty"`

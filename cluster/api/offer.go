@@ -98,6 +98,9 @@ type ServiceConsent struct {
 	By string `json:"by,omitempty"`
 	// OfferUID is the UID of the Offer that gives the consent, if any.
 	OfferUID string `json:"offerUID,omitempty"`
+	// ApprovedByUID is the UID of the last Offer that approved the consumer manually and
+	// did not revoke that. It gives no access.
+	ApprovedByUID string `json:"approvedByUID,omitempty"`
 	// ServiceUID is the UID of the Service, if the consent was given without an Offer.
 	ServiceUID string `json:"serviceUID,omitempty"`
 	// ConsumerUID is the UID of the consumer workload that the consent is for.

@@ -402,6 +402,9 @@ type ReleaseSpec struct {
 	// Awaiting lists the workloads of other releases' instances that this revision
 	// updated and that have not been observed ready yet.
 	Awaiting []object.Key `json:"awaiting,omitempty"`
+	// MissingApprovals lists the manual approvals that this revision, a rollback, could
+	// not restore.
+	MissingApprovals []MissingApproval `json:"missingApprovals,omitempty"`
 	// AlertOrigins maps each alert, as "NAMESPACE/MONITOR/ALERT", to its source
 	// position, such as "app.cue:12:3".
 	AlertOrigins map[string]string `json:"alertOrigins,omitempty"`

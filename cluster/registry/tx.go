@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/custom"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/store"
@@ -175,6 +176,8 @@ type outcome struct {
 	warnings []string
 	// provisioned is api.TransactionResult.Provisioned, in the first outcome.
 	provisioned []object.Object
+	// missingApprovals is api.TransactionResult.MissingApprovals, in the first outcome.
+	missingApprovals []api.MissingApproval
 }
 
 // op is one operation of a write. It may run several times, each time on a new
@@ -279,6 +282,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 	t.markRevokedAddresses()
 	if t.dryRun && len(outs) > 0 {
 		outs[0].provisioned = t.listProvisionedWorkloads(outs)
+		outs[0].missingApprovals = t.listMissingApprovals(outs)
 	}
 	return outs, nil
 }

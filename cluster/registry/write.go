@@ -146,6 +146,7 @@ func (c *Client) TransactWith(ctx context.Context, t api.Transaction) (*api.Tran
 	var warnings []string
 	for i, o := range outs {
 		res.Objects[i], res.Provisioned = o.object, append(res.Provisioned, o.provisioned...)
+		res.MissingApprovals = append(res.MissingApprovals, o.missingApprovals...)
 		warnings = append(warnings, o.warnings...)
 		for _, w := range o.warnings {
 			res.Warnings = append(res.Warnings, o.key.String()+": "+w)

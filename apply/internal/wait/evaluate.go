@@ -48,6 +48,11 @@ func (e *evaluator) evaluate(ctx context.Context, k object.Key, o object.Object,
 		return converge.Unverified("it has " + api.AnnotationWait + `: "false"`), nil
 	}
 
+	if m := e.findMissingApproval(o); m != nil {
+		message := fmt.Sprintf("%s waits for approval; run '%s'", m.Consumer, m.FormatCommand())
+		return converge.Status{State: converge.Stuck, Reason: "NotApproved", Message: message}, nil
+	}
+
 	s := converge.Of(o, view)
 	switch {
 	case s.State != converge.Done:
@@ -60,6 +65,20 @@ func (e *evaluator) evaluate(ctx context.Context, k object.Key, o object.Object,
 		return s, nil
 	}
 	return e.evaluateSettling(o, view, s), nil
+}
+
+// findMissingApproval returns an approval of the goal that o has yet to give, or nil. A
+// consumer without a UID is the release's own, and its Dependency waits instead.
+func (e *evaluator) findMissingApproval(o object.Object) *api.MissingApproval {
+	for _, m := range e.goal.Approvals {
+		if m.Offer != o.Key() || m.ConsumerUID == "" {
+			continue
+		}
+		if offer, err := api.Decode[api.Offer](o); err != nil || !offer.Approves(m.ConsumerUID) {
+			return &m
+		}
+	}
+	return nil
 }
 
 // recheckAt notes a time at which a status changes by itself.

@@ -20,6 +20,7 @@ type Goal struct {
 	Since                 uint64
 	NotBefore             time.Time
 	NeedsCurrentInstances bool
+	Approvals             []api.MissingApproval
 	Settle                time.Duration
 
 	// Spreading lists the Dependencies in Done that also wait for their nodes, for
