@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -37,8 +38,8 @@ func findTarget(o object.Object) object.Key {
 	return cmp.Or(serving.FindTarget(o), lower.FindTarget(o))
 }
 
-// deferOldTargets keeps the copies of earlier applies, and the pruned Services that old
-// pods still call.
+// deferOldTargets keeps the pruned Services that old pods still call, and the pruned
+// rules that let them.
 func (p *planner) deferOldTargets(pruned []*item) {
 	called := map[object.Key]bool{}
 	for _, it := range p.items {
@@ -47,9 +48,15 @@ func (p *planner) deferOldTargets(pruned []*item) {
 		}
 	}
 	for _, it := range pruned {
-		if isAccessCopy(it.live) {
-			it.deferDeletion()
-			called[findTarget(it.live)] = true
+		if !isAccessCopy(it.live) && !p.isRenamedWithTarget(it, pruned) {
+			continue
+		}
+
+		called[findTarget(it.live)] = true
+		for _, half := range pruned {
+			if half == it || lower.IsIngressFor(half.live, it.live) {
+				half.deferDeletion()
+			}
 		}
 	}
 
@@ -70,13 +77,41 @@ func (p *planner) isRetargeted(it *item) bool {
 	if old := findTarget(it.live); old.Name == "" || old == findTarget(it.doc) {
 		return false
 	}
+	return !p.findRunningConsumer(it.live).IsZero()
+}
 
+// isRenamedWithTarget reports whether a rule is pruned with its Service, while its consumer
+// gains one for a new Service. Any other pruned rule is a revocation, which does not wait.
+func (p *planner) isRenamedWithTarget(rule *item, pruned []*item) bool {
+	old := findTarget(rule.live)
+	if old.Name == "" || !slices.ContainsFunc(pruned, func(it *item) bool { return it.Key == old && it.Action == Delete }) {
+		return false
+	}
+	consumer := p.findRunningConsumer(rule.live)
+	if consumer.IsZero() {
+		return false
+	}
+
+	return slices.ContainsFunc(p.items, func(next *item) bool {
+		if !givesAccessTo(next.doc, consumer.Key()) {
+			return false
+		}
+		target := findTarget(next.doc)
+		return slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == target && it.previous.IsZero() })
+	})
+}
+
+// findRunningConsumer returns the workload of a rule if it has pods, or the zero Object.
+func (p *planner) findRunningConsumer(rule object.Object) object.Object {
 	for k, live := range p.live.objects {
-		if givesAccessTo(it.live, k) && !live.IsZero() {
-			return hasReadyPods(live) || number(live, "status", "replicas", 0) > 0
+		if live.IsZero() || !givesAccessTo(rule, k) {
+			continue
+		}
+		if hasReadyPods(live) || number(live, "status", "replicas", 0) > 0 {
+			return live
 		}
 	}
-	return false
+	return object.Object{}
 }
 
 // planAccessCopies marks the rules whose old form outlasts their change.

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
-// testRetarget renames the Services of Dependencies that keep their names.
+// testRetarget renames the Services of a client's Dependencies.
 func testRetarget(t *testing.T, target, kubeconfig, driver string) {
 	t.Parallel()
 	start := func(t *testing.T, name string) *resumeLab {
@@ -37,10 +37,9 @@ func testRetarget(t *testing.T, target, kubeconfig, driver string) {
 			l := start(t, fmt.Sprint(write))
 			l.breakImage("client:2")
 			for _, lastWrite := range []int{write, 0} {
-				_ = l.run(lastWrite, "apply", l.dir, "--yes", "--no-wait")
+				_ = l.run(lastWrite, "apply", l.dir, "--yes", "--timeout", "1s")
 				l.checkAccess("1")
 			}
-			l.checkAccess("2")
 
 			l.must(l.run(0, "rollback", "app", "1", "--yes", "--timeout", "1m"))
 			l.checkOnlyVersion("1", len(before))
@@ -75,7 +74,7 @@ func (l *resumeLab) checkAccess(version string) {
 		}
 	}
 
-	for service, app := range map[string]string{"server-" + version: "server-" + version, "cache-" + version: "cache"} {
+	for service, app := range map[string]string{"server-" + version: "server-" + version, "cache-" + version: "cache", "queue-" + version: "cache"} {
 		require(api.Service, `"name":"`+service)
 		if l.target == "kube" {
 			require(api.NetworkPolicy, `"Egress"`, `"client"`, `"app":"`+app)

@@ -45,3 +45,11 @@ apiVersion: writ.dev/v1alpha1
 kind: Dependency
 metadata: {name: cache, annotations: {writ.dev/wait: "false"}} # the lab's pods have no addresses
 spec: {consumer: {kind: Deployment, name: client}, target: {service: {name: cache-$V}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: queue-$V}, spec: {selector: {app: cache}, ports: [{port: 80}]}}
+---
+# This one is renamed with its Service.
+apiVersion: writ.dev/v1alpha1
+kind: Dependency
+metadata: {name: queue-$V, annotations: {writ.dev/wait: "false"}}
+spec: {consumer: {kind: Deployment, name: client}, target: {service: {name: queue-$V}}}
