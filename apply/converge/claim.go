@@ -30,7 +30,7 @@ func evaluateClaim(o object.Object, v View) (Status, error) {
 	class, named := FindStorageClass(o)
 	switch {
 	case s.State == Done:
-		s.Message = "bound"
+		s = evaluateBoundClaim(c)
 	case c.Status.Phase == corev1.ClaimLost:
 		s = Status{Stuck, "ClaimLost", "has lost its volume " + c.Spec.VolumeName}
 	case c.Spec.VolumeName != "":
@@ -43,6 +43,24 @@ func evaluateClaim(o object.Object, v View) (Status, error) {
 		s.Message = "waiting for a volume of storage class " + class.Name
 	}
 	return s, nil
+}
+
+// evaluateBoundClaim does not wait for growth, which some drivers complete only when a pod starts.
+func evaluateBoundClaim(c *corev1.PersistentVolumeClaim) Status {
+	size := c.Status.Capacity.Storage()
+	wanted := c.Spec.Resources.Requests.Storage()
+	if size.IsZero() || size.Cmp(*wanted) >= 0 {
+		return Status{Done, "", "bound"}
+	}
+
+	progress := "its volume has " + size.String() + " of " + wanted.String()
+	for _, condition := range c.Status.Conditions {
+		isError := condition.Type == corev1.PersistentVolumeClaimControllerResizeError || condition.Type == corev1.PersistentVolumeClaimNodeResizeError
+		if isError && condition.Status == corev1.ConditionTrue {
+			return Status{Stuck, string(condition.Type), progress + ": " + condition.Message}
+		}
+	}
+	return Unverified(progress + " so far")
 }
 
 // FindStorageClass returns the StorageClass that a View needs for o, if o is an

@@ -46,6 +46,11 @@ func claimWith(phase string) string {
 	return `{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"c","uid":"c"},"spec":{"storageClassName":"s"},"status":{"phase":"` + phase + `"}}`
 }
 
+func growingClaimWith(status string) string {
+	return `{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"c"},"spec":{"resources":{"requests":{"storage":"2Gi"}}},
+		"status":{"phase":"Bound","capacity":{"storage":"1Gi"},` + status + `}}`
+}
+
 func customWith(status string) string {
 	return `{"apiVersion":"x.dev/v1","kind":"DB","metadata":{"name":"d","generation":2},"status":{` + status + `}}`
 }
@@ -72,6 +77,8 @@ func TestOf(t *testing.T) {
 		{"dependency of a running Job", jobDependency, []string{jobWith(`"active":1`)}, Moving, "0/0"},
 		{"dependency of a completed Job", jobDependency, []string{jobWith(`"conditions":[{"type":"Complete","status":"True"}]`)}, Done, "its Job has completed"},
 		{"daemon set with an adopted pod", daemonSetWith(`"observedGeneration":2`), []string{strings.Replace(podWith("d", ""), `"namespace"`, `"labels":{"writ.dev/adopted":"true"},"namespace"`, 1)}, Done, "adopted pod p-d"},
+		{"claim that has yet to grow", growingClaimWith(`"conditions":[]`), nil, Done, "not verified: its volume has 1Gi of 2Gi"},
+		{"claim that fails to grow", growingClaimWith(`"conditions":[{"type":"ControllerResizeError","status":"True","message":"disk full"}]`), nil, Stuck, "disk full"},
 		{"deployment rolling", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":1,"availableReplicas":2`), nil, Moving, "1 of 2 pods of the new version exist"},
 		{"deployment with old pods", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":2,"availableReplicas":3`), nil, Moving, "1 pods of the old version"},
 		{"deployment not ready", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":2,"updatedReplicas":2,"availableReplicas":1`), nil, Moving, "1 of 2 pods ready"},

@@ -52,5 +52,5 @@ func computeKstatus(o object.Object) (Status, error) {
 	case kstatus.FailedStatus: // its controller may still recover
 		return Status{Stuck, reason, cmp.Or(result.Message, "is stalled")}, nil
 	}
-	return Status{Moving, reason, cmp.Or(result.Message, reason, "its status gives no reason")}, nil
+	return Status{Moving, reason, cmp.Or(result.Message, reason, "its status is not ready, and gives no reason")}, nil
 }
