@@ -175,7 +175,7 @@ type ObjectPlan struct {
 	// KeepsPods reports whether a replacement leaves the workload's pods running.
 	KeepsPods bool `json:"keepsPods,omitempty"`
 	// KeepsAccess reports whether a [Run] keeps a copy of a Dependency or its policy until
-	// the deferred deletions, for the pods that still call its old target.
+	// the deferred deletions, for the old pods that still need it.
 	KeepsAccess bool `json:"keepsAccess,omitempty"`
 	// LeftBy is set on a pruned ReplicaSet. It names the Deployment whose new selector
 	// leaves it behind.

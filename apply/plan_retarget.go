@@ -19,9 +19,9 @@ import (
 )
 
 // A Dependency has one target, but while its Service is renamed, the consumer's old and
-// new pods call different ones. A Run therefore copies the Dependency, or its policies,
-// before it changes them. The copy is in the inventory and in no revision, so any plan
-// prunes it.
+// new pods call different ones. Likewise it has one consumer, but two run during a rename.
+// A Run therefore copies the Dependency, or its policies, before it changes them. The copy
+// is in the inventory and in no revision, so any plan prunes it.
 
 const accessCopyPrefix = "writ-retiring-"
 
@@ -116,6 +116,40 @@ func (p *planner) findRunningConsumer(rule object.Object) object.Object {
 
 // planAccessCopies marks the rules whose old form outlasts their change.
 func (p *planner) planAccessCopies(ctx context.Context) error {
+	if err := p.planCopiesForTargets(ctx); err != nil {
+		return err
+	}
+	return p.planCopiesForConsumers(ctx)
+}
+
+func (p *planner) planCopiesForConsumers(ctx context.Context) error {
+	for _, old := range p.items {
+		if !old.retires || !old.Deferred {
+			continue
+		}
+
+		for _, it := range p.items {
+			if it.KeepsAccess || !isCopyable(it.live) || !isReassigned(it, old) {
+				continue
+			}
+			if err := p.planAccessCopy(ctx, it); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// isCopyable excludes a Dependency on a class, whose copy would be provisioned anew.
+func isCopyable(rule object.Object) bool {
+	if !isAccessRule(rule) {
+		return false
+	}
+	d, _ := dependency(rule)
+	return d == nil || d.Spec.Target.Class == ""
+}
+
+func (p *planner) planCopiesForTargets(ctx context.Context) error {
 	if len(p.oldTargets) == 0 {
 		return nil
 	}
@@ -154,7 +188,7 @@ func (p *planner) planAccessCopy(ctx context.Context, it *item) error {
 	}
 
 	it.KeepsAccess = true
-	it.Why = cmp.Or(it.Why, "changes its target") + "; the old access lasts until the release is ready"
+	it.Why = strings.TrimPrefix(it.Why+"; the old access lasts until the release is ready", "; ")
 	return err
 }
 

@@ -25,6 +25,8 @@ func (p *planner) findSwitches() map[*item]bool {
 			switch {
 			case !it.Action.isWrite() || it.Deferred:
 			case isReassigned(it, old) && it.KeepsAccess:
+			case isReassigned(it, old) && isAccessRule(it.live) && !isCopyable(it.live): // a new name would mean a new instance
+				p.warnings = append(p.warnings, fmt.Sprintf("%s stops applying to %s while that still serves, so the old pods lose their instance", it.Key, old.Key))
 			case isReassigned(it, old):
 				p.warnings = append(p.warnings, fmt.Sprintf("%s stops applying to %s while that still serves; to avoid this, give it a new name", it.Key, old.Key))
 			case backend.IsReachedThrough(it.live) && !backend.IsReachedThrough(it.doc):

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
-// testRetarget renames the Services of a client's Dependencies.
+// testRetarget renames the Services of a client's Dependencies, and the consumer of another.
 func testRetarget(t *testing.T, target, kubeconfig, driver string) {
 	t.Parallel()
 	start := func(t *testing.T, name string) *resumeLab {
@@ -72,6 +72,14 @@ func (l *resumeLab) checkAccess(version string) {
 		if !slices.ContainsFunc(objects, matches) {
 			l.t.Errorf("no %s has %q", kind.Kind, texts)
 		}
+	}
+
+	worker := `"worker-` + version
+	if l.target == "kube" {
+		require(api.NetworkPolicy, `"Egress"`, worker, `"app":"cache`)
+		require(api.NetworkPolicy, `"Ingress"`, worker, `"app":"cache`)
+	} else {
+		require(api.DependencyKind, worker)
 	}
 
 	for service, app := range map[string]string{"server-" + version: "server-" + version, "cache-" + version: "cache", "queue-" + version: "cache"} {

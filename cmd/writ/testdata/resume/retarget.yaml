@@ -53,3 +53,22 @@ apiVersion: writ.dev/v1alpha1
 kind: Dependency
 metadata: {name: queue-$V, annotations: {writ.dev/wait: "false"}}
 spec: {consumer: {kind: Deployment, name: client}, target: {service: {name: queue-$V}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: store}, spec: {selector: {app: cache}, ports: [{port: 80}]}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: worker-$V}
+spec:
+  selector: {matchLabels: {app: worker}}
+  template:
+    metadata: {labels: {app: worker}}
+    spec:
+      schedulerName: none
+      containers: [{name: main, image: "client:$V", readinessProbe: {tcpSocket: {port: 80}}}]
+---
+# This one passes to a renamed consumer.
+apiVersion: writ.dev/v1alpha1
+kind: Dependency
+metadata: {name: store, annotations: {writ.dev/wait: "false"}}
+spec: {consumer: {kind: Deployment, name: worker-$V}, target: {service: {name: store}}}
