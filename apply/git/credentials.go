@@ -3,6 +3,7 @@ package git
 import (
 	"cmp"
 	"net/url"
+	"path/filepath"
 	"strings"
 
 	"github.com/writ-dev/writ/lang/shellword"
@@ -34,8 +35,8 @@ func (w *workshop) https(settings []setting, c Credentials) ([]setting, error) {
 	if err := w.write("password", []byte(c.Password+"\n")); err != nil {
 		return nil, err
 	}
-	helper := "!f() { test \"$1\" = get || exit 0; printf 'username='; cat " + shellword.Quote(w.path("username")) +
-		"; printf 'password='; cat " + shellword.Quote(w.path("password")) + "; }; f"
+	helper := "!f() { test \"$1\" = get || exit 0; printf 'username='; cat " + quoteForShell(w.path("username")) +
+		"; printf 'password='; cat " + quoteForShell(w.path("password")) + "; }; f"
 	return append(settings, setting{"credential", "helper", helper}), nil
 }
 
@@ -67,8 +68,11 @@ func (w *workshop) ssh(c Credentials) error {
 		return fail(InvalidRemote, "a repository over ssh needs a private key")
 	}
 	for i, word := range command {
-		command[i] = shellword.Quote(word)
+		command[i] = quoteForShell(word)
 	}
 	w.env = append(w.env, "GIT_SSH_VARIANT=ssh", "GIT_SSH_COMMAND="+strings.Join(command, " "))
 	return nil
 }
+
+// quoteForShell returns a word for the shell that Git runs, which is a POSIX one on Windows too.
+func quoteForShell(word string) string { return shellword.Quote(filepath.ToSlash(word)) }
