@@ -4,11 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
@@ -42,4 +48,47 @@ func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
 			}
 		})
 	}
+}
+
+// severable stops answering reads once isSevered is set, and leaves its watches silent.
+type severable struct {
+	api.Client
+	isSevered *atomic.Bool
+}
+
+func (c severable) Get(ctx context.Context, k object.Key) (object.Object, error) {
+	if c.isSevered.Load() {
+		return object.Object{}, apierrors.NewServiceUnavailable("no route")
+	}
+	return c.Client.Get(ctx, k)
+}
+
+func TestSettlingNeedsReachableCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.create(`{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"default"}}`)
+		goal := w.apply(bundle(t, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{"name":"main","image":"a:1"}]}}`)).Goal()
+		goal.Settle = 5 * time.Second
+
+		c := severable{w.user, new(atomic.Bool)}
+		waitForRun := func(restarts int) error {
+			w.status(goal.Done[0], fmt.Sprintf(`{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
+				"containerStatuses":[{"name":"main","image":"a:1","imageID":"","ready":true,"restartCount":%d,"state":{"running":{"startedAt":%q}}}]}`,
+				restarts, time.Now().UTC().Format(time.RFC3339)))
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return apply.Wait(ctx, c, goal, func(apply.Progress) {})
+		}
+
+		time.AfterFunc(time.Second, func() { c.isSevered.Store(true) })
+		if err := waitForRun(0); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no route") {
+			t.Errorf("without the cluster, got %v", err)
+		}
+
+		time.AfterFunc(20*time.Second, func() { c.isSevered.Store(false) })
+		if err := waitForRun(1); err != nil {
+			t.Errorf("after the outage, got %v", err)
+		}
+	})
 }

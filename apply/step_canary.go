@@ -191,9 +191,10 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 		}
 		if held := canary.ReadState(t.live); held == nil || !reflect.DeepEqual(*held, t.state) {
 			hold, err := t.planHold()
-			if hold.Base = planned.Base; err != nil { // so that a change since the plan is found
+			if err != nil {
 				return nil, err
 			}
+			hold.Base = planned.Base // so that a change since the plan is found
 			changes = append(changes, hold)
 		}
 		trials = append(trials, t)

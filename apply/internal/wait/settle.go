@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render/annotation"
@@ -79,6 +81,21 @@ func (e *evaluator) hasSettled(pod *corev1.Pod, settle time.Duration) bool {
 
 	// The workload's status may have arrived before the pod's.
 	return pod.Status.Phase != corev1.PodPending || pod.Spec.NodeName == ""
+}
+
+// confirmSettled reads a workload again once its time is over, because a broken watch is
+// as silent as a container that keeps running.
+func (w *Watcher) confirmSettled(ctx context.Context, k object.Key, ready converge.Status) converge.Status {
+	live, err := request.Get(ctx, w.client, k)
+	if !live.IsZero() && live.Meta().ResourceVersion == w.seen[k].Meta().ResourceVersion {
+		return ready
+	}
+
+	w.recheckAt(time.Now().Add(time.Second))
+	if err != nil {
+		return converge.Status{State: converge.Moving, Reason: ReasonSettling, Message: "whether its pods kept running is unknown: " + err.Error()}
+	}
+	return w.last[k] // the change has yet to arrive
 }
 
 // measureEarlyCrash returns how long a container's last run took, if it crashed within a

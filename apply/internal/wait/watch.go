@@ -168,6 +168,9 @@ func (w *Watcher) evaluateAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if s.State == converge.Done && w.last[k].Reason == ReasonSettling {
+			s = w.confirmSettled(ctx, k, s)
+		}
 		if s.State == converge.Done && slices.Contains(w.goal.Spreading, k) {
 			s = evaluateSpread(w.seen[k], s, !w.nodesDue.IsZero() && !time.Now().Before(w.nodesDue))
 		}
