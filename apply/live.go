@@ -125,7 +125,7 @@ func (r *reader) readOne(ctx context.Context, k object.Key) error {
 }
 
 func (r *reader) readByList(ctx context.Context, kind api.Kind, keys []object.Key) error {
-	list, err := r.client.List(ctx, kind, api.ListOptions{Namespace: keys[0].Namespace})
+	list, err := request.ListBatch(ctx, r.client, kind, keys)
 	if apierrors.IsForbidden(err) {
 		for _, k := range keys {
 			if err := r.readOne(ctx, k); err != nil {

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -75,6 +76,8 @@ type recorder struct {
 	reads *readSet
 }
 
+var _ request.BatchLister = (*recorder)(nil)
+
 func newRecorder(c api.Client, o apply.Options) *recorder {
 	return &recorder{
 		Client:  c,
@@ -86,10 +89,7 @@ func newRecorder(c api.Client, o apply.Options) *recorder {
 // Get implements [api.Client].
 func (r *recorder) Get(ctx context.Context, k object.Key) (object.Object, error) {
 	o, err := r.Client.Get(ctx, k)
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.reads.objects[k] = r.mergeAnswer(r.reads.objects[k], summarizeObject(o, err))
+	r.recordObject(k, summarizeObject(o, err))
 	return o, err
 }
 
@@ -104,12 +104,28 @@ func (r *recorder) List(ctx context.Context, k api.Kind, o api.ListOptions) (*ap
 	}
 
 	list, err := r.Client.List(ctx, k, o)
-	id := listID{k.APIVersion(), k.Kind, o}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.reads.lists[id] = listRead{k, r.mergeAnswer(r.reads.lists[id].answer, summarizeList(list, err))}
+	r.recordList(k, o, summarizeList(list, err))
 	return list, err
+}
+
+// ListBatch implements [request.BatchLister]. It records only the wanted objects, so that
+// the other releases of a namespace do not make this one plan again.
+func (r *recorder) ListBatch(ctx context.Context, k api.Kind, keys []object.Key) (*api.List, error) {
+	options := api.ListOptions{Namespace: keys[0].Namespace}
+	list, err := r.Client.List(ctx, k, options)
+	if err != nil {
+		r.recordList(k, options, summarizeError(err))
+		return nil, err
+	}
+
+	answers := map[object.Key]string{}
+	for _, o := range list.Items {
+		answers[o.Key()] = summarizeObject(o, nil)
+	}
+	for _, key := range keys {
+		r.recordObject(key, cmp.Or(answers[key], answerAbsent))
+	}
+	return list, nil
 }
 
 // Kinds implements [api.Client].
@@ -120,6 +136,20 @@ func (r *recorder) Kinds(ctx context.Context) ([]api.Kind, error) {
 	defer r.mu.Unlock()
 	r.reads.kinds = r.mergeAnswer(r.reads.kinds, summarizeKinds(kinds, err))
 	return kinds, err
+}
+
+func (r *recorder) recordObject(k object.Key, answer string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reads.objects[k] = r.mergeAnswer(r.reads.objects[k], answer)
+}
+
+func (r *recorder) recordList(k api.Kind, o api.ListOptions, answer string) {
+	id := listID{k.APIVersion(), k.Kind, o}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reads.lists[id] = listRead{k, r.mergeAnswer(r.reads.lists[id].answer, answer)}
 }
 
 // mergeAnswer returns the answer to keep for a read. r.mu is held.

@@ -2,6 +2,7 @@ package gitsync_test
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -155,7 +156,14 @@ func TestIdlePassDoesNotPlan(t *testing.T) {
 	runOnTargets(t, func(t *testing.T, w *serverWorld) {
 		plans := &planCounter{Client: w.applier}
 		w.applier = plans
-		w.repo.Commit(map[string]string{"a/m.yaml": configMap("a", "red"), "b/m.yaml": configMap("b", "red")})
+
+		// A plan reads this many objects with a list, which has the other Source's too.
+		files := map[string]string{}
+		for i := range 10 {
+			files["a/m.yaml"] += configMap(fmt.Sprint("a", i), "red")
+			files["b/m.yaml"] += configMap(fmt.Sprint("b", i), "red")
+		}
+		w.repo.Commit(files)
 		for _, name := range []string{"a", "b"} {
 			w.source(name, func(s *api.SourceSpec) {
 				asDeployer(s)
@@ -168,6 +176,12 @@ func TestIdlePassDoesNotPlan(t *testing.T) {
 		wantReady(t, w.sync("a", unchanged), true, "Succeeded", "")
 		if n := plans.count.Load(); n > 0 {
 			t.Errorf("%d plans after another Source's apply and an unrelated commit", n)
+		}
+
+		w.paint("a3", "mauve")
+		wantReady(t, w.sync("a", unchanged), true, "Succeeded", "")
+		if plans.count.Load() == 0 {
+			t.Error("no plan after an edit of the Source's own object")
 		}
 	})
 }

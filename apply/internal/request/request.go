@@ -41,6 +41,21 @@ func ListVisible(ctx context.Context, c api.Client, k api.Kind, namespace string
 	return list.Items, nil
 }
 
+// BatchLister is a client that must know which objects of a list are used.
+type BatchLister interface {
+	// ListBatch is the function of that name.
+	ListBatch(ctx context.Context, k api.Kind, keys []object.Key) (*api.List, error)
+}
+
+// ListBatch reads objects of one kind and namespace with one request. The list may have
+// other objects too, which the caller must ignore.
+func ListBatch(ctx context.Context, c api.Client, k api.Kind, keys []object.Key) (*api.List, error) {
+	if lister, ok := c.(BatchLister); ok {
+		return lister.ListBatch(ctx, k, keys)
+	}
+	return c.List(ctx, k, api.ListOptions{Namespace: keys[0].Namespace})
+}
+
 // IsUnanswered reports whether err leaves open what became of a transaction: the
 // connection broke, or the server could not say.
 func IsUnanswered(err error) bool {
