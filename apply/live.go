@@ -16,8 +16,12 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// listFrom is how many objects of one kind in one namespace are worth a list.
-const listFrom = 8
+// maxConcurrentReads bounds the requests that a reader has in flight.
+const maxConcurrentReads = 16
+
+// listFrom is how many objects of one kind in one namespace are worth a list. Fewer take
+// two round trips at most, while a list also transfers the objects of every other release.
+const listFrom = 2 * maxConcurrentReads
 
 // collection is where objects of one kind are listed, and in which version.
 type collection struct{ group, version, kind, namespace string }
@@ -82,7 +86,7 @@ func (r *reader) readAll(ctx context.Context, keys []object.Key) error {
 		}
 	}
 	var group errgroup.Group
-	group.SetLimit(16)
+	group.SetLimit(maxConcurrentReads)
 	for _, read := range reads {
 		group.Go(read)
 	}
