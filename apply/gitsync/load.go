@@ -11,7 +11,7 @@ import (
 
 const (
 	// loadWait is how long a worker waits for a load before it turns to other Sources.
-	loadWait = 100 * time.Millisecond
+	loadWait = time.Second
 	// maxLoadPatience bounds how long a running load postpones the repair of drift.
 	maxLoadPatience = 30 * time.Second
 )

@@ -64,6 +64,8 @@ type pass struct {
 	applied bool
 	plan    *apply.Plan
 	result  *apply.Result
+	// maySettle says that the plan has left nothing for later.
+	maySettle bool
 	// changes is plan without what earlier passes have accepted.
 	changes *apply.Plan
 	// unready are the applied objects that are not yet as they are to be, or never
@@ -144,6 +146,9 @@ func (p *pass) run(ctx context.Context) (time.Duration, error) {
 	}
 	if err := p.tell(ctx); err != nil {
 		return 0, err
+	}
+	if p.maySettle { // it may plan again, which the status does not wait for
+		p.memory.settled = p.settle(work)
 	}
 
 	delay := p.again()

@@ -159,7 +159,7 @@ func TestIdlePassDoesNotPlan(t *testing.T) {
 
 		// A plan reads this many objects with a list, which has the other Source's too.
 		files := map[string]string{}
-		for i := range 10 {
+		for i := range 40 {
 			files["a/m.yaml"] += configMap(fmt.Sprint("a", i), "red")
 			files["b/m.yaml"] += configMap(fmt.Sprint("b", i), "red")
 		}
@@ -169,6 +169,7 @@ func TestIdlePassDoesNotPlan(t *testing.T) {
 				asDeployer(s)
 				s.Path = name
 			})
+			w.sync(name, unchanged) // the first pass plans once more after it has written its status
 		}
 
 		plans.count.Store(0)

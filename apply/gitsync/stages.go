@@ -56,9 +56,8 @@ func (p *pass) runStages(ctx context.Context) {
 	switch {
 	case err == nil:
 		p.applied = true
-		if p.endRollout(run); len(p.drift)+len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept) {
-			p.memory.settled = p.settle(ctx)
-		}
+		p.endRollout(run)
+		p.maySettle = len(p.drift)+len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept)
 	case errors.As(err, &rollback):
 		p.reportRollback(rollback)
 	case errors.As(err, &canary):
