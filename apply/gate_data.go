@@ -8,8 +8,8 @@ import (
 )
 
 // ListLostData names the claims and volumes that are deleted with one of the plan's
-// objects, unless its annotations allow that. Those of an instance with deletionPolicy:
-// delete count only if [Plan.ProtectsData] is set.
+// objects, unless its annotations allow that. Replaced ones, and those of an instance with
+// deletionPolicy: delete, count only if [Plan.ProtectsData] is set.
 func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || protect.AllowsPrune(o.Object) {
 		return nil
@@ -19,6 +19,8 @@ func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 	switch {
 	case p.ProtectsData && hasKind(o.Key, api.DependencyKind):
 		deleted = p.listReleasedClaims(o.Key)
+	case p.ProtectsData && o.Action == Replace:
+		deleted = append(deleted, o.Key)
 	case !p.ProtectsData && lower.FindDataOwner(o.Base.Object) != "":
 		return nil
 	}
