@@ -399,7 +399,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
 	}
 	if p.options.Forget {
-		plan.resumeHint = fmt.Sprintf("run 'writ delete %s -n %s' to resume", plan.Release, plan.Namespace)
+		plan.resumeHint = fmt.Sprintf("run 'writ delete %s %s' to resume", plan.Release, plan.formatScopeFlags())
 	}
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err

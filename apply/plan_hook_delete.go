@@ -22,7 +22,7 @@ import (
 // Delete hooks come from the release's last revision with documents. Others may be
 // able to write that, so they are verified like the changes of a rollback.
 
-const skipHooksHint = "'writ delete --no-hooks' deletes the release without its hooks"
+const skipHooksHint = "add --no-hooks to delete the release without its hooks"
 
 func isDeleteHook(doc object.Object) bool {
 	spec, _ := hook.Parse(doc)

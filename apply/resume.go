@@ -30,9 +30,17 @@ func (p *Plan) formatResumeHint() string {
 	if p.resumeHint != "" {
 		return p.resumeHint
 	} else if p.Rollback > 0 {
-		return fmt.Sprintf("run 'writ rollback %s %d -n %s' to resume", p.Release, p.Rollback, p.Namespace)
+		return fmt.Sprintf("run 'writ rollback %s %d %s' to resume", p.Release, p.Rollback, p.formatScopeFlags())
 	}
 	return record.ResumeHint
+}
+
+// formatScopeFlags returns the flags with which a command finds the plan's release.
+func (p *Plan) formatScopeFlags() string {
+	if p.Target == Writ {
+		return "-n " + p.Namespace
+	}
+	return fmt.Sprintf("-n %s --target %s", p.Namespace, string(p.Target))
 }
 
 // formatWaveHint says how to continue after the error of a wave.

@@ -163,7 +163,8 @@ func (s *canaryStep) buildError(o outcome) error {
 	case t == nil: // it did not start
 		return o.cause
 	case errors.Is(o.cause, errTakenOver):
-		return diag.List{{Code: "STALE", Pos: t.Pos, Object: t.Key.String(), Message: o.cause.Error(), Hint: "see 'writ history'"}}
+		hint := fmt.Sprintf("see 'writ history %s %s'", s.Plan.Release, s.Plan.formatScopeFlags())
+		return diag.List{{Code: "STALE", Pos: t.Pos, Object: t.Key.String(), Message: o.cause.Error(), Hint: hint}}
 	case s.isHeld:
 		return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, State: t.state.Message, Partial: o.partial}
 	}

@@ -1,0 +1,15 @@
+package apply
+
+import "testing"
+
+func TestResumeHintNamesTarget(t *testing.T) {
+	for target, want := range map[Target]string{
+		Writ: "run 'writ rollback shop 4 -n team' to resume",
+		Kube: "run 'writ rollback shop 4 -n team --target kube' to resume",
+	} {
+		p := &Plan{Release: "shop", Namespace: "team", Target: target, Rollback: 4}
+		if got := p.formatResumeHint(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
