@@ -133,10 +133,12 @@ func (p *pass) run(ctx context.Context) (time.Duration, error) {
 
 	work, cancel := context.WithTimeout(ctx, passTime)
 	defer cancel()
+	isOutdated := false
 	if p.admit(work) {
 		if !p.pollLoad(ctx) {
 			return p.maintainDuringLoad(work)
 		}
+		isOutdated = p.isOutdated() // a later request has a pass of its own
 		p.runJobs(work)
 	} else if !p.memory.load.isRunning() {
 		p.memory.load = nil // its commit would be outdated by the time that it can be used
@@ -159,7 +161,7 @@ func (p *pass) run(ctx context.Context) (time.Duration, error) {
 	if p.watchesCanary {
 		delay = min(delay, canaryInterval)
 	}
-	if p.isOutdated() {
+	if isOutdated {
 		delay = time.Millisecond
 	}
 	return delay, nil
