@@ -347,6 +347,8 @@ type item struct {
 	moved bool
 	// endsCanary says that a held Deployment returns to the template of its old pods.
 	endsCanary bool
+	// changeSinceHold is otherwise a field in which its template differs from theirs.
+	changeSinceHold string
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.

@@ -85,7 +85,11 @@ func ListCanaryPods(ctx context.Context, c api.Client, deployment object.Key) ([
 // planCanaries adds a stage before each commit that has Deployments with a canary.
 // A rollback and a drift correction have none.
 func (p *planner) planCanaries(ctx context.Context) error {
-	p.describeHolds(ctx)
+	if err := p.describeHolds(ctx); err != nil {
+		return err
+	}
+	p.warnAboutPromotions()
+
 	if p.options.Rollback > 0 || !slices.ContainsFunc(p.items, (*item).declaresCanary) {
 		return nil
 	}
@@ -127,16 +131,6 @@ func (p *planner) planCanaries(ctx context.Context) error {
 		p.stages, committed = append(p.stages, next), append(committed, members...)
 	}
 	return nil
-}
-
-// hasHeldDeployment does not go by the record, which the end of an abandoned canary leaves as it is.
-func (p *planner) hasHeldDeployment() bool {
-	for k := range p.release.UIDs {
-		if canary.ReadState(p.live.objects[k]) != nil {
-			return true
-		}
-	}
-	return false
 }
 
 func (it *item) declaresCanary() bool {
@@ -247,14 +241,22 @@ func (p *planner) explainSkippedCanary(ctx context.Context, it *item, held *cana
 		return "it has no replicas", nil
 	case p.repeatsRevision():
 		return "this plan corrects drift", nil
-	case live.Spec.Paused:
+	case live.Spec.Paused && held == nil: // else the pause fails the canary
 		return "", errors.New("it is paused, so its canary cannot start; resume it with 'kubectl rollout resume'")
 	}
+
 	sets, err := canary.ListSets(ctx, p.client, it.live)
-	if s := canary.FindSet(sets, it.result); s != nil && (s.Status.AvailableReplicas > 0 || held != nil && held.Stable == s.Name) {
+	planned := canary.FindSet(sets, it.result)
+	if planned == nil {
+		return "", err
+	}
+
+	// The pods of a canary become available if an edit ends its hold.
+	isTested := held != nil && (held.Recover(sets).Tested == planned.Name || planned == canary.FindSet(sets, it.live))
+	if it.endsCanary || planned.Status.AvailableReplicas > 0 && !isTested {
 		return "it returns to the version that is serving", nil
 	}
-	return "", err
+	return "", nil
 }
 
 // warnAboutUntested names the changes that reach a Deployment's pods, but not in a canary.
@@ -281,21 +283,6 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 		}
 		if format != "" {
 			p.warnings = append(p.warnings, fmt.Sprintf(format, it.Key, deployment.Key))
-		}
-	}
-}
-
-// describeHolds explains the changes that return a held Deployment to its old pods.
-func (p *planner) describeHolds(ctx context.Context) {
-	for _, it := range p.items {
-		if !p.options.Poll && IsCanaryAbandoned(it.live, time.Now()) {
-			p.warnings = append(p.warnings, fmt.Sprintf("the new pods of %s serve, but no apply is checking them; this one checks or removes them", it.Key))
-		}
-		if held := canary.ReadState(it.live); held != nil && it.Action == Update {
-			sets, _ := canary.ListSets(ctx, p.client, it.live) // without them the plan counts all pods
-			if s := canary.FindSet(sets, it.result); s != nil && s.Name == held.Stable {
-				it.Why, it.endsCanary = "the pods of its canary are removed, and the old ones stay", true
-			}
 		}
 	}
 }

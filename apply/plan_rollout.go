@@ -124,6 +124,9 @@ func (it *item) planRollout() Rollout {
 	if it.endsCanary {
 		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + number(it.live, "status", "updatedReplicas", 0)}
 	}
+	if it.changeSinceHold != "" {
+		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.changeSinceHold, Pos: it.origin.Field(it.changeSinceHold)}
+	}
 	if it.Action == Replace && !it.onlyGrows() {
 		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.immutable, Pos: it.Pos}
 	}

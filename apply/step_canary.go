@@ -209,17 +209,10 @@ func (r *Run) startTrials(ctx context.Context, s Stage) (trials []*trial, err er
 }
 
 func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error) {
-	id, now := canary.Identify(t.doc), time.Now().UTC()
-	switch held := canary.ReadState(t.live); {
-	case held == nil:
-	case held.ID != id || held.Step >= len(t.ListSteps()):
-		held.ID, held.Tested = id, ""
-		return held.Restart(0, now), nil
-	case time.Since(r.options.Canary.ObservedAt) < maxAbsence:
-		return *held, nil
-	default:
-		return held.Restart(held.Step, now), nil
+	if held := canary.ReadState(t.live); held != nil {
+		return r.resumeState(ctx, t, held)
 	}
+
 	if err := r.newObserver(t.Canary).CheckMetrics(ctx); err != nil {
 		return canary.State{}, diag.List{{
 			Code: codeCanary, Pos: t.Pos, Object: t.Key.String(), Message: "its canary did not start, because the metrics cannot be read: " + alerting.CleanText(err.Error()),
@@ -231,7 +224,40 @@ func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error
 	if err != nil || stable == nil {
 		return canary.State{}, cmp.Or(err, fmt.Errorf("%s has no ReplicaSet to return to yet; apply again when it has", t.Key))
 	}
-	return canary.State{ID: id, Stable: stable.Name, Since: now, Due: now}, nil
+
+	now := time.Now().UTC()
+	return canary.State{ID: canary.Identify(t.doc), Stable: stable.Name, Since: now, Due: now}, nil
+}
+
+// resumeState returns the state with which a trial takes over a held Deployment.
+func (r *Run) resumeState(ctx context.Context, t *trial, held *canary.State) (canary.State, error) {
+	now := time.Now().UTC()
+	if held.Lost {
+		current, err := r.journal.read(ctx)
+		if err != nil {
+			return canary.State{}, err
+		}
+		if last := current.Spec.Canary; r.options.Poll && last != nil && last.Digest == r.Plan.Digest {
+			return *held, nil // its evaluation fails, since only a person may overrule an undo
+		}
+
+		sets, err := canary.ListSets(ctx, r.client, t.live)
+		if err != nil {
+			return canary.State{}, err
+		}
+		held = held.Recover(sets)
+		held.ID = ""
+	}
+
+	switch id := canary.Identify(t.doc); {
+	case held.ID != id || held.Step >= len(t.ListSteps()):
+		held.ID = id
+		held.Tested = ""
+		return held.Restart(0, now), nil
+	case time.Since(r.options.Canary.ObservedAt) < maxAbsence:
+		return *held, nil
+	}
+	return held.Restart(held.Step, now), nil
 }
 
 func (t *trial) planHold() (ObjectPlan, error) {
@@ -322,7 +348,7 @@ func (r *Run) advanceTrial(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	held := canary.ReadAnnotation(live)
+	held := canary.ReadState(live)
 	if !t.owns(held) {
 		return errTakenOver
 	}

@@ -24,7 +24,7 @@ func (r *Run) planRestores(ctx context.Context) (changes []ObjectPlan, err error
 		if err != nil {
 			return nil, err
 		}
-		if canary.ReadAnnotation(live) == nil {
+		if canary.ReadState(live) == nil {
 			continue
 		}
 

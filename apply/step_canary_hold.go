@@ -126,7 +126,7 @@ func (r *Run) endHold(ctx context.Context, o ObjectPlan) (_ object.Object, err e
 		if live, err = request.Get(ctx, r.client, o.Key); err != nil {
 			break
 		}
-		held := canary.ReadAnnotation(live)
+		held := canary.ReadState(live)
 		isOwn := held != nil && reflect.DeepEqual(held, inherited) || i >= 0 && r.holds.trials[i].owns(held)
 		if !isOwn {
 			return object.Object{}, nil
@@ -146,8 +146,9 @@ func (r *Run) endHold(ctx context.Context, o ObjectPlan) (_ object.Object, err e
 }
 
 // owns reports whether a stored state is the trial's. A write whose response was lost has left t.state.
+// A lost state is that of whoever finds it.
 func (t *trial) owns(held *canary.State) bool {
-	return held != nil && (reflect.DeepEqual(held, canary.ReadAnnotation(t.live)) || reflect.DeepEqual(*held, t.state))
+	return held != nil && (held.Lost || reflect.DeepEqual(held, canary.ReadState(t.live)) || reflect.DeepEqual(*held, t.state))
 }
 
 // writeHeartbeats writes those that are due. They make no other plan stale.

@@ -139,3 +139,33 @@ func TestCanaryWithoutMirror(t *testing.T) {
 		}
 	})
 }
+
+// Sync must neither start over nor promote a canary with which someone has interfered.
+func TestEditFailsCanary(t *testing.T) {
+	for name, test := range map[string]struct{ annotations, spec, failure string }{
+		"undo":            {`{"writ.dev/canary-state":"{\"stable\":\"web-older\"}"}`, `{}`, "rollout undo"},
+		"minReadySeconds": {`{}`, `{"minReadySeconds":1}`, "minReadySeconds or the strategy was changed"},
+		"pause":           {`{}`, `{"paused":true}`, "was paused"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runOnTargets(t, func(t *testing.T, w *serverWorld) {
+				w.startCanary("1h")
+				w.until("shop", "testing a pod", func(s *api.Source) bool { return mentions(s, "ready; pod web-") })
+
+				edit, err := object.Parse(fmt.Appendf(nil, `{"apiVersion":"apps/v1","kind":"Deployment",
+					"metadata":{"namespace":"default","name":"web","annotations":%s},"spec":%s}`, test.annotations, test.spec))
+				check(t, err)
+				_, err = w.client.Transact(t.Context(), api.Transaction{Operations: []api.Operation{{Action: api.ActionApply, Object: edit, FieldManager: "kubectl", Force: true}}})
+				check(t, err)
+
+				if s := w.awaitReason("ApprovalNeeded"); !mentions(s, test.failure) {
+					t.Errorf("got the conditions %+v", s.Status.Conditions)
+				}
+				spec := string(w.get(web).MemberJSON("spec"))
+				if strings.Contains(spec, "two") || strings.Contains(spec, "minReadySeconds") || strings.Contains(spec, "paused") {
+					t.Errorf("the Deployment is not restored: %s", spec)
+				}
+			})
+		})
+	}
+}

@@ -100,8 +100,12 @@ func needsRecord(op api.Operation) bool {
 }
 
 func updatesCanary(op api.Operation) bool {
-	return op.Action == api.ActionApply && !op.Planned.IsZero() && api.Deployment.Is(op.Planned) &&
-		op.Planned.Meta().Annotations[api.AnnotationCanaryState] != ""
+	if op.Action != api.ActionApply || op.Planned.IsZero() || !api.Deployment.Is(op.Planned) {
+		return false
+	}
+
+	meta := op.Planned.Meta()
+	return meta.Annotations[api.AnnotationCanaryState] != "" || meta.Labels[api.LabelCanaryHeartbeat] != ""
 }
 
 // isUnlockedCanaryWrite reports whether the transaction is the heartbeat or the end of a

@@ -65,7 +65,7 @@ func PlanEnd(ctx context.Context, c api.Client, live object.Object) (object.Obje
 	if err != nil {
 		return live, nil, err
 	}
-	held := ReadAnnotation(live)
+	held := ReadState(live).Recover(sets)
 	stable := findNamedSet(sets, held.Stable)
 	if stable == nil {
 		return live, nil, fmt.Errorf("%w: %s", ErrNoOldPods, held.Stable)

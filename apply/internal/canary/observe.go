@@ -23,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -86,12 +87,12 @@ func ListSets(ctx context.Context, c api.Client, live object.Object) ([]*appsv1.
 // ListPods returns the new pods of a held Deployment.
 func ListPods(ctx context.Context, c api.Client, live object.Object) ([]*corev1.Pod, error) {
 	sets, err := ListSets(ctx, c, live)
-	held := ReadAnnotation(live)
+	held := ReadState(live)
 	if err != nil || held == nil {
 		return nil, err
 	}
 
-	tested := cmp.Or(findNamedSet(sets, held.Tested), FindSet(sets, live))
+	tested := cmp.Or(findNamedSet(sets, held.Recover(sets).Tested), FindSet(sets, live))
 	if tested == nil {
 		return nil, nil
 	}
@@ -136,6 +137,24 @@ func FindSet(sets []*appsv1.ReplicaSet, deployment object.Object) *appsv1.Replic
 	return nil
 }
 
+// CompareTemplate returns the changes from the template of a ReplicaSet to that of a Deployment.
+func CompareTemplate(set *appsv1.ReplicaSet, deployment object.Object) ([]diff.Change, error) {
+	d, err := api.Decode[appsv1.Deployment](deployment)
+	if err != nil {
+		return nil, err
+	}
+
+	var trees [2]map[string]any
+	for i, template := range []corev1.PodTemplateSpec{set.Spec.Template, d.Spec.Template} {
+		o, err := api.Encode(api.Deployment, &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: *stripHash(template)}})
+		if err != nil {
+			return nil, err
+		}
+		trees[i] = o.Tree()
+	}
+	return diff.Compare(api.Deployment, trees[0], trees[1]), nil
+}
+
 func stripHash(t corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	t.Labels = maps.Clone(t.Labels)
 	delete(t.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
@@ -162,7 +181,7 @@ func (r Observer) Observe(ctx context.Context, live object.Object, s State) (o O
 	d, err := api.Decode[appsv1.Deployment](live)
 	if err != nil {
 		return o, err
-	} else if o.Edit = findEdit(d); o.Edit.Failure != "" {
+	} else if o.Edit = findEdit(d, s); o.Edit.Failure != "" {
 		return o, nil
 	}
 	sets, err := ListSets(ctx, r.Client, live)

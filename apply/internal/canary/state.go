@@ -47,45 +47,68 @@ type State struct {
 	// Due is when the running clock ends. It and Message are for people.
 	Due     time.Time `json:"due"`
 	Message string    `json:"message,omitempty"`
+	// Lost says that an edit has replaced the annotation, so only Message is set. See Recover.
+	Lost bool `json:"-"`
 }
 
-// ReadState returns nil unless a Deployment is held.
+// ReadState returns nil unless a Deployment's canary has begun and not ended. An edit may
+// have ended the hold itself.
 func ReadState(o object.Object) *State {
-	s := ReadAnnotation(o)
-	if s == nil {
+	if o.IsZero() || !api.Deployment.Is(o) {
 		return nil
 	}
-	// 'kubectl rollout undo' can bring the annotation back from a ReplicaSet.
-	if d, err := api.Decode[appsv1.Deployment](o); err != nil || int64(d.Spec.MinReadySeconds) != holdSeconds {
+	s := parseState(o.Meta().Annotations[api.AnnotationCanaryState])
+	_, hasHeartbeat := o.Meta().Labels[api.LabelCanaryHeartbeat]
+
+	switch {
+	case s == nil && !hasHeartbeat:
+		return nil
+	case s != nil && hasHeartbeat && !isStateForeign(o):
+		return s
+	case !isHeld(o): // 'kubectl rollout undo' can bring the annotation back from a ReplicaSet
+		return nil
+	case hasHeartbeat:
+		return &State{Lost: true, Message: "canary: " + failureUndone.Failure}
+	}
+	return s // older clients write no heartbeat
+}
+
+func parseState(text string) *State {
+	s := new(State)
+	if json.Unmarshal([]byte(text), s) != nil || s.Stable == "" || s.Step < 0 {
 		return nil
 	}
 	return s
 }
 
-// ReadAnnotation is ReadState for a Deployment that was held, even if an edit has ended the hold.
-func ReadAnnotation(o object.Object) *State {
-	s := new(State)
-	if o.IsZero() || !api.Deployment.Is(o) || json.Unmarshal([]byte(o.Meta().Annotations[api.AnnotationCanaryState]), s) != nil || s.Stable == "" || s.Step < 0 {
-		return nil
-	}
-	return s
+func isHeld(live object.Object) bool {
+	d, err := api.Decode[appsv1.Deployment](live)
+	return err == nil && int64(d.Spec.MinReadySeconds) == holdSeconds
+}
+
+// FindStable returns the ReplicaSet of the old pods, or nil.
+func (s *State) FindStable(sets []*appsv1.ReplicaSet) *appsv1.ReplicaSet {
+	return findNamedSet(sets, s.Recover(sets).Stable)
 }
 
 // The failures that an edit of a held Deployment causes.
 var (
 	failureTemplate = Result{Cause: CauseEdit, Failure: "inconclusive: the pod template was changed during the canary"}
+	failureUndone   = Result{Cause: CauseEdit, Failure: "inconclusive: the Deployment's annotations were replaced during the canary, as by 'kubectl rollout undo'"}
 	failurePaused   = Result{Cause: CauseEdit, Failure: "inconclusive: the Deployment was paused during the canary"}
 	failureReleased = Result{Cause: CauseReleased, Failure: "inconclusive: minReadySeconds or the strategy was changed during the canary, which may have replaced old pods"}
 )
 
 // findEdit returns the failure for an edit of the fields that hold a rollout, if any.
-func findEdit(d *appsv1.Deployment) Result {
+func findEdit(d *appsv1.Deployment, s State) Result {
 	rolling := d.Spec.Strategy.RollingUpdate
 	switch {
 	case int64(d.Spec.MinReadySeconds) != holdSeconds || rolling == nil || rolling.MaxUnavailable.String() != "0":
 		return failureReleased
 	case d.Spec.Paused:
 		return failurePaused
+	case s.Lost:
+		return failureUndone
 	}
 	return Result{}
 }
@@ -127,12 +150,12 @@ func Hold(live, doc object.Object, s *State, n int32) (object.Object, error) {
 	if err != nil {
 		return doc, err
 	}
-	isHeld := ReadState(live) != nil
-	if !isHeld {
+	hasBegun := ReadState(live) != nil
+	if !hasBegun {
 		s.Saved = map[string]json.RawMessage{}
 	}
 	for name, v := range listHoldingFields(n) {
-		if own, ok := spec[name]; ok && !isHeld {
+		if own, ok := spec[name]; ok && !hasBegun {
 			if s.Saved[name], err = object.Marshal(own); err != nil {
 				return doc, err
 			}
@@ -187,7 +210,7 @@ func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Ob
 }
 
 // TakeAdditions returns the transfer with which applying doc also removes what others have
-// added to the live template, and their pause or minReadySeconds, or nil if there is nothing.
+// added to the live template, and their pause, minReadySeconds or state. It may be nil.
 func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
 	entries, err := ownership.ReadEntries(live)
 	if err != nil {
@@ -197,7 +220,7 @@ func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
 	for _, e := range entries {
 		e.Fields.Iterate(func(path fieldpath.Path) {
 			name := path.String()
-			isUndone := strings.HasPrefix(name, ".spec.template.") || name == ".spec.paused" || name == ".spec.minReadySeconds"
+			isUndone := strings.HasPrefix(name, ".spec.template.") || name == ".spec.paused" || name == ".spec.minReadySeconds" || path.Equals(statePath)
 			if _, kept := ownership.FindValue(tree, path); !kept && e.Manager != api.ManagerApply && isUndone {
 				added.Insert(path)
 				t.From = slices.Compact(append(t.From, e.Manager))

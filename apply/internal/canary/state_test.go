@@ -23,7 +23,7 @@ func TestFindEdit(t *testing.T) {
 			Strategy:        appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt32(0))}},
 		}}
 		test.edit(&d.Spec)
-		if got := findEdit(d).Failure; got != test.want {
+		if got := findEdit(d, State{}).Failure; got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

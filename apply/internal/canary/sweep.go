@@ -62,8 +62,7 @@ func (s *sweeper) endCanary(ctx context.Context, live object.Object) error {
 	if err != nil {
 		return err
 	}
-	stable := findNamedSet(sets, ReadState(live).Stable)
-	if stable == nil || *stable.Spec.Replicas == 0 {
+	if !isRunning(ReadState(live).FindStable(sets)) {
 		return fmt.Errorf("the abandoned canary of %s has no old pods to return to; apply or roll back its release", live.Key())
 	}
 
