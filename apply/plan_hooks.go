@@ -139,9 +139,10 @@ func (p *planner) planStages(ctx context.Context) error {
 	stages := map[Phase][]Stage{}
 	var trials []*item
 	for _, d := range p.hooks {
+		isOwed := p.installing && slices.Contains(d.After, annotation.Install) || p.isUnfinished(d.Object.Key())
 		runs := map[Phase]bool{
 			PhasePre:  slices.Contains(d.Before, event),
-			PhasePost: slices.Contains(d.After, event) || p.installing && slices.Contains(d.After, annotation.Install),
+			PhasePost: slices.Contains(d.After, event) || isOwed,
 		}
 		due := slices.DeleteFunc(slices.Clone(phases), func(phase Phase) bool { return !runs[phase] })
 		if len(due) == 0 {

@@ -81,6 +81,8 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 			}
 		}
 	}
+	spec.UnfinishedHooks = p.listUnfinishedHooks(plan, spec.Revision)
+
 	if spec.Documents, err = p.pack(); err != nil {
 		return nil, err
 	}

@@ -111,6 +111,9 @@ func (r *Run) registerHooks(j *api.ReleaseJournal) {
 
 func (r *Run) endHooks(ctx context.Context) error {
 	return r.journal.edit(ctx, func(spec *api.ReleaseSpec) {
+		for _, h := range r.Plan.ListHooks(PhasePost) {
+			finishHook(spec, h.Key)
+		}
 		if spec.PendingHooks == record.PendingRevision {
 			return // the next apply has begun
 		}

@@ -48,6 +48,14 @@ type JobResult struct {
 	TTL *int32 `json:"ttl,omitempty"`
 }
 
+// UnfinishedHook is a post-apply hook that has not succeeded since it became due.
+type UnfinishedHook struct {
+	// Revision is the revision for which it was due.
+	Revision int64 `json:"revision"`
+	// Key identifies the hook.
+	Key object.Key `json:"key"`
+}
+
 // Verdict is what the evidence says about a step of an apply.
 type Verdict string
 

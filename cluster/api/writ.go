@@ -399,6 +399,9 @@ type ReleaseSpec struct {
 	PendingHooks string `json:"pendingHooks,omitempty"`
 	// Installing is true if the pending hooks include post-install hooks.
 	Installing bool `json:"installing,omitempty"`
+	// UnfinishedHooks lists the post-apply hooks of this and earlier revisions that have
+	// not succeeded. A rollback to such a revision runs them.
+	UnfinishedHooks []UnfinishedHook `json:"unfinishedHooks,omitempty"`
 	// Awaiting lists the workloads of other releases' instances that this revision
 	// updated and that have not been observed ready yet.
 	Awaiting []object.Key `json:"awaiting,omitempty"`

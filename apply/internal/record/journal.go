@@ -12,6 +12,7 @@ import (
 func (h *Holder) CopySpec() api.ReleaseSpec {
 	spec := h.Spec
 	spec.Inventory = slices.Clone(spec.Inventory)
+	spec.UnfinishedHooks = slices.Clone(spec.UnfinishedHooks)
 	spec.Journal.Written = slices.Clone(spec.Journal.Written)
 	spec.Journal.Results = slices.Clone(spec.Journal.Results)
 
