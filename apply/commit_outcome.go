@@ -57,7 +57,7 @@ func (cm *commit) resolveOutcome(ctx context.Context, cause error) (*Result, err
 		Code:    codeUnknown,
 		Notes:   last,
 		Message: fmt.Sprintf("the connection was lost during the commit, and it is unknown whether the plan was applied: %v", cause),
-		Hint:    fmt.Sprintf("when the server is back, see 'writ history %s %s': the plan is revision %d, transaction %s", cm.plan.Release, cm.plan.formatScopeFlags(), cm.release.Spec.Revision+1, cm.transaction),
+		Hint:    fmt.Sprintf("when the server is back, see %s: the plan is revision %d, transaction %s", cm.plan.formatCommand("history"), cm.release.Spec.Revision+1, cm.transaction),
 	}}
 }
 

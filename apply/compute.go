@@ -15,6 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -349,6 +350,8 @@ type item struct {
 	endsCanary bool
 	// changeSinceHold is otherwise a field in which its template differs from theirs.
 	changeSinceHold string
+	// bridge widens its selectors until it is switched.
+	bridge *serving.Bridge
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.
@@ -401,7 +404,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
 	}
 	if p.options.Forget {
-		plan.resumeHint = fmt.Sprintf("run 'writ delete %s %s' to resume", plan.Release, plan.formatScopeFlags())
+		plan.resumeHint = "run " + plan.formatCommand("delete") + " to resume"
 	}
 	if err := p.findCascades(ctx); err != nil {
 		return nil, err

@@ -37,6 +37,8 @@ type CanaryError struct {
 
 	cause        canary.Cause
 	onKubernetes bool
+	// rollback is the command that rolls back the release.
+	rollback string
 }
 
 // Error describes the cause and the state of the Deployment.
@@ -49,6 +51,7 @@ func (e *CanaryError) Unwrap() error { return e.buildDiagnostics() }
 func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
 
 func (e *CanaryError) buildDiagnostics() (list diag.List) {
+	rollback := cmp.Or(e.rollback, "a rollback")
 	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
 	if e.Failure == "" && !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
 		list = slices.Clone(diag.From(e.Err))
@@ -57,7 +60,7 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	switch {
 	case e.Failure == "" && !e.Removed:
 		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
-		d.Hint = "apply again to continue, or run 'writ rollback' to remove the new pods"
+		d.Hint = "apply again to continue, or remove the new pods with " + rollback
 		return append(list, d)
 	case e.Failure == "":
 		d.Message = "the canary was interrupted, and its new pods were removed; the old pods keep serving"
@@ -75,7 +78,7 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	}
 	list = append(list, d)
 	if e.Partial {
-		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: "'writ rollback' reverts them"})
+		list = append(list, diag.Diagnostic{Code: "PARTIAL", Message: "the stages before the canary remain applied", Hint: rollback + " reverts them"})
 	}
 	return list
 }

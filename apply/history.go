@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -63,7 +64,7 @@ func History(ctx context.Context, c api.Client, namespace, release string) ([]Re
 func Find(history []Revision, number int64) (Revision, error) {
 	if number == 0 {
 		if len(history) < 2 {
-			return Revision{}, diag.List{{Code: "REVISION", Message: "there is no previous revision", Hint: "see 'writ history'"}}
+			return Revision{}, diag.List{{Code: "REVISION", Message: "there is no previous revision", Hint: formatRevisions(history)}}
 		}
 		return history[1], nil
 	}
@@ -72,7 +73,19 @@ func Find(history []Revision, number int64) (Revision, error) {
 			return r, nil
 		}
 	}
-	return Revision{}, diag.List{{Code: "REVISION", Message: fmt.Sprintf("revision %d is not in the history", number), Hint: "see 'writ history'"}}
+	return Revision{}, diag.List{{Code: "REVISION", Message: fmt.Sprintf("revision %d is not in the history", number), Hint: formatRevisions(history)}}
+}
+
+func formatRevisions(history []Revision) string {
+	if len(history) == 0 {
+		return "apply the release first"
+	}
+
+	var numbers []string
+	for _, r := range history {
+		numbers = append(numbers, fmt.Sprint(r.Spec.Revision))
+	}
+	return "available revisions: " + strings.Join(numbers, ", ")
 }
 
 // Bundle calls [Revision.LoadBundle] with [context.Background].
@@ -86,7 +99,7 @@ func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
 	if errors.Is(err, record.ErrNoDocuments) {
 		return nil, diag.List{{
 			Code: "REVISION", Message: fmt.Sprintf("cannot read revision %d of release %s/%s: %v", r.Spec.Revision, r.Namespace, r.Spec.Release, err),
-			Hint: "apply the sources of that revision; 'writ history' names them",
+			Hint: "apply the sources of that revision, which the release's history names",
 		}}
 	}
 	if err != nil {

@@ -126,6 +126,8 @@ func (p *planner) planCanaries(ctx context.Context) error {
 			if err := p.planCanaryNeeds(ctx, &s, committed, created); err != nil {
 				return err
 			}
+			s.extend(next.Extended...) // bridges, without which the new pods get no requests
+			next.Extended = nil
 			p.stages = append(p.stages, s)
 		}
 		p.stages, committed = append(p.stages, next), append(committed, members...)
@@ -150,8 +152,8 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		return nil, diag.List{{Code: codeCanary, Pos: it.Pos, Object: it.Key.String(), Message: err.Error(), Hint: hint}}
 	}
 	if p.evadesCanary(it) {
-		restore := fmt.Sprintf("writ rollback %s %d -n %s", p.options.Release, p.release.Spec.Revision, p.options.Namespace)
-		return fail(errors.New("its last canary has not passed, and cannot run again without the old pods"), "restore them with '"+restore+"', or pass --skip-canaries")
+		restore := formatCommand("rollback", p.options, fmt.Sprint(p.release.Spec.Revision))
+		return fail(errors.New("its last canary has not passed, and cannot run again without the old pods"), "restore them with "+restore+", or pass --skip-canaries")
 	}
 	if it.Action == Create {
 		p.warnAboutRename(it)

@@ -5,25 +5,35 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 )
 
-// Extension is the part of an update that a hook or a canary needs, and that changes
-// nothing that the running pods have. The rest of the update waits for its own stage.
+// Extension is the part of an update that a hook or new pods need, and that takes nothing
+// from the running pods. The rest of the update waits for its own stage.
 type Extension struct {
 	// Key identifies an entry of [Plan.Objects].
 	Key object.Key `json:"key"`
-	// DataKeys lists the keys that a ConfigMap or Secret gains. Without any, the object is
-	// a Monitor that gains metrics, or one for Prometheus whose labels change.
+	// DataKeys lists the keys that a ConfigMap or Secret gains. Without these or Bridge, the
+	// object is a Monitor that gains metrics, or one for Prometheus whose labels change.
 	DataKeys []string `json:"dataKeys,omitempty"`
+	// Bridge is set for a Service or a generated NetworkPolicy.
+	Bridge *SelectorBridge `json:"bridge,omitempty"`
 }
+
+// SelectorBridge makes a selector match both the old and the new pods of a workload.
+type SelectorBridge = serving.Bridge
 
 func (e Extension) describe() string {
 	switch {
 	case len(e.DataKeys) > 0:
 		return "only its new keys " + strings.Join(e.DataKeys, ", ")
+	case e.Bridge != nil:
+		return "selects both the old and the new pods, by leaving out " + labels.Set(e.Bridge.Removed).String()
 	case hasKind(e.Key, api.MonitorKind):
 		return "only its metrics"
 	}

@@ -192,7 +192,7 @@ func (p *planner) verifyDeleteHooks(ctx context.Context, trials []*item) error {
 	refused := diag.From(err)
 	for i := range refused {
 		if refused[i].Hint == trustHistoryHint {
-			refused[i].Hint = "review the hooks with 'writ delete --trust-history', or skip them with --no-hooks"
+			refused[i].Hint = "pass --trust-history and review the hooks, or skip them with --no-hooks"
 		}
 	}
 	return refused

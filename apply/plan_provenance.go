@@ -18,7 +18,7 @@ import (
 // A rollback applies stored documents with the rights of its caller, and
 // others may be able to write them. It must not do what their writer could not.
 
-const trustHistoryHint = "apply that revision's sources, or review the plan with 'writ rollback --trust-history'"
+const trustHistoryHint = "apply that revision's sources, or roll back with --trust-history and review the plan"
 
 // verifyRollback refuses the changes of a rollback that its revision's writer is
 // not known to have had the right to.

@@ -40,8 +40,15 @@ func (p *planner) planRetirements(ctx context.Context, pruned []*item) error {
 	}
 
 	for _, it := range pruned {
-		if it.retires {
-			deferNeeds(it, pruned)
+		if !it.retires {
+			continue
+		}
+
+		deferNeeds(it, pruned)
+		for _, next := range p.items {
+			if p.maySucceed(next, it) && !next.doc.IsZero() {
+				p.warnIfUnawaited(next, it.Key.String()+" is deleted")
+			}
 		}
 	}
 	return nil

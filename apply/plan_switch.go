@@ -7,6 +7,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/render/annotation"
 )
 
 // A switch is a change that takes traffic away from a retiring workload. Switches get a
@@ -34,7 +35,16 @@ func (p *planner) findSwitches() map[*item]bool {
 			}
 		}
 	}
+
+	p.addRepoints(switches)
 	return switches
+}
+
+// warnIfUnawaited says what happens without evidence if a successor is not waited for.
+func (p *planner) warnIfUnawaited(successor *item, effect string) {
+	if annotation.SkipsWait(successor.doc) {
+		p.warnings = append(p.warnings, fmt.Sprintf(`%s whether or not %s is ready, because of %s: "false"`, effect, successor.Key, api.AnnotationWait))
+	}
 }
 
 // isReassigned reports whether a rule passes from a retiring workload to other pods. That

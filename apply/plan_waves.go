@@ -67,6 +67,10 @@ func (p *planner) addWaves(ctx context.Context, switches map[*item]bool) error {
 			return err
 		}
 	}
+	if len(stages) > 0 {
+		stages[0].extend(p.listBridges(switches)...)
+	}
+
 	final := Stage{Phase: PhaseApply, Members: p.listMembers(waves, last, afterWaves-1)}
 	if len(final.Members) > 0 {
 		final.Weight = last

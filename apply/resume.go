@@ -30,17 +30,19 @@ func (p *Plan) formatResumeHint() string {
 	if p.resumeHint != "" {
 		return p.resumeHint
 	} else if p.Rollback > 0 {
-		return fmt.Sprintf("run 'writ rollback %s %d %s' to resume", p.Release, p.Rollback, p.formatScopeFlags())
+		return "run " + p.formatCommand("rollback", fmt.Sprint(p.Rollback)) + " to resume"
 	}
 	return record.ResumeHint
 }
 
-// formatScopeFlags returns the flags with which a command finds the plan's release.
-func (p *Plan) formatScopeFlags() string {
-	if p.Target == Writ {
-		return "-n " + p.Namespace
-	}
-	return fmt.Sprintf("-n %s --target %s", p.Namespace, string(p.Target))
+// formatCommand returns a quoted command about a release.
+func formatCommand(verb string, o Options, args ...string) string {
+	words := append([]string{"writ", verb, o.Release}, args...)
+	return fmt.Sprintf("'%s -n %s%s'", strings.Join(words, " "), o.Namespace, o.Target.FormatFlag())
+}
+
+func (p *Plan) formatCommand(verb string, args ...string) string {
+	return formatCommand(verb, Options{Release: p.Release, Namespace: p.Namespace, Target: p.Target}, args...)
 }
 
 // formatWaveHint says how to continue after the error of a wave.
@@ -51,7 +53,7 @@ func (p *Plan) formatWaveHint(err error) string {
 	}
 	for _, x := range waiting.Pending {
 		if k := x.Key; x.hasFailed() && x.Status.Reason != wait.ReasonVanished && (hasKind(k, api.Job) || hasKind(k, api.Pod)) {
-			return fmt.Sprintf("a failed %s runs again only if you change it or delete it with 'kubectl delete %s %s -n %s'; then %s",
+			return fmt.Sprintf("a failed %s runs again only if you change it or delete it with 'kubectl delete %s %s -n %s --ignore-not-found'; then %s",
 				k.Kind, strings.ToLower(k.Kind), k.Name, k.Namespace, p.formatResumeHint())
 		}
 	}

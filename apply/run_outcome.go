@@ -75,7 +75,10 @@ func (r *Run) buildError(o outcome) error {
 	}
 	for _, s := range r.Plan.Stages {
 		if len(s.Canaries) > 0 && !r.holds.areGone {
-			return &CanaryError{Key: s.Canaries[0].Key, Pos: s.Canaries[0].Pos, Err: o.cause, State: "the end of its canary", Partial: true, Removed: r.holds.areEnded}
+			return &CanaryError{
+				Key: s.Canaries[0].Key, Pos: s.Canaries[0].Pos, Err: o.cause, State: "the end of its canary", Partial: true,
+				Removed: r.holds.areEnded, rollback: r.Plan.formatCommand("rollback"),
+			}
 		}
 	}
 	return o.cause

@@ -62,9 +62,9 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 // findPreviousRevision returns the revision that the plan replaces, or why there is none.
 func (p *Plan) findPreviousRevision() (revision int64, why string) {
 	if p.Record == nil || p.Record.Amends {
-		return 0, "this apply added no revision; see 'writ rollback'"
+		return 0, "this apply added no revision; " + p.formatCommand("rollback") + " restores the previous one"
 	}
-	return p.findRevision() - 1, "the release has no earlier revision; 'writ delete' removes it"
+	return p.findRevision() - 1, "the release has no earlier revision; " + p.formatCommand("delete") + " removes it"
 }
 
 // planRollback plans a rollback that deletes only what the failed apply created.

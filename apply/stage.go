@@ -66,7 +66,7 @@ type Stage struct {
 	Canaries []Canary `json:"canaries,omitempty"`
 	// Created lists the entries of [Plan.Objects] that are created before the canaries.
 	Created []object.Key `json:"created,omitempty"`
-	// Extended lists the parts of updates that are applied before the hooks or the canaries.
+	// Extended lists the parts of updates that are applied before the hooks, canaries or wave.
 	Extended []Extension `json:"extended,omitempty"`
 }
 

@@ -138,7 +138,7 @@ func (r *Run) listWaveSteps(limits timeouts) (steps []step) {
 			steps = append(steps, step{phase: PhaseWave, action: &canaryStep{Run: r, stage: s}, timeout: limits.canary})
 		case PhaseWave:
 			steps = append(steps,
-				step{phase: PhaseWave, wave: s.Weight, action: r.commitWave(s.Weight)},
+				step{phase: PhaseWave, wave: s.Weight, action: r.commitWave(s)},
 				step{phase: PhaseWave, wave: s.Weight, action: r.awaitWave(s, limits.wave), timeout: limits.wave},
 				step{phase: PhaseWave, wave: s.Weight, action: r.recordJobs(s.Members), followsFailure: true},
 			)

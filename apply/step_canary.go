@@ -163,14 +163,14 @@ func (s *canaryStep) buildError(o outcome) error {
 	case t == nil: // it did not start
 		return o.cause
 	case errors.Is(o.cause, errTakenOver):
-		hint := fmt.Sprintf("see 'writ history %s %s'", s.Plan.Release, s.Plan.formatScopeFlags())
+		hint := "see " + s.Plan.formatCommand("history")
 		return diag.List{{Code: "STALE", Pos: t.Pos, Object: t.Key.String(), Message: o.cause.Error(), Hint: hint}}
 	case s.isHeld:
-		return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, State: t.state.Message, Partial: o.partial}
+		return &CanaryError{Key: t.Key, Pos: t.Pos, Err: o.cause, State: t.state.Message, Partial: o.partial, rollback: s.Plan.formatCommand("rollback")}
 	}
 	return &CanaryError{
 		Key: t.Key, Pos: t.Pos, Err: o.cause, Failure: t.result.Failure, Removed: true, Kept: s.kept, Partial: o.partial,
-		cause: t.result.Cause, onKubernetes: !s.Plan.Target.ServesWritKinds(),
+		cause: t.result.Cause, onKubernetes: !s.Plan.Target.ServesWritKinds(), rollback: s.Plan.formatCommand("rollback"),
 	}
 }
 

@@ -143,8 +143,13 @@ func forgetRunningCanary(spec *api.ReleaseSpec) {
 	}
 }
 
-func (r *Run) commitWave(wave int) once {
+func (r *Run) commitWave(s Stage) once {
+	wave := s.Weight
+
 	return func(ctx context.Context) error {
+		if err := r.commitExtensions(ctx, s); err != nil {
+			return err
+		}
 		if err := r.commitAccessCopies(ctx, r.waves[wave]); err != nil {
 			return err
 		}

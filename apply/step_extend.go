@@ -55,6 +55,10 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	spec, _ := live.Tree()["spec"].(map[string]any)
 
 	switch {
+	case e.Bridge != nil && api.Service.Is(live):
+		return e.widenSelectors(api.Service, live)
+	case e.Bridge != nil && api.NetworkPolicy.Is(live):
+		return e.widenSelectors(api.NetworkPolicy, live)
 	case api.ConfigMap.Is(live):
 		return e.addKeys(api.ConfigMap, live, planned)
 	case api.Secret.Is(live):
@@ -67,6 +71,22 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	default:
 		return live, rejectPlan(e.Key.String(), "", "the plan extends an object of an unsupported kind")
 	}
+	return object.FromTree(doc)
+}
+
+func (e Extension) widenSelectors(kind api.Kind, live object.Object) (object.Object, error) {
+	doc, err := ownership.ExtractApplied(kind, live, api.ManagerApply)
+	if err != nil {
+		return live, err
+	}
+
+	// Another manager may own the selector.
+	spec, _ := live.Tree()["spec"].(map[string]any)
+	if owned, _ := doc["spec"].(map[string]any); spec["selector"] != nil {
+		doc["spec"] = with(owned, "selector", spec["selector"])
+	}
+
+	e.Bridge.Apply(doc)
 	return object.FromTree(doc)
 }
 

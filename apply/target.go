@@ -76,6 +76,15 @@ func (t Target) backend() backend {
 	return writBackend{}
 }
 
+// FormatFlag returns what the command writ needs appended to select the target. It is
+// empty or begins with a space.
+func (t Target) FormatFlag() string {
+	if t == Writ {
+		return ""
+	}
+	return " --target " + string(t)
+}
+
 // IsTransactional reports whether a commit succeeds or fails as a whole.
 func (t Target) IsTransactional() bool { return t.backend().isTransactional() }
 

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -29,7 +30,7 @@ func (p *pass) trackFormerReleases(ctx context.Context) {
 
 		s.FormerReleases = append(s.FormerReleases, name)
 		if !slices.Contains(p.before.FormerReleases, name) {
-			p.recordEvent(ctx, corev1.EventTypeWarning, "ReleaseLeftBehind", DescribeFormerRelease(name))
+			p.recordEvent(ctx, corev1.EventTypeWarning, "ReleaseLeftBehind", DescribeFormerRelease(name, p.loop.o.Target))
 		}
 	}
 }
@@ -55,7 +56,7 @@ func (p *pass) isLeftBehind(ctx context.Context, release string) bool {
 }
 
 // DescribeFormerRelease returns the warning for an entry of [api.SourceStatus.FormerReleases].
-func DescribeFormerRelease(release string) string {
+func DescribeFormerRelease(release string, target apply.Target) string {
 	namespace, name, _ := strings.Cut(release, "/")
-	return fmt.Sprintf("release %s is no longer synced, and sync has not deleted its objects; once its data is moved, run 'writ delete %s -n %s'", release, name, namespace)
+	return fmt.Sprintf("release %s is no longer synced, and sync has not deleted its objects; once its data is moved, run 'writ delete %s -n %s%s'", release, name, namespace, target.FormatFlag())
 }

@@ -90,6 +90,7 @@ func (l *resumeLab) writeVersion(version string) {
 	text := strings.ReplaceAll(string(template), "$V", version)
 	if version == "1" {
 		text, _, _ = strings.Cut(text, "---\nkind: Job")
+		text, _, _ = strings.Cut(text, "# Version 2 adds:")
 	}
 
 	files := map[string]string{"writ.yaml": "name: app\nnamespace: " + l.namespace + "\n", "app.yaml": text}

@@ -7,6 +7,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -67,7 +68,7 @@ func (l *resumeLab) checkServices() {
 
 		serves := func(o object.Object) bool {
 			set, err := api.Decode[appsv1.ReplicaSet](o)
-			return err == nil && set.Labels["app"] == service.Spec.Selector["app"] && set.Status.ReadyReplicas > 0
+			return err == nil && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(set.Spec.Template.Labels)) && set.Status.ReadyReplicas > 0
 		}
 		if !slices.ContainsFunc(l.list(api.ReplicaSet), serves) {
 			l.t.Errorf("%s has no ready pod", o.Key())

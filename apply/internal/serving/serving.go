@@ -87,7 +87,7 @@ func (b Backend) IsReachedThrough(o object.Object) bool {
 			return k.Namespace == o.Namespace() && bytes.Contains(o.MemberJSON("spec"), []byte(`"name":`+strconv.Quote(k.Name)))
 		})
 	}
-	return Selects(o, b.Workload) || allowsEgress(o, b.Workload) || slices.Contains(b.Services, FindTarget(o))
+	return Selects(o, b.Workload) || CountSelectors(o, b.Workload) > 0 || slices.Contains(b.Services, FindTarget(o))
 }
 
 // IsRoute reports whether k is an Ingress, or a route such as those of the Gateway API.
@@ -102,18 +102,25 @@ func FindTarget(o object.Object) object.Key {
 	return api.Service.Key(cmp.Or(d.TargetService().Namespace, d.Namespace), d.TargetService().Name)
 }
 
-func allowsEgress(o, workload object.Object) bool {
+// CountSelectors returns how often a NetworkPolicy selects a workload's pods, as its
+// subject or as a destination. It is 0 for other kinds.
+func CountSelectors(o, workload object.Object) (n int) {
 	policy := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, o)
 	if policy == nil {
-		return false
+		return 0
 	}
 
+	if Selects(o, workload) {
+		n++
+	}
 	for _, rule := range policy.Spec.Egress {
-		if slices.ContainsFunc(rule.To, func(peer networkingv1.NetworkPolicyPeer) bool { return Matches(peer.PodSelector, workload) }) {
-			return true
+		for _, peer := range rule.To {
+			if Matches(peer.PodSelector, workload) {
+				n++
+			}
 		}
 	}
-	return false
+	return n
 }
 
 // IsForDiscovery reports whether a workload's pods may need a Service to find each other

@@ -20,7 +20,7 @@ func (a *app) deleteCmd() *cobra.Command {
 and wait until the objects are deleted. A Writ cluster applies it as one transaction.
 Its pre-delete and post-delete hooks run before and after that.
 Objects with a keep annotation are orphaned. Objects created by others are kept, as are
-the namespaces that contain them. List releases with 'writ get releases -A'.
+the namespaces that contain them. List releases with 'writ history -A'.
 With --env, RELEASE defaults to that environment's.`,
 		Example: `  writ delete shop-dev -n shop-dev
   writ delete shop --orphan --yes    # delete the release but keep its objects`,

@@ -124,7 +124,7 @@ state; 'writ sync now' fails if a commit is not applied.`,
 					if i > 0 {
 						fmt.Fprintln(a.out)
 					}
-					gitops.PrintStatus(a.ui, s)
+					gitops.PrintStatus(ctx, a.ui, c, s)
 				}
 				return nil
 			})
@@ -148,7 +148,7 @@ func (a *app) reportSync(ctx context.Context, c *client.Client, s *api.Source, f
 	if f.output != "" {
 		err = a.printSource(s, f.output)
 	} else {
-		gitops.PrintStatus(a.ui, s)
+		gitops.PrintStatus(ctx, a.ui, c, s)
 	}
 	if err == nil && gitops.IsFailed(s) {
 		return terminal.ExitError(exitFailed)
@@ -226,7 +226,7 @@ func (a *app) syncOnce(ctx context.Context, c *client.Client, loop *gitsync.Loop
 			if i > 0 {
 				fmt.Fprintln(a.out)
 			}
-			gitops.PrintStatus(a.ui, s)
+			gitops.PrintStatus(ctx, a.ui, c, s)
 		}
 	}
 	if f.output != "" {

@@ -112,7 +112,7 @@ func CheckRefactoring(ctx context.Context, c project.Config, base string) (r Ref
 }
 
 // ReviewRelease compares two revisions of a release, or one with the current revision.
-func ReviewRelease(ctx context.Context, ui *terminal.Printer, c api.Client, namespace, name string, numbers []int64) (*review.Review, error) {
+func ReviewRelease(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, namespace, name string, numbers []int64) (*review.Review, error) {
 	present, err := deploy.GetRelease(ctx, c, namespace, name)
 	if err != nil {
 		return nil, err

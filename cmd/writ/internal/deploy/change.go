@@ -239,7 +239,7 @@ type ReleaseName struct{ Namespace, Name string }
 
 // FindReleases returns the named release or, without a name, all releases of the
 // namespace. An empty namespace means all.
-func FindReleases(ctx context.Context, c api.Client, namespace, name string) ([]ReleaseName, error) {
+func FindReleases(ctx context.Context, c *Cluster, namespace, name string) ([]ReleaseName, error) {
 	if name != "" {
 		_, err := GetRelease(ctx, c, namespace, name)
 		return []ReleaseName{{namespace, name}}, err
@@ -256,7 +256,7 @@ func FindReleases(ctx context.Context, c api.Client, namespace, name string) ([]
 }
 
 // GetRelease reads a release. If it is missing, the error lists the others.
-func GetRelease(ctx context.Context, c api.Client, namespace, name string) (*api.Release, error) {
+func GetRelease(ctx context.Context, c *Cluster, namespace, name string) (*api.Release, error) {
 	names, err := inspect.ListNames(ctx, c, api.ReleaseKind, namespace)
 	if err != nil {
 		return nil, err
@@ -268,7 +268,7 @@ func GetRelease(ctx context.Context, c api.Client, namespace, name string) (*api
 		}
 		return api.Decode[api.Release](o)
 	}
-	hint := "select its namespace with -n or --env; see 'writ get releases -A'"
+	hint := "select its namespace with -n or --env; see 'writ history -A" + c.kind.FormatFlag() + "'"
 	if len(names) > 0 {
 		hint = "available releases: " + strings.Join(names, ", ")
 	}

@@ -158,7 +158,7 @@ func (c *Change) Finish(ctx context.Context) error {
 	if c.announces && errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)) {
 		return diag.List{{
 			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.run.Result.Revision),
-			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, formatTargetFlag(c.Plan.Target)),
+			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, c.Plan.Target.FormatFlag()),
 		}}
 	}
 	return c.explainRunError(err)
@@ -185,7 +185,8 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 		}
 		c.deliverRestoredImages(ctx, r.Plan)
 	case phase == apply.PhaseApply:
-		if c.committed = time.Now(); prints && !isUnchanged(r.Plan) {
+		c.committed = time.Now()
+		if hasWritten := r.Result.Revision > 0 && !isUnchanged(r.Plan); prints && hasWritten {
 			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", r.Result.Revision, describeCommit(r.Plan))
 		}
 	case phase == apply.PhaseWait && c.announces && !c.options.NoWait:
@@ -211,13 +212,6 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 	if r.Lag != nil && (err != nil || phase == apply.PhasePrune) {
 		c.ui.Step("warning", "%s", r.Lag.Describe())
 	}
-}
-
-func formatTargetFlag(t apply.Target) string {
-	if t == "" {
-		return ""
-	}
-	return " --target " + string(t)
 }
 
 func describeCommit(p *apply.Plan) string {

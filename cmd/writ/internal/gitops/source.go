@@ -252,7 +252,7 @@ func followSource(ctx context.Context, c *client.Client, namespace, name string)
 }
 
 // PrintStatus prints the status of a Source as text.
-func PrintStatus(ui *terminal.Printer, s *api.Source) {
+func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s *api.Source) {
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(ui.Out, "%s %s\n", terminal.Paint(ui.Color, terminal.Bold, fmt.Sprintf("%-9s", name)), indentLines(fmt.Sprintf(format, args...)))
 	}
@@ -284,7 +284,8 @@ func PrintStatus(ui *terminal.Printer, s *api.Source) {
 		line("warning", "%s", warning)
 	}
 	for _, release := range s.Status.FormerReleases {
-		line("warning", "%s", gitsync.DescribeFormerRelease(release))
+		target, _ := detectTarget(ctx, c) // at worst the printed command lacks a flag
+		line("warning", "%s", gitsync.DescribeFormerRelease(release, target))
 	}
 	if c := meta.FindStatusCondition(s.Status.Conditions, api.SourceMaintained); c != nil && !s.Spec.Suspend {
 		line("live", "%s", c.Message)

@@ -84,7 +84,7 @@ func checkWorkloads(r *Report, f Facts) {
 func (w *workload) readConditions(d *appsv1.Deployment, now time.Time) {
 	if d.Annotations[api.AnnotationCanaryState] != "" || d.Labels[api.LabelCanaryHeartbeat] != "" {
 		if live, err := api.Encode(api.Deployment, d.DeepCopy()); err == nil && apply.IsCanaryAbandoned(live, now) {
-			w.failure = fault{"CanaryHeld", "its new pods serve, but no apply is checking them: " + apply.DescribeCanary(live), "apply again to continue, or run 'writ rollback'"}
+			w.failure = fault{"CanaryHeld", "its new pods serve, but no apply is checking them: " + apply.DescribeCanary(live), "apply its release again to continue, or roll that back"}
 		}
 	}
 	for _, c := range d.Status.Conditions {
