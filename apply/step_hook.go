@@ -233,6 +233,10 @@ func (h *hookStep) recordVerdict(ctx context.Context, v api.Verdict) error {
 
 	return h.journal.edit(ctx, func(spec *api.ReleaseSpec) {
 		h.setVerdict(&spec.Journal, v)
+		if v == api.VerdictPassed && h.phase == PhasePost && !h.DeleteOnSuccess {
+			finishHook(spec, h.Key)
+		}
+
 		for _, earlier := range h.listEarlier() {
 			if v == api.VerdictFailed && earlier.DeleteOnSuccess { // a retry runs it again, as in Helm
 				earlier.setVerdict(&spec.Journal, api.VerdictUnknown)

@@ -81,3 +81,10 @@ func TestFormerReleaseIsNamed(t *testing.T) {
 		t.Errorf("a deleted release is still named: %+v", s.Status)
 	}
 }
+
+func TestFormerReleaseCommandNamesTarget(t *testing.T) {
+	const want = "'writ delete shop -n team --target kube'"
+	if got := gitsync.DescribeFormerRelease("team/shop", apply.Kube); !strings.Contains(got, want) {
+		t.Errorf("got %q, want the command %s", got, want)
+	}
+}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
@@ -59,7 +61,8 @@ func testCanaryEnds(t *testing.T, target, kubeconfig string) {
 	}
 	l.poll(earlier)
 
-	t.Log("abandoned")
+	t.Log("abandoned, and without its state")
+	l.removeState()
 	if usesServer := testenv.IsFull() && target == "writ"; !usesServer {
 		l.startFastSweeper()
 	}
@@ -120,6 +123,18 @@ func (l canaryLab) readWeb() object.Object {
 }
 
 func (l canaryLab) isHeld() bool { return l.readWeb().Meta().Labels[api.LabelCanaryHeartbeat] != "" }
+
+// removeState does to the annotations what 'kubectl rollout undo' does.
+func (l canaryLab) removeState() {
+	l.await("the removal of the state", func() bool {
+		tree := l.readWeb().Tree()
+		unstructured.RemoveNestedField(tree, "metadata", "annotations", api.AnnotationCanaryState)
+		edited, err := object.FromTree(tree)
+		l.must(err)
+		_, err = l.client.Update(l.t.Context(), edited)
+		return err == nil
+	})
+}
 
 func (l canaryLab) ageHeartbeat() {
 	l.await("an old heartbeat", func() bool {
