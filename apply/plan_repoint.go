@@ -45,8 +45,10 @@ func (p *planner) listServingForms(it *item) []object.Object {
 
 // listServed returns the workloads that stay, and to whose ready pods a live Service leads.
 func (p *planner) listServed(service *item) (served []*item) {
+	isSelected := func(form object.Object) bool { return serving.Selects(service.live, form) }
 	for _, it := range p.items {
-		if slices.ContainsFunc(p.listServingForms(it), func(form object.Object) bool { return serving.Selects(service.live, form) }) {
+		mayBeServed := isSelected(it.live) || isSelected(it.previous) // saves reading the status
+		if mayBeServed && slices.ContainsFunc(p.listServingForms(it), isSelected) {
 			served = append(served, it)
 		}
 	}
