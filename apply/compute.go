@@ -350,6 +350,10 @@ type item struct {
 	endsCanary bool
 	// changeSinceHold is otherwise a field in which its template differs from theirs.
 	changeSinceHold string
+	// unreachable says why a workload's new pods get no requests during a canary.
+	unreachable string
+	// precedesSwitch marks a policy that admits the new pods early, while a copy admits the old ones.
+	precedesSwitch bool
 	// bridge widens its selectors until it is switched.
 	bridge *serving.Bridge
 	// isRecord marks a part of the release's history.

@@ -108,6 +108,8 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 		spec.Journal.Step = step
 	}
 	spec.PendingHooks = record.PendingRevision // older clients read only this
+	spec.Journal.Rollback = j.plan.Rollback
+	spec.Journal.By = j.next.AppliedBy
 	spec.Installing = j.next.Installing
 	spec.ProtectData = spec.ProtectData || j.next.ProtectData
 
@@ -123,6 +125,7 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 		}
 	}
 
+	spec.Journal.Extended = slices.DeleteFunc(spec.Journal.Extended, func(k object.Key) bool { return written[k] })
 	for _, entry := range j.next.Inventory {
 		if k := record.ItemKey(entry); written[k] {
 			spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == k })

@@ -176,6 +176,11 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because %s", it.Key, why))
 		return nil, nil
 	}
+	if it.unreachable != "" {
+		hint := "keep a targetPort name that both versions have, or let the new pods serve the old port too; --skip-canaries replaces the pods without a check"
+		return fail(errors.New("the pods of its canary cannot get requests, because "+it.unreachable), hint)
+	}
+
 	c := &Canary{Key: it.Key, Pos: it.Pos, Canary: *spec}
 	if k := p.given.Kubernetes; !p.backend.servesWritKinds() && k != nil && k.Prometheus != nil {
 		c.Prometheus = k.Prometheus.Service

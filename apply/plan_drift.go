@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"slices"
+
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
@@ -65,10 +67,12 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 	return drift
 }
 
-// reportDrift adds an item's drift to the plan, except that of ignored fields.
+// reportDrift adds an item's drift to the plan, except that of ignored fields and what an
+// unfinished apply has removed.
 func (p *planner) reportDrift(it *item) {
 	for _, d := range it.comparison.drift {
-		if it.ignores(d.Path) {
+		isFromAttempt := d.By == nil && d.Class == Edited && slices.Contains(p.release.Spec.Journal.Written, it.Key)
+		if isFromAttempt || it.ignores(d.Path) {
 			continue
 		}
 		if d.Class == DefaultedField {

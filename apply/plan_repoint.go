@@ -20,8 +20,9 @@ func (p *planner) addRepoints(switches map[*item]bool) {
 	for _, it := range p.items {
 		switch {
 		case it.Action != Update && it.Action != Replace:
-		case hasKind(it.Key, api.Service) && it.changesField(".spec.selector"):
+		case hasKind(it.Key, api.Service):
 			p.planSelectorSwitch(switches, it)
+			p.planPortSwitch(switches, it)
 		case serving.IsRoute(it.Key) && it.changesField(".spec"):
 			p.planRouteSwitch(switches, it)
 		}
@@ -71,6 +72,11 @@ func (p *planner) listStarting(service *item) (starting []*item) {
 }
 
 func (p *planner) planSelectorSwitch(switches map[*item]bool, service *item) {
+	if !service.changesField(".spec.selector") {
+		return
+	}
+	p.warnIfUnserved(service)
+
 	served := p.listServed(service)
 	starting := p.listStarting(service)
 	if len(served) == 0 || len(starting) == 0 {
@@ -83,6 +89,24 @@ func (p *planner) planSelectorSwitch(switches map[*item]bool, service *item) {
 		} else if !serving.Selects(service.doc, old.doc) {
 			p.addDeparture(switches, old, service, starting)
 		}
+	}
+}
+
+// warnIfUnserved warns of a Service that moves to workloads without pods, which are ready at once.
+func (p *planner) warnIfUnserved(service *item) {
+	var idle *item
+	for _, it := range p.items {
+		if !serving.IsLongRunning(it.doc) || !serving.Selects(service.doc, it.doc) {
+			continue
+		}
+		if number(it.result, "spec", "replicas", 1) > 0 {
+			return
+		}
+		idle = it
+	}
+
+	if idle != nil {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s has no replicas, so all requests to %s will fail", idle.Key, service.Key))
 	}
 }
 
@@ -119,7 +143,7 @@ func (p *planner) addDeparture(switches map[*item]bool, old, service *item, star
 	backend := serving.Backend{Workload: old.live, Services: []object.Key{service.Key}}
 	for _, it := range p.items {
 		isChanged := it.Action == Update || it.Action == Replace
-		if isChanged && !isReassigned(it, old) && backend.IsReachedThrough(it.live) && !backend.IsReachedThrough(it.doc) {
+		if isChanged && !it.precedesSwitch && !isReassigned(it, old) && backend.IsReachedThrough(it.live) && !backend.IsReachedThrough(it.doc) {
 			p.addSwitch(switches, it)
 		}
 	}

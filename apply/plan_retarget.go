@@ -119,7 +119,47 @@ func (p *planner) planAccessCopies(ctx context.Context) error {
 	if err := p.planCopiesForTargets(ctx); err != nil {
 		return err
 	}
-	return p.planCopiesForConsumers(ctx)
+	if err := p.planCopiesForConsumers(ctx); err != nil {
+		return err
+	}
+	return p.planCopiesForBackends(ctx)
+}
+
+// planCopiesForBackends covers the generated policies that follow a Service to another
+// workload. A cluster enforces them with a delay, so they cannot switch with the Service.
+func (p *planner) planCopiesForBackends(ctx context.Context) error {
+	for _, old := range p.listLeftWorkloads() {
+		for _, it := range p.items {
+			isGenerated := it.Action == Update && lower.IsPolicy(it.live) && !it.KeepsAccess
+			if !isGenerated || serving.CountSelectors(it.live, old.live) <= serving.CountSelectors(it.doc, old.live) {
+				continue
+			}
+
+			if err := p.planAccessCopy(ctx, it); err != nil {
+				return err
+			}
+			it.precedesSwitch = it.KeepsAccess
+		}
+	}
+	return nil
+}
+
+// listLeftWorkloads returns those whose ready pods a Service stops selecting, while they run on.
+func (p *planner) listLeftWorkloads() (left []*item) {
+	for _, service := range p.items {
+		if !hasKind(service.Key, api.Service) || !service.changesField(".spec.selector") || p.repeatsRevision() {
+			continue
+		}
+
+		for _, it := range p.items {
+			runsOn := it.retires && it.Deferred || it.Action == Update || it.Action == Unchanged
+			isLeft := runsOn && serving.Selects(service.live, it.live) && !serving.Selects(service.doc, it.live) && !serving.Selects(service.doc, it.doc)
+			if isLeft && hasReadyPods(it.live) {
+				left = append(left, it)
+			}
+		}
+	}
+	return left
 }
 
 func (p *planner) planCopiesForConsumers(ctx context.Context) error {

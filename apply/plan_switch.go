@@ -24,7 +24,7 @@ func (p *planner) findSwitches() map[*item]bool {
 		backend := serving.Backend{Workload: old.live, Services: old.services}
 		for _, it := range p.items {
 			switch {
-			case !it.Action.isWrite() || it.Deferred:
+			case !it.Action.isWrite() || it.Deferred || it.precedesSwitch:
 			case isReassigned(it, old) && it.KeepsAccess:
 			case isReassigned(it, old) && isAccessRule(it.live) && !isCopyable(it.live): // a new name would mean a new instance
 				p.warnings = append(p.warnings, fmt.Sprintf("%s stops applying to %s while that still serves, so the old pods lose their instance", it.Key, old.Key))

@@ -81,6 +81,8 @@ func (p *planner) mayRepair(k object.Key) bool {
 	_, isListed := r.UIDs[k]
 
 	switch {
+	case live.IsZero() && slices.Contains(r.Spec.Journal.Extended, k):
+		return true
 	case hasKind(k, api.Job), canary.ReadState(live) != nil, slices.Contains(r.Spec.Journal.Written, k):
 		return false
 	case !isListed && !r.Previous[k].IsZero(): // another release has adopted it

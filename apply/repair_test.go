@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -47,5 +48,29 @@ func TestRepairKeepsUnfinishedApply(t *testing.T) {
 				t.Errorf("the resumed plan has %s in %v", rest.Counts(), rest.Stages)
 			}
 		})
+	}
+}
+
+// An object that has only gained what a hook or a canary needs is still that of the live revision.
+func TestRepairRecreatesExtendedObject(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	const hook = `{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"migrate","annotations":{"helm.sh/hook":"pre-upgrade"}},"spec":{"template":{"spec":{
+		"restartPolicy":"Never","containers":[{"name":"main","image":"job:1","envFrom":[{"configMapRef":{"name":"settings"}}]}]}}}}`
+	web := deployment("web", "web:1", `,"envFrom":[{"configMapRef":{"name":"settings"}}]`)
+	w.apply(bundle(t, web, configMap("settings", "old", "a")))
+
+	next := w.plan(bundle(t, web, hook, configMap("settings", "new", "b")))
+	_, err := apply.Apply(t.Context(), w.user, next, apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Millisecond}})
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("got %v, want a running hook", err)
+	}
+	if err := w.user.Delete(t.Context(), api.ConfigMap.Key("default", "settings"), ""); err != nil {
+		t.Fatal(err)
+	}
+
+	repair, err := apply.ComputeRepair(t.Context(), w.user, nil, apply.Options{Release: "app"})
+	if err != nil || repair.Counts().String() != "1 created" {
+		t.Errorf("got %v and %v, want the ConfigMap again", repair.Counts(), err)
 	}
 }

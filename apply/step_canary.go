@@ -325,7 +325,7 @@ func (r *Run) newObserver(c Canary) canary.Observer {
 	return o
 }
 
-var errTakenOver = errors.New("its canary was ended or taken over by another apply, or removed as abandoned, so the remaining stages did not run")
+var errTakenOver = errors.New("its canary was ended or taken over by another apply, or removed as abandoned or with the Deployment, so the remaining stages did not run")
 
 // advanceTrials evaluates each trial once. It returns one that has failed, or else one
 // that has not passed, or else nil.

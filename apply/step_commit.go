@@ -172,7 +172,7 @@ func (r *Run) commitWave(s Stage) once {
 }
 
 func (r *Run) commitRevision(ctx context.Context) error {
-	if err := r.commitAccessCopies(ctx, r.rest.Objects); err != nil {
+	if err := r.settleAccessCopies(ctx); err != nil {
 		return err
 	}
 

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
@@ -37,7 +38,13 @@ func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
 		return err
 	}
 	spec := r.journal.buildAhead(current, string(s.Phase), changes)
+	for _, o := range changes {
+		if before := current.Spec.Journal; !slices.Contains(before.Written, o.Key) || slices.Contains(before.Extended, o.Key) {
+			spec.Journal.Extended = append(spec.Journal.Extended, o.Key)
+		}
+	}
 	forgetRunningCanary(&spec)
+
 	result, err := r.journal.amend(ctx, current, spec, changes)
 	if err != nil {
 		return err

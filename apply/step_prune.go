@@ -28,7 +28,9 @@ func (p *Plan) ListDeferred() (keys []object.Key) {
 
 // defersDeletions reports whether some deleted objects stay in the inventory until PhasePrune.
 func (r *Run) defersDeletions() bool {
-	return !r.pruneAtOnce && slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Action == Delete && (o.Deferred || o.Finalizing) })
+	return !r.pruneAtOnce && slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool {
+		return o.KeepsAccess || o.Action == Delete && (o.Deferred || o.Finalizing)
+	})
 }
 
 // retainInInventory makes a plan's record keep objects of the current inventory.

@@ -36,10 +36,24 @@ func (r *Run) commitAccessCopies(ctx context.Context, objects []ObjectPlan) erro
 	return nil
 }
 
+// settleAccessCopies precedes the last commit. A Run without PhasePrune deletes its copies with that.
+func (r *Run) settleAccessCopies(ctx context.Context) error {
+	if !r.pruneAtOnce {
+		return r.commitAccessCopies(ctx, r.rest.Objects)
+	}
+
+	for _, o := range r.journal.copies {
+		o.Deferred = false
+		r.rest.Objects = append(r.rest.Objects, o)
+	}
+	r.journal.copies = nil
+	return nil
+}
+
 // listMissingCopies leaves out the copies that an earlier attempt has made.
 func (r *Run) listMissingCopies(ctx context.Context, objects []ObjectPlan) (copies []ObjectPlan, err error) {
 	for _, o := range objects {
-		if !o.KeepsAccess || !r.defersDeletions() {
+		if !o.KeepsAccess {
 			continue
 		}
 

@@ -60,6 +60,8 @@ func findOwner(ctx context.Context, sources, releases api.Client, plan *apply.Pl
 // the plan would revert, or returns "".
 func (p *pass) describeManualChange() string {
 	switch r := p.release.Spec; {
+	case p.isRollingBackByHand():
+		return fmt.Sprintf("the unfinished rollback to revision %d by %s", r.Journal.Rollback, r.Journal.By)
 	case p.plan.Empty(), p.before.Release != p.made.release, p.repeatsRelease(), strings.HasPrefix(r.AppliedBy, appliedByPrefix):
 		return ""
 	case p.release.ResourceVersion == "":
@@ -69,6 +71,12 @@ func (p *pass) describeManualChange() string {
 	default:
 		return fmt.Sprintf("the manual apply by %s (revision %d)", r.AppliedBy, r.Revision)
 	}
+}
+
+// isRollingBackByHand reports whether a user's rollback is at a hook or a wave, and so has no revision yet.
+func (p *pass) isRollingBackByHand() bool {
+	j := p.release.Spec.Journal
+	return j.Rollback > 0 && !strings.HasPrefix(j.By, appliedByPrefix) && p.before.Release == p.made.release
 }
 
 // repeatsRelease reports whether the plan has the documents of the release's revision. A
@@ -84,9 +92,17 @@ func (p *pass) repeatsRelease() bool {
 func (p *pass) revertsRollback() bool {
 	// An upgrade of Writ may render the same commit differently.
 	sameCommit := p.before.Digest != "" && p.candidate.hasAppliedOrigin(p.before)
+	isSame := sameCommit || p.candidate.matchesApplied(p.before)
+	isPartial := p.before.PartialRevision == p.commit.String()
+
+	switch {
+	case meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended):
+		return false
+	case p.isRollingBackByHand():
+		return isSame || isPartial
+	}
+
 	// A rollback also ends a partial apply, and then leaves the release complete.
-	same := sameCommit || p.candidate.matchesApplied(p.before) ||
-		p.before.PartialRevision == p.commit.String() && p.release.Annotations[api.AnnotationIncomplete] == "" && p.release.Spec.PendingHooks != string(apply.PhasePre)
-	return p.release.Spec.Rollback > 0 && p.describeManualChange() != "" && same &&
-		!meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended)
+	isComplete := p.release.Annotations[api.AnnotationIncomplete] == "" && p.release.Spec.PendingHooks != string(apply.PhasePre)
+	return p.release.Spec.Rollback > 0 && p.describeManualChange() != "" && (isSame || isPartial && isComplete)
 }

@@ -12,7 +12,7 @@ import (
 func (p *pass) listUpgradeReasons() (reasons []string) {
 	s := p.before
 	addsRevision := p.plan.Record != nil && !p.plan.Record.Amends
-	isIntact := s.PartialRevision == "" && p.release.Spec.Digest == s.Digest
+	isIntact := s.PartialRevision == "" && p.release.Spec.Digest == s.Digest && !p.isRollingBackByHand()
 	if !addsRevision || !isIntact || !p.candidate.hasAppliedOrigin(s) {
 		return nil
 	}

@@ -50,6 +50,9 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation, recreations []api
 		h.present.Spec.Installing = next.Spec.Installing
 		h.present.Spec.Journal.Step = next.Spec.Journal.Step
 		h.present.Spec.Journal.Written = next.Spec.Journal.Written
+		h.present.Spec.Journal.Extended = next.Spec.Journal.Extended
+		h.present.Spec.Journal.Rollback = next.Spec.Journal.Rollback
+		h.present.Spec.Journal.By = next.Spec.Journal.By
 		h.present.Spec.Journal.Incomplete = next.Spec.Journal.Incomplete
 	}
 	for _, result := range next.Spec.Journal.Results {

@@ -11,6 +11,13 @@ type ReleaseJournal struct {
 	// Written lists the objects that steps have created, changed or deleted since the
 	// release's last revision.
 	Written []object.Key `json:"written,omitempty"`
+	// Extended lists the objects of written that have only gained what a hook or new pods
+	// need, and so still belong to the last revision.
+	Extended []object.Key `json:"extended,omitempty"`
+	// Rollback is the revision that those steps restore, if they are a rollback's.
+	Rollback int64 `json:"rollback,omitempty"`
+	// By is the user who has run the last of them.
+	By string `json:"by,omitempty"`
 	// Incomplete is true if an interrupted commit may have changed objects that written
 	// does not list.
 	Incomplete bool `json:"incomplete,omitempty"`

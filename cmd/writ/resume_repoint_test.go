@@ -58,6 +58,7 @@ func testRepoint(t *testing.T, target, kubeconfig, driver string) {
 			}
 			l.checkServices()
 			l.checkSelectsBothVersions()
+			l.checkReachesBothPools()
 		}
 
 		l.must(l.run(0, "rollback", "app", "--yes", "--timeout", "1m"))
@@ -82,6 +83,25 @@ func testRepoint(t *testing.T, target, kubeconfig, driver string) {
 		l.checkServices()
 		l.checkSelectsBothVersions()
 	})
+}
+
+// checkReachesBothPools requires that the policies admit the new pods before the Service moves.
+func (l *resumeLab) checkReachesBothPools() {
+	if l.target != "kube" {
+		return
+	}
+
+	admitted := map[string]bool{}
+	for _, o := range l.list(api.NetworkPolicy) {
+		policy, err := api.Decode[networkingv1.NetworkPolicy](o)
+		l.must(err)
+		if strings.Contains(string(o.MemberJSON("spec")), `"writ.dev/workload":"relabeled"`) && len(policy.Spec.Ingress) > 0 {
+			admitted[policy.Spec.PodSelector.MatchLabels["app"]] = true
+		}
+	}
+	if !admitted["pool-1"] || !admitted["pool-2"] {
+		l.t.Errorf("the consumer is admitted to %v", admitted)
+	}
 }
 
 // checkSelectsBothVersions requires that traffic can reach the old and the new pods of the

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -20,10 +21,6 @@ const (
 )
 
 func addHeartbeat(doc map[string]any) (object.Object, error) {
-	if labels, _, _ := unstructured.NestedFieldNoCopy(doc, "metadata", "labels"); labels == nil {
-		unstructured.RemoveNestedField(doc, "metadata", "labels") // empty labels are extracted as null
-	}
-
 	now := strconv.FormatInt(time.Now().Unix(), 10)
 	if err := unstructured.SetNestedField(doc, now, "metadata", "labels", api.LabelCanaryHeartbeat); err != nil {
 		return object.Object{}, err
@@ -75,7 +72,15 @@ func PlanEnd(ctx context.Context, c api.Client, live object.Object) (object.Obje
 	if err != nil {
 		return live, nil, err
 	}
-	transfer, err := TakeAdditions(live, doc)
+
+	// After an undo, kubectl owns what the canary had changed.
+	var reverted []diff.Change
+	if tested := findNamedSet(sets, held.Tested); tested != nil && ReadState(live).Lost {
+		if reverted, err = CompareTemplate(tested, live); err != nil {
+			return live, nil, err
+		}
+	}
+	transfer, err := TakeAdditions(live, doc, reverted)
 	return doc, transfer, err
 }
 

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 )
@@ -136,6 +137,10 @@ func extractOwned(live object.Object) (doc, spec map[string]any, err error) {
 	if doc, err = ownership.ExtractApplied(api.Deployment, live, api.ManagerApply); err != nil {
 		return nil, nil, err
 	}
+	if meta, ok := doc["metadata"].(map[string]any); ok {
+		object.DropNulls(meta) // empty labels and annotations are extracted as null
+	}
+
 	spec, ok := doc["spec"].(map[string]any)
 	if !ok {
 		return nil, nil, fmt.Errorf("%s has no fields of this release", live.Key())
@@ -210,8 +215,9 @@ func Restore(live object.Object, s *State, stable *appsv1.ReplicaSet) (object.Ob
 }
 
 // TakeAdditions returns the transfer with which applying doc also removes what others have
-// added to the live template, and their pause, minReadySeconds or state. It may be nil.
-func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
+// added to the live template, and their pause, minReadySeconds or state. The fields
+// of reverted also pass to Writ. It may be nil.
+func TakeAdditions(live, doc object.Object, reverted []diff.Change) (*api.FieldTransfer, error) {
 	entries, err := ownership.ReadEntries(live)
 	if err != nil {
 		return nil, err
@@ -221,7 +227,9 @@ func TakeAdditions(live, doc object.Object) (*api.FieldTransfer, error) {
 		e.Fields.Iterate(func(path fieldpath.Path) {
 			name := path.String()
 			isUndone := strings.HasPrefix(name, ".spec.template.") || name == ".spec.paused" || name == ".spec.minReadySeconds" || path.Equals(statePath)
-			if _, kept := ownership.FindValue(tree, path); !kept && e.Manager != api.ManagerApply && isUndone {
+			isReverted := slices.ContainsFunc(reverted, func(c diff.Change) bool { return diff.Contains(c.Path, diff.FormatPath(path)) })
+			_, isKept := ownership.FindValue(tree, path)
+			if e.Manager != api.ManagerApply && (isReverted || isUndone && !isKept) {
 				added.Insert(path)
 				t.From = slices.Compact(append(t.From, e.Manager))
 			}

@@ -14,6 +14,7 @@ func (h *Holder) CopySpec() api.ReleaseSpec {
 	spec.Inventory = slices.Clone(spec.Inventory)
 	spec.UnfinishedHooks = slices.Clone(spec.UnfinishedHooks)
 	spec.Journal.Written = slices.Clone(spec.Journal.Written)
+	spec.Journal.Extended = slices.Clone(spec.Journal.Extended)
 	spec.Journal.Results = slices.Clone(spec.Journal.Results)
 
 	// On Kubernetes, an amendment removes the mark of an interrupted commit.

@@ -30,6 +30,11 @@ apiVersion: writ.dev/v1alpha1
 kind: Dependency
 metadata: {name: relabeled, annotations: {writ.dev/wait: "false"}} # the pods get no addresses
 spec: {consumer: {kind: Deployment, name: pool-1}, target: {service: {name: relabeled}}}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Dependency
+metadata: {name: pool, annotations: {writ.dev/wait: "false"}}
+spec: {consumer: {kind: Deployment, name: relabeled}, target: {service: {name: pool}}}
 # Version 2 adds:
 ---
 apiVersion: apps/v1

@@ -1,0 +1,76 @@
+package apply_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// newServingWorld applies docs, and gives the Deployment web ready pods.
+func newServingWorld(t *testing.T, docs ...string) *world {
+	w := newWorld(t)
+	w.apply(bundle(t, docs...))
+
+	tree := w.get(api.Deployment.Key("default", "web")).Tree()
+	tree["status"] = map[string]any{"replicas": 2, "readyReplicas": 2}
+	ready, err := object.FromTree(tree)
+	if err == nil {
+		_, err = w.system.UpdateStatus(t.Context(), ready)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func TestTargetPortChange(t *testing.T) {
+	const both = `,"ports":[{"containerPort":8080},{"containerPort":9090}]`
+	const old, next = `,"ports":[{"containerPort":8080}]`, `,"ports":[{"containerPort":9090}]`
+
+	for name, test := range map[string]struct {
+		before, after string
+		isDelayed     bool
+		// failsRequests says that no port works for both versions while the Service is as before.
+		failsRequests bool
+	}{
+		"moved":              {old, next, true, true},
+		"not declared":       {"", "", true, true},
+		"new pods have both": {old, both, true, false},
+		"old pods have both": {both, next, false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newServingWorld(t, service("web"), deployment("web", "web:1", test.before))
+			moved := strings.Replace(service("web"), "8080", "9090", 1)
+			web := deployment("web", "web:2", test.after)
+
+			p := w.plan(bundle(t, moved, web))
+			isWarned := strings.Contains(fmt.Sprint(p.Warnings), "requests to the new pods")
+			if p.HasWaves() != test.isDelayed || isWarned != (test.isDelayed && test.failsRequests) {
+				t.Errorf("got the stages %v and the warnings %q", p.Stages, p.Warnings)
+			}
+
+			tested := strings.Replace(web, `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{}"}`, 1)
+			_, err := apply.Compute(t.Context(), w.user, bundle(t, moved, tested), apply.Options{Release: "app"})
+			if isRefused := strings.Contains(fmt.Sprint(err), "cannot get requests"); isRefused != test.failsRequests {
+				t.Errorf("with a canary: got %v", err)
+			}
+		})
+	}
+}
+
+func TestSwitchToNoReplicasWarns(t *testing.T) {
+	t.Parallel()
+	web := deployment("web", "web:1", "")
+	green := strings.Replace(deployment("green", "web:2", ""), `"replicas":2`, `"replicas":0`, 1)
+	w := newServingWorld(t, service("web"), web, green)
+
+	p := w.plan(bundle(t, strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1), web, green))
+	if !strings.Contains(fmt.Sprint(p.Warnings), "Deployment.apps default/green has no replicas") {
+		t.Errorf("got the warnings %q", p.Warnings)
+	}
+}
