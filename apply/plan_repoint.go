@@ -29,8 +29,8 @@ func (p *planner) addRepoints(switches map[*item]bool) {
 	}
 }
 
-func (it *item) changesField(path string) bool {
-	return slices.ContainsFunc(it.Changes, func(c FieldChange) bool { return diff.Contains(path, c.Path) })
+func (o ObjectPlan) changesField(path string) bool {
+	return slices.ContainsFunc(o.Changes, func(c FieldChange) bool { return diff.Contains(path, c.Path) })
 }
 
 // listServingForms returns the forms that the ready pods of a workload may have, if it stays.
@@ -148,9 +148,13 @@ func (p *planner) addDeparture(switches map[*item]bool, old, service *item, star
 		}
 	}
 
-	if _, n := pods(old.result); n == 0 && old.Action == Update {
+	// Its own change waits too, unless another Service waits for that.
+	_, n := pods(old.result)
+	isAwaited := slices.ContainsFunc(p.items, func(it *item) bool { return it.movesService() && serving.Selects(it.doc, old.doc) })
+	if old.Action == Update && (n == 0 || restarts(old) != "") && !isAwaited {
 		switches[old] = true
 	}
+
 	for _, it := range starting {
 		delete(switches, it) // it may be a consumer too
 		p.warnIfUnawaited(it, "traffic leaves "+old.Key.String())

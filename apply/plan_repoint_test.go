@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,5 +73,28 @@ func TestSwitchToNoReplicasWarns(t *testing.T) {
 	p := w.plan(bundle(t, strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1), web, green))
 	if !strings.Contains(fmt.Sprint(p.Warnings), "Deployment.apps default/green has no replicas") {
 		t.Errorf("got the warnings %q", p.Warnings)
+	}
+}
+
+func TestRenameWithNewPortWaits(t *testing.T) {
+	t.Parallel()
+	w := newServingWorld(t, service("web"), deployment("web", "web:1", ""))
+	front := strings.Replace(deployment("web", "web:2", ""), `"name":"web"`, `"name":"front"`, 1)
+
+	p := w.plan(bundle(t, strings.Replace(service("web"), "8080", "9090", 1), front))
+	if len(p.Stages) == 0 || slices.Contains(p.Stages[0].Members, api.Service.Key("default", "web")) {
+		t.Errorf("the Service does not follow the new pods: %v", p.Stages)
+	}
+}
+
+// The new pods of the workload that a Service leaves need not work with that Service.
+func TestLeftWorkloadChangesWithSwitch(t *testing.T) {
+	t.Parallel()
+	w := newServingWorld(t, service("web"), deployment("web", "web:1", ""))
+	moved := strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1)
+
+	p := w.plan(bundle(t, moved, deployment("web", "web:2", ""), deployment("green", "web:2", "")))
+	if want := []object.Key{api.Deployment.Key("default", "green")}; len(p.Stages) == 0 || !slices.Equal(p.Stages[0].Members, want) {
+		t.Errorf("got the stages %v, want only %v in the first", p.Stages, want)
 	}
 }

@@ -147,7 +147,7 @@ func (p *planner) planCopiesForBackends(ctx context.Context) error {
 // listLeftWorkloads returns those whose ready pods a Service stops selecting, while they run on.
 func (p *planner) listLeftWorkloads() (left []*item) {
 	for _, service := range p.items {
-		if !hasKind(service.Key, api.Service) || !service.changesField(".spec.selector") || p.repeatsRevision() {
+		if !service.movesService() || p.repeatsRevision() {
 			continue
 		}
 

@@ -143,30 +143,29 @@ func forgetRunningCanary(spec *api.ReleaseSpec) {
 	}
 }
 
-func (r *Run) commitWave(s Stage) once {
-	wave := s.Weight
+// commitBatch commits objects, after their access copies, as the step of that name.
+func (r *Run) commitBatch(ctx context.Context, name string, objects []ObjectPlan) error {
+	if err := r.commitAccessCopies(ctx, objects); err != nil {
+		return err
+	}
 
+	current, err := r.journal.read(ctx)
+	if err != nil || len(objects) == 0 {
+		return err
+	}
+	return r.commitAhead(ctx, current, r.journal.buildAhead(current, name, objects), objects)
+}
+
+func (r *Run) commitWave(s Stage) once {
 	return func(ctx context.Context) error {
 		if err := r.commitExtensions(ctx, s); err != nil {
 			return err
 		}
-		if err := r.commitAccessCopies(ctx, r.waves[wave]); err != nil {
+		if err := r.commitBatch(ctx, fmt.Sprint("wave ", s.Weight), r.waves[s.Weight]); err != nil {
 			return err
 		}
 
-		current, err := r.journal.read(ctx)
-		if err != nil {
-			return err
-		}
-
-		if objects := r.waves[wave]; len(objects) > 0 {
-			spec := r.journal.buildAhead(current, fmt.Sprint("wave ", wave), objects)
-			if err := r.commitAhead(ctx, current, spec, objects); err != nil {
-				return err
-			}
-		}
-
-		r.appliedWaves = append(r.appliedWaves, wave)
+		r.appliedWaves = append(r.appliedWaves, s.Weight)
 		return nil
 	}
 }

@@ -65,7 +65,7 @@ func (r *Run) listPruneSteps() []step {
 		return nil
 	}
 	if r.options.NoWait {
-		return []step{{phase: PhasePrune, action: once(r.pruneIfReady)}}
+		return []step{r.pauseBeforePrune(), {phase: PhasePrune, action: once(r.pruneIfReady)}}
 	}
 
 	gone := r.await(r.Plan.buildGoal(nil), r.options.Timeout)
@@ -74,6 +74,7 @@ func (r *Run) listPruneSteps() []step {
 		return err
 	}
 	return []step{
+		r.pauseBeforePrune(),
 		{phase: PhasePrune, action: once(prune)},
 		{phase: PhasePrune, action: gone, timeout: r.options.Timeout},
 		{phase: PhasePrune, action: &nodesStep{Run: r}, timeout: noTimeout},

@@ -50,7 +50,7 @@ func (r *Run) settleAccessCopies(ctx context.Context) error {
 	return nil
 }
 
-// listMissingCopies leaves out the copies that an earlier attempt has made.
+// listMissingCopies leaves out the copies that an earlier attempt or step has made.
 func (r *Run) listMissingCopies(ctx context.Context, objects []ObjectPlan) (copies []ObjectPlan, err error) {
 	for _, o := range objects {
 		if !o.KeepsAccess {
@@ -69,7 +69,8 @@ func (r *Run) listMissingCopies(ctx context.Context, objects []ObjectPlan) (copi
 		if err != nil {
 			return nil, err
 		}
-		if !slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Key == planned.Key }) {
+		isCopy := func(o ObjectPlan) bool { return o.Key == planned.Key }
+		if !slices.ContainsFunc(r.Plan.Objects, isCopy) && !slices.ContainsFunc(r.journal.copies, isCopy) {
 			copies = append(copies, planned)
 		}
 	}

@@ -39,6 +39,7 @@ func testRepoint(t *testing.T, target, kubeconfig, driver string) {
 			l := start(t, fmt.Sprint("resume-", write))
 			_ = l.deploy(write)
 			l.checkServices()
+			l.checkAdmitted(l.readSelector("pool")["app"])
 
 			l.must(l.deploy(0))
 			l.compareState(after)
@@ -58,7 +59,7 @@ func testRepoint(t *testing.T, target, kubeconfig, driver string) {
 			}
 			l.checkServices()
 			l.checkSelectsBothVersions()
-			l.checkReachesBothPools()
+			l.checkAdmitted("pool-1", "pool-2") // the policies precede the Service
 		}
 
 		l.must(l.run(0, "rollback", "app", "--yes", "--timeout", "1m"))
@@ -85,8 +86,16 @@ func testRepoint(t *testing.T, target, kubeconfig, driver string) {
 	})
 }
 
-// checkReachesBothPools requires that the policies admit the new pods before the Service moves.
-func (l *resumeLab) checkReachesBothPools() {
+func (l *resumeLab) readSelector(name string) labels.Set {
+	o, err := l.client.Get(l.t.Context(), api.Service.Key(l.namespace, name))
+	l.must(err)
+	service, err := api.Decode[corev1.Service](o)
+	l.must(err)
+	return service.Spec.Selector
+}
+
+// checkAdmitted requires policies that admit the consumer to the pods of each pool.
+func (l *resumeLab) checkAdmitted(pools ...string) {
 	if l.target != "kube" {
 		return
 	}
@@ -99,20 +108,18 @@ func (l *resumeLab) checkReachesBothPools() {
 			admitted[policy.Spec.PodSelector.MatchLabels["app"]] = true
 		}
 	}
-	if !admitted["pool-1"] || !admitted["pool-2"] {
-		l.t.Errorf("the consumer is admitted to %v", admitted)
+	for _, pool := range pools {
+		if !admitted[pool] {
+			l.t.Errorf("the consumer is not admitted to %s, but to %v", pool, admitted)
+		}
 	}
 }
 
 // checkSelectsBothVersions requires that traffic can reach the old and the new pods of the
 // relabeled Deployment, and that its Service selects no other.
 func (l *resumeLab) checkSelectsBothVersions() {
-	o, err := l.client.Get(l.t.Context(), api.Service.Key(l.namespace, "relabeled"))
-	l.must(err)
-	service, err := api.Decode[corev1.Service](o)
-	l.must(err)
-	if want := (labels.Set{"app": "relabeled"}); !labels.Equals(service.Spec.Selector, want) {
-		l.t.Errorf("the Service selects %v, want %v", service.Spec.Selector, want)
+	if got, want := l.readSelector("relabeled"), (labels.Set{"app": "relabeled"}); !labels.Equals(got, want) {
+		l.t.Errorf("the Service selects %v, want %v", got, want)
 	}
 
 	relabeled := 0
