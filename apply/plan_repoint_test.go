@@ -98,3 +98,30 @@ func TestLeftWorkloadChangesWithSwitch(t *testing.T) {
 		t.Errorf("got the stages %v, want only %v in the first", p.Stages, want)
 	}
 }
+
+// Apply has no PhasePrune, so its last commit deletes the copies that its waves needed.
+func TestApplyLeavesNoAccessCopy(t *testing.T) {
+	t.Parallel()
+	buildVersion := func(consumer string) []string {
+		unawaited := strings.NewReplacer(`"metadata":{"name"`, `"metadata":{"annotations":{"writ.dev/wait":"false"},"name"`)
+		late := strings.Replace(configMap("late", "consumer", consumer), `"name"`, `"annotations":{"argocd.argoproj.io/sync-wave":"1"},"name"`, 1)
+		return []string{
+			unawaited.Replace(deployment(consumer, "web:1", "")), unawaited.Replace(deployment("db", "db:1", "")),
+			service("db"), dependency("db", consumer, "db", "http"), late,
+		}
+	}
+	w := newServingWorld(t, buildVersion("web")...)
+
+	next := bundle(t, buildVersion("front")...)
+	if p := w.apply(next); !slices.ContainsFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.KeepsAccess }) {
+		t.Fatal("the plan needs no copy")
+	}
+
+	left, err := w.user.List(t.Context(), api.DependencyKind, api.ListOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(left.Items) != 1 || !w.plan(next).Empty() {
+		t.Errorf("there are %d Dependencies, and the next plan has %s", len(left.Items), w.plan(next).Counts())
+	}
+}
