@@ -164,7 +164,7 @@ apply/internal/lower: cluster/reference cluster/alerting cluster/diff cluster/ac
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
 apply/internal/serving: cluster/api cluster/object cluster/volume
-apply/internal/canary: apply/internal/request cluster/controller cluster/client apply/converge cluster/alerting cluster/api cluster/object cluster/ownership
+apply/internal/canary: apply/internal/request cluster/controller cluster/client apply/converge cluster/alerting cluster/api cluster/diff cluster/object cluster/ownership
 apply/diagram: apply/internal/display
 nodeagent/runtime:
 nodeagent/runtime/runtimetest: nodeagent/runtime
