@@ -84,7 +84,7 @@ func (t tenants) holds(ip netip.Addr, uid string) (here, ok bool) {
 func rulesOf(grants []*api.Grant, pods tenants) (network.State, map[netip.Addr]dns.View) {
 	b := &builder{
 		pods: pods, views: make(map[netip.Addr]dns.View, len(pods)),
-		services: map[serviceKey]map[netip.AddrPort]bool{},
+		services: map[serviceKey]*balancer{},
 	}
 	for ip, p := range pods {
 		b.views[ip] = dns.View{Namespace: p.namespace}
@@ -92,11 +92,8 @@ func rulesOf(grants []*api.Grant, pods tenants) (network.State, map[netip.Addr]d
 	for _, g := range grants {
 		b.add(&g.Spec)
 	}
-	for k, ends := range b.services {
-		s := network.Service{IP: k.to.Addr(), Port: k.to.Port(), Proto: k.proto}
-		for e := range ends {
-			s.Endpoints = append(s.Endpoints, e)
-		}
+	for k, balancer := range b.services {
+		s := network.Service{IP: k.to.Addr(), Port: k.to.Port(), Proto: k.proto, Endpoints: balancer.listEndpoints()}
 		b.state.Services = append(b.state.Services, s)
 	}
 	return b.state, b.views
@@ -110,7 +107,7 @@ type serviceKey struct {
 type builder struct {
 	pods     tenants
 	state    network.State
-	services map[serviceKey]map[netip.AddrPort]bool
+	services map[serviceKey]*balancer
 	views    map[netip.Addr]dns.View
 }
 
@@ -142,11 +139,9 @@ func (b *builder) add(g *api.GrantSpec) {
 		if virtual.IsValid() {
 			k := serviceKey{netip.AddrPortFrom(virtual, port.Port), proto}
 			if b.services[k] == nil {
-				b.services[k] = map[netip.AddrPort]bool{}
+				b.services[k] = &balancer{ready: map[netip.AddrPort]bool{}, allowedBy: map[netip.AddrPort]int{}}
 			}
-			for _, e := range port.Endpoints {
-				b.services[k][e] = true
-			}
+			b.balance(b.services[k], g, p, port.Endpoints)
 		}
 		name.Ports = append(name.Ports, port)
 	}

@@ -77,6 +77,7 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 		}
 		port := api.GrantPort{Name: p.Name, Protocol: string(cmp.Or(p.Protocol, corev1.ProtocolTCP)), Port: p.Port}
 		r.endpoints(&port, g.ServiceNamespace, g.ServiceName, only)
+		r.addDraining(g, &port, only)
 		g.Ports = append(g.Ports, port)
 	}
 	return missing
@@ -119,7 +120,7 @@ func (r *resolver) endpoints(p *api.GrantPort, namespace, service string, only *
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
 			b, ok := r.findPod(namespace, podUID(e))
-			if !ok || !slices.Contains(e.Addresses, b.ip) || only != nil && b.workload != *only || !b.workload.serves(offer) {
+			if !ok || !slices.Contains(e.Addresses, b.ip) || !b.isAdmitted(only, offer) {
 				continue
 			}
 			end := api.GrantEndpoint{IP: b.ip, Port: number, PodUID: podUID(e)}
@@ -140,6 +141,12 @@ func (r *resolver) endpoints(p *api.GrantPort, namespace, service string, only *
 	if len(p.NotReady) == 0 {
 		p.NotReady = nil
 	}
+}
+
+// isAdmitted reports whether a pod may be an endpoint of a Service with that Offer, in a
+// Grant that may be limited to one workload.
+func (b backend) isAdmitted(only *Workload, offer *api.Offer) bool {
+	return (only == nil || b.workload == *only) && b.workload.serves(offer)
 }
 
 func sortEndpoints(list []api.GrantEndpoint) []api.GrantEndpoint {

@@ -312,9 +312,9 @@ type GrantPort struct {
 	Port int32 `json:"port"`
 	// Endpoints lists the addresses and target ports of the Service's ready pods.
 	Endpoints []GrantEndpoint `json:"endpoints,omitempty"`
-	// NotReady lists the Service's pods that are starting, unready or terminating. They
-	// stay reachable so that requests in flight can finish, but are excluded from load
-	// balancing and DNS.
+	// NotReady lists the Service's pods that are starting, unready or terminating, and
+	// those that have just left it. They stay reachable so that requests in flight can
+	// finish, but are excluded from load balancing and DNS.
 	NotReady []GrantEndpoint `json:"notReady,omitempty"`
 	// Closed lists the connections that NetworkPolicies block.
 	Closed []GrantClosure `json:"closed,omitempty"`

@@ -44,18 +44,22 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 	}
 	r.tracker.forget(u)
 	v := newView(ctx, r.client, func(made read) { r.tracker.record(u, made) })
+	if u.Kind == api.BindingKind.Kind {
+		return r.planOrphanedBinding(v, u, b)
+	}
+
+	grants := untracked.Find(api.GrantKind, "", index.ByConsumer(u.namespace, u.formatConsumer()))
+	b.owned = append(b.owned, grants...)
+	draining := r.drains.wrapView(v, u, grants, r.now())
+
 	var policy access.Policy
 	var pods []object.Object
-	switch u.Kind {
-	case api.BindingKind.Kind:
-		return r.planOrphanedBinding(v, u, b)
-	case "":
-		policy = r.options.ResolveObserved(v, u.namespace)
-	default:
+	if u.Kind == "" {
+		policy = r.options.ResolveObserved(draining, u.namespace)
+	} else {
 		pods = listUnitPods(v, u)
-		policy = access.ResolveConsumer(v, u.namespace, u.WorkloadReference)
+		policy = access.ResolveConsumer(draining, u.namespace, u.WorkloadReference)
 	}
-	b.owned = append(b.owned, untracked.Find(api.GrantKind, "", index.ByConsumer(u.namespace, u.formatConsumer()))...)
 	for _, e := range policy.Edges {
 		if err := r.planEdge(untracked, e, b); err != nil {
 			return err
@@ -65,6 +69,7 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 	if err != nil {
 		return err
 	}
+	due = append(due, r.drains.save(u, draining)...)
 	if len(due) > 0 {
 		r.tracker.setTimer(u, slices.MinFunc(due, time.Time.Compare))
 	}

@@ -14,7 +14,7 @@
 // and this controller removes them when that is gone.
 //
 // The controller must run as the system identity. It never polls: timers
-// serve the credentials of Bindings, and merge the heartbeats of nodes.
+// serve the credentials of Bindings, end drains, and merge the heartbeats of nodes.
 //
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package dependency
@@ -23,6 +23,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -42,6 +43,7 @@ func New(env controller.Env) (*controller.Controller, error) {
 func NewWithOptions(env controller.Env, options access.Options) (*controller.Controller, error) {
 	env = env.WithDefaults()
 	r := &reconciler{client: env.Client, now: env.Now, options: options, tracker: newTracker()}
+	r.drains.deadlines = map[unit]map[departure]time.Time{}
 	watches := []controller.Watch{
 		{Kind: api.DependencyKind, Map: func(ctx context.Context, c controller.Change) []object.Key {
 			if isRecount(c) {

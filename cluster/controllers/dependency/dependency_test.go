@@ -361,3 +361,33 @@ func TestNetworkPolicyNarrows(t *testing.T) {
 	c.remove(n.Key())
 	is("open without the policy", "")
 }
+
+// A request that is in flight when a Service's selector moves must not be reset.
+func TestPodThatLeavesItsServiceDrains(t *testing.T) {
+	c := newCluster(t)
+	c.run()
+	c.pod("d", "web-1-a", "web", c.deployment("d", "web"))
+	c.make(webStore)
+	c.service("d", "store")
+	blue := c.pod("d", "blue-1-a", "blue", c.deployment("d", "blue"))
+	green := c.pod("d", "green-1-a", "green", c.deployment("d", "green"))
+	var port api.GrantPort
+	isSentTo := func(pod object.Object) bool {
+		g := c.grants()["d/web-store"]
+		if g == nil || len(g.Spec.Ports) == 0 {
+			return false
+		}
+		port = g.Spec.Ports[0]
+		return len(port.Endpoints) == 1 && port.Endpoints[0].PodUID == pod.Meta().UID
+	}
+
+	c.endpoints("d", "store", true, blue)
+	c.until("the old endpoint", func() bool { return isSentTo(blue) })
+	c.endpoints("d", "store", true, green)
+	c.until("the new endpoint", func() bool { return isSentTo(green) })
+
+	if len(port.NotReady) != 1 || port.NotReady[0].PodUID != blue.Meta().UID {
+		t.Fatalf("the old pod is cut off at once: %+v", port)
+	}
+	c.until("the end of the drain", func() bool { return isSentTo(green) && len(port.NotReady) == 0 })
+}

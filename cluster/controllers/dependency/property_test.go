@@ -38,7 +38,7 @@ func TestIncrementalEqualsWhole(t *testing.T) {
 			steps = append(steps, func(ctx context.Context, c *registry.Client) error {
 				_ = change(ctx, c) // the object may be missing, or exist already
 				return nil
-			}, ct.Advance(time.Second), func(ctx context.Context, c *registry.Client) error {
+			}, ct.Advance(10*time.Second), func(ctx context.Context, c *registry.Client) error {
 				n, err := compareWithWhole(ctx, c)
 				withEndpoints += n
 				return err

@@ -36,6 +36,7 @@ type reconciler struct {
 	now     func() time.Time
 	options access.Options
 	tracker *tracker
+	drains  drains
 }
 
 // Reconcile resolves the units of the namespace k names that are stale when it starts.

@@ -1,0 +1,58 @@
+package nodeagent
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/api"
+)
+
+// balancer chooses the endpoints of one Service port for all pods of this node. Each
+// consumer has its own Grant, and those change one after another.
+type balancer struct {
+	// ready has the endpoints that any Grant lists as ready.
+	ready map[netip.AddrPort]bool
+	// grants counts the Grants of this node's consumers, and allowedBy how many of them
+	// list each endpoint.
+	grants    int
+	allowedBy map[netip.AddrPort]int
+}
+
+// balance adds a port of a Grant, with its ready endpoints, to a balancer.
+func (b *builder) balance(to *balancer, g *api.GrantSpec, p api.GrantPort, ready []netip.AddrPort) {
+	for _, end := range ready {
+		to.ready[end] = true
+	}
+
+	// A workload's Grant for its own Service lists only its own pods.
+	isOwnService := g.Dependency == "" && !g.Observed
+	if isOwnService || !slices.ContainsFunc(g.From, b.isLocal) {
+		return
+	}
+
+	to.grants++
+	for _, e := range slices.Concat(p.Endpoints, p.NotReady) {
+		if end, ok := b.endpoint(e); ok {
+			to.allowedBy[end]++
+		}
+	}
+}
+
+// isLocal reports whether a source is a pod of this node.
+func (b *builder) isLocal(source api.GrantSource) bool {
+	ip, err := netip.ParseAddr(source.IP)
+	here, ok := b.pods.holds(ip, source.PodUID)
+	return err == nil && here && ok
+}
+
+// listEndpoints returns the ready endpoints that every consumer may reach, or all ready
+// ones if there is no such endpoint.
+func (b *balancer) listEndpoints() []netip.AddrPort {
+	ready := slices.Collect(maps.Keys(b.ready))
+	common := slices.DeleteFunc(slices.Clone(ready), func(end netip.AddrPort) bool { return b.allowedBy[end] < b.grants })
+	if len(common) == 0 {
+		return ready
+	}
+	return common
+}
