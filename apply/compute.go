@@ -248,6 +248,10 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.planStages(ctx); err != nil {
 		return err
 	}
+	if err := p.planLogins(ctx); err != nil {
+		return err
+	}
+	p.planNewLogins()
 	if err := p.planWaves(ctx); err != nil {
 		return err
 	}
@@ -319,6 +323,8 @@ type planner struct {
 	missingApprovals []api.MissingApproval
 	// oldTargets are the pruned Services that old pods still call.
 	oldTargets map[object.Key]*item
+	logins     []Login
+	newLogins  []NewLogins
 	// listed caches listVisible.
 	listed map[object.Key][]object.Object
 	hookPlan
@@ -405,6 +411,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
+		Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
 		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
 	}
 	if p.options.Forget {

@@ -105,6 +105,12 @@ type Plan struct {
 	Opened []Access `json:"opened,omitempty"`
 	// Closed lists the connections that the plan no longer allows.
 	Closed []Access `json:"closed,omitempty"`
+	// ProviderChanges lists the Dependencies that another server will serve.
+	ProviderChanges []ProviderChange `json:"providerChanges,omitempty"`
+	// Logins lists the Secrets of existing services that the apply waits for.
+	Logins []Login `json:"logins,omitempty"`
+	// NewLogins lists what providers must learn before their consumers change.
+	NewLogins []NewLogins `json:"newLogins,omitempty"`
 	// Closures lists the changes to what Dependencies provision.
 	Closures []Closure `json:"closures,omitempty"`
 	// Provisioned lists the workloads of provisioned instances that must become ready:

@@ -18,6 +18,14 @@ type Closure struct {
 	Released []api.ProvisionedObject `json:"released,omitempty"`
 }
 
+// RetainData marks the released claims as retained, as they are when an existing service
+// takes the place of their instance.
+func (c *Closure) RetainData() {
+	for i, o := range c.Released {
+		c.Released[i].Retained = o.Kind == api.PersistentVolumeClaim.Kind
+	}
+}
+
 // listClosures compares what the server recorded with what its dry run did.
 func (p *planner) listClosures() (closures []Closure) {
 	for _, it := range p.items {
@@ -25,6 +33,9 @@ func (p *planner) listClosures() (closures []Closure) {
 			continue
 		}
 		c := Closure{Dependency: it.Key.Namespace + "/" + it.Key.Name, Added: subtractClosure(it.result, it.live), Released: subtractClosure(it.live, it.result)}
+		if standsIn(it.result) {
+			c.RetainData()
+		}
 		if len(c.Added)+len(c.Released) > 0 {
 			closures = append(closures, c)
 		}

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -19,7 +20,7 @@ import (
 
 // matchesRecorded reports whether a document equals one from a release's record.
 func matchesRecorded(doc, recorded object.Object) bool {
-	return !recorded.IsZero() && diff.Identical(record.Redact(doc.Key(), doc.Tree()), recorded.Tree())
+	return !recorded.IsZero() && diff.Identical(record.Redact(doc.Key(), lower.DropOldLogins(doc).Tree()), lower.DropOldLogins(recorded).Tree())
 }
 
 // hasBegunNextRevision reports whether an apply has stopped before adding its revision.

@@ -76,8 +76,11 @@ func (n *hookNeeds) addConsumer(consumer Hook) {
 		if d == nil || !givesAccessTo(doc, consumer.Key) {
 			continue
 		}
-		if d.Spec.Target.Class != "" {
+		if d.Spec.NameClass() != "" {
 			n.addClasses()
+		}
+		if d.Spec.Binding != nil {
+			n.addLogin(api.Secret.Key(consumer.Key.Namespace, d.Spec.Binding.Secret))
 		}
 		if service := d.Spec.Target.Service; service != nil {
 			n.addService(api.Service.Key(cmp.Or(service.Namespace, d.Namespace), service.Name))
@@ -137,6 +140,16 @@ func (n *hookNeeds) addClasses() {
 	for _, it := range n.items {
 		isClass := hasKind(it.Key, api.ServiceClassKind) || hasKind(it.Key, api.BlueprintKind) || hasKind(it.Key, api.StorageClass)
 		if n.isNew(it) && (isClass || lower.IsOfInstance(it.doc)) || it.Action == Update && lower.OnlyAddsLogins(it.live, it.result) {
+			n.add(it)
+		}
+	}
+}
+
+// addLogin adds the Secret of an existing service. The running pods that read it too get
+// its new values early, which is what a changed password asks for.
+func (n *hookNeeds) addLogin(secret object.Key) {
+	for _, it := range n.items {
+		if it.Key == secret && !it.doc.IsZero() {
 			n.add(it)
 		}
 	}

@@ -64,9 +64,11 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if documents, err = fillCredentials(ctx, p.client, documents); err != nil {
+	documents, oldLogins, err := fillCredentials(ctx, p.client, documents)
+	if err != nil {
 		return err
 	}
+	p.warnOfOldLogins(oldLogins)
 	p.warnings = append(p.warnings, warnings...)
 	if p.bundle, err = p.kinds.place(ctx, p.bundle.WithDocuments(documents), p.options.Namespace, Kube); err != nil {
 		return err
@@ -107,17 +109,4 @@ func (p *planner) adoptRetainedData(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// fillCredentials completes generated Secrets, with the cluster's values where it has them.
-func fillCredentials(ctx context.Context, c api.Client, documents []render.Document) (_ []render.Document, err error) {
-	live := map[object.Key]object.Object{}
-	for _, d := range documents {
-		if k := d.Object.Key(); lower.NeedsSeed(d.Object) {
-			if live[k], err = request.Get(ctx, c, k); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return lower.FillSecrets(documents, live, "")
 }

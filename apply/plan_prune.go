@@ -113,6 +113,9 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"
+	case p.isReplacedByProvider(it.live):
+		it.Action = Orphan
+		it.Why = "holds the data of the old provider; it stays in the cluster"
 	case p.options.Orphan && (it.LeftBy == "" || p.options.Forget) || slices.Contains(p.options.orphan, it.Key):
 		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
 	case retainedFor > 0:

@@ -35,6 +35,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	if p.ClusterName != "" {
 		out.line("", "cluster: %s", p.ClusterName)
 	}
+	p.printProviders(out)
 	for _, o := range p.Objects {
 		if o.isPrintedFirst() {
 			out.object(o, nil)

@@ -16,7 +16,7 @@ type Phase string
 // The phases of a [Run], in order.
 const (
 	// PhasePrepare validates the plan and commits the objects that pre-apply hooks
-	// need.
+	// and logins need.
 	PhasePrepare Phase = "prepare"
 	// PhasePre runs the pre-apply hooks.
 	PhasePre Phase = "pre-apply"
@@ -53,7 +53,7 @@ type Stage struct {
 	// phase, lower values run first.
 	Weight int `json:"weight,omitempty"`
 	// Objects lists, in [PhasePrepare], the entries of [Plan.Objects] that the
-	// pre-apply hooks need. Later stages commit the others.
+	// pre-apply hooks and the logins need. Later stages commit the others.
 	Objects []object.Key `json:"objects,omitempty"`
 	// Members lists the objects of wave number Weight. In [PhaseApply], it lists those
 	// of the remaining waves, and is empty if that stage only deletes.
@@ -120,6 +120,11 @@ func (p *Plan) findHookPhases() (pre, post Phase) {
 	return PhasePre, PhasePost
 }
 
+// startsAhead reports whether PhasePrepare writes, or hooks follow it.
+func (p *Plan) startsAhead() bool {
+	return len(p.ListHooks(PhasePre)) > 0 || len(p.Stages) > 0 && p.Stages[0].Phase == PhasePrepare
+}
+
 // isPrepared reports whether an object is applied before the pre-apply hooks.
 func (p *Plan) isPrepared(k object.Key) bool {
 	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return slices.Contains(s.Objects, k) })
@@ -132,6 +137,8 @@ func (p *Plan) precedesCanary(k object.Key) bool {
 
 func (p *Plan) describeStage(s Stage) string {
 	switch pre, _ := p.findHookPhases(); {
+	case s.Phase == PhasePrepare && len(p.ListHooks(PhasePre)) == 0:
+		return "prepare the logins, and wait until they can be used"
 	case s.Phase == PhasePrepare:
 		return "apply what the hooks need"
 	case s.Phase == PhaseWave:

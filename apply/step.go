@@ -112,6 +112,8 @@ func (r *Run) listSteps() (steps []step) {
 
 	if !isIdle {
 		steps = append(steps, step{phase: PhasePrepare, action: once(r.prepare)})
+		steps = append(steps, r.listLoginSteps(PhasePrepare, limits.wave)...)
+		steps = append(steps, r.listLearnSteps()...)
 		steps = append(steps, r.listHookSteps(PhasePre, pre)...)
 		steps = append(steps, r.listWaveSteps(limits)...)
 		steps = append(steps, r.listAdmitSteps(Stage{Phase: PhaseApply})...)
@@ -120,6 +122,7 @@ func (r *Run) listSteps() (steps []step) {
 
 	steps = append(steps, step{phase: PhaseWait, action: &deliverStep{Run: r}, timeout: limits.delivery})
 	if !r.options.NoWait {
+		steps = append(steps, r.listLoginSteps(PhaseWait, limits.release)...)
 		steps = append(steps, step{phase: PhaseWait, action: r.awaitRelease(limits.release), timeout: limits.release})
 	}
 	steps = append(steps,

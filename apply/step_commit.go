@@ -40,7 +40,7 @@ func (r *Run) prepare(ctx context.Context) error {
 	}
 
 	r.audience = r.findAudience(ctx, p)
-	isOneCommit := len(p.ListHooks(PhasePre)) == 0 && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions()
+	isOneCommit := !p.startsAhead() && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions()
 	inheritsHolds := len(p.Stages) > 0 && slices.ContainsFunc(p.Objects, func(o ObjectPlan) bool { return o.readHold() != nil })
 	if isOneCommit && !inheritsHolds && len(r.journal.next.Journal.Results) == 0 {
 		return nil
@@ -50,7 +50,7 @@ func (r *Run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.endInheritedHolds(ctx, current); err != nil || len(p.ListHooks(PhasePre)) == 0 {
+	if err := r.endInheritedHolds(ctx, current); err != nil || !p.startsAhead() {
 		return err
 	}
 

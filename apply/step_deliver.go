@@ -31,6 +31,7 @@ import (
 const (
 	reasonLiveConfig = "LiveConfig"
 	checkedSuffix    = " checked"
+	commandTimeout   = 10 * time.Second
 	// deliveryPatience is how long a Run with Poll waits for pods to get their files.
 	deliveryPatience = 3 * time.Second
 )
@@ -212,15 +213,27 @@ func (r *Run) advanceDelivery(ctx context.Context, d *delivery, configs map[stri
 	return r.annotatePod(ctx, d, d.version+checkedSuffix)
 }
 
-func (r *Run) annotatePod(ctx context.Context, d *delivery, version string) error {
-	tree := d.object.Tree()
-	if err := unstructured.SetNestedField(tree, version, "metadata", "annotations", api.AnnotationConfigVersion); err != nil {
+// annotate sets an annotation of a live object.
+func (r *Run) annotate(ctx context.Context, live object.Object, name, value string) error {
+	tree := live.Tree()
+	if err := unstructured.SetNestedField(tree, value, "metadata", "annotations", name); err != nil {
 		return err
 	}
+
 	o, err := object.FromTree(tree)
 	if err == nil {
 		_, err = r.client.Update(ctx, o)
 	}
+	return err
+}
+
+// isCommandImpossible reports whether running a command again cannot help.
+func isCommandImpossible(err error) bool {
+	return apierrors.IsForbidden(err) || err != nil && strings.Contains(err.Error(), "executable file not found")
+}
+
+func (r *Run) annotatePod(ctx context.Context, d *delivery, version string) error {
+	err := r.annotate(ctx, d.object, api.AnnotationConfigVersion, version)
 	if request.IsWriteConflict(err) { // the next round reads it again
 		d.done = false
 		return nil
@@ -235,7 +248,7 @@ func (r *Run) compareFiles(ctx context.Context, d *delivery, configs map[string]
 	if !ok {
 		return true, errors.New("this client cannot run commands")
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	statuses := slices.Concat(d.pod.Status.ContainerStatuses, d.pod.Status.InitContainerStatuses)
 	for _, m := range d.mounts {
@@ -244,7 +257,7 @@ func (r *Run) compareFiles(ctx context.Context, d *delivery, configs map[string]
 			continue // the kubelet refreshes the files before it starts the container
 		}
 		got, err := commands.ReadOutput(ctx, d.pod.Namespace, d.pod.Name, m.container, append([]string{"cat"}, paths...)...)
-		if apierrors.IsForbidden(err) || err != nil && strings.Contains(err.Error(), "executable file not found") {
+		if isCommandImpossible(err) {
 			return true, err
 		} else if err != nil || !bytes.Equal(got, want) { // a new file is missing at first
 			return false, nil

@@ -132,7 +132,9 @@ type Environment struct {
 	Registry string
 	// Kubernetes overrides the project's settings.
 	Kubernetes *Kubernetes
-	Pos        diag.Position
+	// Providers are the existing services that serve Dependencies on classes.
+	Providers []Provider
+	Pos       diag.Position
 }
 
 // Limits bound one evaluation; zero means the default of the evaluator.

@@ -73,10 +73,12 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 		return
 	}
 	if resolved(n).Tag != "!!null" {
-		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "kubernetes", "kubeVersion"}, func(key string, v *yaml.Node) {
+		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "kubernetes", "kubeVersion", "providers"}, func(key string, v *yaml.Node) {
 			switch key {
 			case "kubeVersion":
 				e.KubeVersion = r.readKubeVersion(v, at+".kubeVersion")
+			case "providers":
+				e.Providers = r.readProviders(v, at+".providers")
 			case "target":
 				e.Target = r.readTarget(v, at+".target")
 			case "context":

@@ -190,6 +190,9 @@ func dependency(o object.Object, v View) (Status, error) {
 	}
 	switch d.Status.Phase {
 	case "Ready":
+		if c := meta.FindStatusCondition(d.Status.Conditions, api.ConditionRestarting); c != nil {
+			return Status{Moving, api.ConditionRestarting, c.Message}, nil
+		}
 		if c := meta.FindStatusCondition(d.Status.Conditions, api.ConditionOutdated); c != nil {
 			return Status{Done, api.ConditionOutdated, "granted, but its instance cannot take the class's last change: " + c.Message}, nil
 		}

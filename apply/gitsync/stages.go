@@ -51,6 +51,7 @@ func (p *pass) runStages(ctx context.Context) {
 	var hook *apply.HookError
 	var wave *apply.WaveError
 	var waiting *apply.WaitError
+	var login *apply.LoginError
 	var rollback *apply.RollbackError
 	var canary *apply.CanaryError
 	switch {
@@ -66,6 +67,8 @@ func (p *pass) runStages(ctx context.Context) {
 		p.reportHook(hook)
 	case errors.As(err, &wave):
 		p.reportWave(wave)
+	case errors.As(err, &login):
+		p.reportLogin(login)
 	case errors.As(err, &waiting):
 		p.applied, p.unready = true, waiting.Pending
 	case slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" }):

@@ -39,6 +39,17 @@ func (p *pass) reportWave(e *apply.WaveError) {
 	p.failure.places = p.locateObjects(waiting.Pending)
 }
 
+// reportLogin records an apply that waits for the Secret of an existing service.
+func (p *pass) reportLogin(e *apply.LoginError) {
+	reason := reasonStuck
+	if e.Pending {
+		reason = Progressing
+	}
+
+	p.fail(api.SourceApplied, reason, true, p.rendering.Locate(e.Problems))
+	p.failure.places = p.locateFailure(e.Problems)
+}
+
 // maxApproved bounds api.SourceRollout.Approved. A larger plan may need approval again.
 const maxApproved = 1000
 

@@ -29,6 +29,8 @@ type Closure struct {
 type expansion struct {
 	objects []api.ProvisionedObject
 	problem string
+	// standsIn says that an existing service serves the Dependency.
+	standsIn bool
 }
 
 // expandClosures predicts, from the classes among the documents, what a plan
@@ -43,6 +45,7 @@ func expandClosures(b *render.Bundle) map[string]expansion {
 	state, all := access.NewObjects(objects), map[string]expansion{}
 	for _, d := range access.ListDependencies(state, "") {
 		if !d.Spec.Target.Provisions() {
+			all[d.Namespace+"/"+d.Name] = expansion{standsIn: d.Spec.Binding != nil}
 			continue
 		}
 		var e expansion
@@ -78,6 +81,9 @@ func compareClosures(p Pair) (closures []Closure) {
 			c.Unknown = cmp.Or(is.problem, was.problem)
 		} else {
 			c.Added, c.Released = is.subtract(was), was.subtract(is)
+		}
+		if is.standsIn {
+			c.RetainData()
 		}
 		if len(c.Added)+len(c.Released) > 0 || c.Unknown != "" {
 			closures = append(closures, c)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/risk"
@@ -30,6 +31,8 @@ const (
 	OpenedAccess Category = "access"
 	// Orphaned marks an object that leaves the release but stays in the cluster.
 	Orphaned Category = "orphan"
+	// NewProvider marks a Dependency that another server will serve.
+	NewProvider Category = "provider"
 	// BrokenReference marks an object whose reference has lost its target.
 	BrokenReference Category = "reference"
 )
@@ -111,6 +114,9 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 			c.review.Risks[len(c.review.Risks)-1].Field = paths[0]
 		}
 	}
+	if change := apply.CompareProviders(old, new); change != nil {
+		add(NewProvider, "", change.Describe())
+	}
 	add(NewRights, "", risk.DescribeNewRights(old, new)...)
 	add(OpenedAccess, "", risk.DescribeOpenedAccess(old, new)...)
 	g.Risky = g.Risky || !new.IsZero() && (api.DependencyKind.Is(new) || api.OfferKind.Is(new))
@@ -160,6 +166,7 @@ func (r *Review) listSections() []section {
 		{titleNotReviewed, formatFiles(r.NotReviewed)},
 		{titleErrors, r.formatFailures(false)},
 		{"The base does not render", failures},
+		{"Providers", r.formatRisks("! ", NewProvider)},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
 		{"Broken references", r.formatRisks("! ", BrokenReference)},

@@ -30,6 +30,7 @@ func Check(s State, d object.Object) []api.Problem {
 	if dep.Spec.Target.Class != "" {
 		out = append(out, checkClass(s, dep)...)
 	}
+	out = append(out, checkBinding(s, dep)...)
 	t := dep.TargetService()
 	if t == nil {
 		return out

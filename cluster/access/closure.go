@@ -14,6 +14,8 @@ import (
 // The limits of what one Dependency provisions.
 const maxDepth, maxClosure = 16, 256
 
+const hintClasses = "see 'writ get serviceclasses'; the standard library has postgres and redis"
+
 // Provision is one instance of a closure.
 type Provision struct {
 	// Dependency asks for it. Except in the first, it is an object of an earlier one.
@@ -70,7 +72,7 @@ func (c *closure) expand(d *api.Dependency, path []string) []api.Problem {
 	path = append(slices.Clone(path), target.Class)
 	switch tenancy := cmp.Or(target.Instance, api.InstanceDedicated); {
 	case class == nil:
-		return rejectClass(api.CodeNotFound, "see 'writ get serviceclasses'; the standard library has postgres and redis", "ServiceClass %s does not exist", strings.Join(path, " → "))
+		return rejectClass(api.CodeNotFound, hintClasses, "ServiceClass %s does not exist", strings.Join(path, " → "))
 	case !target.Provisions():
 		return nil
 	case slices.Index(path, target.Class) < len(path)-1:
@@ -173,11 +175,6 @@ func describeRequest(d *api.Dependency, params map[string]any) string {
 // checkClass applies the rules for a Dependency on a ServiceClass.
 func checkClass(s State, d *api.Dependency) []api.Problem {
 	_, problems := ExpandClosure(s, d, func(_, label string) string { return label })
-	for _, other := range ListDependencies(s, d.Namespace) {
-		if other.Name != d.Name && other.Spec.Consumer == d.Spec.Consumer && other.Spec.Target.Class != "" && NameBinding(other) == NameBinding(d) {
-			problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: ".spec.bindingName", Hint: "rename one", Message: "Dependency " + other.Name + " has the same binding name"})
-		}
-	}
 	return problems
 }
 

@@ -26,6 +26,7 @@ func (p *problems) validateServiceClass(c *api.ServiceClass) {
 	for _, name := range slices.Sorted(maps.Keys(c.Spec.Binding.Entries)) {
 		p.check(api.FieldPath(".spec.binding.entries", name), name, validation.IsConfigMapKey(name))
 	}
+	p.validateTemplates(c)
 	if overlap := c.Spec.Binding.OverlapSeconds; overlap != nil && *overlap < 10 {
 		p.invalid(".spec.binding.overlapSeconds", "must be at least 10, because pods get a new password within about 5 seconds")
 	}
@@ -52,7 +53,8 @@ func (p *problems) validateClassFields(d *api.Dependency) {
 		{".spec.target.class", t.Class != "", t.Service == nil && t.External == nil, "a target without service and external"},
 		{".spec.target.instance", t.Instance != "", t.Class != "", "target.class"},
 		{".spec.target.instance", t.Instance == api.InstanceExact, t.Offer != nil, "target.offer"},
-		{".spec.bindingName", s.BindingName != "", t.Class != "", "target.class"},
+		{".spec.bindingName", s.BindingName != "", s.HasBindingFiles(), "target.class or binding"},
+		{".spec.binding", s.Binding != nil, t.Class == "", "target.service or target.external"},
 		{".spec.target.offer", t.Offer != nil, t.Instance == api.InstanceExact, "instance: exact"},
 		{".spec.target.where", t.Where != nil, t.Instance == api.InstanceAny, "instance: any"},
 		{".spec.target.key", t.Key != "", t.Instance == api.InstanceShared, "instance: shared"},

@@ -21,6 +21,8 @@ func (p *problems) dependency(d *api.Dependency) {
 		p.oneOf(".spec.mode", s.Mode, "enforce")
 	}
 	p.validateClassFields(d)
+	p.validateVariables(s.Env)
+	p.validateExistingBinding(s.Binding)
 	switch t := s.Target; {
 	case t.Class != "":
 	case t.Service != nil && t.External != nil:

@@ -11,6 +11,15 @@ const (
 	// AnnotationBindings on a pod makes its node mount the pod's BindingFiles. The
 	// server adds it to new pods of the consumers and providers of a ServiceClass.
 	AnnotationBindings = "writ.dev/bindings"
+	// AnnotationVariables on a pod template is a digest of the Dependencies that set
+	// its variables. Rendering adds it, so that a change of them is a rollout.
+	AnnotationVariables = "writ.dev/variables"
+	// AnnotationRestarted on a pod template changes when the values of those variables
+	// do, as in a rotation. The control plane writes it.
+	AnnotationRestarted = "writ.dev/restarted"
+	// ConditionRestarting on a Dependency means that pods of its consumer are being
+	// replaced, because they have old values of its variables.
+	ConditionRestarting = "Restarting"
 	// AnnotationRotate on a Dependency requests a new password whenever its value
 	// changes.
 	AnnotationRotate = "writ.dev/rotate"
@@ -33,6 +42,8 @@ const (
 	// IdentityRenewal is how often that token is renewed, which is half of its
 	// lifetime.
 	IdentityRenewal = 10 * time.Minute
+	// DefaultOverlap is how long an old password stays valid, unless its class says otherwise.
+	DefaultOverlap = time.Hour
 	// BindingRefresh is how often a node fetches a pod's BindingFiles.
 	BindingRefresh = 5 * time.Second
 )
@@ -75,13 +86,17 @@ type Credential struct {
 	ActiveFrom metav1.Time `json:"activeFrom"`
 }
 
-// BindingFiles holds the files that a node mounts into a pod for its bindings. Each
-// map is from a relative path to the file's contents.
+// BindingFiles holds the files that a node mounts into a pod for its bindings. The
+// maps of files are from a relative path to the contents.
 type BindingFiles struct {
 	// Bindings holds one directory for each Dependency of the pod's workload.
 	Bindings map[string]string `json:"bindings"`
 	// Consumers holds the password of each user that a provider must accept.
 	Consumers map[string]string `json:"consumers"`
+	// Variables holds the environment variables of the pod's containers.
+	Variables map[string]string `json:"variables,omitempty"`
+	// Incomplete says why Bindings and Variables must not be used, if so.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // DeepCopyObject implements [runtime.Object].

@@ -21,6 +21,8 @@ const (
 	// CodeClosure means that Blueprints do not expand to a finite set of valid
 	// objects.
 	CodeClosure = "DEP008"
+	// CodeBinding means that the variables or the entries of a binding cannot be composed.
+	CodeBinding = "DEP011"
 )
 
 // The values of a Dependency's target.instance.
@@ -68,6 +70,9 @@ type BindingTemplate struct {
 	// Entries maps the names of additional files to their fixed contents. Each name
 	// must be a valid ConfigMap key.
 	Entries map[string]string `json:"entries,omitempty"`
+	// Templates maps the names of additional files to text that refers to other entries
+	// as ${NAME}, such as "http://${host}:${port}".
+	Templates map[string]string `json:"templates,omitempty"`
 	// Passwords gives each consumer its own user name and password. The default is
 	// false.
 	Passwords bool `json:"passwords,omitempty"`

@@ -111,8 +111,15 @@ type DependencySpec struct {
 	Start string `json:"start,omitempty"`
 	// BindingName is the name of the directory below $SERVICE_BINDING_ROOT in which
 	// the consumer's pods find the instance's address and credentials. It defaults to
-	// the name of the Dependency, and requires target.class.
+	// the name of the Dependency, and requires target.class or binding.
 	BindingName string `json:"bindingName,omitempty"`
+	// Env sets environment variables in all of the consumer's containers. A value is the
+	// name of an entry of the binding, such as "uri", or text that refers to entries as
+	// ${NAME}. A target without a class has the entries host, port and url.
+	Env map[string]string `json:"env,omitempty"`
+	// Binding makes target.service or target.external stand in for an instance of a
+	// class. The providers of an environment in writ.yaml set it.
+	Binding *ExistingBinding `json:"binding,omitempty"`
 	// DeletionPolicy sets what happens to the PersistentVolumeClaims of a dedicated or
 	// shared instance when the instance is removed: "retain" (the default) keeps them,
 	// and "delete" deletes them. It is not allowed with other targets.

@@ -64,6 +64,9 @@ func (t *tx) dependency(o outcome) error {
 	if next.IsZero() {
 		return nil
 	}
+	if err := t.authorizeBinding(next); err != nil {
+		return err
+	}
 	if ps := access.Check(view{t}, next); len(ps) > 0 {
 		return invalid(api.DependencyKind, o.key.Name, ps)
 	}
@@ -77,7 +80,7 @@ func (t *tx) requireUnusedClass(class object.Key) error {
 		return nil
 	}
 	for _, d := range access.ListDependencies(view{t}, "") {
-		if d.Spec.Target.Class == class.Name && len(access.BuildChain(view{t}, d)) == 1 {
+		if d.Spec.NameClass() == class.Name && len(access.BuildChain(view{t}, d)) == 1 {
 			return apierrors.NewForbidden(resourceOf(api.ServiceClassKind), class.Name, fmt.Errorf("it is used by Dependency %s/%s; delete that first", d.Namespace, d.Name))
 		}
 	}

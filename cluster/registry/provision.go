@@ -40,6 +40,10 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 		if o.key.Kind != api.DependencyKind.Kind || o.key.Group != api.Group {
 			continue
 		}
+		if err := t.keepReplacedData(o.key); err != nil {
+			errs[i] = err
+			continue
+		}
 		switch d := access.Find[api.Dependency](view{t}, o.key); {
 		case d == nil:
 		case !d.Spec.Target.Provisions() && d.IsOutdated():
@@ -57,6 +61,30 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 	if changedClass >= 0 && cmp.Or(errs...) == nil {
 		errs[changedClass] = t.updateInstances(&outs[changedClass])
 	}
+}
+
+// keepReplacedData retains the claims of an instance whose last consumer moves to an
+// existing service, whatever its deletionPolicy was.
+func (t *tx) keepReplacedData(dependency object.Key) error {
+	was := access.Find[api.Dependency](t.snap, dependency)
+	next := access.Find[api.Dependency](view{t}, dependency)
+	if was == nil || next == nil || next.Spec.Binding == nil || !was.Spec.Target.Provisions() {
+		return nil
+	}
+
+	name := was.TargetService().Name
+	isUsed := slices.ContainsFunc(access.ListDependencies(view{t}, was.Namespace), func(d *api.Dependency) bool {
+		return d.Spec.Target.Provisions() && d.TargetService().Name == name
+	})
+	offer := access.FindOffer(view{t}, was.Namespace, name)
+	if isUsed || offer == nil || offer.Status.Instance == nil {
+		return nil
+	}
+
+	status := offer.DeepCopy().Status
+	status.Instance.DeleteData = false
+	stored, _ := t.get(api.OfferKind.Key(was.Namespace, name))
+	return t.stageStatus(stored, status)
 }
 
 // listProvisionedWorkloads returns the workloads that the transaction writes although

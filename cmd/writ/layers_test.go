@@ -38,7 +38,8 @@ cluster/api: cluster/object lang/pathexpr
 cluster/atomicfile: lang/shellword
 cluster/builtin:
 cluster/builtin/gen:
-cluster/access: cluster/api cluster/object cluster/podstate cluster/internal/blueprint cluster/internal/index
+cluster/binding: cluster/api cluster/object
+cluster/access: cluster/binding cluster/api cluster/object cluster/podstate cluster/internal/blueprint cluster/internal/index
 cluster/diff: cluster/object cluster/api lang/pathexpr
 cluster/ownership: cluster/builtin cluster/api cluster/object
 cluster/policy: cluster/expression cluster/api cluster/object
@@ -47,7 +48,7 @@ cluster/affinity:
 cluster/podstate:
 cluster/internal/indexset:
 cluster/podsecurity:
-cluster/admission: cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
+cluster/admission: cluster/binding cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
 cluster/alerting: cluster/api
 cluster/reference: cluster/api cluster/object
 cluster/rbac: cluster/api cluster/object
@@ -148,7 +149,7 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile r
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
+apply: cluster/binding cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: lang/shellword apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check
@@ -160,7 +161,7 @@ apply/internal/request: cluster/api cluster/object
 apply/internal/wait: apply/converge apply/internal/request cluster/api cluster/object render/annotation
 apply/internal/record: apply/internal/request apply/secret cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
-apply/internal/lower: cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
+apply/internal/lower: cluster/binding cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
 apply/internal/holding: cluster/object
 apply/internal/serving: cluster/api cluster/object cluster/volume

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"sync"
@@ -35,22 +36,33 @@ func (w *Worker) bindingDirs() (bindings, consumers string) {
 	return filepath.Join(w.dir(), "volumes", "writ.bindings"), filepath.Join(w.dir(), "volumes", "writ.consumers")
 }
 
-// addBindings mounts the pod's bindings where the container's environment says.
-func (w *Worker) addBindings(ctx context.Context, mounts []runtime.Mount, env *environment) ([]runtime.Mount, error) {
+// prepareBindings brings the pod's bindings up to date for a container that starts.
+func (w *Worker) prepareBindings(ctx context.Context) error {
 	if !w.hasBindings() {
-		return mounts, nil
+		return nil
 	}
-	bindings, consumers := w.bindingDirs()
+
 	// A container can restart while the server is away.
-	if err := w.writeBindings(ctx); err != nil && !isDir(consumers) {
-		return nil, waitError{fmt.Errorf("get bindings: %w", err), reasonCreating, eventFailedMount}
+	err := w.writeBindings(ctx)
+	if bindings, consumers := w.bindingDirs(); err != nil && !(isDir(bindings) && isDir(consumers)) {
+		return waitError{fmt.Errorf("get bindings: %w", err), reasonCreating, eventFailedMount}
 	}
+	return nil
+}
+
+// addBindings mounts the pod's bindings where the container's environment says.
+func (w *Worker) addBindings(mounts []runtime.Mount, env *environment) []runtime.Mount {
+	if !w.hasBindings() {
+		return mounts
+	}
+
+	bindings, consumers := w.bindingDirs()
 	root, err := env.expandStrictly("$(" + api.BindingRootVariable + ")")
 	if err != nil {
 		root = api.DefaultBindingRoot
 		env.set(api.BindingRootVariable, root)
 	}
-	return append(mounts, runtime.Mount{Source: bindings, Target: root, ReadOnly: true}, runtime.Mount{Source: consumers, Target: api.ConsumersPath, ReadOnly: true}), nil
+	return append(mounts, runtime.Mount{Source: bindings, Target: root, ReadOnly: true}, runtime.Mount{Source: consumers, Target: api.ConsumersPath, ReadOnly: true})
 }
 
 // refreshBindings keeps the files current until ctx ends. After an error they stay.
@@ -80,11 +92,23 @@ func (w *Worker) writeBindings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	bindings, consumers := w.bindingDirs()
+	if got.Incomplete != "" {
+		return errors.Join(errors.New(got.Incomplete), w.syncFiles(ctx, consumers, got.Consumers))
+	}
+
+	// The variables come first: the directories show that a container may start without the server.
+	if saved, err := w.readVariables(); err != nil || !maps.Equal(saved, got.Variables) {
+		if err := w.saveVariables(got.Variables); err != nil {
+			return err
+		}
+	}
+
 	// Each response has new tokens, and programs reload when a file changes.
 	if now := w.o.Now().Round(0); !now.Before(set.renewAt) || !isSameButForTokens(set.files, got.Bindings) {
 		set.files, set.renewAt = got.Bindings, now.Add(api.IdentityRenewal)
 	}
-	bindings, consumers := w.bindingDirs()
 	return errors.Join(w.syncFiles(ctx, bindings, set.files), w.syncFiles(ctx, consumers, got.Consumers))
 }
 

@@ -188,6 +188,9 @@ func describeOOMKill(c *corev1.Container, peak int64) string {
 
 // config is what the runtime needs to know.
 func (w *Worker) config(ctx context.Context, spec *corev1.Container, id, image string) (runtime.ContainerConfig, error) {
+	if err := w.prepareBindings(ctx); err != nil {
+		return runtime.ContainerConfig{}, err
+	}
 	env, err := w.environment(ctx, spec)
 	if err != nil {
 		return runtime.ContainerConfig{}, err

@@ -41,7 +41,7 @@ func (e *environment) expandAll(list []string) []string {
 	return out
 }
 
-// environment resolves a container's env and envFrom.
+// environment resolves a container's envFrom, the variables of its bindings, and its env.
 func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*environment, error) {
 	e := &environment{values: map[string]string{}}
 	for _, link := range w.listServiceLinks() {
@@ -56,6 +56,15 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 			e.set(from.Prefix+name, values[name])
 		}
 	}
+
+	bound, err := w.readVariables()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range sortedKeys(bound) {
+		e.set(name, bound[name])
+	}
+
 	for _, v := range spec.Env {
 		value := expand(v.Value, e.values)
 		if v.ValueFrom != nil {

@@ -68,10 +68,7 @@ func (w *Worker) prepareMounts(ctx context.Context, spec *corev1.Container, env 
 		}
 		list = append(list, mount)
 	}
-	list, err := w.addBindings(ctx, list, env)
-	if err != nil {
-		return nil, err
-	}
+	list = w.addBindings(list, env)
 	return w.addAPIAccess(ctx, list)
 }
 

@@ -189,6 +189,11 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 		if err := l.handleError("", l.locateInDir(render.CheckOffers(l.File, selected, targets, bundles))); err != nil {
 			return nil, err
 		}
+		if len(selected.Units) == 0 {
+			if err := l.checkProviders(targets, bundles); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if l.crds == nil && (l.Render != nil || len(l.Check.Definitions) > 0 || validated.Strange()) {
 		if err := l.loadCRDs(ctx); err != nil {
@@ -305,6 +310,9 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 	}
 	if len(targets) > 0 {
 		e.Bundle, err = render.Merge(targets, bundles, r.Project.crds...)
+	}
+	if err == nil {
+		e.Bundle, err = e.Bind(r.Project.listProviders(name))
 	}
 	if settings := r.Project.File.Kubernetes.Override(e.Spec.Kubernetes); settings != nil && e.Bundle != nil {
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle

@@ -1,20 +1,25 @@
 package lower
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// bindConsumers gives each consumer of a class its binding, and each provider the
+const bindingPrefix = "writ-binding-"
+
+// isBound reports whether a Dependency gives its consumer files or variables.
+func isBound(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || len(d.Spec.Env) > 0 }
+
+// bindConsumers gives each consumer its files and variables, and each provider the
 // logins that it must accept.
 func (c *compiler) bindConsumers() {
 	logins := map[object.Key]map[string]string{} // by provider workload
@@ -23,54 +28,123 @@ func (c *compiler) bindConsumers() {
 			logins[findProvider(offer)] = map[string]string{}
 		}
 	}
+
 	for _, e := range c.edges {
-		if e.Spec.Target.Class == "" {
-			continue
+		switch {
+		case e.Spec.Target.Class != "":
+			c.bindInstance(e.Dependency, logins)
+		case isBound(e.Dependency):
+			c.bindTarget(e.Dependency)
 		}
-		k, consumer, offer := keyOf(e.Dependency), access.NameConsumer(e.Dependency), e.Status.Offer.OfferReference
-		class := access.Find[api.ServiceClass](c.state, api.ServiceClassKind.Key("", e.Spec.Target.Class))
-		password := makePlaceholder("password", consumer, e.Name, offer.Namespace, offer.Name, e.Annotations[api.AnnotationRotate])
-		username := "writ_" + hashText(password)
-		if provider := findProvider(access.FindOffer(c.state, offer.Namespace, offer.Name)); class.Spec.Binding.Passwords {
-			if !c.has(provider) || logins[provider] == nil {
-				c.reject(k, "put both in one release, or depend on the Service and share a Secret", "on Kubernetes, a provider in another release cannot issue a password")
-				continue
-			}
-			logins[provider][username] = password
-		}
-		meta := metav1.ObjectMeta{Namespace: e.Namespace, Name: shorten("writ-binding-" + e.Name), Annotations: map[string]string{AnnotationConsumer: consumer}}
-		c.generateSecret(k, meta, access.BuildBindingEntries(c.state, class, offer, username, password))
-		c.mountSecret(access.ConsumerKey(e.Dependency), meta.Name, func(container map[string]any) string {
-			return path.Join(c.ensureBindingRoot(k, container), access.NameBinding(e.Dependency))
-		})
 	}
+	for _, d := range c.closed {
+		if isBound(d) && d.Spec.Target.Class == "" {
+			c.bindTarget(d)
+		}
+	}
+
 	for _, namespace := range c.listNamespaces() {
 		for _, w := range c.workloads[namespace] {
 			if logins[w.key] != nil {
 				name := shorten(loginsPrefix + strings.ToLower(w.key.Kind) + "-" + w.key.Name)
 				c.generateSecret(w.key, metav1.ObjectMeta{Namespace: namespace, Name: name}, logins[w.key])
-				c.mountSecret(w.key, name, func(map[string]any) string { return api.ConsumersPath })
+				c.mountVolume(w.key, name, buildSecretSource(name), func(map[string]any) string { return api.ConsumersPath })
 			}
 		}
 	}
 }
 
-const loginsPrefix = "writ-logins-"
-
-// OnlyAddsLogins reports whether a change is to a provider's logins, and revokes none.
-func OnlyAddsLogins(before, after object.Object) bool {
-	if !api.Secret.Is(after) || !strings.HasPrefix(after.Name(), loginsPrefix) {
-		return false
+// describeBinding returns false after reporting an error.
+func (c *compiler) describeBinding(d *api.Dependency) (access.Binding, bool) {
+	b, problems := access.DescribeBinding(c.state, d)
+	for _, p := range problems {
+		if p.Code == api.CodeNotFound {
+			p.Hint = hintAddClass
+		}
+		c.report(keyOf(d), p)
 	}
 
-	kept, _, _ := unstructured.NestedStringMap(after.Tree(), "data")
-	logins, _, _ := unstructured.NestedStringMap(before.Tree(), "data")
-	for name, password := range logins {
-		if kept[name] != password {
-			return false
+	if b.Unknown != "" && len(problems) == 0 && !c.predicts {
+		c.report(keyOf(d), api.Problem{Code: api.CodeBinding, Path: ".spec.target", Message: "its binding needs a port, but " + b.Unknown, Hint: "write the port as a number"})
+		return b, false
+	}
+	return b, len(problems) == 0
+}
+
+// bindInstance binds a consumer of a class, with a login of its own.
+func (c *compiler) bindInstance(d *api.Dependency, logins map[object.Key]map[string]string) {
+	b, ok := c.describeBinding(d)
+	if !ok {
+		return
+	}
+
+	offer := d.Status.Offer.OfferReference
+	password := makePlaceholder("password", access.NameConsumer(d), d.Name, offer.Namespace, offer.Name, d.Annotations[api.AnnotationRotate])
+	login := map[string]string{"username": "writ_" + hashText(password), "password": password}
+
+	class := access.Find[api.ServiceClass](c.state, api.ServiceClassKind.Key("", d.Spec.Target.Class))
+	if provider := findProvider(access.FindOffer(c.state, offer.Namespace, offer.Name)); class.Spec.Binding.Passwords {
+		if !c.has(provider) || logins[provider] == nil {
+			c.reject(keyOf(d), "put both in one release, or depend on the Service and share a Secret", "on Kubernetes, a provider in another release cannot issue a password")
+			return
+		}
+		logins[provider][login["username"]] = password
+	}
+
+	files := map[string]string{}
+	for name, v := range b.Files {
+		files[name] = v.Fill(login) // a generated login needs no escaping
+	}
+	meta := buildBindingMeta(d)
+	markOverlap(meta.Annotations, d, class)
+	c.generateSecret(keyOf(d), meta, files)
+
+	secret := meta.Name
+	c.mountBinding(d, secret, buildSecretSource(secret))
+	c.setVariables(d, b.Variables, secret)
+}
+
+// bindTarget binds the consumer of a Service or a host. Pods read a login from its own
+// Secret, so that need not exist yet, and Writ keeps no copy of it.
+func (c *compiler) bindTarget(d *api.Dependency) {
+	b, ok := c.describeBinding(d)
+	if !ok {
+		return
+	}
+	if d.Spec.Binding == nil {
+		c.setVariables(d, b.Variables, "")
+		return
+	}
+
+	fixed := map[string]string{}
+	var items []any
+	var composed []string
+	for _, name := range slices.Sorted(maps.Keys(b.Files)) {
+		switch v := b.Files[name]; {
+		case !v.HasCredential():
+			fixed[name] = v.Fill(nil)
+		case v.FindKey() != "":
+			items = append(items, map[string]any{"key": v.FindKey(), "path": name})
+		default:
+			composed = append(composed, name)
 		}
 	}
-	return true
+	if len(composed) > 0 && len(d.Spec.Env) == 0 {
+		c.warn("the binding of %s has no file %s, because Kubernetes cannot compose files; put it in Secret %s and list it in the provider's keys, or use env",
+			keyOf(d), strings.Join(composed, " or "), d.Spec.Binding.Secret)
+	}
+
+	meta := buildBindingMeta(d)
+	c.generateSecret(keyOf(d), meta, fixed)
+
+	secret := meta.Name
+	sources := []any{map[string]any{"secret": map[string]any{"name": secret}}}
+	if len(items) > 0 {
+		sources = append(sources, map[string]any{"secret": map[string]any{"name": d.Spec.Binding.Secret, "items": items}})
+	}
+	c.mountBinding(d, secret, map[string]any{"projected": map[string]any{"sources": sources}})
+	c.setVariables(d, b.Variables, d.Spec.Binding.Secret)
+	c.recordLogin(d, b.Variables, secret)
 }
 
 // findProvider returns the workload behind an Offer.
@@ -83,25 +157,45 @@ func findProvider(offer *api.Offer) object.Key {
 	return object.Key{}
 }
 
+func buildBindingMeta(d *api.Dependency) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: d.Namespace, Name: shorten(bindingPrefix + d.Name), Annotations: map[string]string{AnnotationConsumer: access.NameConsumer(d)}}
+}
+
 func (c *compiler) generateSecret(cause object.Key, meta metav1.ObjectMeta, entries map[string]string) {
 	generate(c, cause, api.Secret, &corev1.Secret{ObjectMeta: meta, StringData: entries})
 	c.edit(api.Secret.Key(meta.Namespace, meta.Name), moveToTemplate)
 }
 
-// mountSecret mounts a Secret in every container of a workload.
-func (c *compiler) mountSecret(k object.Key, secret string, locate func(container map[string]any) string) {
+func buildSecretSource(name string) map[string]any {
+	return map[string]any{"secret": map[string]any{"secretName": name}}
+}
+
+func (c *compiler) mountBinding(d *api.Dependency, secret string, source map[string]any) {
+	c.mountVolume(access.ConsumerKey(d), secret, source, func(container map[string]any) string {
+		return path.Join(c.ensureBindingRoot(keyOf(d), container), access.NameBinding(d))
+	})
+}
+
+// mountVolume mounts a volume, named after a Secret, in every container of a workload.
+func (c *compiler) mountVolume(k object.Key, secret string, source map[string]any, locate func(container map[string]any) string) {
 	_, at := api.PodTemplate(c.documents[c.index[k]].Object)
-	volume := secret
+	volume := maps.Clone(source)
+	volume["name"] = secret
 	if strings.Contains(secret, ".") {
-		volume = "writ-" + hashText(secret)
+		volume["name"] = "writ-" + hashText(secret)
 	}
+
 	c.edit(k, func(tree map[string]any) {
 		spec := descend(tree, at+".spec")
-		appendItem(spec, "volumes", map[string]any{"name": volume, "secret": map[string]any{"secretName": secret}})
-		for _, container := range slices.Concat(listItems(spec, "initContainers"), listItems(spec, "containers")) {
-			appendItem(container, "volumeMounts", map[string]any{"name": volume, "mountPath": locate(container), "readOnly": true})
+		appendItem(spec, "volumes", volume)
+		for _, container := range listContainers(spec) {
+			appendItem(container, "volumeMounts", map[string]any{"name": volume["name"], "mountPath": locate(container), "readOnly": true})
 		}
 	})
+}
+
+func listContainers(spec map[string]any) []map[string]any {
+	return slices.Concat(listItems(spec, "initContainers"), listItems(spec, "containers"))
 }
 
 // ensureBindingRoot returns a container's directory of bindings, and sets the default.

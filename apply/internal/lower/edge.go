@@ -32,7 +32,23 @@ func (c *compiler) resolveEdges() {
 		d, err := api.Decode[api.Dependency](o)
 		if err != nil {
 			c.reject(o.Key(), "", "%v", err)
-		} else if c.Settings.Dependencies == render.DependenciesEnforce || d.Spec.Target.Class != "" {
+		} else if c.Settings.Dependencies == render.DependenciesEnforce || isBound(d) {
+			c.resolveEdge(o, d)
+		}
+	}
+}
+
+// resolveBoundEdges resolves only what changes pods, in a release that skips Dependencies.
+func (c *compiler) resolveBoundEdges() {
+	for o := range c.state.List(api.Group, api.DependencyKind.Kind, "") {
+		switch d, _ := api.Decode[api.Dependency](o); {
+		case d == nil:
+		case d.Spec.Target.Class != "" && len(d.Spec.Env) > 0:
+			c.report(o.Key(), api.Problem{
+				Code: codeCompile, Path: ".spec.env", Message: "its variables need an instance of " + d.Spec.Target.Class + ", but Dependencies are skipped",
+				Hint: "add 'kubernetes: {dependencies: enforce}' to " + render.ProjectFile + ", or give the environment a provider",
+			})
+		case d.Spec.Target.Class == "" && isBound(d):
 			c.resolveEdge(o, d)
 		}
 	}
@@ -52,6 +68,7 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 		service := access.FindDestination(c.state, d).Key
 		if c.needsCluster(service) {
 			c.unresolved = append(c.unresolved, d)
+			c.closed = append(c.closed, d)
 			return
 		}
 		if !c.loadService(k, service) {
@@ -75,12 +92,14 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 	for _, service := range access.ListForeignServices(c.state, d) {
 		if offer := access.FindOffer(c.state, service.Namespace, service.Name); offer != nil && offer.Spec.Approval == api.ApprovalManual && !slices.Contains(listApproved(offer), access.NameConsumer(d)) {
 			c.warn("%s stays closed until Offer %s/%s lists %s in the annotation %s; then apply again", k, offer.Namespace, offer.Name, access.NameConsumer(d), annotationApproved)
+			c.closed = append(c.closed, d)
 			return
 		}
 	}
 	e := edge{d, access.FindDestination(c.state, d)}
 	if d.TargetService() != nil && e.Service == nil {
 		c.warn("%s stays closed, because %s does not exist; apply again when it does", k, e.Key)
+		c.closed = append(c.closed, d)
 		return
 	}
 	c.edges = append(c.edges, e)

@@ -10,6 +10,8 @@ import (
 // annotationInstance is the "class/name" of the instance that an object belongs to.
 const annotationInstance = "writ.dev/instance"
 
+const hintAddClass = "Kubernetes stores no classes, so add it to the documents; the standard library has postgres and redis"
+
 // IsOfInstance reports whether o was generated from a Blueprint.
 func IsOfInstance(o object.Object) bool { return o.Meta().Annotations[annotationInstance] != "" }
 
@@ -37,7 +39,7 @@ func (c *compiler) expandBlueprints() {
 		})
 		for _, p := range problems {
 			if p.Code == api.CodeNotFound {
-				p.Hint = "Kubernetes stores no classes, so add it to the documents; the standard library has postgres and redis"
+				p.Hint = hintAddClass
 			}
 			c.report(keyOf(d), p)
 		}

@@ -86,7 +86,7 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	case render.DependenciesProvision:
 		c.warn("declared dependencies are not enforced, because kubernetes.dependencies is provision")
 	default:
-		steps = []func(){c.warnOfSkipped}
+		steps = []func(){c.warnOfSkipped, c.resolveBoundEdges, c.bindConsumers}
 	}
 	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
 		if step(); len(errs) == 0 {
@@ -112,8 +112,10 @@ type compiler struct {
 	foreign   map[object.Key]object.Object
 	workloads map[string][]workload // by namespace
 	edges     []edge
-	warnings  []string
-	errs      diag.List
+	// closed are the Dependencies that give no access for now, or are not resolved.
+	closed   []*api.Dependency
+	warnings []string
+	errs     diag.List
 	// predicts is set by Predict, which collects in unresolved what needs a cluster.
 	predicts   bool
 	unresolved []*api.Dependency

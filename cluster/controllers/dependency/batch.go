@@ -60,12 +60,20 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 		pods = listUnitPods(v, u)
 		policy = access.ResolveConsumer(draining, u.namespace, u.WorkloadReference)
 	}
+
+	state := resolveVariables(v, policy, pods)
+	restart, err := planRestart(v, u, &state, r.now())
+	if err != nil {
+		return err
+	}
+	b.pods = append(b.pods, restart...)
+
 	for _, e := range policy.Edges {
-		if err := r.planEdge(untracked, e, b); err != nil {
+		if err := r.planEdge(untracked, e, state, b); err != nil {
 			return err
 		}
 	}
-	bindings, due, err := planBindings(v, policy, r.now())
+	bindings, due, err := planBindings(v, policy, len(state.stale) > 0, r.now())
 	if err != nil {
 		return err
 	}
@@ -73,7 +81,7 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 	if len(due) > 0 {
 		r.tracker.setTimer(u, slices.MinFunc(due, time.Time.Compare))
 	}
-	conditions, err := r.planPods(policy, pods)
+	conditions, err := r.planPods(policy, pods, state.digest)
 	b.bindings, b.pods = append(b.bindings, bindings...), append(b.pods, conditions...)
 	if len(policy.Edges)+len(pods) == 0 {
 		r.tracker.forget(u) // a new pod or Dependency names its unit directly
@@ -111,7 +119,7 @@ func (r *reconciler) planOrphanedBinding(v *view, u unit, b *batch) error {
 }
 
 // planEdge adds the writes of an edge's Grant and of its Dependency's status.
-func (r *reconciler) planEdge(v *view, e access.Edge, b *batch) error {
+func (r *reconciler) planEdge(v *view, e access.Edge, state variables, b *batch) error {
 	b.wanted[e.Grant] = true
 	op, g := api.Operation{Action: api.ActionCreate}, api.Grant{}
 	live, exists := v.Get(api.GrantKind.Key("", e.Grant))
@@ -133,7 +141,7 @@ func (r *reconciler) planEdge(v *view, e access.Edge, b *batch) error {
 	if e.Dependency.IsZero() {
 		return nil
 	}
-	status, err := r.planStatus(e, r.countNodes(v, e.Dependency, e.Spec.Nodes, live))
+	status, err := r.planStatus(e, r.countNodes(v, e.Dependency, e.Spec.Nodes, live), state.restarting)
 	b.statuses = append(b.statuses, status...)
 	return err
 }

@@ -15,15 +15,13 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 )
 
-const (
-	// activationDelay lets a running provider learn a password before its consumer does.
-	activationDelay = 3 * api.BindingRefresh
-	defaultOverlap  = time.Hour
-)
+// activationDelay lets a running provider learn a password before its consumer does.
+const activationDelay = 3 * api.BindingRefresh
 
 // planBindings returns the writes that give each Dependency on a class its Binding,
-// and the times at which a credential changes.
-func planBindings(v *view, p access.Policy, now time.Time) (ops []api.Operation, due []time.Time, err error) {
+// and the times at which a credential changes. hasStalePods says that pods of the
+// consumer may have old variables.
+func planBindings(v *view, p access.Policy, hasStalePods bool, now time.Time) (ops []api.Operation, due []time.Time, err error) {
 	for _, e := range p.Edges {
 		if e.Dependency.IsZero() {
 			continue
@@ -45,7 +43,10 @@ func planBindings(v *view, p access.Policy, now time.Time) (ops []api.Operation,
 			next, write = *live, controller.UpdateOperation
 		}
 		next.Spec.Chain = access.BuildChain(v, d)
-		due = append(due, newSchedule(v, d, spec.Offer).advance(&next.Spec, d.Annotations[api.AnnotationRotate], now)...)
+		s := newSchedule(v, d, spec.Offer)
+		s.hasVariables = len(d.Spec.Env) > 0
+		s.hasStalePods = hasStalePods
+		due = append(due, s.advance(&next.Spec, d.Annotations[api.AnnotationRotate], now)...)
 		if live == nil || !equality.Semantic.DeepEqual(live.Spec, next.Spec) {
 			op, err := write(api.BindingKind, &next)
 			if err != nil {
@@ -63,11 +64,15 @@ func isTerminating(v *view, namespace string) bool {
 }
 
 // schedule times a Binding's credentials.
-type schedule struct{ delay, overlap time.Duration }
+type schedule struct {
+	delay, overlap time.Duration
+	// A consumer with variables keeps its old logins for as long as it has stale pods.
+	hasVariables, hasStalePods bool
+}
 
 func newSchedule(v *view, d *api.Dependency, pin api.PinnedOffer) schedule {
 	class := cmp.Or(access.Find[api.ServiceClass](v, api.ServiceClassKind.Key("", d.Spec.Target.Class)), new(api.ServiceClass))
-	s := schedule{overlap: defaultOverlap}
+	s := schedule{overlap: api.DefaultOverlap}
 	if seconds := class.Spec.Binding.OverlapSeconds; seconds != nil {
 		s.overlap = time.Duration(*seconds) * time.Second
 	}
@@ -98,16 +103,21 @@ func (s schedule) advance(b *api.BindingSpec, request string, now time.Time) (du
 		b.Credentials, b.Rotation = append(slices.Clone(b.Credentials), minted), request
 	}
 	all := b.Credentials
+	wasActive := b.Active
 	for i, c := range all {
 		if now.Before(c.ActiveFrom.Time) {
 			due = append(due, c.ActiveFrom.Time)
 			continue
 		}
 		b.Active = max(b.Active, c.Generation)
-		if retire := c.ActiveFrom.Add(s.overlap); !now.Before(retire) {
-			b.Credentials = all[i:]
-		} else if i > 0 {
+
+		// Pods become stale only once the activation is written.
+		isInUse := s.hasVariables && (s.hasStalePods || b.Active != wasActive)
+		retire := c.ActiveFrom.Add(s.overlap)
+		if now.Before(retire) && i > 0 {
 			due = append(due, retire)
+		} else if !now.Before(retire) && !isInUse {
+			b.Credentials = all[i:]
 		}
 	}
 	return due

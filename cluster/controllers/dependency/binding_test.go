@@ -19,7 +19,7 @@ func TestRotationOverlaps(t *testing.T) {
 		{200, "b", "2 of [2 3], due [215]"}, {201, "c/now", "4 of [4], due []"},
 	} {
 		var due, accepted []int64
-		for _, at := range (schedule{15 * time.Second, time.Minute}).advance(&b, step.request, time.Unix(step.second, 0)) {
+		for _, at := range (schedule{delay: 15 * time.Second, overlap: time.Minute}).advance(&b, step.request, time.Unix(step.second, 0)) {
 			due = append(due, at.Unix())
 		}
 		for _, c := range b.Credentials {

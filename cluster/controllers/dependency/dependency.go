@@ -63,7 +63,7 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 		}},
 		{Kind: api.GrantKind, Map: r.invalidateGrant},
 	}
-	for _, k := range []api.Kind{api.EndpointSlice, api.Service, api.OfferKind, api.ServiceClassKind, api.NetworkPolicy} {
+	for _, k := range []api.Kind{api.EndpointSlice, api.Service, api.OfferKind, api.ServiceClassKind, api.NetworkPolicy, api.Secret} {
 		watches = append(watches, controller.Watch{Kind: k, Map: r.invalidate(nil)})
 	}
 	for _, k := range api.Workloads {

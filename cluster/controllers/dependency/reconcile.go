@@ -130,7 +130,8 @@ func precondition(a api.Action, o object.Object) api.Operation {
 }
 
 // planPods says of every live pod whether it may start. Once it may, that stays.
-func (r *reconciler) planPods(p access.Policy, pods []object.Object) ([]api.Operation, error) {
+// digest stands for the variables that it then gets.
+func (r *reconciler) planPods(p access.Policy, pods []object.Object, digest string) ([]api.Operation, error) {
 	waiting := map[string]access.Edge{}
 	for _, e := range p.Edges {
 		if !e.Unbound && (e.Start != "ready" || e.Phase == access.Ready) {
@@ -148,7 +149,7 @@ func (r *reconciler) planPods(p access.Policy, pods []object.Object) ([]api.Oper
 		if err != nil || !access.Live(pod) || granted(pod) {
 			continue
 		}
-		c := corev1.PodCondition{Type: api.ConditionGranted, Status: corev1.ConditionTrue, Reason: "Committed"}
+		c := corev1.PodCondition{Type: api.ConditionGranted, Status: corev1.ConditionTrue, Reason: "Committed", Message: digest}
 		if e, ok := waiting[o.Meta().UID]; ok {
 			c.Status, c.Reason = corev1.ConditionFalse, "WaitingForDependency"
 			c.Message = fmt.Sprintf("start=ready on %s: %s", cmp.Or(e.Spec.Denied, e.Spec.ServiceNamespace+"/"+e.Spec.ServiceName), e.Message)

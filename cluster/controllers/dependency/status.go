@@ -2,6 +2,7 @@ package dependency
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -18,11 +19,11 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// conditionReady is the one condition of a Dependency: its target can be used.
+// conditionReady on a Dependency means that its target can be used.
 const conditionReady = "Ready"
 
 // planStatus brings the status of a Dependency in line with its edge.
-func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts) ([]api.Operation, error) {
+func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restarting int) ([]api.Operation, error) {
 	was, err := api.Decode[api.Dependency](e.Dependency)
 	if err != nil {
 		return nil, err
@@ -39,6 +40,17 @@ func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts) ([]api.Oper
 	}
 	next.Status.Conditions = slices.Clone(was.Status.Conditions)
 	meta.SetStatusCondition(&next.Status.Conditions, c)
+
+	if restarting > 0 && len(was.Spec.Env) > 0 {
+		c.Type = api.ConditionRestarting
+		c.Status = metav1.ConditionTrue
+		c.Reason = "VariablesChanged"
+		c.Message = fmt.Sprintf("pods of %s with old variables: %d", e.Spec.Consumer, restarting)
+		meta.SetStatusCondition(&next.Status.Conditions, c)
+	} else {
+		meta.RemoveStatusCondition(&next.Status.Conditions, api.ConditionRestarting)
+	}
+
 	if equality.Semantic.DeepEqual(next.Status, was.Status) {
 		return nil, nil
 	}

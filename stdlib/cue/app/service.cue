@@ -163,6 +163,11 @@ _#OfferDocument: {
 // #Dependency declares the use of a service, or of an instance of a class.
 #Dependency: {
 	service?: #ServicePort
+	// env sets variables from the binding. A value is an entry, such as "uri", or
+	// text with entries, such as "${host}:${port}". A service has host, port and url.
+	env?: [string]: string
+	// rotate replaces the login of a class whenever its value changes.
+	rotate?: string
 	// class names a ServiceClass. The credentials appear in /bindings/NAME.
 	class?: #Name
 	// instance is "dedicated" (the default), "shared", "exact" or "any".
@@ -194,7 +199,11 @@ _#Edges: {
 			"dependency-\(n)": {
 				apiVersion: "writ.dev/v1alpha1"
 				kind:       "Dependency"
-				metadata: meta & {name: "\(prefix)-\(n)", ...}
+				metadata: meta & {
+					...
+					name: "\(prefix)-\(n)"
+					if d.rotate != _|_ {annotations: {"writ.dev/rotate": d.rotate, ...}}
+				}
 				spec: {
 					...
 					"consumer": consumer
@@ -204,11 +213,12 @@ _#Edges: {
 						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
 					}
 					if d.class != _|_ {bindingName: n}
-					for k, v in d if k != "start" && k != "service" {
+					for k, v in d if k != "start" && k != "service" && k != "env" {
 						if k != "class" && d.class == _|_ {error("dependencies.\(n).\(k) needs a class")}
 						if k == "deletionPolicy" {deletionPolicy: v}
-						if k != "deletionPolicy" {target: (k): v}
+						if k != "deletionPolicy" && k != "rotate" {target: (k): v}
 					}
+					if d.env != _|_ {env: d.env}
 					if d.start != _|_ {start: d.start}
 				}
 			}

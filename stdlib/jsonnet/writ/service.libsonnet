@@ -27,10 +27,11 @@ local external(s) =
     { target: p.port, protocol: 'TCP', public: false } + p,
 
   dependency(at, v)::
-    local common = { start: c.oneOf(['none', 'ready']) };
+    local common = { start: c.oneOf(['none', 'ready']), env: c.stringMap };
     if !std.objectHas(c.object(at, v), 'class') then c.record(common { service: c.servicePort }, ['service'])(at, v)
     else c.record(common {
       class: c.name,
+      rotate: c.string,
       instance: c.oneOf(['dedicated', 'shared', 'exact', 'any']),
       offer: c.record({ namespace: c.name, name: c.name }, ['name']),
       where: c.stringMap,
@@ -91,12 +92,12 @@ local external(s) =
       {
         apiVersion: 'writ.dev/v1alpha1',
         kind: 'Dependency',
-        metadata: meta(prefix + '-' + d),
+        metadata: meta(prefix + '-' + d) + (if 'rotate' in uses[d] then { annotations+: { 'writ.dev/rotate': uses[d].rotate } } else {}),
         spec: {
           consumer: consumer,
           [if isClass then 'bindingName']: d,
           [if std.objectHas(uses[d], 'deletionPolicy') then 'deletionPolicy']: uses[d].deletionPolicy,
-          target: if isClass then { [f]: uses[d][f] for f in std.objectFields(uses[d]) if f != 'start' && f != 'deletionPolicy' }
+          target: if isClass then { [f]: uses[d][f] for f in std.objectFields(uses[d]) if !std.member(['start', 'deletionPolicy', 'env', 'rotate'], f) }
           else if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],
@@ -104,6 +105,7 @@ local external(s) =
               ports: [last[1]],
             },
           },
+          [if std.objectHas(uses[d], 'env') then 'env']: uses[d].env,
           [if std.objectHas(uses[d], 'start') then 'start']: uses[d].start,
         },
       }

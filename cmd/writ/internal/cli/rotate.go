@@ -12,8 +12,11 @@ func (a *app) rotateCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rotate DEPENDENCY", Short: "Replace the password of a dependency",
 		Long: `Give the provider a new user and password, and 15 seconds later the consumer's pods. The
-old ones stay valid for the overlap of the ServiceClass, by default an hour. Pods are not
-restarted: an application must read its binding again within that time.`,
+old ones stay valid for the overlap of the ServiceClass, by default an hour. An application
+that reads the binding's files must read them again within that time. One that gets
+variables is restarted, and the old login lasts until its old pods are gone.
+
+On Kubernetes, change the dependency's field rotate, and apply.`,
 		Example: "  writ rotate api-db\n  writ rotate api-db --now", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.connect(&namespace)

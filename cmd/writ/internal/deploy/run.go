@@ -125,7 +125,7 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	c.run = apply.NewRun(c.Cluster.Client, c.Plan, options)
 
 	err = c.run.ExecuteThrough(ctx, apply.PhaseApply)
-	isOfStage := errors.As(err, new(*apply.HookError)) || errors.As(err, new(*apply.WaveError))
+	isOfStage := errors.As(err, new(*apply.HookError)) || errors.As(err, new(*apply.WaveError)) || errors.As(err, new(*apply.LoginError))
 	c.isBlocked = isOfStage && errors.Is(err, context.DeadlineExceeded)
 
 	err = c.explainRunError(err)
@@ -250,7 +250,7 @@ func (c *Change) explainRunError(err error) error {
 		return pending.Diagnostic("will not be ready" + remainsApplied)
 	case pending != nil:
 		return pending.Diagnostic(fmt.Sprintf("not ready after %s%s", c.options.Timeout, remainsApplied))
-	case errors.As(err, new(*apply.WaveError)), errors.As(err, new(*apply.CanaryError)):
+	case errors.As(err, new(*apply.WaveError)), errors.As(err, new(*apply.CanaryError)), errors.As(err, new(*apply.LoginError)):
 		return c.project.Locate(diag.From(err))
 	case err == nil || errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)):
 		return err

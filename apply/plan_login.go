@@ -1,0 +1,192 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/binding"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// Login is a Secret with the login of an existing service that is missing or incomplete
+// when the plan is made. A [Run] waits for it.
+type Login struct {
+	// Secret identifies the Secret, and Pos is where it is named.
+	Secret object.Key    `json:"secret"`
+	Pos    diag.Position `json:"pos,omitzero"`
+	// Keys lists the keys that it must have.
+	Keys []string `json:"keys"`
+	// URLKeys lists those whose values must need no escaping in a URL.
+	URLKeys []string `json:"urlKeys,omitempty"`
+	// Early says that pods or hooks would use it at once. The Run then changes nothing but
+	// the objects of [PhasePrepare] until it is complete.
+	Early bool `json:"early,omitempty"`
+	// ResourceVersion is that of the Secret when the plan was made, if it existed.
+	ResourceVersion string `json:"resourceVersion,omitempty"`
+}
+
+// validate returns what is wrong with the Secret, which is zero if it does not exist.
+func (l Login) validate(o object.Object) *api.Problem {
+	var secret *corev1.Secret
+	if !o.IsZero() {
+		secret, _ = api.Decode[corev1.Secret](o) // one that is invalid is reported as a document
+	}
+
+	credentials, problem := binding.ReadSecret(l.Secret, secret, l.Keys)
+	if problem != nil {
+		return problem
+	}
+	return binding.CheckURLKeys(l.Secret, credentials, l.URLKeys)
+}
+
+func (l Login) describe(p *api.Problem) diag.Diagnostic {
+	return diag.Diagnostic{Code: api.CodeBinding, Pos: l.Pos, Message: p.Message, Hint: p.Hint}
+}
+
+// planLogins validates the Secrets of existing services, and plans the waits for them.
+func (p *planner) planLogins(ctx context.Context) error {
+	var errs diag.List
+	for _, it := range p.items {
+		login, consumer := it.findLogin()
+		if len(login.Keys) == 0 {
+			continue
+		}
+
+		problem, err := p.planLogin(ctx, login, consumer)
+		if err != nil {
+			return err
+		}
+		if problem != nil && !slices.ContainsFunc(errs, func(d diag.Diagnostic) bool { return d.Message == problem.Message }) {
+			errs = append(errs, login.describe(problem))
+		}
+	}
+	return errs.Err()
+}
+
+// findLogin returns the Login of a Dependency, or of the Secret that it is compiled to.
+func (it *item) findLogin() (_ Login, consumer object.Key) {
+	if it.doc.IsZero() {
+		return Login{}, consumer
+	}
+
+	needs, pos := lower.ReadLogin(it.doc), it.origin.Pos
+	consumer = lower.ParseConsumer(it.doc.Meta().Annotations[lower.AnnotationConsumer])
+	if d, _ := dependency(it.doc); d != nil && d.Spec.Binding != nil {
+		needs = lower.NewLogin(d.Spec.Binding)
+		pos = it.origin.Field(binding.SecretPath)
+		consumer = access.ConsumerKey(d)
+	}
+	return Login{Secret: api.Secret.Key(it.Key.Namespace, needs.Secret), Pos: pos, Keys: needs.Keys, URLKeys: needs.URLKeys}, consumer
+}
+
+// planLogin returns a Problem that no wait can cure.
+func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Key) (*api.Problem, error) {
+	if i := slices.IndexFunc(p.items, func(it *item) bool { return it.Key == login.Secret }); i >= 0 {
+		if secret := p.items[i]; secret.Action == Delete {
+			return &api.Problem{Message: "the plan deletes " + login.Secret.String() + ", which holds a provider's login", Hint: "keep its document, or name another Secret"}, nil
+		} else if !secret.doc.IsZero() {
+			return login.validate(secret.result), nil
+		}
+	}
+
+	live, err := request.Get(ctx, p.client, login.Secret)
+	if apierrors.IsForbidden(err) {
+		p.warnOnce("the login in " + login.Secret.String() + " is not verified, because you may not read it")
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+
+	problem := login.validate(live)
+	if problem == nil {
+		return nil, nil
+	}
+
+	fillers := p.listFillers(login.Secret)
+	if !live.IsZero() && len(fillers) == 0 {
+		return problem, nil
+	}
+	if !live.IsZero() {
+		login.ResourceVersion = live.Meta().ResourceVersion
+	}
+
+	isHook := slices.ContainsFunc((&Plan{Stages: p.stages}).ListHooks(PhasePre), func(h Hook) bool { return h.Key == consumer })
+	login.Early = isHook || !p.live.objects[consumer].IsZero()
+	if login.Early {
+		p.prepareEarly(fillers...)
+	}
+
+	p.logins = append(p.logins, login)
+	p.warnOnce(fmt.Sprintf("%s; the apply waits for it", problem.Message))
+	return nil, nil
+}
+
+func (p *planner) warnOnce(text string) {
+	if !slices.Contains(p.warnings, text) {
+		p.warnings = append(p.warnings, text)
+	}
+}
+
+// listFillers returns the changed custom resources that name a Secret, such as an
+// ExternalSecret, with the new objects that they need in turn.
+func (p *planner) listFillers(secret object.Key) (fillers []*item) {
+	mentions := func(it *item, name string) bool {
+		return bytes.Contains(it.doc.JSON(), []byte(":"+strconv.Quote(name)))
+	}
+	isCandidate := func(it *item) bool {
+		isInScope := it.Key.Namespace == secret.Namespace || it.Key.Namespace == ""
+		return isInScope && !it.doc.IsZero() && it.Action.isWrite() && !slices.Contains(fillers, it)
+	}
+	isCustom := func(it *item) bool {
+		_, isServed := api.Lookup(it.Key.Group, it.Key.Kind)
+		return !isServed && it.Key.Group != "" && !lower.IsPolicy(it.doc)
+	}
+
+	for _, it := range p.items {
+		if isCandidate(it) && isCustom(it) && mentions(it, secret.Name) {
+			fillers = append(fillers, it)
+		}
+	}
+
+	for i := 0; i < len(fillers); i++ {
+		filler := fillers[i]
+		for _, it := range p.items {
+			isInput := isCustom(it) || hasKind(it.Key, api.Secret) || hasKind(it.Key, api.ServiceAccount) || hasKind(it.Key, api.Namespace)
+			if isCandidate(it) && it.Action == Create && (isInput && mentions(filler, it.Key.Name) || it.Key.Name == filler.kind.Resource+"."+filler.kind.Group) {
+				fillers = append(fillers, it)
+			}
+		}
+	}
+	return fillers
+}
+
+// prepareEarly moves objects into the stage of PhasePrepare.
+func (p *planner) prepareEarly(items ...*item) {
+	if len(items) == 0 {
+		return
+	}
+	if len(p.stages) == 0 {
+		p.stages = []Stage{{Phase: PhaseApply}}
+	}
+	if p.stages[0].Phase != PhasePrepare {
+		p.stages = slices.Insert(p.stages, 0, Stage{Phase: PhasePrepare})
+	}
+
+	for _, it := range items {
+		if stage := &p.stages[0]; !slices.Contains(stage.Objects, it.Key) {
+			stage.Objects = append(stage.Objects, it.Key)
+			stage.Extended = slices.DeleteFunc(stage.Extended, func(e Extension) bool { return e.Key == it.Key })
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// ProviderChange says that another server will serve a Dependency on a class. Writ moves
+// no data between them.
+type ProviderChange struct {
+	// Dependency identifies the Dependency as "namespace/name".
+	Dependency string `json:"dependency"`
+	// Old and New describe the providers.
+	Old string `json:"old"`
+	New string `json:"new"`
+	// DeletesData says that the old provider's data is deleted with its last consumer.
+	DeletesData bool `json:"deletesData,omitempty"`
+}
+
+// Describe returns a phrase that follows the name of the Dependency.
+func (c ProviderChange) Describe() string {
+	fate := "the old data is kept"
+	if c.DeletesData {
+		fate = "the old data is deleted with its last consumer"
+	}
+	return fmt.Sprintf("moves from %s to %s; data does not move, and %s", c.Old, c.New, fate)
+}
+
+// CompareProviders returns the change of provider between two versions of a Dependency,
+// or of the Secret that it is compiled to for Kubernetes. It is nil if there is none.
+func CompareProviders(before, after object.Object) *ProviderChange {
+	old, next := describeProvider(before), describeProvider(after)
+	if old == "" || next == "" || old == next {
+		return nil
+	}
+
+	change := &ProviderChange{Dependency: after.Namespace() + "/" + lower.TrimBindingPrefix(after), Old: old, New: next}
+	if was, _ := dependency(before); was != nil {
+		change.DeletesData = was.Spec.DeletionPolicy == "delete" && !standsIn(after)
+	}
+	return change
+}
+
+// standsIn reports whether o is a Dependency with an existing service for its class.
+func standsIn(o object.Object) bool {
+	if o.IsZero() {
+		return false
+	}
+	d, _ := dependency(o)
+	return d != nil && d.Spec.Binding != nil
+}
+
+// describeProvider returns "" for an object without a provider.
+func describeProvider(o object.Object) string {
+	if o.IsZero() {
+		return ""
+	}
+	if entries := lower.ReadBindingEntries(o); entries != nil {
+		return formatAddress(entries["host"], entries["port"], entries)
+	}
+
+	d, _ := dependency(o)
+	if d == nil || d.Spec.NameClass() == "" {
+		return ""
+	}
+
+	target, service := d.Spec.Target, d.TargetService()
+	switch {
+	case target.External != nil:
+		host := cmp.Or(target.External.Host, strings.TrimSuffix(target.External.CIDR, "/32"))
+		return formatAddress(host, strings.Trim(fmt.Sprint(target.External.Ports), "[]"), d.Spec.Binding.Entries)
+	case target.Service != nil:
+		host := "Service " + cmp.Or(service.Namespace, d.Namespace) + "/" + service.Name
+		return formatAddress(host, strings.Trim(fmt.Sprint(service.Ports), "[]"), d.Spec.Binding.Entries)
+	case target.Provisions():
+		return "the provisioned " + target.Class + " instance " + service.Name
+	case target.Offer != nil:
+		return "Offer " + service.Namespace + "/" + service.Name
+	}
+	return "any Offer of class " + target.Class
+}
+
+// formatAddress names a server, and the part of it that a consumer uses.
+func formatAddress(host, port string, entries map[string]string) string {
+	address := strings.TrimSuffix(host+":"+port, ":")
+	return strings.TrimSuffix(address+"/"+cmp.Or(entries["database"], entries["bucket"]), "/")
+}
+
+func (p *planner) listProviderChanges() (changes []ProviderChange) {
+	for _, it := range p.items {
+		change := CompareProviders(it.live, it.doc)
+		if change == nil || !it.Action.isWrite() {
+			continue
+		}
+
+		change.DeletesData = change.DeletesData || slices.ContainsFunc(p.items, func(data *item) bool {
+			return data.Action == Delete && lower.HoldsDataOf(data.live, it.live)
+		})
+		changes = append(changes, *change)
+	}
+	return changes
+}
+
+// isReplacedByProvider reports whether o holds data of an instance on Kubernetes whose
+// consumer moves to an existing service.
+func (p *planner) isReplacedByProvider(o object.Object) bool {
+	return lower.FindDataOwner(o) != "" && slices.ContainsFunc(p.items, func(it *item) bool {
+		return lower.IsExistingBinding(it.doc) && (lower.HoldsDataOf(o, it.live) || lower.HoldsDataOf(o, it.previous))
+	})
+}
+
+func (p *Plan) printProviders(out *printer) {
+	if len(p.ProviderChanges) > 0 {
+		out.line("", "providers:")
+	}
+	for _, c := range p.ProviderChanges {
+		out.line(red, "  ! %s %s", c.Dependency, c.Describe())
+	}
+}

@@ -1,0 +1,173 @@
+package dependency
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// A container reads its variables once. So each pod's condition api.ConditionGranted
+// records a digest of those that were current when it was allowed to start, and a
+// workload whose pods have another digest is restarted.
+
+// restartManager owns api.AnnotationRestarted in pod templates.
+const restartManager = "writ-bindings"
+
+// variables is the state of a consumer's environment variables.
+type variables struct {
+	// digest stands for their current values. It is empty if there are none.
+	digest string
+	// isIncomplete says that some cannot be resolved now.
+	isIncomplete bool
+	// stale are the live pods that may have other values.
+	stale []*corev1.Pod
+	// restarting counts those that a restart by this controller replaces.
+	restarting int
+}
+
+// resolveVariables digests a consumer's variables, and makes the edges whose bindings
+// cannot be resolved hold back its pods.
+func resolveVariables(v *view, p access.Policy, pods []object.Object) (state variables) {
+	hash := sha256.New()
+	hasVariables := false
+	for i := range p.Edges {
+		e := &p.Edges[i]
+		d := decodeDependency(e.Dependency)
+		if d == nil || len(d.Spec.Env) == 0 && d.Spec.Binding == nil {
+			continue
+		}
+
+		resolved, problem := access.ResolveBinding(v, d, identifyLogin)
+		if problem != "" {
+			state.isIncomplete = true
+			holdEdge(e, problem)
+		}
+
+		for _, name := range slices.Sorted(maps.Keys(resolved.Variables)) {
+			hasVariables = true
+			fmt.Fprintf(hash, "%q=%q%s", name, resolved.Variables[name], findSalt(v, d))
+		}
+	}
+	if hasVariables {
+		state.digest = fmt.Sprintf("variables %.6x", hash.Sum(nil))
+	}
+
+	for _, o := range pods {
+		pod, err := api.Decode[corev1.Pod](o)
+		if err == nil && access.Live(pod) && granted(pod) && readDigest(pod) != state.digest {
+			state.stale = append(state.stale, pod)
+		}
+	}
+	return state
+}
+
+func decodeDependency(o object.Object) *api.Dependency {
+	if o.IsZero() {
+		return nil
+	}
+	d, _ := api.Decode[api.Dependency](o)
+	return d
+}
+
+// identifyLogin stands in for a login, which only the registry can derive.
+func identifyLogin(b *api.Binding, generation int32) (username, password string) {
+	id := fmt.Sprint(b.UID, "/", generation)
+	return id, id
+}
+
+// findSalt returns what keeps readers of pods from testing guesses of a Secret's content.
+func findSalt(v *view, d *api.Dependency) string {
+	if d.Spec.Binding == nil {
+		return ""
+	}
+	if secret, ok := v.Get(api.Secret.Key(d.Namespace, d.Spec.Binding.Secret)); ok {
+		return secret.Meta().UID
+	}
+	return ""
+}
+
+// holdEdge makes new pods wait for an edge's binding. Another reason to wait comes first.
+func holdEdge(e *access.Edge, problem string) {
+	isExplained := e.Unbound || e.Phase != access.Ready && e.Reason != access.ReasonNoEndpoints
+	e.Unbound = true
+	if !isExplained {
+		e.Phase = access.Pending
+		e.Reason = access.ReasonNotBound
+		e.Message = problem
+	}
+}
+
+func readDigest(pod *corev1.Pod) string {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == api.ConditionGranted {
+			return c.Message
+		}
+	}
+	return ""
+}
+
+// planRestart returns the write that replaces a consumer's stale pods, unless a rollout
+// that is under way does. It sets state.restarting.
+func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operation, error) {
+	if len(state.stale) == 0 || state.isIncomplete {
+		return nil, nil
+	}
+	workload, ok := findRestartable(v, u)
+	if !ok {
+		return nil, nil
+	}
+
+	template, _ := api.PodTemplate(workload)
+	isDue := false
+	for _, pod := range state.stale {
+		isFromTemplate := func(annotation string) bool { return pod.Annotations[annotation] == template.Annotations[annotation] }
+		if pod.DeletionTimestamp == nil && isFromTemplate(api.AnnotationVariables) {
+			state.restarting++
+			isDue = isDue || isFromTemplate(api.AnnotationRestarted)
+		}
+	}
+	if !isDue {
+		return nil, nil
+	}
+
+	annotations := map[string]any{api.AnnotationRestarted: now.UTC().Format(time.RFC3339) + " " + state.digest}
+	patch, err := object.FromTree(map[string]any{
+		"apiVersion": workload.APIVersion(), "kind": workload.Kind(),
+		"metadata": map[string]any{"namespace": workload.Namespace(), "name": workload.Name()},
+		"spec":     map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": annotations}}},
+	})
+	return []api.Operation{{Action: api.ActionApply, Object: patch, UID: workload.Meta().UID, FieldManager: restartManager, Force: true}}, err
+}
+
+// findRestartable returns a unit's workload, if a change of its template replaces its pods.
+func findRestartable(v *view, u unit) (object.Object, bool) {
+	switch u.Kind {
+	case api.Deployment.Kind:
+		return v.Get(api.Deployment.Key(u.namespace, u.Name))
+	case api.StatefulSet.Kind:
+		k := api.StatefulSet.Key(u.namespace, u.Name)
+		if set := access.Find[appsv1.StatefulSet](v, k); set != nil && isRolledWhole(set.Spec.UpdateStrategy) {
+			return v.Get(k)
+		}
+	case api.DaemonSet.Kind:
+		k := api.DaemonSet.Key(u.namespace, u.Name)
+		if set := access.Find[appsv1.DaemonSet](v, k); set != nil && set.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType {
+			return v.Get(k)
+		}
+	}
+	return object.Object{}, false
+}
+
+func isRolledWhole(s appsv1.StatefulSetUpdateStrategy) bool {
+	isPartitioned := s.RollingUpdate != nil && s.RollingUpdate.Partition != nil && *s.RollingUpdate.Partition > 0
+	return s.Type != appsv1.OnDeleteStatefulSetStrategyType && !isPartitioned
+}
