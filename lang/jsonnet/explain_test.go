@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/jsonnet"
 	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/stdlib"
 )
 
 func TestExplain(t *testing.T) { langtest.Explain(t, jsonnet.Evaluator{}, "testdata/*.txtar") }
@@ -26,7 +27,7 @@ func TestExplainLibrary(t *testing.T) {
 		}
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			p := lang.Program{
-				FS: fstest.MapFS{"app.jsonnet": {Data: data}}, Entry: "app.jsonnet", Library: os.DirFS("../../stdlib"),
+				FS: fstest.MapFS{"app.jsonnet": {Data: data}}, Entry: "app.jsonnet", Library: stdlib.FS(),
 				Offers: map[string]string{"image_web": "web:1"},
 			}
 			langtest.CheckExplained(t, jsonnet.Evaluator{}, p)

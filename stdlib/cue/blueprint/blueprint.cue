@@ -5,7 +5,7 @@
 //
 //	postgres: blueprint.#Postgres
 //
-// Both take the parameters storage (1Gi) and resources. The Jsonnet equivalent is
+// All take the parameters storage (1Gi) and resources. The Jsonnet equivalent is
 // writ.blueprint.
 package blueprint
 
@@ -13,353 +13,34 @@ package blueprint
 // which its consumers own together.
 #Postgres: {
 	// image has the official image's programs and user.
-	image: *"postgres:17" | string
+	image: *_classes.postgres.defaultImage | string
 	// uid is the user and group ID of the image's user postgres: by default 70 if
 	// the image's tag contains "alpine", and otherwise 999.
 	uid: *_imageUID | (int & >0)
-	_imageUID: [if image =~ _alpine {70}, 999][0]
+	_imageUID: (_classes.postgres & {"image": image}).imageIDs.uid
 	// documents are the ServiceClass and the Blueprint.
-	documents: (_#Server & {
-		class:   "postgres"
-		title:   "Postgres"
-		"image": image
-		"uid":   uid
-		gid:     uid
-		port:    5432
-		binding: {type: "postgresql", uriSuffix: "/app?sslmode=disable", entries: database: "app"}
-		script: _postgres
-		dump: {command: _dumpPostgres, path: "/data/postgres/"}
-	}).out
+	documents: (_classes.postgres & {"image": image, "uid": uid, gid: uid}).documents
 }
 
 // #Redis is the class redis: one Redis server with an append-only file.
 #Redis: {
 	// image has the official image's programs.
-	image: *"redis:7" | string
+	image: *_classes.redis.defaultImage | string
 	// documents are the ServiceClass and the Blueprint.
-	documents: (_#Server & {
-		class:   "redis"
-		title:   "Redis"
-		"image": image
-		uid:     999
-		gid: [if image =~ _alpine {1000}, 999][0]
-		port: 6379
-		binding: {}
-		script: _redis
-		// Redis loads a snapshot as the beginning of an append-only file.
-		dump: {command: _dumpRedis, path: "/data/appendonly.aof"}
-	}).out
+	documents: (_classes.redis & {"image": image}).documents
 }
 
-_#Server: {
-	class:  string
-	title:  string
-	image:  string
-	uid:    int
-	gid:    int
-	port:   int
-	script: string
-	binding: {...}
-	dump: {command: string, path: string}
-	let Name = {"$name": ""}
-	let Labels = {"app.kubernetes.io/name": Name}
-	out: serviceClass: {
-		apiVersion: "writ.dev/v1alpha1"
-		kind:       "ServiceClass"
-		metadata: name: class
-		spec: {
-			...
-			blueprint: class
-			"binding": {passwords: true, for k, v in binding {(k): v}, ...}
-			params: {
-				type: "object"
-				properties: storage: {type: "string", default: "1Gi"}
-				properties: resources: {type: "object", "x-kubernetes-preserve-unknown-fields": true, default: requests: {cpu: "50m", memory: "64Mi"}}
-			}
-		}
-	}
-	out: blueprint: {
-		apiVersion: "writ.dev/v1alpha1"
-		kind:       "Blueprint"
-		metadata: name: class
-		spec: objects: [for o in [
-			{apiVersion: "v1", kind: "PersistentVolumeClaim", spec: {accessModes: ["ReadWriteOnce"], resources: requests: storage: "$param": "storage"}},
-			{apiVersion: "v1", kind: "Service", spec: {selector: Labels, ports: [{name: class, "port": port}]}},
-			{apiVersion: "writ.dev/v1alpha1", kind: "Offer", spec: backend: workload: {kind: "StatefulSet", name: Name}},
-			{apiVersion: "apps/v1", kind: "StatefulSet", spec: {serviceName: Name, selector: matchLabels: Labels, template: {metadata: labels: Labels, spec: Pod}}},
-			{apiVersion: "writ.dev/v1alpha1", kind: "Monitor", spec: {workload: {kind: "StatefulSet", name: Name}, alerts: Alerts}},
-		] {o, metadata: name: Name}]
-	}
-	let Alerts = {
-		"\(title)Down": {expr: "max(kube_statefulset_status_replicas_ready) == 0", "for": "1m", severity: "critical", summary: "the server is not ready"}
-		"\(title)Restarted": {expr: "sum(changes(kube_pod_container_status_restarts_total[15m])) > 0", summary: "the server restarted in the last 15 minutes"}
-		"\(title)MemoryHigh": {
-			expr:    #"max(container_memory_working_set_bytes) > 0.9 * max(kube_pod_container_resource_limits{resource="memory"})"#
-			"for":   "5m"
-			summary: "the server uses over 90% of its memory limit"
-		}
-	}
-	let Pod = {
-		automountServiceAccountToken: false
-		securityContext: {runAsNonRoot: true, runAsUser: uid, runAsGroup: gid, fsGroup: gid, fsGroupChangePolicy: "OnRootMismatch"}
-		volumes: [{name: "data", persistentVolumeClaim: claimName: Name}]
-		containers: [{
-			name:    class
-			"image": image
-			command: ["sh", "-ec", script]
-			env: [{name: "WRIT_DUMP_COMMAND", value: dump.command}, {name: "WRIT_DUMP_PATH", value: dump.path}]
-			resources: "$param": "resources"
-			securityContext: {allowPrivilegeEscalation: false, capabilities: drop: ["ALL"], seccompProfile: type: "RuntimeDefault"}
-			volumeMounts: [{name: "data", mountPath: "/data"}]
-			startupProbe: {exec: command: ["test", "-e", "/tmp/ready"], periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 3600}
-			readinessProbe: {tcpSocket: "port": port, periodSeconds: 2}
-		}]
-	}
+// The entries are in classes.cue, which is generated from stdlib/classes.
+_classes: [string]: {
+	image: string
+	ids: {uid: int, gid: int}
+	alpineIDs: {uid: int, gid: int}
+
+	imageIDs: [if image =~ _alpine {alpineIDs}, ids][0]
+	uid: *imageIDs.uid | int
+	gid: *imageIDs.gid | int
+	documents: serviceClass: spec: {binding: {...}, ...}
 }
 
 // _alpine matches an image whose tag names an Alpine variant.
 _alpine: "^[^@]*:[^/@]*alpine[^/@]*(@|$)"
-
-// The scripts use only the shell, coreutils or BusyBox, and the server's programs.
-_postgres: #"""
-	export PGDATA=/data/postgres PGHOST=/tmp PGUSER=postgres PGDATABASE=postgres
-	rm -f /tmp/ready /tmp/revoked
-	if [ ! -d $PGDATA ]; then
-	  if ! id -un >/dev/null 2>&1; then
-	    echo "the image has no user $(id -u): set the class's uid to that of the user postgres (70 on Alpine)" >&2
-	    exit 1
-	  fi
-	  rm -rf /data/new
-	  initdb -D /data/new -E UTF8 -U postgres
-	  printf '%s\n' 'local all postgres trust' 'host app +app all scram-sha-256' >/data/new/pg_hba.conf
-	  printf '%s\n' 'CREATE ROLE app' 'CREATE DATABASE app OWNER app' | postgres --single -D /data/new -c exit_on_error=on postgres
-	  sync /data/new/pg_hba.conf
-	  mv /data/new $PGDATA
-	  sync /data
-	fi
-	chmod 700 $PGDATA
-	# After a crash, the lock files can be empty or name an unrelated process.
-	if [ ! "/proc/$(head -n 1 $PGDATA/postmaster.pid 2>/dev/null)/cwd" -ef $PGDATA ]; then
-	  rm -f $PGDATA/postmaster.pid /tmp/.s.PGSQL.*.lock
-	fi
-	# Consumers are refused until end_sessions has listed the revoked logins.
-	echo 'local all postgres trust' >/tmp/pg_hba.conf
-
-	# run_sql runs its input in the database postgres, which consumers cannot reach.
-	run_sql() {
-	  { cat <<'SQL'; cat; } | PGAPPNAME=$1 psql -Xq -v ON_ERROR_STOP=1 -v VERBOSITY=terse >/dev/null
-	SET log_min_error_statement = panic;
-	SET log_error_verbosity = terse;
-	CREATE TEMP VIEW logins AS
-	  SELECT file::name AS login, rtrim(pg_read_file(dir || file, 0, 1024, true), E'\n') AS password
-	  FROM concat('/var/run/secrets/writ.dev/consumers', '/') dir, pg_ls_dir(dir, true, false) file WHERE file ~ '^writ_';
-	CREATE TEMP VIEW revoked AS
-	  SELECT oid, rolname, rolcanlogin FROM pg_roles WHERE rolname ~ '^writ_' AND rolname NOT IN (SELECT login FROM logins);
-	SQL
-	}
-
-	# end_sessions revokes logins. It needs no lock that a consumer can hold, and it
-	# keeps its connection. It also ends sessions that block sync_roles or logging in.
-	end_sessions() {
-	  run_sql writ-end-sessions <<'SQL'
-	DO $do$
-	DECLARE
-	  rules text := (SELECT string_agg(format(E'host all %I all reject\n', rolname), '' ORDER BY rolname) FROM revoked);
-	BEGIN
-	  BEGIN
-	    rules := concat(rules, E'local replication postgres trust\n', translate(pg_read_file('pg_hba.conf'), E'\t', ' '));
-	    IF rules IS DISTINCT FROM current_setting('writ.rules', true) THEN
-	      EXECUTE format('COPY (SELECT unnest(%L::text[])) TO %L', string_to_array(rules, E'\n'), current_setting('hba_file'));
-	      PERFORM pg_reload_conf(), set_config('writ.rules', rules, false);
-	    END IF;
-	  EXCEPTION WHEN OTHERS THEN RAISE WARNING 'write pg_hba.conf: %', SQLERRM;
-	  END;
-	  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity
-	  WHERE usesysid IN (SELECT oid FROM revoked) OR usesysid IS NOT NULL AND usename IS NULL;
-	  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename <> 'postgres' AND pid IN (
-	    SELECT unnest(pg_blocking_pids(pid)) FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)
-	    WHERE (to_jsonb(l) ->> 'waitstart')::timestamptz < now() - interval '2s'
-	    AND (a.pid IS NULL OR state = 'starting' OR usename = 'postgres' AND application_name = 'writ-sync-roles'));
-	  -- A smart shutdown waits for every session.
-	  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity
-	  WHERE usename = 'postgres' AND application_name ~ '^writ-' AND pg_read_file('postmaster.pid') ~ '\nstopping'
-	  ORDER BY pid = pg_backend_pid();
-	END $do$ \watch 1
-	SQL
-	}
-
-	# sync_roles creates logins and undoes changes that would keep them out. Each
-	# statement has its own transaction, so that a failure affects no other.
-	sync_roles() {
-	  run_sql writ-sync-roles <<'SQL'
-	SET lock_timeout = '5s';
-	CREATE TEMP TABLE applied (login name, password text, verifier text);
-	CREATE TEMP VIEW repairs (step, statement) AS
-	  SELECT CASE WHEN oid IS NULL THEN 1 ELSE 3 END, format(
-	    CASE WHEN oid IS NULL THEN 'CREATE ROLE %1$I IN ROLE app;'
-	      WHEN NOT pg_has_role(oid, 'app', 'member') THEN 'REVOKE %1$I FROM app; GRANT app TO %1$I;' ELSE '' END ||
-	    'ALTER ROLE %1$I LOGIN CONNECTION LIMIT 100 PASSWORD %2$L; ALTER ROLE %1$I SET role = app;'
-	    'ALTER ROLE %1$I SET local_preload_libraries FROM CURRENT; DELETE FROM applied WHERE login = %1$L;'
-	    'INSERT INTO applied SELECT rolname, %2$L, rolpassword FROM pg_authid WHERE rolname = %1$L', login, password)
-	  FROM logins l LEFT JOIN pg_authid ON rolname = login
-	  WHERE password <> '' AND NOT EXISTS (
-	    SELECT FROM applied a WHERE rolcanlogin AND (a.login, a.password, verifier) = (l.login, l.password, rolpassword))
-	  UNION ALL SELECT 2, 'ALTER DATABASE app CONNECTION LIMIT -1' FROM pg_database WHERE datname = 'app' AND datconnlimit <> -1
-	  UNION ALL SELECT 2, 'GRANT CONNECT ON DATABASE app TO app' WHERE NOT has_database_privilege('app', 'app', 'connect')
-	  -- wal_sender_timeout has the same unit, and serves to normalize the value.
-	  UNION ALL SELECT 2, format('ALTER DATABASE app RESET %I', split_part(setting, '=', 1))
-	  FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) setting
-	  WHERE datname = 'app' AND setrole = 0 AND CASE WHEN setting ~ '^(statement|transaction|idle_session)_timeout='
-	    THEN set_config('wal_sender_timeout', split_part(setting, '=', 2), true) ~ '^\d\d?ms' END
-	  UNION ALL SELECT 4, format('ALTER ROLE %I NOLOGIN', rolname) FROM revoked WHERE rolcanlogin;
-	DO $do$
-	DECLARE
-	  repair text;
-	BEGIN
-	  FOREACH repair IN ARRAY ARRAY(SELECT statement FROM repairs ORDER BY step) LOOP
-	    BEGIN
-	      EXECUTE repair;
-	    EXCEPTION WHEN OTHERS THEN RAISE WARNING 'sync roles: %', SQLERRM;
-	    END;
-	    COMMIT;
-	  END LOOP;
-	  COPY (SELECT rolname FROM revoked WHERE NOT rolcanlogin) TO '/tmp/revoked';
-	  IF pg_conf_load_time() > pg_postmaster_start_time() AND pg_stat_file('/tmp/ready', true) IS NULL THEN
-	    COPY (SELECT) TO '/tmp/ready';
-	  END IF;
-	END $do$ \watch 1
-	SQL
-	}
-
-	# drop_roles gives the objects of revoked logins to app. Consumers control the
-	# settings of their database, so this session overrides every one. While a role
-	# cannot be dropped, app inherits its privileges.
-	drop_roles() {
-	  [ -s /tmp/revoked ] || return 0
-	  run_sql writ-drop-roles <<'SQL'
-	SET search_path = pg_catalog, pg_temp;
-	SET lock_timeout = '200ms';
-	SELECT string_agg(format('-c %s=%s', name, regexp_replace(setting, '[\s\\]', '\\\&', 'g')), ' ') || ' -c role=postgres' AS options,
-	  ARRAY(SELECT oid FROM revoked WHERE NOT rolcanlogin AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE usesysid = revoked.oid)) AS roles
-	FROM pg_settings WHERE context = 'user' AND name !~ '^transaction_(isolation|read_only|deferrable)' \gset
-	\setenv PGOPTIONS :options
-	\connect -reuse-previous=off app
-	\set ON_ERROR_STOP off
-	SELECT format('REASSIGN OWNED BY %1$I TO app; DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_roles WHERE oid = ANY (:'roles') \gexec
-	SELECT format('REVOKE app FROM %1$I; GRANT %1$I TO app', rolname) FROM pg_roles
-	WHERE oid = ANY (:'roles') AND NOT rolcanlogin AND pg_has_role(oid, 'app', 'member') \gexec
-	SELECT pg_sleep(3) FROM pg_roles WHERE oid = ANY (:'roles') LIMIT 1;
-	SQL
-	}
-
-	for task in end_sessions sync_roles drop_roles; do
-	  while sleep 1; do $task || :; done &
-	done
-	exec postgres -k /tmp -c listen_addresses='*' -c jit=off -c hba_file=/tmp/pg_hba.conf -c max_connections=120 -c authentication_timeout=5s
-
-	"""#
-
-_redis: #"""
-	dir=/var/run/secrets/writ.dev/consumers
-	export REDISCLI_AUTH=$(head -c 32 /dev/urandom | sha256sum | cut -c 1-64)
-	rm -f /tmp/ready
-	echo $REDISCLI_AUTH >/tmp/auth
-	# A forked debugging session would outlive its login. Redis 6 cannot deny a subcommand.
-	rights='~* &* +@all -@admin -script|debug'
-	case $(redis-server --version) in *' v=6.'*) rights=${rights% *} ;; esac
-
-	# list_users prints the name and the rules of each valid login.
-	list_users() {
-	  for user in $(ls $dir); do
-	    password=$(cat $dir/$user) && [ -n "$password" ] || continue
-	    echo "$user resetpass on #$(printf %s "$password" | sha256sum | cut -c 1-64) $rights"
-	  done
-	}
-
-	start_server() {
-	  {
-	    # Redis replays transactions as the default user, which has no valid password.
-	    echo 'user default on resetpass ~* &* +@all'
-	    echo "user writ on >$REDISCLI_AUTH +@all"
-	    echo "$users" | while read -r rules; do [ -z "$rules" ] || echo "user $rules"; done
-	  } >/tmp/users.acl
-	  rm -f /data/temp-*.aof /data/temp-*.rdb
-	  redis-server --dir /data --appendonly yes --appendfsync always --repl-diskless-sync-delay 0 --aclfile /tmp/users.acl --unixsocket /tmp/redis.sock --protected-mode no &
-	  server=$!
-	}
-
-	# run_commands sends its input to the server, and gives up at $deadline.
-	run_commands() {
-	  left=$((deadline - $(date +%s)))
-	  [ $left -gt 0 ] && timeout $left redis-cli -s /tmp/redis.sock --user writ 2>&1
-	}
-
-	# update_users changes the server's logins from $applied to $users.
-	update_users() {
-	  replies=$({
-	    echo "$applied" | while read -r user rules; do
-	      case " $(echo "$users" | cut -d ' ' -f 1 | paste -s -d ' ') " in
-	      *" $user "*) ;;
-	      *) [ -z "$user" ] || echo "ACL DELUSER $user" ;;
-	      esac
-	    done
-	    echo "$users" | while read -r rules; do [ -z "$rules" ] || echo "ACL SETUSER $rules"; done
-	  } | run_commands) && [ -z "$(echo "$replies" | tr -d 'OK01\n')" ]
-	}
-
-	# sync_users restarts a server that does not accept the change in time, as when a
-	# script never ends or no connection is free. Acknowledged writes are on disk.
-	sync_users() {
-	  deadline=$(($(date +%s) + 6))
-	  until update_users; do
-	    if [ "$(date +%s)" -ge $deadline ]; then
-	      echo "restarting Redis to change its logins: ${replies:-no reply}" >&2
-	      kill -KILL $server || :
-	      wait $server || :
-	      start_server
-	      return
-	    fi
-	    printf '%s\n' 'SCRIPT KILL' 'FUNCTION KILL' | run_commands >/dev/null || :
-	    sleep 0.2
-	  done
-	}
-
-	files=$(sha256sum $dir/* 2>&1) || :
-	users=$(list_users)
-	start_server
-	trap 'kill $server || :; wait $server; exit' TERM INT
-	while sleep 1 && kill -0 $server 2>/dev/null; do
-	  previous=$files
-	  files=$(sha256sum $dir/* 2>&1) || :
-	  if [ "$files" != "$previous" ]; then
-	    applied=$users
-	    users=$(list_users)
-	    sync_users
-	  fi
-	  if [ ! -e /tmp/ready ]; then
-	    deadline=$(($(date +%s) + 2))
-	    [ "$(echo PING | run_commands)" != PONG ] || touch /tmp/ready
-	  fi
-	done
-	wait $server
-
-	"""#
-
-_dumpPostgres: #"""
-	export PGHOST=/tmp PGUSER=postgres PGDATABASE=postgres
-	exec 3>&1
-	# The session's slot keeps the WAL that the copy needs.
-	result=$(psql -Xq -o /dev/null -v ON_ERROR_STOP=1 \
-	  -c "SELECT pg_create_physical_replication_slot('writ_dump_' || pg_backend_pid(), true, true)" \
-	  -c '\! pg_basebackup -D - -F tar -X fetch -c fast --no-manifest >&3 && echo ok')
-	[ "$result" = ok ]
-
-	"""#
-
-_dumpRedis: #"""
-	export REDISCLI_AUTH=$(cat /tmp/auth)
-	trap 'rm -f /tmp/dump.rdb' EXIT
-	redis-cli -s /tmp/redis.sock --user writ --rdb /tmp/dump.rdb >&2
-	cat /tmp/dump.rdb
-
-	"""#

@@ -1,0 +1,127 @@
+package stdlib
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"path"
+	"text/template"
+
+	"sigs.k8s.io/yaml"
+)
+
+// A class is one directory of classes/, with the files class.yaml, start.sh and
+// dump.sh. A change of its documents restarts the instances that users have, even
+// if it is only to a comment in a script.
+type class struct {
+	// Name is the name of the directory, the ServiceClass and the Blueprint.
+	Name string `json:"-"`
+	// StartScript is start.sh, which the container runs with sh -ec. It keeps its
+	// data in /data, and creates /tmp/ready when the logins work.
+	StartScript string `json:"-"`
+	// DumpScript is dump.sh, which prints a consistent backup.
+	DumpScript string `json:"-"`
+
+	// Title starts the names of the alerts.
+	Title string `json:"title"`
+	// Image is the default image.
+	Image string `json:"image"`
+	// IDs are those of the image's user.
+	IDs userIDs `json:"ids"`
+	// AlpineIDs apply if the image's tag contains "alpine". They default to IDs.
+	AlpineIDs userIDs `json:"alpineIDs"`
+	Port      int     `json:"port"`
+	// Memory is the default request.
+	Memory  string  `json:"memory"`
+	Binding binding `json:"binding"`
+	// DumpPath is where a restored volume has the output of DumpScript.
+	DumpPath string `json:"dumpPath"`
+}
+
+type userIDs struct {
+	UID int `json:"uid"`
+	GID int `json:"gid"`
+}
+
+// A binding is a ServiceClass's spec.binding.
+type binding struct {
+	// Passwords defaults to true.
+	Passwords bool              `json:"passwords"`
+	Type      string            `json:"type,omitempty"`
+	URISuffix string            `json:"uriSuffix,omitempty"`
+	Entries   map[string]string `json:"entries,omitempty"`
+}
+
+// generateClasses runs a language's template in classes/ on all classes.
+func generateClasses(templateName string) ([]byte, error) {
+	classes, err := readClasses()
+	if err != nil {
+		return nil, err
+	}
+
+	functions := template.FuncMap{"json": encodeJSON}
+	templates, err := template.New("").Funcs(functions).ParseFS(classFiles, "classes/*.tmpl")
+	if err != nil {
+		return nil, err
+	}
+
+	var source bytes.Buffer
+	if err := templates.ExecuteTemplate(&source, templateName, classes); err != nil {
+		return nil, err
+	}
+	return source.Bytes(), nil
+}
+
+func readClasses() ([]class, error) {
+	files, err := fs.Glob(classFiles, "classes/*/class.yaml")
+	if err != nil {
+		return nil, err
+	}
+
+	var classes []class
+	for _, file := range files {
+		c, err := readClass(path.Dir(file))
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", path.Dir(file), err)
+		}
+		classes = append(classes, c)
+	}
+	return classes, nil
+}
+
+func readClass(dir string) (class, error) {
+	settings, err := classFiles.ReadFile(dir + "/class.yaml")
+	if err != nil {
+		return class{}, err
+	}
+	start, err := classFiles.ReadFile(dir + "/start.sh")
+	if err != nil {
+		return class{}, err
+	}
+	dump, err := classFiles.ReadFile(dir + "/dump.sh")
+	if err != nil {
+		return class{}, err
+	}
+
+	c := class{
+		Name:        path.Base(dir),
+		StartScript: string(start),
+		DumpScript:  string(dump),
+		Binding:     binding{Passwords: true},
+	}
+	if err := yaml.UnmarshalStrict(settings, &c); err != nil {
+		return class{}, err
+	}
+
+	if c.AlpineIDs == (userIDs{}) {
+		c.AlpineIDs = c.IDs
+	}
+	return c, nil
+}
+
+// encodeJSON returns a literal that is valid in both CUE and Jsonnet.
+func encodeJSON(value any) (string, error) {
+	data, err := json.Marshal(value)
+	return string(data), err
+}

@@ -1,0 +1,12 @@
+# The scripts use only the shell, coreutils or BusyBox, and the server's programs.
+title: Postgres
+image: postgres:17
+ids: {uid: 999, gid: 999}
+alpineIDs: {uid: 70, gid: 70}
+port: 5432
+memory: 64Mi
+binding:
+  type: postgresql
+  uriSuffix: /app?sslmode=disable
+  entries: {database: app}
+dumpPath: /data/postgres/

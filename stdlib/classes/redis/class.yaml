@@ -1,0 +1,9 @@
+# The scripts use only the shell, coreutils or BusyBox, and the server's programs.
+title: Redis
+image: redis:7
+ids: {uid: 999, gid: 999}
+alpineIDs: {uid: 999, gid: 1000}
+port: 6379
+memory: 64Mi
+# Redis loads a snapshot as the beginning of an append-only file.
+dumpPath: /data/appendonly.aof
