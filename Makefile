@@ -139,10 +139,10 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap, containerd and Alertmanager).
 	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -run TestShop ./cmd/writ
 
-# Directories to search before PATH, separated by colons. Debian keeps initdb out of PATH.
-CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin)
+# Directories to search before PATH, separated by colons. Debian keeps initdb and mariadbd out of PATH.
+CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin):/usr/sbin
 .PHONY: classes
-classes: ## Restart, kill and rotate the postgres and redis classes (needs Linux, PostgreSQL, Redis and BusyBox).
+classes: ## Restart, kill and rotate the standard classes (needs Linux, PostgreSQL, Redis, MariaDB with mariadb-backup, and BusyBox).
 	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -vet=off -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
 
 .PHONY: faults

@@ -74,6 +74,7 @@ require (
 	github.com/Masterminds/semver/v3 v3.5.0
 	github.com/Masterminds/sprig/v3 v3.3.0
 	github.com/bmatcuk/doublestar/v4 v4.10.7
+	github.com/go-sql-driver/mysql v1.9.3
 	github.com/google/go-dap v0.12.0
 	github.com/mitchellh/copystructure v1.2.0
 	github.com/prometheus/common v0.71.0
@@ -83,6 +84,7 @@ require (
 )
 
 require (
+	filippo.io/edwards25519 v1.1.0 // indirect
 	github.com/Masterminds/goutils v1.1.1 // indirect
 	github.com/mitchellh/reflectwalk v1.0.2 // indirect
 	github.com/shopspring/decimal v1.4.0 // indirect

@@ -30,7 +30,10 @@ func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
 							// Other fields of the pod contain placeholders.
 							Spec struct {
 								SecurityContext *corev1.PodSecurityContext
-								Containers      []struct{ Command []string }
+								Containers      []struct {
+									Command []string
+									Env     []corev1.EnvVar
+								}
 							}
 						}
 					}
@@ -40,7 +43,8 @@ func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
 		must(t, json.Unmarshal(d.Object.JSON(), &blueprint))
 		for _, o := range blueprint.Spec.Objects {
 			if pod := o.Spec.Template.Spec; o.Kind == "StatefulSet" {
-				return corev1.PodSpec{SecurityContext: pod.SecurityContext, Containers: []corev1.Container{{Command: pod.Containers[0].Command}}}
+				container := corev1.Container{Command: pod.Containers[0].Command, Env: pod.Containers[0].Env}
+				return corev1.PodSpec{SecurityContext: pod.SecurityContext, Containers: []corev1.Container{container}}
 			}
 		}
 	}
@@ -65,6 +69,8 @@ func TestClassUserIDs(t *testing.T) {
 		{`#Postgres & {image: "postgres` + digest + `", uid: 70}`, `postgres('postgres` + digest + `', uid=70)`, "70:70:70"},
 		{`#Redis`, `redis()`, "999:999:999"},
 		{`#Redis & {image: "redis:7-alpine"}`, `redis('redis:7-alpine')`, "999:1000:1000"},
+		{`#MySQL`, `mysql()`, "999:999:999"},
+		{`#MySQL & {image: "r.example/mariadb:alpine"}`, `mysql('r.example/mariadb:alpine')`, "999:999:999"},
 	} {
 		for file, expression := range map[string]string{"main.cue": c.cue, "main.jsonnet": c.jsonnet} {
 			s := renderClassPod(t, file, expression).SecurityContext

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 const (
@@ -32,6 +34,8 @@ type server struct {
 	host   string
 	script string
 	path   string
+	// env are the container's variables.
+	env []corev1.EnvVar
 	// user is nil unless the test runs as root, which PostgreSQL refuses.
 	user *syscall.Credential
 	cmd  *exec.Cmd
@@ -42,16 +46,18 @@ type server struct {
 func newServer(t *testing.T, class string) *server {
 	programs := os.Getenv("WRIT_CLASSES")
 	if programs == "" {
-		t.Skip("needs PostgreSQL, Redis and BusyBox: run 'make classes'")
+		t.Skip("needs PostgreSQL, Redis, MariaDB and BusyBox: run 'make classes'")
 	}
 	t.Parallel()
 	// Unlike t.TempDir, this is short enough for a socket and open to another user.
 	dir, err := os.MkdirTemp("", "class")
 	must(t, err)
+	container := renderClassPod(t, "main.jsonnet", class+"()").Containers[0]
 	s := &server{
 		t: t, dir: dir, path: programs + ":" + os.Getenv("PATH"),
 		host:   fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()/256%250, os.Getpid()%256, 1+serverCount.Add(1)%250),
-		script: renderClassPod(t, "main.jsonnet", class+"()").Containers[0].Command[2],
+		script: container.Command[2],
+		env:    container.Env,
 	}
 	if os.Geteuid() == 0 {
 		s.user = &syscall.Credential{Uid: nobody, Gid: nobody}
@@ -126,13 +132,58 @@ func (s *server) rotate() {
 	s.removeLogin("writ_a_1")
 }
 
-// launch starts the script and does not wait.
-func (s *server) launch() {
-	script := strings.NewReplacer(
+// localize moves a script's paths below dir, and its listener to the server's address.
+func (s *server) localize(script string) string {
+	return strings.NewReplacer(
 		"/tmp", s.locate("tmp"), "/data", s.locate("data"), "/var/run/secrets/writ.dev/consumers", s.locate("users"),
 		"listen_addresses='*'", "listen_addresses="+s.host,
 		"--protected-mode no", "--protected-mode no --bind "+s.host+" --port "+serverPort+" --maxclients 50",
-	).Replace(s.script)
+		"--port=3306", "--bind-address="+s.host+" --port="+serverPort,
+	).Replace(script)
+}
+
+// buildCommand returns a command that runs a script as the container would.
+func (s *server) buildCommand(script string) *exec.Cmd {
+	cmd := exec.Command(s.findProgram("sh"), "-ec", s.localize(script))
+	cmd.Dir = s.dir
+	cmd.Env = []string{"PATH=" + s.path, "PGPORT=" + serverPort}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
+	return cmd
+}
+
+func (s *server) findVariable(name string) string {
+	for _, variable := range s.env {
+		if variable.Name == name {
+			return variable.Value
+		}
+	}
+	s.t.Fatalf("the container has no variable %s", name)
+	return ""
+}
+
+// dump returns the output of the class's dump command.
+func (s *server) dump() []byte {
+	s.t.Helper()
+	var stderr strings.Builder
+	cmd := s.buildCommand(s.findVariable("WRIT_DUMP_COMMAND"))
+	cmd.Stderr = &stderr
+
+	output, err := cmd.Output()
+	if err != nil {
+		s.t.Fatalf("dump: %v\n%s", err, &stderr)
+	}
+	return output
+}
+
+// restoreFile replaces a stopped server's volume with a dump that is one file.
+func (s *server) restoreFile(dump []byte) {
+	must(s.t, os.RemoveAll(s.locate("data")))
+	must(s.t, os.Mkdir(s.locate("data"), 0o755))
+	must(s.t, os.WriteFile(s.localize(s.findVariable("WRIT_DUMP_PATH")), dump, 0o644))
+}
+
+// launch starts the script and does not wait.
+func (s *server) launch() {
 	must(s.t, os.RemoveAll(s.locate("tmp/ready")))
 	log, err := os.OpenFile(s.locate("log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	must(s.t, err)
@@ -142,10 +193,9 @@ func (s *server) launch() {
 			return errors.Join(err, os.Lchown(path, nobody, nobody))
 		}))
 	}
-	cmd := exec.Command(s.findProgram("sh"), "-ec", script)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, log, log
-	cmd.Env = []string{"PATH=" + s.path, "PGPORT=" + serverPort}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
+	cmd := s.buildCommand(s.script)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	must(s.t, cmd.Start())
 	s.cmd = cmd
 }

@@ -288,8 +288,9 @@ local task(s, template) = {
            service.get(s, 'dependencies', {}),
          )),
 
-  // blueprint has postgres(image, uid) and redis(image). Each returns a ServiceClass
-  // and its Blueprint, which an administrator applies once for a cluster.
+  // blueprint has postgres(image, uid), redis(image) and, for MariaDB, mysql(image).
+  // Each returns a ServiceClass and its Blueprint, which an administrator applies
+  // once for a cluster. The arguments are optional; writ.dev/blueprint describes them.
   blueprint:: import 'writ/blueprint.libsonnet',
 
   // environment selects the settings of one environment. The field all has the

@@ -30,6 +30,15 @@ package blueprint
 	documents: (_classes.redis & {"image": image}).documents
 }
 
+// #MySQL is the class mysql: one MariaDB server with a database "app", on which
+// each of its consumers has all rights.
+#MySQL: {
+	// image has the programs of the official MariaDB image, 10.11 or later.
+	image: *_classes.mysql.defaultImage | string
+	// documents are the ServiceClass and the Blueprint.
+	documents: (_classes.mysql & {"image": image}).documents
+}
+
 // The entries are in classes.cue, which is generated from stdlib/classes.
 _classes: [string]: {
 	image: string

@@ -24,4 +24,5 @@ local renderClass(class, image, id=null) =
     assert uid == null || std.isNumber(uid) && uid > 0 && uid == std.floor(uid) : 'uid must be an integer, 1 or more';
     renderClass(classes.postgres, image, uid),
   redis(image=null):: renderClass(classes.redis, image),
+  mysql(image=null):: renderClass(classes.mysql, image),
 }

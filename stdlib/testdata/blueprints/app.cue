@@ -5,12 +5,14 @@ import (
 
 postgres: blueprint.#Postgres
 redis: blueprint.#Redis & {image: "redis:8"}
+mysql: blueprint.#MySQL
 web: app.#Worker & {
 	name:  "web"
 	image: "web:1"
 	dependencies: {
 		own: {class: "postgres", params: storage: "5Gi", deletionPolicy: "delete", start: "ready"}
 		common: {class: "redis", instance: "shared", key: "sessions"}
+		blog: {class: "mysql"}
 		ledger: {class: "postgres", offer: {namespace: "bank", name: "ledger"}}
 		near: {class: "redis", instance: "any", where: region: "eu"}
 	}
