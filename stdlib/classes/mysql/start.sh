@@ -9,7 +9,8 @@ create_data() {
     mbstream -x -C /data/new </data/backup.xb
     mariadb-backup --no-defaults --prepare --target-dir=/data/new
   else
-    mariadb-install-db --no-defaults --datadir=/data/new --tmpdir=/tmp --auth-root-authentication-method=normal \
+    # Without --force, it fails unless the host's name resolves.
+    mariadb-install-db --no-defaults --force --datadir=/data/new --tmpdir=/tmp --auth-root-authentication-method=normal \
       --skip-test-db --skip-name-resolve >/tmp/install.log || { cat /tmp/install.log >&2; exit 1; }
   fi
 
@@ -133,6 +134,20 @@ sync_logins() {
     done
 }
 
+manage_server() {
+  until [ -S /tmp/mysql.sock ]; do
+    sleep 0.2
+  done
+
+  # This does nothing unless the data is from an older release.
+  mariadb-upgrade --no-defaults --socket=/tmp/mysql.sock --user=root --skip-ssl --silent || :
+
+  while :; do
+    sync_logins || :
+    sleep 1
+  done
+}
+
 # As the container's first process, the shell would otherwise ignore the signal.
 trap 'exit 0' TERM INT
 rm -f /tmp/ready /tmp/mysql.sock
@@ -149,6 +164,7 @@ rm -f /data/backup.xb
 # reaches the accounts at localhost.
 cat >/tmp/init.sql <<'SQL'
 DELETE FROM mysql.global_priv WHERE user = '' OR user = 'root' AND host <> 'localhost';
+DELETE FROM mysql.proxies_priv WHERE host <> 'localhost';
 UPDATE mysql.global_priv SET priv = JSON_SET(priv, '$.account_locked', TRUE) WHERE user RLIKE '^writ_';
 FLUSH PRIVILEGES;
 CREATE DATABASE IF NOT EXISTS app;
@@ -156,11 +172,7 @@ CREATE USER IF NOT EXISTS dump@localhost;
 GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, CONNECTION ADMIN ON *.* TO dump@localhost;
 SQL
 
-while sleep 0.5; do
-  if [ -S /tmp/mysql.sock ]; then
-    sync_logins || :
-  fi
-done &
+manage_server &
 
 # The performance schema serves only to list sessions; its other tables get no memory.
 exec mariadbd --no-defaults --datadir=/data/mysql --tmpdir=/tmp --pid-file=/tmp/mysql.pid --init-file=/tmp/init.sql \
