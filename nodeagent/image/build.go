@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -44,10 +45,10 @@ var majorVersion = regexp.MustCompile(`^v[0-9]+$`)
 const linkFlags = "-s -w -buildid="
 
 // Build compiles a Go package into a static program and stores it as an image
-// of one layer. The digest depends only on the sources, the Go version and the
-// platform. Errors of the compiler are returned as it printed them. Sources
-// that were built before are recognised by Go's own build cache and not linked
-// again.
+// of one layer, with root certificates and time zones. The digest depends only on
+// the sources, the versions of Go and Writ, and the platform. Errors of the compiler
+// are returned as it printed them. Sources that were built before are recognised by
+// Go's own build cache and not linked again.
 func (s *Store) Build(ctx context.Context, o BuildOptions) (Result, error) {
 	ref, err := ParseReference(o.Ref)
 	if err != nil {
@@ -68,7 +69,7 @@ func (s *Store) Build(ctx context.Context, o BuildOptions) (Result, error) {
 	if info, err := os.Stat(o.Dir); err != nil || !info.IsDir() {
 		return Result{}, fmt.Errorf("build image %s: %s is not a directory", o.Ref, o.Dir)
 	}
-	b := builder{store: s, options: o}
+	b := builder{store: s, options: o, certificates: encodeRootCertificates()}
 	result, err := b.run(ctx, ref)
 	if err != nil {
 		return Result{}, fmt.Errorf("build image %s from %s: %w", o.Ref, o.Dir, err)
@@ -80,6 +81,10 @@ type builder struct {
 	store   *Store
 	options BuildOptions
 	goTool  string
+	// flags are those of every compilation.
+	flags []string
+	// certificates are the image's root certificates, as PEM.
+	certificates []byte
 }
 
 func (b *builder) run(ctx context.Context, ref Reference) (Result, error) {
@@ -87,23 +92,26 @@ func (b *builder) run(ctx context.Context, ref Reference) (Result, error) {
 	if b.goTool, err = exec.LookPath("go"); err != nil {
 		return Result{}, errors.New("the go tool is not on PATH; install Go from https://go.dev/dl, or use an image that is already in the store")
 	}
+	tags, err := b.listTags(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	b.flags = append(slices.Clone(buildFlags), "-tags="+strings.Join(tags, ","))
+
 	b.options.Progress("compile " + b.options.Dir)
 	program, key, err := b.inspect(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	if digest, ok := b.remembered(key); ok {
-		found, err := b.store.name(digest, ref)
-		if found || err != nil {
-			return Result{Ref: ref.Name + "@" + digest.String(), Digest: digest.String()}, err
-		}
+	if result, found, err := b.store.reuseBuild(key, ref); found || err != nil {
+		return result, err
 	}
 	b.options.Progress("link " + program)
 	binary, err := b.link(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	img, err := programImage(binary, program, b.options.OS, b.options.Arch)
+	img, err := programImage(binary, program, b.options.OS, b.options.Arch, listCertificateFiles(b.certificates)...)
 	if err != nil {
 		return Result{}, err
 	}
@@ -111,7 +119,25 @@ func (b *builder) run(ctx context.Context, ref Reference) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return result, atomicfile.WriteFile(filepath.Join(b.store.dir, "builds", key), []byte(result.Digest), storeFile)
+	return result, b.store.recordBuild(key, result)
+}
+
+// listTags returns the build tags of GOFLAGS, which a -tags argument would replace, and
+// the one that embeds the time zone database.
+func (b *builder) listTags(ctx context.Context) ([]string, error) {
+	flags, err := b.goCommand(ctx, "env", "GOFLAGS")
+	if err != nil {
+		return nil, err
+	}
+
+	var tags []string
+	for flag := range strings.FieldsSeq(flags) {
+		name, value, _ := strings.Cut(strings.Trim(flag, `"'`), "=")
+		if name == "-tags" || name == "--tags" {
+			tags = strings.Split(value, ",")
+		}
+	}
+	return append(tags, "timetzdata"), nil
 }
 
 // inspect compiles without linking. It returns the program's name and a key
@@ -119,7 +145,7 @@ func (b *builder) run(ctx context.Context, ref Reference) (Result, error) {
 // prints the build ID of each, which covers its sources, embedded files,
 // compiler and flags.
 func (b *builder) inspect(ctx context.Context) (program, key string, err error) {
-	args := append([]string{"list", "-export", "-deps", "-f", "{{.Name}} {{.ImportPath}} {{.BuildID}}"}, buildFlags...)
+	args := append([]string{"list", "-export", "-deps", "-f", "{{.Name}} {{.ImportPath}} {{.BuildID}}"}, b.flags...)
 	out, err := b.goCommand(ctx, append(args, ".")...)
 	if err != nil {
 		return "", "", err
@@ -143,7 +169,7 @@ func (b *builder) inspect(ctx context.Context) (program, key string, err error) 
 		}
 		program = filepath.Base(abs)
 	}
-	sum := sha256.Sum256([]byte(strings.Join([]string{"1", b.options.OS, b.options.Arch, program, linkFlags, out}, "\n")))
+	sum := sha256.Sum256([]byte(strings.Join([]string{"2", b.options.OS, b.options.Arch, program, linkFlags, string(b.certificates), out}, "\n")))
 	return program, hex.EncodeToString(sum[:]), nil
 }
 
@@ -155,7 +181,7 @@ func (b *builder) link(ctx context.Context) ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "program")
-	args := append([]string{"build", "-o", binary, "-ldflags", linkFlags}, buildFlags...)
+	args := append([]string{"build", "-o", binary, "-ldflags", linkFlags}, b.flags...)
 	if _, err := b.goCommand(ctx, append(args, ".")...); err != nil {
 		return nil, err
 	}
@@ -209,17 +235,27 @@ func (s *Store) goCaches() []string {
 	return env
 }
 
-// remembered returns the image that an earlier build of the same inputs made.
-func (b *builder) remembered(key string) (v1.Hash, bool) {
-	data, err := os.ReadFile(filepath.Join(b.store.dir, "builds", key))
+// recordBuild remembers which image the inputs with a key made.
+func (s *Store) recordBuild(key string, result Result) error {
+	return atomicfile.WriteFile(filepath.Join(s.dir, "builds", key), []byte(result.Digest), storeFile)
+}
+
+// reuseBuild names the image that an earlier build of the same inputs made, if it is stored.
+func (s *Store) reuseBuild(key string, ref Reference) (_ Result, found bool, _ error) {
+	data, err := os.ReadFile(filepath.Join(s.dir, "builds", key))
 	if err != nil {
-		return v1.Hash{}, false
+		return Result{}, false, nil
 	}
-	h, err := v1.NewHash(string(data))
+	digest, err := v1.NewHash(string(data))
 	if err != nil {
-		return v1.Hash{}, false
+		return Result{}, false, nil
 	}
-	return h, true
+
+	found, err = s.name(digest, ref)
+	if !found || err != nil {
+		return Result{}, false, err
+	}
+	return Result{Ref: ref.Name + "@" + digest.String(), Digest: digest.String()}, true, nil
 }
 
 // limited drops what goes beyond its bound.

@@ -52,7 +52,7 @@ func (s *Store) load(ctx context.Context, file, defaultName string) ([]Result, e
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	images, err := readArchive(ctx, file, dir, defaultName)
+	images, err := readArchive(ctx, file, dir, defaultName, hostPlatform)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s *Store) load(ctx context.Context, file, defaultName string) ([]Result, e
 
 // readArchive prefers the OCI layout of an archive that has both formats,
 // because only that one holds the original manifests. It is extracted to dir.
-func readArchive(ctx context.Context, file, dir, defaultName string) ([]archivedImage, error) {
+func readArchive(ctx context.Context, file, dir, defaultName, platform string) ([]archivedImage, error) {
 	names, err := archiveNames(ctx, file)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func readArchive(ctx context.Context, file, dir, defaultName string) ([]archived
 			return nil, err
 		}
 		// Docker's manifest can describe what its layout leaves unnamed or omits.
-		if images, err := readLayout(dir, defaultName); len(images) > 0 || !isDocker {
+		if images, err := readLayout(dir, defaultName, platform); len(images) > 0 || !isDocker {
 			return images, err
 		}
 	}
@@ -189,7 +189,7 @@ func readDockerArchive(file, defaultName string) ([]archivedImage, error) {
 	return images, nil
 }
 
-func readLayout(dir, defaultName string) ([]archivedImage, error) {
+func readLayout(dir, defaultName, platform string) ([]archivedImage, error) {
 	index, err := layout.ImageIndexFromPath(dir)
 	if err != nil {
 		return nil, fmt.Errorf("index.json: %w", err)
@@ -204,7 +204,7 @@ func readLayout(dir, defaultName string) ([]archivedImage, error) {
 		if a.name, err = layoutName(d, defaultName); err != nil {
 			return nil, err
 		}
-		if a.image, a.indexes, err = openEntry(index, d, nil); err == nil {
+		if a.image, a.indexes, err = openEntry(index, d, nil, platform); err == nil {
 			_, err = a.image.Manifest()
 		}
 		if err != nil {

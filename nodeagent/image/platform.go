@@ -16,15 +16,15 @@ const (
 	maxIndexDepth = 4
 )
 
-func platformError(available ...string) error {
+func platformError(wanted string, available ...string) error {
 	return fmt.Errorf("the image has no variant for %s, only for %s; use a tag that supports this platform, or rebuild the image with --platform %[1]s",
-		hostPlatform, cmp.Or(strings.Join(available, ", "), "unknown platforms"))
+		wanted, cmp.Or(strings.Join(available, ", "), "unknown platforms"))
 }
 
 // checkPlatform accepts a config for this machine, or one that names no platform.
 func checkPlatform(c *v1.ConfigFile) error {
 	if platform := cmp.Or(c.OS, "linux") + "/" + cmp.Or(c.Architecture, runtime.GOARCH); platform != hostPlatform {
-		return platformError(platform)
+		return platformError(hostPlatform, platform)
 	}
 	return nil
 }
@@ -32,6 +32,11 @@ func checkPlatform(c *v1.ConfigFile) error {
 // selectImage finds this machine's image in an index. It appends the digests
 // of the indexes that lead to it to parents.
 func selectImage(index v1.ImageIndex, parents []string) (v1.Image, []string, error) {
+	return selectPlatformImage(index, parents, hostPlatform)
+}
+
+// selectPlatformImage is selectImage for any platform.
+func selectPlatformImage(index v1.ImageIndex, parents []string, platform string) (v1.Image, []string, error) {
 	digest, err := index.Digest()
 	if err != nil {
 		return nil, nil, err
@@ -49,7 +54,7 @@ func selectImage(index v1.ImageIndex, parents []string) (v1.Image, []string, err
 		switch p := d.Platform; {
 		case p == nil:
 			unlabelled = append(unlabelled, d)
-		case p.OS+"/"+p.Architecture == hostPlatform:
+		case p.OS+"/"+p.Architecture == platform:
 			matching = append(matching, d)
 		case p.OS != "unknown": // Attestations are labelled unknown/unknown.
 			others = append(others, p.String())
@@ -59,14 +64,14 @@ func selectImage(index v1.ImageIndex, parents []string) (v1.Image, []string, err
 	slices.SortStableFunc(matching, func(a, b v1.Descriptor) int { return cmp.Compare(a.Platform.Variant, b.Platform.Variant) })
 	for _, d := range append(matching, unlabelled...) {
 		if d.MediaType.IsImage() || d.MediaType.IsIndex() {
-			return openEntry(index, d, parents)
+			return openEntry(index, d, parents, platform)
 		}
 	}
-	return nil, nil, platformError(others...)
+	return nil, nil, platformError(platform, others...)
 }
 
 // openEntry opens an entry of an index, descending into nested indexes.
-func openEntry(index v1.ImageIndex, d v1.Descriptor, parents []string) (v1.Image, []string, error) {
+func openEntry(index v1.ImageIndex, d v1.Descriptor, parents []string, platform string) (v1.Image, []string, error) {
 	if d.MediaType.IsImage() {
 		img, err := index.Image(d.Digest)
 		return img, parents, err
@@ -78,5 +83,5 @@ func openEntry(index v1.ImageIndex, d v1.Descriptor, parents []string) (v1.Image
 	if err != nil {
 		return nil, nil, err
 	}
-	return selectImage(inner, parents)
+	return selectPlatformImage(inner, parents, platform)
 }
