@@ -53,6 +53,8 @@ type Project struct {
 	Images []Image
 	// Registry is where the images are pushed, as HOST[:PORT][/PATH]. It may be empty.
 	Registry string
+	// Platform is what the images are built for, such as linux/arm64. It may be empty.
+	Platform string
 	// Units are the programs of a project that has several.
 	Units []Unit
 	// Environments are the ways in which the project is rendered.
@@ -130,6 +132,8 @@ type Environment struct {
 	Target, Context, Server string
 	// Registry overrides the project's.
 	Registry string
+	// Platform overrides the project's.
+	Platform string
 	// Kubernetes overrides the project's settings.
 	Kubernetes *Kubernetes
 	// Providers are the existing services that serve Dependencies on classes.
@@ -145,11 +149,13 @@ type Limits struct {
 }
 
 // Image is an image to build: a Go main package in the directory Go, relative
-// to the project.
+// to the project, or else a Dockerfile.
 type Image struct {
 	Name string
 	Go   string
 	Pos  diag.Position
+	// Dockerfile is nil for a Go package.
+	Dockerfile *DockerfileBuild
 }
 
 // Input is the name of the program's input that takes the image's reference.
@@ -319,7 +325,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -331,8 +337,10 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Inputs, r.p.InputPos, r.p.Code = r.inputs(v, ".inputs")
 		case "registry":
 			r.p.Registry = r.readRegistry(v, ".registry")
+		case "platform":
+			r.p.Platform = r.readPlatform(v, ".platform")
 		case "images":
-			r.fields(v, ".images", nil, r.image)
+			r.fields(v, ".images", nil, r.readImage)
 		case "units":
 			r.fields(v, ".units", nil, r.unit)
 		case "environments":
@@ -357,20 +365,6 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.lint(v)
 		}
 	})
-}
-
-func (r *projectReader) image(name string, n *yaml.Node) {
-	at := ".images." + name
-	if !projectName.MatchString(name) {
-		r.fail(nodePos(n), at, "an image name must consist of lower-case letters, digits and '-'", "")
-		return
-	}
-	image := Image{Name: name, Pos: nodePos(n)}
-	r.fields(n, at, []string{"go"}, func(_ string, v *yaml.Node) { image.Go = r.path(v, at+".go") })
-	if image.Go == "" && len(r.errs) == 0 {
-		r.fail(nodePos(n), at, "has no build source", "add go: with the directory of a Go main package")
-	}
-	r.p.Images = append(r.p.Images, image)
 }
 
 // fields calls each for every member of the mapping n. known, when not nil,

@@ -73,7 +73,7 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 		return
 	}
 	if resolved(n).Tag != "!!null" {
-		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "kubernetes", "kubeVersion", "providers"}, func(key string, v *yaml.Node) {
+		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "platform", "kubernetes", "kubeVersion", "providers"}, func(key string, v *yaml.Node) {
 			switch key {
 			case "kubeVersion":
 				e.KubeVersion = r.readKubeVersion(v, at+".kubeVersion")
@@ -87,6 +87,8 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 				e.Kubernetes = r.readKubernetes(v, at+".kubernetes")
 			case "registry":
 				e.Registry = r.readRegistry(v, at+".registry")
+			case "platform":
+				e.Platform = r.readPlatform(v, at+".platform")
 			case "server":
 				e.Server = r.readServer(v, at+".server")
 			case "namespace":

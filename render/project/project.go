@@ -120,6 +120,8 @@ type Selection struct {
 	// PROJECT/IMAGE:test. References of that form are rewritten to use the
 	// environment's registry; see [render.Project.PlaceImage].
 	Images map[string]string
+	// EnvironmentImages overrides Images, by the name of an environment.
+	EnvironmentImages map[string]map[string]string
 	// ImageSuffix, such as ":dev", makes [Open] replace Images with placeholder
 	// references that have this suffix.
 	ImageSuffix string

@@ -54,6 +54,7 @@ func (l *loader) listTargets() ([]render.Target, error) {
 		targets[i].Optional = t.Optional || l.optional
 		targets[i].Settings.Helm.KubeVersion = cmp.Or(t.Settings.Helm.KubeVersion, l.KubeVersion)
 		maps.Copy(t.Offers, l.Images)
+		maps.Copy(t.Offers, l.EnvironmentImages[t.Environment])
 		for _, image := range l.File.Images {
 			if _, ok := t.Offers[image.Input()]; !ok && l.Inputs[image.Input()] == "" {
 				t.Offers[image.Input()] = l.File.Name + "/" + image.Name + ":test"
