@@ -195,7 +195,7 @@ nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/consol
 nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
 cmd/writ/internal/cli: cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword
-cmd/writ/internal/compare: apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why lang/shellword
+cmd/writ/internal/compare: cmd/writ/internal/dockerfile apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why lang/shellword
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
 cmd/writ/internal/clustercrds: cluster/api cluster/object render render/project
@@ -206,7 +206,8 @@ cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/in
 cmd/writ/internal/gitops: cluster/controller apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache cmd/writ/internal/election lang
 cmd/writ/internal/election: cluster/api
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
-cmd/writ/internal/host: cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
+cmd/writ/internal/dockerfile: apply nodeagent/image
+cmd/writ/internal/host: cmd/writ/internal/dockerfile render cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
 cluster/metricstest: cluster/internal/series
 cmd/writ/internal/recommend: cluster/alerting cluster/api cluster/atomicfile cluster/client cluster/object cmd/writ/internal/terminal lang lang/diag render render/locate render/project render/why
 cmd/writ/internal/ui: cluster/workflow cmd/writ/internal/recommend apply apply/converge cluster/access cluster/alerting cluster/api cluster/client cluster/object cluster/podstate cmd/writ/internal/deploy cmd/writ/internal/graph cmd/writ/internal/inspect cmd/writ/internal/undeclared lang lang/diag render render/project render/why
@@ -256,6 +257,7 @@ var only = map[string]string{
 	"github.com/hashicorp/raft":               "cluster/consensus",
 	"github.com/hashicorp/raft-wal":           "cluster/consensus",
 	"github.com/miekg/dns":                    "nodeagent/dns",
+	"github.com/moby/patternmatcher":          "cmd/writ/internal/dockerfile",
 	"github.com/robfig/cron/v3":               "cluster/schedule",
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
 	"github.com/vishvananda/netlink":          "nodeagent/network",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
+	"github.com/writ-dev/writ/render"
 )
 
 func (a *app) imageCmd() *cobra.Command {
@@ -29,14 +31,19 @@ func (a *app) imageCmd() *cobra.Command {
 }
 
 func (a *app) imageBuildCmd() *cobra.Command {
-	var tag, output string
+	var tag, output, platform string
+	var build render.DockerfileBuild
+	var args []string
 	cmd := &cobra.Command{
 		Use:   "build [DIR]",
-		Short: "Build the Go main package in DIR into an image",
-		Long: `Compile the Go main package in DIR to a static binary and store it locally as a
-single-layer image. Builds are reproducible. The image is printed as NAME@DIGEST, for use
-as a program input.`,
+		Short: "Build the Go main package or the Dockerfile in DIR into an image",
+		Long: `Build an image, store it locally, and print it as NAME@DIGEST, for use as a program input.
+
+A Go main package is compiled to a static binary in a reproducible single-layer image.
+If DIR has a Dockerfile and no Go files, or with --file, --target or --build-arg, DIR is
+the context of a build by docker, podman or buildah. WRIT_BUILDER chooses among them.`,
 		Example: `  writ image build ./web -t shop/web
+  writ image build ./web -f Dockerfile.prod --build-arg VERSION=2 --platform linux/arm64
   writ render . -i image_web=$(writ image build ./web -t shop/web)`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
@@ -48,7 +55,19 @@ as a program input.`,
 			if tag == "" {
 				tag = filepath.Base(dir)
 			}
-			r, err := host.BuildImage(cmd.Context(), a.ui, dir, tag)
+			build.Args, err = parseBuildArgs(args)
+			if err != nil {
+				return err
+			}
+
+			b := host.ImageBuild{Dir: dir, Source: host.DetectImageSource(dir, build), Ref: tag}
+			if platform != "" {
+				b.Arch, err = render.ParsePlatform(platform)
+				if err != nil {
+					return terminal.Usagef("--platform: %v", err)
+				}
+			}
+			r, err := host.BuildImage(cmd.Context(), a.ui, b)
 			if err != nil {
 				return err
 			}
@@ -57,7 +76,23 @@ as a program input.`,
 	}
 	a.outputFlag(cmd, &output)
 	cmd.Flags().StringVarP(&tag, "tag", "t", "", "image name (default: the directory name)")
+	cmd.Flags().StringVar(&platform, "platform", "", "platform to build for, such as linux/arm64 (default: Linux on this machine's architecture)")
+	cmd.Flags().StringVarP(&build.File, "file", "f", "", "Dockerfile, relative to DIR")
+	cmd.Flags().StringVar(&build.Target, "target", "", "stage of the Dockerfile to build (default: the last)")
+	cmd.Flags().StringArrayVar(&args, "build-arg", nil, "value of an ARG of the Dockerfile, as NAME=VALUE (repeatable)")
 	return cmd
+}
+
+func parseBuildArgs(flags []string) (map[string]string, error) {
+	args := map[string]string{}
+	for _, flag := range flags {
+		name, value, hasValue := strings.Cut(flag, "=")
+		if name == "" || !hasValue {
+			return nil, terminal.Usagef("--build-arg %q: want NAME=VALUE", flag)
+		}
+		args[name] = value
+	}
+	return args, nil
 }
 
 func (a *app) imageListCmd() *cobra.Command {

@@ -39,6 +39,8 @@ programs and environments. Each environment is a separate release. All fields ar
            target: kube, context: prod, server: "https://prod.example:6443"}  # its cluster
   images:
     web: {go: ./web}                       # built from a Go package; passed as input image_web
+    api: {context: ./api, dockerfile: Dockerfile.prod, target: runtime, args: {A: b}}  # or a Dockerfile
+  platform: linux/arm64                    # what they are built for; an environment can override it
   registry: registry.example.com/team      # where apply pushes them; an environment can override it
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
   schemas: [crds]                          # CRDs for validating custom resources

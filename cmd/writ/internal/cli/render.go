@@ -67,7 +67,7 @@ the sources. --provenance=chains is slower and also records how each value was c
 			if p.Namespace == "" {
 				p.FallbackNamespace = export.namespace
 			}
-			if err := host.BuildImages(cmd.Context(), a.ui, p); err != nil {
+			if err := host.BuildEnvironmentImages(cmd.Context(), a.ui, p); err != nil {
 				return err
 			}
 			if out == "" {

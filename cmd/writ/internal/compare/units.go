@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/cmd/writ/internal/dockerfile"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -70,7 +71,7 @@ func (m *Impact) AddFiles(names []string, readsOnly bool) error {
 // addImageUsers marks the programs that use an image built from a file.
 func (m *Impact) addImageUsers(full string) {
 	for _, image := range m.project.File.Images {
-		if !affectsImage(filepath.Join(m.project.Dir, filepath.FromSlash(image.Go)), full) {
+		if !affectsImage(m.project.Dir, image, full) {
 			continue
 		}
 		for i, p := range m.Programs {
@@ -81,8 +82,22 @@ func (m *Impact) addImageUsers(full string) {
 	}
 }
 
-// affectsImage reports whether a file or directory is an input of the Go package in dir.
-func affectsImage(dir, file string) bool {
+// affectsImage reports whether a file or directory may be an input of an image of the
+// project in dir. Ignore files are not applied, since they may have changed too.
+func affectsImage(dir string, image render.Image, file string) bool {
+	build := image.Dockerfile
+	if build == nil {
+		return affectsGoPackage(filepath.Join(dir, filepath.FromSlash(image.Go)), file)
+	}
+
+	source := dockerfile.Source{Context: filepath.Join(dir, filepath.FromSlash(build.Context)), File: filepath.FromSlash(build.File)}
+	return slices.ContainsFunc(append(source.ListControlFiles(), source.Context), func(input string) bool {
+		return locate.Within(file, input) || locate.Within(input, file)
+	})
+}
+
+// affectsGoPackage reports whether a file or directory is an input of the Go package in dir.
+func affectsGoPackage(dir, file string) bool {
 	if locate.Within(file, dir) || locate.Within(dir, file) {
 		return true
 	}

@@ -218,7 +218,8 @@ func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *a
 		return nil, nil, err
 	}
 	p.Mode, p.Check, p.ClassifyInputs = project.SkipChecks, check.Options{Target: request.Target}, true
-	if err := host.BuildImages(ctx, f.UI, p); err != nil {
+	platform, err := f.buildImages(ctx, p, request, saved)
+	if err != nil {
 		return nil, nil, err
 	}
 	// Tanka's pins are known only after rendering, and rendering needs the
@@ -253,6 +254,9 @@ func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *a
 	}
 	if err == nil {
 		err = r.Validate(ctx)
+	}
+	if err == nil {
+		err = platform.check(ctx, f.UI, c)
 	}
 	if err != nil {
 		c.Close()

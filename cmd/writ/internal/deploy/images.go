@@ -29,7 +29,7 @@ func newImageError(ref string, err error) error {
 	cause := strings.ReplaceAll(err.Error(), "\n", " ") // a registry's answer may have several lines
 	d := diag.Diagnostic{Code: "IMAGE", Message: fmt.Sprintf("image %s: %s; nothing was applied", ref, cause)}
 	if errors.Is(err, errImageLost) {
-		d.Hint = "apply on the machine that built it, or build it here with 'writ render' on the same sources and Go version"
+		d.Hint = "apply on the machine that built it, or send it to the registry from there with 'writ image push'; 'writ render' rebuilds a Go image from the same sources, platform and versions of Go and Writ"
 	} else if errors.Is(err, image.ErrArchiveTooLarge) {
 		d.Hint = registryRemedy
 	} else if apierrors.IsForbidden(err) {

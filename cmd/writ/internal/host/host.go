@@ -4,7 +4,6 @@ package host
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -15,15 +14,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/render/cache"
-	"github.com/writ-dev/writ/render/locate"
-	"github.com/writ-dev/writ/render/project"
 )
 
 // StateDir returns $XDG_STATE_HOME/writ, ~/.local/state/writ or a temporary directory.
@@ -203,37 +198,4 @@ func OpenImages() (*image.Store, error) {
 		return nil, err
 	}
 	return image.Open(filepath.Join(base, "images"))
-}
-
-// BuildImage builds a Go package into the image store and reports it.
-func BuildImage(ctx context.Context, ui *terminal.Printer, dir, ref string) (image.Result, error) {
-	start := time.Now()
-	store, err := OpenImages()
-	if err != nil {
-		return image.Result{}, err
-	}
-	r, err := store.Build(ctx, image.BuildOptions{Dir: dir, Ref: ref})
-	if err != nil {
-		return r, err
-	}
-	ui.Step("image", "%-24s %.19s  %s", ref, r.Digest, time.Since(start).Round(10*time.Millisecond))
-	return r, nil
-}
-
-// BuildImages builds the images that no input provides, and sets p.Images.
-func BuildImages(ctx context.Context, ui *terminal.Printer, p *project.Project) error {
-	p.Images = map[string]string{}
-	for _, i := range p.File.Images {
-		if _, ok := p.Inputs[i.Input()]; ok {
-			continue
-		}
-		r, err := BuildImage(ctx, ui, filepath.Join(p.Dir, filepath.FromSlash(i.Go)), p.File.Name+"/"+i.Name)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		} else if err != nil {
-			return locate.Error(diag.Errorf(i.Pos, "IMAGE", "%v", err), p.Dir)
-		}
-		p.Images[i.Input()] = r.Ref
-	}
-	return nil
 }

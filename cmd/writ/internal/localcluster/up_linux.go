@@ -160,7 +160,9 @@ func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Proje
 	if _, err := p.Environment(); err != nil {
 		return e, err
 	}
-	if err := host.BuildImages(ctx, ui, p); err != nil {
+	// The node is this machine, whatever platform the environment has.
+	p.Images, err = host.BuildImages(ctx, ui, p, host.ListImagesToBuild(p), "")
+	if err != nil {
 		return e, err
 	}
 	r, err := p.Load(ctx)

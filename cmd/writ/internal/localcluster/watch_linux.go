@@ -3,6 +3,7 @@ package localcluster
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -50,7 +51,14 @@ func (w *watcher) takeSnapshot(ctx context.Context) {
 		}
 	}
 	for _, image := range p.File.Images {
-		if !o.AddGoPackage(ctx, filepath.Join(p.Dir, filepath.FromSlash(image.Go))) {
+		if image.Dockerfile != nil {
+			source := host.LocateDockerfile(p.Dir, *image.Dockerfile)
+			source.Exclude = o.Exclude
+			o.Scanners = append(o.Scanners, func() map[string]fs.FileInfo { return source.StatInputs(ctx) })
+		}
+	}
+	for _, image := range p.File.Images {
+		if image.Dockerfile == nil && !o.AddGoPackage(ctx, filepath.Join(p.Dir, filepath.FromSlash(image.Go))) {
 			o.Dirs, o.Files = w.watched.Dirs, w.watched.Files // until go.mod is repaired
 			break
 		}

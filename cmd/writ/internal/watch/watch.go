@@ -32,6 +32,9 @@ type Options struct {
 	Dirs []string
 	// Files are watched whatever their names are.
 	Files []string
+	// Scanners return more files by path, at each poll. These too are watched whatever
+	// their names are.
+	Scanners []func() map[string]fs.FileInfo
 }
 
 // Snapshot is the state of the watched files at one time.
@@ -39,11 +42,13 @@ type Snapshot struct {
 	options Options
 	files   map[string]fs.FileInfo
 	tracked map[string]bool
+	// scanned are the paths that the scanners have returned.
+	scanned map[string]bool
 }
 
 // TakeSnapshot records the files. Take it before reading them, so that no save is missed.
 func TakeSnapshot(o Options) *Snapshot {
-	s := &Snapshot{options: o, tracked: map[string]bool{}}
+	s := &Snapshot{options: o, tracked: map[string]bool{}, scanned: map[string]bool{}}
 	s.files = s.scanFiles()
 	s.Track(o.Files)
 	return s
@@ -88,8 +93,8 @@ func (s *Snapshot) listChanges(before, after map[string]fs.FileInfo) []string {
 	changed := map[string]bool{}
 	for path, old := range before {
 		now := after[path]
-		isSource := s.tracked[path] || slices.Contains(sourceExtensions, filepath.Ext(path))
-		if now == nil || isSource && (now.Size() != old.Size() || !now.ModTime().Equal(old.ModTime()) || !os.SameFile(now, old)) {
+		isSource := s.tracked[path] || s.scanned[path] || slices.Contains(sourceExtensions, filepath.Ext(path))
+		if now == nil || isSource && isModified(old, now) {
 			changed[path] = true
 		}
 	}
@@ -101,6 +106,10 @@ func (s *Snapshot) listChanges(before, after map[string]fs.FileInfo) []string {
 	return slices.Sorted(maps.Keys(changed))
 }
 
+func isModified(old, now fs.FileInfo) bool {
+	return now.Size() != old.Size() || now.Mode() != old.Mode() || !now.ModTime().Equal(old.ModTime()) || !os.SameFile(now, old)
+}
+
 // scanFiles skips what it cannot read: the build reports that.
 func (s *Snapshot) scanFiles() map[string]fs.FileInfo {
 	files := map[string]fs.FileInfo{}
@@ -110,6 +119,15 @@ func (s *Snapshot) scanFiles() map[string]fs.FileInfo {
 	}
 	for path := range s.tracked {
 		statFile(path, files)
+	}
+	for _, scan := range s.options.Scanners {
+		for path, info := range scan() {
+			s.scanned[path] = true
+			// A link that is also a source stands for its target, whose edits must count.
+			if files[path] == nil {
+				files[path] = info
+			}
+		}
 	}
 	return files
 }
