@@ -122,6 +122,9 @@ func (s *Snapshot) scanFiles() map[string]fs.FileInfo {
 	}
 	for _, scan := range s.options.Scanners {
 		for path, info := range scan() {
+			if isEditorFile(filepath.Base(path)) {
+				continue
+			}
 			s.scanned[path] = true
 			// A link that is also a source stands for its target, whose edits must count.
 			if files[path] == nil {
@@ -153,5 +156,11 @@ func statFile(path string, files map[string]fs.FileInfo) {
 
 // isIgnored matches hidden files, and the backups and autosaves of editors.
 func isIgnored(name string) bool {
-	return name[0] == '.' || name[0] == '#' || strings.HasSuffix(name, "~") || name == "node_modules"
+	return name[0] == '.' || isEditorFile(name) || name == "node_modules"
+}
+
+// isEditorFile matches backups, autosaves, and the locks of Emacs and swap files of Vim.
+func isEditorFile(name string) bool {
+	isSwapFile := name[0] == '.' && filepath.Ext(name) == ".swp"
+	return isSwapFile || name[0] == '#' || strings.HasPrefix(name, ".#") || strings.HasSuffix(name, "~")
 }
