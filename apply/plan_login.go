@@ -19,8 +19,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Login is a Secret with the login of an existing service that is missing or incomplete
-// when the plan is made. A [Run] waits for it.
+// Login is a Secret with the login of an existing service or of an operator's instance,
+// which cannot be used yet when the plan is made. A [Run] waits for it.
 type Login struct {
 	// Secret identifies the Secret, and Pos is where it is named.
 	Secret object.Key    `json:"secret"`
@@ -29,6 +29,8 @@ type Login struct {
 	Keys []string `json:"keys"`
 	// URLKeys lists those whose values must need no escaping in a URL.
 	URLKeys []string `json:"urlKeys,omitempty"`
+	// Resources lists the operator's custom resources that must be ready too.
+	Resources []object.Key `json:"resources,omitempty"`
 	// Early says that pods or hooks would use it at once. The Run then changes nothing but
 	// the objects of [PhasePrepare] until it is complete.
 	Early bool `json:"early,omitempty"`
@@ -38,6 +40,10 @@ type Login struct {
 
 // validate returns what is wrong with the Secret, which is zero if it does not exist.
 func (l Login) validate(o object.Object) *api.Problem {
+	if len(l.Keys) == 0 {
+		return nil
+	}
+
 	var secret *corev1.Secret
 	if !o.IsZero() {
 		secret, _ = api.Decode[corev1.Secret](o) // one that is invalid is reported as a document
@@ -87,7 +93,12 @@ func (it *item) findLogin() (_ Login, consumer object.Key) {
 		pos = it.origin.Field(binding.SecretPath)
 		consumer = access.ConsumerKey(d)
 	}
-	return Login{Secret: api.Secret.Key(it.Key.Namespace, needs.Secret), Pos: pos, Keys: needs.Keys, URLKeys: needs.URLKeys}, consumer
+
+	login := Login{Secret: api.Secret.Key(it.Key.Namespace, needs.Secret), Pos: pos, Keys: needs.Keys, URLKeys: needs.URLKeys}
+	for _, r := range needs.Resources {
+		login.Resources = append(login.Resources, r.Key(it.Key.Namespace))
+	}
+	return login, consumer
 }
 
 // planLogin returns a Problem that no wait can cure.
@@ -103,18 +114,20 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 	live, err := request.Get(ctx, p.client, login.Secret)
 	if apierrors.IsForbidden(err) {
 		p.warnOnce("the login in " + login.Secret.String() + " is not verified, because you may not read it")
-		return nil, nil
+		login.Keys = nil
 	} else if err != nil {
 		return nil, err
 	}
 
+	// An instance that a revision has is no reason to hold back its consumer.
+	isNew := slices.ContainsFunc(login.Resources, func(k object.Key) bool { return p.release.Previous[k].IsZero() })
 	problem := login.validate(live)
-	if problem == nil {
+	if problem == nil && !isNew {
 		return nil, nil
 	}
 
-	fillers := p.listFillers(login.Secret)
-	if !live.IsZero() && len(fillers) == 0 {
+	fillers := p.listFillers(login)
+	if problem != nil && !live.IsZero() && len(fillers)+len(login.Resources) == 0 {
 		return problem, nil
 	}
 	if !live.IsZero() {
@@ -128,7 +141,9 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 	}
 
 	p.logins = append(p.logins, login)
-	p.warnOnce(fmt.Sprintf("%s; the apply waits for it", problem.Message))
+	if len(login.Resources) == 0 {
+		p.warnOnce(fmt.Sprintf("%s; the apply waits for it", problem.Message))
+	}
 	return nil, nil
 }
 
@@ -138,9 +153,10 @@ func (p *planner) warnOnce(text string) {
 	}
 }
 
-// listFillers returns the changed custom resources that name a Secret, such as an
-// ExternalSecret, with the new objects that they need in turn.
-func (p *planner) listFillers(secret object.Key) (fillers []*item) {
+// listFillers returns the changed custom resources that make a Login's Secret, such as an
+// ExternalSecret that names it, with the new objects that they need in turn.
+func (p *planner) listFillers(login Login) (fillers []*item) {
+	secret := login.Secret
 	mentions := func(it *item, name string) bool {
 		return bytes.Contains(it.doc.JSON(), []byte(":"+strconv.Quote(name)))
 	}
@@ -154,7 +170,7 @@ func (p *planner) listFillers(secret object.Key) (fillers []*item) {
 	}
 
 	for _, it := range p.items {
-		if isCandidate(it) && isCustom(it) && mentions(it, secret.Name) {
+		if isCandidate(it) && (isCustom(it) && mentions(it, secret.Name) || slices.Contains(login.Resources, it.Key)) {
 			fillers = append(fillers, it)
 		}
 	}

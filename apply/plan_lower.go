@@ -54,6 +54,7 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 	documents, warnings, err := compileDocuments(p.bundle, lower.Options{
 		Release: p.options.Release,
 		Synced:  p.options.Poll,
+		GetLive: func(k object.Key) (object.Object, error) { return request.Get(ctx, p.client, k) },
 		GetService: func(k object.Key) (object.Object, error) {
 			if _, pruned := p.release.UIDs[k]; pruned {
 				return object.Object{}, nil
@@ -99,7 +100,7 @@ func (p *planner) adoptRetainedData(ctx context.Context) error {
 		if _, held := p.release.UIDs[doc.Key()]; held || lower.FindDataOwner(doc) == "" {
 			continue
 		}
-		live, err := request.Get(ctx, p.client, doc.Key())
+		live, err := p.live.get(ctx, doc.Key())
 		if err != nil {
 			return err
 		}

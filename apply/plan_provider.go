@@ -106,12 +106,25 @@ func (p *planner) listProviderChanges() (changes []ProviderChange) {
 	return changes
 }
 
-// isReplacedByProvider reports whether o holds data of an instance on Kubernetes whose
-// consumer moves to an existing service.
+// isReplacedByProvider reports whether o holds data of an instance whose consumer moves to
+// an existing service, or to or from an operator.
 func (p *planner) isReplacedByProvider(o object.Object) bool {
 	return lower.FindDataOwner(o) != "" && slices.ContainsFunc(p.items, func(it *item) bool {
-		return lower.IsExistingBinding(it.doc) && (lower.HoldsDataOf(o, it.live) || lower.HoldsDataOf(o, it.previous))
+		if it.doc.IsZero() {
+			return false
+		}
+		wasServed := lower.HoldsDataOf(o, it.live) || lower.HoldsDataOf(o, it.previous)
+		return wasServed && lower.IsExistingBinding(it.doc) || isResourceOf(o, it.live) || isResourceOf(o, it.previous)
 	})
+}
+
+// isResourceOf reports whether an operator makes the provider of a binding from o.
+func isResourceOf(o, binding object.Object) bool {
+	if binding.IsZero() {
+		return false
+	}
+	login, _ := (&item{doc: binding, ObjectPlan: ObjectPlan{Key: binding.Key()}}).findLogin()
+	return slices.Contains(login.Resources, o.Key())
 }
 
 func (p *Plan) printProviders(out *printer) {

@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// LoginError reports that an apply stopped before it changed any workload, because the
-// Secret of an existing service is missing or incomplete.
+// LoginError reports that an apply stopped before it changed any workload, because a
+// login cannot be used yet: its Secret is incomplete, or its provider is not ready.
 type LoginError struct {
 	// Problems say what each Secret lacks.
 	Problems diag.List
@@ -55,21 +55,18 @@ func (s *loginStep) advance(ctx context.Context) (status, error) {
 	var pending []Progress
 	isFailed := false
 	for _, login := range s.logins {
-		live, err := request.Get(ctx, s.client, login.Secret)
+		k, problem, isFinal, err := s.findObstacle(ctx, login)
 		if err != nil {
 			return status{}, err
 		}
-
-		problem := login.validate(live)
-		if problem == nil || slices.ContainsFunc(pending, func(p Progress) bool { return p.Key == login.Secret }) {
+		if problem == nil || slices.ContainsFunc(pending, func(p Progress) bool { return p.Key == k }) {
 			continue
 		}
 
-		// A Secret that was written since the plan will not be corrected by itself.
-		isFailed = isFailed || problem.Code == api.CodeInvalid && live.Meta().ResourceVersion != login.ResourceVersion
+		isFailed = isFailed || isFinal
 		problems = append(problems, login.describe(problem))
 		message := fmt.Sprintf("%s; %s%s", problem.Message, problem.Hint, at(login.Pos))
-		pending = append(pending, Progress{Key: login.Secret, Status: converge.Status{State: converge.Moving, Message: message}})
+		pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Message: message}})
 	}
 	if len(pending) == 0 {
 		return passed, nil
@@ -90,11 +87,43 @@ func (s *loginStep) advance(ctx context.Context) (status, error) {
 	return retryAfter(s.pause, cause), nil
 }
 
+// findObstacle returns the object that keeps a login from being used, if there is one.
+func (s *loginStep) findObstacle(ctx context.Context, login Login) (k object.Key, _ *api.Problem, isFinal bool, _ error) {
+	for _, k := range login.Resources {
+		live, err := request.Get(ctx, s.client, k)
+		if err != nil {
+			return k, nil, false, err
+		}
+
+		state := converge.Status{Message: "does not exist"}
+		if !live.IsZero() {
+			state = converge.Of(live, converge.View{})
+		}
+		if live.IsZero() || state.State != converge.Done {
+			hint := fmt.Sprintf("check that its operator runs and watches namespace %s, and read the operator's log", k.Namespace)
+			return k, &api.Problem{Message: fmt.Sprintf("%s %s/%s is not ready: %s", k.Kind, k.Namespace, k.Name, state.Message), Hint: hint}, false, nil
+		}
+	}
+	if len(login.Keys) == 0 {
+		return k, nil, false, nil
+	}
+
+	live, err := request.Get(ctx, s.client, login.Secret)
+	if err != nil {
+		return k, nil, false, err
+	}
+
+	// A password that was written since the plan will not be corrected by itself.
+	problem := login.validate(live)
+	isFinal = problem != nil && problem.Code == api.CodeInvalid && live.Meta().ResourceVersion != login.ResourceVersion
+	return login.Secret, problem, isFinal, nil
+}
+
 func (s *loginStep) buildCause(problems diag.List, pending []Progress, isFailed bool) error {
 	switch {
 	case s.isEarly:
 		for i := range problems {
-			problems[i].Message = strings.TrimSuffix(problems[i].Message, ".") + "; no workload was changed"
+			problems[i].Message += "; no workload was changed"
 		}
 		return &LoginError{Problems: problems, Pending: !isFailed}
 	case isFailed:

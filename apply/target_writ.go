@@ -15,13 +15,16 @@ import (
 // writBackend is the backend of Writ's own cluster.
 type writBackend struct{}
 
-func (writBackend) isTransactional() bool                         { return true }
-func (writBackend) servesWritKinds() bool                         { return true }
-func (writBackend) getInlineLimit() int                           { return 3 << 20 }
-func (writBackend) trustsRecord(object.Key, string) bool          { return true }
-func (writBackend) compileBundle(context.Context, *planner) error { return nil }
-func (writBackend) orderItems(items []*item)                      { moveClassesFirst(items) }
-func (writBackend) limitEvents(p *Plan, g *Goal)                  { g.Since = p.Revision }
+func (writBackend) isTransactional() bool                { return true }
+func (writBackend) servesWritKinds() bool                { return true }
+func (writBackend) getInlineLimit() int                  { return 3 << 20 }
+func (writBackend) trustsRecord(object.Key, string) bool { return true }
+func (writBackend) compileBundle(ctx context.Context, p *planner) error {
+	return p.expandStoredOperators(ctx)
+}
+
+func (writBackend) orderItems(items []*item)     { moveClassesFirst(items) }
+func (writBackend) limitEvents(p *Plan, g *Goal) { g.Since = p.Revision }
 
 func (writBackend) convertDocument(doc object.Object) (object.Object, error) {
 	return admission.ToStorageVersion(doc)

@@ -1,24 +1,28 @@
 package render
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Provider is an entry of an environment's providers: an existing service that serves
-// Dependencies on a class.
+// Provider is an entry of an environment's providers: an existing service, or another
+// class, that serves Dependencies on a class.
 type Provider struct {
 	// Name selects the Dependencies by their instance or by their class. It may begin
 	// with "NAMESPACE/".
 	Name string
-	// Target is a Service or an external host.
+	// Target is a Service, an external host, or a class with parameters.
 	Target api.DependencyTarget
 	// Binding has the login and the entries. Its class is that of each Dependency.
 	Binding api.ExistingBinding
@@ -37,11 +41,15 @@ func (r *projectReader) readProviders(n *yaml.Node, at string) (providers []Prov
 func (r *projectReader) readProvider(name string, n *yaml.Node, at string) Provider {
 	p := Provider{Name: name, Pos: nodePos(n), FieldPos: map[string]diag.Position{}}
 	earlierErrors := len(r.errs)
-	r.fields(n, at, []string{"service", "secret", "keys", "entries", "uriSuffix"}, func(key string, v *yaml.Node) {
+	r.fields(n, at, []string{"service", "secret", "keys", "entries", "uriSuffix", "class", "params"}, func(key string, v *yaml.Node) {
 		p.FieldPos[key] = nodePos(v)
 		switch at := at + "." + key; key {
 		case "service":
 			p.Target = r.readServicePort(v, at)
+		case "class":
+			p.Target.Class = r.name(v, at)
+		case "params":
+			p.Target.Params = r.readParams(v, at)
 		case "secret":
 			p.Binding.Secret = r.readNonEmpty(v, at)
 		case "keys":
@@ -53,10 +61,42 @@ func (r *projectReader) readProvider(name string, n *yaml.Node, at string) Provi
 		}
 	})
 
-	if _, hasService := p.FieldPos["service"]; !hasService && len(r.errs) == earlierErrors {
-		r.fail(nodePos(n), at, "has no service", "add service: with the address, such as db.example.com:5432 or data/postgres:5432")
+	if len(r.errs) == earlierErrors {
+		r.validateProvider(p, at)
 	}
 	return p
+}
+
+func (r *projectReader) validateProvider(p Provider, at string) {
+	_, hasService := p.FieldPos["service"]
+	if hasService == (p.Target.Class != "") || hasService && p.FieldPos["class"].IsValid() {
+		r.fail(p.Pos, at, "needs either a service or a class", "write service: db.example.com:5432, or class: cloudnative-pg")
+		return
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(p.FieldPos)) {
+		isForClass := name == "class" || name == "params"
+		if isForClass && hasService {
+			r.fail(p.FieldPos[name], at+"."+name, "needs a class", "remove it")
+		} else if !isForClass && !hasService {
+			r.fail(p.FieldPos[name], at+"."+name, "needs a service", "remove it; the class supplies the binding")
+		}
+	}
+}
+
+func (r *projectReader) readParams(n *yaml.Node, at string) *runtime.RawExtension {
+	var params map[string]any
+	err := n.Decode(&params)
+	if err != nil {
+		r.fail(nodePos(n), at, "must be a mapping", "")
+		return nil
+	}
+
+	text, err := json.Marshal(params)
+	if err != nil {
+		r.fail(nodePos(n), at, "must hold only JSON values", "quote the keys that are no strings")
+	}
+	return &runtime.RawExtension{Raw: text}
 }
 
 func (r *projectReader) readTexts(n *yaml.Node, at string) map[string]string {

@@ -49,7 +49,8 @@ var readyConditions = []string{"Ready", "Available", "Programmed", "Healthy", "A
 var failures = []string{"Failed", "Error", "Degraded"}
 
 // verifyCurrent looks for evidence in a status that kstatus has found no fault with.
-func verifyCurrent(fields map[string]any, generation int64) Status {
+// required, if set, is the one condition that counts.
+func verifyCurrent(fields map[string]any, generation int64, required string) Status {
 	var status struct {
 		ObservedGeneration int64 `json:"observedGeneration"`
 		Conditions         []struct {
@@ -64,7 +65,11 @@ func verifyCurrent(fields map[string]any, generation int64) Status {
 		return Unverified("its status has no standard conditions")
 	}
 
-	for _, name := range readyConditions {
+	names := readyConditions
+	if required != "" {
+		names = []string{required}
+	}
+	for _, name := range names {
 		for _, c := range status.Conditions {
 			observed := cmp.Or(c.ObservedGeneration, status.ObservedGeneration)
 			switch {
@@ -92,6 +97,8 @@ func verifyCurrent(fields map[string]any, generation int64) Status {
 
 	_, hasConditions := fields["conditions"]
 	switch {
+	case required != "":
+		return Status{Moving, "NoCondition", "its operator has not reported the condition " + required}
 	case status.ObservedGeneration > 0:
 		return Status{Done, "", "ready"}
 	case len(fields) == 0, len(fields) == 1 && hasConditions && len(status.Conditions) == 0:

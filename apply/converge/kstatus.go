@@ -48,7 +48,7 @@ func computeKstatus(o object.Object) (Status, error) {
 		if isBuiltIn(o) {
 			return Status{Done, "", "ready"}, nil
 		}
-		return verifyCurrent(status, o.Meta().Generation), nil
+		return verifyCurrent(status, o.Meta().Generation, o.Meta().Annotations[api.AnnotationReadyCondition]), nil
 	case kstatus.FailedStatus: // its controller may still recover
 		return Status{Stuck, reason, cmp.Or(result.Message, "is stalled")}, nil
 	}

@@ -23,6 +23,11 @@ type Provision struct {
 	Objects    []object.Object
 }
 
+// LiveReader is a State of documents that can also read the cluster they are for.
+type LiveReader interface {
+	GetLive(object.Key) (object.Object, bool)
+}
+
 // Find returns a decoded object, or nil.
 func Find[T any](s Getter, k object.Key) *T {
 	o, ok := s.Get(k)
@@ -59,6 +64,8 @@ type closure struct {
 	generate   func(instance, label string) string
 	provisions []Provision
 	size       int
+	// allowsOperator is set by ExpandOperator.
+	allowsOperator bool
 }
 
 func rejectClass(code, hint, format string, args ...any) []api.Problem {
@@ -104,13 +111,23 @@ func (c *closure) expandBlueprint(d *api.Dependency, class *api.ServiceClass) ([
 	if b == nil {
 		return nil, rejectClass(api.CodeNotFound, "create it", "Blueprint %s of ServiceClass %s does not exist", class.Spec.Blueprint, class.Name)
 	}
+	if b.Spec.Operator != nil && (!c.allowsOperator || len(c.provisions) > 0) {
+		return nil, rejectClass(api.CodePort, "declare the Dependency in a project, and use 'writ apply' with the right to read the class and its Blueprint",
+			"class %s is served by an operator, whose objects are created only with the consumer's release", class.Name)
+	}
+
 	params, problems := resolveParams(class, d)
 	if len(problems) > 0 {
 		return nil, problems
 	}
+
+	live := c.s.Get
+	if reader, ok := c.s.(LiveReader); ok {
+		live = reader.GetLive
+	}
 	name := d.TargetService().Name
 	objects, problem := blueprint.Expand(b, blueprint.Values{
-		Namespace: d.Namespace, Name: name,
+		Namespace: d.Namespace, Name: name, Live: live,
 		Param: func(name string) any { return params[name] }, Generate: func(label string) string { return c.generate(name, label) },
 	})
 	if problem != nil {

@@ -3,6 +3,7 @@ package admission
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -37,6 +38,29 @@ func (p *problems) validateBlueprint(b *api.Blueprint) {
 	sample := blueprint.Values{Namespace: "default", Name: "instance", Param: func(name string) any { return name }, Generate: func(label string) string { return label }}
 	if _, problem := blueprint.Expand(b, sample); problem != nil {
 		p.list = append(p.list, *problem)
+	}
+	p.validateOperator(b.Spec.Operator)
+}
+
+func (p *problems) validateOperator(o *api.BlueprintOperator) {
+	const at = ".spec.operator"
+	if o == nil {
+		return
+	}
+
+	fill := strings.NewReplacer("${name}", "instance").Replace
+	p.check(at+".service", o.Service, validation.IsDNS1035Label(fill(o.Service)))
+	p.check(at+".secret", o.Secret, validation.IsDNS1123Subdomain(fill(o.Secret)))
+	p.portNumber(at+".port", int64(o.Port))
+	if o.TargetPort != 0 {
+		p.portNumber(at+".targetPort", int64(o.TargetPort))
+	}
+
+	if len(o.Selector) == 0 {
+		p.required(at+".selector", "copy the selector of the operator's Service, with ${name} for the instance's name")
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Selector)) {
+		p.check(api.FieldPath(at+".selector", name), o.Selector[name], append(validation.IsQualifiedName(name), validation.IsValidLabelValue(fill(o.Selector[name]))...))
 	}
 }
 

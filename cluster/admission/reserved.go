@@ -57,6 +57,7 @@ func isReserved(key string) bool {
 		key != api.AnnotationIgnoreFields && key != api.AnnotationHookRun && key != api.AnnotationTransient && key != api.AnnotationRelease && key != api.AnnotationShareHosts &&
 		key != api.AnnotationCanary && key != api.AnnotationSkipCanaries && key != api.AnnotationCanaryState && key != api.AnnotationConfigUpdate && key != api.AnnotationConfigVersion &&
 		key != api.AnnotationWait && key != api.AnnotationSettle && key != api.LabelCanaryHeartbeat &&
+		key != api.AnnotationVariables && key != api.AnnotationRestarted && key != api.AnnotationInstance && key != api.AnnotationReadyCondition &&
 		key != api.AnnotationRun && key != api.LabelWorkflow && key != api.AnnotationTier && !strings.HasPrefix(key, api.AnnotationStepPrefix)
 }
 

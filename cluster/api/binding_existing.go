@@ -19,6 +19,8 @@ type ExistingBinding struct {
 	// URISuffix follows the port in the entry uri, and may refer to entries. The default
 	// is "/${database}" if there is such an entry.
 	URISuffix string `json:"uriSuffix,omitempty"`
+	// Operator is set by rendering if the class's operator creates the target and the Secret.
+	Operator *OperatorInstance `json:"operator,omitempty"`
 }
 
 // HasBindingFiles reports whether the consumer's pods get a directory for the Dependency.

@@ -97,8 +97,13 @@ type BlueprintSpec struct {
 	// replaced by a placeholder: {"$name": SUFFIX} is the instance's name with an
 	// optional suffix, {"$param": NAME} is a parameter, and {"$generate": LABEL},
 	// allowed only in a Secret, is a generated value that is stable for the instance
-	// and label. The list must include a Service and an Offer named {"$name": ""}.
+	// and label. {"$oneOf": [NEW, OLD...]} is NEW, unless the live object has one of the
+	// other strings there. Without operator, the list must include a Service and an
+	// Offer named {"$name": ""}.
 	Objects []runtime.RawExtension `json:"objects"`
+	// Operator says that objects has custom resources, from which an operator makes the
+	// instance. They become part of the consumer's release.
+	Operator *BlueprintOperator `json:"operator,omitempty"`
 }
 
 // OfferReference identifies an Offer.

@@ -221,14 +221,19 @@ func (e *Entries) find(name, path string, chain []string) (Value, *api.Problem) 
 }
 
 func (e *Entries) describeUnknown(name, path string) *api.Problem {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(e.values)), maps.Keys(e.templates))
-	slices.Sort(names)
+	p := DescribeUnknownEntry(name, path, slices.AppendSeq(slices.Collect(maps.Keys(e.values)), maps.Keys(e.templates)))
+	p.Hint = cmp.Or(e.absent[name], p.Hint)
+	return p
+}
 
-	hint := "use one of: " + strings.Join(names, ", ")
-	if near := api.Nearest(name, names); near != "" {
-		hint = api.DidYouMean(near)
+// DescribeUnknownEntry reports that the field at path refers to an entry that is not among known.
+func DescribeUnknownEntry(name, path string, known []string) *api.Problem {
+	known = slices.Compact(slices.Sorted(slices.Values(known)))
+	hint := "use one of: " + strings.Join(known, ", ")
+	if near := api.Nearest(name, known); near != "" {
+		hint = "did you mean the entry " + near + "?" // api.DidYouMean would replace the whole text
 	}
-	return &api.Problem{Code: api.CodeBinding, Path: path, Message: fmt.Sprintf("the binding has no entry %q", name), Hint: cmp.Or(e.absent[name], hint)}
+	return &api.Problem{Code: api.CodeBinding, Path: path, Message: fmt.Sprintf("the binding has no entry %q", name), Hint: hint}
 }
 
 func (e *Entries) expand(t template, chain []string) (Value, *api.Problem) {

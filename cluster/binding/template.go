@@ -92,3 +92,14 @@ func ValidateVariable(text string) error {
 	_, err := parseVariable(text)
 	return err
 }
+
+// ListReferences returns the entries that a valid variable refers to.
+func ListReferences(text string) (names []string) {
+	segments, _ := parseVariable(text)
+	for _, s := range segments {
+		if s.entry != "" {
+			names = append(names, s.entry)
+		}
+	}
+	return names
+}

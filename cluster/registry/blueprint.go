@@ -33,7 +33,11 @@ func (t *tx) authorizeBlueprint(k api.Kind, written object.Object) error {
 	for _, raw := range b.Spec.Objects {
 		var head metav1.TypeMeta
 		_ = object.Decode(raw.Raw, &head) // admission has expanded it
-		if kind, _ := api.Lookup(head.GroupVersionKind().Group, head.Kind); !t.may("create", kind, "", "") {
+		kind, isServed := t.lookup(head.GroupVersionKind().Group, head.Kind)
+		if !isServed {
+			kind = api.Kind{Group: head.GroupVersionKind().Group, Resource: "*"}
+		}
+		if !t.may("create", kind, "", "") {
 			return apierrors.NewForbidden(resourceOf(k), written.Name(), fmt.Errorf("user %q cannot create %s in all namespaces, as Blueprint %s does", t.u.Name, kind.Resource, name))
 		}
 	}

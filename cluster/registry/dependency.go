@@ -73,6 +73,25 @@ func (t *tx) dependency(o outcome) error {
 	return t.validateExternalRange(next)
 }
 
+// dropTargetDefaults removes the defaults of a Dependency's earlier type of target. No
+// field manager owns them, so an apply leaves them behind.
+func (t *tx) dropTargetDefaults(tree, was map[string]any) {
+	target, old := child(child(tree, "spec"), "target"), child(child(was, "spec"), "target")
+	losesClass := target["class"] == nil && old["class"] != nil
+	changesOffer := (target["offer"] == nil) != (old["offer"] == nil)
+	instance, _ := target["instance"].(string)
+	isDefault := instance == old["instance"] && (instance == api.InstanceDedicated || instance == api.InstanceExact)
+	if isDefault && (losesClass || changesOffer) {
+		delete(target, "instance")
+	}
+
+	service, _ := target["service"].(map[string]any)
+	hasOtherTarget := target["class"] != nil || target["external"] != nil
+	if hasOtherTarget && old["service"] != nil && service["name"] == nil {
+		delete(target, "service")
+	}
+}
+
 // requireUnusedClass keeps a ServiceClass that Bindings need. Nested Dependencies go
 // with their originator's.
 func (t *tx) requireUnusedClass(class object.Key) error {

@@ -58,6 +58,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{initialPhase: "Pending", prepare: (*tx).prepareClaim, carry: (*tx).carryClaim, validate: (*tx).validateClaim}
 	case is(&api.PersistentVolume):
 		return hooks{initialPhase: "Pending", prepare: (*tx).prepareVolume, carry: (*tx).carryVolume, validate: (*tx).restrictNodeVolumeUpdate}
+	case is(&api.DependencyKind):
+		return hooks{carry: (*tx).dropTargetDefaults}
 	case is(&api.BindingKind):
 		return hooks{prepare: func(t *tx, _ map[string]any) error { t.ensureSeed(); return nil }}
 	case is(&api.SourceKind):

@@ -109,14 +109,14 @@ cluster/internal/monitoring: cluster/access cluster/alerting cluster/api cluster
 cluster/internal/series: cluster/atomicfile cluster/alerting
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
-render: render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr
+render: cluster/access render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/alerting cluster/api cluster/object lang/pathexpr
 render/internal/content: lang/diag lang/yaml cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
 render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
 render/internal/lifecycle/genfields: cluster/object cluster/reference
-render/check: cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
+render/check: cluster/binding cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile

@@ -238,6 +238,7 @@ func dependencies(documents []checked) []Finding {
 			p.Message += " in these documents"
 			found = append(found, finding(Warning, g.object.Key(), g.origin, p))
 		}
+		found = append(found, checkBinding(state, g)...)
 		for _, p := range problems[i] {
 			if p.Code == api.CodeNotFound && !definesClasses {
 				continue // classes usually belong to another project

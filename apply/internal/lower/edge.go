@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -25,6 +26,24 @@ var apiService = api.Service.Key(api.APIServiceNamespace, api.APIServiceName)
 type edge struct {
 	*api.Dependency
 	access.Destination
+}
+
+// describeOperators describes the Services that operators will create, unless the settings do.
+func (c *compiler) describeOperators() {
+	services := map[string]render.ForeignService{}
+	for _, d := range access.ListDependencies(c.state, "") {
+		target := d.Spec.Target.Service
+		if d.Spec.Binding == nil || d.Spec.Binding.Operator == nil || target == nil || len(target.Ports) != 1 {
+			continue
+		}
+
+		instance := d.Spec.Binding.Operator
+		port := render.ForeignPort{Port: string(target.Ports[0]), Target: fmt.Sprint(instance.TargetPort), Protocol: "TCP"}
+		services[d.Namespace+"/"+target.Name] = render.ForeignService{Selector: instance.Selector, Ports: []render.ForeignPort{port}}
+	}
+
+	maps.Copy(services, c.Settings.Services)
+	c.Settings.Services = services
 }
 
 func (c *compiler) resolveEdges() {

@@ -7,24 +7,18 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// annotationInstance is the "class/name" of the instance that an object belongs to.
-const annotationInstance = "writ.dev/instance"
-
 const hintAddClass = "Kubernetes stores no classes, so add it to the documents; the standard library has postgres and redis"
 
 // IsOfInstance reports whether o was generated from a Blueprint.
-func IsOfInstance(o object.Object) bool { return o.Meta().Annotations[annotationInstance] != "" }
+func IsOfInstance(o object.Object) bool { return o.Meta().Annotations[api.AnnotationInstance] != "" }
 
 // FindDataOwner returns the instance whose data o holds, or "".
 func FindDataOwner(o object.Object) string {
-	if o.IsZero() || !holdsData(o) {
+	if o.IsZero() || !access.HoldsInstanceData(o) {
 		return ""
 	}
-	return o.Meta().Annotations[annotationInstance]
+	return o.Meta().Annotations[api.AnnotationInstance]
 }
-
-// holdsData includes Secrets, because the data on a claim may need their values.
-func holdsData(o object.Object) bool { return api.PersistentVolumeClaim.Is(o) || api.Secret.Is(o) }
 
 // expandBlueprints adds the objects of every instance.
 func (c *compiler) expandBlueprints() {
@@ -34,7 +28,7 @@ func (c *compiler) expandBlueprints() {
 		if d.Spec.Target.Class == "" {
 			continue
 		}
-		provisions, problems := access.ExpandClosure(c.state, d, func(instance, label string) string {
+		provisions, problems := access.ExpandClosure(liveState{c.state, c, keyOf(d)}, d, func(instance, label string) string {
 			return makePlaceholder("generate", d.Namespace, instance, label)
 		})
 		for _, p := range problems {
@@ -63,16 +57,38 @@ func (c *compiler) addInstance(cause object.Key, p access.Provision) {
 		}
 		c.add(render.Document{Object: o, Origin: c.deriveOrigin(cause)})
 		c.edit(o.Key(), func(tree map[string]any) {
-			annotations := descend(tree, "metadata.annotations")
-			annotations[annotationInstance] = d.Spec.Target.Class + "/" + d.TargetService().Name
-			if holdsData(o) && d.Spec.DeletionPolicy != "delete" {
-				annotations[api.AnnotationPrune] = "keep"
-				annotations["argocd.argoproj.io/sync-options"] = "Prune=false,Delete=false"
-				annotations["kustomize.toolkit.fluxcd.io/prune"] = "disabled"
+			marks := map[string]string{api.AnnotationInstance: d.Spec.Target.Class + "/" + d.TargetService().Name}
+			if access.HoldsInstanceData(o) && d.Spec.DeletionPolicy != "delete" {
+				access.AddKeepMarkers(marks)
 			}
+			for name, value := range marks {
+				descend(tree, "metadata.annotations")[name] = value
+			}
+
 			if api.Secret.Is(o) {
 				moveToTemplate(tree)
 			}
 		})
 	}
+}
+
+// liveState lets a Blueprint read its instance in the cluster.
+type liveState struct {
+	access.State
+	c *compiler
+	// dependency is blamed for a failure.
+	dependency object.Key
+}
+
+// GetLive implements access.LiveReader.
+func (s liveState) GetLive(k object.Key) (object.Object, bool) {
+	if s.c.GetLive == nil {
+		return object.Object{}, false
+	}
+
+	o, err := s.c.GetLive(k)
+	if err != nil {
+		s.c.reject(s.dependency, "", "read %s: %v", k, err)
+	}
+	return o, !o.IsZero()
 }

@@ -24,6 +24,8 @@ type Login struct {
 	Keys   []string `json:"keys"`
 	// URLKeys are put into a URL as they stand, because a kubelet cannot escape them.
 	URLKeys []string `json:"urlKeys,omitempty"`
+	// Resources are those from which an operator makes the Secret and the service.
+	Resources []api.ProvisionedObject `json:"resources,omitempty"`
 }
 
 // NewLogin returns the Login of a binding, without URLKeys.
@@ -33,6 +35,10 @@ func NewLogin(b *api.ExistingBinding) (login Login) {
 		login.Keys = append(login.Keys, key)
 	}
 	login.Keys = slices.Compact(slices.Sorted(slices.Values(login.Keys)))
+
+	if b.Operator != nil {
+		login.Resources = b.Operator.Resources
+	}
 	return login
 }
 

@@ -49,6 +49,8 @@ type Options struct {
 	// GetService reads a Service or a PriorityClass from the cluster, and returns the zero Object if it
 	// does not exist. It is nil without a cluster.
 	GetService func(object.Key) (object.Object, error)
+	// GetLive is like GetService for the objects of instances, which the release may hold.
+	GetLive func(object.Key) (object.Object, error)
 }
 
 // IsDeclaration reports whether a document is of a kind that Kubernetes never has.
@@ -79,14 +81,14 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	for _, d := range documents {
 		c.add(d)
 	}
-	steps := []func(){c.expandBlueprints, c.labelPods, c.resolveEdges, c.bindConsumers}
+	steps := []func(){c.expandBlueprints, c.labelPods, c.describeOperators, c.resolveEdges, c.bindConsumers}
 	switch c.Settings.Dependencies {
 	case render.DependenciesEnforce:
 		steps = append(steps, c.buildPolicies)
 	case render.DependenciesProvision:
 		c.warn("declared dependencies are not enforced, because kubernetes.dependencies is provision")
 	default:
-		steps = []func(){c.warnOfSkipped, c.resolveBoundEdges, c.bindConsumers}
+		steps = []func(){c.warnOfSkipped, c.describeOperators, c.resolveBoundEdges, c.bindConsumers}
 	}
 	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
 		if step(); len(errs) == 0 {

@@ -3,6 +3,7 @@
 package blueprint
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,6 +22,8 @@ type Values struct {
 	Param func(name string) any
 	// Generate returns the secret of a label, the same one each time.
 	Generate func(label string) string
+	// Live returns an object of the instance if it exists. It may be nil.
+	Live func(object.Key) (object.Object, bool)
 }
 
 // Expand returns a Blueprint's objects in the order in which they are created.
@@ -31,6 +34,9 @@ func Expand(b *api.Blueprint, v Values) ([]object.Object, *api.Problem) {
 	}
 	for i, raw := range b.Spec.Objects {
 		o, err := expandObject(raw.Raw, v)
+		if err == nil {
+			err = validateKind(o, b.Spec.Operator != nil)
+		}
 		if err == nil && has(o.Key()) {
 			err = fmt.Errorf("an earlier %s has the same name", o.Kind())
 		}
@@ -38,6 +44,13 @@ func Expand(b *api.Blueprint, v Values) ([]object.Object, *api.Problem) {
 			return nil, &api.Problem{Code: api.CodeClosure, Path: api.IndexPath(".spec.objects", i), Message: err.Error()}
 		}
 		objects = append(objects, o)
+	}
+
+	if b.Spec.Operator != nil {
+		if !slices.ContainsFunc(objects, IsCustom) {
+			return nil, &api.Problem{Code: api.CodeClosure, Path: ".spec.objects", Message: "must include a custom resource for the operator"}
+		}
+		return objects, nil
 	}
 	if !has(api.Service.Key(v.Namespace, v.Name)) || !has(api.OfferKind.Key(v.Namespace, v.Name)) {
 		return nil, &api.Problem{Code: api.CodeClosure, Path: ".spec.objects", Message: `must include a Service and an Offer named {"$name": ""}`}
@@ -66,34 +79,77 @@ func expandObject(raw []byte, v Values) (object.Object, error) {
 	if name, _ := metadata["name"].(map[string]any); name["$name"] == nil || metadata["namespace"] != nil {
 		return object.Object{}, errors.New(`metadata must have a name of the form {"$name": suffix}, and no namespace`)
 	}
+	if !bytes.Contains(raw, []byte(oneOf)) {
+		v.Live = nil
+	}
 	if tree["kind"] != api.Secret.Kind {
 		v.Generate = nil
 	}
-	if _, err := replacePlaceholders(tree, v); err != nil {
+	if _, err := replacePlaceholders(metadata, nil, v); err != nil {
 		return object.Object{}, err
 	}
 	metadata["namespace"] = v.Namespace
-	o, err := object.FromTree(tree)
-	if err == nil && findKind(o) < 0 {
-		var names []string
-		for _, k := range kinds {
-			names = append(names, k.Kind)
-		}
-		err = fmt.Errorf("a Blueprint cannot create %s %s, only %s", o.APIVersion(), o.Kind(), strings.Join(names, ", "))
+
+	delete(tree, "metadata")
+	if _, err := replacePlaceholders(tree, readLive(tree, metadata, v), v); err != nil {
+		return object.Object{}, err
 	}
-	return o, err
+	tree["metadata"] = metadata
+	return object.FromTree(tree)
 }
 
-// replacePlaceholders changes a JSON value in place.
-func replacePlaceholders(value any, v Values) (_ any, err error) {
+// readLive returns the tree of the live object that a template stands for, or nil.
+func readLive(tree, metadata map[string]any, v Values) map[string]any {
+	head, err := object.FromTree(map[string]any{"apiVersion": tree["apiVersion"], "kind": tree["kind"], "metadata": metadata})
+	if err != nil || v.Live == nil {
+		return nil
+	}
+	if live, ok := v.Live(head.Key()); ok {
+		return live.Tree()
+	}
+	return nil
+}
+
+// IsCustom reports whether o is of a kind that only a CRD can define.
+func IsCustom(o object.Object) bool {
+	group := o.Group()
+	return strings.Contains(group, ".") && group != api.Group && !strings.HasSuffix(group, ".k8s.io")
+}
+
+func validateKind(o object.Object, hasOperator bool) error {
+	switch {
+	case hasOperator && (api.Secret.Is(o) || api.OfferKind.Is(o)):
+		return fmt.Errorf("a Blueprint with an operator cannot create a %s", o.Kind())
+	case findKind(o) >= 0, hasOperator && IsCustom(o):
+		return nil
+	case IsCustom(o):
+		return fmt.Errorf("a Blueprint needs spec.operator to create %s %s", o.APIVersion(), o.Kind())
+	}
+
+	var names []string
+	for _, k := range kinds {
+		names = append(names, k.Kind)
+	}
+	return fmt.Errorf("a Blueprint cannot create %s %s, only %s", o.APIVersion(), o.Kind(), strings.Join(names, ", "))
+}
+
+// replacePlaceholders changes a JSON value in place. live is what the instance has there.
+func replacePlaceholders(value, live any, v Values) (_ any, err error) {
 	switch value := value.(type) {
 	case []any:
+		items, _ := live.([]any)
+		items = append(items, make([]any, len(value))...)
 		for i := range value {
-			if value[i], err = replacePlaceholders(value[i], v); err != nil {
+			if value[i], err = replacePlaceholders(value[i], items[i], v); err != nil {
 				return nil, err
 			}
 		}
 	case map[string]any:
+		if choices, ok := value[oneOf]; ok && len(value) == 1 {
+			return chooseValue(choices, live)
+		}
+
+		fields, _ := live.(map[string]any)
 		for _, key := range slices.Sorted(maps.Keys(value)) {
 			if argument, isText := value[key].(string); strings.HasPrefix(key, "$") {
 				if !isText || len(value) > 1 {
@@ -101,12 +157,31 @@ func replacePlaceholders(value any, v Values) (_ any, err error) {
 				}
 				return resolvePlaceholder(key, argument, v)
 			}
-			if value[key], err = replacePlaceholders(value[key], v); err != nil {
+			if value[key], err = replacePlaceholders(value[key], fields[key], v); err != nil {
 				return nil, err
 			}
 		}
 	}
 	return value, nil
+}
+
+const oneOf = "$oneOf"
+
+// chooseValue returns the live value if it is among the choices, and otherwise the first.
+func chooseValue(choices, live any) (any, error) {
+	list, _ := choices.([]any)
+	isOther := func(choice any) bool {
+		_, isText := choice.(string)
+		return !isText
+	}
+	if len(list) == 0 || slices.ContainsFunc(list, isOther) {
+		return nil, errors.New("the placeholder " + oneOf + " must have a list of strings")
+	}
+
+	if !isOther(live) && slices.Contains(list, live) {
+		return live, nil
+	}
+	return list[0], nil
 }
 
 func resolvePlaceholder(name, argument string, v Values) (any, error) {
@@ -124,7 +199,7 @@ func resolvePlaceholder(name, argument string, v Values) (any, error) {
 		}
 		return v.Generate(argument), nil
 	}
-	return nil, fmt.Errorf("unknown placeholder %s; use $name, $param or $generate", name)
+	return nil, fmt.Errorf("unknown placeholder %s; use $name, $param, $generate or $oneOf", name)
 }
 
 // ParseParams returns the schema of a class's parameters. Without one it takes none.
