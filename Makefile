@@ -139,10 +139,16 @@ $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap, containerd and Alertmanager).
 	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -run TestShop ./cmd/writ
 
+# The versions follow the default images in stdlib/classes.
+CLASSES := $(BIN)/classes
+$(CLASSES)/bin/weed:
+	micromamba create -y -q -p $(CLASSES) -c conda-forge 'rabbitmq-server=4.2' 'seaweedfs=4.18'
+
 # Directories to search before PATH, separated by colons. Debian keeps initdb and mariadbd out of PATH.
-CLASS_PROGRAMS ?= $(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin):/usr/sbin
+# RabbitMQ's own scripts come first, because the packages' wrappers change the directory or the user.
+CLASS_PROGRAMS ?= $(CLASSES)/lib/rabbitmq/sbin:$(CLASSES)/bin:$(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin):/usr/sbin
 .PHONY: classes
-classes: ## Restart, kill and rotate the standard classes (needs Linux, PostgreSQL, Redis, MariaDB with mariadb-backup, and BusyBox).
+classes: $(CLASSES)/bin/weed ## Restart, kill, rotate and restore the standard classes (needs Linux, micromamba, PostgreSQL, Redis, MariaDB with mariadb-backup, BusyBox, chattr and curl).
 	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -vet=off -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
 
 .PHONY: faults

@@ -3,6 +3,7 @@ package stdlib
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -12,15 +13,16 @@ import (
 )
 
 // A class is one directory of classes/, with the files class.yaml, start.sh and
-// dump.sh. A change of its documents restarts the instances that users have, even
-// if it is only to a comment in a script.
+// optionally dump.sh. A change of its documents restarts the instances that users
+// have, even if it is only to a comment in a script.
 type class struct {
 	// Name is the name of the directory, the ServiceClass and the Blueprint.
 	Name string `json:"-"`
 	// StartScript is start.sh, which the container runs with sh -ec. It keeps its
 	// data in /data, and creates /tmp/ready when the logins work.
 	StartScript string `json:"-"`
-	// DumpScript is dump.sh, which prints a consistent backup.
+	// DumpScript is dump.sh, which prints a consistent backup. Without one, a backup
+	// copies the volume while the pod is paused.
 	DumpScript string `json:"-"`
 
 	// Title starts the names of the alerts.
@@ -51,6 +53,7 @@ type binding struct {
 	Type      string            `json:"type,omitempty"`
 	URISuffix string            `json:"uriSuffix,omitempty"`
 	Entries   map[string]string `json:"entries,omitempty"`
+	Templates map[string]string `json:"templates,omitempty"`
 }
 
 // generateClasses runs a language's template in classes/ on all classes.
@@ -100,7 +103,7 @@ func readClass(dir string) (class, error) {
 		return class{}, err
 	}
 	dump, err := classFiles.ReadFile(dir + "/dump.sh")
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return class{}, err
 	}
 

@@ -11,8 +11,8 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// renderClassPod renders a class from an expression and returns its server's pod.
-func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
+// renderClass renders a class from an expression in the language of file.
+func renderClass(t *testing.T, file, expression string) *render.Bundle {
 	t.Helper()
 	prefix := map[string]string{
 		"main.cue":     "import \"writ.dev/blueprint\"\n\nclass: blueprint.",
@@ -20,7 +20,13 @@ func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
 	}[file]
 	bundle, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(prefix + expression)}}, Entry: file})
 	must(t, err)
-	for _, d := range bundle.Documents {
+	return bundle
+}
+
+// renderClassPod renders a class from an expression and returns its server's pod.
+func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
+	t.Helper()
+	for _, d := range renderClass(t, file, expression).Documents {
 		var blueprint struct {
 			Spec struct {
 				Objects []struct {
@@ -71,6 +77,8 @@ func TestClassUserIDs(t *testing.T) {
 		{`#Redis & {image: "redis:7-alpine"}`, `redis('redis:7-alpine')`, "999:1000:1000"},
 		{`#MySQL`, `mysql()`, "999:999:999"},
 		{`#MySQL & {image: "r.example/mariadb:alpine"}`, `mysql('r.example/mariadb:alpine')`, "999:999:999"},
+		{`#AMQP`, `amqp()`, "999:999:999"},
+		{`#AMQP & {image: "rabbitmq:4.2-alpine"}`, `amqp('rabbitmq:4.2-alpine')`, "100:101:101"},
 	} {
 		for file, expression := range map[string]string{"main.cue": c.cue, "main.jsonnet": c.jsonnet} {
 			s := renderClassPod(t, file, expression).SecurityContext

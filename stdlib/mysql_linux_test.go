@@ -8,9 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -95,59 +93,17 @@ const createLedger = `
 	CREATE TABLE debits (id int PRIMARY KEY);
 	CREATE TABLE credits (id int PRIMARY KEY)`
 
-// A ledgerWriter commits transactions that add the next number to both tables of
-// the ledger, until one fails.
-type ledgerWriter struct {
-	server *server
-	// acknowledged is the last number that the server has committed.
-	acknowledged atomic.Int64
-	stopped      atomic.Bool
-}
-
-// startLedgerWriter returns when the writer has committed some transactions.
-func (s *server) startLedgerWriter(login string) *ledgerWriter {
+// startLedgerWriter commits transactions that add the next number to both tables of
+// the ledger.
+func (s *server) startLedgerWriter(login string) *writer {
 	s.t.Helper()
 	c := s.awaitMySQL(login)
 	var last int64
 	must(s.t, c.QueryRowContext(s.t.Context(), "SELECT count(*) FROM debits").Scan(&last))
 
-	w := &ledgerWriter{server: s}
-	w.acknowledged.Store(last)
-	go func() {
-		defer w.stopped.Store(true)
-		for id := last + 1; ; id++ {
-			if c.run(fmt.Sprintf("BEGIN; INSERT INTO debits VALUES (%[1]d); INSERT INTO credits VALUES (%[1]d); COMMIT", id)) != nil {
-				return
-			}
-			w.acknowledged.Store(id)
-		}
-	}()
-
-	w.awaitProgress()
-	return w
-}
-
-func (w *ledgerWriter) awaitProgress() {
-	w.server.t.Helper()
-	want := w.acknowledged.Load() + 20
-	w.server.await("more commits", func() error {
-		if got := w.acknowledged.Load(); got < want {
-			return fmt.Errorf("%d are acknowledged, want %d", got, want)
-		}
-		return nil
+	return s.startWriter(last, func(id int64) error {
+		return c.run(fmt.Sprintf("BEGIN; INSERT INTO debits VALUES (%[1]d); INSERT INTO credits VALUES (%[1]d); COMMIT", id))
 	})
-}
-
-// awaitEnd waits until the session has failed, and returns the last acknowledged number.
-func (w *ledgerWriter) awaitEnd() int64 {
-	w.server.t.Helper()
-	w.server.await("the end of the writer's session", func() error {
-		if !w.stopped.Load() {
-			return errors.New("it still writes")
-		}
-		return nil
-	})
-	return w.acknowledged.Load()
 }
 
 // checkLedger succeeds if the ledger has all acknowledged transactions and no partial one.
@@ -158,22 +114,9 @@ func checkLedger(c *session, acknowledged int64) error {
 	)
 }
 
-// interruptInitialization kills the script while it creates the data directory, or
-// soon after.
-func (s *server) interruptInitialization() {
-	s.launch()
-	s.await("the first data file", func() error {
-		if files, _ := filepath.Glob(s.locate("data/*/ibdata1")); len(files) == 0 {
-			return os.ErrNotExist
-		}
-		return nil
-	})
-	s.stop(syscall.SIGKILL)
-}
-
 func TestClassMySQLKeepsAcknowledgedWrites(t *testing.T) {
 	s := newServer(t, "mysql")
-	s.interruptInitialization()
+	s.interruptInitialization("data/*/ibdata1")
 	s.start()
 
 	// The login works as soon as the server is ready.
@@ -271,7 +214,7 @@ func TestClassMySQLRestoresDump(t *testing.T) {
 
 	s.restoreFile(dump)
 	s.rotate()
-	s.interruptInitialization()
+	s.interruptInitialization("data/*/ibdata1")
 	s.start()
 
 	c := s.awaitMySQL("writ_a_2")
@@ -405,9 +348,5 @@ func TestClassMySQLRestrictsConsumers(t *testing.T) {
 		t.Errorf("the character set is %q, want %q", got, want)
 	}
 
-	for _, unwanted := range []string{"secret-", "sync logins:"} {
-		if strings.Contains(s.readFile("log"), unwanted) {
-			t.Errorf("the log has %q", unwanted)
-		}
-	}
+	s.checkLogOmits("secret-", "sync logins:")
 }

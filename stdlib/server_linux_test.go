@@ -36,6 +36,8 @@ type server struct {
 	path   string
 	// env are the container's variables.
 	env []corev1.EnvVar
+	// extraEnv has the NAME=VALUE pairs that keep parallel servers apart.
+	extraEnv []string
 	// user is nil unless the test runs as root, which PostgreSQL refuses.
 	user *syscall.Credential
 	cmd  *exec.Cmd
@@ -46,7 +48,7 @@ type server struct {
 func newServer(t *testing.T, class string) *server {
 	programs := os.Getenv("WRIT_CLASSES")
 	if programs == "" {
-		t.Skip("needs PostgreSQL, Redis, MariaDB and BusyBox: run 'make classes'")
+		t.Skip("needs the servers of the classes: run 'make classes'")
 	}
 	t.Parallel()
 	// Unlike t.TempDir, this is short enough for a socket and open to another user.
@@ -107,6 +109,16 @@ func (s *server) findProgram(name string) string {
 	return ""
 }
 
+// keepUserIfUnreachable runs the server as the test's user if no other can reach the
+// program, as when it is installed in a checkout in root's home directory.
+func (s *server) keepUserIfUnreachable(program string) {
+	cmd := exec.Command("test", "-x", s.findProgram(program))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.user}
+	if cmd.Run() != nil {
+		s.user = nil
+	}
+}
+
 func (s *server) locate(name string) string { return filepath.Join(s.dir, name) }
 
 // readFile returns "" for a missing file.
@@ -139,6 +151,8 @@ func (s *server) localize(script string) string {
 		"listen_addresses='*'", "listen_addresses="+s.host,
 		"--protected-mode no", "--protected-mode no --bind "+s.host+" --port "+serverPort+" --maxclients 50",
 		"--port=3306", "--bind-address="+s.host+" --port="+serverPort,
+		"start_tcp_listener(5672", `start_tcp_listener({"`+s.host+`", `+serverPort+"}",
+		"/sys/fs/cgroup", s.locate("cgroup"),
 	).Replace(script)
 }
 
@@ -146,7 +160,7 @@ func (s *server) localize(script string) string {
 func (s *server) buildCommand(script string) *exec.Cmd {
 	cmd := exec.Command(s.findProgram("sh"), "-ec", s.localize(script))
 	cmd.Dir = s.dir
-	cmd.Env = []string{"PATH=" + s.path, "PGPORT=" + serverPort}
+	cmd.Env = append([]string{"PATH=" + s.path, "PGPORT=" + serverPort}, s.extraEnv...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
 	return cmd
 }
@@ -210,6 +224,33 @@ func (s *server) start() {
 	})
 }
 
+// interruptInitialization kills the script as soon as a file matches the pattern.
+func (s *server) interruptInitialization(pattern string) {
+	s.t.Helper()
+	s.launch()
+	s.await("a file "+pattern, func() error {
+		if files, _ := filepath.Glob(s.locate(pattern)); len(files) == 0 {
+			return os.ErrNotExist
+		}
+		return nil
+	})
+	s.stop(syscall.SIGKILL)
+}
+
+// listProcesses returns the IDs of the server's processes. Some leave the process
+// group, but all work below dir.
+func (s *server) listProcesses() []int {
+	var pids []int
+	links, _ := filepath.Glob("/proc/[0-9]*/cwd")
+	for _, link := range links {
+		if cwd, _ := os.Readlink(link); strings.HasPrefix(cwd+"/", s.dir+"/") {
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(link)))
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
 // stop acts like a container runtime: it signals the first process, waits for
 // it, and kills the rest.
 func (s *server) stop(signal syscall.Signal) {
@@ -225,15 +266,10 @@ func (s *server) stop(signal syscall.Signal) {
 	if err != nil && signal != syscall.SIGKILL {
 		s.t.Errorf("stop with %v: %v", signal, err)
 	}
-	// PostgreSQL's processes leave the process group, but all work below dir.
 	s.await("the end of all processes", func() (err error) {
-		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
-		for _, link := range links {
-			if cwd, _ := os.Readlink(link); strings.HasPrefix(cwd+"/", s.dir+"/") {
-				pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(link)))
-				_ = syscall.Kill(pid, syscall.SIGKILL)
-				err = fmt.Errorf("process %d is running", pid)
-			}
+		for _, pid := range s.listProcesses() {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+			err = fmt.Errorf("process %d is running", pid)
 		}
 		return err
 	})
@@ -249,6 +285,16 @@ func (s *server) await(what string, check func() error) {
 		}
 		if time.Now().After(deadline) {
 			s.t.Fatalf("wait for %s: %v", what, err)
+		}
+	}
+}
+
+// checkLogOmits fails the test if the server's log contains one of the texts.
+func (s *server) checkLogOmits(texts ...string) {
+	s.t.Helper()
+	for _, text := range texts {
+		if strings.Contains(s.readFile("log"), text) {
+			s.t.Errorf("the log has %q", text)
 		}
 	}
 }

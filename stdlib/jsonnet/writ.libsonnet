@@ -288,7 +288,8 @@ local task(s, template) = {
            service.get(s, 'dependencies', {}),
          )),
 
-  // blueprint has postgres(image, uid), redis(image) and, for MariaDB, mysql(image).
+  // blueprint has postgres(image, uid), redis(image), mysql(image) for MariaDB,
+  // and amqp(image) for RabbitMQ.
   // Each returns a ServiceClass and its Blueprint, which an administrator applies
   // once for a cluster. The arguments are optional; writ.dev/blueprint describes them.
   blueprint:: import 'writ/blueprint.libsonnet',

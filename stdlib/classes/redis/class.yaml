@@ -5,5 +5,8 @@ ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 999, gid: 1000}
 port: 6379
 memory: 64Mi
+binding:
+  # Spring Cloud Bindings reads a user name only from url.
+  templates: {url: "${uri}"}
 # Redis loads a snapshot as the beginning of an append-only file.
 dumpPath: /data/appendonly.aof

@@ -39,6 +39,15 @@ package blueprint
 	documents: (_classes.mysql & {"image": image}).documents
 }
 
+// #AMQP is the class amqp: one RabbitMQ server with a virtual host "app", in which
+// each of its consumers may declare, publish and consume.
+#AMQP: {
+	// image has the programs of the official RabbitMQ image, 3.10 or later.
+	image: *_classes.amqp.defaultImage | string
+	// documents are the ServiceClass and the Blueprint.
+	documents: (_classes.amqp & {"image": image}).documents
+}
+
 // The entries are in classes.cue, which is generated from stdlib/classes.
 _classes: [string]: {
 	image: string

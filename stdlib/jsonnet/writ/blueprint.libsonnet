@@ -25,4 +25,5 @@ local renderClass(class, image, id=null) =
     renderClass(classes.postgres, image, uid),
   redis(image=null):: renderClass(classes.redis, image),
   mysql(image=null):: renderClass(classes.mysql, image),
+  amqp(image=null):: renderClass(classes.amqp, image),
 }

@@ -6,6 +6,7 @@ import (
 postgres: blueprint.#Postgres
 redis: blueprint.#Redis & {image: "redis:8"}
 mysql: blueprint.#MySQL
+amqp: blueprint.#AMQP
 web: app.#Worker & {
 	name:  "web"
 	image: "web:1"
@@ -13,6 +14,7 @@ web: app.#Worker & {
 		own: {class: "postgres", params: storage: "5Gi", deletionPolicy: "delete", start: "ready"}
 		common: {class: "redis", instance: "shared", key: "sessions"}
 		blog: {class: "mysql"}
+		tasks: {class: "amqp"}
 		ledger: {class: "postgres", offer: {namespace: "bank", name: "ledger"}}
 		near: {class: "redis", instance: "any", where: region: "eu"}
 	}

@@ -1,0 +1,89 @@
+package stdlib_test
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// copyPaused backs up the volume as Writ does without a dump: it copies the files
+// while all processes are stopped. It returns the copy's directory.
+func (s *server) copyPaused() string {
+	s.t.Helper()
+	if len(s.env) > 0 {
+		s.t.Fatalf("the container has the variables %v, want no dump", s.env)
+	}
+
+	s.await("the pause", s.pauseProcesses)
+	backup := s.t.TempDir()
+	must(s.t, os.CopyFS(backup, os.DirFS(s.locate("data"))))
+
+	for _, pid := range s.listProcesses() {
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+	}
+	return backup
+}
+
+// pauseProcesses sends SIGSTOP to the server's processes, and succeeds if all their
+// threads had already stopped.
+func (s *server) pauseProcesses() (err error) {
+	for _, pid := range s.listProcesses() {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		for _, file := range files {
+			status, _ := os.ReadFile(file)
+			// A shell that waits in vfork for a stopped child cannot stop, and does not write.
+			isWaitingShell := len(files) == 1 && strings.Contains(string(status), "State:\tD") && strings.HasPrefix(string(status), "Name:\tsh\n")
+			if !strings.Contains(string(status), "State:\tT") && !isWaitingShell {
+				err = fmt.Errorf("process %d is running", pid)
+			}
+		}
+		_ = syscall.Kill(pid, syscall.SIGSTOP)
+	}
+	return err
+}
+
+// restoreCopy replaces a stopped server's volume with the result of copyPaused, and
+// empties /tmp as a new container does.
+func (s *server) restoreCopy(backup string) {
+	s.t.Helper()
+	must(s.t, os.RemoveAll(s.locate("data")))
+	must(s.t, os.CopyFS(s.locate("data"), os.DirFS(backup)))
+
+	must(s.t, os.RemoveAll(s.locate("tmp")))
+	must(s.t, os.Mkdir(s.locate("tmp"), 0o755))
+}
+
+// checkSynchronousWrites succeeds if the files with a suffix have the attribute S.
+// On a file system without it, the server must have logged a warning instead. A
+// killed process loses nothing that it wrote, so only this tells of a power cut.
+func (s *server) checkSynchronousWrites(suffix string) error {
+	if exec.Command("chattr", "+S", s.t.TempDir()).Run() != nil {
+		if !strings.Contains(s.readFile("log"), "does not support chattr +S") {
+			return fmt.Errorf("the log has no warning that %s files are not synced", suffix)
+		}
+		return nil
+	}
+
+	var files []string
+	_ = filepath.WalkDir(s.locate("data"), func(path string, _ fs.DirEntry, _ error) error {
+		if strings.HasSuffix(path, suffix) {
+			files = append(files, path)
+		}
+		return nil
+	})
+	if len(files) == 0 {
+		return fmt.Errorf("the volume has no %s file", suffix)
+	}
+
+	output, err := exec.Command("lsattr", files...).Output()
+	for line := range strings.Lines(string(output)) {
+		if attributes, _, _ := strings.Cut(line, " "); !strings.Contains(attributes, "S") {
+			return fmt.Errorf("a file is not synchronous: %s", line)
+		}
+	}
+	return err
+}
