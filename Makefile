@@ -148,7 +148,7 @@ $(CLASSES)/bin/weed:
 # RabbitMQ's own scripts come first, because the packages' wrappers change the directory or the user.
 CLASS_PROGRAMS ?= $(CLASSES)/lib/rabbitmq/sbin:$(CLASSES)/bin:$(or $(lastword $(wildcard /usr/lib/postgresql/*/bin)),/usr/bin):/usr/sbin
 .PHONY: classes
-classes: $(CLASSES)/bin/weed ## Restart, kill, rotate and restore the standard classes (needs Linux, micromamba, PostgreSQL, Redis, MariaDB with mariadb-backup, BusyBox, chattr and curl).
+classes: $(CLASSES)/bin/weed ## Restart, kill, rotate and restore the standard classes (needs Linux, micromamba, PostgreSQL, Redis, MariaDB with mariadb-backup, BusyBox, chattr, curl and Debian's python3-boto3).
 	WRIT_CLASSES=$(CLASS_PROGRAMS) $(GO) test -vet=off -count=1 -timeout 15m -parallel 8 -run TestClass ./stdlib
 
 .PHONY: faults

@@ -50,6 +50,15 @@ func TestClassEntries(t *testing.T) {
 			"uri":          "amqp://<username>:<password>@db:1/app",
 			"virtual-host": "app",
 		},
+		"s3()": {
+			"type":              "s3",
+			"uri":               "s3://<username>:<password>@db:1/app",
+			"bucket":            "app",
+			"region":            "us-east-1",
+			"endpoint":          "http://db:1",
+			"access-key-id":     "<username>",
+			"secret-access-key": "<password>",
+		},
 	} {
 		got := listEntries(t, expression)
 		for _, common := range []string{"provider", "host", "port", "username", "password"} {

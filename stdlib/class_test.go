@@ -79,6 +79,7 @@ func TestClassUserIDs(t *testing.T) {
 		{`#MySQL & {image: "r.example/mariadb:alpine"}`, `mysql('r.example/mariadb:alpine')`, "999:999:999"},
 		{`#AMQP`, `amqp()`, "999:999:999"},
 		{`#AMQP & {image: "rabbitmq:4.2-alpine"}`, `amqp('rabbitmq:4.2-alpine')`, "100:101:101"},
+		{`#S3`, `s3()`, "1000:1000:1000"},
 	} {
 		for file, expression := range map[string]string{"main.cue": c.cue, "main.jsonnet": c.jsonnet} {
 			s := renderClassPod(t, file, expression).SecurityContext

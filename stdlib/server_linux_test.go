@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -85,18 +86,26 @@ func forEachShell(t *testing.T, class string, test func(*testing.T, *server)) {
 	t.Run("host", func(t *testing.T) { test(t, newServer(t, class)) })
 	t.Run("busybox", func(t *testing.T) {
 		s := newServer(t, class)
-		busybox := s.findProgram("busybox")
-		applets, err := exec.Command(busybox, "--list").Output()
-		must(t, err)
-		for name := range strings.FieldsSeq(string(applets)) {
-			must(t, os.Symlink(busybox, s.locate("bin/"+name)))
-		}
-		for _, name := range []string{"initdb", "postgres", "psql", "redis-server", "redis-cli"} {
-			must(t, os.Symlink(s.findProgram(name), s.locate("bin/"+name)))
-		}
-		s.path = s.locate("bin")
+		s.useBusyBox("initdb", "postgres", "psql", "redis-server", "redis-cli")
 		test(t, s)
 	})
+}
+
+// useBusyBox limits the server's PATH to the programs and BusyBox's tools.
+func (s *server) useBusyBox(programs ...string) {
+	for _, name := range programs {
+		must(s.t, os.Symlink(s.findProgram(name), s.locate("bin/"+name)))
+	}
+
+	busybox := s.findProgram("busybox")
+	applets, err := exec.Command(busybox, "--list").Output()
+	must(s.t, err)
+	for name := range strings.FieldsSeq(string(applets)) {
+		if !slices.Contains(programs, name) {
+			must(s.t, os.Symlink(busybox, s.locate("bin/"+name)))
+		}
+	}
+	s.path = s.locate("bin")
 }
 
 func (s *server) findProgram(name string) string {
@@ -152,6 +161,7 @@ func (s *server) localize(script string) string {
 		"--protected-mode no", "--protected-mode no --bind "+s.host+" --port "+serverPort+" --maxclients 50",
 		"--port=3306", "--bind-address="+s.host+" --port="+serverPort,
 		"start_tcp_listener(5672", `start_tcp_listener({"`+s.host+`", `+serverPort+"}",
+		"-s3.ip.bind=0.0.0.0 -s3.port=8333", "-s3.ip.bind="+s.host+" -s3.port="+serverPort,
 		"/sys/fs/cgroup", s.locate("cgroup"),
 	).Replace(script)
 }

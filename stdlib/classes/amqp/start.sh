@@ -24,8 +24,8 @@ if [ ! -d /data/rabbitmq ] || [ -e /data/initializing ]; then
 fi
 
 # Classic queues confirm a message without syncing it. This attribute makes every
-# write synchronous, and new files inherit it.
-if ! chattr -R +S /data/rabbitmq 2>/dev/null; then
+# write synchronous, and new files inherit it. BusyBox reports a failure only in text.
+if [ -n "$(chattr -R +S /data/rabbitmq 2>&1)" ]; then
   echo 'the volume does not support chattr +S: a power cut can lose confirmed messages of classic queues' >&2
 fi
 

@@ -48,6 +48,15 @@ package blueprint
 	documents: (_classes.amqp & {"image": image}).documents
 }
 
+// #S3 is the class s3: one SeaweedFS server with a bucket "app", whose objects each
+// of its consumers may read and write.
+#S3: {
+	// image has the programs and the user of the image chrislusf/seaweedfs.
+	image: *_classes.s3.defaultImage | string
+	// documents are the ServiceClass and the Blueprint.
+	documents: (_classes.s3 & {"image": image}).documents
+}
+
 // The entries are in classes.cue, which is generated from stdlib/classes.
 _classes: [string]: {
 	image: string

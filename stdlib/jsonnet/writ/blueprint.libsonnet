@@ -26,4 +26,5 @@ local renderClass(class, image, id=null) =
   redis(image=null):: renderClass(classes.redis, image),
   mysql(image=null):: renderClass(classes.mysql, image),
   amqp(image=null):: renderClass(classes.amqp, image),
+  s3(image=null):: renderClass(classes.s3, image),
 }

@@ -7,6 +7,7 @@ postgres: blueprint.#Postgres
 redis: blueprint.#Redis & {image: "redis:8"}
 mysql: blueprint.#MySQL
 amqp: blueprint.#AMQP
+s3: blueprint.#S3
 web: app.#Worker & {
 	name:  "web"
 	image: "web:1"
@@ -15,6 +16,7 @@ web: app.#Worker & {
 		common: {class: "redis", instance: "shared", key: "sessions"}
 		blog: {class: "mysql"}
 		tasks: {class: "amqp"}
+		uploads: {class: "s3"}
 		ledger: {class: "postgres", offer: {namespace: "bank", name: "ledger"}}
 		near: {class: "redis", instance: "any", where: region: "eu"}
 	}

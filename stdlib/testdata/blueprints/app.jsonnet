@@ -4,6 +4,7 @@ local writ = import 'writ.libsonnet';
   redis: writ.blueprint.redis('redis:8'),
   mysql: writ.blueprint.mysql(),
   amqp: writ.blueprint.amqp(),
+  s3: writ.blueprint.s3(),
   web: writ.worker('web', {
     image: 'web:1',
     dependencies: {
@@ -11,6 +12,7 @@ local writ = import 'writ.libsonnet';
       common: { class: 'redis', instance: 'shared', key: 'sessions' },
       blog: { class: 'mysql' },
       tasks: { class: 'amqp' },
+      uploads: { class: 's3' },
       ledger: { class: 'postgres', offer: { namespace: 'bank', name: 'ledger' } },
       near: { class: 'redis', instance: 'any', where: { region: 'eu' } },
     },
