@@ -27,8 +27,10 @@ type class struct {
 
 	// Title starts the names of the alerts.
 	Title string `json:"title"`
-	// Image is the default image.
+	// Image is the default image of new instances. Its tag must never move.
 	Image string `json:"image"`
+	// FormerImages were the default in earlier releases. Instances keep them.
+	FormerImages []string `json:"formerImages"`
 	// IDs are those of the image's user.
 	IDs userIDs `json:"ids"`
 	// AlpineIDs apply if the image's tag contains "alpine". They default to IDs.
@@ -63,7 +65,7 @@ func generateClasses(templateName string) ([]byte, error) {
 		return nil, err
 	}
 
-	functions := template.FuncMap{"json": encodeJSON}
+	functions := template.FuncMap{"json": encodeJSON, "yamlFile": convertYAMLFile}
 	templates, err := template.New("").Funcs(functions).ParseFS(classFiles, "classes/*.tmpl")
 	if err != nil {
 		return nil, err
@@ -121,6 +123,23 @@ func readClass(dir string) (class, error) {
 		c.AlpineIDs = c.IDs
 	}
 	return c, nil
+}
+
+// DefaultPodImage returns the JSON for the pod's image if the user sets none.
+func (c class) DefaultPodImage() (string, error) {
+	if len(c.FormerImages) == 0 {
+		return encodeJSON(c.Image)
+	}
+	return encodeJSON(map[string][]string{"$oneOf": append([]string{c.Image}, c.FormerImages...)})
+}
+
+// convertYAMLFile returns a file of classes/ as JSON.
+func convertYAMLFile(name string) (string, error) {
+	data, err := classFiles.ReadFile("classes/" + name)
+	if err == nil {
+		data, err = yaml.YAMLToJSONStrict(data)
+	}
+	return string(data), err
 }
 
 // encodeJSON returns a literal that is valid in both CUE and Jsonnet.

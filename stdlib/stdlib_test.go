@@ -35,7 +35,7 @@ func TestTwins(t *testing.T) {
 	}{
 		"small":      {documents: 2},
 		"full":       {documents: 7, inputs: map[string]string{"image_web": "web@sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"}},
-		"blueprints": {documents: 19},
+		"blueprints": {documents: 22},
 		"workflow":   {documents: 1 + 3*2 + 1 + 1},
 		"many":       {documents: 4*3 + 3},
 	} {

@@ -29,8 +29,14 @@ func (s *Server) serveBindingFiles(w http.ResponseWriter, r *http.Request) error
 		}, 2*api.IdentityRenewal)
 		return token, err
 	})
-	if err == nil {
-		s.sendValue(w, r, http.StatusOK, files)
+	if err != nil {
+		return err
 	}
-	return err
+
+	// An older agent would start the pod without them.
+	if (len(files.Variables) > 0 || files.Incomplete != "") && r.URL.Query().Get("variables") != "true" {
+		return apierrors.NewBadRequest("the pod's bindings need a newer agent; upgrade node " + node)
+	}
+	s.sendValue(w, r, http.StatusOK, files)
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 // BindingFiles returns the binding files, including credentials, of the pod with the
 // given name and UID. The client must be authenticated as the pod's node.
 func (c *Client) BindingFiles(ctx context.Context, namespace, pod, uid string) (files api.BindingFiles, err error) {
-	err = c.call(ctx, request{method: http.MethodGet, path: api.PathBindingFiles + namespace + "/" + pod, query: url.Values{"uid": {uid}}}, maxObject, &files)
+	query := url.Values{"uid": {uid}, "variables": {"true"}}
+	err = c.call(ctx, request{method: http.MethodGet, path: api.PathBindingFiles + namespace + "/" + pod, query: query}, maxObject, &files)
 	return files, err
 }

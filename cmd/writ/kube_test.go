@@ -62,7 +62,7 @@ func tryWrit(kubeconfig string, args ...string) (string, error) {
 func runApplyScripts(t *testing.T, target, kubeconfig string) {
 	testServerBehaviours(t, kubeconfig)
 	for _, dir := range []string{"testdata/apply", "testdata/kube"} {
-		testscript.Run(t, scripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target}))
+		testscript.Run(t, scripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target, "CNPG": os.Getenv("WRIT_CNPG")}))
 	}
 }
 

@@ -79,9 +79,9 @@ func findShopParts(t *testing.T) string {
 func startShopServices(t *testing.T, parts string) {
 	startOutside(t)
 	startRegistry(t, parts)
-	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "nginx:1.28", "SIGQUIT")
-	pushStandIn(t, filepath.Join(parts, "postgres.tar"), "postgres:17", "SIGINT")
-	pushStandIn(t, filepath.Join(parts, "redis.tar"), "redis:7", "")
+	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "SIGQUIT", "nginx:1.28")
+	pushStandIn(t, filepath.Join(parts, "postgres.tar"), "SIGINT", "postgres:17.11-trixie", "postgres:17")
+	pushStandIn(t, filepath.Join(parts, "redis.tar"), "", "redis:7.4.11-bookworm", "redis:7")
 }
 
 // bindMount mounts read-only until the test ends.
@@ -110,10 +110,13 @@ func startRegistry(t *testing.T, parts string) {
 }
 
 // pushStandIn publishes a file system from testdata/shop/images/build.sh.
-func pushStandIn(t *testing.T, archive, tag, stopSignal string) {
-	pushImage(t, tag, buildImage(t, archive, v1.Config{
+func pushStandIn(t *testing.T, archive, stopSignal string, tags ...string) {
+	image := buildImage(t, archive, v1.Config{
 		Entrypoint: []string{"/docker-entrypoint.sh"}, Env: []string{"PATH=/usr/sbin:/usr/bin"}, StopSignal: stopSignal,
-	}))
+	})
+	for _, tag := range tags {
+		pushImage(t, tag, image)
+	}
 }
 
 // buildImage returns an image whose only layer is a tar file.

@@ -289,9 +289,9 @@ local task(s, template) = {
          )),
 
   // blueprint has postgres(image, uid), redis(image), mysql(image) for MariaDB,
-  // amqp(image) for RabbitMQ and s3(image) for SeaweedFS. Each returns a ServiceClass
-  // and its Blueprint, which an administrator applies once for a cluster. The
-  // arguments are optional; writ.dev/blueprint describes them.
+  // amqp(image) for RabbitMQ, s3(image) for SeaweedFS and cloudNativePG(). Each returns
+  // a ServiceClass and its Blueprint, which an administrator applies once for a
+  // cluster. The arguments are optional; writ.dev/blueprint describes them.
   blueprint:: import 'writ/blueprint.libsonnet',
 
   // environment selects the settings of one environment. The field all has the

@@ -7,7 +7,7 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-const hintAddClass = "Kubernetes stores no classes, so add it to the documents; the standard library has postgres and redis"
+const hintAddClass = "Kubernetes stores no classes, so add it to the documents; the standard library has postgres, mysql, redis, amqp, s3 and cloudnative-pg"
 
 // IsOfInstance reports whether o was generated from a Blueprint.
 func IsOfInstance(o object.Object) bool { return o.Meta().Annotations[api.AnnotationInstance] != "" }

@@ -1,6 +1,7 @@
 # The scripts use only the shell, coreutils or BusyBox, and the server's programs.
 title: Postgres
-image: postgres:17
+image: postgres:17.11-trixie
+formerImages: ["postgres:17"]
 ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 70, gid: 70}
 port: 5432

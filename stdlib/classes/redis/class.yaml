@@ -1,6 +1,7 @@
 # The scripts use only the shell, coreutils or BusyBox, and the server's programs.
 title: Redis
-image: redis:7
+image: redis:7.4.11-bookworm
+formerImages: ["redis:7"]
 ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 999, gid: 1000}
 port: 6379

@@ -5,7 +5,8 @@
 //
 //	postgres: blueprint.#Postgres
 //
-// All take the parameters storage (1Gi) and resources. The Jsonnet equivalent is
+// All take the parameters storage (1Gi) and resources. An instance keeps the default
+// image that it started with; setting image changes all of them. The Jsonnet equivalent is
 // writ.blueprint.
 package blueprint
 
@@ -57,9 +58,21 @@ package blueprint
 	documents: (_classes.s3 & {"image": image}).documents
 }
 
+// #CloudNativePG is the class cloudnative-pg: a Cluster of the CloudNativePG operator,
+// which must be installed. It also takes the parameter instances (1). An environment
+// uses it for postgres with providers: {postgres: {class: cloudnative-pg}}.
+#CloudNativePG: {
+	// documents are the ServiceClass and the Blueprint.
+	documents: _cloudNativePG
+}
+
 // The entries are in classes.cue, which is generated from stdlib/classes.
 _classes: [string]: {
-	image: string
+	image:           string
+	defaultPodImage: _
+
+	// Only an image that the user has not set can still become another.
+	podImage: [if (image & "unset") != _|_ {defaultPodImage}, image][0]
 	ids: {uid: int, gid: int}
 	alpineIDs: {uid: int, gid: int}
 

@@ -17,7 +17,7 @@ local renderClass(class, image, id=null) =
     if id != null then { uid: id, gid: id }
     else if isAlpine(selected) then class.alpineIDs
     else class.ids;
-  class.documents(selected, ids.uid, ids.gid);
+  class.documents(if image == null then class.defaultPodImage else image, ids.uid, ids.gid);
 
 {
   postgres(image=null, uid=null)::
@@ -27,4 +27,5 @@ local renderClass(class, image, id=null) =
   mysql(image=null):: renderClass(classes.mysql, image),
   amqp(image=null):: renderClass(classes.amqp, image),
   s3(image=null):: renderClass(classes.s3, image),
+  cloudNativePG():: classes.cloudNativePG,
 }

@@ -8,6 +8,7 @@ redis: blueprint.#Redis & {image: "redis:8"}
 mysql: blueprint.#MySQL
 amqp: blueprint.#AMQP
 s3: blueprint.#S3
+operator: blueprint.#CloudNativePG
 web: app.#Worker & {
 	name:  "web"
 	image: "web:1"
@@ -17,6 +18,7 @@ web: app.#Worker & {
 		blog: {class: "mysql"}
 		tasks: {class: "amqp"}
 		uploads: {class: "s3"}
+		main: {class: "postgres", env: DATABASE_URL: "uri", rotate: "1"}
 		ledger: {class: "postgres", offer: {namespace: "bank", name: "ledger"}}
 		near: {class: "redis", instance: "any", where: region: "eu"}
 	}

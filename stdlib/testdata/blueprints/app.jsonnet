@@ -5,6 +5,7 @@ local writ = import 'writ.libsonnet';
   mysql: writ.blueprint.mysql(),
   amqp: writ.blueprint.amqp(),
   s3: writ.blueprint.s3(),
+  operator: writ.blueprint.cloudNativePG(),
   web: writ.worker('web', {
     image: 'web:1',
     dependencies: {
@@ -13,6 +14,7 @@ local writ = import 'writ.libsonnet';
       blog: { class: 'mysql' },
       tasks: { class: 'amqp' },
       uploads: { class: 's3' },
+      main: { class: 'postgres', env: { DATABASE_URL: 'uri' }, rotate: '1' },
       ledger: { class: 'postgres', offer: { namespace: 'bank', name: 'ledger' } },
       near: { class: 'redis', instance: 'any', where: { region: 'eu' } },
     },
