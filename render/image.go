@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"path"
 	"path/filepath"
 	"slices"
@@ -14,7 +13,8 @@ import (
 
 // DockerfileBuild says how an image is built from a Dockerfile.
 type DockerfileBuild struct {
-	// Context is the directory of the build context, relative to the project.
+	// Context is the directory of the build context, relative to the project. It may be
+	// outside, in the directory that FindSourceRoot returns.
 	Context string
 	// File is the Dockerfile, relative to Context. Empty means Dockerfile or Containerfile.
 	File string
@@ -69,7 +69,7 @@ func (r *projectReader) readImage(name string, n *yaml.Node) {
 			image.Go = r.path(v, at+".go")
 			return
 		case "context":
-			build.Context = r.path(v, at+".context")
+			build.Context = r.readContext(v, at+".context")
 		case "dockerfile":
 			build.File = r.readNonEmpty(v, at+".dockerfile")
 		case "target":
@@ -107,14 +107,24 @@ func (r *projectReader) checkImageSource(image Image, at string) {
 		r.fail(image.Pos, at, "has both go and the settings of a Dockerfile", "remove go, or remove context, dockerfile, target and args")
 	case build.Context == "":
 		r.fail(image.Pos, at, "has no build context", "add context: with the directory whose files the Dockerfile copies")
-	case !isDockerfileInProject(*build):
-		r.fail(image.Pos, at+".dockerfile", fmt.Sprintf("%q is not a path in the project", build.File), "write it relative to the context, with / between directories")
+	case !isRelativePath(build.File):
+		r.fail(image.Pos, at+".dockerfile", fmt.Sprintf("%q is not a relative path", build.File), "write it relative to the context, with / between directories")
 	}
 }
 
-func isDockerfileInProject(build DockerfileBuild) bool {
-	if path.IsAbs(build.File) || filepath.VolumeName(build.File) != "" || strings.Contains(build.File, `\`) {
-		return false
+// readContext accepts a path above the project. The build checks where it leads.
+func (r *projectReader) readContext(n *yaml.Node, at string) string {
+	context := r.text(n, at)
+	if context == "" {
+		return ""
 	}
-	return fs.ValidPath(path.Join(build.Context, build.File))
+	if !isRelativePath(context) {
+		r.fail(nodePos(n), at, fmt.Sprintf("%q is not a relative path", context), "write it relative to "+ProjectFile+", with / between directories")
+		return ""
+	}
+	return path.Clean(context)
+}
+
+func isRelativePath(name string) bool {
+	return !path.IsAbs(name) && filepath.VolumeName(name) == "" && !strings.Contains(name, `\`)
 }

@@ -143,7 +143,7 @@ render/internal/follow: render/internal/content lang/tool render/internal/appset
 render/internal/mention: cluster/api cluster/object lang render
 render/importer: cluster/api cluster/object lang lang/cue lang/diag lang/yaml render render/locate render/project cluster/atomicfile render/importer/internal/adopt render/importer/internal/compose render/importer/internal/source render/internal/mention
 render/importer/internal/adopt: cluster/reference cluster/api cluster/object lang lang/diag render render/importer/internal/source
-render/importer/internal/compose: lang lang/diag lang/yaml render/importer/internal/source render/internal/mention lang/shellword
+render/importer/internal/compose: render render/locate lang lang/diag lang/yaml render/importer/internal/source render/internal/mention lang/shellword
 render/importer/internal/source: lang lang/cue
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile render/internal/editorcopy
 apply/converge: cluster/object cluster/api cluster/volume
@@ -257,7 +257,7 @@ var only = map[string]string{
 	"github.com/hashicorp/raft":               "cluster/consensus",
 	"github.com/hashicorp/raft-wal":           "cluster/consensus",
 	"github.com/miekg/dns":                    "nodeagent/dns",
-	"github.com/moby/patternmatcher":          "cmd/writ/internal/dockerfile",
+	"github.com/moby/patternmatcher":          "cmd/writ/internal/dockerfile render/importer/internal/compose",
 	"github.com/robfig/cron/v3":               "cluster/schedule",
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
 	"github.com/vishvananda/netlink":          "nodeagent/network",

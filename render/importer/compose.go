@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer/internal/compose"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -43,7 +44,7 @@ func (im *importer) findComposeFiles(ctx context.Context) (files []string, _ err
 
 // convertCompose returns a project that passes the checks of writ check.
 func (im *importer) convertCompose(ctx context.Context, names []string) (map[string][]byte, error) {
-	r, err := compose.Convert(ctx, compose.Options{Files: names, Profiles: im.Profiles, EnvFiles: im.EnvFiles, Variables: im.Variables})
+	r, err := compose.Convert(ctx, compose.Options{Files: names, Dir: im.Dir, Profiles: im.Profiles, EnvFiles: im.EnvFiles, Variables: im.Variables})
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +53,11 @@ func (im *importer) convertCompose(ctx context.Context, names []string) (map[str
 		return nil, err
 	}
 	maps.Copy(files, newModule())
+	files[render.ProjectFile], err = appendImages(files[render.ProjectFile], r.Images)
+	if err != nil {
+		return nil, err
+	}
+
 	b, err := im.renderFiles(ctx, files, project.Full)
 	if err != nil {
 		problems := slices.Clone(diag.From(err))
@@ -64,5 +70,7 @@ func (im *importer) convertCompose(ctx context.Context, names []string) (map[str
 		return nil, problems
 	}
 	im.Compose, im.Documents, im.Digest, im.Notes = true, len(b.Documents), b.Digest, append(im.Notes, r.Notes...)
+	im.Missing = r.Missing
+	im.sources = r.Files
 	return files, nil
 }

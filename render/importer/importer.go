@@ -22,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/importer/internal/compose"
 	"github.com/writ-dev/writ/render/importer/internal/source"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
@@ -48,10 +49,12 @@ type Options struct {
 type Result struct {
 	Files     []string `json:"files"`
 	Documents int      `json:"documents"`
-	// Digest is that of the rendered project.
+	// Digest is that of the rendered project, with placeholders for built images.
 	Digest string `json:"digest"`
 	// Notes name everything that was left out, and files with Secrets.
 	Notes []string `json:"notes,omitempty"`
+	// Missing are those of Notes without which a Compose service will not work as it did.
+	Missing []string `json:"missing,omitempty"`
 	// Compose says that the input was Compose files, so there was nothing to compare with.
 	Compose bool `json:"compose,omitempty"`
 }
@@ -59,6 +62,8 @@ type Result struct {
 type importer struct {
 	Options
 	Result
+	// sources are the files that the builds of a Compose project need.
+	sources map[string]compose.File
 }
 
 // Import converts the manifests, verifies the project and writes it.
@@ -87,6 +92,12 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 	if im.Files, err = writeFiles(o.Dir, files); err != nil {
 		return nil, err
 	}
+
+	sources, err := writeSources(o.Dir, im.sources)
+	if err != nil {
+		return nil, err
+	}
+	im.Files = append(im.Files, sources...)
 	return &im.Result, nil
 }
 
@@ -213,6 +224,9 @@ func (im *importer) renderFiles(ctx context.Context, files map[string][]byte, mo
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+
+	// The directory names the project, and so the placeholders of its images.
+	dir = filepath.Join(dir, "app")
 	if _, err := writeFiles(dir, files); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,8 +28,9 @@ From the output of 'kubectl get -o yaml', status, server-assigned fields and obj
 controller creates are removed. Each removal is reported.
 
 PATH may also be Compose files, or a directory with one. Services become apps, and depends_on,
-links and host names become Dependencies. Every key without an equivalent is reported. Variables
-come from .env, --env-file and --var, never from the environment.`,
+links and host names become Dependencies. Builds become images, and bind mounts become ConfigMaps,
+Secrets or claims. Every key without an equivalent is reported, as missing if a service needs it.
+Variables come from .env, --env-file and --var, never from the environment.`,
 		Example: `  writ import manifests --out shop
   kubectl get deployments,services -o yaml | writ import - --out shop
   writ import compose.yaml --var TAG=1.4 --out shop`,
@@ -50,14 +52,7 @@ come from .env, --env-file and --var, never from the environment.`,
 			if output != "" {
 				return a.ui.Encode(output, r)
 			}
-			for _, note := range r.Notes {
-				a.ui.Step("note", "%s", terminal.Sanitize(note))
-			}
-			outcome := "renders the same"
-			if r.Compose {
-				outcome = "renders"
-			}
-			a.ui.Step("verified", "%s %s %s  %.19s", o.Dir, outcome, lang.Count(r.Documents, "document"), r.Digest)
+			a.printImport(o.Dir, r)
 			_, err = fmt.Fprintln(a.out, strings.Join(r.Files, "\n"))
 			return err
 		},
@@ -70,4 +65,25 @@ come from .env, --env-file and --var, never from the environment.`,
 	limits.register(cmd)
 	a.outputFlag(cmd, &output)
 	return cmd
+}
+
+func (a *app) printImport(dir string, r *importer.Result) {
+	for _, note := range r.Notes {
+		if !slices.Contains(r.Missing, note) {
+			a.ui.Step("note", "%s", terminal.Sanitize(note))
+		}
+	}
+	for _, missing := range r.Missing {
+		a.ui.Step("missing", "%s", terminal.Sanitize(missing))
+	}
+
+	documents := lang.Count(r.Documents, "document")
+	switch {
+	case len(r.Missing) > 0:
+		a.ui.Step("partial", "%s renders %s, but lacks %s that its services need, listed above as missing", dir, documents, lang.Count(len(r.Missing), "setting"))
+	case r.Compose:
+		a.ui.Step("verified", "%s renders %s  %.19s", dir, documents, r.Digest)
+	default:
+		a.ui.Step("verified", "%s renders the same %s  %.19s", dir, documents, r.Digest)
+	}
 }

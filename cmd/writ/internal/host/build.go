@@ -47,13 +47,14 @@ func DetectImageSource(dir string, build render.DockerfileBuild) render.Image {
 }
 
 // LocateDockerfile returns the files of a build of the project in dir, without Writ's own.
+// A context above the project omits it, because it may hold Secrets.
 func LocateDockerfile(dir string, build render.DockerfileBuild) dockerfile.Source {
 	cache, _ := CacheDir() // without these directories, nothing is written to them
 	state, _ := StateDir()
 	return dockerfile.Source{
 		Context: filepath.Join(dir, filepath.FromSlash(build.Context)),
 		File:    filepath.FromSlash(build.File),
-		Exclude: []string{cache, state},
+		Exclude: []string{cache, state, dir},
 	}
 }
 
@@ -102,6 +103,10 @@ func ListImagesToBuild(p *project.Project) []render.Image {
 func BuildImages(ctx context.Context, ui *terminal.Printer, p *project.Project, images []render.Image, arch string) (map[string]string, error) {
 	refs := map[string]string{}
 	for _, i := range images {
+		if err := checkSourceRoot(p.Dir, i.Dockerfile); err != nil {
+			return nil, locate.Error(diagnoseBuild(i, err), p.Dir)
+		}
+
 		result, err := BuildImage(ctx, ui, ImageBuild{Dir: p.Dir, Source: i, Ref: p.File.Name + "/" + i.Name, Arch: arch})
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

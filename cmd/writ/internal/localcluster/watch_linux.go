@@ -53,7 +53,7 @@ func (w *watcher) takeSnapshot(ctx context.Context) {
 	for _, image := range p.File.Images {
 		if image.Dockerfile != nil {
 			source := host.LocateDockerfile(p.Dir, *image.Dockerfile)
-			source.Exclude = o.Exclude
+			source.Exclude = append(source.Exclude, o.Exclude...)
 			o.Scanners = append(o.Scanners, func() map[string]fs.FileInfo { return source.StatInputs(ctx) })
 		}
 	}

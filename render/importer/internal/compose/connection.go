@@ -69,6 +69,7 @@ func (c *converter) findConnections() {
 				arguments[i] = c.connectHosts(s, mention.FindArgumentKey(arguments, i), arguments[i])
 			}
 		}
+		c.connectMountedHosts(s)
 		if s.HealthCheck != nil {
 			for i, text := range s.HealthCheck.Test {
 				s.HealthCheck.Test[i] = c.connectHosts(s, mention.FindArgumentKey(s.HealthCheck.Test, i), text)
@@ -79,7 +80,9 @@ func (c *converter) findConnections() {
 		if len(s.ports) > 0 || s.isJob {
 			continue
 		}
-		if number := s.findConfiguredPort(); number > 0 {
+		if c.mayServeBuiltPorts(s) {
+			s.exposeBuiltPorts()
+		} else if number := s.findConfiguredPort(); number > 0 {
 			s.addPort(number, "")
 		} else if number := imagePorts[s.findProduct()]; number > 0 {
 			s.addPort(number, "")
@@ -87,8 +90,41 @@ func (c *converter) findConnections() {
 				c.addNote(s.key(), "is assumed to listen on %d, the default of %s; if its settings change that, list the port under expose", number, s.findProduct())
 			}
 		}
-		if len(s.ports) > 0 && !c.isUsed(s) {
-			c.addNote(s.key(), "accepts no connections, because no service names it; if one has its host name built in, add to its dependencies: {service: \"%s:%d\"}", s.app, s.ports[0].number)
+	}
+}
+
+// mayServeBuiltPorts reports whether the Dockerfile's EXPOSE applies. A service with a
+// command of its own is often a worker that shares a server's image.
+func (c *converter) mayServeBuiltPorts(s *service) bool {
+	if s.build == nil || len(s.build.stage.exposed) == 0 {
+		return false
+	}
+	return len(s.Command) == 0 || c.isUsed(s)
+}
+
+// exposeBuiltPorts adds the ports that the service's Dockerfile exposes.
+func (s *service) exposeBuiltPorts() {
+	for _, text := range s.build.stage.exposed {
+		protocol, digits := nat.SplitProtoPort(text)
+		if number, err := nat.ParsePort(digits); err == nil && number > 0 {
+			s.addPort(number, protocol)
+		}
+	}
+}
+
+// connectMountedHosts records the services that mounted files name, as nginx.conf does.
+func (c *converter) connectMountedHosts(s *service) {
+	var renamed []string
+	for _, line := range s.listMountedLines() {
+		for _, h := range mention.FindHosts("", line) {
+			target := c.resolveHost(s, strings.TrimSuffix(h.Name, "."))
+			if target == nil || target == s || !s.recordUse(target, h) {
+				continue
+			}
+			if strings.TrimSuffix(h.Name, ".") != target.app && !slices.Contains(renamed, h.Name) {
+				renamed = append(renamed, h.Name)
+				c.addMissing(s.key("volumes"), "a mounted file names the host %s, which is now %s; change it in the copy", h.Name, target.app)
+			}
 		}
 	}
 }
@@ -116,7 +152,10 @@ func (s *service) findConfiguredPort() int {
 }
 
 func (c *converter) isUsed(target *service) bool {
-	return slices.ContainsFunc(c.services, func(s *service) bool { _, ok := s.uses[target]; return ok })
+	return slices.ContainsFunc(c.services, func(s *service) bool {
+		_, ok := s.uses[target]
+		return ok && s != target
+	})
 }
 
 func (c *converter) readPorts(s *service) {
@@ -186,32 +225,39 @@ func (c *converter) resolveHost(from *service, host string) *service {
 func (c *converter) connectHosts(s *service, key, text string) string {
 	for _, h := range slices.Backward(mention.FindHosts(key, text)) {
 		target := c.resolveHost(s, strings.TrimSuffix(h.Name, "."))
-		if target == nil {
-			if !h.IsAmbiguous && h.Port > 0 && strings.Contains(h.Name, ".") && !strings.HasPrefix(h.Name, "127.") && h.Name != "0.0.0.0" {
-				c.addNote(s.key(), "names an external host; to allow it, add to dependencies: {service: \"%s:%d\"}", h.Name, h.Port)
-			}
-			continue
-		}
-		if h.IsAmbiguous && h.Port < 80 && !slices.ContainsFunc(target.ports, func(p port) bool { return p.number == h.Port }) {
-			continue // more likely a version, as in redis:7
-		}
 		if value := s.Environment[strings.TrimSuffix(key, "HOST")+"PORT"]; h.Port == 0 && strings.HasSuffix(key, "HOST") && value != nil {
 			if number, err := strconv.ParseUint(*value, 10, 16); err == nil {
 				h.Port = int(number)
 			}
 		}
-		if _, isKnown := s.uses[target]; !isKnown {
-			s.uses[target] = nil
+
+		if target == nil {
+			c.connectExternal(s, key, h)
+		} else if s.recordUse(target, h) {
+			text = text[:h.Start] + target.app + text[h.End:]
 		}
-		if h.Port > 0 {
-			if !slices.ContainsFunc(target.ports, func(p port) bool { return p.number == h.Port }) {
-				target.addPort(h.Port, "")
-			}
-			s.uses[target] = append(s.uses[target], h.Port)
-		}
-		text = text[:h.Start] + target.app + text[h.End:]
 	}
 	return text
+}
+
+// recordUse records that s connects to target, unless h is unlikely to be an address.
+func (s *service) recordUse(target *service, h mention.Host) bool {
+	hasPort := slices.ContainsFunc(target.ports, func(p port) bool { return p.number == h.Port })
+	if h.IsAmbiguous && h.Port < 80 && !hasPort {
+		return false // more likely a version, as in redis:7
+	}
+
+	s.named = append(s.named, target)
+	if _, isKnown := s.uses[target]; !isKnown {
+		s.uses[target] = nil
+	}
+	if h.Port > 0 {
+		if !hasPort {
+			target.addPort(h.Port, "")
+		}
+		s.uses[target] = append(s.uses[target], h.Port)
+	}
+	return true
 }
 
 func (s *service) formatPortName(p port) string {
@@ -248,8 +294,10 @@ func (c *converter) convertDependencies(s *service) {
 		case !isUsed:
 			continue
 		case target.isJob:
-			c.addNote(s.key("depends_on", target.Name), "has no equivalent: %s is a Job, and nothing waits for it; see docs/hooks.md", target.app)
+			c.checkJobOrder(s, target)
 			continue
+		case len(target.ports) == 0 && target != s && slices.Contains(s.named, target):
+			c.addMissing(s.key("depends_on", target.Name), "no Dependency, because no port of %s is known; list its ports under expose", target.Name)
 		case len(target.ports) == 0:
 			c.addNote(s.key("depends_on", target.Name), "no Dependency, because no port of %s is known; list its ports under expose", target.Name)
 		}

@@ -3,6 +3,7 @@ package compose
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,7 +11,9 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer/internal/source"
+	"github.com/writ-dev/writ/render/internal/mention"
 )
 
 // Result is a converted project.
@@ -18,6 +21,12 @@ type Result struct {
 	Project source.Project
 	// Notes name, with file and key, what has no equivalent or behaves differently.
 	Notes []string
+	// Missing are those of Notes without which a service will not work as it did.
+	Missing []string
+	// Images are the project's builds by name.
+	Images map[string]Image
+	// Files are what the builds need in the project, by path.
+	Files map[string]File
 }
 
 type converter struct {
@@ -32,6 +41,12 @@ type converter struct {
 	// objects maps "volumes.NAME" and the like to the name of the object.
 	objects map[string]string
 	taken   map[string]source.Names // by section
+	// stored has the objects of bind mounts, by their path on the host.
+	stored map[string][]fileObject
+
+	tree tree
+	// composeDir and outputDir are absolute, and have no links.
+	composeDir, outputDir string
 }
 
 // service is a Compose service on its way to an app.
@@ -45,6 +60,13 @@ type service struct {
 	// uses are the ports that it connects to. No port means all.
 	uses  map[*service][]int
 	isJob bool
+	// named are the services whose host names it has.
+	named     []*service
+	externals []mention.Host
+	// build is nil unless the project builds its image.
+	build *build
+	// binds are its bind mounts by target.
+	binds map[string]bind
 }
 
 // key returns the path of one of the service's keys.
@@ -54,7 +76,12 @@ func (s *service) key(names ...string) []string {
 
 // Convert reads Compose files and returns their services as apps.
 func Convert(ctx context.Context, o Options) (*Result, error) {
-	c := &converter{objects: map[string]string{}, taken: map[string]source.Names{}}
+	c := &converter{objects: map[string]string{}, taken: map[string]source.Names{}, stored: map[string][]fileObject{}}
+	c.Images = map[string]Image{}
+	c.Files = map[string]File{}
+	if err := c.locateDirs(o); err != nil {
+		return nil, err
+	}
 	if err := c.load(ctx, o); err != nil {
 		return nil, err
 	}
@@ -65,7 +92,7 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 		c.addNote([]string{"services", name}, "skipped; import it with --profile %s", strings.Join(c.project.DisabledServices[name].Profiles, " or "))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.project.DisabledJobs)) {
-		c.addNote([]string{"jobs", name}, "has no equivalent")
+		c.addMissing([]string{"jobs", name}, "has no equivalent")
 	}
 	for _, name := range c.project.ServiceNames() {
 		s := &service{ServiceConfig: c.project.Services[name], spec: source.NewStruct(), uses: map[*service][]int{}}
@@ -75,7 +102,14 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 		s.unit = &source.Unit{Spec: s.spec.Set(source.NewString(s.app), "name")}
 		c.services, c.Project.Units = append(c.services, s), append(c.Project.Units, s.unit)
 	}
+
+	c.convertBuilds()
+	for _, s := range c.services {
+		c.readBinds(s)
+	}
 	c.findConnections()
+	c.reportUnreachable()
+
 	for _, s := range c.services {
 		if err := c.convertService(s); err != nil {
 			return nil, err
@@ -84,6 +118,17 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 	c.Project.Units = append(c.Project.Units, c.data...)
 	c.reportUnused()
 	return &c.Result, c.reportUnconverted()
+}
+
+func (c *converter) locateDirs(o Options) (err error) {
+	c.composeDir, err = resolveLinks(filepath.Dir(o.Files[0]))
+	if err != nil {
+		return err
+	}
+
+	c.tree = tree(render.FindSourceRoot(c.composeDir))
+	c.outputDir, err = resolveLinks(o.Dir)
+	return err
 }
 
 var invalidInName = regexp.MustCompile(`[^a-z0-9]+`)

@@ -33,6 +33,8 @@ type Options struct {
 	// Files are merged in order.
 	Files    []string
 	Profiles []string
+	// Dir will receive the project. The paths of builds are relative to it.
+	Dir string
 	// EnvFiles replace the .env beside the first file. Variables, as NAME=VALUE, go first.
 	EnvFiles, Variables []string
 }
@@ -173,8 +175,34 @@ func (c *converter) loadProject(ctx context.Context, o Options) error {
 			l.Profiles = strings.FieldsFunc(variables["COMPOSE_PROFILES"], func(r rune) bool { return r == ',' || r == ' ' })
 		}
 		l.ResourceLoaders = []loader.ResourceLoader{offlineLoader{c}}
+		l.SkipResolveEnvironment = true
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return c.readEnvFiles()
+}
+
+// readEnvFiles resolves the services' environments, without the files outside the project.
+func (c *converter) readEnvFiles() error {
+	for _, name := range c.project.ServiceNames() {
+		s := c.project.Services[name]
+		s.EnvFiles = slices.DeleteFunc(s.EnvFiles, func(f types.EnvFile) bool {
+			_, err := c.tree.resolve(f.Path)
+			if err != nil {
+				c.addMissing([]string{"services", name, "env_file"}, "%s %v", c.describePath(f.Path), err)
+			}
+			return err != nil
+		})
+		c.project.Services[name] = s
+	}
+
+	resolved, err := c.project.WithServicesEnvironmentResolved(false)
+	if err != nil {
+		return err
+	}
+	c.project = resolved
+	return nil
 }
 
 // offlineLoader sees each file of include and extends. It refuses remote ones, and

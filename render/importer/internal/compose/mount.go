@@ -29,12 +29,18 @@ func (c *converter) convertMounts(s *service) error {
 	}
 	for _, v := range s.Volumes {
 		var mount *source.Node
-		switch {
+		switch b := s.binds[v.Target]; {
+		case b.isData:
+			mount = add(v.Target, v.Target).Set(source.NewString(c.claimDirectory(s, v)), "claim")
+			s.stopBeforeUpdate()
+		case len(b.files) > 0:
+			c.mountFiles(s, v, names.Reserve(toName(v.Target)))
+			continue
+		case isBindMount(v), c.skipShieldingVolume(s, v): // both are reported
+			continue
 		case v.Type == types.VolumeTypeVolume && v.Source != "":
 			mount = add(v.Source, v.Target).Set(source.NewString(c.convertVolume(s, v.Source)), "claim")
-			if !s.isJob { // two versions of a server must not share its files
-				s.spec.Set(source.NewString("Recreate"), "documents", "deployment", "spec", "strategy", "type")
-			}
+			s.stopBeforeUpdate()
 		case v.Type == types.VolumeTypeVolume:
 			mount = add(v.Target, v.Target).Set(source.NewStruct(), "emptyDir")
 			c.addNote(s.key("volumes"), "the anonymous volume %s is deleted with its pod; name it to keep the data", v.Target)
@@ -44,7 +50,7 @@ func (c *converter) convertMounts(s *service) error {
 				mount.Set(newBytes(v.Tmpfs.Size), "emptyDir", "sizeLimit")
 			}
 		default:
-			c.addNote(s.key("volumes"), "the %s mount at %s has no equivalent; use configs for files, or a named volume for data", v.Type, v.Target)
+			c.addMountMissing(s, v, "the type %s has no equivalent; use configs for files, or a named volume for data", v.Type)
 			continue
 		}
 		if mount.Set(newFlag(v.ReadOnly), "readOnly"); v.Volume != nil {
@@ -79,6 +85,18 @@ func (c *converter) convertMounts(s *service) error {
 	return nil
 }
 
+// stopBeforeUpdate keeps two versions of a server from sharing its files.
+func (s *service) stopBeforeUpdate() {
+	if !s.isJob {
+		s.spec.Set(source.NewString("Recreate"), "documents", "deployment", "spec", "strategy", "type")
+	}
+}
+
+func (c *converter) addClaim(s *service, name string) {
+	spec := source.NewStruct().Set(source.NewString(name), "name").Set(source.NewString(claimSize), "size")
+	c.data = append(c.data, &source.Unit{Definition: "#Claim", Spec: spec, Owner: s.unit})
+}
+
 // nameObject returns the name of the object for a volume, config or secret.
 func (c *converter) nameObject(section, key string) (name string, isNew bool) {
 	if name = c.objects[section+"."+key]; name == "" {
@@ -92,9 +110,12 @@ func (c *converter) nameObject(section, key string) (name string, isNew bool) {
 func (c *converter) convertVolume(s *service, key string) string {
 	name, isNew := c.nameObject("volumes", key)
 	if isNew {
-		spec := source.NewStruct().Set(source.NewString(name), "name").Set(source.NewString(claimSize), "size")
-		c.data = append(c.data, &source.Unit{Definition: "#Claim", Spec: spec, Owner: s.unit})
-		c.addNote([]string{"volumes", key}, "becomes an empty claim of %s; its data is not copied", claimSize)
+		c.addClaim(s, name)
+		report := c.addNote
+		if c.project.Volumes[key].External {
+			report = c.addMissing
+		}
+		report([]string{"volumes", key}, "becomes an empty claim of %s; its data is not copied", claimSize)
 	}
 	return name
 }
@@ -107,9 +128,13 @@ func (c *converter) convertFile(s *service, section, key string, file types.File
 	case !isNew:
 		return name, nil
 	case bool(file.External):
-		c.addNote(at, "is external: create the %s %s with the key %s", kind, name, fileKey)
+		c.addMissing(at, "is external: create the %s %s with the key %s", kind, name, fileKey)
 		return name, nil
 	case file.File != "":
+		if _, err := c.tree.resolve(file.File); err != nil {
+			c.addMissing(at, "%s %v: create the %s %s with the key %s", c.describePath(file.File), err, kind, name, fileKey)
+			return name, nil
+		}
 		data, err := lang.ReadSourceFile(file.File)
 		if err != nil {
 			return "", c.newError(at, "cannot read "+file.File+": "+err.Error(), "create the file, or correct its name")

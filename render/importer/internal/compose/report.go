@@ -3,9 +3,12 @@ package compose
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -17,7 +20,9 @@ import (
 // version of Compose adds.
 var convertedKeys = strings.Fields(`
 	name
-	services.*.image services.*.build services.*.profiles services.*.command services.*.entrypoint
+	services.*.build.context services.*.build.dockerfile services.*.build.dockerfile_inline
+	services.*.build.target services.*.build.args
+	services.*.image services.*.profiles services.*.command services.*.entrypoint
 	services.*.environment services.*.env_file services.*.working_dir services.*.user services.*.tty
 	services.*.stdin_open services.*.read_only services.*.privileged services.*.cap_add services.*.cap_drop
 	services.*.stop_grace_period services.*.restart services.*.scale services.*.pull_policy
@@ -38,6 +43,15 @@ var convertedKeys = strings.Fields(`
 	configs.*.name configs.*.file configs.*.content configs.*.environment configs.*.external
 	secrets.*.name secrets.*.file secrets.*.content secrets.*.environment secrets.*.external
 `)
+
+// harmlessKey matches the keys without which a service still behaves the same. The loss
+// of any other one makes the project incomplete.
+var harmlessKey = regexp.MustCompile(`^services\..+\.(` +
+	`logging|develop|attach|annotations|init|cpu_shares|oom_score_adj|memswap_limit|mem_swappiness|` +
+	`healthcheck\.start_(period|interval)|depends_on\..+\.restart|volumes\.\d+\.(consistency|volume\.nocopy)|` +
+	`deploy\.(labels|update_config|rollback_config|restart_policy)|` +
+	`build\.(tags|labels|cache_from|cache_to|no_cache|pull|provenance|sbom))$|` +
+	`^networks\.|^(volumes|configs|secrets)\..+\.labels$|^volumes\..+\.driver$`)
 
 // reportUnconverted notes every key of the project that is not in convertedKeys.
 func (c *converter) reportUnconverted() error {
@@ -68,8 +82,10 @@ func (c *converter) reportValue(v lang.Value, path, patterns []string) {
 		switch at := append(slices.Clip(path), f.Name); {
 		case slices.Contains(below, "") || isEmpty(f.Value) || strings.HasPrefix(f.Name, "x-") && len(below) == 0:
 		case len(below) == 0 && c.isImpliedByLink(at):
-		case len(below) == 0:
+		case len(below) == 0 && harmlessKey.MatchString(strings.Join(at, ".")):
 			c.addNote(at, "has no equivalent")
+		case len(below) == 0:
+			c.addMissing(at, "has no equivalent")
 		default:
 			c.reportValue(f.Value, at, below)
 		}
@@ -91,6 +107,35 @@ func (c *converter) addNote(key []string, format string, args ...any) {
 	c.Notes = append(c.Notes, fmt.Sprintf("%s: %s: %s", c.locateKey(key), strings.Join(key, "."), fmt.Sprintf(format, args...)))
 }
 
+// addMissing is addNote for something that a service needs.
+func (c *converter) addMissing(key []string, format string, args ...any) {
+	c.addNote(key, format, args...)
+	c.Missing = append(c.Missing, c.Notes[len(c.Notes)-1])
+}
+
+// addMountNote reports an entry of a service's volumes with its file and line.
+func (c *converter) addMountNote(s *service, v types.ServiceVolumeConfig, format string, args ...any) {
+	position := c.locateKey(s.key("volumes", v.Target))
+	c.Notes = append(c.Notes, fmt.Sprintf("%s: services.%s.volumes: the mount at %s: %s", position, s.Name, v.Target, fmt.Sprintf(format, args...)))
+}
+
+func (c *converter) addMountMissing(s *service, v types.ServiceVolumeConfig, format string, args ...any) {
+	c.addMountNote(s, v, format, args...)
+	c.Missing = append(c.Missing, c.Notes[len(c.Notes)-1])
+}
+
+// findMount returns the entry of a list of volumes that has a target, as a field.
+func findMount(list lang.Value, target string) []lang.Field {
+	for _, item := range list.Items {
+		parts := strings.Split(item.Text, ":")
+		candidates := append(parts[min(1, len(parts)-1):], item.Get("target").Text)
+		if slices.ContainsFunc(candidates, func(name string) bool { return path.Clean(name) == path.Clean(target) }) {
+			return []lang.Field{{Name: target, Pos: item.Pos}}
+		}
+	}
+	return nil
+}
+
 func (c *converter) newError(key []string, message, hint string) error {
 	return diag.List{{Code: code, Pos: c.locateKey(key), Message: strings.Join(key, ".") + ": " + message, Hint: hint}}
 }
@@ -108,6 +153,9 @@ func (c *converter) locateKey(key []string) diag.Position {
 	best, depth := diag.Position{File: c.files[0]}, 1
 	for _, v := range c.parsed {
 		for i, name := range key {
+			if v.Kind == lang.List {
+				v.Fields = findMount(v, name)
+			}
 			j := slices.IndexFunc(v.Fields, func(f lang.Field) bool { return f.Name == name })
 			if j < 0 {
 				break

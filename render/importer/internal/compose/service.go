@@ -66,6 +66,7 @@ func (c *converter) convertService(s *service) error {
 	switch {
 	case s.isJob:
 		s.unit.Definition = "#Job"
+		c.convertHook(s)
 		if len(s.ports) > 0 || s.HealthCheck != nil || s.GetScale() != 1 {
 			c.addNote(s.key(), "is a Job, which has no ports, healthcheck or replicas")
 		}
@@ -78,7 +79,7 @@ func (c *converter) convertService(s *service) error {
 	s.spec.Set(newArguments(s.Entrypoint), "command").Set(newArguments(s.Command), "args")
 	if s.Entrypoint != nil && len(s.Entrypoint) == 0 { // the command is the whole program
 		if s.spec.Set(s.spec.Take("args"), "command"); len(s.Command) == 0 {
-			c.addNote(s.key("entrypoint"), "an empty one has no equivalent without a command")
+			c.addMissing(s.key("entrypoint"), "an empty one has no equivalent without a command")
 		}
 	}
 	if !s.isJob {
@@ -93,20 +94,25 @@ func (c *converter) convertService(s *service) error {
 		convertHealthcheck(s)
 	}
 	c.convertDependencies(s)
+	c.convertExternals(s)
 	c.convertProcess(s)
 	s.spec.Order("name", "image", "replicas", "command", "args", "ports", "env", "mounts", "resources", "probes", "dependencies", "securityContext")
 	return nil
 }
 
 func (c *converter) convertImage(s *service) {
-	image := cmp.Or(s.Image, toName(c.project.Name)+"-"+s.app+":latest")
+	if s.build != nil {
+		s.spec.Set(source.NewExpression(source.NewString(s.build.name), s.build.formatInput()), "image")
+		return
+	}
+
+	image := c.nameImage(s)
 	s.spec.Set(source.NewString(image), "image")
 	policy := map[string]string{types.PullPolicyAlways: "Always", types.PullPolicyNever: "Never"}[s.PullPolicy]
-	if s.Build != nil {
+	if s.Build != nil { // convertBuilds has reported it
 		policy = cmp.Or(policy, "IfNotPresent")
-		c.addNote(s.key("build"), "Writ builds no Dockerfile: build %s and pass the output of 'docker save' to 'writ image load', or list a Go program under images in writ.yaml", image)
 	} else if s.Image == "" {
-		c.addNote(s.key(), "has no image; replace %s", image)
+		c.addMissing(s.key(), "has no image; replace %s", image)
 	}
 	if policy == "" && !slices.Contains([]string{"", types.PullPolicyMissing, types.PullPolicyIfNotPresent}, s.PullPolicy) {
 		c.addNote(s.key("pull_policy"), "%s has no equivalent", s.PullPolicy)
@@ -139,6 +145,13 @@ var (
 	validKey    = regexp.MustCompile(`^[-._a-zA-Z0-9]+$`)
 )
 
+func isSecretVariable(name, value string) bool {
+	if value == "" {
+		return false
+	}
+	return secretValue.MatchString(value) || secretName.MatchString(name) && !strings.HasSuffix(name, "_FILE")
+}
+
 // convertEnvironment moves the variables that look like credentials to a Secret.
 func (c *converter) convertEnvironment(s *service) {
 	secret, data := "", source.NewStruct()
@@ -146,7 +159,7 @@ func (c *converter) convertEnvironment(s *service) {
 		switch value := s.Environment[name]; {
 		case value == nil:
 			c.addNote(s.key("environment", name), "left unset, because the environment is not read; pass --var %s=VALUE", name)
-		case *value != "" && validKey.MatchString(name) && (secretName.MatchString(name) && !strings.HasSuffix(name, "_FILE") || secretValue.MatchString(*value)):
+		case validKey.MatchString(name) && isSecretVariable(name, *value):
 			if secret == "" {
 				secret = c.reserveName("secrets", s.app+"-env")
 			}
@@ -164,9 +177,10 @@ func (c *converter) convertEnvironment(s *service) {
 	}
 }
 
-func (c *converter) addDocument(kind, name, field string, data *source.Node) {
+func (c *converter) addDocument(kind, name, field string, data *source.Node) *source.Node {
 	d := source.NewStruct().Set(source.NewString("v1"), "apiVersion").Set(source.NewString(kind), "kind")
 	c.Project.Documents = append(c.Project.Documents, d.Set(source.NewString(name), "metadata", "name").Set(data, field))
+	return d
 }
 
 func convertResources(s *service) {
@@ -207,7 +221,7 @@ func (c *converter) convertProcess(s *service) {
 		if n, err := strconv.Atoi(strings.Replace(id, "root", "0", 1)); err == nil {
 			s.spec.Set(source.NewInt(n), "securityContext", []string{"runAsUser", "runAsGroup"}[i])
 		} else if id != "" {
-			c.addNote(s.key("user"), "the name %s has no equivalent; set its number in securityContext", id)
+			c.addMissing(s.key("user"), "the name %s has no equivalent; set its number in securityContext", id)
 		}
 	}
 	s.spec.Set(newFlag(s.ReadOnly), "securityContext", "readOnlyRootFilesystem").Set(newFlag(s.Privileged), "securityContext", "privileged")

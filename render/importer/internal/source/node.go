@@ -50,6 +50,13 @@ func NewStrings(all []string) *Node {
 	return n
 }
 
+// NewExpression returns a value that is printed as a CUE expression.
+func NewExpression(value *Node, expression string) *Node {
+	n := value.Clone()
+	n.reference = expression
+	return n
+}
+
 // leadingFields come first in a struct, as they do in manifests.
 var leadingFields = []string{"apiVersion", "kind", "name", "namespace", "image", "metadata", "requests"}
 
@@ -138,6 +145,11 @@ func (n *Node) Set(value *Node, path ...string) *Node {
 		n.Fields[i].Value.Set(value, path[1:]...)
 	}
 	return n
+}
+
+// Append adds an item to a nested list, which it creates if needed.
+func (n *Node) Append(item *Node, path ...string) {
+	n.Set(&Node{Kind: lang.List, Items: append(n.Get(path...).Elements(), item)}, path...)
 }
 
 // Take removes and returns a nested field. It also removes parents that this empties.

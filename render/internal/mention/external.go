@@ -1,0 +1,56 @@
+package mention
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// displayKey matches the variables and options whose addresses a program shows to
+	// browsers, announces, or compares, instead of connecting to them.
+	displayKey = regexp.MustCompile(`(?i)(^|[-_.])(public|origins?|redirects?|callback|cors|csp|referr?er|frontend|browser|canonical|` +
+		`homepage|website|link|logo|cdn|docs|audience|advertised?|announce|listen|bind|vite|react_app)($|[-_.])|` +
+		`(^|[-_.])(site|root|external)[-_.]?ur[il]$|^-*(app|base|nextauth)[-_.]?ur[il]$`)
+	// domainName matches a name that ends like one in the DNS, unlike "v1.2".
+	domainName = regexp.MustCompile(`^([a-z0-9][-a-z0-9]*\.)+[a-z][-a-z0-9]+$`)
+	// localSuffixes end the names of the machine itself and of Services.
+	localSuffixes = []string{".localhost", ".localdomain", ".svc", ".cluster.local"}
+	// wellKnownDomains end a bare NAME:NUMBER that is a host. Others, such as app.py:80, may not be.
+	wellKnownDomains = []string{".com", ".net", ".org", ".io", ".dev", ".cloud", ".internal", ".example"}
+)
+
+// FindExternalName returns the name or IPv4 address by which a Dependency would allow a
+// host outside the cluster. It returns "" if the program is unlikely to connect to one.
+// key is as in FindHosts.
+func FindExternalName(key string, h Host) string {
+	name := strings.TrimSuffix(h.Name, ".")
+	if h.Port == 0 || displayKey.MatchString(key) {
+		return ""
+	}
+	if address, err := netip.ParseAddr(name); err == nil {
+		if !address.IsGlobalUnicast() {
+			return ""
+		}
+		return name
+	}
+
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
+	if !domainName.MatchString(name) || slices.ContainsFunc(localSuffixes, hasSuffix) {
+		return ""
+	}
+	if h.IsAmbiguous && !slices.ContainsFunc(wellKnownDomains, hasSuffix) {
+		return ""
+	}
+	return name
+}
+
+// ProposeLabel returns a key for the dependency on an external host.
+func ProposeLabel(host string) string {
+	label := strings.ReplaceAll(host, ".", "-")
+	if label[0] <= '9' {
+		label = "host-" + label
+	}
+	return strings.TrimRight(label[:min(len(label), 40)], "-")
+}
