@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -41,6 +43,8 @@ type Config struct {
 	WorkingDir, User     string
 	// StopSignal is a signal's name or number, or empty.
 	StopSignal string
+	// Volumes are the paths of its VOLUME instructions, sorted. They are not validated.
+	Volumes []string
 }
 
 // treePrefix versions the directories in rootfs/. Change it whenever the same
@@ -145,7 +149,11 @@ func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, e
 	c := config.Config
 	return Rootfs{
 		Digest: entry.Digest.String(), ConfigDigest: manifest.Config.Digest.String(), Layers: []string{dir}, Pulled: originOf(entry).pulled,
-		Uploaded: originOf(entry).uploaded, Config: Config{Entrypoint: c.Entrypoint, Cmd: c.Cmd, Env: c.Env, WorkingDir: c.WorkingDir, User: c.User, StopSignal: c.StopSignal},
+		Uploaded: originOf(entry).uploaded,
+		Config: Config{
+			Entrypoint: c.Entrypoint, Cmd: c.Cmd, Env: c.Env, WorkingDir: c.WorkingDir, User: c.User, StopSignal: c.StopSignal,
+			Volumes: slices.Sorted(maps.Keys(c.Volumes)),
+		},
 	}, nil
 }
 

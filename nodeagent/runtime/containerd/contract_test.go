@@ -72,6 +72,12 @@ func TestContract(t *testing.T) {
 	})
 }
 
+func TestImageVolumes(t *testing.T) {
+	o := newOptions(t, containerdtest.Start(t))
+	ref := registrytest.LoadVolumeImage(t, o.Images, probeImage, 1234)
+	runtimetest.RunImageVolumes(t, runtimetest.Fixture{Runtime: openRuntime(t, o), Image: ref, Users: true})
+}
+
 func TestEngineContract(t *testing.T) {
 	d := containerdtest.Start(t)
 	store, err := buildProbe()

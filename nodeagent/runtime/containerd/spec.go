@@ -32,7 +32,18 @@ func (r *Runtime) generateSpec(ctx context.Context, c *container, config runtime
 	if err != nil {
 		return nil, err
 	}
+
+	volumes, err := process.ResolveVolumes(c.Layer, img.Volumes)
+	if err != nil {
+		return nil, err
+	}
+	volumeMounts, err := c.createImageVolumes(volumes)
+	if err != nil {
+		return nil, err
+	}
+
 	process.AddEtcMounts(p.dir)
+	process.Mounts = append(volumeMounts, process.Mounts...) // none is below another mount
 	mounts, err := p.prepareMounts(slices.Insert(process.Mounts, 0, runtime.Mount{Source: p.mountPath("shm"), Target: "/dev/shm"}))
 	if err != nil {
 		return nil, err

@@ -101,6 +101,10 @@ func (r *Runtime) start(ctx context.Context, c *container, cc runtime.ContainerC
 	if c.spec.Process, err = setup.MergeProcess(cc, root.Config, c.pod.hostname); err != nil {
 		return err
 	}
+	c.spec.ImageVolumes, err = c.spec.ResolveVolumes(root.Layers[0], root.Config.Volumes)
+	if err != nil {
+		return err
+	}
 	if err := c.place(root); err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ func buildRoot(s *spec) error {
 	}
 	old := "/" + s.OldRoot
 	for _, step := range []func() error{
+		// Before /proc, whose links lead out of the root.
+		func() error { return mountImageVolumes(s.ImageVolumes, s.ReadOnlyRoot) },
 		mountProc,
 		func() error { return mountDev(old, s.Shm) },
 		func() error { return makeDir("/tmp", 0o1777) },

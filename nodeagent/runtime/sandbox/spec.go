@@ -15,6 +15,7 @@ type spec struct {
 	Shm string
 	// OldRoot is the name under which the host is visible in the container's
 	// root while it is built: not to be guessed by a link in the image.
-	OldRoot string
+	OldRoot      string
+	ImageVolumes []setup.ImageVolume
 	setup.Process
 }

@@ -45,6 +45,23 @@ func mountVolumes(old string, mounts []runtime.Mount) error {
 	return nil
 }
 
+// mountImageVolumes mounts each directory on itself, so that it stays writable when the
+// root becomes read-only. The overlay provides its content and its lifetime.
+func mountImageVolumes(volumes []setup.ImageVolume, isRootReadOnly bool) error {
+	for _, v := range volumes {
+		if err := makeDir(v.Path, v.Mode()); err != nil {
+			return fmt.Errorf("create the image's VOLUME %q: %w", v.Path, err)
+		}
+		if !isRootReadOnly {
+			continue
+		}
+		if err := bind(v.Path, v.Path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func bindVolume(source, subPath, target string) error {
 	if subPath == "" {
 		return bind(source, target)
