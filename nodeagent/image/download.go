@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -89,51 +88,22 @@ func (p *pull) stageBlob(ctx context.Context, blob v1.Descriptor, progress func(
 		return nil
 	}
 	for attempt := 1; ; attempt++ {
+		// A broken download is resumed by the reader. One with wrong content starts over.
 		err := p.downloadBlob(ctx, blob, path, progress)
 		if !errors.Is(err, errTruncated) && !errors.Is(err, errWrongDigest) {
 			return err
 		}
-		if attempt == maxAttempts {
+		if attempt == maxAttempts || errors.Is(err, errTruncated) {
 			return fmt.Errorf("%w; check the connection and any proxy or mirror, or push the image to the registry again", err)
 		}
-		select {
-		case <-time.After(p.store.retryDelay << (attempt - 1)):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := p.awaitRetry(ctx, attempt); err != nil {
+			return err
 		}
 	}
 }
 
 func (p *pull) downloadBlob(ctx context.Context, blob v1.Descriptor, path string, progress func(int64)) error {
-	// Asking by digest ignores the URLs that a manifest may give for a layer.
-	layer, err := p.client.Layer(ctx, p.at.actual.Context().Digest(blob.Digest.String()))
-	if err != nil {
-		return err
-	}
-	body, err := layer.Compressed()
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	return writeBlob(path, blob.Digest, &sizedReader{r: body, size: blob.Size, progress: progress})
-}
-
-// sizedReader yields exactly size bytes, or errTruncated.
-type sizedReader struct {
-	r          io.Reader
-	read, size int64
-	progress   func(int64)
-}
-
-func (r *sizedReader) Read(p []byte) (int, error) {
-	n, err := r.r.Read(p[:min(int64(len(p)), r.size-r.read)])
-	r.read += int64(n)
-	r.progress(r.read)
-	switch {
-	case r.read == r.size:
-		return n, io.EOF
-	case err != nil:
-		return n, fmt.Errorf("%w after %d of %d bytes", errTruncated, r.read, r.size)
-	}
-	return n, nil
+	content := p.newBlobReader(ctx, blob, progress)
+	defer content.close()
+	return writeBlob(path, blob.Digest, content)
 }

@@ -35,7 +35,9 @@ type pull struct {
 	store   *Store
 	options PullOptions
 	at      location
-	client  *remote.Puller
+	// repository is the name of the image in the store, without tag or digest.
+	repository string
+	client     *remote.Puller
 	// watchdog cancels the pull unless it is reset.
 	watchdog *time.Timer
 	// staging holds the blobs until all have been verified.
@@ -47,8 +49,8 @@ type pull struct {
 }
 
 // Pull fetches an image for this machine from its registry, or from the mirror
-// that MirrorsEnv names. It always asks for the manifest and downloads only
-// missing blobs. Concurrent pulls of one image download it once. A failed pull
+// that MirrorsEnv names. It always asks the registry, and downloads only
+// what has changed. Concurrent pulls of one image download it once. A failed pull
 // adds nothing to the store.
 func (s *Store) Pull(ctx context.Context, ref string, o PullOptions) (Result, error) {
 	r, err := ParseReference(ref)
@@ -64,7 +66,7 @@ func (s *Store) Pull(ctx context.Context, ref string, o PullOptions) (Result, er
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	p := &pull{store: s, options: o, at: at, received: map[v1.Hash]int64{},
+	p := &pull{store: s, options: o, at: at, repository: r.Name, received: map[v1.Hash]int64{},
 		watchdog: time.AfterFunc(s.stallTimeout, func() { cancel(errStalled) })}
 	defer p.watchdog.Stop()
 	name := r.Tagged()
@@ -82,11 +84,11 @@ func (s *Store) Pull(ctx context.Context, ref string, o PullOptions) (Result, er
 }
 
 func (p *pull) run(ctx context.Context, name string) (v1.Hash, error) {
-	img, indexes, err := p.resolveImage(ctx)
+	found, err := p.resolveImage(ctx)
 	if err != nil {
 		return v1.Hash{}, err
 	}
-	entry, err := describeImage(img)
+	entry, err := describeImage(found.image)
 	if err != nil {
 		return v1.Hash{}, err
 	}
@@ -101,7 +103,7 @@ func (p *pull) run(ctx context.Context, name string) (v1.Hash, error) {
 		return v1.Hash{}, err
 	}
 	defer os.RemoveAll(p.staging)
-	if err := p.stageImage(ctx, img, entry.Digest); err != nil {
+	if err := p.stageImage(ctx, found.image, entry.Digest); err != nil {
 		return v1.Hash{}, err
 	}
 	release, err := p.store.leaseImage(ctx, entry.Digest.Hex)
@@ -109,34 +111,38 @@ func (p *pull) run(ctx context.Context, name string) (v1.Hash, error) {
 		return v1.Hash{}, err
 	}
 	defer release()
-	return entry.Digest, p.store.commitStaged(p.staging, entry, name, origin{pulled: true, indexes: indexes})
+	return entry.Digest, p.store.commitStaged(p.staging, entry, name, origin{pulled: true, indexes: found.indexes})
 }
 
-// resolveImage returns this machine's image and the indexes that lead to it.
-func (p *pull) resolveImage(ctx context.Context) (v1.Image, []string, error) {
-	d, err := p.fetchManifest(ctx)
+// resolveWith finds the image with one credential, and sets p.client to use that.
+func (p *pull) resolveWith(ctx context.Context, auth authn.Authenticator) (_ *resolved, err error) {
+	p.client, err = remote.NewPuller(p.store.remoteOptions(auth)...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	if stored, err := p.findUnchanged(ctx); stored != nil || err != nil {
+		return stored, err
+	}
+
+	d, err := p.client.Get(ctx, p.at.actual)
+	if err != nil {
+		return nil, err
 	}
 	if !d.MediaType.IsIndex() {
 		img, err := d.Image()
-		return img, nil, err
+		return &resolved{image: img}, err
 	}
+
 	index, err := d.ImageIndex()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return selectImage(index, nil)
+	img, indexes, err := selectImage(index, nil)
+	return &resolved{image: img, indexes: indexes}, err
 }
 
-// fetchManifest tries each credential and sets p.client to the one that works.
-func (p *pull) fetchManifest(ctx context.Context) (*remote.Descriptor, error) {
-	fetch := func(auth authn.Authenticator) (d *remote.Descriptor, err error) {
-		if p.client, err = remote.NewPuller(p.store.remoteOptions(auth)...); err != nil {
-			return nil, err
-		}
-		return p.client.Get(ctx, p.at.actual)
-	}
+// resolveImage tries each credential until the registry accepts one.
+func (p *pull) resolveImage(ctx context.Context) (*resolved, error) {
 	auths, err := secretCredentials(p.options.Secrets, p.at)
 	if err != nil {
 		return nil, err
@@ -144,23 +150,23 @@ func (p *pull) fetchManifest(ctx context.Context) (*remote.Descriptor, error) {
 	var secretErr error
 	for _, auth := range auths {
 		// Some registries answer 404 for a repository that the user may not see.
-		d, err := fetch(auth)
+		found, err := p.resolveWith(ctx, auth)
 		if !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, httpStatus(err)) {
-			return d, err
+			return found, err
 		}
 		if httpStatus(secretErr) != http.StatusNotFound {
 			secretErr = err
 		}
 	}
-	var d *remote.Descriptor
+	var found *resolved
 	auth, err := dockerCredentials(ctx, p.at)
 	if err == nil {
-		d, err = fetch(auth)
+		found, err = p.resolveWith(ctx, auth)
 	}
 	if err != nil && secretErr != nil {
 		return nil, secretErr
 	}
-	return d, err
+	return found, err
 }
 
 // stageImage puts all blobs of an image into the staging directory.

@@ -26,7 +26,7 @@ const (
 // remoteOptions configure a client that retries on 429 and 5xx.
 func (s *Store) remoteOptions(auth authn.Authenticator) []remote.Option {
 	return []remote.Option{
-		remote.WithAuth(auth), remote.WithUserAgent("writ"),
+		remote.WithAuth(auth), remote.WithUserAgent("writ"), remote.WithTransport(rangeTransport{remote.DefaultTransport}),
 		remote.WithRetryBackoff(remote.Backoff{Duration: s.retryDelay, Factor: 2, Jitter: 0.2, Steps: maxAttempts}),
 	}
 }
