@@ -35,7 +35,15 @@ func (im *importer) generateApps(ctx context.Context, documents []render.Documen
 // would change the documents, so the project ignores the lint rule until its owner does.
 func (im *importer) suggestDependencies(b *render.Bundle, files map[string][]byte) {
 	for _, u := range mention.FindUndeclared(b.Documents) {
-		im.addNote("%s: %s names a Service; suggested %s", u.Workload.Object.Key(), u.Setting, u.FormatOption(cue.QuoteLabel))
+		workload := u.Workload.Object.Key()
+		switch {
+		case u.Named != nil:
+			im.addNote("%s: %s has the port name %s, where programs need the number %d", workload, u.Setting, u.Named.Name, u.Port)
+		case u.External != "":
+			im.addNote("%s: %s names an external host; suggested %s", workload, u.Setting, u.FormatOption(cue.QuoteLabel))
+		default:
+			im.addNote("%s: %s names a Service; suggested %s", workload, u.Setting, u.FormatOption(cue.QuoteLabel))
+		}
 	}
 	if len(mention.FindForgotten(b.Documents, true)) > 0 {
 		files[render.ProjectFile] = append(files[render.ProjectFile], `lint:

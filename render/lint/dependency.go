@@ -7,11 +7,9 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/mention"
@@ -19,7 +17,7 @@ import (
 
 var undeclaredDependency = lang.Rule{
 	Code: mention.Rule,
-	Text: "a URL or host in a workload's environment or arguments that names a Service without a Dependency on it",
+	Text: "a URL or host in a workload's environment or arguments that has no Dependency, or has the name of a port",
 }
 
 // findUndeclared renders the projects that may have Dependencies. A directory without a
@@ -85,12 +83,23 @@ type Undeclared struct {
 	UsesLibrary bool
 	// IsUnplaced means that the consumer's source names no namespace.
 	IsUnplaced bool
+	// External is the name or IPv4 address of a host outside the cluster. Service is then empty.
+	External string
+	// PortName is set if the consumer has it in an address, in place of Port.
+	PortName string
 }
 
 // FindUndeclared applies that rule to the documents of one environment of a project.
 func FindUndeclared(p *render.Project, environment string, documents []render.Document) (found []Undeclared) {
 	for _, u := range mention.FindForgotten(documents, enforces(p, environment)) {
-		found = append(found, Undeclared{describeUndeclared(u), u.Workload.Object.Key(), u.Service, u.Port, u.UsesLibrary(), !namesNamespace(u.Workload)})
+		finding := Undeclared{
+			Diagnostic: describeUndeclared(u), Consumer: u.Workload.Object.Key(), Service: u.Service, Port: u.Port,
+			UsesLibrary: u.UsesLibrary(), IsUnplaced: !namesNamespace(u.Workload), External: u.External,
+		}
+		if u.Named != nil {
+			finding.PortName = u.Named.Name
+		}
+		found = append(found, finding)
 	}
 	return found
 }
@@ -115,25 +124,4 @@ func enforces(p *render.Project, environment string) bool {
 	}
 	settings := p.Kubernetes.Override(p.Environments[i].Kubernetes)
 	return settings != nil && settings.Dependencies == "enforce"
-}
-
-func describeUndeclared(u mention.Undeclared) diag.Diagnostic {
-	w := u.Workload.Object
-	d := diag.Diagnostic{
-		Code: mention.Rule, Pos: u.Workload.Origin.Field(u.Path),
-		Message: fmt.Sprintf("%s of %s %s names the Service %s, but no Dependency allows port %d", u.Setting, w.Kind(), w.Name(), u.Service.Name, u.Port),
-	}
-	target := fmt.Sprintf("name: %s, ports: [%d]", u.Service.Name, u.Port)
-	if u.Service.Namespace != w.Namespace() {
-		target = "namespace: " + u.Service.Namespace + ", " + target
-	}
-	switch option := u.FormatOption(cue.QuoteLabel); {
-	case !u.UsesLibrary():
-		d.Hint = fmt.Sprintf("add a Dependency with spec: {consumer: {kind: %s, name: %s}, target: {service: {%s}}}", w.Kind(), w.Name(), target)
-	case path.Ext(d.Pos.File) == ".cue":
-		d.Hint = "add to the app: " + option
-	default:
-		d.Hint = "add to the app: " + strings.Replace(option, ": ", ": { ", 2) + " } }"
-	}
-	return d
 }

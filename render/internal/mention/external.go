@@ -15,16 +15,26 @@ var (
 		`(^|[-_.])(site|root|external)[-_.]?ur[il]$|^-*(app|base|nextauth)[-_.]?ur[il]$`)
 	// domainName matches a name that ends like one in the DNS, unlike "v1.2".
 	domainName = regexp.MustCompile(`^([a-z0-9][-a-z0-9]*\.)+[a-z][-a-z0-9]+$`)
+	// inlineKey matches a text that ends with the key of the next host, as in --url=https://.
+	inlineKey = regexp.MustCompile(`([-.\w]+)=[^\s=]*$`)
+	// imagePath matches what follows the host in the name of an image.
+	imagePath = regexp.MustCompile(`^:\d+/`)
 	// localSuffixes end the names of the machine itself and of Services.
 	localSuffixes = []string{".localhost", ".localdomain", ".svc", ".cluster.local"}
 	// wellKnownDomains end a bare NAME:NUMBER that is a host. Others, such as app.py:80, may not be.
-	wellKnownDomains = []string{".com", ".net", ".org", ".io", ".dev", ".cloud", ".internal", ".example"}
+	wellKnownDomains = []string{".com", ".net", ".org", ".io", ".dev", ".cloud", ".app", ".gov", ".edu", ".info", ".lan", ".local", ".test", ".internal", ".example"}
 )
 
 // FindExternalName returns the name or IPv4 address by which a Dependency would allow a
 // host outside the cluster. It returns "" if the program is unlikely to connect to one.
-// key is as in FindHosts.
-func FindExternalName(key string, h Host) string {
+// h is a result of FindHosts(key, text).
+func FindExternalName(key, text string, h Host) string {
+	if m := inlineKey.FindStringSubmatch(text[:h.Start]); m != nil {
+		key = m[1]
+	} else if strings.Contains(key, "=") { // the previous argument has its own value
+		key = ""
+	}
+
 	name := strings.TrimSuffix(h.Name, ".")
 	if h.Port == 0 || displayKey.MatchString(key) {
 		return ""
@@ -40,7 +50,14 @@ func FindExternalName(key string, h Host) string {
 	if !domainName.MatchString(name) || slices.ContainsFunc(localSuffixes, hasSuffix) {
 		return ""
 	}
-	if h.IsAmbiguous && !slices.ContainsFunc(wellKnownDomains, hasSuffix) {
+
+	isWellKnown := slices.ContainsFunc(wellKnownDomains, hasSuffix)
+	if h.IsAmbiguous && (!isWellKnown || imagePath.MatchString(text[h.End:])) {
+		return ""
+	}
+
+	// SERVICE.NAMESPACE has two labels too, but rarely ends like a country's domain.
+	if _, last, _ := strings.Cut(name, "."); !isWellKnown && !strings.Contains(last, ".") && len(last) > 2 {
 		return ""
 	}
 	return name

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -20,7 +21,8 @@ import (
 // Rule is the code of the lint rule that reports an Undeclared.
 const Rule = "UndeclaredDependency"
 
-// Undeclared is a Service that a workload names without a Dependency on it.
+// Undeclared is a Service or an external host that a workload names without a Dependency
+// on it, or an address with the name of a port.
 type Undeclared struct {
 	Workload render.Document
 	// Path is the workload's field, and Setting its name for people. Neither has the
@@ -28,6 +30,10 @@ type Undeclared struct {
 	Path, Setting string
 	Service       object.Key
 	Port          int
+	// External is a name or an IPv4 address, in place of Service.
+	External string
+	// Named is set if the setting has the name of Port instead of its number.
+	Named *NamedPort
 }
 
 // UsesLibrary reports whether the standard library rendered the workload. Positions do
@@ -43,6 +49,10 @@ func (u Undeclared) UsesLibrary() bool {
 
 // FormatOption returns the library's option that declares the Dependency.
 func (u Undeclared) FormatOption(quoteLabel func(string) string) string {
+	if u.External != "" {
+		return fmt.Sprintf("dependencies: %s: service: \"%s:%d\"", quoteLabel(ProposeLabel(u.External)), u.External, u.Port)
+	}
+
 	address := fmt.Sprintf("%s:%d", u.Service.Name, u.Port)
 	if u.Service.Namespace != u.Workload.Object.Namespace() {
 		address = u.Service.Namespace + "/" + address
@@ -51,33 +61,56 @@ func (u Undeclared) FormatOption(quoteLabel func(string) string) string {
 }
 
 // setting is a text that a container gets.
-type setting struct{ path, name, key, text string }
+type setting struct {
+	path, name, key, text string
+	// isLiteral marks a variable whose value is in the workload itself.
+	isLiteral bool
+}
 
 type index struct {
 	objects      map[object.Key]object.Object
-	dependencies map[string][]api.DependencySpec // by namespace
+	dependencies map[string][]*api.Dependency // by namespace, as the following
+	ingresses    map[string][]networkingv1.IngressSpec
 }
 
-// FindUndeclared returns each Service port among the documents that a workload names
-// without a Dependency on it. A workload's own Services do not count: it usually
-// announces these addresses instead of calling them.
-func FindUndeclared(documents []render.Document) (found []Undeclared) {
-	x := index{map[object.Key]object.Object{}, map[string][]api.DependencySpec{}}
+func newIndex(documents []render.Document) index {
+	x := index{
+		objects:      map[object.Key]object.Object{},
+		dependencies: map[string][]*api.Dependency{},
+		ingresses:    map[string][]networkingv1.IngressSpec{},
+	}
 	for _, d := range documents {
+		namespace := d.Object.Namespace()
 		x.objects[d.Object.Key()] = d.Object
+
+		// Validation reports what cannot be decoded.
 		if api.DependencyKind.Is(d.Object) {
 			if v, err := api.Decode[api.Dependency](d.Object); err == nil {
-				x.dependencies[d.Object.Namespace()] = append(x.dependencies[d.Object.Namespace()], v.Spec)
+				x.dependencies[namespace] = append(x.dependencies[namespace], v)
+			}
+		} else if d.Object.Kind() == "Ingress" {
+			if v, err := api.Decode[networkingv1.Ingress](d.Object); err == nil {
+				x.ingresses[namespace] = append(x.ingresses[namespace], v.Spec)
 			}
 		}
 	}
+	return x
+}
+
+// FindUndeclared returns each Service port among the documents and each external host that
+// a workload names without a Dependency on it, and each address with a port's name. A
+// workload's own Services and Ingress hosts need none: it usually announces these addresses
+// instead of calling them.
+func FindUndeclared(documents []render.Document) (found []Undeclared) {
+	x := newIndex(documents)
 	for _, d := range documents {
 		template, path := api.PodTemplate(d.Object)
 		if template == nil {
 			continue
 		}
 		workload, first := d.Object.Key(), len(found)
-		for _, s := range x.listSettings(workload.Namespace, path+".spec", &template.Spec) {
+		settings := x.listSettings(workload.Namespace, path+".spec", &template.Spec)
+		for _, s := range settings {
 			for _, h := range FindHosts(s.key, s.text) {
 				key, service := x.findService(workload.Namespace, h.Name)
 				if service == nil || key.Namespace == workload.Namespace && selectsPod(service, template) {
@@ -99,6 +132,9 @@ func FindUndeclared(documents []render.Document) (found []Undeclared) {
 				}
 			}
 		}
+
+		found = append(found, x.findExternal(d, template, settings)...)
+		found = append(found, x.findNamedPorts(d, template, settings)...)
 	}
 	return found
 }
@@ -125,7 +161,8 @@ func (x index) isDeclared(workload, service object.Key, ports []corev1.ServicePo
 	isService := func(namespace, name string) bool {
 		return name == service.Name && cmp.Or(namespace, workload.Namespace) == service.Namespace
 	}
-	return slices.ContainsFunc(x.dependencies[workload.Namespace], func(d api.DependencySpec) bool {
+	return slices.ContainsFunc(x.dependencies[workload.Namespace], func(dependency *api.Dependency) bool {
+		d := dependency.Spec
 		switch target := d.Target.Service; {
 		case d.Consumer.Kind != workload.Kind || d.Consumer.Name != workload.Name:
 			return false
@@ -153,7 +190,7 @@ func (x index) listSettings(namespace, path string, pod *corev1.PodSpec) (all []
 
 func (x index) listContainerSettings(namespace, path string, c corev1.Container) (all []setting) {
 	for i, e := range c.Env {
-		s := setting{lang.JoinIndex(path+".env", i) + ".value", "variable " + e.Name, e.Name, e.Value}
+		s := setting{lang.JoinIndex(path+".env", i) + ".value", "variable " + e.Name, e.Name, e.Value, e.ValueFrom == nil}
 		if from := e.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
 			s.text = x.readData(api.ConfigMap.Key(namespace, from.ConfigMapKeyRef.Name))[from.ConfigMapKeyRef.Key]
 		} else if from != nil && from.SecretKeyRef != nil {
@@ -170,15 +207,15 @@ func (x index) listContainerSettings(namespace, path string, c corev1.Container)
 		}
 		for _, key := range slices.Sorted(maps.Keys(data)) {
 			if name := from.Prefix + key; !slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == name }) {
-				all = append(all, setting{lang.JoinIndex(path+".envFrom", i), "variable " + name, name, data[key]})
+				all = append(all, setting{lang.JoinIndex(path+".envFrom", i), "variable " + name, name, data[key], false})
 			}
 		}
 	}
 	for i, text := range c.Command {
-		all = append(all, setting{lang.JoinIndex(path+".command", i), "the command", FindArgumentKey(c.Command, i), text})
+		all = append(all, setting{lang.JoinIndex(path+".command", i), "the command", FindArgumentKey(c.Command, i), text, false})
 	}
 	for i, text := range c.Args {
-		all = append(all, setting{lang.JoinIndex(path+".args", i), "an argument", FindArgumentKey(c.Args, i), text})
+		all = append(all, setting{lang.JoinIndex(path+".args", i), "an argument", FindArgumentKey(c.Args, i), text, false})
 	}
 	return all
 }
@@ -205,11 +242,12 @@ func (x index) readData(key object.Key) map[string]string {
 
 // FindForgotten returns those of FindUndeclared that are mistakes. If the documents have
 // no Dependency at all, these are only the library's apps, and only on a cluster that
-// enforces: plain manifests may be meant for one that does not.
+// enforces: plain manifests may be meant for one that does not. The name of a port is
+// a mistake everywhere.
 func FindForgotten(documents []render.Document, isEnforced bool) []Undeclared {
 	found := FindUndeclared(documents)
 	if slices.ContainsFunc(documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) {
 		return found
 	}
-	return slices.DeleteFunc(found, func(u Undeclared) bool { return !isEnforced || !u.UsesLibrary() })
+	return slices.DeleteFunc(found, func(u Undeclared) bool { return u.Named == nil && (!isEnforced || !u.UsesLibrary()) })
 }

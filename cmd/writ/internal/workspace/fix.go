@@ -51,7 +51,7 @@ func (s *Snapshot) findFix(ctx context.Context, f Finding, isStale bool) (*Fix, 
 		return cmp.Or(s.renameOption(f), s.correctValue(f)), nil
 	case isStale:
 		return nil, nil
-	case f.undeclared != nil:
+	case f.undeclared != nil && f.undeclared.External == "" && f.undeclared.PortName == "":
 		return s.addDependency(ctx, f), nil
 	case f.Fix != nil && s.result != nil:
 		if fix, err := s.explainFix(ctx, f); fix != nil || err != nil {
@@ -170,7 +170,7 @@ func (s *Snapshot) isStillUndeclared(u *lint.Undeclared, environment string, b *
 	}
 	return !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) ||
 		slices.ContainsFunc(lint.FindUndeclared(s.project.File, environment, documents), func(other lint.Undeclared) bool {
-			return other.Consumer == u.Consumer && other.Service == u.Service && other.Port == u.Port
+			return other.Consumer == u.Consumer && other.Service == u.Service && other.Port == u.Port && other.PortName == ""
 		})
 }
 

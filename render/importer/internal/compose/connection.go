@@ -232,7 +232,7 @@ func (c *converter) connectHosts(s *service, key, text string) string {
 		}
 
 		if target == nil {
-			c.connectExternal(s, key, h)
+			c.connectExternal(s, key, text, h)
 		} else if s.recordUse(target, h) {
 			text = text[:h.Start] + target.app + text[h.End:]
 		}

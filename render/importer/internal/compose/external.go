@@ -10,13 +10,13 @@ import (
 )
 
 // connectExternal records a host outside the project that a variable or argument names.
-func (c *converter) connectExternal(s *service, key string, h mention.Host) {
+func (c *converter) connectExternal(s *service, key, text string, h mention.Host) {
 	if strings.HasSuffix(h.Name, ".docker.internal") {
 		c.addMissing(s.key(), "names %s, which only Docker resolves; replace it with an address, and declare a dependency on that", h.Name)
 		return
 	}
 
-	h.Name = mention.FindExternalName(key, h)
+	h.Name = mention.FindExternalName(key, text, h)
 	isKnown := slices.ContainsFunc(s.externals, func(o mention.Host) bool { return o.Name == h.Name && o.Port == h.Port })
 	if h.Name != "" && !isKnown {
 		s.externals = append(s.externals, h)
