@@ -55,7 +55,7 @@ api: app.#App & {
 	container: lifecycle: preStop: sleep: seconds: 2
 	env: {
 		SUPPLIER_URL: "http://example.com/"
-		TRACKER_URL:  "http://example.net/"
+		TRACKER_URL:  "http://example.net/" // writ:ignore UndeclaredDependency it shows a refused connection
 	}
 	// Another team can use the API after `writ offer approve`.
 	offer: {visibility: ["//reports:*"], approval: "manual"}
