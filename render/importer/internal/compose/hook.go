@@ -39,9 +39,22 @@ func (c *converter) checkJobOrder(s, job *service) {
 	}
 
 	for _, other := range c.services {
-		if _, isUser := other.uses[s]; isUser && other.isJob && len(s.ports) > 0 {
+		if other.isJob && slices.Contains(other.listProviders(), s) {
 			c.addMissing(s.key("depends_on", job.Name), "%s starts before %s, because the hook %s uses it; make %[2]s an init container", s.app, job.app, other.app)
 			return
 		}
 	}
+}
+
+// listProviders returns the apps that s has Dependencies on, directly or through others.
+func (s *service) listProviders() []*service {
+	found := []*service{s}
+	for i := 0; i < len(found); i++ {
+		for target := range found[i].uses {
+			if !target.isJob && len(target.ports) > 0 && !slices.Contains(found, target) {
+				found = append(found, target)
+			}
+		}
+	}
+	return found[1:]
 }
