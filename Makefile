@@ -260,6 +260,10 @@ $(NODE)/busybox.tar: .ci/kube/busybox.sh | $(NODE)/bin/coredns
 # The test replaces this image's /usr/bin/writ with the binary under test.
 $(NODE)/sync.tar: .ci/image.sh | $(NODE)/bin/coredns $(TOOLS)/helm
 	IMAGE_TOOLS=$(TOOLS) $< /bin/false writ:base $@
+# The operator takes five minutes to build, so only 'make full' runs it.
+$(NODE)/cloudnative-pg/manager: | $(NODE)/bin/coredns
+	CGO_ENABLED=0 GOBIN=$(@D) $(GO) install $(subst @,/cmd/manager@,$(CNPG_MODULE))
+	install -m 644 "$(CNPG)/releases/cnpg-$(lastword $(subst @v, ,$(CNPG_MODULE))).yaml" $(@D)/operator.yaml
 # The test builds the shop's API without a network.
 .PHONY: shop-modules
 shop-modules:
@@ -267,6 +271,7 @@ shop-modules:
 
 NODE_TARGETS := kube-node $(if $(filter kubenode/%,$(SCRIPT)),script)
 $(NODE_TARGETS): shop-modules $(PREBUILT)/bin/kube-apiserver $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
+$(NODE_TARGETS): $(if $(WRIT_FULL),$(NODE)/cloudnative-pg/manager)
 $(NODE_TARGETS): export WRIT_KUBE := $(PREBUILT)/bin
 $(NODE_TARGETS): export WRIT_KUBE_NODE := $(NODE)
 $(NODE_TARGETS): export WRIT_SHOP := $(BIN)/shop

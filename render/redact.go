@@ -187,6 +187,9 @@ func mayHaveSecrets(module fs.FS) bool {
 		if e.IsDir() && (e.Name() == ".git" || name == editorcopy.CUE || name == editorcopy.Jsonnet) {
 			return fs.SkipDir
 		}
+		if strings.HasSuffix(name, editorcopy.Schema) {
+			return nil
+		}
 		if !e.IsDir() && slices.Contains([]string{".cue", ".jsonnet", ".libsonnet", ".json", ".yaml", ".yml"}, strings.ToLower(path.Ext(name))) {
 			if text, err := lang.ReadSource(module, name); err != nil || bytes.Contains(lang.DecodeText(text), []byte("Secret")) {
 				return errMay

@@ -34,8 +34,7 @@ const (
 	jsonnetLibrary = editorcopy.Jsonnet
 )
 
-// schemaFile is relative to the project. It is hidden so that it is not rendered.
-const schemaFile = ".writ/writ.schema.json"
+const schemaFile = editorcopy.Schema
 
 // A tree is one generated file or directory.
 type tree struct {

@@ -7,3 +7,7 @@ const (
 	CUE     = "cue.mod/pkg/writ.dev"
 	Jsonnet = ".writ/jsonnet"
 )
+
+// Schema is the JSON Schema of writ.yaml, relative to the project. It is hidden so that it
+// is not rendered.
+const Schema = ".writ/writ.schema.json"
