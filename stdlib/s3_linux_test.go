@@ -86,6 +86,9 @@ func TestClassS3KeepsAcknowledgedWrites(t *testing.T) {
 
 	w = s.startUploader(c, "writ_a_2", "stopped")
 	s.stop(syscall.SIGTERM)
+	if !strings.Contains(s.readFile("log"), "Stopping volume server") {
+		t.Error("the server did not begin to shut down")
+	}
 	beforeStop := w.awaitEnd()
 	s.start()
 	must(t, checkObjects(c, "writ_a_2", "stopped", beforeStop))

@@ -4,7 +4,7 @@ title: S3
 image: chrislusf/seaweedfs:4.18
 ids: {uid: 1000, gid: 1000}
 port: 8333
-memory: 128Mi
+memory: 256Mi
 binding:
   type: s3
   uriSuffix: /app

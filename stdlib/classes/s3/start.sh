@@ -71,6 +71,17 @@ await() {
   done
 }
 
+# stop_server gives the server 10 seconds, because after large uploads it waits 30 for
+# its own unused connections. Acknowledged writes are on disk.
+stop_server() {
+  kill $server || return 0
+  for _ in $(seq 50); do
+    sleep 0.2
+    kill -0 $server 2>/dev/null || return 0
+  done
+  kill -KILL $server || :
+}
+
 # As the container's first process, the shell would otherwise ignore the signal.
 trap 'exit 0' TERM INT
 rm -f /tmp/ready
@@ -95,7 +106,7 @@ printf '{"identities": [{"name": "admin", "actions": ["Admin"], "credentials": [
   "$(print_credential admin "$secret")" >/tmp/s3.json
 
 export WEED_LEVELDB2_ENABLED=true
-export WEED_LEVELDB2_DIR=/data/seaweedfs/filer
+export WEED_LEVELDB2_DIR=/data/seaweedfs/filerldb2
 export WEED_MASTER_VOLUME_GROWTH_COPY_1=1
 
 # The gateway's gRPC port has the address of the S3 port, and would let anyone add an
@@ -111,7 +122,7 @@ weed -logtostderr server -dir=/data/seaweedfs -ip=127.0.0.1 -ip.bind=127.0.0.1 \
   -s3 -s3.ip.bind=0.0.0.0 -s3.port=8333 -s3.localSocket=/tmp/s3.sock -s3.config=/tmp/s3.json \
   -s3.iam=false -s3.port.iceberg=0 &
 server=$!
-trap 'kill $server || :; wait $server || [ $? = 143 ]; exit' TERM INT
+trap 'stop_server; exit 0' TERM INT
 
 await has_volume_server
 await create_bucket
