@@ -12,7 +12,7 @@ import (
 // commonEntries are those of the standard classes.
 var commonEntries = []string{
 	"access-key-id", "bucket", "database", "endpoint", "host", "password", "port", "provider", "region",
-	"secret-access-key", "type", "uri", "url", "username",
+	"secret-access-key", "type", "uri", "url", "username", "virtual-host",
 }
 
 // checkBinding checks what the server does not when it admits a Dependency: the Secret of

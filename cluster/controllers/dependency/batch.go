@@ -141,7 +141,7 @@ func (r *reconciler) planEdge(v *view, e access.Edge, state variables, b *batch)
 	if e.Dependency.IsZero() {
 		return nil
 	}
-	status, err := r.planStatus(e, r.countNodes(v, e.Dependency, e.Spec.Nodes, live), state.restarting)
+	status, err := r.planStatus(e, r.countNodes(v, e.Dependency, e.Spec.Nodes, live), state.describeRestart(e.Spec.Consumer))
 	b.statuses = append(b.statuses, status...)
 	return err
 }

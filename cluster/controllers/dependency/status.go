@@ -2,7 +2,6 @@ package dependency
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -23,7 +22,7 @@ import (
 const conditionReady = "Ready"
 
 // planStatus brings the status of a Dependency in line with its edge.
-func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restarting int) ([]api.Operation, error) {
+func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restart string) ([]api.Operation, error) {
 	was, err := api.Decode[api.Dependency](e.Dependency)
 	if err != nil {
 		return nil, err
@@ -41,11 +40,11 @@ func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restarting 
 	next.Status.Conditions = slices.Clone(was.Status.Conditions)
 	meta.SetStatusCondition(&next.Status.Conditions, c)
 
-	if restarting > 0 && len(was.Spec.Env) > 0 {
+	if restart != "" && len(was.Spec.Env) > 0 {
 		c.Type = api.ConditionRestarting
 		c.Status = metav1.ConditionTrue
 		c.Reason = "VariablesChanged"
-		c.Message = fmt.Sprintf("pods of %s with old variables: %d", e.Spec.Consumer, restarting)
+		c.Message = restart
 		meta.SetStatusCondition(&next.Status.Conditions, c)
 	} else {
 		meta.RemoveStatusCondition(&next.Status.Conditions, api.ConditionRestarting)

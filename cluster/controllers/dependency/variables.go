@@ -32,6 +32,19 @@ type variables struct {
 	stale []*corev1.Pod
 	// restarting counts those that a restart by this controller replaces.
 	restarting int
+	// isRotating says that a new login is on its way to them.
+	isRotating bool
+}
+
+// describeRestart says why the consumer's pods are yet to be replaced, or returns "".
+func (s variables) describeRestart(consumer string) string {
+	switch {
+	case s.restarting > 0:
+		return fmt.Sprintf("pods of %s with old variables: %d", consumer, s.restarting)
+	case s.isRotating:
+		return consumer + " restarts when its provider has learnt the new login"
+	}
+	return ""
 }
 
 // resolveVariables digests a consumer's variables, and makes the edges whose bindings
@@ -52,6 +65,7 @@ func resolveVariables(v *view, p access.Policy, pods []object.Object) (state var
 			holdEdge(e, problem)
 		}
 
+		state.isRotating = state.isRotating || len(d.Spec.Env) > 0 && isRotating(v, d)
 		for _, name := range slices.Sorted(maps.Keys(resolved.Variables)) {
 			hasVariables = true
 			fmt.Fprintf(hash, "%q=%q%s", name, resolved.Variables[name], findSalt(v, d))
@@ -76,6 +90,18 @@ func decodeDependency(o object.Object) *api.Dependency {
 	}
 	d, _ := api.Decode[api.Dependency](o)
 	return d
+}
+
+// isRotating reports whether a rotation is requested, and its login is not active yet.
+func isRotating(v *view, d *api.Dependency) bool {
+	b := access.FindBinding(v, d)
+	if b == nil || len(b.Spec.Credentials) == 0 {
+		return false
+	}
+
+	request := d.Annotations[api.AnnotationRotate]
+	newest := b.Spec.Credentials[len(b.Spec.Credentials)-1].Generation
+	return request != "" && request != b.Spec.Rotation || b.Spec.Active < newest
 }
 
 // identifyLogin stands in for a login, which only the registry can derive.

@@ -37,6 +37,11 @@ programs and environments. Each environment is a separate release. All fields ar
     dev:  {inputs: {env: dev}, namespace: shop-dev}
     prod: {inputs: {env: prod}, units: [apps, base], kubeVersion: "1.34",
            target: kube, context: prod, server: "https://prod.example:6443"}  # its cluster
+    demo:
+      providers:                           # what serves a class, or one instance of it
+        postgres: {service: "db.example.com:5432", secret: db, keys: {password: pw},
+                   entries: {database: shop, username: shop}, uriSuffix: "/shop?sslmode=require"}
+        web-search: {class: other, params: {size: 3}}
   images:
     web: {go: ./web}                       # built from a Go package; passed as input image_web
     api: {context: ./api, dockerfile: Dockerfile.prod, target: runtime, args: {A: b}}  # or a Dockerfile
