@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/binding"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -93,7 +94,8 @@ func (c *compiler) bindInstance(d *api.Dependency, logins map[object.Key]map[str
 
 	files := map[string]string{}
 	for name, v := range b.Files {
-		files[name] = v.Fill(login) // a generated login needs no escaping
+		// FillSecrets must find the placeholder, and its value needs no escaping.
+		files[name] = strings.ReplaceAll(v.Fill(login), binding.Escape(password), password)
 	}
 	meta := buildBindingMeta(d)
 	markOverlap(meta.Annotations, d, class)
