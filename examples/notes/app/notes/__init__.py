@@ -1,0 +1,1 @@
+"""Stores notes in a database, and publishes them as pages in a bucket."""
