@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -284,7 +285,22 @@ func (v *survey) unusedInputs() {
 	}
 }
 
-// sameEnvironments finds environments in which every program is given the same.
+// hasSameDestination reports whether two environments agree on their cluster, and on how
+// documents and images are prepared for it.
+func hasSameDestination(a, b render.Environment) bool {
+	listNames := func(e render.Environment) []string {
+		return []string{e.Target, e.Context, e.Server, e.KubeVersion, e.Registry, e.Platform}
+	}
+	if !slices.Equal(listNames(a), listNames(b)) || !reflect.DeepEqual(a.Kubernetes, b.Kubernetes) {
+		return false
+	}
+
+	return slices.EqualFunc(a.Providers, b.Providers, func(p, q render.Provider) bool {
+		return p.Name == q.Name && reflect.DeepEqual(p.Target, q.Target) && reflect.DeepEqual(p.Binding, q.Binding)
+	})
+}
+
+// sameEnvironments finds environments of one destination in which every program is given the same.
 func (v *survey) sameEnvironments() {
 	given := func(e string) (out []string) {
 		for _, t := range v.targets {
@@ -304,7 +320,7 @@ func (v *survey) sameEnvironments() {
 	}
 	for j, e := range v.Environments {
 		for _, other := range v.Environments[:j] {
-			if slices.Equal(given(e.Name), given(other.Name)) {
+			if hasSameDestination(e, other) && slices.Equal(given(e.Name), given(other.Name)) {
 				v.report(sameEnvironment, v.at(e.Pos), fmt.Sprintf("environment %s has the same settings as %s", e.Name, other.Name),
 					"remove one, or give them different inputs or namespaces", diag.Note{Pos: v.at(other.Pos), Text: "the other definition"})
 				break
