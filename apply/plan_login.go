@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -107,7 +108,7 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 		if secret := p.items[i]; secret.Action == Delete {
 			return &api.Problem{Message: "the plan deletes " + login.Secret.String() + ", which holds a provider's login", Hint: "keep its document, or name another Secret"}, nil
 		} else if !secret.doc.IsZero() {
-			return login.validate(secret.result), nil
+			return login.validate(cmp.Or(secret.result, secret.live)), nil
 		}
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/serving"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -214,7 +215,7 @@ func (p *planner) planCopiesForTargets(ctx context.Context) error {
 }
 
 func (p *planner) planAccessCopy(ctx context.Context, it *item) error {
-	planned, err := buildAccessCopy(it.live)
+	planned, err := buildAccessCopy(it.live, it.doc)
 	if err != nil {
 		return err
 	}
@@ -232,11 +233,23 @@ func (p *planner) planAccessCopy(ctx context.Context, it *item) error {
 	return err
 }
 
-// buildAccessCopy plans the copy of a live rule. Its name is the same in every attempt.
-func buildAccessCopy(live object.Object) (ObjectPlan, error) {
+// hasSameConsumer reports whether two versions of a Dependency are for one workload.
+func hasSameConsumer(live, next object.Object) bool {
+	d, _ := dependency(live)
+	return d != nil && !next.IsZero() && givesAccessTo(next, access.ConsumerKey(d))
+}
+
+// buildAccessCopy plans the copy of a live rule that becomes next. Its name is the same in
+// every attempt.
+func buildAccessCopy(live, next object.Object) (ObjectPlan, error) {
 	tree := live.Tree()
 	delete(tree, "status")
 	unstructured.RemoveNestedField(tree, "spec", "start") // new pods must not wait for the old target
+	if hasSameConsumer(live, next) {                      // nor be sent to it
+		for _, field := range []string{"env", "binding", "bindingName"} {
+			unstructured.RemoveNestedField(tree, "spec", field)
+		}
+	}
 
 	identity := fmt.Append(nil, live.Name(), findTarget(live), tree["spec"])
 	meta := map[string]any{"namespace": live.Namespace(), "name": fmt.Sprintf("%s%.8x", accessCopyPrefix, sha256.Sum256(identity))}

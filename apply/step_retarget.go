@@ -65,7 +65,7 @@ func (r *Run) listMissingCopies(ctx context.Context, objects []ObjectPlan) (copi
 			return nil, rejectPlan(o.Key.String(), "", "the plan keeps the access of an object that gives none")
 		}
 
-		planned, err := buildAccessCopy(live)
+		planned, err := buildAccessCopy(live, o.Object)
 		if err != nil {
 			return nil, err
 		}

@@ -180,7 +180,7 @@ func (x *binder) stampConsumers() {
 	declarations := map[object.Key][]byte{}
 	for _, doc := range x.documents {
 		d := decodeDependency(doc.Object)
-		if d == nil || len(d.Spec.Env) == 0 && d.Spec.Binding == nil {
+		if d == nil || !d.Spec.HasVariables() && d.Spec.Binding == nil {
 			continue
 		}
 

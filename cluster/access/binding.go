@@ -41,7 +41,7 @@ func DescribeBinding(s Getter, d *api.Dependency) (Binding, []api.Problem) {
 	}
 
 	var problems []api.Problem
-	b.Variables, problems = entries.ComposeVariables(d.Spec.Env)
+	b.Variables, problems = entries.ComposeVariables(d.Spec.ListVariables())
 	return b, problems
 }
 
@@ -142,7 +142,7 @@ func chooseScheme(port corev1.ServicePort) string {
 
 // checkBinding applies the rules for the files and variables of a Dependency.
 func checkBinding(s State, d *api.Dependency) (problems []api.Problem) {
-	if !d.Spec.HasBindingFiles() && len(d.Spec.Env) == 0 {
+	if !d.Spec.HasBindingFiles() && !d.Spec.HasVariables() {
 		return nil
 	}
 
@@ -151,21 +151,34 @@ func checkBinding(s State, d *api.Dependency) (problems []api.Problem) {
 		problems = slices.DeleteFunc(problems, func(p api.Problem) bool { return p.Code == api.CodeNotFound })
 	}
 
-	setters := listSetVariables(s, d)
 	for _, other := range ListDependenciesOf(s, d.Namespace, d.Spec.Consumer) {
-		if other.Name == d.Name {
-			continue
-		}
-
-		for name := range other.Spec.Env {
-			setters[name] = "Dependency " + other.Name
-		}
-		if d.Spec.HasBindingFiles() && other.Spec.HasBindingFiles() && NameBinding(other) == NameBinding(d) {
+		if other.Name != d.Name && d.Spec.HasBindingFiles() && other.Spec.HasBindingFiles() && NameBinding(other) == NameBinding(d) {
 			problems = append(problems, api.Problem{Code: api.CodeInvalid, Path: ".spec.bindingName", Hint: "rename one", Message: "Dependency " + other.Name + " has the same binding name"})
 		}
 	}
+	return append(problems, reportSetVariables(d, listSetVariables(s, d))...)
+}
 
-	for _, name := range slices.Sorted(maps.Keys(d.Spec.Env)) {
+// CheckSharedVariables reports the variables of a Dependency that another one of its
+// consumer sets too. It is for documents: a cluster has both while one is renamed.
+func CheckSharedVariables(s State, d *api.Dependency) []api.Problem {
+	if !d.Spec.HasVariables() {
+		return nil
+	}
+
+	setters := map[string]string{}
+	for _, other := range ListDependenciesOf(s, d.Namespace, d.Spec.Consumer) {
+		for name := range other.Spec.ListVariables() {
+			if other.Name != d.Name {
+				setters[name] = "Dependency " + other.Name
+			}
+		}
+	}
+	return reportSetVariables(d, setters)
+}
+
+func reportSetVariables(d *api.Dependency, setters map[string]string) (problems []api.Problem) {
+	for _, name := range slices.Sorted(maps.Keys(d.Spec.ListVariables())) {
 		if setters[name] != "" {
 			problems = append(problems, api.Problem{Code: api.CodeBinding, Path: api.FieldPath(".spec.env", name), Hint: "remove one of them", Message: setters[name] + " sets " + name + " too"})
 		}

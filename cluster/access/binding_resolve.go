@@ -70,12 +70,15 @@ func ReadLogin(s Getter, d *api.Dependency) (map[string]string, *api.Problem) {
 	return binding.ReadSecret(k, Find[corev1.Secret](s, k), slices.Sorted(maps.Values(keys)))
 }
 
-// ListDependenciesOf decodes the Dependencies of one consumer.
+// ListDependenciesOf decodes the Dependencies of one consumer, oldest first. Of those that
+// set one variable, the last counts.
 func ListDependenciesOf(s State, namespace string, c api.WorkloadReference) (list []*api.Dependency) {
 	for _, o := range index.NewFinder(s).Find(api.DependencyKind, namespace, index.ByConsumer(namespace, c.Kind+"/"+c.Name)) {
 		if d, err := api.Decode[api.Dependency](o); err == nil {
 			list = append(list, d)
 		}
 	}
+
+	slices.SortStableFunc(list, func(a, b *api.Dependency) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	return list
 }

@@ -21,7 +21,7 @@ func (p *problems) dependency(d *api.Dependency) {
 		p.oneOf(".spec.mode", s.Mode, "enforce")
 	}
 	p.validateClassFields(d)
-	p.validateVariables(s.Env)
+	p.validateVariables(s.ListVariables())
 	p.validateExistingBinding(s.Binding)
 	switch t := s.Target; {
 	case t.Class != "":

@@ -23,6 +23,17 @@ type ExistingBinding struct {
 	Operator *OperatorInstance `json:"operator,omitempty"`
 }
 
+// ListVariables returns the content of Env, which is a pointer so that specs stay comparable.
+func (s DependencySpec) ListVariables() map[string]string {
+	if s.Env == nil {
+		return nil
+	}
+	return *s.Env
+}
+
+// HasVariables reports whether the Dependency sets any environment variable.
+func (s DependencySpec) HasVariables() bool { return len(s.ListVariables()) > 0 }
+
 // HasBindingFiles reports whether the consumer's pods get a directory for the Dependency.
 func (s DependencySpec) HasBindingFiles() bool { return s.NameClass() != "" }
 

@@ -116,7 +116,7 @@ type DependencySpec struct {
 	// Env sets environment variables in all of the consumer's containers. A value is the
 	// name of an entry of the binding, such as "uri", or text that refers to entries as
 	// ${NAME}. A target without a class has the entries host, port and url.
-	Env map[string]string `json:"env,omitempty"`
+	Env *map[string]string `json:"env,omitempty"`
 	// Binding makes target.service or target.external stand in for an instance of a
 	// class. The providers of an environment in writ.yaml set it.
 	Binding *ExistingBinding `json:"binding,omitempty"`

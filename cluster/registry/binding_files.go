@@ -51,13 +51,13 @@ func (t *tx) listAcceptedLogins(pod object.Object) map[string]string {
 
 // addBinding adds what a Dependency gives to its consumer, or says why that is incomplete.
 func (t *tx) addBinding(files *api.BindingFiles, d *api.Dependency, sign func(*api.Binding) (string, error)) error {
-	if !d.Spec.HasBindingFiles() && len(d.Spec.Env) == 0 {
+	if !d.Spec.HasBindingFiles() && !d.Spec.HasVariables() {
 		return nil
 	}
 
 	instance := access.FindBinding(t.snap, d)
 	isUnbound := d.Spec.Target.Class != "" && (instance == nil || instance.Spec.Active == 0)
-	if isUnbound && len(d.Spec.Env) == 0 {
+	if isUnbound && !d.Spec.HasVariables() {
 		return nil
 	}
 
@@ -89,7 +89,7 @@ func (t *tx) addBinding(files *api.BindingFiles, d *api.Dependency, sign func(*a
 func (t *tx) authorizeBinding(o object.Object) error {
 	d, err := api.Decode[api.Dependency](o)
 	isFromBlueprint := t.u.Name == provisioner.Name
-	if err != nil || !t.u.isRestricted() || isFromBlueprint || len(d.Spec.Env) == 0 && d.Spec.Binding == nil {
+	if err != nil || !t.u.isRestricted() || isFromBlueprint || !d.Spec.HasVariables() && d.Spec.Binding == nil {
 		return nil
 	}
 

@@ -54,7 +54,7 @@ func (t *tx) hasClasses() bool { return t.hasAtLeast(1, api.Group, api.ServiceCl
 func (t *tx) isBoundConsumer(pod object.Object) bool {
 	w, _ := access.WorkloadOf(view{t}, pod)
 	dependencies := access.ListDependenciesOf(view{t}, pod.Namespace(), api.WorkloadReference{Kind: w.Kind, Name: w.Name})
-	return slices.ContainsFunc(dependencies, func(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || len(d.Spec.Env) > 0 })
+	return slices.ContainsFunc(dependencies, func(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || d.Spec.HasVariables() })
 }
 
 func (t *tx) isProvider(pod object.Object) bool {

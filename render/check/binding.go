@@ -15,15 +15,22 @@ var commonEntries = []string{
 	"secret-access-key", "type", "uri", "url", "username", "virtual-host",
 }
 
-// checkBinding checks what the server does not when it admits a Dependency: the Secret of
-// an existing service, and the variables of a class that the documents lack.
+// checkBinding checks what the server does not when it admits a Dependency: variables that
+// are set twice, the Secret of an existing service, and the variables of a class that the documents lack.
 func checkBinding(state access.State, g checked) (found []Finding) {
 	if !api.DependencyKind.Is(g.object) {
 		return nil
 	}
 	d, err := api.Decode[api.Dependency](g.object)
-	if err != nil || d.Spec.NameClass() == "" {
+	if err != nil {
 		return nil
+	}
+
+	for _, p := range access.CheckSharedVariables(state, d) {
+		found = append(found, finding(Error, g.object.Key(), g.origin, p))
+	}
+	if d.Spec.NameClass() == "" {
+		return found
 	}
 
 	if _, problem := access.ReadLogin(state, d); problem != nil && problem.Code != api.CodeNotFound {
@@ -43,8 +50,8 @@ func checkCommonEntries(d *api.Dependency, g checked) (found []Finding) {
 		known = slices.Concat(known, slices.Collect(maps.Keys(b.Entries)), slices.Collect(maps.Keys(b.Keys)))
 	}
 
-	for _, variable := range slices.Sorted(maps.Keys(d.Spec.Env)) {
-		for _, name := range binding.ListReferences(d.Spec.Env[variable]) {
+	for _, variable := range slices.Sorted(maps.Keys(d.Spec.ListVariables())) {
+		for _, name := range binding.ListReferences(d.Spec.ListVariables()[variable]) {
 			if slices.Contains(known, name) {
 				continue
 			}

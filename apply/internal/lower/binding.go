@@ -18,7 +18,7 @@ import (
 const bindingPrefix = "writ-binding-"
 
 // isBound reports whether a Dependency gives its consumer files or variables.
-func isBound(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || len(d.Spec.Env) > 0 }
+func isBound(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || d.Spec.HasVariables() }
 
 // bindConsumers gives each consumer its files and variables, and each provider the
 // logins that it must accept.
@@ -131,7 +131,7 @@ func (c *compiler) bindTarget(d *api.Dependency) {
 			composed = append(composed, name)
 		}
 	}
-	if len(composed) > 0 && len(d.Spec.Env) == 0 {
+	if len(composed) > 0 && !d.Spec.HasVariables() {
 		c.warn("the binding of %s has no file %s, because Kubernetes cannot compose files; put it in Secret %s and list it in the provider's keys, or use env",
 			keyOf(d), strings.Join(composed, " or "), d.Spec.Binding.Secret)
 	}

@@ -62,7 +62,7 @@ func (c *compiler) resolveBoundEdges() {
 	for o := range c.state.List(api.Group, api.DependencyKind.Kind, "") {
 		switch d, _ := api.Decode[api.Dependency](o); {
 		case d == nil:
-		case d.Spec.Target.Class != "" && len(d.Spec.Env) > 0:
+		case d.Spec.Target.Class != "" && d.Spec.HasVariables():
 			c.report(o.Key(), api.Problem{
 				Code: codeCompile, Path: ".spec.env", Message: "its variables need an instance of " + d.Spec.Target.Class + ", but Dependencies are skipped",
 				Hint: "add 'kubernetes: {dependencies: enforce}' to " + render.ProjectFile + ", or give the environment a provider",

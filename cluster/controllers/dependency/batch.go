@@ -61,7 +61,7 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 		policy = access.ResolveConsumer(draining, u.namespace, u.WorkloadReference)
 	}
 
-	state := resolveVariables(v, policy, pods)
+	state := resolveVariables(v, u, policy, pods)
 	restart, err := planRestart(v, u, &state, r.now())
 	if err != nil {
 		return err

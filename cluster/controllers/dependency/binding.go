@@ -44,7 +44,7 @@ func planBindings(v *view, p access.Policy, hasStalePods bool, now time.Time) (o
 		}
 		next.Spec.Chain = access.BuildChain(v, d)
 		s := newSchedule(v, d, spec.Offer)
-		s.hasVariables = len(d.Spec.Env) > 0
+		s.hasVariables = d.Spec.HasVariables()
 		s.hasStalePods = hasStalePods
 		due = append(due, s.advance(&next.Spec, d.Annotations[api.AnnotationRotate], now)...)
 		if live == nil || !equality.Semantic.DeepEqual(live.Spec, next.Spec) {

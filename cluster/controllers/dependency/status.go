@@ -40,7 +40,7 @@ func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restart str
 	next.Status.Conditions = slices.Clone(was.Status.Conditions)
 	meta.SetStatusCondition(&next.Status.Conditions, c)
 
-	if restart != "" && len(was.Spec.Env) > 0 {
+	if restart != "" && was.Spec.HasVariables() {
 		c.Type = api.ConditionRestarting
 		c.Status = metav1.ConditionTrue
 		c.Reason = "VariablesChanged"

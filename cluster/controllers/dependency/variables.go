@@ -3,7 +3,6 @@ package dependency
 import (
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -49,30 +48,26 @@ func (s variables) describeRestart(consumer string) string {
 
 // resolveVariables digests a consumer's variables, and makes the edges whose bindings
 // cannot be resolved hold back its pods.
-func resolveVariables(v *view, p access.Policy, pods []object.Object) (state variables) {
-	hash := sha256.New()
-	hasVariables := false
-	for i := range p.Edges {
-		e := &p.Edges[i]
-		d := decodeDependency(e.Dependency)
-		if d == nil || len(d.Spec.Env) == 0 && d.Spec.Binding == nil {
+func resolveVariables(v *view, u unit, p access.Policy, pods []object.Object) (state variables) {
+	values := map[string]string{}
+	for _, d := range access.ListDependenciesOf(v, u.namespace, u.WorkloadReference) {
+		if !d.Spec.HasVariables() && d.Spec.Binding == nil {
 			continue
 		}
 
 		resolved, problem := access.ResolveBinding(v, d, identifyLogin)
 		if problem != "" {
 			state.isIncomplete = true
-			holdEdge(e, problem)
+			holdEdge(p, d, problem)
 		}
 
-		state.isRotating = state.isRotating || len(d.Spec.Env) > 0 && isRotating(v, d)
-		for _, name := range slices.Sorted(maps.Keys(resolved.Variables)) {
-			hasVariables = true
-			fmt.Fprintf(hash, "%q=%q%s", name, resolved.Variables[name], findSalt(v, d))
+		state.isRotating = state.isRotating || d.Spec.HasVariables() && isRotating(v, d)
+		for name, value := range resolved.Variables {
+			values[name] = value + findSalt(v, d)
 		}
 	}
-	if hasVariables {
-		state.digest = fmt.Sprintf("variables %.6x", hash.Sum(nil))
+	if len(values) > 0 {
+		state.digest = fmt.Sprintf("variables %.6x", sha256.Sum256(fmt.Appendf(nil, "%q", values))) // fmt sorts maps
 	}
 
 	for _, o := range pods {
@@ -82,14 +77,6 @@ func resolveVariables(v *view, p access.Policy, pods []object.Object) (state var
 		}
 	}
 	return state
-}
-
-func decodeDependency(o object.Object) *api.Dependency {
-	if o.IsZero() {
-		return nil
-	}
-	d, _ := api.Decode[api.Dependency](o)
-	return d
 }
 
 // isRotating reports whether a rotation is requested, and its login is not active yet.
@@ -121,8 +108,14 @@ func findSalt(v *view, d *api.Dependency) string {
 	return ""
 }
 
-// holdEdge makes new pods wait for an edge's binding. Another reason to wait comes first.
-func holdEdge(e *access.Edge, problem string) {
+// holdEdge makes new pods wait for a Dependency's binding. Another reason to wait comes first.
+func holdEdge(p access.Policy, d *api.Dependency, problem string) {
+	i := slices.IndexFunc(p.Edges, func(e access.Edge) bool { return e.Spec.DependencyUID == string(d.UID) })
+	if i < 0 {
+		return
+	}
+
+	e := &p.Edges[i]
 	isExplained := e.Unbound || e.Phase != access.Ready && e.Reason != access.ReasonNoEndpoints
 	e.Unbound = true
 	if !isExplained {
