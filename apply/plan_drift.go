@@ -54,6 +54,8 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 		switch {
 		case ok && owner.Manager == api.ManagerApply && c.New != nil:
 			continue // another application of Writ's
+		case ok && owner.Manager == api.ManagerBindings:
+			continue // a restart for new variables
 		case ok && owner.Manager == api.ManagerSystem, ok && c.Old == nil && isController(owner.Manager),
 			ok && c.Old != nil && mayFill(owner.Manager) && isFilled(c.Old, c.New, owner.Manager):
 			d.Class, d.By = Controlled, new(owner)

@@ -45,7 +45,14 @@ func ResolveBinding(s State, d *api.Dependency, deriveLogin func(*api.Binding, i
 		username, password := deriveLogin(instance, instance.Spec.Active)
 		credentials = map[string]string{"username": username, "password": password}
 	}
-	return ResolvedBinding{Files: fillValues(b.Files, credentials), Variables: fillValues(b.Variables, credentials)}, ""
+
+	variables := fillValues(b.Variables, credentials)
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		if strings.ContainsRune(variables[name], 0) {
+			return ResolvedBinding{}, "the value of " + name + " has a NUL byte, which no variable can hold; correct the Secret"
+		}
+	}
+	return ResolvedBinding{Files: fillValues(b.Files, credentials), Variables: variables}, ""
 }
 
 func formatProblem(p api.Problem) string { return strings.TrimSuffix(p.Message+"; "+p.Hint, "; ") }

@@ -17,6 +17,8 @@ const (
 	// AnnotationRestarted on a pod template changes when the values of those variables
 	// do, as in a rotation. The control plane writes it.
 	AnnotationRestarted = "writ.dev/restarted"
+	// ManagerBindings is the field manager that does so.
+	ManagerBindings = "writ-bindings"
 	// ConditionRestarting on a Dependency means that pods of its consumer are being
 	// replaced, because they have old values of its variables.
 	ConditionRestarting = "Restarting"

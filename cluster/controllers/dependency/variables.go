@@ -18,9 +18,6 @@ import (
 // records a digest of those that were current when it was allowed to start, and a
 // workload whose pods have another digest is restarted.
 
-// restartManager owns api.AnnotationRestarted in pod templates.
-const restartManager = "writ-bindings"
-
 // variables is the state of a consumer's environment variables.
 type variables struct {
 	// digest stands for their current values. It is empty if there are none.
@@ -164,7 +161,7 @@ func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operat
 		"metadata": map[string]any{"namespace": workload.Namespace(), "name": workload.Name()},
 		"spec":     map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": annotations}}},
 	})
-	return []api.Operation{{Action: api.ActionApply, Object: patch, UID: workload.Meta().UID, FieldManager: restartManager, Force: true}}, err
+	return []api.Operation{{Action: api.ActionApply, Object: patch, UID: workload.Meta().UID, FieldManager: api.ManagerBindings, Force: true}}, err
 }
 
 // findRestartable returns a unit's workload, if a change of its template replaces its pods.

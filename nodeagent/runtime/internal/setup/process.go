@@ -83,7 +83,12 @@ func MergeProcess(c runtime.ContainerConfig, img image.Config, hostname string) 
 	if len(s.Argv) == 0 {
 		return s, errors.New("no command specified in the container or its image")
 	}
-	for _, arg := range slices.Concat(s.Argv, img.Env, c.Env, []string{c.WorkingDir, img.WorkingDir, img.User}) {
+	for _, variable := range slices.Concat(img.Env, c.Env) {
+		if name, _, _ := strings.Cut(variable, "="); strings.IndexByte(variable, 0) >= 0 {
+			return s, fmt.Errorf("variable %q contains a NUL byte", name) // its value may be secret
+		}
+	}
+	for _, arg := range slices.Concat(s.Argv, []string{c.WorkingDir, img.WorkingDir, img.User}) {
 		if strings.IndexByte(arg, 0) >= 0 {
 			return s, fmt.Errorf("%q contains a NUL byte", arg)
 		}

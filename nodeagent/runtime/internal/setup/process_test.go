@@ -71,10 +71,10 @@ func TestMergeRest(t *testing.T) {
 		"mount in proc":        {Mounts: []runtime.Mount{{Source: "/s", Target: "/proc/sys"}}},
 		"relative source":      {Mounts: []runtime.Mount{{Source: "s", Target: "/s"}}},
 		"NUL byte":             {Args: []string{"a\x00b"}},
-		"zero byte in setting": {Env: []string{"A=\x00"}},
+		"zero byte in setting": {Env: []string{"A=secret\x00"}},
 	} {
-		if _, err := MergeProcess(c, img, "h"); err == nil {
-			t.Errorf("%s was accepted", name)
+		if _, err := MergeProcess(c, img, "h"); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got the error %v", name, err)
 		}
 	}
 }
