@@ -56,7 +56,7 @@ test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests 
 .PHONY: full
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
 	WRIT_FULL=1 .ci/run --no-limit
-	CI=true $(MAKE) faults race test-install fuzz conformance
+	CI=true $(MAKE) applications faults race test-install fuzz conformance
 	env -u CI $(MAKE) restricted windows
 
 .PHONY: restricted
@@ -269,7 +269,7 @@ $(NODE)/cloudnative-pg/manager: | $(NODE)/bin/coredns
 shop-modules:
 	@$(GO) list -deps ./examples/shop/api >/dev/null
 
-NODE_TARGETS := kube-node $(if $(filter kubenode/%,$(SCRIPT)),script)
+NODE_TARGETS := kube-node applications $(if $(filter kubenode/%,$(SCRIPT)),script)
 $(NODE_TARGETS): shop-modules $(PREBUILT)/bin/kube-apiserver $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
 $(NODE_TARGETS): $(if $(WRIT_FULL),$(NODE)/cloudnative-pg/manager)
 $(NODE_TARGETS): export WRIT_KUBE := $(PREBUILT)/bin
@@ -279,6 +279,14 @@ $(NODE_TARGETS): export WRIT_SHOP := $(BIN)/shop
 .PHONY: kube-node
 kube-node: kubectl ## Test with pods on a confined Kubernetes node (needs root, Debian, cgroup v1 and micromamba).
 	$(TEST_KUBE) -run TestKubeNode
+
+APPLICATION_IMAGES := cmd/writ/testdata/applications/images
+$(BIN)/applications/miniflux.tar: $(shell find $(APPLICATION_IMAGES) -type f) $(CLASSES)/bin/weed
+	$(APPLICATION_IMAGES)/build.sh $(BIN)/applications $(CLASSES)
+
+.PHONY: applications
+applications: kubectl $(BIN)/applications/miniflux.tar ## Run examples/notes, Miniflux and WordPress, and rotate their logins (needs what kube-node does, Buildah and PostgreSQL).
+	WRIT_APPLICATIONS=$(BIN)/applications $(TEST_KUBE) -run TestApplications
 
 # Without optimization, upstream's packages compile in half the time.
 CONFORMANCE := $(BIN)/conformance

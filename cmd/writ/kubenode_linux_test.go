@@ -57,14 +57,19 @@ func TestKubeNode(t *testing.T) {
 		"GIT_AUTHOR_NAME": "test", "GIT_AUTHOR_EMAIL": "test@example.com",
 		"GIT_COMMITTER_NAME": "test", "GIT_COMMITTER_EMAIL": "test@example.com",
 	})
+	node.addNamespaces(&params)
+	testscript.Run(t, params)
+}
+
+// addNamespaces makes each script's set-up end with createNamespace.
+func (n *kubeNode) addNamespaces(params *testscript.Params) {
 	setup := params.Setup
 	params.Setup = func(e *testscript.Env) error {
 		if err := setup(e); err != nil {
 			return err
 		}
-		return node.createNamespace(e)
+		return n.createNamespace(e)
 	}
-	testscript.Run(t, params)
 }
 
 // createNamespace gives a script a namespace of its name, and a kubeconfig that

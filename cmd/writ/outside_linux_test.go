@@ -74,6 +74,7 @@ var outsideHosts = map[string]string{
 	"tracker.example.":   "192.0.2.11",
 	"img.cdn.example.":   "192.0.2.12",
 	"db.vendor.example.": "192.0.2.13",
+	"db.example.com.":    "192.0.2.14",
 	"node.cdn.example.":  "198.51.100.1", // the node's own address
 }
 

@@ -123,6 +123,10 @@ func pushStandIn(t *testing.T, archive, stopSignal string, tags ...string) {
 func buildImage(t *testing.T, archive string, config v1.Config) v1.Image {
 	layer, err := tarball.LayerFromFile(archive, tarball.WithCompressedCaching)
 	must(t, err)
+	return buildImageOfLayer(t, layer, config)
+}
+
+func buildImageOfLayer(t *testing.T, layer v1.Layer, config v1.Config) v1.Image {
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: config})
 	must(t, err)
 	image, err = mutate.AppendLayers(image, layer)
