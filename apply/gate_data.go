@@ -7,8 +7,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// ListLostData names the claims and volumes that are deleted with one of the plan's
-// objects, unless its annotations allow that. Replaced ones, and those of an instance with
+// ListLostData names the claims, volumes and operators' instances that are deleted with one of
+// the plan's objects, unless its annotations allow that. Replaced ones, and those of an instance with
 // deletionPolicy: delete, count only if [Plan.ProtectsData] is set.
 func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 	if o.Base == nil || protect.AllowsPrune(o.Base.Object) || protect.AllowsPrune(o.Object) {
@@ -25,8 +25,9 @@ func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 		return nil
 	}
 
+	isOperated := lower.FindDataOwner(o.Base.Object) != "" && !hasKind(o.Key, api.Secret)
 	for _, k := range deleted {
-		if hasKind(k, api.PersistentVolumeClaim) || hasKind(k, api.PersistentVolume) {
+		if hasKind(k, api.PersistentVolumeClaim) || hasKind(k, api.PersistentVolume) || isOperated && k == o.Key {
 			names = append(names, k.String())
 		}
 	}

@@ -176,6 +176,10 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because %s", it.Key, why))
 		return nil, nil
 	}
+	if change := p.findProviderChange(it.Key); change != nil {
+		hint := "change the provider in an apply of its own, with --skip-canaries"
+		return fail(errors.New("its canary and its old pods would use different data, because "+change.Dependency+" moves to "+change.New), hint)
+	}
 	if it.unreachable != "" {
 		hint := "keep a targetPort name that both versions have, or let the new pods serve the old port too; --skip-canaries replaces the pods without a check"
 		return fail(errors.New("the pods of its canary cannot get requests, because "+it.unreachable), hint)

@@ -46,6 +46,8 @@ func (p *planner) repeatsRevision() bool {
 			return false // the revision has left it for later
 		case it.doc.IsZero() || it.From != "" || !matchesRecorded(it.doc, it.previous):
 			return true
+		case lower.OnlyAddsLogins(lower.DropOldLogins(it.live), it.doc):
+			return false // an overlap has ended
 		}
 		// No digest covers Secret values. One that only Writ has written is a new value.
 		return secret.Is(it.Key) && slices.ContainsFunc(it.Changes, func(c FieldChange) bool { return c.Old != nil && c.By == nil })

@@ -106,6 +106,16 @@ func (p *planner) listProviderChanges() (changes []ProviderChange) {
 	return changes
 }
 
+// findProviderChange returns a change of provider for a workload, or nil.
+func (p *planner) findProviderChange(consumer object.Key) *ProviderChange {
+	for _, it := range p.items {
+		if change := CompareProviders(it.live, it.doc); change != nil && givesAccessTo(it.doc, consumer) {
+			return change
+		}
+	}
+	return nil
+}
+
 // isReplacedByProvider reports whether o holds data of an instance whose consumer moves to
 // an existing service, or to or from an operator.
 func (p *planner) isReplacedByProvider(o object.Object) bool {

@@ -74,10 +74,13 @@ func (p *planner) warnOfOldLogins(logins []lower.OldLogin) {
 
 // planNewLogins lets running providers on Kubernetes learn new logins before anything else changes.
 func (p *planner) planNewLogins() {
-	var handedOut []string
+	var handedOut, urgent []string
 	for _, it := range p.items {
 		if user := lower.ReadUser(it.doc); user != "" && it.Action.isWrite() && user != lower.ReadUser(it.live) {
 			handedOut = append(handedOut, user)
+			if lower.EndsOldLogins(it.doc) {
+				urgent = append(urgent, user)
+			}
 		}
 	}
 
@@ -92,7 +95,8 @@ func (p *planner) planNewLogins() {
 			continue
 		}
 
-		if !lower.OnlyAddsLogins(lower.DropOldLogins(it.live), it.doc) {
+		isUrgent := slices.ContainsFunc(users, func(user string) bool { return slices.Contains(urgent, user) })
+		if !isUrgent && !lower.OnlyAddsLogins(lower.DropOldLogins(it.live), it.doc) {
 			p.warnOnce(fmt.Sprintf("new logins may fail for two minutes, because %s revokes others in the same step", it.Key))
 			continue
 		}

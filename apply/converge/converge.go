@@ -190,6 +190,9 @@ func dependency(o object.Object, v View) (Status, error) {
 	}
 	switch d.Status.Phase {
 	case "Ready":
+		if d.Spec.HasVariables() && d.Status.Rotation != d.Annotations[api.AnnotationRotate] {
+			return Status{Moving, api.ConditionRestarting, "waiting for the controller to observe its rotation"}, nil
+		}
 		if c := meta.FindStatusCondition(d.Status.Conditions, api.ConditionRestarting); c != nil {
 			return Status{Moving, api.ConditionRestarting, c.Message}, nil
 		}

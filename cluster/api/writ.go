@@ -217,6 +217,8 @@ type DependencyStatus struct {
 	// Provisioned lists the objects that were provisioned for the Dependency, directly
 	// or transitively.
 	Provisioned []ProvisionedObject `json:"provisioned,omitempty"`
+	// Rotation is the value of the annotation writ.dev/rotate that the conditions reflect.
+	Rotation string `json:"rotation,omitempty"`
 	// Nodes reports how many nodes have applied the latest network rules.
 	Nodes NodeCounts `json:"nodes,omitempty,omitzero"`
 }

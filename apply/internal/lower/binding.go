@@ -101,9 +101,16 @@ func (c *compiler) bindInstance(d *api.Dependency, logins map[object.Key]map[str
 	markOverlap(meta.Annotations, d, class)
 	c.generateSecret(keyOf(d), meta, files)
 
-	secret := meta.Name
-	c.mountBinding(d, secret, buildSecretSource(secret))
-	c.setVariables(d, b.Variables, secret)
+	c.mountBinding(d, meta.Name, buildSecretSource(meta.Name))
+
+	// A container reads its variables once. So each login has a Secret of its own, which
+	// a canary can use before the old pods go, and a rollback finds unchanged.
+	meta = buildBindingMeta(d)
+	meta.Name = shorten("writ-login-" + d.Name + "-" + hashText(password)[:8])
+	if slices.ContainsFunc(slices.Collect(maps.Values(b.Variables)), binding.Value.HasCredential) {
+		c.generateSecret(keyOf(d), meta, login)
+	}
+	c.setVariables(d, b.Variables, meta.Name)
 }
 
 // bindTarget binds the consumer of a Service or a host. Pods read a login from its own

@@ -114,10 +114,15 @@ func collectValues(values map[string]string, want secretTemplate, live object.Ob
 	if err != nil || decodeErr != nil {
 		return
 	}
+
+	retiring := ReadRetiring(live)
 	for key, value := range secret.Data {
 		name, before, text := want.StringData[key], had.StringData[key], string(value)
 		if name == "" {
 			name, before, text = want.Data[key], had.Data[key], base64.StdEncoding.EncodeToString(value)
+		}
+		if _, isRetiring := retiring[key]; isRetiring { // a rollback returns to it
+			before = name
 		}
 		if name == before && values[name] == "" && credential.MatchString(text) {
 			values[name] = text

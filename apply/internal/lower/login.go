@@ -78,7 +78,7 @@ func IsLogins(o object.Object) bool {
 
 // OnlyAddsLogins reports whether a change is to a provider's logins, and revokes none.
 func OnlyAddsLogins(before, after object.Object) bool {
-	if !IsLogins(after) {
+	if !IsLogins(before) || !IsLogins(after) {
 		return false
 	}
 

@@ -45,6 +45,9 @@ func readOverlap(binding object.Object) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
+// EndsOldLogins reports whether a binding's Secret asks for a rotation without overlap.
+func EndsOldLogins(binding object.Object) bool { return readOverlap(binding) == 0 }
+
 // OldLogin is a login that stays valid after a rotation.
 type OldLogin struct {
 	// Consumer is its workload, as "namespace/Kind/name".

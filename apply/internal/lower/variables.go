@@ -26,8 +26,8 @@ func (c *compiler) setVariables(d *api.Dependency, variables map[string]binding.
 			container["env"] = append(buildVariables(d, variables, secret), own...)
 		}
 
-		// A container reads its variables once, so a new login needs new pods.
-		if request := d.Annotations[api.AnnotationRotate]; request != "" {
+		// A container reads its variables once, so a changed Secret needs new pods.
+		if request := d.Annotations[api.AnnotationRotate]; request != "" && d.Spec.Binding != nil {
 			annotations := descend(tree, at+".metadata.annotations")
 			earlier, _ := annotations[api.AnnotationRestarted].(string)
 			annotations[api.AnnotationRestarted] = hashText(earlier + d.Name + "=" + request)

@@ -61,7 +61,7 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 		policy = access.ResolveConsumer(draining, u.namespace, u.WorkloadReference)
 	}
 
-	state := resolveVariables(v, u, policy, pods)
+	state := resolveVariables(v, u, policy, pods, r.now())
 	restart, err := planRestart(v, u, &state, r.now())
 	if err != nil {
 		return err
@@ -78,6 +78,9 @@ func (r *reconciler) planUnit(ctx context.Context, u unit, b *batch) error {
 		return err
 	}
 	due = append(due, r.drains.save(u, draining)...)
+	if !state.learnedAt.IsZero() {
+		due = append(due, state.learnedAt)
+	}
 	if len(due) > 0 {
 		r.tracker.setTimer(u, slices.MinFunc(due, time.Time.Compare))
 	}

@@ -29,6 +29,7 @@ func (r *reconciler) planStatus(e access.Edge, nodes api.NodeCounts, restart str
 	}
 	next := *was
 	next.Status.Phase, next.Status.Consent, next.Status.Offer, next.Status.Nodes = e.Phase, e.Consent, e.Offer, nodes
+	next.Status.Rotation = was.Annotations[api.AnnotationRotate]
 	c := metav1.Condition{
 		Type: conditionReady, Status: metav1.ConditionFalse, Reason: e.Reason, Message: e.Message,
 		ObservedGeneration: was.Generation,

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -30,14 +31,16 @@ type variables struct {
 	restarting int
 	// isRotating says that a new login is on its way to them.
 	isRotating bool
+	// learnedAt is when the providers know the active logins, if that lies ahead.
+	learnedAt time.Time
 }
 
 // describeRestart says why the consumer's pods are yet to be replaced, or returns "".
 func (s variables) describeRestart(consumer string) string {
 	switch {
-	case s.restarting > 0:
+	case s.restarting > 0 && s.learnedAt.IsZero():
 		return fmt.Sprintf("pods of %s with old variables: %d", consumer, s.restarting)
-	case s.isRotating:
+	case s.isRotating, s.restarting > 0:
 		return consumer + " restarts when its provider has learnt the new login"
 	}
 	return ""
@@ -45,7 +48,7 @@ func (s variables) describeRestart(consumer string) string {
 
 // resolveVariables digests a consumer's variables, and makes the edges whose bindings
 // cannot be resolved hold back its pods.
-func resolveVariables(v *view, u unit, p access.Policy, pods []object.Object) (state variables) {
+func resolveVariables(v *view, u unit, p access.Policy, pods []object.Object, now time.Time) (state variables) {
 	values := map[string]string{}
 	for _, d := range access.ListDependenciesOf(v, u.namespace, u.WorkloadReference) {
 		if !d.Spec.HasVariables() && d.Spec.Binding == nil {
@@ -59,6 +62,9 @@ func resolveVariables(v *view, u unit, p access.Policy, pods []object.Object) (s
 		}
 
 		state.isRotating = state.isRotating || d.Spec.HasVariables() && isRotating(v, d)
+		if at := findLearnedTime(v, d); d.Spec.HasVariables() && at.After(now) && at.After(state.learnedAt) {
+			state.learnedAt = at
+		}
 		for name, value := range resolved.Variables {
 			values[name] = value + findSalt(v, d)
 		}
@@ -86,6 +92,16 @@ func isRotating(v *view, d *api.Dependency) bool {
 	request := d.Annotations[api.AnnotationRotate]
 	newest := b.Spec.Credentials[len(b.Spec.Credentials)-1].Generation
 	return request != "" && request != b.Spec.Rotation || b.Spec.Active < newest
+}
+
+// findLearnedTime returns when a provider knows a login that became active at once, as
+// after a leak. For any other it returns the zero time.
+func findLearnedTime(v *view, d *api.Dependency) time.Time {
+	b := access.FindBinding(v, d)
+	if b == nil || len(b.Spec.Credentials) != 1 || !strings.HasSuffix(b.Spec.Rotation, api.RotateNow) {
+		return time.Time{}
+	}
+	return b.Spec.Credentials[0].ActiveFrom.Add(activationDelay)
 }
 
 // identifyLogin stands in for a login, which only the registry can derive.
@@ -151,7 +167,7 @@ func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operat
 			isDue = isDue || isFromTemplate(api.AnnotationRestarted)
 		}
 	}
-	if !isDue {
+	if !isDue || !state.learnedAt.IsZero() {
 		return nil, nil
 	}
 

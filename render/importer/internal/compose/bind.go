@@ -80,7 +80,7 @@ func (c *converter) readBind(s *service, v types.ServiceVolumeConfig) (bind, err
 	case info.IsDir() && s.build.hasCopy(source, v.Target):
 		b.isInImage = true
 		c.addMountNote(s, v, "dropped, because the image has a copy of %s there; 'writ up --watch' rebuilds it on each save", c.describePath(v.Source))
-		return b, nil
+		return b, c.reportIgnored(s, v, source)
 	case !info.IsDir() && !v.ReadOnly && dataFile.MatchString(v.Target):
 		return b, errors.New("is a file that the program writes; keep it in a named volume")
 	}
