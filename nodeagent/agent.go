@@ -38,8 +38,12 @@ import (
 	"github.com/writ-dev/writ/nodeagent/internal/logarchive"
 	"github.com/writ-dev/writ/nodeagent/logs"
 	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
+
+// LongestStopGrace is the most that a pod may take to stop unless Options.StopGrace is set.
+const LongestStopGrace = pod.StatefulStopGrace
 
 // Options configure an agent. Name, Client, Runtime, Dir and TLS are required.
 type Options struct {

@@ -29,12 +29,12 @@ const (
 // is set. Only a pod with a claim has data to save.
 const (
 	statelessStopGrace = 2 * time.Second
-	statefulStopGrace  = 30 * time.Second
+	StatefulStopGrace  = 30 * time.Second
 )
 
 func defaultStopGrace(p *corev1.Pod) time.Duration {
 	if slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
-		return statefulStopGrace
+		return StatefulStopGrace
 	}
 	return statelessStopGrace
 }

@@ -20,7 +20,11 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/identity"
 	"github.com/writ-dev/writ/lang/confine"
+	"github.com/writ-dev/writ/nodeagent"
 )
+
+// agentStopTimeout lets the slowest pod stop, and the agent clean up after it.
+const agentStopTimeout = nodeagent.LongestStopGrace + 15*time.Second
 
 // cluster is one server and one node agent in this process.
 type cluster struct {
@@ -80,7 +84,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	o.Address, o.embedded = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
 	o.Runtime.ephemeral, o.historyDir = true, filepath.Join(data, "node-history")
 	joined := make(chan struct{})
-	err = start("node agent", 15*time.Second, joined, func(ctx context.Context) error {
+	err = start("node agent", agentStopTimeout, joined, func(ctx context.Context) error {
 		return runNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func(*identity.Identity) { close(joined) })
 	})
 	if err == nil {
