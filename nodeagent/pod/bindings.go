@@ -22,6 +22,11 @@ type BindingSource interface {
 	BindingFiles(ctx context.Context, namespace, pod, uid string) (api.BindingFiles, error)
 }
 
+// incompleteError says why the server cannot compose a pod's bindings.
+type incompleteError string
+
+func (e incompleteError) Error() string { return string(e) }
+
 // bindingSet is what the worker last wrote.
 type bindingSet struct {
 	mu      sync.Mutex
@@ -73,7 +78,12 @@ func (w *Worker) refreshBindings(ctx context.Context) {
 			return
 		case <-time.After(api.BindingRefresh):
 		}
-		if err := w.writeBindings(ctx); err != nil && ctx.Err() == nil {
+
+		// Before the first files, the pod's condition says what it waits for.
+		err := w.writeBindings(ctx)
+		bindings, _ := w.bindingDirs()
+		isAwaited := errors.As(err, new(incompleteError)) && !isDir(bindings)
+		if err != nil && ctx.Err() == nil && !isAwaited {
 			w.o.Event(corev1.EventTypeWarning, eventFailedMount, "refresh bindings: "+err.Error())
 		}
 	}
@@ -95,7 +105,7 @@ func (w *Worker) writeBindings(ctx context.Context) error {
 
 	bindings, consumers := w.bindingDirs()
 	if got.Incomplete != "" {
-		return errors.Join(errors.New(got.Incomplete), w.syncFiles(ctx, consumers, got.Consumers))
+		return errors.Join(incompleteError(got.Incomplete), w.syncFiles(ctx, consumers, got.Consumers))
 	}
 
 	// The variables come first: the directories show that a container may start without the server.
