@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/alerting"
@@ -282,6 +284,7 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 			slices.ContainsFunc(references, func(r reference.Reference) bool { return r.Target == it.Key })
 		format := ""
 		switch {
+		case lower.IsBinding(cmp.Or(it.doc, it.live)): // the old login stays valid, and a new one has its own Secret
 		case !hasCanary && isRead && !isLiveConfig(it.doc):
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
 		case !hasCanary, isRead && it.onlyAddsKeys(p.listAddedKeys(it)):

@@ -92,6 +92,11 @@ func OnlyAddsLogins(before, after object.Object) bool {
 	return true
 }
 
+// IsBinding reports whether o is a Secret that is generated for a consumer.
+func IsBinding(o object.Object) bool {
+	return !o.IsZero() && HasTemplate(o) && o.Meta().Annotations[AnnotationConsumer] != ""
+}
+
 // IsExistingBinding reports whether o is the Secret of a binding to an existing service.
 func IsExistingBinding(o object.Object) bool {
 	return !o.IsZero() && api.Secret.Is(o) && o.Meta().Annotations[annotationLogin] != ""

@@ -96,6 +96,9 @@ func (m *Model) expandCompiled(e Edge, d *api.Dependency) []Edge {
 		e.Verdict, e.Reason = Unknown, "it cannot be compiled: "+m.kube.errors[failure].Message
 	case len(connections) == 0:
 		e.Verdict, e.Reason = Denied, "Dependency "+e.Dependency+" opens nothing, because it lacks approval or leads to no port"
+	case d.Spec.Binding != nil && d.Spec.Binding.Operator != nil:
+		e.Verdict = Allowed
+		e.Reason = "declared by Dependency " + e.Dependency + "; the operator of class " + d.Spec.Binding.Class + " serves it"
 	case connections[0].External == "" && access.Find[corev1.Service](m.state, connections[0].Service) == nil, connections[0].Service == apiServiceKey:
 		e.Verdict, e.Reason = Unknown, "declared by Dependency "+e.Dependency+"; its provider is outside these documents"
 	default:
