@@ -199,11 +199,8 @@ _#Edges: {
 			"dependency-\(n)": {
 				apiVersion: "writ.dev/v1alpha1"
 				kind:       "Dependency"
-				metadata: meta & {
-					...
-					name: "\(prefix)-\(n)"
-					if d.rotate != _|_ {annotations: {"writ.dev/rotate": d.rotate, ...}}
-				}
+				metadata: meta & {name: "\(prefix)-\(n)", ...}
+				for k, v in d if k == "rotate" {metadata: {annotations: {"writ.dev/rotate": v, ...}, ...}}
 				spec: {
 					...
 					"consumer": consumer
