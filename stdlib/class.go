@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"text/template"
 
 	"sigs.k8s.io/yaml"
@@ -56,6 +58,19 @@ type binding struct {
 	URISuffix string            `json:"uriSuffix,omitempty"`
 	Entries   map[string]string `json:"entries,omitempty"`
 	Templates map[string]string `json:"templates,omitempty"`
+}
+
+// ListClassEntries returns, by the name of a standard class, the entries that it adds to
+// a binding with a login. It omits classes that an operator serves.
+func ListClassEntries() map[string][]string {
+	classes, _ := readClasses() // the files are embedded, and rendering reports an error in them
+
+	entries := map[string][]string{}
+	for _, c := range classes {
+		fixed := slices.Sorted(maps.Keys(c.Binding.Entries))
+		entries[c.Name] = append(fixed, slices.Sorted(maps.Keys(c.Binding.Templates))...)
+	}
+	return entries
 }
 
 // generateClasses runs a language's template in classes/ on all classes.

@@ -110,6 +110,13 @@ func ForInstance(class *api.ServiceClass, a Address) (*Entries, *api.Problem) {
 	return e, e.expandAll()
 }
 
+// ListCommonEntries returns the names of the entries that every class with passwords has.
+func ListCommonEntries() []string {
+	class := &api.ServiceClass{Spec: api.ServiceClassSpec{Binding: api.BindingTemplate{Passwords: true}}}
+	e, _ := ForInstance(class, Address{Host: "host", Port: "1"}) // only templates can fail
+	return slices.Sorted(maps.Keys(e.values))
+}
+
 // ForExisting returns the entries of a Dependency whose target stands in for a class.
 func ForExisting(class *api.ServiceClass, b *api.ExistingBinding, a Address) (*Entries, *api.Problem) {
 	e := newClassEntries(class, a)

@@ -116,7 +116,7 @@ render/annotation: cluster/alerting cluster/api cluster/object lang/pathexpr
 render/internal/content: lang/diag lang/yaml cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
 render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
 render/internal/lifecycle/genfields: cluster/object cluster/reference
-render/check: cluster/binding cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
+render/check: stdlib cluster/binding cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
 render/units: lang lang/diag render render/cache render/check
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
@@ -206,7 +206,7 @@ cmd/writ/internal/drain: cluster/api cluster/client cluster/podstate cmd/writ/in
 cmd/writ/internal/gitops: cluster/controller apply/gitsync cluster/api cluster/client cluster/server cmd/writ/internal/destination cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/terminal lang/diag render/locate render/project apply apply/kube cluster/metrics cmd/writ/internal/deploy render render/check lang/confine render/cache cmd/writ/internal/election lang
 cmd/writ/internal/election: cluster/api
 cmd/writ/internal/graph: apply lang/diag apply/converge apply/diagram cluster/access cluster/admission cluster/api cluster/object cmd/writ/internal/terminal cmd/writ/internal/undeclared render
-cmd/writ/internal/dockerfile: apply nodeagent/image
+cmd/writ/internal/dockerfile: apply nodeagent/image render
 cmd/writ/internal/host: cmd/writ/internal/dockerfile render cmd/writ/internal/terminal lang/diag nodeagent/image render/cache render/locate render/project cluster/atomicfile
 cluster/metricstest: cluster/internal/series
 cmd/writ/internal/recommend: cluster/alerting cluster/api cluster/atomicfile cluster/client cluster/object cmd/writ/internal/terminal lang lang/diag render render/locate render/project render/why

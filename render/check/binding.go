@@ -3,17 +3,16 @@ package check
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/binding"
+	"github.com/writ-dev/writ/stdlib"
 )
 
-// commonEntries are those of the standard classes.
-var commonEntries = []string{
-	"access-key-id", "bucket", "database", "endpoint", "host", "password", "port", "provider", "region",
-	"secret-access-key", "type", "uri", "url", "username", "virtual-host",
-}
+// listStandardEntries caches stdlib.ListClassEntries.
+var listStandardEntries = sync.OnceValue(stdlib.ListClassEntries)
 
 // checkBinding checks what the server does not when it admits a Dependency: variables that
 // are set twice, the Secret of an existing service, and the variables of a class that the documents lack.
@@ -38,27 +37,25 @@ func checkBinding(state access.State, g checked) (found []Finding) {
 	}
 
 	if _, hasClass := state.Get(api.ServiceClassKind.Key("", d.Spec.NameClass())); !hasClass {
-		found = append(found, checkCommonEntries(d, g)...)
+		found = append(found, checkLikelyEntries(d, g)...)
 	}
 	return found
 }
 
-// checkCommonEntries reports the variables with an entry that an unknown class is unlikely to have.
-func checkCommonEntries(d *api.Dependency, g checked) (found []Finding) {
-	known := commonEntries
-	if b := d.Spec.Binding; b != nil {
-		known = slices.Concat(known, slices.Collect(maps.Keys(b.Entries)), slices.Collect(maps.Keys(b.Keys)))
-	}
-
-	for _, variable := range slices.Sorted(maps.Keys(d.Spec.ListVariables())) {
-		for _, name := range binding.ListReferences(d.Spec.ListVariables()[variable]) {
+// checkLikelyEntries reports the variables with an entry that a class outside the documents
+// is unlikely to have. Only a typo of a standard class's entry is an error.
+func checkLikelyEntries(d *api.Dependency, g checked) (found []Finding) {
+	known, isStandard := listLikelyEntries(d)
+	variables := d.Spec.ListVariables()
+	for _, variable := range slices.Sorted(maps.Keys(variables)) {
+		for _, name := range binding.ListReferences(variables[variable]) {
 			if slices.Contains(known, name) {
 				continue
 			}
 
 			severity := Error
 			p := binding.DescribeUnknownEntry(name, api.FieldPath(".spec.env", variable), known)
-			if api.Nearest(name, known) == "" {
+			if !isStandard || api.Nearest(name, known) == "" {
 				severity = Warning
 				p.Message += ", unless class " + d.Spec.NameClass() + " adds it, which is not among the documents"
 			}
@@ -66,4 +63,23 @@ func checkCommonEntries(d *api.Dependency, g checked) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// listLikelyEntries returns the entries of a Dependency if its class is the standard one of
+// that name. For any other name, it returns those of all standard classes.
+func listLikelyEntries(d *api.Dependency) (known []string, isStandard bool) {
+	known = binding.ListCommonEntries()
+	if b := d.Spec.Binding; b != nil {
+		known = slices.AppendSeq(known, maps.Keys(b.Entries))
+		known = slices.AppendSeq(known, maps.Keys(b.Keys))
+	}
+
+	standard := listStandardEntries()
+	if own, ok := standard[d.Spec.NameClass()]; ok {
+		return append(known, own...), true
+	}
+	for _, entries := range standard {
+		known = append(known, entries...)
+	}
+	return known, false
 }
