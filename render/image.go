@@ -24,6 +24,16 @@ type DockerfileBuild struct {
 	Args map[string]string
 }
 
+// ListIgnoreFiles returns the paths that a build's ignore file can have. The first that
+// exists applies. dockerfile is empty if the Dockerfile is no file.
+func ListIgnoreFiles(context, dockerfile string) []string {
+	shared := []string{filepath.Join(context, ".containerignore"), filepath.Join(context, ".dockerignore")}
+	if dockerfile == "" {
+		return shared
+	}
+	return append([]string{dockerfile + ".dockerignore", dockerfile + ".containerignore"}, shared...)
+}
+
 // architectures are those that Go, OCI images and Kubernetes nodes all name alike.
 var architectures = []string{"amd64", "arm64", "arm", "386", "loong64", "ppc64le", "riscv64", "s390x"}
 

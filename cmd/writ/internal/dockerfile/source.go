@@ -13,6 +13,8 @@ import (
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+
+	"github.com/writ-dev/writ/render"
 )
 
 // defaultNames are those of a Dockerfile, in order of preference.
@@ -58,17 +60,7 @@ func (s Source) resolvePath(name string) string {
 // ignore file. They need not exist, or be in the context.
 func (s Source) ListControlFiles() []string {
 	dockerfile, _ := s.FindDockerfile()
-	return append(s.listIgnoreFiles(dockerfile), dockerfile)
-}
-
-// listIgnoreFiles returns the candidates in order of precedence.
-func (s Source) listIgnoreFiles(dockerfile string) []string {
-	return []string{
-		dockerfile + ".dockerignore",
-		dockerfile + ".containerignore",
-		filepath.Join(s.Context, ".containerignore"),
-		filepath.Join(s.Context, ".dockerignore"),
-	}
+	return append(render.ListIgnoreFiles(s.Context, dockerfile), dockerfile)
 }
 
 // StatInputs returns the files and links whose change may need a new build, by path. It
@@ -110,7 +102,7 @@ func (s Source) open() (*fileSet, error) {
 	if !exists {
 		return nil, &Error{"there is no file " + dockerfile, "create it, or set dockerfile: to its path relative to the context"}
 	}
-	ignores, err := readIgnores(s.listIgnoreFiles(dockerfile))
+	ignores, err := readIgnores(render.ListIgnoreFiles(s.Context, dockerfile))
 	if err != nil {
 		return nil, err
 	}

@@ -36,6 +36,8 @@ type build struct {
 	text                []byte
 	stage               *stage
 	ignores             *patternmatcher.PatternMatcher
+	// ownIgnoreFile is the text of the ignore file, if that is named after the Dockerfile.
+	ownIgnoreFile []byte
 }
 
 // convertBuilds adds an image for each distinct build, and gives it to the services that run it.
@@ -92,8 +94,8 @@ func (c *converter) convertBuild(s *service) error {
 		name := b.name + ".Dockerfile"
 		dockerfile = filepath.Join(c.outputDir, name)
 		c.Files[name] = File{Data: b.text, Mode: 0o644}
-		if data, err := c.tree.readFile(b.dockerfile+".dockerignore", maxMountSize); err == nil && b.dockerfile != "" {
-			c.Files[name+".dockerignore"] = File{Data: data, Mode: 0o644}
+		if b.ownIgnoreFile != nil {
+			c.Files[name+".dockerignore"] = File{Data: b.ownIgnoreFile, Mode: 0o644}
 		}
 	}
 
@@ -155,19 +157,19 @@ func (c *converter) readBuild(s *service) (*build, error) {
 	return b, err
 }
 
+// readIgnores returns the patterns of a build's ignore file, and sets b.ownIgnoreFile.
 func (c *converter) readIgnores(b *build) (*patternmatcher.PatternMatcher, error) {
-	candidates := []string{filepath.Join(b.context, ".dockerignore")}
-	if b.dockerfile != "" {
-		candidates = slices.Insert(candidates, 0, b.dockerfile+".dockerignore")
-	}
-
-	for _, name := range candidates {
+	for _, name := range render.ListIgnoreFiles(b.context, b.dockerfile) {
 		data, err := c.tree.readFile(name, maxMountSize)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.describePath(name), err)
+		}
+
+		if b.dockerfile != "" && strings.HasPrefix(name, b.dockerfile) {
+			b.ownIgnoreFile = data
 		}
 
 		patterns, err := ignorefile.ReadAll(bytes.NewReader(data))
