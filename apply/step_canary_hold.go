@@ -146,7 +146,7 @@ func (r *Run) endHold(ctx context.Context, o ObjectPlan) (_ object.Object, err e
 }
 
 // owns reports whether a stored state is the trial's. A write whose response was lost has left t.state.
-// A lost state is that of whoever finds it.
+// A state that is marked as lost belongs to any trial that reads it.
 func (t *trial) owns(held *canary.State) bool {
 	return held != nil && (held.Lost || reflect.DeepEqual(held, canary.ReadState(t.live)) || reflect.DeepEqual(*held, t.state))
 }

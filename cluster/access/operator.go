@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"strconv"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -13,7 +12,7 @@ import (
 )
 
 // The control plane never creates an operator's custom resources. They become documents of
-// the consumer's release, so whoever applies that needs the right to create them.
+// the consumer's release, so applying it needs the right to create them.
 
 // OperatorPlan is what a Dependency on an operator's class becomes.
 type OperatorPlan struct {
@@ -51,7 +50,7 @@ func ExpandOperator(s State, d *api.Dependency) (*OperatorPlan, []api.Problem) {
 	}
 
 	operator, name := FindOperator(s, d), d.TargetService().Name
-	fill := strings.NewReplacer("${name}", name).Replace
+	fill := func(text string) string { return blueprint.FillName(text, name) }
 	instance := &api.OperatorInstance{Selector: map[string]string{}, TargetPort: cmp.Or(operator.TargetPort, operator.Port)}
 	for key, value := range operator.Selector {
 		instance.Selector[key] = fill(value)

@@ -3,7 +3,6 @@ package admission
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -48,7 +47,7 @@ func (p *problems) validateOperator(o *api.BlueprintOperator) {
 		return
 	}
 
-	fill := strings.NewReplacer("${name}", "instance").Replace
+	fill := func(text string) string { return blueprint.FillName(text, "instance") }
 	p.check(at+".service", o.Service, validation.IsDNS1035Label(fill(o.Service)))
 	p.check(at+".secret", o.Secret, validation.IsDNS1123Subdomain(fill(o.Secret)))
 	p.portNumber(at+".port", int64(o.Port))

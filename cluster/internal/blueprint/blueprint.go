@@ -110,6 +110,9 @@ func readLive(tree, metadata map[string]any, v Values) map[string]any {
 	return nil
 }
 
+// FillName puts an instance's name into a field of a Blueprint's spec.operator.
+func FillName(text, instance string) string { return strings.ReplaceAll(text, "${name}", instance) }
+
 // IsCustom reports whether o is of a kind that only a CRD can define.
 func IsCustom(o object.Object) bool {
 	group := o.Group()
