@@ -8,8 +8,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/writ-dev/writ/render/locate"
 )
 
 // bind is what a bind mount becomes. With no field but source set, it is lost.
@@ -28,6 +31,10 @@ type bind struct {
 var (
 	// dataDir matches the paths in a container where programs keep their state.
 	dataDir = regexp.MustCompile(`^/var/(lib|log)/[^/]+$|^/data/db$|/(data|pgdata|storage|uploads|logs)$`)
+	// inputDir matches the paths in a container whose files programs only read.
+	inputDir = regexp.MustCompile(`(?i)^/etc/|[-_./](conf(igs?|iguration)?|certs?|ssl|tls|secrets?|d|scripts?|probes|sql|migrations|templates|provisioning|dashboards|html|src)$`)
+	// buildCommand matches the commands that write files for other services.
+	buildCommand = regexp.MustCompile(`\b(build|bundle|collectstatic|compile|generate|install|make|precompile|tsc|webpack)\b`)
 	// dataFile matches the files that programs write to.
 	dataFile = regexp.MustCompile(`\.(db|sqlite3?|rdb|log)$|(^|/)acme\.json$`)
 	// fileName matches a name with an extension, unlike conf.d or .data.
@@ -80,6 +87,7 @@ func (c *converter) readBind(s *service, v types.ServiceVolumeConfig) (bind, err
 	case info.IsDir() && s.build.hasCopy(source, v.Target):
 		b.isInImage = true
 		c.addMountNote(s, v, "dropped, because the image has a copy of %s there; 'writ up --watch' rebuilds it on each save", c.describePath(v.Source))
+		c.reportSharedOutput(s, v)
 		return b, c.reportIgnored(s, v, source)
 	case !info.IsDir() && !v.ReadOnly && dataFile.MatchString(v.Target):
 		return b, errors.New("is a file that the program writes; keep it in a named volume")
@@ -111,12 +119,38 @@ func (c *converter) readBindFiles(s *service, v types.ServiceVolumeConfig, b bin
 	for _, dir := range set.omitted {
 		c.addMountNote(s, v, "the directory %s is left out", dir)
 	}
-	if v.ReadOnly {
-		c.addMountNote(s, v, "%s is copied, so later edits are not followed", c.describePath(v.Source))
-	} else {
-		c.addMountNote(s, v, "%s is copied and becomes read-only, so later edits are not followed", c.describePath(v.Source))
+
+	switch source := c.describePath(v.Source); {
+	case v.ReadOnly:
+		c.addMountNote(s, v, "%s is copied, so later edits are not followed", source)
+	case b.isFile, inputDir.MatchString(path.Clean(v.Target)):
+		c.addMountNote(s, v, "%s is copied and becomes read-only, so later edits are not followed", source)
+	default:
+		c.addMountMissing(s, v, "%s is copied and becomes read-only; if the program writes there, use a named volume, and otherwise add :ro", source)
 	}
 	return set.files, nil
+}
+
+// reportSharedOutput reports a dropped mount through which a build step may pass its result on.
+func (c *converter) reportSharedOutput(s *service, v types.ServiceVolumeConfig) {
+	command := strings.Join(slices.Concat(s.Entrypoint, s.Command), " ")
+	if v.ReadOnly || !buildCommand.MatchString(command) {
+		return
+	}
+
+	var readers []string
+	overlaps := func(other types.ServiceVolumeConfig) bool {
+		return isBindMount(other) && (locate.Within(v.Source, other.Source) || locate.Within(other.Source, v.Source))
+	}
+	for _, other := range c.services {
+		if other != s && slices.ContainsFunc(other.Volumes, overlaps) {
+			readers = append(readers, other.Name)
+		}
+	}
+
+	if len(readers) > 0 {
+		c.addMountMissing(s, v, "what its command writes there no longer reaches %s; move that step into the Dockerfile", strings.Join(readers, ", "))
+	}
 }
 
 func isDir(name string) bool {

@@ -231,7 +231,11 @@ func (c *converter) convertProcess(s *service) {
 	// Kubernetes would set variables such as REDIS_PORT=tcp://..., which programs misread.
 	s.spec.Set(source.NewBool(false), "pod", "enableServiceLinks")
 	if !s.isJob && !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) {
-		c.addNote(s.key("restart"), "%s has no equivalent: an app always restarts; for a task, use app.#Job", s.Restart)
+		report := c.addNote
+		if len(s.ports) == 0 && s.Restart == types.RestartPolicyNo { // likely a task, which would run again and again
+			report = c.addMissing
+		}
+		report(s.key("restart"), "%s has no equivalent: an app always restarts; for a task, use app.#Job", s.Restart)
 	}
 	if h := s.HealthCheck; h != nil && !h.Disable && len(h.Test) == 0 {
 		c.addNote(s.key("healthcheck"), "has no equivalent without a test: the image's own is not run")
