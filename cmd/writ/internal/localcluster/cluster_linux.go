@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -40,6 +41,9 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err != nil {
 		return nil, err
 	}
+	_, err = os.Lstat(data)
+	isNewDir := errors.Is(err, fs.ErrNotExist)
+
 	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, Monitoring: o.Monitoring, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
 	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived(), NotifyHosts: o.NotifyHosts}
 	gitops.AddCanarySweeper(&options)
@@ -68,6 +72,14 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err := start("server", 5*time.Second, s.Ready(), s.Run); err != nil {
 		return nil, err
 	}
+
+	// The directory holds the cluster's keys, and is often in the project's repository.
+	if isNewDir {
+		if err := os.WriteFile(filepath.Join(data, ".gitignore"), []byte("*\n"), 0o644); err != nil {
+			return nil, err
+		}
+	}
+
 	// A link, because the server renews the certificate in its file.
 	if err := os.Symlink(s.AdminKubeconfig(), run.kubeconfig()); err != nil {
 		return nil, err
