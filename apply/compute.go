@@ -252,6 +252,7 @@ func (p *planner) planRevision(ctx context.Context) error {
 		return err
 	}
 	p.planNewLogins()
+	p.warnOfRenamedInstances()
 	if err := p.planWaves(ctx); err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ type Closure struct {
 	Released []api.ProvisionedObject `json:"released,omitempty"`
 }
 
-// RetainData marks the released claims as retained, as they are when an existing service
+// RetainData marks the released claims as retained, as they are when another provider
 // takes the place of their instance.
 func (c *Closure) RetainData() {
 	for i, o := range c.Released {
@@ -33,7 +33,7 @@ func (p *planner) listClosures() (closures []Closure) {
 			continue
 		}
 		c := Closure{Dependency: it.Key.Namespace + "/" + it.Key.Name, Added: subtractClosure(it.result, it.live), Released: subtractClosure(it.live, it.result)}
-		if standsIn(it.result) {
+		if keepsOldData(it.live, it.result) {
 			c.RetainData()
 		}
 		if len(c.Added)+len(c.Released) > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/holding"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -27,6 +28,10 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 	rollsOut := p.release.IsIncomplete() || slices.ContainsFunc(p.items, func(it *item) bool {
 		return it.Action != Unchanged && slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return hasKind(it.Key, k) })
 	})
+	if rollsOut {
+		p.deferInstances(doomed)
+	}
+
 	holdsDeferred := map[object.Key]bool{}
 	for _, it := range doomed { // namespaces come after their contents
 		// A rollback cannot bring data back, even if no pod uses it now.
@@ -47,6 +52,48 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 		}
 	}
 	return err
+}
+
+// deferInstances defers the Dependencies with which Writ's server deletes claims, and the
+// classes, which cannot go before them.
+func (p *planner) deferInstances(doomed []*item) {
+	isAnyDeferred := false
+	for _, it := range doomed {
+		if it.Action == Delete && p.mayKeepInstance(it.live) {
+			it.deferDeletion()
+			isAnyDeferred = true
+		}
+	}
+
+	for _, it := range doomed {
+		if isAnyDeferred && (hasKind(it.Key, api.ServiceClassKind) || hasKind(it.Key, api.BlueprintKind)) {
+			it.deferDeletion()
+		}
+	}
+}
+
+// mayKeepInstance reports whether a pruned Dependency takes data with it, and can stay
+// during a rollout without holding back its consumer's new pods.
+func (p *planner) mayKeepInstance(live object.Object) bool {
+	d := findDependency(live)
+	isDeleted := func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained }
+	if d == nil || !slices.ContainsFunc(readClosure(live), isDeleted) {
+		return false
+	}
+	if d.Spec.Start == "ready" && d.Status.Phase != access.Ready {
+		return false
+	}
+
+	return !slices.ContainsFunc(p.items, func(it *item) bool {
+		next := findDependency(it.doc)
+		if next == nil || it.Key.Namespace != d.Namespace || !next.Spec.HasBindingFiles() {
+			return false
+		}
+
+		sharesInstance := next.Spec.Target.Provisions() && next.TargetService().Name == d.TargetService().Name
+		takesDirectory := next.Spec.Consumer == d.Spec.Consumer && access.NameBinding(next) == access.NameBinding(d)
+		return sharesInstance || takesDirectory
+	})
 }
 
 // isLeftOver reports whether an earlier apply has left an object of the inventory for later.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -41,17 +43,28 @@ func CompareProviders(before, after object.Object) *ProviderChange {
 
 	change := &ProviderChange{Dependency: after.Namespace() + "/" + lower.TrimBindingPrefix(after), Old: old, New: next}
 	if was, _ := dependency(before); was != nil {
-		change.DeletesData = was.Spec.DeletionPolicy == "delete" && !standsIn(after)
+		change.DeletesData = was.Spec.DeletionPolicy == "delete" && !keepsOldData(before, after)
 	}
 	return change
 }
 
-// standsIn reports whether o is a Dependency with an existing service for its class.
-func standsIn(o object.Object) bool {
+// keepsOldData is access.KeepsOldData for any two objects, which may be zero.
+func keepsOldData(before, after object.Object) bool {
+	return access.KeepsOldData(findDependency(before), findDependency(after))
+}
+
+// findDependency returns nil unless o is a valid Dependency.
+func findDependency(o object.Object) *api.Dependency {
 	if o.IsZero() {
-		return false
+		return nil
 	}
 	d, _ := dependency(o)
+	return d
+}
+
+// standsIn reports whether o is a Dependency with an existing service for its class.
+func standsIn(o object.Object) bool {
+	d := findDependency(o)
 	return d != nil && d.Spec.Binding != nil
 }
 
@@ -106,6 +119,37 @@ func (p *planner) listProviderChanges() (changes []ProviderChange) {
 	return changes
 }
 
+// warnOfRenamedInstances covers the change of provider that a new name causes: it removes
+// one Dependency on an instance, and adds one on another instance of that class.
+func (p *planner) warnOfRenamedInstances() {
+	for _, old := range p.items {
+		if old.Action != Delete || nameInstanceClass(old.live) == "" {
+			continue
+		}
+
+		for _, next := range p.items {
+			isCandidate := next.Action == Create && next.Key.Namespace == old.Key.Namespace && nameInstanceClass(next.doc) == nameInstanceClass(old.live)
+			if !isCandidate {
+				continue
+			}
+			if change := CompareProviders(old.live, next.doc); change != nil {
+				p.warnOnce(fmt.Sprintf("%s does not use the instance of %s, which is removed; if it is a new name for that, data does not move", change.Dependency, lower.TrimBindingPrefix(old.live)))
+			}
+		}
+	}
+}
+
+// nameInstanceClass returns the class or type of a binding to an instance, or "".
+func nameInstanceClass(o object.Object) string {
+	if d := findDependency(o); d != nil {
+		return d.Spec.Target.Class
+	}
+	if lower.IsExistingBinding(o) {
+		return ""
+	}
+	return lower.ReadBindingEntries(o)["type"]
+}
+
 // findProviderChange returns a change of provider for a workload, or nil.
 func (p *planner) findProviderChange(consumer object.Key) *ProviderChange {
 	for _, it := range p.items {
@@ -117,14 +161,15 @@ func (p *planner) findProviderChange(consumer object.Key) *ProviderChange {
 }
 
 // isReplacedByProvider reports whether o holds data of an instance whose consumer moves to
-// an existing service, or to or from an operator.
+// another provider.
 func (p *planner) isReplacedByProvider(o object.Object) bool {
 	return lower.FindDataOwner(o) != "" && slices.ContainsFunc(p.items, func(it *item) bool {
 		if it.doc.IsZero() {
 			return false
 		}
 		wasServed := lower.HoldsDataOf(o, it.live) || lower.HoldsDataOf(o, it.previous)
-		return wasServed && lower.IsExistingBinding(it.doc) || isResourceOf(o, it.live) || isResourceOf(o, it.previous)
+		hasMoved := lower.IsExistingBinding(it.doc) || !lower.HoldsDataOf(o, it.doc)
+		return wasServed && hasMoved || isResourceOf(o, it.live) || isResourceOf(o, it.previous)
 	})
 }
 

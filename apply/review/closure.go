@@ -29,8 +29,8 @@ type Closure struct {
 type expansion struct {
 	objects []api.ProvisionedObject
 	problem string
-	// standsIn says that an existing service serves the Dependency.
-	standsIn bool
+	// dependency is nil if the documents lack it.
+	dependency *api.Dependency
 }
 
 // expandClosures predicts, from the classes among the documents, what a plan
@@ -45,10 +45,10 @@ func expandClosures(b *render.Bundle) map[string]expansion {
 	state, all := access.NewObjects(objects), map[string]expansion{}
 	for _, d := range access.ListDependencies(state, "") {
 		if !d.Spec.Target.Provisions() {
-			all[d.Namespace+"/"+d.Name] = expansion{standsIn: d.Spec.Binding != nil}
+			all[d.Namespace+"/"+d.Name] = expansion{dependency: d}
 			continue
 		}
-		var e expansion
+		e := expansion{dependency: d}
 		provisions, problems := access.ExpandClosure(state, d, func(_, label string) string { return label })
 		if len(problems) > 0 {
 			e.problem = problems[0].Message
@@ -82,7 +82,7 @@ func compareClosures(p Pair) (closures []Closure) {
 		} else {
 			c.Added, c.Released = is.subtract(was), was.subtract(is)
 		}
-		if is.standsIn {
+		if access.KeepsOldData(was.dependency, is.dependency) {
 			c.RetainData()
 		}
 		if len(c.Added)+len(c.Released) > 0 || c.Unknown != "" {

@@ -28,6 +28,15 @@ type LiveReader interface {
 	GetLive(object.Key) (object.Object, bool)
 }
 
+// KeepsOldData reports whether a Dependency leaves its instance for another provider. The
+// instance's claims are then retained, whatever the deletionPolicy was.
+func KeepsOldData(was, next *api.Dependency) bool {
+	if was == nil || next == nil || !was.Spec.Target.Provisions() || next.Spec.NameClass() == "" {
+		return false
+	}
+	return !next.Spec.Target.Provisions() || next.TargetService().Name != was.TargetService().Name
+}
+
 // Find returns a decoded object, or nil.
 func Find[T any](s Getter, k object.Key) *T {
 	o, ok := s.Get(k)

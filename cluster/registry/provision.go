@@ -63,12 +63,12 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 	}
 }
 
-// keepReplacedData retains the claims of an instance whose last consumer moves to an
-// existing service, whatever its deletionPolicy was.
+// keepReplacedData retains the claims of an instance whose last consumer moves to
+// another provider.
 func (t *tx) keepReplacedData(dependency object.Key) error {
 	was := access.Find[api.Dependency](t.snap, dependency)
 	next := access.Find[api.Dependency](view{t}, dependency)
-	if was == nil || next == nil || next.Spec.Binding == nil || !was.Spec.Target.Provisions() {
+	if !access.KeepsOldData(was, next) {
 		return nil
 	}
 
