@@ -63,7 +63,7 @@ func (cm *commit) findRecordedDocument(ctx context.Context, k object.Key) (objec
 			return object.Object{}, err
 		}
 		b := render.FromObjects(objects)
-		if b.Documents, _, err = fillCredentials(ctx, cm.client, b.Documents); err != nil {
+		if b.Documents, _, err = fillCredentials(ctx, cm.client, b.Documents, cm.plan.Rollback > 0); err != nil {
 			return object.Object{}, err
 		}
 		cm.recorded = slices.Collect(documentsOf(b))

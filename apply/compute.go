@@ -251,7 +251,9 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.planLogins(ctx); err != nil {
 		return err
 	}
-	p.planNewLogins()
+	if err := p.planRotations(); err != nil {
+		return err
+	}
 	p.warnOfRenamedInstances()
 	if err := p.planWaves(ctx); err != nil {
 		return err

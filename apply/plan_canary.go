@@ -182,6 +182,10 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		hint := "change the provider in an apply of its own, with --skip-canaries"
 		return fail(errors.New("its canary and its old pods would use different data, because "+change.Dependency+" moves to "+change.New), hint)
 	}
+	if p.losesLogin(it.Key) {
+		hint := "pass --skip-canaries, or rotate without " + api.RotateNow
+		return fail(errors.New("its old pods would lose their login while its canary runs"), hint)
+	}
 	if it.unreachable != "" {
 		hint := "keep a targetPort name that both versions have, or let the new pods serve the old port too; --skip-canaries replaces the pods without a check"
 		return fail(errors.New("the pods of its canary cannot get requests, because "+it.unreachable), hint)

@@ -72,22 +72,44 @@ func (n *hookNeeds) addConsumer(consumer Hook) {
 	}
 
 	for _, doc := range n.declarations {
-		d, _ := dependency(doc)
-		if d == nil || !givesAccessTo(doc, consumer.Key) {
+		if !givesAccessTo(doc, consumer.Key) {
 			continue
 		}
-		if d.Spec.NameClass() != "" {
-			n.addClasses()
+
+		if d, _ := dependency(doc); d != nil {
+			n.addDependency(d, doc.Namespace())
+		} else {
+			n.addCompiledDependency(doc)
 		}
-		if d.Spec.Binding != nil {
-			n.addLogin(api.Secret.Key(consumer.Key.Namespace, d.Spec.Binding.Secret))
-		}
-		if service := d.Spec.Target.Service; service != nil {
-			n.addService(api.Service.Key(cmp.Or(service.Namespace, d.Namespace), service.Name))
-		}
-		if offer := d.Spec.Target.Offer; offer != nil {
-			n.addService(api.Service.Key(cmp.Or(offer.Namespace, d.Namespace), offer.Name))
-		}
+	}
+}
+
+func (n *hookNeeds) addDependency(d *api.Dependency, namespace string) {
+	if d.Spec.NameClass() != "" {
+		n.addClasses()
+	}
+	if d.Spec.Binding != nil {
+		n.addLogin(api.Secret.Key(namespace, d.Spec.Binding.Secret))
+	}
+	if service := d.Spec.Target.Service; service != nil {
+		n.addService(api.Service.Key(cmp.Or(service.Namespace, namespace), service.Name))
+	}
+	if offer := d.Spec.Target.Offer; offer != nil {
+		n.addService(api.Service.Key(cmp.Or(offer.Namespace, namespace), offer.Name))
+	}
+}
+
+// addCompiledDependency is addDependency for a rollback on Kubernetes, whose revision has
+// only the Secret and the policy that a Dependency was compiled to.
+func (n *hookNeeds) addCompiledDependency(doc object.Object) {
+	if lower.IsBinding(doc) {
+		n.addClasses()
+	}
+	if login := lower.ReadLogin(doc); login.Secret != "" {
+		n.addLogin(api.Secret.Key(doc.Namespace(), login.Secret))
+	}
+	if service := lower.FindTarget(doc); service.Name != "" {
+		n.addService(service)
 	}
 }
 

@@ -82,6 +82,8 @@ func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 			}
 		}
 	}
+
+	p.keepRotation(it)
 	if err := p.omitFilledPlaceholders(it); err != nil {
 		return err
 	}

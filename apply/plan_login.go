@@ -20,8 +20,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Login is a Secret with the login of an existing service or of an operator's instance,
-// which cannot be used yet when the plan is made. A [Run] waits for it.
+// Login is a Secret with the login of an existing service or of an operator's instance.
+// A [Run] waits until it can be used.
 type Login struct {
 	// Secret identifies the Secret, and Pos is where it is named.
 	Secret object.Key    `json:"secret"`
@@ -120,19 +120,21 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 		return nil, err
 	}
 
+	if !live.IsZero() {
+		login.ResourceVersion = live.Meta().ResourceVersion
+	}
+
 	// An instance that a revision has is no reason to hold back its consumer.
 	isNew := slices.ContainsFunc(login.Resources, func(k object.Key) bool { return p.release.Previous[k].IsZero() })
 	problem := login.validate(live)
 	if problem == nil && !isNew {
+		p.planRecheck(login, consumer)
 		return nil, nil
 	}
 
 	fillers := p.listFillers(login)
 	if problem != nil && !live.IsZero() && len(fillers)+len(login.Resources) == 0 {
 		return problem, nil
-	}
-	if !live.IsZero() {
-		login.ResourceVersion = live.Meta().ResourceVersion
 	}
 
 	isHook := slices.ContainsFunc((&Plan{Stages: p.stages}).ListHooks(PhasePre), func(h Hook) bool { return h.Key == consumer })
@@ -146,6 +148,19 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 		p.warnOnce(fmt.Sprintf("%s; the apply waits for it", problem.Message))
 	}
 	return nil, nil
+}
+
+// planRecheck validates a login again before its consumer changes, because a plan can be
+// applied long after it was made.
+func (p *planner) planRecheck(login Login, consumer object.Key) {
+	isChanged := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == consumer && it.Action.isWrite() })
+	if !isChanged || len(login.Keys) == 0 {
+		return
+	}
+
+	login.Early = true
+	login.Resources = nil
+	p.logins = append(p.logins, login)
 }
 
 func (p *planner) warnOnce(text string) {
@@ -190,20 +205,20 @@ func (p *planner) listFillers(login Login) (fillers []*item) {
 
 // prepareEarly moves objects into the stage of PhasePrepare.
 func (p *planner) prepareEarly(items ...*item) {
-	if len(items) == 0 {
-		return
+	for _, it := range items {
+		if stage := p.ensurePrepareStage(); !slices.Contains(stage.Objects, it.Key) {
+			stage.Objects = append(stage.Objects, it.Key)
+			stage.Extended = slices.DeleteFunc(stage.Extended, func(e Extension) bool { return e.Key == it.Key })
+		}
 	}
+}
+
+func (p *planner) ensurePrepareStage() *Stage {
 	if len(p.stages) == 0 {
 		p.stages = []Stage{{Phase: PhaseApply}}
 	}
 	if p.stages[0].Phase != PhasePrepare {
 		p.stages = slices.Insert(p.stages, 0, Stage{Phase: PhasePrepare})
 	}
-
-	for _, it := range items {
-		if stage := &p.stages[0]; !slices.Contains(stage.Objects, it.Key) {
-			stage.Objects = append(stage.Objects, it.Key)
-			stage.Extended = slices.DeleteFunc(stage.Extended, func(e Extension) bool { return e.Key == it.Key })
-		}
-	}
+	return &p.stages[0]
 }

@@ -65,7 +65,7 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	documents, oldLogins, err := fillCredentials(ctx, p.client, documents)
+	documents, oldLogins, err := fillCredentials(ctx, p.client, documents, p.options.Rollback > 0)
 	if err != nil {
 		return err
 	}

@@ -120,10 +120,55 @@ func (p *planner) planAccessCopies(ctx context.Context) error {
 	if err := p.planCopiesForTargets(ctx); err != nil {
 		return err
 	}
+	if err := p.planCopiesForProviders(ctx); err != nil {
+		return err
+	}
 	if err := p.planCopiesForConsumers(ctx); err != nil {
 		return err
 	}
 	return p.planCopiesForBackends(ctx)
+}
+
+// planCopiesForProviders lets old pods reach the existing service that their Dependency leaves.
+func (p *planner) planCopiesForProviders(ctx context.Context) error {
+	for _, binding := range p.items {
+		wasExisting := standsIn(binding.live) || lower.IsExistingBinding(binding.live)
+		if !wasExisting || CompareProviders(binding.live, binding.doc) == nil || p.findRunningConsumer(binding.live).IsZero() {
+			continue
+		}
+
+		for _, rule := range p.listAccessRules(binding) {
+			rule.deferDeletion()
+			if rule.Action != Update || rule.KeepsAccess {
+				continue
+			}
+			if err := p.planAccessCopy(ctx, rule); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// listAccessRules returns a Dependency itself, or the live policies beside its binding's Secret.
+func (p *planner) listAccessRules(binding *item) (rules []*item) {
+	if isAccessRule(binding.live) {
+		return []*item{binding}
+	}
+
+	keys := lower.ListEgressPolicyKeys(api.DependencyKind.Key(binding.Key.Namespace, lower.TrimBindingPrefix(binding.live)))
+	for _, egress := range p.items {
+		if egress.live.IsZero() || !slices.Contains(keys, egress.Key) {
+			continue
+		}
+
+		for _, it := range p.items {
+			if it == egress || lower.IsIngressFor(it.live, egress.live) {
+				rules = append(rules, it)
+			}
+		}
+	}
+	return rules
 }
 
 // planCopiesForBackends covers the generated policies that follow a Service to another

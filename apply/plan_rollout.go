@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelpers "k8s.io/component-helpers/resource"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -166,6 +167,10 @@ func (p *planner) readers() {
 		if source.Action != Update || source.Key.Group != "" || source.Key.Kind != api.ConfigMap.Kind && source.Key.Kind != api.Secret.Kind {
 			continue
 		}
+		if lower.IsVariableLogin(source.doc) { // the old login stays valid
+			continue
+		}
+
 		var names []string
 		for _, it := range p.items {
 			spec, n := pods(it.result)

@@ -15,7 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-const bindingPrefix = "writ-binding-"
+const bindingPrefix, loginPrefix = "writ-binding-", "writ-login-"
 
 // isBound reports whether a Dependency gives its consumer files or variables.
 func isBound(d *api.Dependency) bool { return d.Spec.HasBindingFiles() || d.Spec.HasVariables() }
@@ -103,14 +103,24 @@ func (c *compiler) bindInstance(d *api.Dependency, logins map[object.Key]map[str
 
 	c.mountBinding(d, meta.Name, buildSecretSource(meta.Name))
 
-	// A container reads its variables once. So each login has a Secret of its own, which
-	// a canary can use before the old pods go, and a rollback finds unchanged.
 	meta = buildBindingMeta(d)
-	meta.Name = shorten("writ-login-" + d.Name + "-" + hashText(password)[:8])
+	meta.Name = nameLoginSecret(d, password)
 	if slices.ContainsFunc(slices.Collect(maps.Values(b.Variables)), binding.Value.HasCredential) {
 		c.generateSecret(keyOf(d), meta, login)
+	} else if strings.HasSuffix(d.Annotations[api.AnnotationRotate], api.RotateNow) {
+		c.restartOnRotation(d) // a kubelet takes a minute to refresh files
 	}
 	c.setVariables(d, b.Variables, meta.Name)
+}
+
+// nameLoginSecret returns the Secret that a consumer's variables refer to. A container reads
+// them once. So each login has a Secret of its own, which a canary can use before the old
+// pods go, and a rollback finds unchanged. A Job would run again if the name changed.
+func nameLoginSecret(d *api.Dependency, password string) string {
+	if d.Spec.Consumer.Kind == api.Job.Kind {
+		return shorten(loginPrefix + d.Name)
+	}
+	return shorten(loginPrefix + d.Name + "-" + hashText(password)[:8])
 }
 
 // bindTarget binds the consumer of a Service or a host. Pods read a login from its own
@@ -153,6 +163,9 @@ func (c *compiler) bindTarget(d *api.Dependency) {
 	}
 	c.mountBinding(d, secret, map[string]any{"projected": map[string]any{"sources": sources}})
 	c.setVariables(d, b.Variables, d.Spec.Binding.Secret)
+	if d.Spec.HasVariables() {
+		c.restartOnRotation(d) // a container reads its variables once
+	}
 	c.recordLogin(d, b.Variables, secret)
 }
 

@@ -97,6 +97,11 @@ func IsBinding(o object.Object) bool {
 	return !o.IsZero() && HasTemplate(o) && o.Meta().Annotations[AnnotationConsumer] != ""
 }
 
+// IsVariableLogin reports whether o is the Secret that a consumer's variables refer to.
+func IsVariableLogin(o object.Object) bool {
+	return IsBinding(o) && strings.HasPrefix(o.Name(), loginPrefix)
+}
+
 // IsExistingBinding reports whether o is the Secret of a binding to an existing service.
 func IsExistingBinding(o object.Object) bool {
 	return !o.IsZero() && api.Secret.Is(o) && o.Meta().Annotations[annotationLogin] != ""

@@ -20,7 +20,8 @@ import (
 // Secret also has the old one, until a later plan finds that its overlap is over.
 
 const (
-	// annotationRetiring on a provider's logins maps each old user to its binding's Secret.
+	// annotationRetiring on a provider's logins maps each old user to the Secrets of the
+	// bindings that replace it, separated by spaces.
 	annotationRetiring = "writ.dev/retiring"
 	// annotationOverlap on a rotated binding's Secret is its overlap in seconds, if that
 	// is not the default. Zero ends the old logins at once.
@@ -37,16 +38,20 @@ func markOverlap(annotations map[string]string, d *api.Dependency, class *api.Se
 	}
 }
 
+// readOverlap returns how long the old logins of a binding last, if they are kept at all.
 func readOverlap(binding object.Object) time.Duration {
 	seconds, err := strconv.Atoi(binding.Meta().Annotations[annotationOverlap])
-	if err != nil {
+	if err != nil || seconds == 0 {
 		return api.DefaultOverlap
 	}
 	return time.Duration(seconds) * time.Second
 }
 
-// EndsOldLogins reports whether a binding's Secret asks for a rotation without overlap.
-func EndsOldLogins(binding object.Object) bool { return readOverlap(binding) == 0 }
+// EndsOldLogins reports whether the change of a binding's Secret is a rotation without overlap.
+func EndsOldLogins(live, next object.Object) bool {
+	old, user := ReadUser(live), ReadUser(next)
+	return old != "" && user != "" && old != user && next.Meta().Annotations[annotationOverlap] == "0"
+}
 
 // OldLogin is a login that stays valid after a rotation.
 type OldLogin struct {
@@ -61,12 +66,14 @@ type Overlap struct {
 	// Live has the generated Secrets.
 	Live map[object.Key]object.Object
 	Now  time.Time
+	// IsRollback gives every rotation an overlap: an earlier revision's emergency is over.
+	IsRollback bool
 	// IsRolledOut reports whether a consumer, "namespace/Kind/name", has only current pods.
 	IsRolledOut func(consumer string) (bool, error)
 }
 
 // KeepOldLogins adds to the providers' Secrets among filled documents the logins that
-// rotations have replaced, and that are still in their overlap or may still be in use.
+// rotations or renames have replaced, and that are still in their overlap or may still be in use.
 func (o Overlap) KeepOldLogins(documents []render.Document) (kept []OldLogin, err error) {
 	bindings := map[string]object.Object{} // by their current user
 	for _, d := range documents {
@@ -94,31 +101,48 @@ func (o Overlap) keepInSecret(provider *render.Document, bindings map[string]obj
 	had, wanted := ReadData(live), ReadData(provider.Object)
 
 	served := map[string]object.Object{} // bindings by "namespace/name"
-	owners := ReadRetiring(live)
-	for user := range wanted {
-		if b, ok := bindings[user]; ok {
-			name := b.Namespace() + "/" + b.Name()
-			served[name] = b
-			owners[ReadUser(o.Live[b.Key()])] = name
+	successors := ReadRetiring(live)
+	var added []string
+	for _, user := range slices.Sorted(maps.Keys(wanted)) {
+		b, ok := bindings[user]
+		if !ok {
+			continue
+		}
+
+		name := b.Namespace() + "/" + b.Name()
+		served[name] = b
+		if old := ReadUser(o.Live[b.Key()]); old != "" {
+			successors[old] = name
+		} else {
+			added = append(added, name)
 		}
 	}
 
 	tree := provider.Object.Tree()
 	retiring := map[string]string{}
 	for _, user := range slices.Sorted(maps.Keys(had)) {
-		b, isServed := served[owners[user]]
-		if _, isCurrent := wanted[user]; isCurrent || !isServed {
+		if _, isCurrent := wanted[user]; isCurrent {
 			continue
 		}
 
-		login, isNeeded, err := o.evaluateOldLogin(b)
-		if err != nil {
-			return nil, err
+		names := slices.DeleteFunc(strings.Fields(successors[user]), func(name string) bool { return served[name].IsZero() })
+		if len(names) == 0 {
+			names = added // any of them may be its binding under a new name
 		}
-		if isNeeded {
-			kept = append(kept, login)
-			retiring[user] = owners[user]
-			descend(tree, "data")[user] = base64.StdEncoding.EncodeToString(had[user])
+		if slices.ContainsFunc(names, func(name string) bool { return o.isUrgent(served[name]) }) {
+			continue
+		}
+
+		for _, name := range names {
+			login, isNeeded, err := o.evaluateOldLogin(served[name])
+			if err != nil {
+				return nil, err
+			}
+			if isNeeded {
+				kept = append(kept, login)
+				retiring[user] = strings.Join(names, " ")
+				descend(tree, "data")[user] = base64.StdEncoding.EncodeToString(had[user])
+			}
 		}
 	}
 
@@ -132,16 +156,19 @@ func (o Overlap) keepInSecret(provider *render.Document, bindings map[string]obj
 	return kept, err
 }
 
+func (o Overlap) isUrgent(binding object.Object) bool {
+	return !o.IsRollback && EndsOldLogins(o.Live[binding.Key()], binding)
+}
+
 // evaluateOldLogin reports whether the earlier logins of a binding must stay valid.
 func (o Overlap) evaluateOldLogin(binding object.Object) (_ OldLogin, isNeeded bool, err error) {
 	login := OldLogin{Consumer: binding.Meta().Annotations[AnnotationConsumer]}
-	overlap := readOverlap(binding)
 	live := o.Live[binding.Key()]
-	if overlap == 0 || ReadUser(live) != ReadUser(binding) {
-		return login, overlap > 0, nil
+	if ReadUser(live) != ReadUser(binding) {
+		return login, true, nil
 	}
 
-	login.Until = findLastWrite(live).Add(overlap)
+	login.Until = findLastWrite(live).Add(readOverlap(binding))
 	if o.Now.Before(login.Until) {
 		return login, true, nil
 	}

@@ -25,13 +25,22 @@ func (c *compiler) setVariables(d *api.Dependency, variables map[string]binding.
 			own, _ := container["env"].([]any)
 			container["env"] = append(buildVariables(d, variables, secret), own...)
 		}
+	})
+}
 
-		// A container reads its variables once, so a changed Secret needs new pods.
-		if request := d.Annotations[api.AnnotationRotate]; request != "" && d.Spec.Binding != nil {
-			annotations := descend(tree, at+".metadata.annotations")
-			earlier, _ := annotations[api.AnnotationRestarted].(string)
-			annotations[api.AnnotationRestarted] = hashText(earlier + d.Name + "=" + request)
-		}
+// restartOnRotation makes a new value of a Dependency's rotate a change of its consumer's pods.
+func (c *compiler) restartOnRotation(d *api.Dependency) {
+	request := d.Annotations[api.AnnotationRotate]
+	if request == "" || d.Spec.Consumer.Kind == api.Job.Kind {
+		return
+	}
+
+	consumer := access.ConsumerKey(d)
+	_, at := api.PodTemplate(c.documents[c.index[consumer]].Object)
+	c.edit(consumer, func(tree map[string]any) {
+		annotations := descend(tree, at+".metadata.annotations")
+		earlier, _ := annotations[api.AnnotationRestarted].(string)
+		annotations[api.AnnotationRestarted] = hashText(earlier + d.Name + "=" + request)
 	})
 }
 

@@ -35,7 +35,7 @@ On Kubernetes, change the dependency's field rotate, and apply.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&now, "now", false, "end the old passwords at once, after a leak; logins may fail for a few seconds")
+	cmd.Flags().BoolVar(&now, "now", false, "end the old passwords at once, after a leak; logins fail for about 10 seconds, or with variables until the pods have restarted")
 	a.namespaceFlag(cmd, &namespace)
 	a.outputFlag(cmd, &output)
 	return cmd
