@@ -126,7 +126,7 @@ func (o Overlap) keepInSecret(provider *render.Document, bindings map[string]obj
 		}
 
 		names := slices.DeleteFunc(strings.Fields(successors[user]), func(name string) bool { return served[name].IsZero() })
-		if len(names) == 0 {
+		if successors[user] == "" {
 			names = added // any of them may be its binding under a new name
 		}
 		if slices.ContainsFunc(names, func(name string) bool { return o.isUrgent(served[name]) }) {
