@@ -102,7 +102,7 @@ func (p *planner) endsLoginAtOnce(it *item) bool {
 	if it.Action != Update || p.options.Rollback > 0 {
 		return false
 	}
-	if d, _ := dependency(it.doc); d == nil || d.Spec.Target.Class == "" {
+	if d := findDependency(it.doc); d == nil || d.Spec.Target.Class == "" {
 		return lower.EndsOldLogins(it.live, it.doc)
 	}
 

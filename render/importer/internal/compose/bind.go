@@ -32,7 +32,7 @@ var (
 	// dataDir matches the paths in a container where programs keep their state.
 	dataDir = regexp.MustCompile(`^/var/(lib|log)/[^/]+$|^/data/db$|/(data|pgdata|storage|uploads|logs)$`)
 	// inputDir matches the paths in a container whose files programs only read.
-	inputDir = regexp.MustCompile(`(?i)^/etc/|[-_./](conf(igs?|iguration)?|certs?|ssl|tls|secrets?|d|scripts?|probes|sql|migrations|templates|provisioning|dashboards|html|src)$`)
+	inputDir = regexp.MustCompile(`(?i)^/etc/|[-_./](conf(igs?|iguration)?|certs?|ssl|tls|secrets?|d|scripts?|probes|sql|migrations|templates|provisioning|dashboards|html|www|src)$`)
 	// buildCommand matches the commands that write files for other services.
 	buildCommand = regexp.MustCompile(`\b(build|bundle|collectstatic|compile|generate|install|make|precompile|tsc|webpack)\b`)
 	// dataFile matches the files that programs write to.
