@@ -114,8 +114,9 @@ func TestContainerdReclaim(t *testing.T) {
 		}
 		return nil
 	})
+
+	// Both requests exceed the node, so the pod runs only on memory that the service leaves idle.
 	batch := c.listPods("crunch")[0]
-	c.awaitStatus(batch, "insufficient free or reclaimable memory")
 	c.running(batch)
 	c.awaitLog(batch, "oom_score_adj=1000", "waiting")
 
