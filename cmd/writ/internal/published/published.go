@@ -76,13 +76,15 @@ func describeService(s *corev1.Service) []string {
 			}
 		}
 		if port != 0 {
-			lines = append(lines, fmt.Sprintf("%s%s:%d  (%s)", guessScheme(p), host, port, note))
+			lines = append(lines, fmt.Sprintf("%s%s:%d  (%s)", GuessScheme(p), host, port, note))
 		}
 	}
 	return lines
 }
 
-func guessScheme(p corev1.ServicePort) string {
+// GuessScheme returns the likely URL prefix of a port, such as "http://", or "" if
+// neither its name nor its number suggests one.
+func GuessScheme(p corev1.ServicePort) string {
 	switch {
 	case p.Protocol == corev1.ProtocolUDP:
 		return "udp://"
