@@ -61,10 +61,6 @@ func isManual(manager string) bool {
 	return manager == "oc" || slices.ContainsFunc(manualManagers, func(prefix string) bool { return strings.HasPrefix(manager, prefix) })
 }
 
-func isController(manager string) bool {
-	return strings.Contains(manager, "controller") || strings.Contains(manager, "operator") || strings.HasPrefix(manager, "kube-")
-}
-
 // isOperational reports whether a field records an operation rather than
 // configuration. Removing it would restart pods or drop a protection.
 func isOperational(path fieldpath.Path) bool {

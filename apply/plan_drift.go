@@ -56,7 +56,7 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 			continue // another application of Writ's
 		case ok && owner.Manager == api.ManagerBindings:
 			continue // a restart for new variables
-		case ok && owner.Manager == api.ManagerSystem, ok && c.Old == nil && isController(owner.Manager),
+		case ok && owner.Manager == api.ManagerSystem, ok && c.Old == nil && diff.IsControllerManager(owner.Manager),
 			ok && c.Old != nil && mayFill(owner.Manager) && isFilled(c.Old, c.New, owner.Manager):
 			d.Class, d.By = Controlled, new(owner)
 		case ok && c.New != nil:

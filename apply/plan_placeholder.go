@@ -73,7 +73,7 @@ func isFilled(want, have any, manager string) bool {
 		return ok && len(h) == len(w)
 	case []any:
 		h, ok := have.([]any)
-		return ok && (len(w) == 0 && isController(manager) || slices.EqualFunc(w, h, func(a, b any) bool { return isFilled(a, b, manager) }))
+		return ok && (len(w) == 0 && diff.IsControllerManager(manager) || slices.EqualFunc(w, h, func(a, b any) bool { return isFilled(a, b, manager) }))
 	}
 	return want == "" || want == blankBundle || want == have
 }

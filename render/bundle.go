@@ -64,6 +64,13 @@ func (b *Bundle) WithDocuments(documents []Document) *Bundle {
 	return &derived
 }
 
+// ReplaceDocuments is like WithDocuments, but the Digest is that of the new documents.
+func (b *Bundle) ReplaceDocuments(documents []Document) *Bundle {
+	replaced := b.WithDocuments(documents)
+	replaced.Digest = digest(replaced.Documents)
+	return replaced
+}
+
 // Origin maps the fields of a document to source positions.
 type Origin struct {
 	// Pos is where the document itself starts.

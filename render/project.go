@@ -76,6 +76,8 @@ type Project struct {
 	Kubernetes *Kubernetes
 	// ProtectData makes deleting claims and volumes need explicit consent.
 	ProtectData bool
+	// Copies are the settings for copies of all environments.
+	Copies Copies
 }
 
 // Unit is one program, or all that a pattern matches.
@@ -138,7 +140,9 @@ type Environment struct {
 	Kubernetes *Kubernetes
 	// Providers are the existing services that serve Dependencies on classes.
 	Providers []Provider
-	Pos       diag.Position
+	// Copies are added to the project's settings for copies.
+	Copies Copies
+	Pos    diag.Position
 }
 
 // Limits bound one evaluation; zero means the default of the evaluator.
@@ -325,7 +329,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -361,6 +365,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Kubernetes = r.readKubernetes(v, ".kubernetes")
 		case "protectData":
 			r.p.ProtectData = r.readBool(v, ".protectData")
+		case "copies":
+			r.p.Copies = r.readCopies(v, ".copies")
 		case "lint":
 			r.lint(v)
 		}

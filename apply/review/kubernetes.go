@@ -34,7 +34,7 @@ type Setting struct {
 func listSettings(target string, d Destination, b *render.Bundle) map[string]string {
 	k := cmp.Or(b.Kubernetes, new(render.Kubernetes))
 	settings := map[string]string{
-		"name": d.Name, "context": d.Context, "server": d.Server,
+		"name": d.Name, "context": d.Context, "server": d.Server, "copies.host": d.CopyHost, "copies.share": d.CopyShare,
 		"target": target, "kubernetes.dependencies": k.Dependencies, "kubernetes.hosts": k.Hosts, "kubernetes.dns": k.DNS,
 		"kubernetes.clusterCIDRs": strings.Trim(fmt.Sprint(k.ClusterCIDRs), "[]"),
 	}

@@ -58,6 +58,9 @@ type Destination struct {
 	Name string
 	// Context and Server pin the cluster.
 	Context, Server string
+	// CopyHost is copies.host, and CopyShare has the entries of copies.share, separated
+	// by spaces.
+	CopyHost, CopyShare string
 }
 
 // Review holds the differences between two renderings. Create one with [Compare].

@@ -105,3 +105,8 @@ func managed(o object.Object) []metav1.ManagedFieldsEntry {
 	}
 	return head.Metadata.ManagedFields
 }
+
+// IsControllerManager reports whether the name of a field manager is that of a controller.
+func IsControllerManager(manager string) bool {
+	return strings.Contains(manager, "controller") || strings.Contains(manager, "operator") || strings.HasPrefix(manager, "kube-")
+}

@@ -287,12 +287,24 @@ func (l *loader) mergeEnvironment(r *Result, name string) error {
 		if err == nil {
 			err = l.checkNamespace(e)
 		}
+		if err == nil && l.Derive != nil {
+			err = e.derive(l.Derive)
+		}
 		r.Environments = append(r.Environments, e)
 		if err := l.handleError(name, l.Locate(err)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// derive keeps the bundle if the function fails.
+func (e *Environment) derive(replace func(*render.Bundle) (*render.Bundle, error)) error {
+	derived, err := replace(e.Bundle)
+	if err == nil {
+		e.Bundle = derived
+	}
+	return err
 }
 
 // mergePrograms merges programs of the named environment.
@@ -343,7 +355,8 @@ func (p *Project) Encode(ctx context.Context, format string, encode func(*Result
 		return nil, err
 	}
 	start := sync.OnceFunc(l.prestartWorkers)
-	cacheable := l.session != nil && !p.Discover && p.Follow == nil && p.OnError == nil && p.Render == nil && p.Check.Definitions == nil && p.Check.Fallback == nil && p.Check.Policies == nil
+	hasCallbacks := p.OnError != nil || p.Render != nil || p.Derive != nil
+	cacheable := l.session != nil && !p.Discover && p.Follow == nil && !hasCallbacks && p.Check.Definitions == nil && p.Check.Fallback == nil && p.Check.Policies == nil
 	if cacheable {
 		l.session.Changed = start
 		entry, _, ok := l.session.Recall(string(key))

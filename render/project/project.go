@@ -91,6 +91,9 @@ type Config struct {
 	// Tolerate, if set, is called for each validation error. The error is dropped if it
 	// returns true.
 	Tolerate func(environment string, d diag.Diagnostic) bool
+	// Derive, if set, replaces the merged documents of each environment before they are
+	// validated. It must not change the bundle that it is given.
+	Derive func(*render.Bundle) (*render.Bundle, error)
 
 	member *membership // set by ListMembers
 }
@@ -125,6 +128,9 @@ type Selection struct {
 	// ImageSuffix, such as ":dev", makes [Open] replace Images with placeholder
 	// references that have this suffix.
 	ImageSuffix string
+	// UnusedImages names images that the caller need not build. They get the default
+	// reference.
+	UnusedImages []string
 }
 
 // ConfigError reports an invalid [Config]. Its message names the corresponding flags of

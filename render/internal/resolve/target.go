@@ -29,27 +29,11 @@ type target struct {
 
 type port struct{ name, number string }
 
-// secretMaker describes a kind from which a controller creates a Secret.
-type secretMaker struct {
-	// name is the path of the Secret's name, which defaults to that of the object.
-	name string
-	// annotations is the path of the Secret's annotations.
-	annotations string
-}
-
-var secretMakers = map[string]secretMaker{
-	"Certificate":           {"spec.secretName", "spec.secretTemplate.annotations"},
-	"ExternalSecret":        {"spec.target.name", "spec.target.template.metadata.annotations"},
-	"SealedSecret":          {"metadata.name", "spec.template.metadata.annotations"},
-	"ClusterExternalSecret": {name: "spec.externalSecretSpec.target.name spec.externalSecretName"},
-	"ClusterSecret":         {},
-	"OnePasswordItem":       {},
-	"VaultSecret":           {},
-	"BitwardenSecret":       {name: "spec.secretName spec.name"},
-	"SecretProviderClass":   {name: "spec.secretObjects.secretName"},
-	"SopsSecret":            {name: "spec.secretTemplates.name"},
-	"VaultStaticSecret":     {name: "spec.destination.name"},
-	"VaultDynamicSecret":    {name: "spec.destination.name"},
+// secretAnnotations says where a kind has the annotations of the Secret that is created from it.
+var secretAnnotations = map[string]string{
+	"Certificate":    "spec.secretTemplate.annotations",
+	"ExternalSecret": "spec.target.template.metadata.annotations",
+	"SealedSecret":   "spec.template.metadata.annotations",
 }
 
 // listTargets returns an object, followed by those that controllers create from it.
@@ -86,7 +70,7 @@ func listTargets(k object.Key, root reference.Node) []target {
 	case "Cluster":
 		if k.Group == "postgresql.cnpg.io" {
 			add("Secret", target{}, k.Name+"-app", k.Name+"-superuser", k.Name+"-ca", k.Name+"-server", k.Name+"-replication")
-			add("Service", target{}, k.Name+"-rw", k.Name+"-ro", k.Name+"-r")
+			add("Service", target{}, reference.ListMadeServices(k)...)
 		}
 	case "DopplerSecret", "InfisicalSecret":
 		for _, path := range []string{"spec.managedSecret.name", "spec.managedSecretReference.secretName", "spec.managedKubeSecretReferences.secretName"} {
@@ -137,20 +121,12 @@ func readPorts(items []reference.Node) (ports []port) {
 }
 
 func listMadeSecrets(k object.Key, root reference.Node) (targets []target) {
-	maker, ok := secretMakers[k.Kind]
-	if !ok {
+	names := reference.ListMadeSecrets(k, root)
+	if len(names) == 0 {
 		return nil
 	}
 
-	var names []string
-	for path := range strings.FieldsSeq(maker.name) {
-		names = append(names, root.Texts(path)...)
-	}
-	if len(names) == 0 {
-		names = []string{k.Name}
-	}
-
-	everywhere := reference.IsClusterScoped(k.Kind) || isReplicated(root.Get(maker.annotations)) || isReplicated(root.Get("metadata.annotations"))
+	everywhere := reference.IsClusterScoped(k.Kind) || isReplicated(root.Get(secretAnnotations[k.Kind])) || isReplicated(root.Get("metadata.annotations"))
 	for _, name := range names {
 		targets = append(targets, target{key: api.Secret.Key(k.Namespace, name), keys: listMadeKeys(k, root), isReplicated: everywhere})
 	}
@@ -207,7 +183,7 @@ var passiveGroups = []string{
 var passiveKinds = []string{"Application", "AppProject", "ServiceMonitor", "PodMonitor", "PrometheusRule", "Probe", "GrafanaDashboard", "DeploymentConfig"}
 
 func isOperated(k object.Key) bool {
-	if _, known := secretMakers[k.Kind]; known || !strings.Contains(k.Group, ".") || slices.Contains(passiveKinds, k.Kind) {
+	if reference.IsSecretMaker(k) || !strings.Contains(k.Group, ".") || slices.Contains(passiveKinds, k.Kind) {
 		return false
 	}
 	return k.Kind == "Gateway" || !slices.ContainsFunc(passiveGroups, func(suffix string) bool { return strings.HasSuffix(k.Group, suffix) })

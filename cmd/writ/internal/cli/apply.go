@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cmd/writ/internal/copies"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/render/project"
@@ -17,6 +18,7 @@ func (a *app) applyCmd() *cobra.Command {
 	var o deploy.Options
 	var src sourceFlags
 	var planFile, checksum string
+	request := copies.Request{Lifetime: copies.DefaultLifetime}
 	cmd := &cobra.Command{
 		Use:   "apply [DIR] | apply PLAN [DIR]",
 		Short: "Apply a directory or a saved plan, and wait for readiness",
@@ -34,11 +36,16 @@ again to resume. The release record is stored in ConfigMaps.
 With several --env flags, or --env all, the environments are applied in that order, each
 to its own cluster. The first that does not become ready stops the others.
 
+With --copy, apply a temporary copy of the environment instead. It has a namespace, a release,
+Ingress hosts and provisioned instances of its own. 'writ get copies' lists copies, and
+'writ delete --copy' removes one.
+
 PLAN is a file saved by 'writ plan --out'. It is applied exactly as saved, or rejected if
 it is stale. A plan contains no Secret values: if it changes any, DIR is rendered again
 and must produce the same documents.`,
 		Example: `  writ apply . --env prod
   writ apply . --env staging --env prod --rollback-on-failure
+  writ apply . --env staging --copy pr-12 --base origin/main --expires 3d
   writ plan . --env prod --out plan.json && writ apply plan.json --yes`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -57,6 +64,14 @@ and must produce the same documents.`,
 			if checksum == "" && cmd.Flags().Changed("checksum") {
 				return terminal.UsageError("--checksum is empty; pass the checksum that 'writ plan --out' printed")
 			}
+			isCopy, err := checkCopyFlags(cmd, request)
+			if err != nil {
+				return err
+			}
+			if isCopy && planFile != "" {
+				return terminal.UsageError("a saved plan cannot be applied to a copy")
+			}
+
 			var saved *apply.Plan
 			if planFile != "" {
 				saved, err = deploy.ReadPlan(planFile, checksum)
@@ -75,6 +90,9 @@ and must produce the same documents.`,
 			}
 			if err != nil {
 				return err
+			}
+			if isCopy {
+				return copies.Apply(cmd.Context(), a.cluster, p, request, o)
 			}
 			if saved == nil && len(deploy.ListEnvironments(p)) > 1 {
 				return a.cluster.ApplyEnvironments(cmd.Context(), p, o)
@@ -98,6 +116,10 @@ and must produce the same documents.`,
 	f.StringVar(&checksum, "checksum", "", "expected checksum of the plan")
 	f.BoolVar(&o.RollbackOnFailure, "rollback-on-failure", false, "restore the previous revision of an environment that does not become ready")
 	registerCommitFlags(cmd, &o)
+	registerCopyFlags(cmd, &request)
+	f.Var((*ageValue)(&request.Lifetime), "expires", "how long the copy lasts after this apply, such as 12h or 3d; 0 means for ever")
+	f.Lookup("expires").DefValue = "7d"
+	f.BoolVar(&request.CreateShared, "create-shared", false, createSharedUsage)
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 
 func (a *app) deleteCmd() *cobra.Command {
 	var o deploy.Options
+	var copies copyDeletion
 	cmd := &cobra.Command{
 		Use:   "delete [RELEASE]",
 		Short: "Delete a release and its objects",
@@ -21,9 +22,14 @@ and wait until the objects are deleted. A Writ cluster applies it as one transac
 Its pre-delete and post-delete hooks run before and after that.
 Objects with a keep annotation are orphaned. Objects created by others are kept, as are
 the namespaces that contain them. List releases with 'writ history -A'.
-With --env, RELEASE defaults to that environment's.`,
+With --env, RELEASE defaults to that environment's.
+
+--copy removes a temporary copy of an environment, with its namespace and data, and --expired
+all copies that are past their expiry. With --env, only that environment's copies count.`,
 		Example: `  writ delete shop-dev -n shop-dev
-  writ delete shop --orphan --yes    # delete the release but keep its objects`,
+  writ delete shop --orphan --yes    # delete the release but keep its objects
+  writ delete --env staging --copy pr-12
+  writ delete --expired --yes`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 || len(args) == 1 && strings.Contains(args[0], "/") {
@@ -32,6 +38,13 @@ With --env, RELEASE defaults to that environment's.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if copies.expired || cmd.Flags().Changed("copy") {
+				return a.deleteCopies(cmd, args, copies, o)
+			}
+			if err := rejectFlags(cmd, "--%s needs --copy", "ignore-not-found"); err != nil {
+				return err
+			}
+
 			if o.Release, err = a.cluster.ResolveRelease(args); err != nil {
 				return err
 			}
@@ -51,6 +64,7 @@ With --env, RELEASE defaults to that environment's.`,
 	f.BoolVar(&o.TrustHistory, "trust-history", false, "run hooks even if the writer of the release's record is not known to have had the right to")
 	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for deletion, and for each hook")
+	copies.register(cmd)
 	a.outputFlag(cmd, &o.Output)
 	a.targetFlag(cmd)
 	a.envFlag(cmd)

@@ -33,6 +33,7 @@ func (a *app) getCmd() *cobra.Command {
   writ get deployments,services -o wide
   writ get deployment/web -o yaml
   writ get dependencies
+  writ get copies     # temporary copies of environments
   writ get alerts     # pending and firing, with source lines and failing dependencies
   writ get access     # declared connections, with packet counts
   writ get usage      # traffic and provisioned resources by consumer
@@ -41,6 +42,9 @@ func (a *app) getCmd() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.output == "wide" {
 				o.output, o.wide = "", true
+			}
+			if args[0] == "copies" || args[0] == "copy" {
+				return a.getCopies(cmd, args[1:], o.output)
 			}
 			isReport := slices.Contains([]string{"access", "alert", "alerts", "refused", "usage"}, args[0])
 			if isReport && (o.watch || !slices.Contains([]string{"", "json", "yaml"}, o.output)) {
@@ -82,7 +86,7 @@ func (a *app) getCmd() *cobra.Command {
 			}
 			return a.get(cmd, c, args, o)
 		},
-		ValidArgsFunction: a.completeObjects("all", "access", "alerts", "refused", "usage"),
+		ValidArgsFunction: a.completeObjects("all", "access", "alerts", "copies", "refused", "usage"),
 	}
 	a.outputFlag(cmd, &o.output, "wide", "name", "jsonpath=TEMPLATE")
 	a.namespaceFlag(cmd, &o.namespace)

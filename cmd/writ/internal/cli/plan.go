@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cmd/writ/internal/copies"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -15,6 +16,7 @@ func (a *app) planCmd() *cobra.Command {
 		output   string
 		out      string
 		exitCode bool
+		request  copies.Request
 	)
 	cmd := &cobra.Command{
 		Use:   "plan [DIR]",
@@ -28,10 +30,16 @@ or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the chec
 		Example: `  writ plan . --env prod
   writ plan . --env all      # every environment, each against its own cluster
   writ plan . --env prod --out plan.json
+  writ plan . --env staging --copy pr-12
   writ plan . --exit-code    # exit with 3 if there are changes or drift`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			isCopy, err := checkCopyFlags(cmd, request)
+			if err != nil {
+				return err
+			}
+
 			source, err := a.openProject(&src, cmd.Flags().Arg(0))
 			if err == nil {
 				err = source.DiscoverEnvironments(cmd.Context())
@@ -39,7 +47,7 @@ or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the chec
 			if err != nil {
 				return err
 			}
-			if len(deploy.ListEnvironments(source)) > 1 {
+			if !isCopy && len(deploy.ListEnvironments(source)) > 1 {
 				if out != "" {
 					return terminal.UsageError("--out saves the plan of one environment: select one with --env")
 				}
@@ -49,7 +57,13 @@ or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the chec
 				}
 				return err
 			}
-			change, err := a.cluster.ForReading().Prepare(cmd.Context(), source, nil, options)
+
+			var change *deploy.Change
+			if isCopy {
+				change, err = copies.Plan(cmd.Context(), a.cluster.ForReading(), source, request, options)
+			} else {
+				change, err = a.cluster.ForReading().Prepare(cmd.Context(), source, nil, options)
+			}
 			if err != nil {
 				return err
 			}
@@ -74,6 +88,7 @@ or fails if it is stale. 'writ apply FILE --checksum SUM' also verifies the chec
 	src.register(cmd)
 	src.registerNamespace(cmd)
 	registerPlanFlags(cmd, &options)
+	registerCopyFlags(cmd, &request)
 	a.targetFlag(cmd)
 	a.outputFlag(cmd, &output)
 	cmd.Flags().StringVar(&out, "out", "", "also write the plan to this file")

@@ -69,6 +69,9 @@ programs and environments. Each environment is a separate release. All fields ar
       tenant: shop                         # sent in tenantHeader, by default X-Scope-OrgID
       namespace: monitoring                # of the pods that scrape; selector has their labels
       labels: {release: stack}             # by which it selects monitors and rules
+  copies:                                  # for apply --copy and up --context; an environment can add to it
+    host: ${name}-${copy}.preview.example  # their Ingress hosts; default: ${copy}.${host}
+    share: [provider/s3, Secret/login]     # what they may use of the environment
   limits: {time: 30s, memory: 1GiB, stack: 1000}
   lint: {ignore: [{rule: UnreadFile, files: [docs], reason: documentation examples}]}
 

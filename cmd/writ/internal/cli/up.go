@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/contextup"
 	"github.com/writ-dev/writ/cmd/writ/internal/localcluster"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -13,9 +15,11 @@ func (a *app) upCmd() *cobra.Command {
 	var o localcluster.Options
 	var src sourceFlags
 	var verbose bool
+	var remote contextup.Options
+	var localFlags []string
 	cmd := &cobra.Command{
 		Use:   "up [DIR]",
-		Short: "Run a project in a local cluster",
+		Short: "Run a project in a local cluster, or in a Kubernetes context",
 		Long: `Start a single-node cluster in this process, build the project's images, then render, plan
 and apply DIR. The environment defaults to dev. Once the application is ready, print its
 URLs and report denied connections, with the declarations they need, until Ctrl-C.
@@ -27,10 +31,16 @@ Requires Linux, but neither root nor a daemon. Only images persist unless --data
 Where the machine forbids pods, print the fix, run only the control plane, and exit with 1.
 
 Commands such as 'writ get', 'writ logs' and 'writ apply' find the running cluster
-automatically. For kubectl, use the printed kubeconfig.`,
+automatically. For kubectl, use the printed kubeconfig.
+
+With --context, which also works on macOS and Windows, run a temporary copy of the environment
+in that kubeconfig context instead. Deliver the images, forward the public ports to this
+machine, test whether the cluster enforces NetworkPolicies, and remove the copy on Ctrl-C.`,
 		Example: `  writ up examples/guestbook
   writ up examples/shop --data ~/shop-data
   writ up . --watch
+  writ up . --only web
+  writ up . --context kind-kind --watch
   writ up manifests --observe
   writ up . --env prod`,
 		ValidArgsFunction: completeDirs,
@@ -39,26 +49,25 @@ automatically. For kubectl, use the printed kubeconfig.`,
 			if o.Watch && (o.UntilReady || cmd.Flags().Arg(0) == "-") {
 				return terminal.UsageError("--watch cannot be used with --until-ready or standard input")
 			}
+			if err := checkUpFlags(cmd, o, a.cluster.Context, localFlags); err != nil {
+				return err
+			}
 			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
 			if err != nil {
 				return err
+			}
+
+			if a.cluster.Context != "" {
+				return contextup.Up(cmd.Context(), a.cluster, config, completeContextOptions(remote, o))
 			}
 			o.Logger = a.logger(verbose)
 			return localcluster.Up(cmd.Context(), a.ui, config, o)
 		},
 	}
-	src.register(cmd)
-	src.registerNamespace(cmd)
+
 	f := cmd.Flags()
 	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: discard them on exit)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on; port 0 picks a free port")
-	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness")
-	f.BoolVar(&o.UntilReady, "until-ready", false, "clean up and exit once the application is ready")
-	f.BoolVarP(&o.Watch, "watch", "w", false, "build, plan and apply again on each save")
-	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects that one apply may prune or replace (default: a save may not delete all or most of the release)")
-	aliasFlag(cmd, "allow-deletes", "max-deletes")
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data or --watch, prune PersistentVolumeClaims removed from the project, and their data")
-	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	registerNotifyHostFlag(f, "sync-", &o.NotifyHosts)
 	registerRangeFlags(f, &o.Networks)
@@ -67,5 +76,47 @@ automatically. For kubectl, use the printed kubeconfig.`,
 	registerLogSizeFlag(f, &o.LogMaxBytes)
 	registerRuntimeFlags(cmd, &o.Runtime)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose server and agent logging")
+	f.VisitAll(func(flag *pflag.Flag) { localFlags = append(localFlags, flag.Name) })
+
+	src.register(cmd)
+	src.registerNamespace(cmd)
+	registerSelectionFlags(cmd, &o.Select)
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness")
+	f.BoolVar(&o.UntilReady, "until-ready", false, "clean up and exit once the application is ready")
+	f.BoolVarP(&o.Watch, "watch", "w", false, "build, plan and apply again on each save")
+	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects that one apply may prune or replace (default: a save may not delete all or most of the release)")
+	aliasFlag(cmd, "allow-deletes", "max-deletes")
+	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data or --watch, prune PersistentVolumeClaims removed from the project, and their data")
+	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
+
+	f.StringVar(&a.cluster.Context, "context", "", "run a temporary copy in this kubeconfig context, instead of in a local cluster")
+	f.BoolVar(&remote.CreateShared, "create-shared", false, "with --context, "+createSharedUsage)
+	f.StringVar(&remote.BusyBox, "busybox", "busybox:1", "with --context, the `image` that tests NetworkPolicies and runs a new project's placeholder")
 	return cmd
+}
+
+func checkUpFlags(cmd *cobra.Command, o localcluster.Options, context string, localFlags []string) error {
+	if err := checkSelectionFlags(cmd, o.Select); err != nil {
+		return err
+	}
+
+	switch {
+	case !cmd.Flags().Changed("context"):
+		return rejectFlags(cmd, "--%s needs --context", "create-shared", "busybox")
+	case context == "":
+		return terminal.UsageError("--context is empty; 'kubectl config get-contexts' lists the names")
+	}
+	return rejectFlags(cmd, "--%s is for a local cluster, and cannot be used with --context", localFlags...)
+}
+
+// completeContextOptions adds the flags that both kinds of cluster take.
+func completeContextOptions(o contextup.Options, common localcluster.Options) contextup.Options {
+	o.Select = common.Select
+	o.Timeout = common.Timeout
+	o.Watch = common.Watch
+	o.UntilReady = common.UntilReady
+	o.DeleteClaims = common.DeleteClaims
+	o.AllowReplace = common.AllowReplace
+	o.MaxDeletes = common.MaxDeletes
+	return o
 }

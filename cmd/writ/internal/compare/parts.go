@@ -256,7 +256,9 @@ func findRelease(r *project.Result, environment, defaultTarget string) (target, 
 	for _, e := range r.Environments {
 		if e.Spec.Name == environment {
 			release, _ = r.Project.Release(e.Spec)
-			return cmp.Or(e.Spec.Target, defaultTarget), release, review.Destination{Context: e.Spec.Context, Server: e.Spec.Server}
+			copies := r.Project.File.ResolveCopies(e.Spec)
+			d = review.Destination{Context: e.Spec.Context, Server: e.Spec.Server, CopyHost: copies.Host, CopyShare: strings.Join(copies.Share, " ")}
+			return cmp.Or(e.Spec.Target, defaultTarget), release, d
 		}
 	}
 	return "", "", d

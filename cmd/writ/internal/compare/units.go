@@ -182,10 +182,9 @@ func (m *Impact) AddRevision(ctx context.Context, revision string) error {
 	if len(p.File.Images) == 0 || ignores.err != nil {
 		return ignores.err
 	}
-	changed, err := git.ListChangedFiles(ctx, tree.WorkTree, revision)
+	changed, err := tree.listChangedFiles(ctx, p.Dir)
 	for _, file := range changed {
-		name, _ := filepath.Rel(top, filepath.Join(tree.Root, strings.TrimPrefix(file, tree.WorkTree))) // both are absolute
-		m.addImageUsers(filepath.Join(p.Root, name))
+		m.addImageUsers(file)
 	}
 	return err
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-// prepareBundle returns the decrypted documents of e, with its charts rendered as an
+// PrepareBundle returns the decrypted documents of e, with its charts rendered as an
 // install or an upgrade of the release.
-func (c *Cluster) prepareBundle(ctx context.Context, p *project.Project, e project.Environment, o apply.Options) (*render.Bundle, error) {
+func (c *Cluster) PrepareBundle(ctx context.Context, p *project.Project, e project.Environment, o apply.Options) (*render.Bundle, error) {
 	install, err := p.Decrypt(ctx, e.Bundle, nil)
 	if err != nil || !e.HasCharts() {
 		return install, err
@@ -27,5 +27,5 @@ func (c *Cluster) prepareBundle(ctx context.Context, p *project.Project, e proje
 // restoreBundle returns the documents that a saved plan was made from.
 func (c *Cluster) restoreBundle(ctx context.Context, p *project.Project, e project.Environment, saved *apply.Plan) (*render.Bundle, error) {
 	// If Helm has installed the objects, the plan can only have been made with Adopt.
-	return c.prepareBundle(ctx, p, e, apply.Options{Release: saved.Release, Namespace: saved.Namespace, Adopt: true})
+	return c.PrepareBundle(ctx, p, e, apply.Options{Release: saved.Release, Namespace: saved.Namespace, Adopt: true})
 }

@@ -82,11 +82,22 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 func (c *Cluster) PlanEnvironment(ctx context.Context, p *project.Project, e project.Environment, o apply.Options) (*Change, error) {
 	o.Source = git.DescribeWorkTree(ctx, p.Dir)
 	o.Release, o.Namespace = p.Release(e.Spec)
-	b, err := c.prepareBundle(ctx, p, e, o)
+	b, err := c.PrepareBundle(ctx, p, e, o)
 	if err != nil {
 		return &Change{Cluster: c}, err
 	}
 	return c.computePlan(ctx, p, b, o)
+}
+
+// PlanBundle plans o.Release with documents that derive from those of PrepareBundle, and with
+// the images that were built for them.
+func (c *Cluster) PlanBundle(ctx context.Context, p *project.Project, environment string, b *render.Bundle, o apply.Options) (*Change, error) {
+	o.Source = git.DescribeWorkTree(ctx, p.Dir)
+	change, err := c.computePlan(ctx, p, b, o)
+	if err != nil {
+		return nil, err
+	}
+	return change, change.planBuiltImages(ctx, environment)
 }
 
 func (c *Cluster) computePlan(ctx context.Context, p *project.Project, b *render.Bundle, o apply.Options) (*Change, error) {
@@ -130,6 +141,8 @@ type Options struct {
 	DeleteClaims bool
 	// AllowCutOffs is apply.Consent.CutOff.
 	AllowCutOffs bool
+	// HidePlan prints neither the plan nor the result of a deletion.
+	HidePlan bool
 }
 
 // WritePlan saves a plan and prints its checksum.
@@ -232,7 +245,9 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 	if o.Output != "" {
 		return ui.Encode(o.Output, committed{change.Plan, revision})
 	}
-	fmt.Fprintf(ui.Out, "removed at revision %d%s\n", revision, describeCommit(change.Plan))
+	if !o.HidePlan {
+		fmt.Fprintf(ui.Out, "removed at revision %d%s\n", revision, describeCommit(change.Plan))
+	}
 	return nil
 }
 

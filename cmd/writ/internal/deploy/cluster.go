@@ -52,6 +52,12 @@ type Cluster struct {
 // Close closes idle connections.
 func (c *Cluster) Close() { c.Direct.Close() }
 
+// String names the cluster for prompts and messages.
+func (c *Cluster) String() string { return c.name }
+
+// FormatTargetFlag returns what a suggested command needs to select the type of cluster.
+func (c *Cluster) FormatTargetFlag() string { return c.kind.FormatFlag() }
+
 // NewLocalCluster wraps the client of writ up.
 func NewLocalCluster(ui *terminal.Printer, c *client.Client) *Cluster {
 	return &Cluster{Client: c, Direct: c, ui: ui, name: "writ up (" + c.URL() + ")", server: c.URL()}
@@ -114,8 +120,9 @@ func (c writClient) List(ctx context.Context, k api.Kind, o api.ListOptions) (*a
 	return list, err
 }
 
-// openEnvironment opens the project in the working directory, without rendering it.
-func (f Connector) openEnvironment() (*project.Project, render.Environment, error) {
+// OpenEnvironment opens the project in the working directory, without rendering it. If only
+// the choice of the environment fails, it returns the project too.
+func (f Connector) OpenEnvironment() (*project.Project, render.Environment, error) {
 	var config project.Config
 	config.Environments = f.Environments
 	p, err := project.Open(config)
@@ -138,7 +145,7 @@ func (f Connector) ResolveRelease(args []string) (string, error) {
 	if len(f.Environments) == 0 {
 		return "", terminal.UsageError("name a release, or select its environment with --env; 'writ history' lists the releases")
 	}
-	p, e, err := f.openEnvironment()
+	p, e, err := f.OpenEnvironment()
 	if err != nil {
 		return "", err
 	}
@@ -151,7 +158,7 @@ func (f Connector) ConnectToRelease(ctx context.Context, namespace *string, name
 	var dir string
 	var e render.Environment
 	if len(f.Environments) > 0 {
-		p, selected, err := f.openEnvironment()
+		p, selected, err := f.OpenEnvironment()
 		if err != nil {
 			return nil, err
 		}
@@ -214,6 +221,11 @@ func (c *Cluster) FindNamespace(ctx context.Context, kind api.Kind, name string)
 		c.ui.Step("note", "found %s in namespace %s; using that instead of the context's namespace %s", found, namespace, c.Namespace)
 	}
 	return namespace, err
+}
+
+// Load builds the images of one environment, renders and validates it, and opens its cluster.
+func (f Connector) Load(ctx context.Context, p *project.Project) (*project.Environment, *Cluster, error) {
+	return f.loadProject(ctx, p, nil)
 }
 
 // loadProject renders and validates one environment, and opens its cluster. If saved

@@ -40,7 +40,7 @@ func (f Connector) FindPrometheus(address, namespace string) (client.PrometheusS
 		return client.PrometheusServer{Address: address}, nil
 	}
 
-	p, e, err := f.openEnvironment()
+	p, e, err := f.OpenEnvironment()
 	if p == nil || err != nil && len(f.Environments) > 0 {
 		return client.PrometheusServer{}, err
 	}

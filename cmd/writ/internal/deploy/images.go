@@ -211,8 +211,8 @@ func (c *Change) pushesImages() bool {
 	return slices.ContainsFunc(c.Plan.Images, func(i apply.Image) bool { return i.Push })
 }
 
-// deliverImages pushes and uploads what the plan says.
-func (c *Change) deliverImages(ctx context.Context) error {
+// DeliverImages pushes and uploads what the plan says.
+func (c *Change) DeliverImages(ctx context.Context) error {
 	for _, i := range c.Plan.Images {
 		if err := c.deliverImage(ctx, i, true); ctx.Err() != nil {
 			return ctx.Err()

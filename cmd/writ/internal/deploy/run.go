@@ -60,28 +60,47 @@ func (c *Change) applyOrRollBack(ctx context.Context, o Options) (outcome, error
 }
 
 func (c *Change) printPlan(o Options) {
-	if o.Output == "" {
+	if o.Output == "" && !o.HidePlan {
 		c.Plan.Print(c.ui.Out, c.ui.Color)
 	}
 }
 
-func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
-	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
+// Consent returns what the options allow a plan to do.
+func (o Options) Consent() apply.Consent {
+	return apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace, DeleteData: o.DeleteClaims, CutOff: o.AllowCutOffs}
+}
+
+// CheckClaimsStay fails if the plan deletes claims, unless that is allowed. It is for plans that
+// nobody confirms.
+func (c *Change) CheckClaimsStay(mayDelete bool) error {
+	if claims := c.Plan.DeletedClaims(); len(claims) > 0 && !mayDelete {
+		return fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
+	}
+	return nil
+}
+
+// Confirm prints the plan, and returns an error unless the options and the user allow it.
+func (c *Change) Confirm(o Options) error {
 	c.printPlan(o)
-	consent := apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace, DeleteData: o.DeleteClaims, CutOff: o.AllowCutOffs}
-	if err := c.Plan.CheckConsent(consent); err != nil { // before prompting
-		return out, c.project.Locate(err)
+	if err := c.Plan.CheckConsent(o.Consent()); err != nil { // before prompting
+		return c.project.Locate(err)
 	}
 	if (c.Plan.Asks() || c.pushesImages()) && !o.Yes {
-		if err := c.ui.Confirm("apply this plan to " + c.name + "?"); err != nil {
-			return out, err
-		}
+		return c.ui.Confirm("apply this plan to " + c.name + "?")
 	}
-	if err := c.deliverImages(ctx); err != nil {
+	return nil
+}
+
+func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
+	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
+	if err := c.Confirm(o); err != nil {
+		return out, err
+	}
+	if err := c.DeliverImages(ctx); err != nil {
 		return out, err
 	}
 	c.announces = true
-	out.Revision, err = c.Commit(ctx, o, consent)
+	out.Revision, err = c.Commit(ctx, o, o.Consent())
 	switch {
 	case c.run == nil || c.run.Result == nil:
 		out.Status = classifyCommitError(c.Plan, err)

@@ -35,7 +35,7 @@ const (
 
 var errHeld = errors.New("another replica holds the Lease")
 
-// Elector is one candidate. All exported fields are required.
+// Elector is one candidate. All exported fields but KeepWaiting are required.
 type Elector struct {
 	Client api.Client
 	Logger *slog.Logger
@@ -43,6 +43,9 @@ type Elector struct {
 	Namespace, Name string
 	// Identity is unique among the candidates.
 	Identity string
+	// KeepWaiting is called after each failed attempt to acquire the Lease, with its holder
+	// or with the error of a request. If it returns an error, RunTerm returns that.
+	KeepWaiting func(holder string, err error) error
 
 	// A Lease expires by the local clock, counted from when a change was last observed.
 	// The times in the Lease come from another machine's clock.
@@ -55,8 +58,8 @@ type Elector struct {
 // RunTerm waits for the Lease and calls lead, whose context ends with ctx or when the
 // Lease is lost. The Lease is renewed until lead has returned, and is then released.
 func (e *Elector) RunTerm(ctx context.Context, lead func(context.Context) error) error {
-	if !e.awaitLease(ctx) {
-		return nil
+	if isAcquired, err := e.awaitLease(ctx); !isAcquired {
+		return err
 	}
 
 	e.Logger.Info("became leader", "lease", e.formatName())
@@ -91,13 +94,13 @@ func (e *Elector) CheckHealth() error {
 func (e *Elector) formatName() string { return e.Namespace + "/" + e.Name }
 
 // awaitLease reports whether the Lease was acquired before ctx ended.
-func (e *Elector) awaitLease(ctx context.Context) bool {
+func (e *Elector) awaitLease(ctx context.Context) (bool, error) {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, renewDeadline)
 		err := e.claimLease(attempt)
 		cancel()
 		if err == nil {
-			return true
+			return true, nil
 		}
 
 		isContended := errors.Is(err, errHeld) || apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err)
@@ -105,9 +108,18 @@ func (e *Elector) awaitLease(ctx context.Context) bool {
 			e.Logger.Warn("cannot acquire the Lease", "lease", e.formatName(), "error", err)
 		}
 
+		if e.KeepWaiting != nil && ctx.Err() == nil {
+			if isContended {
+				err = nil
+			}
+			if err := e.KeepWaiting(ptr.Deref(e.observed.HolderIdentity, ""), err); err != nil {
+				return false, err
+			}
+		}
+
 		select {
 		case <-ctx.Done():
-			return false
+			return false, nil
 		case <-time.After(wait.Jitter(retryPeriod, retryJitter)):
 		}
 	}

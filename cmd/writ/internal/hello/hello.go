@@ -34,3 +34,14 @@ func Serve(ctx context.Context, log io.Writer) error {
 	}
 	return nil
 }
+
+// BusyBoxCommand returns a command with which BusyBox stands in for Image.
+func BusyBoxCommand() []string {
+	const script = `cd /dev/shm
+echo "Hello from pod $HOSTNAME" | tee index.html >healthz
+echo "listening on port 8080"
+trap exit TERM
+httpd -f -p 8080 & wait`
+
+	return []string{"sh", "-c", script}
+}

@@ -90,11 +90,11 @@ func BuildImage(ctx context.Context, ui *terminal.Printer, b ImageBuild) (image.
 	return result, nil
 }
 
-// ListImagesToBuild returns the images of a project that no input provides.
+// ListImagesToBuild returns the images of a project that it uses, and that no input provides.
 func ListImagesToBuild(p *project.Project) []render.Image {
 	return slices.DeleteFunc(slices.Clone(p.File.Images), func(i render.Image) bool {
 		_, isGiven := p.Inputs[i.Input()]
-		return isGiven
+		return isGiven || slices.Contains(p.UnusedImages, i.Name)
 	})
 }
 

@@ -25,9 +25,14 @@ func newNoPodsError(summary string, r *sandbox.Restriction) error {
 	return diag.List{{Code: "NOPODS", Message: summary + ": " + r.Cause, Hint: r.Fix}}
 }
 
+func newUpError(summary string, r *sandbox.Restriction) error {
+	return newNoPodsError(summary, &sandbox.Restriction{Cause: r.Cause, Fix: r.Fix + "; or " + contextRemedy})
+}
+
 func printRestriction(ui *terminal.Printer, r *sandbox.Restriction) {
 	ui.Step("warning", "no pod will run: %s", r.Cause)
 	ui.Step("fix", "%s", r.Fix)
+	ui.Step("or", "%s", contextRemedy)
 	ui.Step("note", "starting only the control plane, with the web page and the graph")
 }
 

@@ -10,10 +10,14 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cmd/writ/internal/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
+
+// contextRemedy is offered wherever pods cannot run.
+const contextRemedy = "run the project on a Kubernetes cluster, such as kind or Docker Desktop, with 'writ up --context NAME'"
 
 // AgentOptions are the flags of writ agent.
 type AgentOptions struct {
@@ -46,6 +50,8 @@ type Options struct {
 	AllowReplace                      []string
 	// NotifyHosts is as in gitops.Restrictions.
 	NotifyHosts []string
+	// Select narrows the environment.
+	Select subset.Options
 	// Watch applies the project again after each save.
 	Watch bool
 	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.

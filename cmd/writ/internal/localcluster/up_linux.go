@@ -18,10 +18,12 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/hello"
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/quickstart"
+	"github.com/writ-dev/writ/cmd/writ/internal/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
 	"github.com/writ-dev/writ/lang/shellword"
@@ -41,17 +43,17 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 			return err
 		}
 	case o.UntilReady:
-		return newNoPodsError("no pod can run", o.restriction)
+		return newUpError("no pod can run", o.restriction)
 	default:
 		printRestriction(ui, o.restriction)
 	}
 
-	ctx, stop := cancelOnHangup(ctx)
+	ctx, stop := devloop.CancelOnHangup(ctx)
 	defer stop()
 
 	err := runProject(ctx, ui, config, o)
 	if err == nil && o.restriction != nil {
-		return newNoPodsError("no pod ran", o.restriction)
+		return newUpError("no pod ran", o.restriction)
 	}
 	return err
 }
@@ -68,11 +70,11 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	}
 	defer func() { err = errors.Join(err, run.close()) }()
 
-	w := &watcher{ui: ui, config: config, options: o, project: p}
+	w := newWatcher(ui, config, o)
 	if o.Watch {
-		w.takeSnapshot(ctx)
+		w.TakeSnapshot(ctx, p)
 	}
-	e, err := loadEnvironment(ctx, ui, p)
+	e, err := loadEnvironment(ctx, ui, p, o.Select)
 	if err != nil {
 		return err
 	}
@@ -86,6 +88,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
+	w.client = cluster.client
 	printCluster(ui, cluster.client, o, time.Since(begin))
 	defer runUntilStopped(ctx, "alert printer", time.Second, func(ctx context.Context) { followAlerts(ctx, ui, cluster.client) })()
 	if o.Observe {
@@ -94,16 +97,16 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 
 	change, err := commitEnvironment(ctx, ui, cluster.client, p, e, o, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
 	if err == nil && !o.UntilReady { // before the wait, which the page can explain
-		w.page.setProject(p, e)
+		w.page.SetProject(p, e)
 		var stop func()
-		if stop, err = w.page.start(ctx, ui, cluster.client); err == nil {
+		if stop, err = w.startPage(ctx); err == nil {
 			defer stop()
 		}
 	}
 	if err == nil && o.Watch {
-		w.client = cluster.client
-		w.trackReads(e.Bundle)
-		w.run(ctx, run, change, e.Bundle)
+		w.TrackReads(e.Bundle)
+		printUsage(ui, run)
+		w.Run(ctx, w.awaitChange(change, e.Bundle))
 		return findFailure(ctx)
 	}
 	if err == nil && o.restriction != nil {
@@ -145,21 +148,21 @@ func printCluster(ui *terminal.Printer, c *client.Client, o Options, startup tim
 	}
 }
 
-// defaultEnvironment is run if none is chosen. Commands that change a shared
-// cluster have no default.
-const defaultEnvironment = "dev"
-
-func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Project) (e project.Environment, err error) {
-	if len(p.Environments) == 0 && slices.ContainsFunc(p.File.Environments, func(e render.Environment) bool { return e.Name == defaultEnvironment }) {
-		p.Environments = []string{defaultEnvironment}
-		ui.Step("env", "%s; choose another with --env", defaultEnvironment)
-	}
+func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Project, wanted subset.Options) (e project.Environment, err error) {
+	devloop.SelectEnvironment(ui, p)
 	if err := p.DiscoverEnvironments(ctx); err != nil {
 		return e, err
 	}
 	if _, err := p.Environment(); err != nil {
 		return e, err
 	}
+
+	selection, err := subset.Select(ctx, p, wanted, nil)
+	if err != nil {
+		return e, err
+	}
+	p.Derive = selection.Narrow
+
 	// The node is this machine, whatever platform the environment has.
 	p.Images, err = host.BuildImages(ctx, ui, p, host.ListImagesToBuild(p), "")
 	if err != nil {
@@ -174,6 +177,7 @@ func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Proje
 		ui.Step("note", "the environment names %s; 'writ up' runs it in a local cluster instead", pin)
 	}
 	ui.Step("render", "%d documents from %d files  %.19s", len(e.Documents), len(e.Reads), e.Digest)
+	selection.Print(ui)
 	return e, storeHelloImage(e.Bundle)
 }
 
@@ -219,8 +223,8 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	fmt.Fprintln(ui.Out)
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
-	if claims := change.Plan.DeletedClaims(); len(claims) > 0 && !o.DeleteClaims {
-		return nil, fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
+	if err := change.CheckClaimsStay(o.DeleteClaims); err != nil {
+		return nil, err
 	}
 	consent.DeleteData = o.DeleteClaims
 	change.UploadImages(ctx, e.Spec.Name)

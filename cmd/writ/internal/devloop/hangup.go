@@ -1,4 +1,4 @@
-package localcluster
+package devloop
 
 import (
 	"context"
@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// cancelOnHangup returns a context that ends when the terminal closes, unless the
+// CancelOnHangup returns a context that ends when the terminal closes, unless the
 // command runs under nohup.
-func cancelOnHangup(ctx context.Context) (_ context.Context, stop func()) {
+func CancelOnHangup(ctx context.Context) (_ context.Context, stop func()) {
 	if signal.Ignored(syscall.SIGHUP) {
 		return ctx, func() {}
 	}

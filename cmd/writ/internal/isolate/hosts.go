@@ -1,0 +1,110 @@
+package isolate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render"
+)
+
+// hostFields says where routes and Gateways have their hosts. Each entry is the path of some maps, and a
+// member of those. The first entry of a route decides which requests it gets.
+var hostFields = map[string][][2]string{
+	"Ingress.networking.k8s.io":           {{"spec.rules", "host"}, {"spec.tls", "hosts"}},
+	"HTTPRoute.gateway.networking.k8s.io": {{"spec", "hostnames"}},
+	"GRPCRoute.gateway.networking.k8s.io": {{"spec", "hostnames"}},
+	"TLSRoute.gateway.networking.k8s.io":  {{"spec", "hostnames"}},
+	"Gateway.gateway.networking.k8s.io":   {{"spec.listeners", "hostname"}},
+	"Route.route.openshift.io":            {{"spec", "host"}},
+	"HTTPProxy.projectcontour.io":         {{"spec.virtualhost", "fqdn"}},
+	"VirtualServer.k8s.nginx.org":         {{"spec", "host"}},
+	"Certificate.cert-manager.io":         {{"spec", "dnsNames"}, {"spec", "commonName"}},
+}
+
+// hasReplaceableHosts reports whether a route of the copy can be kept from getting the
+// environment's requests.
+func hasReplaceableHosts(it *item) bool {
+	return it.is(api.Ingress) || it.key.Kind == "Middleware" || len(ListHosts(it.Document)) > 0
+}
+
+// ListHosts returns the hosts whose requests a route gets, if Writ knows them.
+func ListHosts(d render.Document) []string {
+	fields := hostFields[reference.FormatKind(d.Object.Key())]
+	if len(fields) == 0 || !reference.IsRoute(d.Object.Key()) {
+		return nil
+	}
+	return reference.Node{Value: d.Object.Tree()}.Texts(fields[0][0] + "." + fields[0][1])
+}
+
+// replaceHosts gives a route, or what serves routes, the copy's hosts.
+func (x *deriver) replaceHosts(it *item) {
+	if it.is(api.Ingress) {
+		nameAllRules(it)
+	}
+
+	for _, field := range hostFields[reference.FormatKind(it.key)] {
+		for _, holder := range it.root.Find(field[0]) {
+			holder.ReplaceTexts(field[1], func(_, host string) string { return x.replaceHost(it, holder.Path, host) })
+		}
+	}
+
+	// Without a namespace, a parent would be looked for in the copy's.
+	for _, parent := range it.root.Find("spec.parentRefs") {
+		if !parent.Has("namespace") && !x.inventory.hasName(it.key.Namespace, parent.Text("name")) {
+			parent.SetText("namespace", x.findOriginal(it.key.Namespace))
+		}
+	}
+}
+
+func (x *deriver) replaceHost(it *item, path, host string) string {
+	isInternal := it.key.Kind == "Certificate" && (!strings.Contains(host, ".") || x.addresses.rewriteService(host) != host)
+	if isInternal {
+		return x.addresses.rewriteService(host)
+	}
+
+	replaced := x.Settings.ExpandHost(x.Name, host)
+	labels := strings.Split(replaced, ".")
+	hasLongLabel := slices.ContainsFunc(labels, func(label string) bool { return len(label) > validation.DNS1123LabelMaxLength })
+	hint := "change copies.host in " + render.ProjectFile
+	if hasLongLabel || len(replaced) > validation.DNS1123SubdomainMaxLength {
+		x.reject(it, path, fmt.Sprintf("the copy's host %s is too long for DNS", replaced), "choose a shorter name for the copy, or "+hint)
+	}
+
+	if other := x.addresses.origins[replaced]; other != "" && other != host && reference.IsRoute(it.key) {
+		x.reject(it, path, fmt.Sprintf("the hosts %s and %s would both become %s", other, host, replaced), hint+" to use ${host} or ${name}")
+	} else if reference.IsRoute(it.key) {
+		x.addresses.origins[replaced] = host
+	}
+	return replaced
+}
+
+// nameAllRules keeps an Ingress from getting the requests for other hosts. Rules without a host
+// get one below localhost, and the default backend becomes a path of each rule.
+func nameAllRules(it *item) {
+	spec := it.root.Get("spec")
+	if len(spec.Find("rules")) == 0 {
+		spec.Append("rules", map[string]any{})
+	}
+
+	fallback := spec.Get("defaultBackend")
+	for _, rule := range spec.Find("rules") {
+		if rule.Text("host") == "" {
+			rule.SetText("host", it.key.Name+".localhost")
+		}
+
+		hasRoot := slices.ContainsFunc(rule.Find("http.paths"), func(path reference.Node) bool {
+			return path.Text("path") == "/" && path.Text("pathType") != "Exact"
+		})
+		if fallback.Value != nil && !hasRoot {
+			rule.EnsureMap("http").Append("paths", map[string]any{"path": "/", "pathType": "Prefix", "backend": fallback.Value})
+		}
+	}
+
+	spec.Remove("defaultBackend")
+	spec.RemoveItems("tls", func(tls reference.Node) bool { return !tls.Has("hosts") })
+}
