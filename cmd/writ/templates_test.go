@@ -32,7 +32,8 @@ type ciRunner struct {
 	env                   []string
 }
 
-func newCIRunner(t *testing.T, version, language string) *ciRunner {
+// newEmptyCIRunner returns a runner whose repository has no commits.
+func newEmptyCIRunner(t *testing.T, version string) *ciRunner {
 	t.Helper()
 	if os.Getenv("WRIT_TEMPLATES") == "" {
 		t.Skip("WRIT_TEMPLATES is not set: run 'make templates'")
@@ -54,6 +55,12 @@ func newCIRunner(t *testing.T, version, language string) *ciRunner {
 		"GOMODCACHE=" + gomod, "GOCACHE=" + gocache, "GOPROXY=off", "GOSUMDB=off", "GONOPROXY=" + module, "GIT_ALLOW_PROTOCOL=file",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + root + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
+	return r
+}
+
+func newCIRunner(t *testing.T, version, language string) *ciRunner {
+	t.Helper()
+	r := newEmptyCIRunner(t, version)
 	r.repo.Commit(map[string]string{"README": "shop\n"})
 	if language == "flux" { // for the pinned version, ./... without any manifest does not render
 		r.repo.Commit(map[string]string{"config/namespace.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n"})
@@ -145,16 +152,22 @@ func (r *ciRunner) run(script string, env map[string]string) string {
 
 func (r *ciRunner) runIn(dir, script string, env map[string]string) string {
 	r.t.Helper()
+	out, err := r.tryIn(dir, script, env)
+	if err != nil {
+		r.t.Fatalf("%s\n%v\n%s", script, err, out)
+	}
+	return out
+}
+
+// tryIn is runIn for a script that may fail.
+func (r *ciRunner) tryIn(dir, script string, env map[string]string) (string, error) {
 	cmd := exec.CommandContext(r.t.Context(), "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir, cmd.Env = dir, r.env
 	for name, value := range env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		r.t.Fatalf("%s\n%v\n%s", script, err, out)
-	}
-	return string(out)
+	return string(out), err
 }
 
 // checkJobs runs a template on a new project, then on an update, and then again.
@@ -221,7 +234,7 @@ func TestTemplateGitHub(t *testing.T) {
 					case action == "actions/cache":
 						cached = strings.Fields(step.With.Path)
 						r.copyCache(cached, false)
-					case step.Run != "" && step.ID != "publish": // see TestWorkflowPublishesReview
+					case step.Run != "" && (step.ID == "" || step.ID == "check"): // see TestTemplateGitHubPreviews for the others
 						r.run(step.Run, env)
 					}
 				}
