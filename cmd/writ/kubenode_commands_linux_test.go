@@ -53,6 +53,8 @@ var kubernetesCommands = []commandCase{
 	{"get usage -n commands", false, `(?s)tool-web +web +- +unknown.*no observer`},
 	{"get alerts", true, `alerts are unknown: no Prometheus is configured`},
 	{"get alerts --prometheus commands/absent:9090", true, `alerts are unknown: query Prometheus`},
+	{"get copies", false, `no copies`},
+	{"delete --expired", false, `no copy has expired`},
 	{"get refused -n commands", true, `writ observer install`},
 	{"suggest -n commands", true, `writ observer install`},
 	{"logs deployment/web -n commands", false, `web started`},

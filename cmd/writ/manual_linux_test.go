@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +23,7 @@ import (
 //	<!-- run -->              run its "$ " lines, and compare their output with the others
 //	<!-- run: retry -->       the same, until the output matches
 //	<!-- run: background -->  the same, but leave the command running
+//	<!-- run: interrupt -->   the same, after Ctrl-C has ended those that were left running
 //
 // In output, "..." stands for any text, or by itself for any lines, and
 // what varies between runs is ignored.
@@ -76,24 +80,35 @@ func readPage(t *testing.T, name string) string {
 }
 
 func TestTutorialHasNoUntestedOutput(t *testing.T) {
-	if rest := markedBlock.ReplaceAllString(readPage(t, "tutorial"), ""); strings.Contains(rest, "```console") {
-		t.Error("a console block of the tutorial has no <!-- run --> comment")
+	for _, name := range tutorials {
+		if rest := markedBlock.ReplaceAllString(readPage(t, name), ""); strings.Contains(rest, "```console") {
+			t.Errorf("a console block of %s has no <!-- run --> comment", name)
+		}
 	}
 }
 
-// testManual runs the tutorial against the Kubernetes cluster of kubeconfig, and each
+// tutorials are the pages that need Kubernetes.
+var tutorials = []string{"tutorial", "tutorial-macos-windows"}
+
+// testManual runs the tutorials against the Kubernetes cluster of kubeconfig, and each
 // guide with marked blocks against a Writ cluster of its own.
 func testManual(t *testing.T, kubeconfig string) {
-	t.Run("tutorial", func(t *testing.T) {
-		r := newReader(t)
-		r.runCommand("mkdir ~/.kube && kubectl config view --flatten --kubeconfig "+kubeconfig+" >~/.kube/config", "", "")
-		r.followPage("tutorial")
-	})
+	for _, name := range tutorials {
+		t.Run(name, func(t *testing.T) {
+			r := newReader(t)
+			r.runCommand("mkdir ~/.kube && kubectl config view --flatten --kubeconfig "+kubeconfig+" >~/.kube/config", "", "")
+			if name == "tutorial-macos-windows" {
+				r.runCommand("kubectl config rename-context test kind-kind", "...\n", "")
+			}
+			r.followPage(name)
+		})
+	}
+
 	pages, err := filepath.Glob("../../docs/*.md")
 	must(t, err)
 	for _, file := range pages {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
-		if name == "tutorial" || !markedBlock.MatchString(readPage(t, name)) {
+		if slices.Contains(tutorials, name) || !markedBlock.MatchString(readPage(t, name)) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -111,10 +126,12 @@ func testManual(t *testing.T, kubeconfig string) {
 type reader struct {
 	t    *testing.T
 	home string
+	// stops end the commands that were left running, and return their errors.
+	stops []func() error
 }
 
 func newReader(t *testing.T) *reader {
-	r := &reader{t, worldReadable(t)}
+	r := &reader{t: t, home: worldReadable(t)}
 	must(t, os.WriteFile(filepath.Join(r.home, "state"), nil, 0o644))
 	r.runCommand("git config --global user.name test && git config --global user.email test@example.com", "", "")
 	return r
@@ -123,6 +140,12 @@ func newReader(t *testing.T) *reader {
 func (r *reader) followPage(name string) {
 	for _, m := range markedBlock.FindAllStringSubmatch(readPage(r.t, name), -1) {
 		action, argument, text := m[1], m[2], m[3]
+		if action == "run" && argument == "interrupt" {
+			for _, stop := range r.stops {
+				must(r.t, stop())
+			}
+			argument = ""
+		}
 		if action == "run" {
 			for _, step := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, want, _ := strings.Cut(step, "\n")
@@ -199,8 +222,10 @@ func (r *reader) startCommand(command string) func() (string, error) {
 	cmd := r.newCommand(r.t.Context(), command)
 	cmd.Stdout, cmd.Stderr = log, log
 	must(r.t, cmd.Start())
+	wait := sync.OnceValue(cmd.Wait)
+	r.stops = append(r.stops, func() error { return errors.Join(syscall.Kill(-cmd.Process.Pid, syscall.SIGINT), wait()) })
 	r.t.Cleanup(func() {
-		_ = cmd.Wait() // the test's context has interrupted it
+		_ = wait() // the test's context has interrupted it
 		log.Close()
 	})
 	return func() (string, error) {

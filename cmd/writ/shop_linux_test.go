@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"runtime"
 	"testing"
 	"time"
@@ -46,10 +47,10 @@ func TestShop(t *testing.T) {
 
 	for _, c := range []struct{ name, script, uid string }{
 		{"root", "shop", "0"}, {"rootless", "shop", "65534"}, {"unconfigured", "no_subordinate_ids", "1"}, {"api", "incluster", "0"},
-		{"production", "production", "0"},
+		{"production", "production", "0"}, {"copies", "copies", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name == "root" || c.name == "production" { // the rootless run covers the same real parts
+			if slices.Contains([]string{"root", "production", "copies"}, c.name) { // the rootless run covers the same real parts
 				testenv.RequireFull(t)
 			}
 			env := map[string]string{"WRIT_REGISTRY_MIRRORS": "*=" + mirror, "OWNER": c.uid + ":" + c.uid}

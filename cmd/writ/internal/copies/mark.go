@@ -102,7 +102,7 @@ func readMark(ctx context.Context, c api.Client, id Identity) (*Mark, error) {
 	return m, nil
 }
 
-const rightsHint = "copies need the rights to get, list, create, update and delete namespaces, and the role edit in theirs"
+const rightsHint = "copies need the rights to get, list, create, update and delete namespaces, and the role admin in theirs"
 
 func explainNamespaceError(verb string, id Identity, err error) error {
 	if apierrors.IsForbidden(err) {

@@ -174,6 +174,9 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 	}
 
 	for _, o := range found.own {
+		if api.OfferKind.Is(o) { // that of an instance goes by itself
+			continue
+		}
 		if err := c.Direct.Delete(ctx, o.Key(), o.Meta().UID); err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("delete %s: %w", o.Key(), err)
 		}

@@ -27,7 +27,7 @@ type survey struct {
 	foreign, unlisted []string
 }
 
-// recordKinds only describe other objects, and the role edit cannot list some of them.
+// recordKinds only describe other objects, and the role admin cannot list some of them.
 var recordKinds = []string{"Event", "Lease", "ControllerRevision", "PodTemplate", "CSIStorageCapacity", "Observation", "ReleaseRevision"}
 
 // injectors are the managers of objects that a cluster adds to namespaces, besides controllers.
@@ -61,6 +61,8 @@ func surveyNamespace(ctx context.Context, c *deploy.Cluster, namespace string) (
 			s.foreign = append(s.foreign, formatName(o))
 		}
 	}
+
+	slices.Sort(s.foreign)
 	return s, nil
 }
 
@@ -126,17 +128,23 @@ func isGenerated(o object.Object) bool {
 // isDerived reports whether an object exists only because of another, or of the namespace.
 func isDerived(o object.Object) bool {
 	k := o.Key()
-	return len(o.Meta().OwnerReferences) > 0 || k == api.ServiceAccount.Key(k.Namespace, "default") || isByCluster(o)
+	isInEveryNamespace := k == api.ServiceAccount.Key(k.Namespace, "default") || k == api.ConfigMap.Key(k.Namespace, "kube-root-ca.crt")
+	return isInEveryNamespace || len(o.Meta().OwnerReferences) > 0 || isByCluster(o)
 }
 
 // isByCluster reports whether only controllers have written an object. A manager that
 // deploys for somebody, such as Flux's, is none of them.
 func isByCluster(o object.Object) bool {
 	managers := listManagers(o)
-	return len(managers) > 0 && !slices.ContainsFunc(managers, func(manager string) bool {
+	if len(managers) == 0 {
+		// Writ's controllers record none, but neither does the creator of an object without fields.
+		return api.PersistentVolumeClaim.Is(o) || api.Endpoints.Is(o) || api.EndpointSlice.Is(o)
+	}
+
+	return !slices.ContainsFunc(managers, func(manager string) bool {
 		isDeployer := slices.Contains([]string{"kustomize-controller", "helm-controller"}, manager) || strings.HasPrefix(manager, "argocd")
 		isInjector := slices.ContainsFunc(injectors, func(prefix string) bool { return strings.HasPrefix(manager, prefix) })
-		isController := manager == api.ManagerSystem || diff.IsControllerManager(manager)
+		isController := manager == api.ManagerBindings || diff.IsControllerManager(manager)
 		return isDeployer || !isInjector && !isController
 	})
 }
