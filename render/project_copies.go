@@ -10,6 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Copies are the settings for the temporary copies of an environment.
@@ -85,6 +87,13 @@ func (r *projectReader) readSharedEntry(n *yaml.Node, at string) string {
 
 	if _, err := path.Match(entry, ""); err != nil || !sharedEntry.MatchString(entry) {
 		r.fail(nodePos(n), at, fmt.Sprintf("invalid entry %.100q", entry), "write provider/NAME, host/NAME, Service/NAMESPACE/NAME, or KIND/NAME as in Secret/login")
+		return entry
+	}
+
+	// A kind may be any custom one, so only a near miss counts as a typo.
+	kind, _, _ := strings.Cut(entry, "/")
+	if nearest := api.Nearest(kind, []string{"Secret", "Service"}); nearest != "" && nearest != kind {
+		r.fail(nodePos(n), at, fmt.Sprintf("unknown kind %q", kind), "write "+nearest)
 	}
 	return entry
 }

@@ -32,6 +32,7 @@ func TestInvalidCopies(t *testing.T) {
 		`{host: "${copy}.${domain}"}`:   "does not give a host name",
 		`{share: [login]}`:              `invalid entry "login"`,
 		`{share: [secret/login]}`:       `invalid entry "secret/login"`,
+		`{share: [Secrt/login]}`:        "unknown kind",
 		`{share: ["Secret/[a"]}`:        "invalid entry",
 		`{share: Secret/login}`:         "must be a list",
 		`{shared: [Secret/login]}`:      "unknown field",

@@ -109,3 +109,12 @@ func (n Node) Keys() []string {
 	members, _ := n.Value.(map[string]any)
 	return slices.Sorted(maps.Keys(members))
 }
+
+// TextMap returns the members of a map as strings, such as labels.
+func (n Node) TextMap() map[string]string {
+	texts := map[string]string{}
+	for _, name := range n.Keys() {
+		texts[name] = n.Member(name).Text("")
+	}
+	return texts
+}

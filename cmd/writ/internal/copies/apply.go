@@ -52,7 +52,7 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 
 // Claim locks the copy, and first creates its namespace if there is none. That follows a dry run,
 // so that a copy which cannot be applied leaves nothing. isConfirmed says that the user has
-// agreed to that plan. patience bounds the wait for other commands.
+// agreed to that plan. patience is that of acquireLock.
 func (c *Copy) Claim(ctx context.Context, o deploy.Options, patience time.Duration) (_ *Lock, isConfirmed bool, _ error) {
 	m, err := c.awaitUsableMark(ctx, o.Timeout)
 	if err != nil {
@@ -132,7 +132,7 @@ func (c *Copy) create(ctx context.Context, o deploy.Options) (*Mark, error) {
 
 	m := &Mark{Format: markFormat, Identity: c.Identity}
 	c.renew(m)
-	namespace, err := encodeNamespace(object.Object{}, m, c.listNamespaceLabels())
+	namespace, err := encodeNamespace(object.Object{}, m, c.namespaceLabels)
 	if err != nil {
 		return nil, err
 	}
@@ -162,6 +162,10 @@ func (c *Copy) Begin(ctx context.Context, lock *Lock, o deploy.Options) (*deploy
 		return nil, newError("stop the command, and run it again", "the project now describes the %s, not the %s", c.Identity, lock.mark.Identity)
 	}
 
+	if lock.mark.State == Removing {
+		c.warnOnce("a removal of the copy did not finish, so its delete hooks may have run, and its data may be gone")
+	}
+
 	change, err := c.plan(ctx, o.Options, false)
 	if err == nil {
 		err = change.Confirm(o)
@@ -171,7 +175,7 @@ func (c *Copy) Begin(ctx context.Context, lock *Lock, o deploy.Options) (*deploy
 	}
 
 	c.renew(lock.mark)
-	return change, writeMark(ctx, c.Cluster.Direct, lock.mark, c.listNamespaceLabels())
+	return change, writeMark(ctx, c.Cluster.Direct, lock.mark, c.namespaceLabels)
 }
 
 // Record stores how an apply has ended, and returns its error or that of storing it.

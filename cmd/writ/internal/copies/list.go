@@ -103,6 +103,12 @@ func (c *Catalog) Print(ctx context.Context, names []string, format string) erro
 		return err
 	}
 
+	for _, m := range marks {
+		if err := c.verifyState(ctx, m); err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case format == "name":
 		for _, m := range marks {
@@ -116,6 +122,23 @@ func (c *Catalog) Print(ctx context.Context, names []string, format string) erro
 		fmt.Fprintln(c.ui.Err, "no copies")
 	}
 	return errors.Join(err, unreadable)
+}
+
+// verifyState corrects the state of a copy whose release is gone.
+func (c *Catalog) verifyState(ctx context.Context, m *Mark) error {
+	if m.State != Applied && m.State != NotAwaited {
+		return nil
+	}
+
+	_, err := c.cluster.Get(ctx, api.ReleaseKind.Key(m.Namespace, m.Namespace))
+	switch {
+	case apierrors.IsNotFound(err):
+		m.State = Empty
+		m.URLs = nil
+	case err != nil && !apierrors.IsForbidden(err): // the mark still says how the last change ended
+		return fmt.Errorf("read the release of the %s: %w", m.Identity, err)
+	}
+	return nil
 }
 
 func (c *Catalog) listNamed(ctx context.Context, names []string) (marks []*Mark, unreadable, err error) {

@@ -46,6 +46,8 @@ type Copy struct {
 	// label stands for the name, and source is the environment's namespace.
 	label, source string
 	derived       *isolate.Copy
+	// namespaceLabels are set by each plan.
+	namespaceLabels map[string]string
 	// warnings have been printed.
 	warnings []string
 }

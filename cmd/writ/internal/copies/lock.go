@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"sync"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/election"
@@ -20,8 +23,8 @@ import (
 
 const (
 	leaseName = "writ-copy"
-	// minLockWait is enough for the Lease of a killed client to expire.
-	minLockWait = 25 * time.Second
+	// expiryWait is enough for the Lease of a killed client to expire.
+	expiryWait = 25 * time.Second
 )
 
 var errRemoved = errors.New("another command has removed the copy")
@@ -45,13 +48,14 @@ type Lock struct {
 	release func()
 }
 
-// acquireLock waits for up to patience. It returns errRemoved if the namespace goes meanwhile.
+// acquireLock waits for up to patience. If that is zero, it waits only for a holder that may have
+// been killed. It returns errRemoved if the namespace goes meanwhile.
 func acquireLock(ctx context.Context, ui *terminal.Printer, c api.Client, m *Mark, patience time.Duration) (*Lock, error) {
-	w := &lockWaiter{ui: ui, client: c, mark: m, deadline: time.Now().Add(max(patience, minLockWait))}
+	w := &lockWaiter{ui: ui, client: c, mark: m, identity: describeProcess(), deadline: time.Now().Add(cmp.Or(patience, expiryWait)), awaitsLiveHolder: patience > 0}
 	holding, stop := context.WithCancel(context.WithoutCancel(ctx)) // the clean-up after Ctrl-C needs the lock
 	elector := &election.Elector{
-		Client: c, Logger: slog.New(slog.DiscardHandler), Namespace: m.Namespace, Name: leaseName, Identity: describeProcess(),
-		KeepWaiting: func(holder string, err error) error { return w.keepWaiting(holding, holder, err) },
+		Client: c, Logger: slog.New(slog.DiscardHandler), Namespace: m.Namespace, Name: leaseName, Identity: w.identity,
+		KeepWaiting: func(lease coordinationv1.LeaseSpec, err error) error { return w.keepWaiting(holding, lease, err) },
 	}
 
 	lost, lose := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -117,24 +121,30 @@ type lockWaiter struct {
 	ui       *terminal.Printer
 	client   api.Client
 	mark     *Mark
+	identity string
 	deadline time.Time
 
-	hasHeld, hasAnnounced bool
+	awaitsLiveHolder, hasHeld bool
+	// firstSeen is the Lease at the first attempt that found a holder.
+	firstSeen *coordinationv1.LeaseSpec
 }
 
-func (w *lockWaiter) keepWaiting(ctx context.Context, holder string, err error) error {
+func (w *lockWaiter) keepWaiting(ctx context.Context, lease coordinationv1.LeaseSpec, err error) error {
 	if err != nil {
 		return w.classifyFailure(ctx, err)
 	}
-	if holder == "" {
-		return nil // the next attempt shows who was faster
+	holder := ptr.Deref(lease.HolderIdentity, "")
+	if holder == "" || holder == w.identity {
+		return nil // after a write conflict, the next attempt shows who has it
 	}
 
-	if w.hasHeld || time.Now().After(w.deadline) {
+	isAlive := w.firstSeen != nil && !w.firstSeen.RenewTime.Equal(lease.RenewTime)
+	if w.hasHeld || isAlive && !w.awaitsLiveHolder || time.Now().After(w.deadline) {
 		return &busyError{w.mark.Identity, holder}
 	}
-	if !w.hasAnnounced {
-		w.hasAnnounced = true
+
+	if w.firstSeen == nil {
+		w.firstSeen = &lease
 		w.ui.Step("waiting", "for %s, which is changing the copy or was killed in the last 15 seconds", terminal.Sanitize(holder))
 	}
 	return nil

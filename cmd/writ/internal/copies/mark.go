@@ -31,6 +31,8 @@ const (
 	NotAwaited State = "not-awaited"
 	Failed     State = "failed"
 	Removing   State = "removing"
+	// Empty is never stored. It is listed for a copy whose release has been deleted.
+	Empty State = "empty"
 )
 
 // Mark is what the namespace of a copy records about it.
@@ -102,7 +104,7 @@ func readMark(ctx context.Context, c api.Client, id Identity) (*Mark, error) {
 	return m, nil
 }
 
-const rightsHint = "copies need the rights to get, list, create, update and delete namespaces, and the role admin in theirs"
+const rightsHint = "copies need all rights on namespaces, and the role admin in theirs"
 
 func explainNamespaceError(verb string, id Identity, err error) error {
 	if apierrors.IsForbidden(err) {

@@ -54,6 +54,9 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, isNew bool) (*deploy.C
 	o.Release, o.Namespace = c.Namespace, c.Namespace
 	o.SkipCanaries = true // a copy has no traffic to judge them by
 
+	if err := c.checkHostsAreFree(ctx); err != nil {
+		return nil, err
+	}
 	b, err := c.prepareBundle(ctx, o, isNew)
 	if err != nil {
 		return nil, err
@@ -88,18 +91,26 @@ func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, isNew bool) (
 		return nil, err
 	}
 
-	documents := split.Own
-	if err := c.derived.RewriteSecrets(documents); err != nil {
-		return nil, err
-	}
 	borrowed, err := c.readBorrowedSecrets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	documents = append(documents, borrowed...)
 
+	documents := slices.Concat(split.Own, borrowed)
+	warnings, err := c.derived.RewriteSecrets(documents)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range warnings {
+		c.warnOnce(warning)
+	}
+
+	c.namespaceLabels, err = c.readNamespaceLabels(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if isNew {
-		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.Namespace, Labels: c.listNamespaceLabels()}})
+		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.Namespace, Labels: c.namespaceLabels}})
 		if err != nil {
 			return nil, err
 		}
@@ -112,10 +123,21 @@ func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, isNew bool) (
 	return b.WithDocuments(documents), nil
 }
 
-func (c *Copy) listNamespaceLabels() map[string]string {
-	labels := maps.Clone(c.derived.NamespaceLabels)
+// readNamespaceLabels returns the labels for the copy's namespace. Those of a document take
+// precedence over those that the environment's namespace has now.
+func (c *Copy) readNamespaceLabels(ctx context.Context) (map[string]string, error) {
+	labels := map[string]string{}
+	live, err := c.Cluster.Direct.Get(ctx, api.Namespace.Key("", c.source))
+	switch {
+	case err == nil:
+		labels = isolate.SelectNamespaceLabels(live)
+	case !apierrors.IsNotFound(err):
+		return nil, newError(rightsHint, "read namespace %s for its Pod Security level: %v", c.source, err)
+	}
+
+	maps.Copy(labels, c.derived.NamespaceLabels)
 	labels[isolate.Label] = c.label
-	return labels
+	return labels, nil
 }
 
 // readBorrowedSecrets copies the shared Secrets that only the environment's namespace has.

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/diag"
 )
 
 const pollInterval = 200 * time.Millisecond
@@ -156,7 +157,13 @@ func deleteRelease(ctx context.Context, c *deploy.Cluster, m *Mark, o deploy.Opt
 	o.Yes = true
 	o.HidePlan = true
 	o.DeleteClaims = true
-	return c.DeleteRelease(ctx, o)
+	err = c.DeleteRelease(ctx, o)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+
+	hint := "remove it again when the hook passes or the finalizer is gone; --no-hooks skips the delete hooks"
+	return append(diag.From(err), diag.From(newError(hint, "the %s is only partly removed", m.Identity))...)
 }
 
 // deleteRemains deletes the namespace, or else only the copy's objects in it.

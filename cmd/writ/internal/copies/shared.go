@@ -21,12 +21,18 @@ import (
 // definitionTimeout bounds the wait for a new CRD to be served.
 const definitionTimeout = time.Minute
 
-func (c *Copy) splitShared(ctx context.Context, b *render.Bundle) (isolate.Split, []api.Kind, error) {
+// listKinds accepts an incomplete answer, since each plan is checked for objects outside the namespace.
+func (c *Copy) listKinds(ctx context.Context) ([]api.Kind, error) {
 	served, err := c.Cluster.Direct.Kinds(ctx)
-	if err != nil && !errors.As(err, new(*api.IncompleteDiscoveryError)) { // the plan checks where each object is
-		return isolate.Split{}, nil, fmt.Errorf("read API discovery: %w", err)
+	if err != nil && !errors.As(err, new(*api.IncompleteDiscoveryError)) {
+		return nil, fmt.Errorf("read API discovery: %w", err)
 	}
-	return isolate.SplitShared(b.Documents, served, !c.Cluster.IsKubernetes()), served, nil
+	return served, nil
+}
+
+func (c *Copy) splitShared(ctx context.Context, b *render.Bundle) (isolate.Split, []api.Kind, error) {
+	served, err := c.listKinds(ctx)
+	return isolate.SplitShared(b.Documents, served, !c.Cluster.IsKubernetes()), served, err
 }
 
 // EnsureShared checks that the cluster has the classes, CRDs and similar objects which the copy

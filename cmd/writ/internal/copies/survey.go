@@ -37,7 +37,15 @@ var injectors = []string{"pilot-discovery", "cert-manager", "trust-manager", "ci
 const provisionerManager = "writ-provisioner"
 
 func surveyNamespace(ctx context.Context, c *deploy.Cluster, namespace string) (s survey, _ error) {
-	objects, unlisted, err := listContents(ctx, c.Direct, namespace)
+	kinds, err := c.Direct.Kinds(ctx)
+	if incomplete, ok := errors.AsType[*api.IncompleteDiscoveryError](err); ok {
+		s.unlisted = append(s.unlisted, fmt.Sprintf("some kinds (%v)", incomplete))
+	} else if err != nil {
+		return s, fmt.Errorf("read API discovery: %w", err)
+	}
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return !k.Namespaced })
+
+	objects, unlisted, err := listContents(ctx, c.Direct, kinds, namespace)
 	if err != nil {
 		return s, err
 	}
@@ -51,13 +59,13 @@ func surveyNamespace(ctx context.Context, c *deploy.Cluster, namespace string) (
 		return api.DependencyKind.Is(o) && !isLabeled(o) && !isGenerated(o)
 	})
 
-	s.unlisted = unlisted
+	s.unlisted = append(s.unlisted, unlisted...)
 	for _, o := range objects {
 		switch {
 		case o.Meta().DeletionTimestamp != "":
 		case isLabeled(o), isGenerated(o) && !hasNeighbor:
 			s.own = append(s.own, o)
-		case !isDerived(o):
+		case !isDerived(o, kinds):
 			s.foreign = append(s.foreign, formatName(o))
 		}
 	}
@@ -66,17 +74,8 @@ func surveyNamespace(ctx context.Context, c *deploy.Cluster, namespace string) (
 	return s, nil
 }
 
-func listContents(ctx context.Context, c api.Client, namespace string) (objects []object.Object, unlisted []string, _ error) {
-	kinds, err := c.Kinds(ctx)
-	if incomplete, ok := errors.AsType[*api.IncompleteDiscoveryError](err); ok {
-		unlisted = append(unlisted, fmt.Sprintf("some kinds (%v)", incomplete))
-	} else if err != nil {
-		return nil, nil, fmt.Errorf("read API discovery: %w", err)
-	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool {
-		return !k.Namespaced || k.System || slices.Contains(recordKinds, k.Kind)
-	})
-
+func listContents(ctx context.Context, c api.Client, kinds []api.Kind, namespace string) (objects []object.Object, unlisted []string, _ error) {
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return k.System || slices.Contains(recordKinds, k.Kind) })
 	lists, errs := make([]*api.List, len(kinds)), make([]error, len(kinds))
 	var readers errgroup.Group
 	readers.SetLimit(8)
@@ -91,13 +90,14 @@ func listContents(ctx context.Context, c api.Client, namespace string) (objects 
 	}
 
 	for i, k := range kinds {
+		name := strings.TrimSuffix(k.Resource+"."+k.Group, ".")
 		switch {
 		case errs[i] == nil:
 			objects = append(objects, lists[i].Items...)
 		case apierrors.IsForbidden(errs[i]):
-			unlisted = append(unlisted, k.Resource+" (forbidden)")
+			unlisted = append(unlisted, name+" (forbidden)")
 		case !apierrors.IsNotFound(errs[i]): // otherwise the kind has just gone
-			unlisted = append(unlisted, fmt.Sprintf("%s (%v)", k.Resource, errs[i]))
+			unlisted = append(unlisted, fmt.Sprintf("%s (%v)", name, errs[i]))
 		}
 	}
 	return objects, unlisted, nil
@@ -125,11 +125,13 @@ func isGenerated(o object.Object) bool {
 	return isMarked && slices.Contains(managers, api.ManagerApply)
 }
 
-// isDerived reports whether an object exists only because of another, or of the namespace.
-func isDerived(o object.Object) bool {
-	k := o.Key()
-	isInEveryNamespace := k == api.ServiceAccount.Key(k.Namespace, "default") || k == api.ConfigMap.Key(k.Namespace, "kube-root-ca.crt")
-	return isInEveryNamespace || len(o.Meta().OwnerReferences) > 0 || isByCluster(o)
+// isDerived reports whether an object exists only because of the namespace, or of another object
+// that has a place in it.
+func isDerived(o object.Object, namespaced []api.Kind) bool {
+	hasLocalOwner := slices.ContainsFunc(o.Meta().OwnerReferences, func(owner object.OwnerReference) bool {
+		return slices.ContainsFunc(namespaced, func(k api.Kind) bool { return k.Kind == owner.Kind })
+	})
+	return hasLocalOwner || o.Controller() != nil || isolate.IsInEveryNamespace(o.Key()) || isByCluster(o)
 }
 
 // isByCluster reports whether only controllers have written an object. A manager that

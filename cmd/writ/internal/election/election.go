@@ -43,9 +43,9 @@ type Elector struct {
 	Namespace, Name string
 	// Identity is unique among the candidates.
 	Identity string
-	// KeepWaiting is called after each failed attempt to acquire the Lease, with its holder
-	// or with the error of a request. If it returns an error, RunTerm returns that.
-	KeepWaiting func(holder string, err error) error
+	// KeepWaiting is called after each failed attempt to acquire the Lease, with the Lease as
+	// last read, or with the error of a request. If it returns an error, RunTerm returns that.
+	KeepWaiting func(lease coordinationv1.LeaseSpec, err error) error
 
 	// A Lease expires by the local clock, counted from when a change was last observed.
 	// The times in the Lease come from another machine's clock.
@@ -112,7 +112,7 @@ func (e *Elector) awaitLease(ctx context.Context) (bool, error) {
 			if isContended {
 				err = nil
 			}
-			if err := e.KeepWaiting(ptr.Deref(e.observed.HolderIdentity, ""), err); err != nil {
+			if err := e.KeepWaiting(e.observed, err); err != nil {
 				return false, err
 			}
 		}

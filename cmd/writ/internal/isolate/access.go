@@ -16,6 +16,10 @@ import (
 
 func formatServiceEntry(namespace, name string) string { return "Service/" + namespace + "/" + name }
 
+func isAPI(namespace, service string) bool {
+	return namespace == metav1.NamespaceDefault && service == "kubernetes"
+}
+
 func formatHostEntry(t *api.ExternalTarget) string {
 	return "host/" + cmp.Or(t.Host, strings.TrimSuffix(t.CIDR, "/32"))
 }
@@ -111,11 +115,10 @@ func (x *deriver) guardAnyInstance(it *item, target api.DependencyTarget) {
 func (x *deriver) guardService(it *item, d *api.Dependency) {
 	service := d.TargetService()
 	namespace := x.findOriginal(cmp.Or(service.Namespace, d.Namespace))
-	isAPI := namespace == metav1.NamespaceDefault && service.Name == "kubernetes"
 	if x.inventory.hasService(namespace, service.Name) {
 		return
 	}
-	if !isAPI && !x.requireService(it, ".spec.target", namespace, service.Name) {
+	if !isAPI(namespace, service.Name) && !x.requireService(it, ".spec.target", namespace, service.Name) {
 		return
 	}
 
@@ -125,7 +128,7 @@ func (x *deriver) guardService(it *item, d *api.Dependency) {
 	if d.Spec.Target.Service != nil {
 		target = it.root.Get("spec.target.service")
 	}
-	if isNeighbor && !isAPI {
+	if isNeighbor && !isAPI(namespace, service.Name) {
 		target.Remove("namespace")
 		x.addAlias(it, namespace, service.Name)
 		return

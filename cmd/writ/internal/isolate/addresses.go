@@ -2,6 +2,7 @@ package isolate
 
 import (
 	"encoding/base64"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,24 +17,26 @@ import (
 // addresses redirects the host names in settings from the environment to the copy.
 type addresses struct {
 	inventory *inventory
+	settings  render.Copies
 	// hosts maps those of the environment's routes to the copy's, and origins is the reverse.
 	hosts, origins map[string]string
+	// unknown collects the Services that texts name, and that are neither documents nor shared.
+	unknown map[object.Key]bool
 }
 
 func (x *deriver) mapAddresses(documents []render.Document) *addresses {
-	a := &addresses{inventory: x.inventory, hosts: map[string]string{}, origins: map[string]string{}}
+	a := &addresses{inventory: x.inventory, settings: x.Settings, hosts: map[string]string{}, origins: map[string]string{}, unknown: map[object.Key]bool{}}
 	for _, d := range documents {
 		for _, host := range ListHosts(d) {
-			if strings.Contains(host, ".") { // a single word may mean anything in a text
-				a.hosts[host] = x.Settings.ExpandHost(x.Name, host)
-			}
+			a.hosts[host] = x.Settings.ExpandHost(x.Name, host)
 		}
 	}
 	return a
 }
 
-// hostName matches a whole dotted name, and the @ before it.
-var hostName = regexp.MustCompile(`@?[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)+`)
+// hostName matches a whole dotted name, with what shows that it is the host of a URL or has a
+// port. A single word may mean anything in a text.
+var hostName = regexp.MustCompile(`(@|https://|//|%[0-9A-Fa-f]{2})?([A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)+)(:[0-9])?`)
 
 func (a *addresses) rewriteText(text string) string {
 	if !strings.Contains(text, ".") {
@@ -41,26 +44,65 @@ func (a *addresses) rewriteText(text string) string {
 	}
 
 	return hostName.ReplaceAllStringFunc(text, func(match string) string {
-		if replaced, ok := a.hosts[match]; ok { // not the domain of a mail address
-			return replaced
+		parts := hostName.FindStringSubmatch(match)
+		before, name, after := parts[1], parts[2], parts[3]
+		isMailDomain := (before == "@" || before == "%40") && after == ""
+		if replaced, ok := a.hosts[strings.ToLower(name)]; ok && !isMailDomain {
+			return before + replaced + after
 		}
 
-		name := strings.TrimPrefix(match, "@")
-		return strings.TrimSuffix(match, name) + a.rewriteService(name)
+		isAddress := before == "//" || after != "" // https://example.shop is more likely a public host
+		return before + a.rewriteService(name, isAddress) + after
 	})
 }
 
-// rewriteService handles [POD.]SERVICE.NAMESPACE[.svc...].
-func (a *addresses) rewriteService(name string) string {
-	labels := strings.Split(name, ".")
-	for i := 1; i < min(len(labels), 3); i++ {
-		isWhole := i+1 == len(labels) || labels[i+1] == "svc"
-		if isWhole && a.inventory.hasService(labels[i], labels[i-1]) {
-			labels[i] = a.inventory.copy
-			return strings.Join(labels, ".")
+// rewriteService handles [POD.]SERVICE.NAMESPACE and ...SERVICE.NAMESPACE.svc.... In the
+// environment's namespaces, it also redirects a Service that is no document, such as an
+// operator's, if the name is sure to be an address.
+func (a *addresses) rewriteService(name string, isAddress bool) string {
+	labels := strings.Split(strings.ToLower(name), ".")
+	end := slices.Index(labels, "svc")
+	isQualified := end >= 0 && (end+1 == len(labels) || labels[end+1] == "cluster")
+	if end < 0 && len(labels) <= 3 {
+		end = len(labels)
+	}
+	if end < 2 {
+		return name
+	}
+
+	namespace, service := labels[end-1], labels[end-2]
+	if !a.inventory.hasService(namespace, service) {
+		isOwnNamespace := a.inventory.hasNamespace(namespace)
+		isService := isQualified || isAddress && isOwnNamespace && len(labels) == 2
+		isAllowed := namespace == a.inventory.copy || isAPI(namespace, service) || a.settings.Shares(formatServiceEntry(namespace, service))
+		if !isService || isAllowed {
+			return name
+		}
+
+		a.unknown[api.Service.Key(namespace, service)] = true
+		if !isOwnNamespace {
+			return name
 		}
 	}
-	return name
+
+	labels[end-1] = a.inventory.copy
+	return strings.Join(labels, ".")
+}
+
+// takeWarnings describes the unknown Services that have been found since the last call.
+func (a *addresses) takeWarnings(it *item) (warnings []string) {
+	for k := range a.unknown {
+		text := fmt.Sprintf("%s names the Service %s/%s, which is outside the copy, and which copies.share does not list", it, k.Namespace, k.Name)
+		if a.inventory.hasNamespace(k.Namespace) {
+			text = fmt.Sprintf("%s names the Service %s, which is no document, and now looks for it in the copy; to use the environment's, add %s to copies.share",
+				it, k.Name, formatServiceEntry(k.Namespace, k.Name))
+		}
+		warnings = append(warnings, text)
+	}
+
+	clear(a.unknown)
+	slices.Sort(warnings)
+	return warnings
 }
 
 // isNameField reports whether a field of a custom resource holds something that only looks
@@ -99,7 +141,7 @@ func (x *deriver) rewriteAddresses(it *item) {
 	case it.is(api.ConfigMap):
 		it.root.ReplaceTexts("data", rewrite)
 	case it.is(api.Service):
-		it.root.Get("spec").ReplaceTexts("externalName", func(_, host string) string { return x.addresses.rewriteService(host) })
+		it.root.Get("spec").ReplaceTexts("externalName", func(_, host string) string { return x.addresses.rewriteService(host, false) })
 	case it.is(api.DependencyKind):
 		it.root.Get("spec").ReplaceTexts("env", rewrite)
 		it.root.Get("spec.target.external").ReplaceTexts("host", rewrite)
@@ -110,12 +152,13 @@ func (x *deriver) rewriteAddresses(it *item) {
 	}
 
 	if isChanged {
-		x.notef("the addresses in %s lead to the copy", it)
+		x.notef("addresses in %s are changed to the copy's", it)
 	}
+	x.Warnings = append(x.Warnings, x.addresses.takeWarnings(it)...)
 }
 
 // RewriteSecrets redirects the addresses in decrypted Secrets, in place.
-func (c *Copy) RewriteSecrets(documents []render.Document) error {
+func (c *Copy) RewriteSecrets(documents []render.Document) (warnings []string, _ error) {
 	for i, d := range documents {
 		if !api.Secret.Is(d.Object) {
 			continue
@@ -134,9 +177,14 @@ func (c *Copy) RewriteSecrets(documents []render.Document) error {
 
 		rewritten, err := object.FromTree(it.tree)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		documents[i].Object = rewritten
+
+		// The names are left out, since they are parts of a Secret's values.
+		if len(c.addresses.takeWarnings(it)) > 0 {
+			warnings = append(warnings, it.String()+" names a Service that is neither a document nor in copies.share; in a namespace of the environment, that address now leads to the copy")
+		}
 	}
-	return nil
+	return warnings, nil
 }

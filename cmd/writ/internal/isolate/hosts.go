@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
 )
@@ -32,13 +33,19 @@ func hasReplaceableHosts(it *item) bool {
 	return it.is(api.Ingress) || it.key.Kind == "Middleware" || len(ListHosts(it.Document)) > 0
 }
 
+// HasKnownHosts reports whether k is of a kind of route whose hosts Writ knows.
+func HasKnownHosts(k object.Key) bool {
+	return reference.IsRoute(k) && hostFields[reference.FormatKind(k)] != nil
+}
+
 // ListHosts returns the hosts whose requests a route gets, if Writ knows them.
 func ListHosts(d render.Document) []string {
-	fields := hostFields[reference.FormatKind(d.Object.Key())]
-	if len(fields) == 0 || !reference.IsRoute(d.Object.Key()) {
+	if !HasKnownHosts(d.Object.Key()) {
 		return nil
 	}
-	return reference.Node{Value: d.Object.Tree()}.Texts(fields[0][0] + "." + fields[0][1])
+
+	field := hostFields[reference.FormatKind(d.Object.Key())][0]
+	return reference.Node{Value: d.Object.Tree()}.Texts(field[0] + "." + field[1])
 }
 
 // replaceHosts gives a route, or what serves routes, the copy's hosts.
@@ -62,9 +69,11 @@ func (x *deriver) replaceHosts(it *item) {
 }
 
 func (x *deriver) replaceHost(it *item, path, host string) string {
-	isInternal := it.key.Kind == "Certificate" && (!strings.Contains(host, ".") || x.addresses.rewriteService(host) != host)
-	if isInternal {
-		return x.addresses.rewriteService(host)
+	if it.key.Kind == "Certificate" {
+		internal := x.addresses.rewriteService(host, false)
+		if internal != host || !strings.Contains(host, ".") {
+			return internal
+		}
 	}
 
 	replaced := x.Settings.ExpandHost(x.Name, host)
@@ -75,11 +84,20 @@ func (x *deriver) replaceHost(it *item, path, host string) string {
 		x.reject(it, path, fmt.Sprintf("the copy's host %s is too long for DNS", replaced), "choose a shorter name for the copy, or "+hint)
 	}
 
-	if other := x.addresses.origins[replaced]; other != "" && other != host && reference.IsRoute(it.key) {
-		x.reject(it, path, fmt.Sprintf("the hosts %s and %s would both become %s", other, host, replaced), hint+" to use ${host} or ${name}")
-	} else if reference.IsRoute(it.key) {
-		x.addresses.origins[replaced] = host
+	if !reference.IsRoute(it.key) {
+		return replaced
 	}
+
+	_, domain, _ := strings.Cut(replaced, ".")
+	switch other := x.addresses.origins[replaced]; {
+	case x.addresses.hosts[replaced] != "":
+		x.reject(it, path, fmt.Sprintf("the copy's host %s is one of the environment's", replaced), "choose another name for the copy, or "+hint)
+	case other != "" && other != host:
+		x.reject(it, path, fmt.Sprintf("the hosts %s and %s would both become %s", other, host, replaced), hint+" to use ${host} or ${name}")
+	case x.addresses.hosts["*."+domain] != "":
+		x.warnf("the copy gets the requests for %s, which the environment's *.%s has had", replaced, domain)
+	}
+	x.addresses.origins[replaced] = host
 	return replaced
 }
 

@@ -108,8 +108,10 @@ func Derive(b *render.Bundle, o Options, narrow func(*render.Bundle) (*render.Bu
 	x.dropUncopyable()
 	x.addresses = x.mapAddresses(b.Documents)
 	x.guardCredentials()
+	x.checkMerging()
 	for _, it := range x.items {
 		x.guardAccess(it)
+		x.warnOfMissing(it)
 		x.releaseExclusive(it)
 		x.rewriteAddresses(it)
 	}
@@ -187,9 +189,8 @@ func (x *deriver) finishDocuments() (documents []render.Document) {
 		case first == nil:
 			seen[o.Key()] = it
 			documents = append(documents, render.Document{Object: o, Origin: it.Origin})
-		case !isSameTree(first.tree, o):
-			message := fmt.Sprintf("a copy has one namespace, but %s is in both %s and %s", it, x.findOriginal(first.key.Namespace), x.findOriginal(it.key.Namespace))
-			x.reject(it, ".metadata.name", message, "rename one of them, or leave one out with --only or --unit")
+		case !isSameTree(first.tree, o) || !slices.Contains(mergeableKinds, it.key.Kind):
+			x.rejectTwice(it, it.String(), first.key.Namespace)
 		}
 	}
 

@@ -144,8 +144,23 @@ func TestDerive(t *testing.T) {
 			has: "u:p@api.shop-a:80 api-0.api.shop-a.svc.cluster.local https://a.shop.example/",
 		},
 		{
-			name: "texts that are no addresses of it", documents: []string{service, ingress, formatSetting("api.shop.example me@shop.example other.shop.svc shop.example.org")},
-			has: `"api.shop.example me@shop.example other.shop.svc shop.example.org"`,
+			name: "texts that are no addresses of it", documents: []string{service, ingress, formatSetting("api.shop.example me@shop.example other.shop https://other.shop shop.example.org")},
+			has: `"api.shop.example me@shop.example other.shop https://other.shop shop.example.org"`,
+		},
+		{
+			name:      "other spellings",
+			documents: []string{service, ingress, formatSetting("_http._tcp.api.shop.svc.cluster.local SHOP.example https%3A%2F%2Fshop.example")},
+			has:       "_http._tcp.api.shop-a.svc.cluster.local %2Fa.shop.example", lacks: "SHOP",
+		},
+		{
+			name: "Services that are no documents", settings: render.Copies{Share: []string{"Service/shop/mail"}},
+			documents: []string{formatSetting("pg-rw.shop.svc pg://pg-ro.shop/x cache.shop:6379 mail.shop.svc")},
+			has:       "pg-rw.shop-a.svc pg://pg-ro.shop-a/x cache.shop-a:6379 mail.shop.svc",
+		},
+		{
+			name:      "subjects",
+			documents: []string{"RoleBinding r subjects: [{kind: Group, name: 'system:serviceaccounts:shop'}, {kind: User, name: 'system:serviceaccount:shop:web'}]"},
+			has:       `"system:serviceaccounts:shop-a" "system:serviceaccount:shop-a:web"`,
 		},
 		{
 			name:      "several namespaces",
@@ -198,14 +213,40 @@ func TestDerive(t *testing.T) {
 }
 
 func TestDeriveRejectsCollisions(t *testing.T) {
-	_, err := deriveCopy(t, render.Copies{}, "ConfigMap settings data: {a: b}", "ConfigMap data/settings data: {a: c}")
-	if err == nil || !strings.Contains(err.Error(), "ConfigMap/settings is in both data and shop") {
-		t.Errorf("two ConfigMaps of one name: got %v", err)
+	const shared = " spec: {consumer: {kind: Deployment, name: web}, target: {class: postgres, instance: shared}}"
+
+	for want, documents := range map[string][]string{
+		"ConfigMap/settings is in both data and shop":     {"ConfigMap settings data: {a: b}", "ConfigMap data/settings data: {a: c}"},
+		"PersistentVolumeClaim/files is in both":          {"PersistentVolumeClaim files", "PersistentVolumeClaim data/files"},
+		"the instance postgres-shared is in both":         {"Dependency one" + shared, "Dependency data/two" + shared},
+		"would also select the pods of Deployment/report": {"Service web spec: {selector: {app: web}}", "Deployment data/report spec: {template: {metadata: {labels: {app: web}}}}"},
+		"a.example is one of the environment's":           {"Ingress web spec: {rules: [{host: example}, {host: a.example}]}"},
+	} {
+		if _, err := deriveCopy(t, render.Copies{}, documents...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 
-	_, err = deriveCopy(t, render.Copies{Host: "${copy}.example"}, "Ingress web spec: {rules: [{host: a.example}, {host: b.example}]}")
+	_, err := deriveCopy(t, render.Copies{Host: "${copy}.preview"}, "Ingress web spec: {rules: [{host: a.example}, {host: b.example}]}")
 	if err == nil || !strings.Contains(err.Error(), "would both become") {
 		t.Errorf("two hosts with one replacement: got %v", err)
+	}
+}
+
+func TestDeriveWarns(t *testing.T) {
+	for want, document := range map[string]string{
+		"needs ConfigMap/page":             formatPod("volumes: [{name: v, configMap: {name: page}}]"),
+		"needs PersistentVolumeClaim/data": formatPod("volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"),
+		"add Service/shop/pg-rw":           "ConfigMap settings data: {url: pg-rw.shop.svc}",
+		"names the Service data/db":        "ConfigMap settings data: {url: db.data.svc}",
+	} {
+		derived, err := deriveCopy(t, render.Copies{}, document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.Join(derived.Warnings, "\n"), want) {
+			t.Errorf("got %q, want %q", derived.Warnings, want)
+		}
 	}
 }
 
@@ -229,7 +270,7 @@ func TestRewriteSecrets(t *testing.T) {
 	}
 
 	documents := derived.Bundle.Documents
-	if err := derived.RewriteSecrets(documents); err != nil {
+	if _, err := derived.RewriteSecrets(documents); err != nil {
 		t.Fatal(err)
 	}
 	if text := joinDocuments(documents); !strings.Contains(text, encode("pg://u:p@db.shop-a.svc/x")) {

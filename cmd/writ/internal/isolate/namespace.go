@@ -113,6 +113,10 @@ func (x *deriver) moveDocument(it *item, isMoved func(namespace string) bool) {
 			m.SetText("namespace", x.Namespace)
 		}
 
+		if holder == "subjects" {
+			m.ReplaceTexts("name", func(_, name string) string { return x.moveSubject(name, isMoved) })
+		}
+
 		if isMoved(m.Member(corev1.LabelMetadataName).Text("")) {
 			m.SetText(corev1.LabelMetadataName, x.Namespace)
 		}
@@ -123,6 +127,15 @@ func (x *deriver) moveDocument(it *item, isMoved func(namespace string) bool) {
 			m.ReplaceTexts("matchNames", x.replaceNamespace(isMoved))
 		}
 	})
+}
+
+// moveSubject handles the user and the group that stand for ServiceAccounts.
+func (x *deriver) moveSubject(name string, isMoved func(string) bool) string {
+	parts := strings.Split(name, ":")
+	if strings.HasPrefix(name, "system:serviceaccount") && len(parts) > 2 && isMoved(parts[2]) {
+		parts[2] = x.Namespace
+	}
+	return strings.Join(parts, ":")
 }
 
 func (x *deriver) replaceNamespace(isMoved func(string) bool) func(_, namespace string) string {
@@ -146,18 +159,26 @@ func (x *deriver) namesOwnObject(it *item, holder string, m reference.Node) bool
 	return x.inventory.hasName(namespace, name)
 }
 
-// readNamespaceLabels leaves out other labels, since policies may grant access by them.
+// readNamespaceLabels returns those of the environment's Namespace, if that is a document.
 func (x *deriver) readNamespaceLabels(b *render.Bundle) map[string]string {
 	labels := map[string]string{}
 	for _, name := range []string{x.Source, x.Namespace} {
 		if d, ok := b.Find(api.Namespace.Key("", name)); ok {
-			maps.Copy(labels, d.Object.Meta().Labels)
+			maps.Copy(labels, SelectNamespaceLabels(d.Object))
 		}
 	}
+	return labels
+}
 
-	maps.DeleteFunc(labels, func(name, _ string) bool {
-		return name != api.LabelAccessMode && !strings.HasPrefix(name, "pod-security.kubernetes.io/")
-	})
+// SelectNamespaceLabels returns the labels of the environment's namespace that a copy's needs too.
+// Policies may grant access by the others.
+func SelectNamespaceLabels(namespace object.Object) map[string]string {
+	labels := map[string]string{}
+	for name, value := range namespace.Meta().Labels {
+		if name == api.LabelAccessMode || strings.HasPrefix(name, "pod-security.kubernetes.io/") {
+			labels[name] = value
+		}
+	}
 	return labels
 }
 

@@ -29,6 +29,8 @@ type fakeCluster struct {
 	stopsServer bool
 	// otherPolicy is the selector of a policy that the probe did not create.
 	otherPolicy *metav1.LabelSelector
+	// otherRules are those of that policy.
+	otherRules []networkingv1.NetworkPolicyIngressRule
 	// podErrors are the results of the first attempts to create a pod.
 	podErrors []error
 	listErr   error
@@ -79,7 +81,7 @@ func (f *fakeCluster) List(_ context.Context, kind api.Kind, _ api.ListOptions) 
 
 	other, err := api.Encode(api.NetworkPolicy, &networkingv1.NetworkPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: "other", Namespace: "shop"},
-		Spec:       networkingv1.NetworkPolicySpec{PodSelector: *f.otherPolicy},
+		Spec:       networkingv1.NetworkPolicySpec{PodSelector: *f.otherPolicy, Ingress: f.otherRules},
 	})
 	list.Items = append(list.Items, other)
 	return list, err
@@ -159,8 +161,9 @@ func TestRun(t *testing.T) {
 		{"forbidden", fakeCluster{podErrors: []error{denied}}, Unknown, "forbidden"},
 		{"late account", fakeCluster{server: ready, client: enforced, podErrors: []error{noAccount, noAccount}}, Enforced, "blocked"},
 		{"no account", fakeCluster{podErrors: slices.Repeat([]error{noAccount}, 1000)}, Unknown, "timed out"},
-		{"selecting policy", fakeCluster{server: ready, client: bothOpen, otherPolicy: &metav1.LabelSelector{}}, Unknown, "NetworkPolicy other"},
-		{"leftover policy", fakeCluster{server: ready, client: bothOpen, otherPolicy: selectPod("writ-probe-old-server")}, NotEnforced, "neither"},
+		{"selecting policy", fakeCluster{server: ready, client: bothOpen, otherPolicy: &metav1.LabelSelector{}, otherRules: []networkingv1.NetworkPolicyIngressRule{{}}}, Unknown, "NetworkPolicy other"},
+		{"policy that only denies", fakeCluster{server: ready, client: bothOpen, otherPolicy: &metav1.LabelSelector{}}, NotEnforced, "neither"},
+		{"leftover policy", fakeCluster{server: ready, client: bothOpen, otherPolicy: selectPod("writ-probe-old-server"), otherRules: []networkingv1.NetworkPolicyIngressRule{{}}}, NotEnforced, "neither"},
 		{"list forbidden", fakeCluster{server: ready, client: bothOpen, listErr: denied}, Unknown, "list NetworkPolicies"},
 		{"delete forbidden", fakeCluster{server: ready, client: enforced, deleteErr: denied}, Enforced, "delete Pod writ-probe-"},
 	}

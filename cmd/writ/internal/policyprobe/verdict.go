@@ -90,6 +90,10 @@ func (p *probe) checkOtherPolicies(ctx context.Context, pods ...*corev1.Pod) err
 		if err != nil {
 			return err
 		}
+		if len(policy.Spec.Ingress)+len(policy.Spec.Egress) == 0 { // it allows nothing
+			continue
+		}
+
 		selector, err := metav1.LabelSelectorAsSelector(&policy.Spec.PodSelector)
 		if err != nil {
 			return fmt.Errorf("parse selector of NetworkPolicy %s: %w", policy.Name, err)

@@ -80,13 +80,7 @@ func (g *graph) addWorkload(k object.Key, root reference.Node) {
 	}
 }
 
-func readLabels(n reference.Node) labels.Set {
-	set := labels.Set{}
-	for _, name := range n.Keys() {
-		set[name] = n.Member(name).Text("")
-	}
-	return set
-}
+func readLabels(n reference.Node) labels.Set { return n.TextMap() }
 
 // addReferences makes what a document names a part of it. An autoscaler, a binding or a
 // route is instead a part of what it names.
