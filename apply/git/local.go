@@ -179,6 +179,16 @@ func DescribeWorkTree(ctx context.Context, dir string) string {
 	return source
 }
 
+// FindMergeBase returns the commit at which HEAD has branched off a revision. It returns the
+// revision itself if Git finds none, as in a shallow clone.
+func FindMergeBase(ctx context.Context, dir, revision string) string {
+	commit, err := runLocal(ctx, dir, nil, "merge-base", "--end-of-options", revision, "HEAD")
+	if err != nil {
+		return revision
+	}
+	return commit
+}
+
 // IsIgnored reports whether Git ignores a file of the working tree.
 func (r Revision) IsIgnored(ctx context.Context, file string) (bool, error) {
 	_, err := runLocal(ctx, r.WorkTree, nil, "check-ignore", "-q", "--", file)

@@ -18,7 +18,7 @@ const createSharedUsage = "create the classes and CRDs that the copy needs and t
 func registerSelectionFlags(cmd *cobra.Command, o *subset.Options) {
 	f := cmd.Flags()
 	f.StringSliceVar(&o.Only, "only", nil, "run only these `workloads`, as NAME or KIND/NAME, and all that they depend on (repeatable)")
-	f.StringVar(&o.Base, "base", "", "run only the workloads that differ from this Git `revision`, and all that they depend on")
+	f.StringVar(&o.Base, "base", "", "run only the workloads that have changed since HEAD branched off this Git `revision`, and all that they depend on")
 }
 
 // checkSelectionFlags rejects what an unset variable leaves, which would select everything.

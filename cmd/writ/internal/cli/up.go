@@ -57,6 +57,7 @@ machine, test whether the cluster enforces NetworkPolicies, and remove the copy 
 				return err
 			}
 
+			o.Select = o.Select.Accumulate()
 			if a.cluster.Context != "" {
 				return contextup.Up(cmd.Context(), a.cluster, config, completeContextOptions(remote, o))
 			}

@@ -3,12 +3,16 @@ package compare
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/cmd/writ/internal/watch"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -22,11 +26,12 @@ type Base struct {
 	project *project.Project
 }
 
-// OpenBase checks out a revision of p, which has one environment selected.
+// OpenBase checks out the commit at which HEAD has branched off a revision. p has one environment
+// selected.
 func OpenBase(ctx context.Context, p *project.Project, revision string) (*Base, error) {
 	config := p.Config
 	config.Path = p.Dir
-	tree, err := checkOut(ctx, git.CheckOutRevision, revision, config)
+	tree, err := checkOut(ctx, git.CheckOutRevision, git.FindMergeBase(ctx, p.Dir, revision), config)
 	if err != nil {
 		return nil, fmt.Errorf("read git revision %s: %w", revision, err)
 	}
@@ -53,12 +58,36 @@ func OpenBase(ctx context.Context, p *project.Project, revision string) (*Base, 
 		return nil, err
 	}
 	for _, image := range p.File.Images {
-		hasNewSource := slices.ContainsFunc(files, func(file string) bool { return affectsImage(p.Dir, image, file) })
-		if hasNewSource || !hasImage(old.File, image) {
+		if hasChangedSource(ctx, p.Dir, image, files) || !hasImage(old.File, image) {
 			b.ChangedImages = append(b.ChangedImages, image)
 		}
 	}
 	return b, nil
+}
+
+// hasChangedSource is like affectsImage, but asks go which packages of a module an image imports.
+func hasChangedSource(ctx context.Context, dir string, image render.Image, changed []string) bool {
+	var inputs watch.Options
+	if len(changed) == 0 || image.Dockerfile != nil || !inputs.AddGoPackage(ctx, filepath.Join(dir, filepath.FromSlash(image.Go))) {
+		return slices.ContainsFunc(changed, func(file string) bool { return affectsImage(dir, image, file) })
+	}
+
+	return slices.ContainsFunc(changed, func(file string) bool {
+		isSource := slices.Contains([]string{".go", ".s"}, filepath.Ext(file)) && !strings.HasSuffix(file, "_test.go")
+		isInPackage := slices.ContainsFunc(inputs.Dirs, func(d string) bool { return isSameFile(d, filepath.Dir(file)) })
+		isListed := slices.ContainsFunc(inputs.Files, func(f string) bool { return isSameFile(f, file) })
+
+		// A deleted file may have been embedded.
+		_, statErr := os.Lstat(file)
+		isDeletedFromPackage := statErr != nil && slices.ContainsFunc(inputs.Dirs, func(d string) bool { return locate.Within(d, file) })
+		return isSource && isInPackage || isListed || isDeletedFromPackage
+	})
+}
+
+func isSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 func hasImage(p *render.Project, wanted render.Image) bool {

@@ -15,6 +15,12 @@ func (s *session) reportEnforcement(ctx context.Context) {
 		return
 	}
 
+	if !s.lock.IsNew {
+		if err := policyprobe.DeleteLeftovers(ctx, s.copy.Cluster.Direct, s.copy.Namespace); err != nil && ctx.Err() == nil {
+			s.UI.Step("warning", "%v", err)
+		}
+	}
+
 	result := policyprobe.Run(ctx, s.copy.Cluster.Direct, policyprobe.Options{
 		Namespace: s.copy.Namespace, Image: s.options.BusyBox, Labels: map[string]string{isolate.Label: s.copy.Name},
 	})

@@ -4,11 +4,12 @@
 package contextup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/ui"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
@@ -86,17 +88,30 @@ func Up(ctx context.Context, f deploy.Connector, config project.Config, o Option
 	defer s.copy.Close()
 
 	quickstart.Stay()
-	s.lock, _, err = s.copy.Claim(ctx, s.buildOptions(true), 0)
+	s.lock, err = s.copy.Claim(ctx, s.buildOptions(true), 0)
 	if err != nil {
 		return err
 	}
 	defer s.lock.Release()
 
-	err = s.lock.Hold(ctx, s.run)
+	return s.end(ctx, s.lock.Hold(ctx, s.run))
+}
+
+// end removes the copy, unless a failure would then cost the data of an earlier run.
+func (s *session) end(ctx context.Context, outcome error) error {
 	if s.lock.IsLost() {
-		return err
+		return outcome
 	}
-	return errors.Join(err, s.remove(context.WithoutCancel(ctx)))
+
+	if hasFailed := outcome != nil && ctx.Err() == nil; hasFailed {
+		diag.Print(s.UI.Err, outcome) // it describes the copy before its removal
+		outcome = terminal.ExitError(1)
+		if !s.lock.IsNew {
+			s.UI.Step("kept", "the copy of an earlier run; to start afresh, run: %s", s.formatRemoval())
+			return outcome
+		}
+	}
+	return cmp.Or(s.remove(context.WithoutCancel(ctx)), outcome)
 }
 
 // inspectCluster finds out the type of the cluster, and how it gets images.
@@ -289,6 +304,8 @@ func (s *session) forwardPorts(ctx context.Context, c *copies.Copy) error {
 		s.UI.Step("warning", "%s", reason)
 	}
 
+	// The front page gets the local port that several backends would prefer.
+	slices.SortStableFunc(ports, func(a, b forward.Port) int { return len(a.Path) - len(b.Path) })
 	opened, err := s.forwarder.Update(ctx, ports)
 	for _, line := range opened {
 		s.UI.Step("open", "%s", line)
@@ -301,15 +318,19 @@ func (s *session) formatClusterFlags() string {
 	return " --context " + shellword.Quote(s.connector.Context) + s.copy.Cluster.FormatTargetFlag()
 }
 
+func (s *session) formatRemoval() string {
+	return "writ delete --copy " + s.copy.Namespace + s.formatClusterFlags()
+}
+
 func (s *session) printUsage() {
 	s.UI.Step("look", "writ get all -n %s%s", s.copy.Namespace, s.formatClusterFlags())
 	fmt.Fprintf(s.UI.Err, "\n%s\n\n", terminal.Paint(s.UI.ErrColor, terminal.Dim, "Ctrl-C removes the copy and its data."))
 }
 
 func (s *session) remove(ctx context.Context) error {
-	s.UI.Step("removing", "the copy; if this is interrupted, run: writ delete --copy %s%s", s.copy.Namespace, s.formatClusterFlags())
 	const minTimeout = 2 * time.Minute // --timeout may have been meant only for the pods
 
+	s.UI.Step("removing", "the copy; if this is interrupted, run: %s", s.formatRemoval())
 	if err := s.lock.Remove(ctx, s.UI, s.copy.Cluster, deploy.Options{Timeout: max(s.options.Timeout, minTimeout)}); err != nil {
 		return err
 	}

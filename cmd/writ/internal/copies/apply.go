@@ -27,15 +27,16 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 	if o.MaxDeletes == nil { // another selection may prune most of a copy
 		o.MaxDeletes = new(-1)
 	}
-	lock, isConfirmed, err := c.Claim(ctx, o, o.Timeout)
+	lock, err := c.Claim(ctx, o, o.Timeout)
 	if err != nil {
 		return err
 	}
 	defer lock.Release()
 
 	return lock.Hold(ctx, func(ctx context.Context) error {
-		o.Yes = o.Yes || isConfirmed
-		o.HidePlan = isConfirmed
+		if lock.IsNew && !o.Yes { // the user has confirmed the plan of Claim
+			o.Yes, o.HidePlan = true, true
+		}
 		change, err := c.Begin(ctx, lock, o)
 		if err != nil {
 			return err
@@ -50,38 +51,39 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 	})
 }
 
-// Claim locks the copy, and first creates its namespace if there is none. That follows a dry run,
-// so that a copy which cannot be applied leaves nothing. isConfirmed says that the user has
-// agreed to that plan. patience is that of acquireLock.
-func (c *Copy) Claim(ctx context.Context, o deploy.Options, patience time.Duration) (_ *Lock, isConfirmed bool, _ error) {
+// Claim locks the copy, and first creates its namespace if there is none. That follows a dry run
+// and its confirmation, so that a copy which cannot be applied leaves nothing. patience is that
+// of acquireLock.
+func (c *Copy) Claim(ctx context.Context, o deploy.Options, patience time.Duration) (*Lock, error) {
 	m, err := c.awaitUsableMark(ctx, o.Timeout)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	if err := c.EnsureShared(ctx, !o.Yes); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 
 	for {
+		isNew := false
 		if m == nil {
-			m, err = c.create(ctx, o)
+			m, isNew, err = c.create(ctx, o)
 			if err != nil {
-				return nil, false, err
+				return nil, err
 			}
-			isConfirmed = !o.Yes
 		}
 
 		lock, err := acquireLock(ctx, c.ui, c.Cluster.Direct, m, patience)
 		if err == nil {
+			lock.IsNew = isNew
 			err = lock.refreshMark(ctx, c.Cluster)
 		}
 		if !errors.Is(err, errRemoved) {
-			return lock, isConfirmed, err
+			return lock, err
 		}
 
 		m, err = c.awaitUsableMark(ctx, o.Timeout)
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
 	}
 }
@@ -115,36 +117,38 @@ func (c *Copy) awaitUsableMark(ctx context.Context, timeout time.Duration) (*Mar
 	return readMark(ctx, c.Cluster.Direct, c.Identity)
 }
 
-func (c *Copy) create(ctx context.Context, o deploy.Options) (*Mark, error) {
+// create returns isNew false if another push has been faster.
+func (c *Copy) create(ctx context.Context, o deploy.Options) (_ *Mark, isNew bool, _ error) {
 	preview, err := c.plan(ctx, o.Options, true)
 	if err != nil {
-		// Another push may have created the namespace meanwhile, and so have failed the plan.
-		if m, _ := readMark(ctx, c.Cluster.Direct, c.Identity); m != nil {
-			return m, nil
+		if m, _ := readMark(ctx, c.Cluster.Direct, c.Identity); m != nil { // that has failed the plan
+			return m, false, nil
 		}
-		return nil, err
+		return nil, false, err
 	}
 
 	o.HidePlan = o.Yes
 	if err := preview.Confirm(o); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 
 	m := &Mark{Format: markFormat, Identity: c.Identity}
 	c.renew(m)
 	namespace, err := encodeNamespace(object.Object{}, m, c.namespaceLabels)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	if _, err := c.Cluster.Direct.Create(ctx, namespace); err != nil && !apierrors.IsAlreadyExists(err) {
-		return nil, explainNamespaceError("create", c.Identity, err)
+	_, err = c.Cluster.Direct.Create(ctx, namespace)
+	isNew = err == nil
+	if !isNew && !apierrors.IsAlreadyExists(err) {
+		return nil, false, explainNamespaceError("create", c.Identity, err)
 	}
 
 	m, err = readMark(ctx, c.Cluster.Direct, c.Identity)
 	if m == nil && err == nil {
-		return nil, errRemoved
+		err = errRemoved
 	}
-	return m, err
+	return m, isNew, err
 }
 
 func (c *Copy) renew(m *Mark) {

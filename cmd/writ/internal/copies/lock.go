@@ -27,7 +27,7 @@ const (
 	expiryWait = 25 * time.Second
 )
 
-var errRemoved = errors.New("another command has removed the copy")
+var errRemoved = errors.New("the copy's namespace has been deleted; run the command again for a new copy")
 
 // busyError says who holds the lock of a copy.
 type busyError struct {
@@ -36,12 +36,15 @@ type busyError struct {
 }
 
 func (e *busyError) Error() string {
-	return fmt.Sprintf("the %s is in use by %s; try again when that has ended", e.id, terminal.Sanitize(e.holder))
+	return fmt.Sprintf("the %s is in use by %s; stop that command, such as a running 'writ up', or wait for it", e.id, terminal.Sanitize(e.holder))
 }
 
 // Lock lets one command at a time change a copy. It is a Lease in the copy's namespace. After
 // an outage or a laptop's sleep it is acquired again, unless another command has taken it.
 type Lock struct {
+	// IsNew says that Claim has created the copy.
+	IsNew bool
+
 	mark *Mark
 	// lost ends with the reason if another command has the lock, or has removed the copy.
 	lost    context.Context
@@ -145,7 +148,7 @@ func (w *lockWaiter) keepWaiting(ctx context.Context, lease coordinationv1.Lease
 
 	if w.firstSeen == nil {
 		w.firstSeen = &lease
-		w.ui.Step("waiting", "for %s, which is changing the copy or was killed in the last 15 seconds", terminal.Sanitize(holder))
+		w.ui.Step("waiting", "for %s, which is using the copy, or was killed in the last 15 seconds", terminal.Sanitize(holder))
 	}
 	return nil
 }

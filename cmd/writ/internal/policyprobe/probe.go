@@ -172,3 +172,20 @@ func (p *probe) deleteObjects(ctx context.Context) []error {
 	}
 	return errs
 }
+
+// DeleteLeftovers deletes the objects of killed runs. No other run may be using the namespace.
+func DeleteLeftovers(ctx context.Context, c api.Client, namespace string) error {
+	for _, kind := range []api.Kind{api.Pod, api.NetworkPolicy} {
+		list, err := c.List(ctx, kind, api.ListOptions{Namespace: namespace, LabelSelector: selectorLabel})
+		if err != nil {
+			return fmt.Errorf("list the %s of earlier probes: %w", kind.Resource, err)
+		}
+
+		for _, o := range list.Items {
+			if err := c.Delete(ctx, o.Key(), o.Meta().UID); err != nil && !apierrors.IsNotFound(err) {
+				return fmt.Errorf("delete %s: %w", o.Key(), err)
+			}
+		}
+	}
+	return nil
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,6 +22,16 @@ type Options struct {
 	Only []string
 	// Base is a Git revision. It adds the workloads that differ from it.
 	Base string
+
+	// earlier, if set, has the workloads that have differed from Base in any call of Select.
+	earlier map[object.Key]bool
+}
+
+// Accumulate returns options with which a workload stays selected once it has differed from
+// the base. Otherwise a commit would remove what is being worked on.
+func (o Options) Accumulate() Options {
+	o.earlier = map[object.Key]bool{}
+	return o
 }
 
 // IsZero reports whether the whole environment is selected.
@@ -55,6 +66,12 @@ func Select(ctx context.Context, p *project.Project, o Options, adapt func(*proj
 		s.changed, err = compareWithBase(ctx, p, head, o.Base, adapt)
 		if err != nil {
 			return nil, err
+		}
+	}
+
+	if o.earlier != nil {
+		for _, k := range s.changed {
+			o.earlier[k] = true
 		}
 	}
 
@@ -141,7 +158,8 @@ func (s *Selection) Narrow(b *render.Bundle) (*render.Bundle, error) {
 		return nil, err
 	}
 
-	s.last, err = g.narrow(append(named, s.changed...))
+	roots := slices.Concat(named, s.changed, slices.Collect(maps.Keys(s.options.earlier)))
+	s.last, err = g.narrow(roots)
 	if err != nil {
 		return nil, err
 	}
@@ -158,14 +176,23 @@ func (s *Selection) Print(ui *terminal.Printer) {
 		printList(ui, "changed", "since "+terminal.Sanitize(base)+": "+countWorkloads(s.changed), s.changed)
 	}
 	printList(ui, "selected", countWorkloads(s.last.Kept), s.last.Kept)
-	printList(ui, "left out", fmt.Sprintf("%d other documents and %s", s.last.Others, countWorkloads(s.last.LeftOut)), s.last.LeftOut)
+	printList(ui, "left out", formatCount(s.last.Others, "other document")+" and "+countWorkloads(s.last.LeftOut), s.last.LeftOut)
+
+	switch {
+	case len(s.last.Kept) == 0:
+		ui.Step("warning", "no workload is selected, so none will run")
+	case len(s.last.LeftOut) > 0 && !s.last.HasDependencies:
+		ui.Step("warning", "the environment declares no dependencies, so name all that the selected workloads need with --only")
+	}
 }
 
-func countWorkloads(workloads []object.Key) string {
-	if len(workloads) == 1 {
-		return "1 workload"
+func countWorkloads(workloads []object.Key) string { return formatCount(len(workloads), "workload") }
+
+func formatCount(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d workloads", len(workloads))
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func printList(ui *terminal.Printer, step, summary string, workloads []object.Key) {

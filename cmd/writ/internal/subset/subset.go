@@ -24,21 +24,33 @@ type Result struct {
 	Kept, LeftOut []object.Key
 	// Others counts the other documents that are left out.
 	Others int
+	// HasDependencies says that the whole list has at least one Dependency.
+	HasDependencies bool
 }
 
 // findWorkloads resolves names of the form NAME or KIND/NAME. A name stands for all
 // workloads that have it.
 func (g *graph) findWorkloads(names []string) (found []object.Key, err error) {
 	for _, name := range names {
-		matches := slices.DeleteFunc(slices.Clone(g.workloads), func(w object.Key) bool {
-			return name != w.Name && !strings.EqualFold(name, w.Kind+"/"+w.Name)
-		})
+		matches := slices.DeleteFunc(slices.Clone(g.workloads), func(w object.Key) bool { return !isNamed(w, name) })
 		if len(matches) == 0 {
 			return nil, g.explainUnknown(name)
 		}
 		found = append(found, matches...)
 	}
 	return found, nil
+}
+
+// isNamed takes the spellings of a kind that kubectl does.
+func isNamed(w object.Key, name string) bool {
+	spelling, name, hasKind := strings.Cut(name, "/")
+	if !hasKind {
+		return spelling == w.Name
+	}
+
+	kind, _ := api.Lookup(w.Group, w.Kind)
+	spellings := append([]string{strings.ToLower(w.Kind), kind.Resource}, kind.ShortNames...)
+	return name == w.Name && slices.Contains(spellings, strings.ToLower(spelling))
 }
 
 func (g *graph) explainUnknown(name string) error {
@@ -86,6 +98,7 @@ func (g *graph) narrow(roots []object.Key) (Result, error) {
 	var r Result
 	for _, d := range g.documents {
 		k := d.Object.Key()
+		r.HasDependencies = r.HasDependencies || api.DependencyKind.Is(d.Object)
 		switch {
 		case needed[k] && isWorkload(k):
 			r.Kept = append(r.Kept, k)

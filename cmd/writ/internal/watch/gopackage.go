@@ -19,7 +19,7 @@ file {{.Dir}}/go.sum
 // cannot list them, it returns false.
 func (o *Options) AddGoPackage(ctx context.Context, dir string) bool {
 	cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-buildvcs=false", "-f", listTemplate, ".")
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux")
 	output, err := cmd.Output()
 	for line := range strings.SplitSeq(string(output), "\n") {
 		if path, ok := strings.CutPrefix(line, "dir "); ok {
