@@ -76,6 +76,7 @@ func (c *Copy) EnsureShared(ctx context.Context, asks bool) error {
 	return c.createShared(ctx, missing)
 }
 
+// differsFromLive ignores the fields that only the live object has, such as defaults.
 func differsFromLive(document, live object.Object, served []api.Kind) bool {
 	i := slices.IndexFunc(served, func(k api.Kind) bool { return k.Is(document) })
 	if i < 0 {
@@ -84,7 +85,7 @@ func differsFromLive(document, live object.Object, served []api.Kind) bool {
 
 	wanted := document.Tree()
 	delete(wanted, "metadata")
-	return !diff.Equal(served[i], diff.Merge(served[i], nil, wanted, live.Tree()), live.Tree())
+	return slices.ContainsFunc(diff.Compare(served[i], live.Tree(), wanted), func(c diff.Change) bool { return c.New != nil })
 }
 
 // createShared never updates, so that two copies cannot disagree about an object.
