@@ -420,6 +420,21 @@ func TestTemplateGitLabPreviews(t *testing.T) {
 	})
 }
 
+// TestTemplateGitLabStopKeepsDirectoryName covers a project at the top of its repository, whose
+// default name is that of the directory.
+func TestTemplateGitLabStopKeepsDirectoryName(t *testing.T) {
+	job := readExample[map[string]struct{ Script []string }](t, "gitlab.yaml")["writ-preview-stop"]
+	r := newPreviewRunner(t, "")
+	r.startJob("change", 0)
+
+	checkOut := job.Script[2:] // the others define functions and install Writ
+	script := `remove_copy() { basename "$PWD"; }` + "\n" + strings.Join(checkOut, "\n")
+	env := map[string]string{"TMPDIR": t.TempDir(), "CI_REPOSITORY_URL": r.repo.URL(), "CI_COMMIT_SHA": r.forkPoint}
+	if out := r.run(script, env); !strings.HasSuffix("\n"+out, "\n"+filepath.Base(r.checkout)+"\n") {
+		t.Errorf("the copy is removed from another directory than %s:\n%s", filepath.Base(r.checkout), out)
+	}
+}
+
 func newGitLabVariables(r *ciRunner, api string, e requestEvent) ciContext {
 	variables := ciContext{
 		"CI_PIPELINE_SOURCE": "merge_request_event", "WRIT_REVIEW": "true", "CI_API_V4_URL": api, "CI_REPOSITORY_URL": r.repo.URL(),

@@ -220,8 +220,10 @@ writ-preview-stop:
   script:
   - *define-functions
   - *install-writ
-  # The branch may be gone, so fetch writ.yaml by the pipeline's commit.
-  - cd "$(mktemp -d)"
+  # The branch may be gone, so fetch writ.yaml by the pipeline's commit. The directory keeps its
+  # name, which is the default name of a project in it.
+  - checkout=$(mktemp -d)/$(basename "$PWD")
+  - mkdir "$checkout" && cd "$checkout"
   - git init --quiet
   - git fetch --quiet --depth 1 "$CI_REPOSITORY_URL" "$CI_COMMIT_SHA"
   - git checkout --quiet FETCH_HEAD

@@ -13,7 +13,7 @@ import (
 
 func (a *app) deleteCmd() *cobra.Command {
 	var o deploy.Options
-	var copies copyDeletion
+	var deletion copyDeletion
 	cmd := &cobra.Command{
 		Use:   "delete [RELEASE]",
 		Short: "Delete a release and its objects",
@@ -38,8 +38,8 @@ all copies that are past their expiry. With --env, only that environment's copie
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if copies.expired || cmd.Flags().Changed("copy") {
-				return a.deleteCopies(cmd, args, copies, o)
+			if deletion.expired || cmd.Flags().Changed("copy") {
+				return a.deleteCopies(cmd, args, deletion, o)
 			}
 			if err := rejectFlags(cmd, "--%s needs --copy", "ignore-not-found"); err != nil {
 				return err
@@ -64,7 +64,7 @@ all copies that are past their expiry. With --env, only that environment's copie
 	f.BoolVar(&o.TrustHistory, "trust-history", false, "run hooks even if the writer of the release's record is not known to have had the right to")
 	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for deletion, and for each hook")
-	copies.register(cmd)
+	deletion.register(cmd)
 	a.outputFlag(cmd, &o.Output)
 	a.targetFlag(cmd)
 	a.envFlag(cmd)
