@@ -181,6 +181,8 @@ func TestMoveResumes(t *testing.T) {
 	w.repo.Commit(map[string]string{"a/moved.yaml": "-", "shop/moved.yaml": configMap("moved", "red")})
 	w.sync("shop", func(*api.Source) {})
 	w.sync("a", func(*api.Source) {})
+	// A pass that the move has queued would otherwise race with shop to repair the record.
+	w.sync("a", func(s *api.Source) { s.Spec.Suspend = true })
 	w.change(old, func(o object.Object) object.Object {
 		tree := o.Tree()
 		tree["spec"].(map[string]any)["inventory"] = inventory
