@@ -56,6 +56,7 @@ test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests 
 .PHONY: full
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
 	WRIT_FULL=1 .ci/run --no-limit
+	CI=true WRIT_FULL=1 $(MAKE) classes shop
 	CI=true $(MAKE) applications faults race test-install fuzz conformance
 	env -u CI $(MAKE) restricted windows
 
