@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -111,7 +112,7 @@ func (p *planner) isDerived(o object.Object, deleted map[object.Key]bool) bool {
 	case k.Group == "" && k.Kind == "Endpoints": // it has no owner reference
 		return deleted[api.Service.Key(k.Namespace, k.Name)]
 	}
-	return k == api.ServiceAccount.Key(k.Namespace, "default") || k == api.ConfigMap.Key(k.Namespace, "kube-root-ca.crt") || p.isOwnRecord(o)
+	return reference.IsInEveryNamespace(k) || p.isOwnRecord(o)
 }
 
 func (p *planner) isOwnRecord(o object.Object) bool {

@@ -3,6 +3,7 @@ package reference
 import (
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -52,4 +53,9 @@ func ListMadeServices(k object.Key) []string {
 		return []string{k.Name + "-rw", k.Name + "-ro", k.Name + "-r"}
 	}
 	return nil
+}
+
+// IsInEveryNamespace reports whether a cluster adds an object to each new namespace.
+func IsInEveryNamespace(k object.Key) bool {
+	return k == api.ServiceAccount.Key(k.Namespace, "default") || k == api.ConfigMap.Key(k.Namespace, "kube-root-ca.crt")
 }

@@ -356,7 +356,8 @@ func (p *Project) Encode(ctx context.Context, format string, encode func(*Result
 	}
 	start := sync.OnceFunc(l.prestartWorkers)
 	hasCallbacks := p.OnError != nil || p.Render != nil || p.Derive != nil
-	cacheable := l.session != nil && !p.Discover && p.Follow == nil && !hasCallbacks && p.Check.Definitions == nil && p.Check.Fallback == nil && p.Check.Policies == nil
+	hasCustomChecks := p.Check.Definitions != nil || p.Check.Fallback != nil || p.Check.Policies != nil
+	cacheable := l.session != nil && !p.Discover && p.Follow == nil && !hasCallbacks && !hasCustomChecks
 	if cacheable {
 		l.session.Changed = start
 		entry, _, ok := l.session.Recall(string(key))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -46,10 +47,7 @@ func listLocalImages(c *copies.Copy) (refs []string) {
 		return nil
 	}
 
-	var built []string
-	for _, ref := range c.Project.Images {
-		built = append(built, ref)
-	}
+	built := slices.Collect(maps.Values(c.Project.Images))
 	for _, image := range apply.ListImages(c.Rendered.Bundle, built) { // a registry's have other names
 		refs = append(refs, image.Ref)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-// recordTimeout bounds the write of a mark after an interruption.
+// recordTimeout bounds the last step of an apply: reading the URLs and writing the mark.
 const recordTimeout = 10 * time.Second
 
 // Apply creates or updates a copy, and waits for it.

@@ -131,7 +131,7 @@ func isDerived(o object.Object, namespaced []api.Kind) bool {
 	hasLocalOwner := slices.ContainsFunc(o.Meta().OwnerReferences, func(owner object.OwnerReference) bool {
 		return slices.ContainsFunc(namespaced, func(k api.Kind) bool { return k.Kind == owner.Kind })
 	})
-	return hasLocalOwner || o.Controller() != nil || isolate.IsInEveryNamespace(o.Key()) || isByCluster(o)
+	return hasLocalOwner || o.Controller() != nil || reference.IsInEveryNamespace(o.Key()) || isByCluster(o)
 }
 
 // isByCluster reports whether only controllers have written an object. A manager that

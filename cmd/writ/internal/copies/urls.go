@@ -26,8 +26,7 @@ import (
 func listURLs(ctx context.Context, c *deploy.Cluster, documents []render.Document) ([]string, error) {
 	var routes, services []string
 	for _, d := range documents {
-		service, err := api.Decode[corev1.Service](d.Object)
-		isPublic := api.Service.Is(d.Object) && err == nil && access.IsExposed(service)
+		isPublic := isPublicService(d.Object)
 		if !isPublic && len(isolate.ListHosts(d)) == 0 {
 			continue
 		}
@@ -52,6 +51,15 @@ func listURLs(ctx context.Context, c *deploy.Cluster, documents []render.Documen
 	return append(slices.Compact(routes), services...), nil
 }
 
+func isPublicService(o object.Object) bool {
+	if !api.Service.Is(o) {
+		return false
+	}
+
+	service, err := api.Decode[corev1.Service](o)
+	return err == nil && access.IsExposed(service)
+}
+
 // listRouteURLs returns one URL for each host. Writ's cluster lists its HTTP and HTTPS ports in
 // an Ingress's status.
 func listRouteURLs(route object.Object, hasPortsInStatus bool) (urls []string) {
@@ -62,10 +70,15 @@ func listRouteURLs(route object.Object, hasPortsInStatus bool) (urls []string) {
 			continue
 		}
 
-		scheme, standardPort, portIndex := "http", "80", 0
+		scheme := "http"
+		standardPort := "80"
+		portIndex := 0
 		if hasTLS(route, root, host) {
-			scheme, standardPort, portIndex = "https", "443", 1
+			scheme = "https"
+			standardPort = "443"
+			portIndex = 1
 		}
+
 		if hasPortsInStatus && portIndex < len(ports) && ports[portIndex] != standardPort {
 			host = net.JoinHostPort(host, ports[portIndex])
 		}

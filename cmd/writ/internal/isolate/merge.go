@@ -67,7 +67,7 @@ func (x *deriver) warnOfMissing(it *item) {
 	for _, r := range reference.ListInTree(it.key, it.root) {
 		k := r.Target
 		isRequired := r.Is(reference.Pod) && !r.Optional && k.Namespace != "" && k.Kind != api.Secret.Kind
-		if isRequired && !IsInEveryNamespace(k) && !x.hasDocument(k) {
+		if isRequired && !reference.IsInEveryNamespace(k) && !x.hasDocument(k) {
 			x.warnf("%s needs %s/%s, which is no document, so the copy lacks it", it, k.Kind, k.Name)
 		}
 	}
@@ -75,9 +75,4 @@ func (x *deriver) warnOfMissing(it *item) {
 
 func (x *deriver) hasDocument(k object.Key) bool {
 	return slices.ContainsFunc(x.items, func(it *item) bool { return it.key == k })
-}
-
-// IsInEveryNamespace reports whether a cluster adds an object to each new namespace.
-func IsInEveryNamespace(k object.Key) bool {
-	return k == api.ServiceAccount.Key(k.Namespace, "default") || k == api.ConfigMap.Key(k.Namespace, "kube-root-ca.crt")
 }

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // The number of requests that a test port answers before it rejects them.
@@ -40,9 +42,7 @@ func servePort(t *testing.T, answers int32) string {
 func runScript(t *testing.T, script string, args ...string) int {
 	t.Helper()
 	command := buildCommand(script, args...)
-	if _, err := exec.LookPath(command[0]); err != nil {
-		t.Skip("busybox is not installed")
-	}
+	testenv.RequireProgram(t, command[0])
 
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	if err := cmd.Run(); cmd.ProcessState == nil {

@@ -133,8 +133,10 @@ func (g *graph) addSelection(k object.Key, root reference.Node) {
 }
 
 func (g *graph) listSelected(k object.Key, matcher labels.Selector) []object.Key {
-	if backends := g.outlook.ListBackends(k); len(backends) > 0 && k == api.Service.Key(k.Namespace, k.Name) {
-		return backends
+	if k == api.Service.Key(k.Namespace, k.Name) {
+		if backends := g.outlook.ListBackends(k); len(backends) > 0 {
+			return backends
+		}
 	}
 
 	return slices.DeleteFunc(slices.Clone(g.workloads), func(w object.Key) bool {
