@@ -70,3 +70,9 @@ func isStringMap(path []Element) bool {
 	}
 	return slices.Contains(stringMaps, parent+"."+name) || !strings.Contains(name, ".") && slices.Contains(stringMaps, name)
 }
+
+// SortWarnings puts warnings in an order that does not depend on that of evaluation.
+func SortWarnings(warnings diag.List) diag.List {
+	slices.SortStableFunc(warnings, func(a, b diag.Diagnostic) int { return strings.Compare(a.Path, b.Path) })
+	return warnings
+}

@@ -68,6 +68,9 @@ type Program struct {
 	// paths, written as JoinField and JoinIndex do, came to be. It is not for
 	// Tests. No more than MaxExplain are explained.
 	Explain []string
+	// OnlyExplained allows Result.Value to lack the fields that Explain does not
+	// name, and errors in them to go unreported.
+	OnlyExplained bool
 }
 
 // DefaultStack is how many calls a program may have inside calls.

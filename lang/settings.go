@@ -20,6 +20,8 @@ type Settings struct {
 	Code []string `json:"code,omitempty"`
 	// ReferenceJsonnet evaluates Jsonnet with go-jsonnet alone.
 	ReferenceJsonnet bool `json:"referenceJsonnet,omitempty"`
+	// WholeCUE evaluates each CUE package at once, instead of field by field.
+	WholeCUE bool `json:"wholeCUE,omitempty"`
 	// Modules is a cache of CUE modules, as the cue command keeps one where
 	// CUE_CACHE_DIR says; "" is .writ/cue beside cue.mod.
 	Modules string `json:"modules,omitempty"`

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
 )
 
 // Document is one API object and where it came from.
@@ -54,6 +55,8 @@ type Bundle struct {
 	Kubernetes *Kubernetes
 	// ProtectData is [Project.ProtectData].
 	ProtectData bool
+	// Split tells how a single CUE program was evaluated, if it could have been in parts.
+	Split *split.Summary
 }
 
 // WithDocuments returns a copy with documents that are derived from b's, in apply

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path"
@@ -31,6 +32,12 @@ const JsonnetMain = "main.jsonnet"
 // Like kubectl, it does not look into subdirectories. DIR:NAME is a package of CUE.
 func Detect(fsys fs.FS, entry string) (Language, error) {
 	return detect(lang.NewReader(lang.Program{FS: fsys}), entry)
+}
+
+// DetectLanguage returns the language in which Render would evaluate the program.
+func (o Options) DetectLanguage() (Language, error) {
+	o.Entry = cmp.Or(o.Entry, ".")
+	return o.selectLanguage(lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay}))
 }
 
 // selectLanguage returns the language that the settings name, or else the detected one.

@@ -48,6 +48,8 @@ type Project struct {
 	Search []string
 	// ReferenceJsonnet selects go-jsonnet instead of Writ's evaluator.
 	ReferenceJsonnet bool
+	// WholeCUE turns off the evaluation of CUE packages in parts.
+	WholeCUE bool
 	// Images are built before evaluation; the reference of image "web" is
 	// offered to every program as input "image_web".
 	Images []Image
@@ -259,6 +261,7 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	s := lang.Settings{Search: above.Search, Modules: above.Modules}.Below(up)
 	p.Search, p.Modules, p.Limits, p.Kubernetes = s.Search, s.Modules, above.Limits, above.Kubernetes
 	p.ReferenceJsonnet = above.ReferenceJsonnet
+	p.WholeCUE = above.WholeCUE
 	p.ProtectData = above.ProtectData
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
@@ -329,7 +332,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -359,6 +362,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Search = r.paths(v, ".jpath")
 		case "jsonnet":
 			r.readJsonnetEvaluator(v)
+		case "cue":
+			r.readCUEMode(v)
 		case "limits":
 			r.limits(v)
 		case "kubernetes":

@@ -101,6 +101,18 @@ func Evaluate(ctx context.Context, o Options) (lang.Value, error) {
 	return result.Value, nil
 }
 
+// EvaluateField returns the value at a path of a CUE program, and evaluates only what that
+// needs. If there is no concrete value, Evaluate and Part tell why.
+func EvaluateField(ctx context.Context, o Options, path string) (lang.Value, bool) {
+	elements, ok := lang.SplitPath(lang.WrittenPath(path))
+	if !ok || len(elements) == 0 || elements[0].Index >= 0 {
+		return lang.Value{}, false
+	}
+
+	v, err := Part(ctx, o, path, nil)
+	return v, err == nil
+}
+
 // Part is the value at a path of a program that as a whole has none, for the reason
 // that Evaluate gave: something else in it is not complete, or fails. In CUE the path
 // may also lead to a definition, which is no part of the value; then whole may be nil.
@@ -151,7 +163,7 @@ func Look(ctx context.Context, o Options, expression string) (*lang.Result, erro
 func Explain(ctx context.Context, o Options, paths []string) ([]lang.Explanation, error) {
 	var all []lang.Explanation
 	for some := range slices.Chunk(paths, lang.MaxExplain) {
-		result, _, err := evaluate(ctx, o, lang.Program{Explain: some})
+		result, _, err := evaluate(ctx, o, lang.Program{Explain: some, OnlyExplained: true})
 		if err != nil {
 			return nil, err
 		}

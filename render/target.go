@@ -159,7 +159,7 @@ func (p *Project) Settings(e Environment, u Unit, s Select) lang.Settings {
 		}
 	}
 	maps.DeleteFunc(code, func(_ string, is bool) bool { return !is })
-	return lang.Settings{Search: p.Search, Code: slices.Sorted(maps.Keys(code)), ReferenceJsonnet: p.ReferenceJsonnet, Modules: p.Modules, Language: string(u.Language)}
+	return lang.Settings{Search: p.Search, Code: slices.Sorted(maps.Keys(code)), ReferenceJsonnet: p.ReferenceJsonnet, WholeCUE: p.WholeCUE, Modules: p.Modules, Language: string(u.Language)}
 }
 
 func (p *Project) target(e Environment, u Unit) Target {

@@ -53,6 +53,13 @@ func ParseStoredDefinition(tree map[string]any) *Definition {
 	return d
 }
 
+// ParseValidDefinition parses a CRD in which ParseDefinition has found no problem. Each rule
+// is compiled when it is first evaluated; until then, its entry in Schema.Rules is empty.
+func ParseValidDefinition(tree map[string]any) *Definition {
+	d, _ := (&parser{isLazy: true}).parseDefinition(tree)
+	return d
+}
+
 func (p *parser) parseDefinition(tree map[string]any) (*Definition, []api.Problem) {
 	spec, _ := tree["spec"].(map[string]any)
 	names, _ := spec["names"].(map[string]any)

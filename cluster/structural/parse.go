@@ -26,6 +26,8 @@ func Parse(tree map[string]any, at string, refs func(name string) *Schema) (*Sch
 }
 
 type parser struct {
+	// isLazy defers the compilation of rules.
+	isLazy   bool
 	refs     func(string) *Schema
 	problems []api.Problem
 	// stored keeps rules that do not compile, so that they fail closed.

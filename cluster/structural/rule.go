@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/expression"
@@ -32,6 +33,20 @@ type Rule struct {
 	change bool
 
 	rule, messageExpression *expression.Program
+
+	// deferred, if set, stands for all other fields.
+	deferred *deferredRule
+}
+
+// deferredRule is compiled on first use.
+type deferredRule struct{ compile func() Rule }
+
+func deferRule(entry map[string]any, self *expression.Type) Rule {
+	compile := sync.OnceValue(func() Rule {
+		r, _ := (&parser{stored: true}).rule(entry, self, "")
+		return r
+	})
+	return Rule{deferred: &deferredRule{compile}}
 }
 
 // rules reads the rules of a schema, whose other parts are read already, and
@@ -51,6 +66,11 @@ func (p *parser) rules(s *Schema, m map[string]any, at string) {
 		if !ok {
 			continue // the schema of schemas says so
 		}
+		if p.isLazy {
+			s.Rules = append(s.Rules, deferRule(entry, s.self))
+			continue
+		}
+
 		here := api.IndexPath(api.FieldPath(at, "x-kubernetes-validations"), i)
 		if r, ok := p.rule(entry, s.self, here); ok {
 			s.Rules = append(s.Rules, r)
@@ -189,6 +209,10 @@ func (e *evaluator) rules(s *Schema, at string, v, old any) {
 	values := map[string]any{"self": s.self.Value(v)}
 	unchanged := reflect.DeepEqual(v, old)
 	for _, r := range s.Rules {
+		if r.deferred != nil {
+			r = r.deferred.compile()
+		}
+
 		switch {
 		case r.change && old == nil, unchanged && !r.change && r.old == nil:
 			continue

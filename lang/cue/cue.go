@@ -123,7 +123,7 @@ func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result 
 		return nil, nil, err
 	}
 	context := l.newContext(share)
-	v := context.BuildInstance(inst)
+	v, needed := l.buildNeeded(context, inst)
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +131,7 @@ func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result 
 		result, err = l.expression(context, v, inst)
 		return result, l, err
 	}
-	r, err := l.result(v)
+	r, err := l.result(v, needed)
 	err = l.reader.NoteCRLFFiles(err)
 	if l.meter == nil {
 		return r, l, err
@@ -159,8 +159,8 @@ func (l *loader) newContext(share bool) *cue.Context {
 	return context
 }
 
-// result exports the program's value, or its tests.
-func (l *loader) result(v cue.Value) (*lang.Result, error) {
+// result exports the program's tests, or the needed fields of its value v.
+func (l *loader) result(v, needed cue.Value) (*lang.Result, error) {
 	if l.program.Tests {
 		value, faults, err := l.tests(v)
 		if err != nil {
@@ -169,10 +169,10 @@ func (l *loader) result(v cue.Value) (*lang.Result, error) {
 		faults = append(l.exportConstraints(v, value, faults), l.findOptionalExpectations(v, value)...)
 		return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), Faults: faults}, nil
 	}
-	if err := valid(v); err != nil {
+	if err := valid(needed); err != nil {
 		return nil, l.diagnoseIn(err, v)
 	}
-	value, err := export(v, diag.Position{File: l.program.Entry})
+	value, err := export(needed, diag.Position{File: l.program.Entry})
 	if err != nil {
 		return nil, err
 	}

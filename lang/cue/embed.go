@@ -185,6 +185,8 @@ func (e *embedder) file(pos diag.Position, name, kind string) (ast.Expr, error) 
 	if err != nil {
 		return nil, lang.Failure(pos, full, err)
 	}
+
+	e.l.embedded[pos.File] = lang.Digest([]byte(e.l.embedded[pos.File] + full + lang.Digest(data)))
 	if kind == "" {
 		kind = typeOf(name)
 	}

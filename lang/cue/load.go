@@ -36,6 +36,8 @@ type loader struct {
 	imported map[string]*build.Instance
 	// embeds are the files that embed others.
 	embeds map[string]bool
+	// embedded has, for such a file, a digest of the names and contents of the others.
+	embedded map[string]string
 	// stack is the packages being loaded, to find import cycles.
 	stack []string
 	// failed is what went wrong while loading imports, in Writ's terms.
@@ -57,6 +59,7 @@ func newLoader(p lang.Program, k *kept) *loader {
 		files:    map[string]*ast.File{},
 		imported: map[string]*build.Instance{},
 		embeds:   map[string]bool{},
+		embedded: map[string]string{},
 		kept:     k,
 	}
 	if p.Cover {

@@ -220,6 +220,13 @@ func place(v cue.Value, around diag.Position) diag.Position {
 	if p := conjunct(); p.IsValid() {
 		return p
 	}
+
+	// CUE shares or copies a scalar that the library refers to, depending on the order of
+	// evaluation. A copy still knows its literal.
+	if n := v.Core().V.Value().Source(); n != nil && own(position(n.Pos())) {
+		return position(n.Pos())
+	}
+
 	if around.Line > 0 || !first.IsValid() {
 		return around
 	}

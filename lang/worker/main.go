@@ -145,7 +145,7 @@ func (s Service) answer(ctx context.Context, r request, at *place) (a response, 
 	}
 	p := lang.Program{
 		FS: lang.Edit(at.root.FS(), r.Edits), Entry: r.Entry, Inputs: r.Inputs, Offers: r.Offers, Overlay: r.Overlay, Library: s.Library, Stack: r.Stack, Tests: r.Tests, Cover: r.Cover, Explain: r.Explain,
-		Settings: r.Settings, Expression: r.Expression, Still: r.Still, Shared: &at.shared,
+		Settings: r.Settings, Expression: r.Expression, OnlyExplained: r.OnlyExplained, Still: r.Still, Shared: &at.shared,
 		Trace: func(t lang.Trace) { a.Traces = append(a.Traces, t) },
 	}
 	if r.Task != "" {

@@ -42,6 +42,9 @@ type Options struct {
 	// Size is how many processes there are at most, hence how many programs
 	// are evaluated at a time; 0 means one for each processor.
 	Size int
+	// Programs, with Still, is how many programs there are, if that is known. Fewer than
+	// Size get more processors each.
+	Programs int
 	// Timeout is how much CPU time an evaluation may use, including that of the
 	// tools it runs; 0 means DefaultTimeout. Waiting for a CPU does not count.
 	Timeout time.Duration
@@ -207,6 +210,7 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 	r.Confinement, r.Edits = confine.GetPolicy(ctx), lang.Edits(program.FS)
 	r.Entry, r.Inputs, r.Offers, r.Overlay, r.Settings = program.Entry, program.Inputs, program.Offers, program.Overlay, program.Settings
 	r.Tests, r.Cover, r.Explain, r.Expression = program.Tests, program.Cover, program.Explain, program.Expression
+	r.OnlyExplained = program.OnlyExplained
 	for {
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package worker
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -46,6 +47,8 @@ type request struct {
 	Cover    bool          `json:"cover,omitempty"`
 	Explain  []string      `json:"explain,omitempty"`
 	Settings lang.Settings `json:"settings"`
+	// OnlyExplained is that of the program.
+	OnlyExplained bool `json:"onlyExplained,omitempty"`
 	// Expression is that of the program, if it has one.
 	Expression string `json:"expression,omitempty"`
 	// Task is what is to be done instead, and About what it is told.
@@ -193,7 +196,8 @@ func start(o Options) (*process, error) {
 func (o Options) surroundings() []string {
 	env := append(command.Environ(), "GOGC=400")
 	if o.Still {
-		env = append(env, fmt.Sprintf("GOMAXPROCS=%d", max(1, runtime.GOMAXPROCS(0)/o.Size)))
+		busy := min(o.Size, cmp.Or(o.Programs, o.Size))
+		env = append(env, fmt.Sprintf("GOMAXPROCS=%d", max(1, runtime.GOMAXPROCS(0)/busy)))
 	}
 	return env
 }

@@ -1,47 +1,176 @@
 package check
 
 import (
-	"cmp"
+	"bytes"
+	"encoding/json"
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/render"
 )
 
-// Cache remembers what Run found out about single documents, for a caller that checks
-// mostly the same ones again. The zero value is empty, and nil caches nothing.
-type Cache struct {
-	mu                sync.Mutex
-	current, previous map[cacheKey]*looked
+// Store keeps verdicts between runs of one build of Writ. A session of render/cache is one.
+type Store interface {
+	Recall(question string) (answer []byte, reads []lang.Read, ok bool)
+	Remember(question string, reads []lang.Read, answer ...[]byte)
 }
 
-type cacheKey struct {
-	object object.Object
+// Cache remembers what was found out about single documents, by their content. The zero
+// value is empty, and nil caches nothing.
+type Cache struct {
+	// Store is optional.
+	Store Store
+
+	digests generations[object.Object, string]
+	looked  generations[lookedKey, *looked]
+	crds    generations[string, *customKind]
+	custom  generations[string, customVerdict]
+}
+
+type lookedKey struct {
+	digest string
 	target Target
 }
 
-// Trim drops the documents that were not checked since the last Trim.
+// Trim drops from memory the documents that were not checked since the last Trim.
 func (c *Cache) Trim() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.previous, c.current = c.current, nil
+	c.digests.trim()
+	c.looked.trim()
+	c.crds.trim()
+	c.custom.trim()
+}
+
+// Judge is the function Judge, for documents that may have been judged before.
+func (c *Cache) Judge(documents []render.Document) []Judgement {
+	if c == nil || c.Store == nil {
+		return Judge(documents)
+	}
+
+	judged := make([]Judgement, len(documents))
+	each(len(documents), func(i int) {
+		question := "judgement " + c.digest(documents[i].Object)
+		if _, ok := load(c, question, &judged[i]); !ok {
+			judged[i] = judgeDocument(documents[i])
+			save(c, question, judged[i], nil)
+		}
+		judged[i].locate(documents[i].Origin)
+	})
+	return judged
+}
+
+func (c *Cache) digest(o object.Object) string {
+	return c.digests.ensure(o, func() string { return lang.Digest(o.JSON()) })
 }
 
 func (c *Cache) look(s Subject, o object.Object) *looked {
 	if c == nil {
-		return s.look(o)
+		return inspect(o, s.validate(o))
 	}
-	key := cacheKey{o, s.Target}
-	c.mu.Lock()
-	l := cmp.Or(c.current[key], c.previous[key])
-	c.mu.Unlock()
-	if l == nil {
-		l = s.look(o)
+
+	key := lookedKey{c.digest(o), s.Target}
+	return c.looked.ensure(key, func() *looked { return inspect(o, c.validate(s, o, key)) })
+}
+
+// storedValidation is followed by the document with its defaults, if it has been made.
+type storedValidation struct {
+	validation
+	APIVersion string     `json:",omitzero"`
+	Key        object.Key `json:",omitzero"`
+}
+
+func (c *Cache) validate(s Subject, o object.Object, key lookedKey) validation {
+	question := "validation " + string(key.target) + " " + key.digest
+
+	var stored storedValidation
+	full, ok := load(c, question, &stored)
+	if ok {
+		if len(full) > 0 {
+			stored.Admitted.full = object.Known(full, stored.APIVersion, stored.Key)
+		}
+		return stored.validation
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.current == nil {
-		c.current = make(map[cacheKey]*looked, len(c.previous))
+
+	stored = storedValidation{validation: s.validate(o)}
+	if made := stored.Admitted.full; !made.IsZero() {
+		full = made.JSON()
+		stored.APIVersion = made.APIVersion()
+		stored.Key = made.Key()
 	}
-	c.current[key] = l
-	return l
+
+	save(c, question, stored, full)
+	return stored.validation
+}
+
+// verdict is what a Store has: a line of JSON, and an attachment.
+type verdict interface {
+	Judgement | storedValidation | customVerdict | customName
+}
+
+func load[V verdict](c *Cache, question string, v *V) (attachment []byte, ok bool) {
+	if c.Store == nil {
+		return nil, false
+	}
+
+	answer, _, ok := c.Store.Recall(question)
+	line, attachment, _ := bytes.Cut(answer, []byte{'\n'})
+	if !ok || json.Unmarshal(line, v) != nil {
+		return nil, false
+	}
+	return attachment, true
+}
+
+func save[V verdict](c *Cache, question string, v V, attachment []byte) {
+	if c.Store == nil {
+		return
+	}
+	if line, err := json.Marshal(v); err == nil {
+		c.Store.Remember(question, nil, append(line, '\n'), attachment)
+	}
+}
+
+// generations is a map that forgets what was not used between two trims. It is safe for
+// concurrent use.
+type generations[K comparable, V any] struct {
+	mu                sync.Mutex
+	current, previous map[K]V
+}
+
+func (g *generations[K, V]) trim() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.previous = g.current
+	g.current = nil
+}
+
+func (g *generations[K, V]) find(key K) (V, bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	v, ok := g.current[key]
+	if !ok {
+		v, ok = g.previous[key]
+	}
+	return v, ok
+}
+
+func (g *generations[K, V]) keep(key K, v V) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	if g.current == nil {
+		g.current = make(map[K]V, len(g.previous))
+	}
+	g.current[key] = v
+}
+
+func (g *generations[K, V]) ensure(key K, compute func() V) V {
+	v, ok := g.find(key)
+	if !ok {
+		v = compute()
+	}
+
+	g.keep(key, v)
+	return v
 }

@@ -48,6 +48,8 @@ type Options struct {
 	// Known are judgements that were made before; other documents are judged
 	// now. It may be nil.
 	Known Judgements
+	// Cache may be nil.
+	Cache *Cache
 	// Policies may be nil. Those whose violations are errors are as binding as
 	// the cluster's own rules.
 	Policies *policy.Set
@@ -73,7 +75,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	c := &gate{verdict: &Verdict{Warnings: slices.Clone(b.Warnings)}}
 	judged := judgeAll(b.Documents, o.Known)
 	if o.Anywhere {
-		if err := judgeCustom(ctx, b.Documents, judged, o.Definitions, o.Fallback); err != nil {
+		if err := judgeCustom(ctx, b.Documents, judged, o); err != nil {
 			return c.verdict, err
 		}
 	}
@@ -203,7 +205,7 @@ func definable(o object.Object) bool {
 
 // run is the gate for clusters of Kubernetes. What it does not know, they do.
 func run(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) {
-	report, err := Run(ctx, b, Subject{Target: o.Target, Policies: o.Policies})
+	report, err := Run(ctx, b, Subject{Target: o.Target, Policies: o.Policies, Cache: o.Cache})
 	if err != nil {
 		return &Verdict{}, err
 	}

@@ -24,29 +24,34 @@ func (f Fallback) validate(o object.Object) (*schema.Result, error) {
 	return f(o)
 }
 
-// customKind is a kind that a CustomResourceDefinition makes. Broken says that
-// the definition has problems of its own, so that nothing can be told of the
-// objects of the kind.
-type customKind struct {
-	*structural.Definition
-	broken bool
-	// unreported are those problems, if the definition is not among the checked documents.
-	unreported []api.Problem
+// definedKind is a custom kind as one bundle sees it.
+type definedKind struct {
+	*customKind
+	// isChecked means that its CRD is among the checked documents, whose problems are
+	// reported, and isValid that it has none.
+	isChecked, isValid bool
+}
+
+// customVerdict is what a CRD says of a document, and what its rules have cost.
+type customVerdict struct {
+	schema.Result
+	Cost uint64 `json:",omitzero"`
 }
 
 // customs are the kinds that definitions make, by kind and group. Spent is what
 // their rules have cost.
 type customs struct {
-	kinds map[string]customKind
+	kinds map[string]definedKind
 	spent uint64
+	cache *Cache
 }
 
 // judgeCustom judges documents of kinds that are only known by their definitions.
-func judgeCustom(ctx context.Context, documents []render.Document, judged []Judgement, more []render.Document, fallback Fallback) error {
+func judgeCustom(ctx context.Context, documents []render.Document, judged []Judgement, o Options) error {
 	if !slices.ContainsFunc(judged, Judgement.strange) {
 		return nil
 	}
-	customs := definitions(documents, more)
+	customs := definitions(documents, o.Definitions, o.Cache, func(i int) bool { return judged[i].Served && len(judged[i].Problems) == 0 })
 	for i, d := range documents {
 		if !judged[i].strange() {
 			continue
@@ -56,7 +61,7 @@ func judgeCustom(ctx context.Context, documents []render.Document, judged []Judg
 		if k, ok := customs.of(d.Object); ok {
 			*found, err = customs.check(ctx, k, d.Object)
 		} else {
-			found, err = fallback.validate(d.Object)
+			found, err = o.Fallback.validate(d.Object)
 		}
 		if err != nil {
 			return err
@@ -67,7 +72,7 @@ func judgeCustom(ctx context.Context, documents []render.Document, judged []Judg
 	return nil
 }
 
-func (c *customs) of(o object.Object) (customKind, bool) {
+func (c *customs) of(o object.Object) (definedKind, bool) {
 	k, ok := c.kinds[groupKind(o.Group(), o.Kind())]
 	return k, ok
 }
@@ -96,9 +101,14 @@ const maxRuleCost = 200_000_000
 func groupKind(group, kind string) string { return kind + "." + group }
 
 // definitions reads the CustomResourceDefinitions among documents and more that are
-// of groups of documents; those of documents go first.
-func definitions(documents, more []render.Document) *customs {
-	out := map[string]customKind{}
+// of groups of documents; those of documents go first. isValid reports whether one of
+// documents has passed validation.
+func definitions(documents, more []render.Document, cache *Cache, isValid func(int) bool) *customs {
+	if cache == nil {
+		cache = &Cache{}
+	}
+
+	out := map[string]definedKind{}
 	used := map[string]bool{} // groups: definitions are large, and often there for others
 	for _, d := range documents {
 		used[d.Object.Group()] = true
@@ -108,21 +118,47 @@ func definitions(documents, more []render.Document) *customs {
 		if !used[group] || d.Object.Kind() != api.Definition.Kind || d.Object.APIVersion() != api.Definition.APIVersion() {
 			continue
 		}
-		def, problems := structural.ParseDefinition(d.Object.Tree())
-		key := groupKind(def.Group, def.Kind)
-		if _, there := out[key]; !there && def.Kind != "" {
-			k := customKind{Definition: def, broken: len(problems) > 0}
-			if i >= len(documents) {
-				k.unreported = problems
-			}
-			out[key] = k
+
+		k := cache.readCRD(d.Object)
+		key := groupKind(k.Group, k.Kind)
+		if _, there := out[key]; !there && k.Kind != "" {
+			isChecked := i < len(documents)
+			out[key] = definedKind{k, isChecked, isChecked && isValid(i)}
 		}
 	}
-	return &customs{kinds: out}
+	return &customs{kinds: out, cache: cache}
 }
 
-// check checks an object of a custom kind as a cluster would that has the definition.
-func (c *customs) check(ctx context.Context, k customKind, o object.Object) (schema.Result, error) {
+// check returns the cached verdict on an object of a custom kind, or validates it.
+func (c *customs) check(ctx context.Context, k definedKind, o object.Object) (schema.Result, error) {
+	if c.spent > maxRuleCost {
+		return c.validate(ctx, k, o)
+	}
+
+	question := fmt.Sprintf("custom %s %t %s", k.digest, k.isChecked, c.cache.digest(o))
+	v, ok := c.cache.custom.find(question)
+	if !ok {
+		_, ok = load(c.cache, question, &v)
+	}
+
+	before := c.spent
+	if !ok {
+		found, err := c.validate(ctx, k, o)
+		if err != nil {
+			return found, err
+		}
+		v = customVerdict{found, c.spent - before}
+		save(c.cache, question, v, nil)
+	}
+
+	c.spent = before + v.Cost
+	c.cache.custom.keep(question, v)
+	return schema.Result{Problems: slices.Clone(v.Problems), Warnings: slices.Clone(v.Warnings)}, nil
+}
+
+// validate checks an object of a custom kind as a cluster would that has the definition.
+func (c *customs) validate(ctx context.Context, defined definedKind, o object.Object) (schema.Result, error) {
+	k, crdProblems := defined.parse(defined.isValid)
 	found := schema.CheckMeta(k.Kind, k.Namespaced, o)
 	_, name, _ := strings.Cut(o.APIVersion(), "/")
 	v, ok := k.Version(name)
@@ -140,7 +176,7 @@ func (c *customs) check(ctx context.Context, k customKind, o object.Object) (sch
 		return found, nil
 	}
 	at := api.IndexPath(".spec.versions", slices.IndexFunc(k.Versions, func(v structural.Version) bool { return v.Name == name }))
-	if slices.ContainsFunc(k.unreported, func(p api.Problem) bool { return p.Path == at+".schema.openAPIV3Schema" }) {
+	if !defined.isChecked && slices.ContainsFunc(crdProblems, func(p api.Problem) bool { return p.Path == at+".schema.openAPIV3Schema" }) {
 		found.Problems = append(found.Problems, api.Problem{
 			Code: schema.CodeUnknownKind, Path: ".apiVersion",
 			Message: fmt.Sprintf("the CRD for %s has no schema for version %s", k.Kind, name), Hint: "correct " + at + ".schema.openAPIV3Schema in the CRD",
@@ -156,7 +192,7 @@ func (c *customs) check(ctx context.Context, k customKind, o object.Object) (sch
 	full := v.Schema.WithDefaults(o.Tree())
 	problems := v.Schema.Validate(k.Kind, full)
 	found.Problems = append(found.Problems, problems...)
-	if len(problems) > 0 || k.broken {
+	if len(problems) > 0 || len(crdProblems) > 0 {
 		return found, nil
 	}
 	if c.spent > maxRuleCost {

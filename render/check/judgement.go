@@ -65,17 +65,22 @@ func judgeAll(documents []render.Document, known Judgements) []Judgement {
 	}
 	each(len(todo), func(n int) {
 		i := todo[n]
-		d := documents[i]
-		k, ok := served(d.Object)
-		if ok {
-			out[i] = admit(k, d.Object)
-		}
-		if !ok || len(out[i].Problems) > 0 {
-			out[i].Elsewhere = elsewhere(d, out[i])
-		}
-		out[i].locate(d.Origin)
+		out[i] = judgeDocument(documents[i])
+		out[i].locate(documents[i].Origin)
 	})
 	return out
+}
+
+// judgeDocument returns a judgement without Places.
+func judgeDocument(d render.Document) (j Judgement) {
+	k, ok := served(d.Object)
+	if ok {
+		j = admit(k, d.Object)
+	}
+	if !ok || len(j.Problems) > 0 {
+		j.Elsewhere = elsewhere(d, j)
+	}
+	return j
 }
 
 // elsewhere is what a cluster of Kubernetes says to a document that Writ's does

@@ -57,9 +57,11 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, custom: definitions(b.Documents, s.Definitions), pods: newPods(), unserved: map[string][]render.Document{}}
+	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, pods: newPods(), unserved: map[string][]render.Document{}}
 	seen := make([]*looked, len(b.Documents))
 	each(len(seen), func(i int) { seen[i] = s.Cache.look(s, b.Documents[i].Object) })
+	c.custom = definitions(b.Documents, s.Definitions, s.Cache, func(i int) bool { return len(seen[i].Schema.Problems)+len(seen[i].Admitted.Problems) == 0 })
+
 	for i, d := range b.Documents {
 		c.pods.add(seen[i].pods)
 		if err := c.document(d, seen[i]); err != nil {
@@ -137,37 +139,46 @@ func (c *checker) problems(d render.Document, s Severity, list []api.Problem) {
 // looked is what depends on nothing but the document: what the schema of its kind says,
 // and Writ's cluster.
 type looked struct {
-	builtin  bool
-	schema   schema.Result
-	admitted Judgement
-	// annotations has the problems of Writ's annotations.
-	annotations schema.Result
-	pods        podSet
-	facts       *resolve.Facts
+	validation
+	pods  podSet
+	facts *resolve.Facts
 	// content has the warnings about its texts.
 	content []api.Problem
 }
 
-func (s Subject) look(o object.Object) *looked {
-	l := &looked{}
+// validation is the part of looked that is kept between runs.
+type validation struct {
+	Builtin  bool
+	Schema   schema.Result `json:",omitzero"`
+	Admitted Judgement     `json:",omitzero"`
+	// Annotations has the problems of Writ's annotations.
+	Annotations schema.Result `json:",omitzero"`
+}
+
+func inspect(o object.Object, v validation) *looked {
+	l := &looked{validation: v}
 	l.pods, _ = podOf(o)
 	l.facts, l.content = inspectContent(o)
-	l.annotations.Problems, l.annotations.Warnings = annotation.Validate(o)
+	return l
+}
+
+func (s Subject) validate(o object.Object) (l validation) {
+	l.Annotations.Problems, l.Annotations.Warnings = annotation.Validate(o)
 	if k, ok := served(o); ok && !s.elsewhere(k) {
-		l.admitted = admit(k, o)
+		l.Admitted = admit(k, o)
 	} else if ok {
 		// The dependency rules see the document as Writ would store it.
-		l.admitted.full = o
+		l.Admitted.full = o
 		if full, err := admission.Default(k, o); err == nil {
-			l.admitted.full = full
+			l.Admitted.full = full
 		}
-		l.admitted.Problems, l.admitted.Warnings = admission.ValidateTier(o)
+		l.Admitted.Problems, l.Admitted.Warnings = admission.ValidateTier(o)
 	}
 	k, ok := schema.Lookup(o.APIVersion(), o.Kind())
 	// Admission decides for served kinds. It stops at unknown fields, so the report
 	// of a rejected document is completed here.
-	if l.builtin = ok; ok && (!l.admitted.Served || len(l.admitted.Problems) > 0) {
-		l.schema = schema.Check(k, o)
+	if l.Builtin = ok; ok && (!l.Admitted.Served || len(l.Admitted.Problems) > 0) {
+		l.Schema = schema.Check(k, o)
 	}
 	return l
 }
@@ -179,11 +190,11 @@ func (s Subject) elsewhere(k api.Kind) bool { return s.Target == Kubernetes && k
 func (c *checker) document(d render.Document, l *looked) error {
 	o := d.Object
 	known := true
-	found := l.schema
+	found := l.Schema
 	found.Problems, found.Warnings = slices.Clone(found.Problems), slices.Clone(found.Warnings) // l may be cached
 	var err error
 	switch k, custom := c.custom.of(o); {
-	case l.builtin:
+	case l.Builtin:
 	case custom:
 		found, err = c.custom.check(c.ctx, k, o)
 	default:
@@ -196,14 +207,14 @@ func (c *checker) document(d render.Document, l *looked) error {
 	if err != nil {
 		return err
 	}
-	if l.builtin && c.release != nil {
+	if l.Builtin && c.release != nil {
 		known = c.applyKubeVersion(o, &found)
 		found.Warnings = append(found.Warnings, findNewFields(o, *c.release)...)
 	}
 	c.report.Documents = append(c.report.Documents, Document{Object: o.Key().String(), Pos: d.Origin.Pos, Environment: c.subject.Environment, Checked: known})
-	c.cluster(d, known, &found, l.admitted)
-	c.problems(d, Error, slices.Concat(found.Problems, l.annotations.Problems))
-	c.problems(d, Warning, slices.Concat(found.Warnings, l.annotations.Warnings))
+	c.cluster(d, known, &found, l.Admitted)
+	c.problems(d, Error, slices.Concat(found.Problems, l.Annotations.Problems))
+	c.problems(d, Warning, slices.Concat(found.Warnings, l.Annotations.Warnings))
 	for _, w := range l.content {
 		if !slices.ContainsFunc(found.Problems, func(p api.Problem) bool { return p.Path == w.Path }) {
 			c.add(finding(Warning, o.Key(), d.Origin, w))

@@ -29,6 +29,7 @@ func (r *Result) Validate(ctx context.Context) error {
 func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error {
 	o := l.Check
 	o.Known, o.Definitions, o.Fallback = r.validated, l.crds, l.validateWithoutCRD
+	o.Cache = cmp.Or(o.Cache, l.newVerdictCache())
 	if l.Discover || l.Follow != nil {
 		o.Definitions = r.listDefinitions()
 	}
@@ -100,6 +101,10 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 		return nil, err
 	}
 	defer l.close()
+
+	l.isReporting = true
+	o.Cache = cmp.Or(o.Cache, l.newVerdictCache())
+
 	modules := policyModules{}
 	defer modules.close()
 	policies, err := p.loadPolicies(modules)

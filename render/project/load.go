@@ -97,6 +97,8 @@ type loader struct {
 	// renderer and renderProgram are set by openRenderer.
 	renderer      *units.Renderer
 	renderProgram renderFunc
+	// isReporting means that check.Run validates the documents, so they need no judgements.
+	isReporting bool
 	// hasReplaced means that entry points have taken the place of some targets.
 	hasReplaced bool
 	// reads are those made outside of programs: listings, lock files and CRDs.
@@ -123,6 +125,14 @@ func (p *Project) newLoader() (*loader, error) {
 		}
 	}
 	return l, nil
+}
+
+// newVerdictCache returns a cache that keeps verdicts in the session, if there is one.
+func (l *loader) newVerdictCache() *check.Cache {
+	if l.session == nil {
+		return nil
+	}
+	return &check.Cache{Store: l.session}
 }
 
 func (l *loader) close() {
@@ -231,9 +241,13 @@ func (l *loader) openRenderer(programs int) error {
 			return err
 		}
 		evaluate = units.Elsewhere(l.pool.Do)
+		if l.isReporting {
+			evaluate = units.ElsewhereUnjudged(l.pool.Do)
+		}
 	}
 	l.renderer = units.New(l.session, evaluate)
 	l.renderer.Traced = l.recordTraces
+	l.renderer.Split = l.newSplitEvaluator(l.pool, l.session)
 	if l.renderProgram = l.Render; l.Render == nil {
 		l.renderProgram = l.renderer.Render
 	}
@@ -276,6 +290,9 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 	}
 	if err == nil && l.Prove && !slices.Contains(bundles, nil) {
 		err = l.proveReproducible(ctx, targets, bundles)
+	}
+	if l.isReporting {
+		return bundles, nil, l.Locate(err)
 	}
 	return bundles, l.renderer.Judgements(), l.Locate(err)
 }

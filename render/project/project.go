@@ -365,6 +365,7 @@ type Settings struct {
 	ModCache string        // the CUE module cache
 	Limits   render.Limits // zero fields keep the project's limits
 	Jsonnet  string        // the Jsonnet evaluator: "writ" or "go-jsonnet"
+	CUE      string        // how CUE packages are evaluated: "split" or "whole"
 }
 
 // Override applies s to file, the project file of dir, whose module root is root. It
@@ -384,6 +385,12 @@ func (s Settings) Override(file *render.Project, root, dir string) (_ string, er
 	if s.Jsonnet != "" {
 		if file.ReferenceJsonnet, err = render.ParseJsonnetEvaluator(s.Jsonnet); err != nil {
 			return "", ConfigError("--jsonnet: " + err.Error())
+		}
+	}
+	if s.CUE != "" {
+		file.WholeCUE, err = render.ParseCUEMode(s.CUE)
+		if err != nil {
+			return "", ConfigError("--cue: " + err.Error())
 		}
 	}
 	if s.ModCache != "" {

@@ -14,8 +14,10 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
+	"github.com/writ-dev/writ/lang/split"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/cache"
@@ -56,6 +58,7 @@ type Runtime struct {
 func ServeWorker(ctx context.Context) error {
 	front := render.Reusing()
 	s := worker.Service{Evaluators: map[string]lang.Evaluator{}, Library: stdlib.FS(), Tasks: map[string]worker.Task{units.Task: units.Serve(front)}}
+	s.Tasks[split.Task] = split.Serve(&cue.Splitter{})
 	for l, e := range front {
 		s.Evaluators[string(l)] = e
 	}
@@ -101,7 +104,9 @@ func (l *loader) recordTraces(traces []lang.Trace) {
 func (l *loader) openPool(programs int) (err error) {
 	if l.pool == nil {
 		o := newWorkerOptions(l.Root, l.File.Limits)
-		o.Traced, o.Still, o.Size = l.recordTraces, true, min(runtime.GOMAXPROCS(0), programs)
+		o.Traced = l.recordTraces
+		o.Still = true
+		o.Programs = programs
 		l.pool, err = worker.NewPool(o)
 	}
 	return err
@@ -167,6 +172,7 @@ func (r Runtime) openModule(o worker.Options, packageHomes ...string) (*Module, 
 		m.Evaluators[name] = pool.Evaluator(string(name))
 	}
 	m.Close = func() { pool.Close(); root.Close() }
+	r.splitModule(m, o.Root, pool)
 	return m, nil
 }
 
@@ -203,10 +209,16 @@ func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
 	}
 	defer m.Close()
 	o := targets[0].Options(m.FS, p.subdir, m.Evaluators)
+	language, _ := o.DetectLanguage() // the evaluation reports a failure
+	if language == render.CUE {
+		if part, ok := render.EvaluateField(ctx, o, path); ok {
+			return part, nil
+		}
+	}
+
 	v, err := render.Evaluate(ctx, o)
 	if err == nil {
 		part, missing := v.Pick(path)
-		language, _ := render.Detect(o.FS, o.Entry) // cannot fail after evaluation
 		if missing == nil || language != render.CUE || !strings.Contains(path, "#") {
 			return part, missing
 		}
@@ -216,8 +228,8 @@ func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
 }
 
 // proveReproducible renders the targets again with another directory, time zone,
-// locale, CPU count and Jsonnet evaluator, and compares. The second module holds only the files that
-// the first pass recorded, which exposes unrecorded reads.
+// locale, CPU count and Jsonnet evaluator, and with whole CUE packages, and compares. The
+// second module holds only the files that the first pass recorded, which exposes unrecorded reads.
 func (l *loader) proveReproducible(ctx context.Context, targets []render.Target, bundles []*render.Bundle) error {
 	if !l.Workers {
 		return ConfigError("Prove requires Workers")
@@ -245,11 +257,12 @@ func (l *loader) proveReproducible(ctx context.Context, targets []render.Target,
 	targets = slices.Clone(targets)
 	for i := range targets {
 		targets[i].Settings.ReferenceJsonnet = true
+		targets[i].Settings.WholeCUE = true
 	}
 	again, err := render.All(ctx, targets, render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
 	if failures, ok := errors.AsType[diag.List](err); ok {
 		for i := range failures {
-			failures[i].Notes = append(failures[i].Notes, diag.Note{Text: "in the second evaluation, which uses one CPU, and go-jsonnet for Jsonnet"})
+			failures[i].Notes = append(failures[i].Notes, diag.Note{Text: "in the second evaluation, which uses one CPU, whole CUE packages, and go-jsonnet for Jsonnet"})
 		}
 		return failures
 	} else if err != nil {

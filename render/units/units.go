@@ -11,11 +11,13 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"slices"
 	"sync"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/cache"
 	"github.com/writ-dev/writ/render/check"
@@ -29,6 +31,10 @@ type Maker func(context.Context, render.Options) (made []byte, reads []lang.Read
 
 // Make is the Maker that does so in this process.
 func Make(ctx context.Context, o render.Options) (made []byte, reads []lang.Read, err error) {
+	return makeEntry(ctx, false, o)
+}
+
+func makeEntry(ctx context.Context, isUnjudged bool, o render.Options) (made []byte, reads []lang.Read, err error) {
 	var traces []lang.Trace
 	tell := o.Trace
 	o.Trace = func(t lang.Trace) {
@@ -41,13 +47,23 @@ func Make(ctx context.Context, o render.Options) (made []byte, reads []lang.Read
 	if bundle == nil {
 		return nil, nil, err
 	}
-	judged := check.Judge(bundle.Documents)
-	source := render.NewSource(o.FS)
+
+	var judged []check.Judgement
+	if !isUnjudged {
+		judged = judge(bundle.Documents, o.FS, nil)
+	}
+
+	made, err = encode(bundle, judged, said{Problems: diag.From(err), Traces: traces, IsUnjudged: isUnjudged})
+	return made, bundle.Reads, err
+}
+
+func judge(documents []render.Document, module fs.FS, verdicts *check.Cache) []check.Judgement {
+	judged := verdicts.Judge(documents)
+	source := render.NewSource(module)
 	for _, j := range judged {
 		j.AsWritten(source)
 	}
-	made, err = encode(bundle, judged, said{Problems: diag.From(err), Traces: traces})
-	return made, bundle.Reads, err
+	return judged
 }
 
 // Renderer renders through a session of the cache. It is safe for concurrent
@@ -56,12 +72,18 @@ type Renderer struct {
 	// Traced, when not nil, is told what programs traced whose results are from the
 	// cache. Who evaluates the others tells of theirs.
 	Traced func([]lang.Trace)
+	// Split, when not nil, evaluates the CUE programs that have parts. Their documents are
+	// collected in this process.
+	Split *split.Evaluator
 
 	session *cache.Session
 	make    Maker
 
 	mu    sync.Mutex
 	known check.Judgements
+	// unjudged are the documents that known lacks so far. They are of module.
+	unjudged []render.Document
+	module   fs.FS
 	// said is what there was to say of documents, by its text: of those that one
 	// library makes it is often the same.
 	said map[string]said
@@ -71,6 +93,10 @@ type Renderer struct {
 type said struct {
 	// Judged has the judgements that say more than that the kind is served.
 	Judged map[int]check.Judgement
+	// IsUnjudged means that no document has been judged.
+	IsUnjudged bool `json:",omitempty"`
+	// Split is that of the bundle.
+	Split *split.Summary `json:",omitempty"`
 	// Problems are of what is no document, though it was to be one.
 	Problems diag.List `json:",omitempty"`
 	// Traces are what the program traced when it was evaluated.
@@ -91,7 +117,7 @@ func (r *Renderer) Render(ctx context.Context, o render.Options) (*render.Bundle
 	}
 	if r.session != nil {
 		if b, reads, ok := r.session.Recall(string(question)); ok {
-			if bundle, some, err := r.read(b, reads); err == nil {
+			if bundle, some, err := r.read(b, reads, o.FS); err == nil {
 				if len(some.Traces) > 0 && r.Traced != nil {
 					r.Traced(some.Traces)
 				}
@@ -99,14 +125,23 @@ func (r *Renderer) Render(ctx context.Context, o render.Options) (*render.Bundle
 			}
 		}
 	}
+
+	bundle, summary, err := r.renderParts(ctx, o, string(question))
+	if !errors.Is(err, errWhole) {
+		return bundle, err
+	}
+
 	b, reads, err := r.make(ctx, o)
+	if err == nil && summary != nil {
+		b, err = addSummary(b, summary)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if r.session != nil {
 		r.session.Remember(string(question), reads, b)
 	}
-	bundle, some, err := r.read(b, reads)
+	bundle, some, err := r.read(b, reads, o.FS)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +149,7 @@ func (r *Renderer) Render(ctx context.Context, o render.Options) (*render.Bundle
 }
 
 // read is the bundle that was made, whose judgements are kept at hand.
-func (r *Renderer) read(b []byte, reads []lang.Read) (bundle *render.Bundle, some said, err error) {
+func (r *Renderer) read(b []byte, reads []lang.Read, module fs.FS) (bundle *render.Bundle, some said, err error) {
 	bundle, head, err := decode(b)
 	if err != nil {
 		return nil, some, err
@@ -129,6 +164,14 @@ func (r *Renderer) read(b []byte, reads []lang.Read) (bundle *render.Bundle, som
 		}
 		r.said[string(head)] = some
 	}
+
+	bundle.Split = some.Split
+	some.Problems = slices.Clone(some.Problems)
+	if some.IsUnjudged {
+		r.deferJudging(bundle, module)
+		return bundle, some, nil
+	}
+
 	for i, d := range bundle.Documents {
 		j, ok := some.Judged[i]
 		if !ok {
@@ -136,14 +179,30 @@ func (r *Renderer) read(b []byte, reads []lang.Read) (bundle *render.Bundle, som
 		}
 		r.known[d.Object] = j
 	}
-	some.Problems = slices.Clone(some.Problems)
 	return bundle, some, nil
 }
 
-// Judgements are of all documents that were rendered so far.
+// deferJudging leaves a bundle to Judgements. The caller holds r.mu.
+func (r *Renderer) deferJudging(b *render.Bundle, module fs.FS) {
+	r.unjudged = append(r.unjudged, b.Documents...)
+	r.module = module
+}
+
+// Judgements are of all documents that were rendered so far. The session and the module
+// must still be open.
 func (r *Renderer) Judgements() check.Judgements {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	verdicts := &check.Cache{}
+	if r.session != nil {
+		verdicts.Store = r.session
+	}
+	for i, j := range judge(r.unjudged, r.module, verdicts) {
+		r.known[r.unjudged[i].Object] = j
+	}
+
+	r.unjudged = nil
 	return r.known
 }
 
@@ -155,20 +214,33 @@ func encode(b *render.Bundle, judged []check.Judgement, some said) ([]byte, erro
 			some.Judged[i] = j
 		}
 	}
-	head, err := json.Marshal(some)
+	head, err := encodeHead(some)
 	if err != nil {
 		return nil, err
 	}
-	return b.AppendBinary(append(binary.AppendUvarint(nil, uint64(len(head))), head...))
+	return b.AppendBinary(head)
 }
 
-// decode is the bundle, and the judgements as they are written.
-func decode(b []byte) (bundle *render.Bundle, judged []byte, err error) {
+func encodeHead(some said) ([]byte, error) {
+	head, err := json.Marshal(some)
+	return append(binary.AppendUvarint(nil, uint64(len(head))), head...), err
+}
+
+// cutHead returns the JSON of an entry, and its bundle.
+func cutHead(b []byte) (head, rest []byte, err error) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n > uint64(len(b)-size) {
 		return nil, nil, errDamaged
 	}
-	judged, rest := b[size:size+int(n)], b[size+int(n):]
+	return b[size : size+int(n)], b[size+int(n):], nil
+}
+
+// decode is the bundle, and the judgements as they are written.
+func decode(b []byte) (bundle *render.Bundle, judged []byte, err error) {
+	judged, rest, err := cutHead(b)
+	if err != nil {
+		return nil, nil, err
+	}
 	bundle, rest, err = render.ParseBinary(rest)
 	if err == nil && len(rest) > 0 {
 		err = errDamaged

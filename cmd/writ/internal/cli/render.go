@@ -84,7 +84,7 @@ the sources. --provenance=chains is slower and also records how each value was c
 	src.registerNamespace(cmd)
 	export.register(cmd)
 	registerFormats(cmd, &output, "yaml", "json", "jsonl")
-	cmd.Flags().BoolVar(&src.Prove, "prove", false, "verify reproducibility by evaluating again in a different process environment, and Jsonnet with go-jsonnet")
+	cmd.Flags().BoolVar(&src.Prove, "prove", false, "verify reproducibility by evaluating again in a different process environment, CUE packages whole, and Jsonnet with go-jsonnet")
 	cmd.Flags().StringVar(&out, "out", "", "write one file per document to this directory")
 	cmd.Flags().StringVar(&origins, "provenance", "", "with --out, record each field's source position; =chains also records how its value was computed")
 	cmd.Flags().Lookup("provenance").NoOptDefVal = sourcetree.ProvenanceFields

@@ -61,6 +61,7 @@ func (s *sourceFlags) registerSettings(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&s.Search, "jpath", "J", nil, "Jsonnet import path, searched before lib and vendor; later paths take precedence (repeatable)")
 	f.StringVar(&s.Jsonnet, "jsonnet", "", "Jsonnet evaluator: writ or go-jsonnet (default: from writ.yaml, or writ)")
+	f.StringVar(&s.CUE, "cue", "", "evaluation of CUE packages: split or whole (default: from writ.yaml, or split)")
 	f.StringVar(&s.ModCache, "modcache", "", "CUE module cache inside the module, in the layout of CUE_CACHE_DIR")
 	s.limitFlags.register(cmd)
 }

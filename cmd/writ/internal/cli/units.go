@@ -13,6 +13,8 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/compare"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
+	"github.com/writ-dev/writ/lang/split"
+	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/units"
 )
@@ -32,6 +34,7 @@ func (a *app) unitsCmd() *cobra.Command {
 		Long: `List the units of DIR (default: the current directory) in all environments, or those
 selected by --env, with their dependencies: files read, files looked up but missing, and
 directories listed. Cached units are not evaluated again. Images are not built.
+For a CUE package, it also says whether its fields are evaluated apart, or why not.
 
 --reads selects units that read a file. --affected-by selects units whose output may change
 if a path, or anything under it, is modified, added or deleted; the path need not exist.
@@ -91,6 +94,8 @@ type listedUnit struct {
 	Inputs      map[string]string `json:"inputs,omitempty"`
 	Documents   int               `json:"documents"`
 	Digest      string            `json:"digest,omitempty"`
+	// Split tells whether a CUE package is evaluated in parts.
+	Split *split.Summary `json:"split,omitempty"`
 	// Uses are the files that it depends on.
 	Uses []units.Use `json:"uses"`
 	// Because is why it is listed, when not all are; Gone says that it is one no
@@ -118,6 +123,10 @@ func (a *app) listUnits(ctx context.Context, r *project.Result, f *unitsFlags) (
 		u := listedUnit{
 			Unit: p.Unit, Environment: p.Environment, Entry: p.Entry, Namespace: p.Namespace, Inputs: p.Bundle.PublicInputs(),
 			Documents: len(p.Bundle.Documents), Digest: p.Bundle.Digest, Uses: relocateUses(r.Project.Root, units.Uses(p)), Because: relocateUses(r.Project.Root, impact.Reasons[i]),
+		}
+		if p.Bundle.Split != nil {
+			u.Split = new(*p.Bundle.Split)
+			u.Split.Obstacle.Pos = locate.From(r.Project.Root)(u.Split.Obstacle.Pos)
 		}
 		list = append(list, u)
 	}
@@ -163,7 +172,28 @@ func (a *app) showUnits(list []listedUnit, some bool, output string) error {
 		}
 		fmt.Fprintln(w, u.reason())
 	}
-	return w.Flush()
+	if err := w.Flush(); err != nil || some {
+		return err
+	}
+
+	a.showSplitting(list)
+	return nil
+}
+
+// showSplitting says once for each CUE unit how it is evaluated.
+func (a *app) showSplitting(list []listedUnit) {
+	isShown := map[string]bool{}
+	for _, u := range list {
+		if u.Split == nil || *u.Split == (split.Summary{}) {
+			continue
+		}
+
+		line := fmt.Sprintf("unit %s is %s", cmp.Or(u.Unit, u.Entry), u.Split)
+		if !isShown[line] {
+			isShown[line] = true
+			fmt.Fprintln(a.err, line)
+		}
+	}
 }
 
 // reason is why a unit is listed, in a few words.

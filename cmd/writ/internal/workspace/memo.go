@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/units"
@@ -30,7 +32,8 @@ const codeNoDocuments = "RENDER003"
 
 // memo keeps the results of rendering and linting until a file that they read changes.
 type memo struct {
-	pool *worker.Pool
+	pool  *worker.Pool
+	split *split.Evaluator
 
 	mu      sync.Mutex
 	results map[string]*result
@@ -54,7 +57,14 @@ type result struct {
 }
 
 func newMemo(pool *worker.Pool) *memo {
-	return &memo{pool: pool, results: map[string]*result{}, good: map[string]*result{}, used: map[string]bool{}}
+	parts := &split.Evaluator{
+		Backend:  split.Remote{Pool: pool},
+		Cache:    &split.Cache{},
+		Whole:    pool.Evaluator(string(render.CUE)),
+		Parallel: runtime.GOMAXPROCS(0),
+		FailFast: true,
+	}
+	return &memo{pool: pool, split: parts, results: map[string]*result{}, good: map[string]*result{}, used: map[string]bool{}}
 }
 
 func findRead(reads []lang.Read, file string) (lang.Read, bool) {
@@ -104,6 +114,7 @@ func (m *memo) trim(all bool) {
 	maps.DeleteFunc(m.results, isUnused)
 	maps.DeleteFunc(m.good, isUnused)
 	clear(m.used)
+	m.split.Cache.Trim()
 }
 
 // recall returns the result for a key, and computes it if necessary.
@@ -138,7 +149,10 @@ func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_
 	}
 	program := fmt.Sprint(o.Entry, "\x00", o.Settings.Environment, "\x00", o.Namespace)
 	r, err := m.recall(ctx, string(key), func(ctx context.Context) (*result, error) {
-		b, err := units.New(nil, units.Elsewhere(m.pool.Do)).Render(ctx, o)
+		renderer := units.New(nil, units.ElsewhereUnjudged(m.pool.Do))
+		renderer.Split = m.split
+
+		b, err := renderer.Render(ctx, o)
 		r := &result{bundle: b, entry: o.Entry}
 		m.mu.Lock()
 		defer m.mu.Unlock()

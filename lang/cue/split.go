@@ -1,0 +1,195 @@
+package cue
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/cue/internal/fieldgraph"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
+)
+
+// maxSpans bounds the dependencies of all parts together. If every part depends on every
+// other, they grow with the square of the package's size.
+const maxSpans = 10_000_000
+
+// Splitter evaluates the fields of CUE packages apart. The zero value is ready. It does one
+// thing at a time, and keeps the last package loaded for the next batch.
+type Splitter struct {
+	mu   sync.Mutex
+	kept *kept
+	// current is the last package, if it has parts, and state is its Plan.State.
+	current *dividedPackage
+	state   string
+}
+
+var _ split.Backend = (*Splitter)(nil)
+
+// Plan implements split.Backend.
+func (s *Splitter) Plan(_ context.Context, p lang.Program) (plan *split.Plan, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.recoverPanic(func(obstacle diag.Note) { plan = &split.Plan{Obstacle: obstacle} })
+
+	obstacle, err := s.load(p)
+	if err != nil {
+		return nil, err
+	}
+	if s.current == nil {
+		return &split.Plan{Obstacle: obstacle}, nil
+	}
+
+	plan = s.current.plan()
+	plan.State = s.state
+	return plan, nil
+}
+
+// Evaluate implements split.Backend.
+func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) (outcome *split.Outcome, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.recoverPanic(func(obstacle diag.Note) { outcome = &split.Outcome{Obstacle: obstacle} })
+
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if s.state != b.State {
+		if _, err := s.load(p); err != nil {
+			return nil, err
+		}
+	}
+	if s.state != b.State {
+		return &split.Outcome{Obstacle: diag.Note{Text: "its files changed during the evaluation"}}, nil
+	}
+
+	var parts []*fieldgraph.Part
+	for _, i := range b.Parts {
+		parts = append(parts, s.current.graph.Parts()[i])
+	}
+
+	if b.Goal == split.Values {
+		return s.current.evaluateValues(parts)
+	}
+	return s.current.evaluateErrors(parts, b.Goal)
+}
+
+// recoverPanic leaves a program on which CUE panics to a whole evaluation.
+func (s *Splitter) recoverPanic(report func(diag.Note)) {
+	if r := recover(); r != nil {
+		s.kept = nil
+		s.state = ""
+		report(diag.Note{Text: fmt.Sprintf("the evaluation in parts failed: %v", r)})
+	}
+}
+
+// load sets s.current, or returns the reason why the program has no parts.
+func (s *Splitter) load(p lang.Program) (diag.Note, error) {
+	s.current = nil
+	s.state = ""
+
+	k := s.kept
+	if k == nil || k.programs >= maxPrograms {
+		k = newKept()
+	}
+	k.programs++
+	s.kept = nil // a failure may leave errors in the imported packages
+
+	l := newLoader(p, k)
+	inst, err := l.entry()
+	if err != nil {
+		return diag.Note{}, err
+	}
+	if compile(k.context, inst) != nil {
+		v := k.context.BuildInstance(inst)
+		_, err := l.result(v, v)
+		return diag.Note{}, l.reader.NoteCRLFFiles(err)
+	}
+	s.kept = k
+
+	d, obstacle := l.divide(k.context, inst)
+	if d == nil {
+		return obstacle, nil
+	}
+
+	settings, err := json.Marshal(p.Settings)
+	if err != nil {
+		return diag.Note{}, err
+	}
+
+	s.current = d
+	s.state = fmt.Sprintf("%q %s %s", p.Entry, settings, lang.DigestReads(l.reader.Reads(), l.inputs.used()))
+	return diag.Note{}, nil
+}
+
+func (d *dividedPackage) plan() *split.Plan {
+	plan := &split.Plan{}
+	if unsplit := d.graph.Unsplit(); unsplit != nil {
+		plan.Obstacle = diag.Note{Pos: position(unsplit.Pos), Text: unsplit.Reason}
+	}
+
+	pos := position(d.instance.Files[0].Pos())
+	if !pos.IsValid() || foreign(pos.File) {
+		return &split.Plan{Obstacle: diag.Note{Text: "its first file is empty or belongs to another module"}}
+	}
+	if countFields(d.graph.Parts()) < 2 {
+		return plan
+	}
+
+	plan.Parts = d.describeParts()
+	if plan.Parts == nil {
+		return &split.Plan{Obstacle: diag.Note{Text: "too many of its fields depend on each other"}}
+	}
+
+	l := d.loader
+	plan.Result = lang.Result{
+		Value:     lang.Value{Kind: lang.Object, Pos: pos},
+		Reads:     l.reader.Reads(),
+		CRLFFiles: l.reader.ListCRLFFiles(),
+		Inputs:    l.inputs.used(),
+	}
+	return plan
+}
+
+// countFields counts the exported parts other than containers.
+func countFields(parts []*fieldgraph.Part) (n int) {
+	for _, p := range parts {
+		if p.IsExported() && !p.IsRest {
+			n++
+		}
+	}
+	return n
+}
+
+// describeParts returns nil if they exceed maxSpans.
+func (d *dividedPackage) describeParts() []split.Part {
+	parts := make([]split.Part, len(d.graph.Parts()))
+	groupSizes := make([]int, len(parts))
+	spans := 0
+
+	for i, p := range d.graph.Parts() {
+		footprint := d.graph.Trace(p)
+		parts[i].Key = footprint.Key
+		parts[i].Lines = footprint.ListLines()
+		if container := p.Container(); container != nil {
+			parts[i].Container = container.Index
+		}
+
+		spans += len(parts[i].Lines)
+		if spans > maxSpans {
+			return nil
+		}
+
+		// Each part joins the largest evaluation that includes it.
+		group := append(footprint.Covered, p)
+		for _, member := range group {
+			if len(group) > groupSizes[member.Index] {
+				groupSizes[member.Index] = len(group)
+				parts[member.Index].Group = i
+			}
+		}
+	}
+	return parts
+}

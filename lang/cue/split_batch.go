@@ -1,0 +1,132 @@
+package cue
+
+import (
+	"slices"
+
+	"cuelang.org/go/cue"
+	"cuelang.org/go/cue/ast"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/cue/internal/fieldgraph"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
+)
+
+// minNodes keeps a batch of tiny parts from reporting a huge overhead.
+const minNodes = 2000
+
+// evaluateValues returns the results of the parts that succeed.
+func (d *dividedPackage) evaluateValues(parts []*fieldgraph.Part) (*split.Outcome, error) {
+	s := d.evaluate(parts, fieldgraph.Referenced)
+	defer s.release()
+
+	good := slices.DeleteFunc(slices.Clone(parts), func(p *fieldgraph.Part) bool { return valid(s.selectParts(p)) != nil })
+	if !hasConflict(s.value) {
+		return s.exportParts(good)
+	}
+
+	// Nothing is cached from an evaluation with a conflict.
+	if len(good) == 0 || len(good) == len(parts) {
+		return &split.Outcome{}, nil
+	}
+	return d.evaluateValues(good)
+}
+
+// evaluateErrors returns the errors of parts that have failed. If only the pruning made
+// them fail, it returns all of their results.
+func (d *dividedPackage) evaluateErrors(failed []*fieldgraph.Part, goal split.Goal) (*split.Outcome, error) {
+	parts := slices.Clone(failed)
+	extent := fieldgraph.Referenced
+	if goal == split.AllErrors {
+		parts = d.graph.AddDependents(parts)
+		extent = fieldgraph.WholeParts
+	}
+
+	// A missing input is reported in place of the errors that it causes.
+	for _, u := range d.loader.inputs.unset {
+		parts = append(parts, d.graph.FindNamed(u.label)...)
+	}
+
+	s := d.evaluate(parts, extent)
+	defer s.release()
+
+	if hasConflict(s.omitParts(parts)) {
+		if goal == split.FirstErrors {
+			return d.evaluateErrors(failed, split.AllErrors)
+		}
+		return &split.Outcome{Obstacle: diag.Note{Text: "a field fails without the rest of the package"}}, nil
+	}
+
+	if err := valid(s.selectParts(parts...)); err != nil {
+		l := *d.loader // it records what it has diagnosed
+		return nil, l.reader.NoteCRLFFiles(l.diagnoseIn(err, s.value))
+	}
+	return s.exportParts(failed)
+}
+
+// exportParts encodes the results of valid parts.
+func (s subset) exportParts(parts []*fieldgraph.Part) (*split.Outcome, error) {
+	own := countNodes(s.selectParts(parts...))
+	outcome := &split.Outcome{
+		Results:  map[int][]byte{},
+		Overhead: float64(countNodes(s.value)-own) / float64(max(own, minNodes)),
+	}
+
+	for _, p := range parts {
+		v := s.selectParts(p)
+		if pos, isFound := findLateConflict(v); isFound {
+			return &split.Outcome{Obstacle: diag.Note{Pos: pos, Text: "the order of evaluation decides whether this missing field is an error"}}, nil
+		}
+
+		result, isCertain := s.exportPart(v, p)
+
+		footprint := s.graph.Trace(p)
+		spans := map[diag.Position]int{}
+		data, err := result.Encode(footprint.ListLines(), func(pos diag.Position) int {
+			span, isKnown := spans[pos]
+			if !isKnown {
+				span = footprint.FindSpan(pos.File, pos.Line, pos.Column)
+				spans[pos] = span
+				isCertain = isCertain && (span != split.Fixed || !s.hasFile(pos.File))
+			}
+			return span
+		})
+		if err != nil {
+			return nil, err
+		}
+
+		if !isCertain {
+			return &split.Outcome{Obstacle: diag.Note{Text: "the position of " + p.String() + " depends on other fields"}}, nil
+		}
+		outcome.Results[p.Index] = data
+	}
+	return outcome, nil
+}
+
+func (d *dividedPackage) hasFile(name string) bool {
+	return slices.ContainsFunc(d.instance.Files, func(f *ast.File) bool { return f.Filename == name })
+}
+
+// exportPart also reports whether a whole evaluation is certain to give the same result.
+func (s subset) exportPart(v cue.Value, p *fieldgraph.Part) (result split.Result, isCertain bool) {
+	if !p.IsExported() {
+		return result, true
+	}
+
+	root, err := export(v, diag.Position{File: s.loader.program.Entry})
+	if err != nil {
+		return result, false // a whole evaluation reports only the first of these
+	}
+
+	path := p.Path()
+	if len(path) == 0 {
+		root.Pos = diag.Position{} // the plan has it
+		result.Fields = []lang.Field{{Value: root}}
+		return result, true
+	}
+
+	// A value without a position takes that of its container, which pruning changes.
+	container := root.Get(path[:len(path)-1]...)
+	result.Fields = container.Fields
+	return result, len(result.Fields) == 0 || result.Fields[0].Value.Pos != container.Pos
+}

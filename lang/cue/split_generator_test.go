@@ -1,0 +1,195 @@
+package cue_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing/fstest"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/stdlib"
+)
+
+// grammar has the alternatives of each <symbol>. Most of what they produce is valid.
+var grammar = map[string][]string{
+	"digit":  {"1", "2", "3"},
+	"name":   {"a", "b", "c", "d"},
+	"option": {"x", "y", "z"},
+	"struct": {"<name>", "<name>", "apps.<name>", `apps["<name>"]`, "_h", "_all.<name>", "teams.t.<name>", "lib.value"},
+	"number": {
+		"<digit>", "<digit>", "<struct>.<option>", "<struct>.<option>", "<struct>.sum", "_n", "_size", "lib.n", "_data.n",
+		"<struct>.<option> + <digit>", "len(<struct>)", "len(apps)", "*<struct>.w | <digit>", "_settings.<name>", "_settings[_key]",
+	},
+	"condition": {`_env == "prod"`, `_env != "prod"`, "_n > 1", "_size > 1", "<struct>.w != _|_", "<struct>.w == _|_", "<struct>.<option> > 1"},
+	"member": {
+		"<option>: <number>", "<option>: <number>", "w: <number>", "tags: k<digit>: <number>", `tags: "\(_env)": <number>`,
+		"if <condition> {w: <number>}", "_check: <struct>.<option> & <9", "text: json.Marshal(<struct>.tags)",
+		"list: [for k, _ in <struct>.tags {k}]", `text: "\(<struct>.sum)"`, "x: _, y: x", "tags: <struct>.tags",
+		"let l = <number>\n\tw: l", "{<option>: <number>}", "tags: [string]: <=<digit>0",
+	},
+	"body":   {"{<member>}", "{\n\t<member>\n\t<member>\n}", "#T & {<member>}", "{#T, <member>}", "{<member>} & lib.#Open", "V={w: V.x}"},
+	"target": {"<name>", "<name>", `"<name>"`, "apps: <name>", "apps: <name>", "_h", "_all: <name>", "teams: t: <name>"},
+	"declaration": {
+		"<target>: <body>", "<target>: <body>", "<target>: <body>", "<target>: <option>: <number>", "<target>: tags: k<digit>: <digit>",
+		"// comment\n", "apps: {\n\t<name>: <body>\n\t// comment\n\te<new>: <body>\n}", "apps: {<name>: {}, e<new>: w: <digit>}",
+		"apps: {let m = <number>, e<new>: w: m, _p: 1, f<new>: w: _p}", "n<new>: <number>", "n<new>: <struct>", "n<new>: <struct> & <body>",
+		"n<new>: [for k, v in apps {v.sum}]", "n<new>: json.Marshal(<struct>)", "n<new>?: <number>", "n<new>: *<struct> | null",
+		`[=~"^[a-<name>]$"]: <body>`, "apps: [string]: <body>", "apps: [N=string]: tags: (N): <digit>", "apps: #Entries",
+		"if <condition> {\n\t<declaration>\n}", "if <condition> {<target>: <body>}", "apps: {if <condition> {e<new>: <body>}}",
+		`for k in ["<name>", "g"] {(k): <body>}`, `for k, v in _settings {apps: (k + "s"): w: v}`, "for k, v in apps {sums: (k): v.sum}",
+		`"\(_key)": <body>`, "{<target>: <body>}", "_assert<new>: <number> & <20", "let L<new> = <number>\nn<same>: L<same>",
+		"A<new>=\"q-<same>\": <number>\nn<same>: A<same>", "_n: <digit>", "_settings: <name>: <digit>", "_settings: {if <condition> {e: 1}}",
+		"#T: {tags: k<digit>: 1, ...}", `"_h": <digit>`, "t<new>: *1 | int @tag(size,type=int)", "<mistake>", "<rare>",
+	},
+	"rare": {"_mixin", "lib.#Open", "...", "apps: struct.MaxFields(<digit>0)", "apps: _all", "len: <digit>", "g: w: 1", "_unused<new>: <struct>.nothing"},
+	"mistake": {
+		"<target>: typo: 1", `<target>: <option>: "text"`, "<target>: w: int", "n<new>!: int", "n<new>: nowhere", "_assert<new>: <number> & >50",
+		"n<new>: <struct>.nothing", `if <condition> {error("forbidden")}`, "if _unset {n<new>: 1}", "#Bad<new>: 1 & 2", "n<new>: _unset", "<name>: {",
+	},
+
+	"app": {"web", "api", "db"},
+	"appOption": {
+		"replicas: <number>", "env: E<digit>: _env", `env: R<digit>: "\(<app>.replicas)"`, "dependencies: d<digit>: service: <app>.address.http",
+		"ports: p<digit>: port: 9<digit>", `namespace: "n<digit>"`, "labels: <app>.labels", "replica: 2", "team: _env", "gracePeriod: _env",
+	},
+	"appDeclaration": {"<app>: <appOption>", "<app>: <appOption>", "n<new>: <app>.documents.deployment", "n<new>: <app>.team", "<declaration>"},
+}
+
+var baseDeclarations = []string{
+	"#T: {\n\tx: *1 | int\n\ty: *2 | int\n\tz: *x | int\n\tw?: int\n\tsum: y + z\n\ttags: [string]: int\n\ttext?: string\n\tlist?: [...]\n}",
+	"#Entries: [=~\"^[a-f]\"]: {...}", "_mixin: {a: _, mixed: a.x}", "_n: *1 | int", `_key: "a"`, "_h: #T",
+	"_env: string @tag(env)", "_size: *1 | int @tag(size,type=int)", "_unset: bool @tag(unset,type=bool)", "_data: _ @embed(file=data.json)",
+	"_settings: {a: *1 | int, b: *2 | int, c: *a | int, d: *3 | int}",
+	"a: #T", "b: #T & {}", "c: {#T}", "d: #T", "apps: [string]: #T", "apps: {a: {}, b: {}}", "apps: c: {}", "apps: d: _",
+	"_all: {a: #T, b: #T, c: #T, d: #T}", "teams: [string]: [string]: #T", "teams: t: {a: {}, b: {}, c: {}, d: {}}",
+}
+
+var baseApps = []string{
+	`web: app.#App & {name: "web", image: "web:1", ports: http: port: 80}`,
+	`api: {app.#App, name: "api", image: "api:1", team: _env, ports: http: port: 81}`,
+	`db: app.#StatefulApp & {name: "db", image: "db:1", ports: http: port: 82}`,
+}
+
+var symbolPattern = regexp.MustCompile(`<[a-zA-Z]+>`)
+
+// generator makes a random package and edits it.
+type generator struct {
+	random *rand.Rand
+	start  string // the symbol of a declaration
+	names  int
+	state  packageState
+}
+
+type packageState struct {
+	declarations []placedDeclaration
+	environment  string
+	// size is an input, imported is in another package, and embedded is in a JSON file.
+	size, imported, embedded int
+}
+
+type placedDeclaration struct {
+	file   int
+	text   string
+	isBase bool
+}
+
+const generatedFiles = 3
+
+func newGenerator(seed uint64) *generator {
+	g := &generator{random: rand.New(rand.NewPCG(seed, 0)), start: "<declaration>", state: packageState{environment: "dev", size: 1}}
+
+	base := baseDeclarations
+	if seed%8 == 0 {
+		base = slices.Concat(base, baseApps)
+		g.start = "<appDeclaration>"
+	}
+	for _, text := range base {
+		g.insert(placedDeclaration{text: text, isBase: true})
+	}
+	return g
+}
+
+func (g *generator) expand(text string) string {
+	return symbolPattern.ReplaceAllStringFunc(text, func(symbol string) string {
+		if symbol == "<new>" {
+			g.names++
+		}
+		alternatives := grammar[strings.Trim(symbol, "<>")]
+		if alternatives == nil {
+			return fmt.Sprint(g.names)
+		}
+		return g.expand(alternatives[g.random.IntN(len(alternatives))])
+	})
+}
+
+func (g *generator) insert(d placedDeclaration) {
+	d.file = g.random.IntN(generatedFiles)
+	at := g.random.IntN(len(g.state.declarations) + 1)
+	g.state.declarations = slices.Insert(slices.Clone(g.state.declarations), at, d)
+}
+
+func (g *generator) edit() {
+	s := &g.state
+	s.declarations = slices.Clone(s.declarations)
+	i := g.random.IntN(len(s.declarations))
+	chosen := s.declarations[i]
+
+	switch g.random.IntN(14) {
+	case 0, 1: // move or remove
+		s.declarations = slices.Delete(s.declarations, i, i+1)
+		if chosen.isBase || g.random.IntN(2) == 0 {
+			g.insert(chosen)
+		}
+	case 2, 3:
+		s.declarations[i].text = strings.Replace(chosen.text, g.expand("<digit>"), g.expand("<digit>"), 1)
+	case 4:
+		s.declarations[i].text = strings.Replace(chosen.text, "{", "{\n", 1)
+	case 5:
+		s.environment = []string{"dev", "prod"}[g.random.IntN(2)]
+	case 6:
+		*[]*int{&s.size, &s.imported, &s.embedded}[g.random.IntN(3)] = g.random.IntN(4)
+	default:
+		g.insert(placedDeclaration{text: g.expand(g.start)})
+	}
+}
+
+func (s packageState) formatFile(file int) string {
+	var body strings.Builder
+	for _, d := range s.declarations {
+		if d.file == file {
+			body.WriteString(d.text + "\n")
+		}
+	}
+
+	head := "@extern(embed)\npackage p\n"
+	for _, path := range []string{"encoding/json", "example.test/lib", "writ.dev/app", "struct"} {
+		if strings.Contains(body.String(), path[strings.LastIndex(path, "/")+1:]+".") {
+			head += fmt.Sprintf("import %q\n", path)
+		}
+	}
+	return head + body.String()
+}
+
+func (s packageState) buildProgram() lang.Program {
+	files := fstest.MapFS{
+		"cue.mod/module.cue": {Data: []byte(`module: "example.test", language: version: "v0.17.0"`)},
+		"data.json":          {Data: fmt.Appendf(nil, `{"n": %d}`, s.embedded)},
+		"lib/lib.cue":        {Data: fmt.Appendf(nil, "package lib\nn: %d\n#Open: {...}\nvalue: {x: n, y: 1, z: 1, sum: 2, tags: {}}\n", s.imported)},
+	}
+	for i := range generatedFiles {
+		files[fmt.Sprintf("f%d.cue", i)] = &fstest.MapFile{Data: []byte(s.formatFile(i))}
+	}
+
+	inputs := map[string]string{"env": s.environment, "size": fmt.Sprint(s.size)}
+	return lang.Program{FS: files, Entry: ".", Library: stdlib.FS(), Offers: inputs}
+}
+
+func (s packageState) String() string {
+	text := fmt.Sprintf("env=%s size=%d\n", s.environment, s.size)
+	for i := range generatedFiles {
+		text += fmt.Sprintf("-- f%d.cue --\n%s", i, s.formatFile(i))
+	}
+	return text
+}

@@ -1,0 +1,95 @@
+package split
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"encoding/json"
+	"fmt"
+	"runtime"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/worker"
+)
+
+// Task is the name under which a worker must offer Serve.
+const Task = "split"
+
+// Remote is the Backend of the workers in a pool.
+type Remote struct{ Pool *worker.Pool }
+
+// answer has a plan, or an outcome if the request has a batch.
+type answer struct {
+	Plan    Plan
+	Outcome Outcome
+}
+
+// Plan implements Backend.
+func (r Remote) Plan(ctx context.Context, p lang.Program) (*Plan, error) {
+	a, err := r.ask(ctx, p, nil)
+	return &a.Plan, err
+}
+
+// Evaluate implements Backend.
+func (r Remote) Evaluate(ctx context.Context, p lang.Program, b Batch) (*Outcome, error) {
+	a, err := r.ask(ctx, p, &b)
+	return &a.Outcome, err
+}
+
+func (r Remote) ask(ctx context.Context, p lang.Program, b *Batch) (a answer, err error) {
+	request, err := json.Marshal(b)
+	if err != nil {
+		return a, err
+	}
+
+	data, _, err := r.Pool.Do(ctx, Task, p, request)
+	if err != nil {
+		return a, err
+	}
+
+	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&a); err != nil {
+		return a, fmt.Errorf("decode the parts of %s: %w", p.Entry, err)
+	}
+	return a, nil
+}
+
+// Serve returns the task that answers a Remote. It must run in a worker process.
+func Serve(backend Backend) worker.Task {
+	return func(ctx context.Context, p lang.Program, request []byte) ([]byte, []lang.Read, error) {
+		var b *Batch
+		if err := json.Unmarshal(request, &b); err != nil {
+			return nil, nil, err
+		}
+
+		a, err := answerRequest(ctx, backend, p, b)
+		if err != nil {
+			return nil, nil, err
+		}
+
+		var data bytes.Buffer
+		err = gob.NewEncoder(&data).Encode(a)
+		return data.Bytes(), nil, err
+	}
+}
+
+func answerRequest(ctx context.Context, backend Backend, p lang.Program, b *Batch) (answer, error) {
+	if b == nil {
+		plan, err := backend.Plan(ctx, p)
+		if err != nil {
+			return answer{}, err
+		}
+		return answer{Plan: *plan}, nil
+	}
+
+	// Otherwise the garbage collector takes the CPUs of the other workers for idle.
+	if b.IsParallel {
+		previous := runtime.GOMAXPROCS(1)
+		defer runtime.GOMAXPROCS(previous)
+	}
+
+	outcome, err := backend.Evaluate(ctx, p, *b)
+	if err != nil {
+		return answer{}, err
+	}
+	return answer{Outcome: *outcome}, nil
+}
