@@ -348,6 +348,12 @@ bench-jsonnet: ## Measure large Jsonnet programs beside go-jsonnet.
 	mv $(TOOLS)/reference/jsonnet $(TOOLS)/go-jsonnet
 	WRIT_TOOLS=$(TOOLS) $(GO) test -timeout 30m -run '^$$' -bench LargeJsonnet -benchtime 7x ./cmd/writ
 
+.PHONY: bench-cue
+bench-cue: ## Measure one large CUE package beside cue export, and a bundle of CRDs.
+	GOBIN=$(BIN)/cue $(GO) install cuelang.org/go/cmd/cue@$$($(GO) list -m -f '{{.Version}}' cuelang.org/go)
+	WRIT_CUE=$(BIN)/cue/cue $(GO) test -timeout 30m -run '^$$' -bench 'CUEPackage|CRDBundle' -benchtime 5x ./cmd/writ
+	$(GO) test -timeout 30m -run '^$$' -bench BenchmarkPackage -benchtime 50x ./cmd/writ/internal/lsp
+
 .PHONY: bench-apply
 bench-apply: kubectl $(PREBUILT)/bin/kube-apiserver ## Measure writ apply beside kubectl on Kubernetes.
 	WRIT_KUBE=$(PREBUILT)/bin $(TEST_KUBE) -run '^$$' -bench KubeApply -benchtime 1x

@@ -31,6 +31,7 @@ type collector struct {
 	warnings  diag.List
 	paths     []string // of the documents and lists of them, including duplicates
 	env       tankaState
+	cache     *DocumentCache // may be nil
 }
 
 // collect finds, identifies and orders the documents in v, the value of a program
@@ -196,7 +197,7 @@ func (c *collector) document(v lang.Value, path string, near diag.Position) bool
 		c.list(items, path+".items", apiVersion, kind, near)
 		return true
 	}
-	c.add(v, path, near, apiVersion, kind)
+	c.addCached(v, path, near, apiVersion, kind)
 	return true
 }
 

@@ -42,6 +42,8 @@ type Options struct {
 	// runs in this process. Programs that are not trusted to end belong in a
 	// worker process.
 	Evaluators map[Language]lang.Evaluator
+	// Documents may be nil.
+	Documents *DocumentCache
 }
 
 // Render evaluates a program and collects its documents. What is wrong with
@@ -55,7 +57,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := collector{namespace: cmp.Or(o.Namespace, o.FallbackNamespace)}
+	c := collector{namespace: cmp.Or(o.Namespace, o.FallbackNamespace), cache: o.Documents}
 	reader := lang.NewReader(lang.Program{FS: o.FS, Still: o.Still, Shared: o.Shared})
 	c.env = tankaState{reader: reader, entry: o.Entry}
 	if language == Jsonnet {

@@ -27,6 +27,9 @@
 // value is unified from several places its position is that of the concrete
 // one, and a place in the user's files rather than one in the library.
 //
+// Splitter evaluates the fields of a package apart, for lang/split. Tests, a path as an
+// Expression and Program.OnlyExplained evaluate only the fields that they need.
+//
 // A file of tests, *_test.cue, is evaluated with the package of its directory
 // that has the same package clause, and alone if none has. Only its field
 // "tests" must be concrete, and each test is exported on its own.
@@ -79,10 +82,16 @@ var _ lang.Evaluator = Evaluator{}
 
 // Eval satisfies lang.Evaluator.
 func (Evaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, error) {
-	return eval(ctx, p, nil)
+	return eval(ctx, p, reuse{})
 }
 
-func eval(ctx context.Context, p lang.Program, k *kept) (*lang.Result, error) {
+// reuse is what an evaluation takes over from earlier ones. Each field may be nil.
+type reuse struct {
+	kept   *kept
+	syntax *syntaxCache
+}
+
+func eval(ctx context.Context, p lang.Program, k reuse) (*lang.Result, error) {
 	r, l, err := evalOnce(ctx, p, k, !p.Cover)
 	if p.Cover && (err != nil || len(r.Faults) > 0) { // perhaps only because nothing is shared
 		again, _, errAgain := evalOnce(ctx, p, k, true)
@@ -100,7 +109,7 @@ func eval(ctx context.Context, p lang.Program, k *kept) (*lang.Result, error) {
 // fields that refer to it, which do not tell then which of them it is of: coverage is
 // less exact. But without, large programs need several times the memory, and CUE refuses
 // fields of some that it allows otherwise.
-func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result *lang.Result, l *loader, err error) {
+func evalOnce(ctx context.Context, p lang.Program, k reuse, share bool) (result *lang.Result, l *loader, err error) {
 	// CUE panics on some faulty programs instead of reporting them.
 	defer func() {
 		if r := recover(); r != nil {
@@ -114,7 +123,8 @@ func evalOnce(ctx context.Context, p lang.Program, k *kept, share bool) (result 
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
-	l = newLoader(p, k)
+	l = newLoader(p, k.kept)
+	l.syntax = k.syntax
 	inst, err := l.entry()
 	if err != nil {
 		return nil, nil, err

@@ -28,20 +28,26 @@ func Reusing() lang.Evaluator { return &reusing{} }
 type reusing struct {
 	mu   sync.Mutex
 	kept *kept
+	// syntax serves tests and explanations, which need packages of their own.
+	syntax syntaxCache
 }
 
 // Eval satisfies lang.Evaluator.
 func (e *reusing) Eval(ctx context.Context, p lang.Program) (*lang.Result, error) {
-	if p.Cover || p.Tests || len(p.Explain) > 0 || len(p.Overlay) > 0 || p.Expression != "" {
+	if p.Cover || len(p.Overlay) > 0 || p.Expression != "" {
 		return Evaluator{}.Eval(ctx, p)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
+	if p.Tests || len(p.Explain) > 0 {
+		return eval(ctx, p, reuse{syntax: &e.syntax})
+	}
 	if e.kept == nil || e.kept.programs >= maxPrograms {
 		e.kept = newKept()
 	}
 	e.kept.programs++
-	r, err := eval(ctx, p, e.kept)
+	r, err := eval(ctx, p, reuse{kept: e.kept})
 	if err != nil {
 		// What a failure left behind in a package is not known.
 		e.kept = nil

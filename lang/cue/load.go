@@ -30,8 +30,9 @@ type loader struct {
 	// dependencies are the modules that the main one depends on.
 	dependencies dependencies
 	files        map[string]*ast.File
-	meter        *meter // nil when coverage is not asked for
-	kept         *kept  // nil when nothing is shared with other programs
+	meter        *meter       // nil when coverage is not asked for
+	kept         *kept        // nil when nothing is shared with other programs
+	syntax       *syntaxCache // may be nil
 	// imported is what importPackage returned.
 	imported map[string]*build.Instance
 	// embeds are the files that embed others.
@@ -106,7 +107,14 @@ func (l *loader) entry() (*build.Instance, error) {
 	}
 	inst := l.newInstance(dir)
 	inst.Module = l.module.path
-	return inst, l.complete(inst, files)
+	if err := l.complete(inst, files); err != nil {
+		return inst, err
+	}
+
+	if l.syntax != nil {
+		l.syntax.trim()
+	}
+	return inst, nil
 }
 
 func (l *loader) newInstance(dir string) *build.Instance {
@@ -143,7 +151,7 @@ func (l *loader) parse(name string) (*ast.File, error) {
 	if f, ok := l.files[name]; ok {
 		return f, nil
 	}
-	f, err := l.parseNew(name)
+	f, err := l.syntax.parse(l, name)
 	if err == nil {
 		l.files[name] = f
 	}

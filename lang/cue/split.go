@@ -19,8 +19,9 @@ const maxSpans = 10_000_000
 // Splitter evaluates the fields of CUE packages apart. The zero value is ready. It does one
 // thing at a time, and keeps the last package loaded for the next batch.
 type Splitter struct {
-	mu   sync.Mutex
-	kept *kept
+	mu     sync.Mutex
+	kept   *kept
+	syntax syntaxCache
 	// current is the last package, if it has parts, and state is its Plan.State.
 	current *dividedPackage
 	state   string
@@ -80,6 +81,7 @@ func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) 
 func (s *Splitter) recoverPanic(report func(diag.Note)) {
 	if r := recover(); r != nil {
 		s.kept = nil
+		s.syntax = syntaxCache{}
 		s.state = ""
 		report(diag.Note{Text: fmt.Sprintf("the evaluation in parts failed: %v", r)})
 	}
@@ -98,6 +100,7 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 	s.kept = nil // a failure may leave errors in the imported packages
 
 	l := newLoader(p, k)
+	l.syntax = &s.syntax
 	inst, err := l.entry()
 	if err != nil {
 		return diag.Note{}, err

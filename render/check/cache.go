@@ -3,11 +3,11 @@ package check
 import (
 	"bytes"
 	"encoding/json"
-	"sync"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/recent"
 )
 
 // Store keeps verdicts between runs of one build of Writ. A session of render/cache is one.
@@ -22,10 +22,10 @@ type Cache struct {
 	// Store is optional.
 	Store Store
 
-	digests generations[object.Object, string]
-	looked  generations[lookedKey, *looked]
-	crds    generations[string, *customKind]
-	custom  generations[string, customVerdict]
+	digests recent.Map[object.Object, string]
+	looked  recent.Map[lookedKey, *looked]
+	crds    recent.Map[string, *customKind]
+	custom  recent.Map[string, customVerdict]
 }
 
 type lookedKey struct {
@@ -35,10 +35,10 @@ type lookedKey struct {
 
 // Trim drops from memory the documents that were not checked since the last Trim.
 func (c *Cache) Trim() {
-	c.digests.trim()
-	c.looked.trim()
-	c.crds.trim()
-	c.custom.trim()
+	c.digests.Trim()
+	c.looked.Trim()
+	c.crds.Trim()
+	c.custom.Trim()
 }
 
 // Judge is the function Judge, for documents that may have been judged before.
@@ -60,7 +60,7 @@ func (c *Cache) Judge(documents []render.Document) []Judgement {
 }
 
 func (c *Cache) digest(o object.Object) string {
-	return c.digests.ensure(o, func() string { return lang.Digest(o.JSON()) })
+	return c.digests.Ensure(o, func() string { return lang.Digest(o.JSON()) })
 }
 
 func (c *Cache) look(s Subject, o object.Object) *looked {
@@ -69,7 +69,7 @@ func (c *Cache) look(s Subject, o object.Object) *looked {
 	}
 
 	key := lookedKey{c.digest(o), s.Target}
-	return c.looked.ensure(key, func() *looked { return inspect(o, c.validate(s, o, key)) })
+	return c.looked.Ensure(key, func() *looked { return inspect(o, c.validate(s, o, key)) })
 }
 
 // storedValidation is followed by the document with its defaults, if it has been made.
@@ -127,50 +127,4 @@ func save[V verdict](c *Cache, question string, v V, attachment []byte) {
 	if line, err := json.Marshal(v); err == nil {
 		c.Store.Remember(question, nil, append(line, '\n'), attachment)
 	}
-}
-
-// generations is a map that forgets what was not used between two trims. It is safe for
-// concurrent use.
-type generations[K comparable, V any] struct {
-	mu                sync.Mutex
-	current, previous map[K]V
-}
-
-func (g *generations[K, V]) trim() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	g.previous = g.current
-	g.current = nil
-}
-
-func (g *generations[K, V]) find(key K) (V, bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	v, ok := g.current[key]
-	if !ok {
-		v, ok = g.previous[key]
-	}
-	return v, ok
-}
-
-func (g *generations[K, V]) keep(key K, v V) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	if g.current == nil {
-		g.current = make(map[K]V, len(g.previous))
-	}
-	g.current[key] = v
-}
-
-func (g *generations[K, V]) ensure(key K, compute func() V) V {
-	v, ok := g.find(key)
-	if !ok {
-		v = compute()
-	}
-
-	g.keep(key, v)
-	return v
 }

@@ -136,7 +136,7 @@ func (c *customs) check(ctx context.Context, k definedKind, o object.Object) (sc
 	}
 
 	question := fmt.Sprintf("custom %s %t %s", k.digest, k.isChecked, c.cache.digest(o))
-	v, ok := c.cache.custom.find(question)
+	v, ok := c.cache.custom.Find(question)
 	if !ok {
 		_, ok = load(c.cache, question, &v)
 	}
@@ -152,7 +152,7 @@ func (c *customs) check(ctx context.Context, k definedKind, o object.Object) (sc
 	}
 
 	c.spent = before + v.Cost
-	c.cache.custom.keep(question, v)
+	c.cache.custom.Keep(question, v)
 	return schema.Result{Problems: slices.Clone(v.Problems), Warnings: slices.Clone(v.Warnings)}, nil
 }
 

@@ -23,7 +23,7 @@ type customName struct{ Group, Kind string }
 
 func (c *Cache) readCRD(crd object.Object) *customKind {
 	digest := c.digest(crd)
-	return c.crds.ensure(digest, func() *customKind {
+	return c.crds.Ensure(digest, func() *customKind {
 		k := &customKind{crd: crd, digest: digest}
 		question := "kind " + digest
 		if _, ok := load(c, question, &k.customName); !ok {

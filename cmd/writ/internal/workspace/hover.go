@@ -76,6 +76,10 @@ func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found
 	locate := s.newLocator(c, p)
 	isInside := func(pos diag.Position) bool { offset := locate(pos); return offset >= start && offset < end }
 	for _, d := range p.Bundle.Documents {
+		if !hasPosition(d.Origin.Value(), isInside) {
+			continue
+		}
+
 		var visit func(path string, key diag.Position, v lang.Value)
 		visit = func(path string, key diag.Position, v lang.Value) {
 			// An object without braces starts at its first field.
@@ -93,6 +97,15 @@ func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found
 		visit("", diag.Position{}, d.Origin.Value())
 	}
 	return found
+}
+
+func hasPosition(v lang.Value, matches func(diag.Position) bool) bool {
+	for i := range v.Fields {
+		if f := &v.Fields[i]; matches(f.Pos) || hasPosition(f.Value, matches) {
+			return true
+		}
+	}
+	return matches(v.Pos) || slices.ContainsFunc(v.Items, func(item lang.Value) bool { return hasPosition(item, matches) })
 }
 
 // findExplained returns the fields whose explanation has a step between two offsets. In a

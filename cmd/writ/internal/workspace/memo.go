@@ -32,8 +32,9 @@ const codeNoDocuments = "RENDER003"
 
 // memo keeps the results of rendering and linting until a file that they read changes.
 type memo struct {
-	pool  *worker.Pool
-	split *split.Evaluator
+	pool      *worker.Pool
+	split     *split.Evaluator
+	documents render.DocumentCache
 
 	mu      sync.Mutex
 	results map[string]*result
@@ -115,6 +116,7 @@ func (m *memo) trim(all bool) {
 	maps.DeleteFunc(m.good, isUnused)
 	clear(m.used)
 	m.split.Cache.Trim()
+	m.documents.Trim()
 }
 
 // recall returns the result for a key, and computes it if necessary.
@@ -151,6 +153,7 @@ func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_
 	r, err := m.recall(ctx, string(key), func(ctx context.Context) (*result, error) {
 		renderer := units.New(nil, units.ElsewhereUnjudged(m.pool.Do))
 		renderer.Split = m.split
+		o.Documents = &m.documents
 
 		b, err := renderer.Render(ctx, o)
 		r := &result{bundle: b, entry: o.Entry}
