@@ -2,6 +2,7 @@ package jsonnet
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -31,18 +32,26 @@ var textFunctions = map[string]func(a []string) (any, error){
 		documents, err := yaml.Parse("", []byte(a[0]))
 		return plainData(lang.Value{Kind: lang.List, Items: documents}), inText(err)
 	},
-	"manifestYamlFromJson(json)": func(a []string) (any, error) {
-		v, err := lang.ParseJSON("", []byte(a[0]))
-		if err != nil {
-			return nil, inText(err)
-		}
-		out, err := goyaml.Marshal(plainData(v))
-		return string(out), err
-	},
+	"manifestYamlFromJson(json)": convertJSONToYAML,
 	"escapeStringRegex(str)":     func(a []string) (any, error) { return regexp.QuoteMeta(a[0]), nil },
 	"regexMatch(regex,string)":   func(a []string) (any, error) { return regexp.MatchString(a[0], a[1]) },
 	"regexSubst(regex,src,repl)": regexSubst,
 	"sha256(str)":                func(a []string) (any, error) { return fmt.Sprintf("%x", sha256.Sum256([]byte(a[0]))), nil },
+}
+
+// convertJSONToYAML writes the same bytes as Tanka, because programs hash them. Every number
+// is a float64, so a million is 1e+06.
+func convertJSONToYAML(a []string) (any, error) {
+	text := []byte(a[0])
+
+	var data any
+	if err := json.Unmarshal(text, &data); err != nil {
+		_, withLine := lang.ParseJSON("", text)
+		return nil, cmp.Or(inText(withLine), err)
+	}
+
+	out, err := goyaml.Marshal(data)
+	return string(out), err
 }
 
 func regexSubst(a []string) (any, error) {
