@@ -44,6 +44,8 @@ type stop struct {
 	frames []lang.Frame
 	// parts are by variablesReference, less one.
 	parts []func() []lang.Variable
+	// lines caches source files by name.
+	lines map[string][]string
 }
 
 func newController(ctx context.Context, reportStop func(reason, text string)) *controller {

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
+	"unicode/utf16"
 
 	"github.com/google/go-dap"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet"
 )
 
@@ -102,9 +105,34 @@ func (s *server) listFrames(stop *stop, a dap.StackTraceArguments) *dap.StackTra
 			frame.Name, frame.PresentationHint = f.Name+" at "+f.Pos.String(), "subtle"
 		} else {
 			frame.Source = &dap.Source{Name: filepath.Base(f.Pos.File), Path: filepath.Join(stop.root, f.Pos.File)}
-			frame.Line, frame.Column = f.Pos.Line-1+s.firstLine, f.Pos.Column-1+s.firstColumn
+			frame.Line = f.Pos.Line - 1 + s.firstLine
+			frame.Column = stop.countUnitsBefore(f.Pos) + s.firstColumn
 		}
 		frames = append(frames, frame)
 	}
 	return &dap.StackTraceResponse{Body: dap.StackTraceResponseBody{StackFrames: frames, TotalFrames: len(stop.frames)}}
+}
+
+// countUnitsBefore returns the UTF-16 code units before a position in its line. It counts
+// bytes if the file no longer has that position.
+func (s *stop) countUnitsBefore(pos diag.Position) int {
+	offset := max(pos.Column-1, 0)
+	lines := s.readLines(pos.File)
+	if pos.Line < 1 || pos.Line > len(lines) || offset > len(lines[pos.Line-1]) {
+		return offset
+	}
+
+	return len(utf16.Encode([]rune(lines[pos.Line-1][:offset])))
+}
+
+func (s *stop) readLines(file string) []string {
+	if s.lines == nil {
+		s.lines = map[string][]string{}
+	}
+
+	if s.lines[file] == nil {
+		source, _ := lang.ReadSourceFile(filepath.Join(s.root, file)) // an unreadable file is empty
+		s.lines[file] = strings.Split(string(source), "\n")
+	}
+	return s.lines[file]
 }
