@@ -1,7 +1,7 @@
 // Package jsonnet evaluates Jsonnet programs. github.com/google/go-jsonnet parses,
 // formats and lints them, and no package outside of this one imports it. A faster
-// engine evaluates them. If that fails, or with Settings.ReferenceJsonnet, go-jsonnet
-// evaluates the program and its result counts.
+// engine evaluates them and reports their errors. If it is not certain of a failure, or
+// with Settings.ReferenceJsonnet, go-jsonnet evaluates the program and its result counts.
 //
 // What is evaluated: an entry that is a directory is its main.jsonnet. Imports
 // are looked for beside the importing file, then in the directories of
@@ -208,21 +208,7 @@ func (e *evaluation) result() (*lang.Result, error) {
 		if e.ctx.Err() != nil {
 			return nil, e.ctx.Err()
 		}
-		l := diagnose(e.entry, err)
-		if problems := e.kept.tools.restoreFailure(l[0]); problems != nil {
-			return nil, problems
-		}
-		if l[0].Code == stackCode {
-			l[0].Message = fmt.Sprintf("stack depth exceeds %d", e.vm.MaxStack)
-		}
-		e.blame(&l[0], err)
-		e.blameArgument(&l[0], err)
-		if l[0].Code == stackCode {
-			e.importCycle(&l[0], err)
-			nesting(&l[0])
-		}
-		e.noNative(&l[0])
-		return nil, l
+		return nil, e.describeError(err)
 	}
 	if err := e.verifyCharts(value); err != nil {
 		return nil, err
@@ -243,6 +229,26 @@ func (e *evaluation) result() (*lang.Result, error) {
 		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
 		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
 	}, nil
+}
+
+// describeError converts an error of the program to diagnostics at the user's code.
+func (e *evaluation) describeError(err error) diag.List {
+	problems := diagnose(e.entry, err)
+	d := &problems[0]
+	if ofTool := e.kept.tools.restoreFailure(*d); ofTool != nil {
+		return ofTool
+	}
+
+	e.blame(d, err)
+	e.blameArgument(d, err)
+	if d.Code == stackCode {
+		d.Message = fmt.Sprintf("stack depth exceeds %d", e.vm.MaxStack)
+		e.importCycle(d, err)
+		nesting(d)
+	}
+
+	e.noNative(d)
+	return problems
 }
 
 // evaluate returns the value of the program. In a file of tests, parts may be missing.

@@ -30,27 +30,51 @@ func (e *evaluation) run(node ast.Node) (lang.Value, error) {
 	return v, err
 }
 
-// runEither asks the engine. If that fails, its traces are dropped and go-jsonnet decides.
+// runEither asks the engine. After a failure that is not certain, the engine's traces are
+// dropped and go-jsonnet decides.
 func (e *evaluation) runEither(node ast.Node) (lang.Value, error) {
-	if e.failure = nil; !e.program.Settings.ReferenceJsonnet {
-		p, before := e.describe(node), e.traced
-		p.Trace = e.traced.add
-		v, err := e.kept.machine.Evaluate(e.ctx, p)
-		if err == nil {
-			return v, nil
-		}
-		e.traced = before
-		e.failure, _ = errors.AsType[*engine.Failure](err)
-		defer fallback.Begin(e.ctx)()
+	e.failure = nil
+	if e.program.Settings.ReferenceJsonnet {
+		return e.runReference(node)
 	}
-	if err := e.ctx.Err(); err != nil {
-		return lang.Value{}, err
+
+	before := e.traced
+	p := e.describe(node)
+	p.Trace = e.traced.add
+	v, err := e.kept.machine.Evaluate(e.ctx, p)
+	if err == nil {
+		return v, nil
 	}
+
+	e.failure, _ = errors.AsType[*engine.Failure](err)
+	if e.failure.IsCertain {
+		return lang.Value{}, e.literal(e.failure.ToRuntimeError())
+	}
+
+	e.traced = before
+	defer e.beginFallback(e.failure)()
 	return e.runReference(node)
+}
+
+// beginFallback hands the engine's error to the worker, in case go-jsonnet exceeds a limit.
+func (e *evaluation) beginFallback(failure *engine.Failure) (end func()) {
+	var found diag.List
+	switch {
+	case failure.IsUnsupported, failure.IsBug:
+	case e.program.Expression != "":
+		found = inSource(diagnose(lang.ExpressionFile, failure.ToRuntimeError()), e.program.Expression)
+	default:
+		found = e.describeError(failure.ToRuntimeError())
+	}
+	return fallback.Begin(e.ctx, found)
 }
 
 // runReference evaluates with go-jsonnet, and infers positions from the syntax.
 func (e *evaluation) runReference(node ast.Node) (lang.Value, error) {
+	if err := e.ctx.Err(); err != nil {
+		return lang.Value{}, err
+	}
+
 	e.vm.SetTraceOut(&e.traced)
 	defer e.vm.SetTraceOut(io.Discard)
 	out, err := e.vm.Evaluate(node)

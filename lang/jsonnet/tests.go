@@ -1,7 +1,6 @@
 package jsonnet
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -92,9 +91,13 @@ func (e *evaluation) snippet(expr string) (lang.Value, error) {
 
 // members is the names of the fields of the object that an expression is.
 func (e *evaluation) members(expr string) ([]string, bool) {
-	out, err := e.vm.EvaluateAnonymousSnippet("<test>", "std.objectFields("+expr+")")
+	fields, err := e.snippet("std.objectFields(" + expr + ")")
+
 	var names []string
-	return names, err == nil && json.Unmarshal([]byte(out), &names) == nil
+	for _, name := range fields.Items {
+		names = append(names, name.Text)
+	}
+	return names, err == nil
 }
 
 // onlyTests is the field "tests" of a file's value. It places the faults that

@@ -93,7 +93,7 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 			debug.SetMaxStack(r.Stack * stackPerCall)
 		}
 		answering, restoreGC := allowFrugality(command.WithMemoryLimit(confine.WithPolicy(ctx, r.Confinement), r.Memory))
-		answering, isInFallback := fallback.Watch(answering)
+		answering, isInFallback := fallback.Watch(answering, func(found diag.List) { sendProvisional(out, found) })
 		stop := limitCPUTime(r.Time, isInFallback)
 		a, err := s.answer(answering, r, &at)
 		stop()

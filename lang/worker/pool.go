@@ -342,8 +342,8 @@ func (p *Pool) explain(ctx, limited context.Context, w *process, entry string, l
 		d.Hint += "--time, or limits.time in writ.yaml"
 	case out.code == exitFallbackTime:
 		d.Code = lang.CodeTime
-		d.Message = fmt.Sprintf("the evaluation failed, and repeating it with go-jsonnet took longer than %s and was stopped", p.o.Timeout)
-		d.Hint = "the program probably has an error; to see it, use the debugger or raise the limit: --time, or limits.time in writ.yaml"
+		d.Message = fmt.Sprintf("repeating the evaluation with go-jsonnet took longer than %s and was stopped", p.o.Timeout)
+		d.Hint = "raise the limit: --time, or limits.time in writ.yaml"
 	case limited.Err() != nil:
 		d.Code = lang.CodeTime
 		d.Message = fmt.Sprintf("%s did not finish within %s of wall-clock time and was stopped", what, p.o.WallTimeout)
@@ -365,7 +365,7 @@ func (p *Pool) explain(ctx, limited context.Context, w *process, entry string, l
 	default:
 		return fmt.Errorf("evaluate %s: %w", entry, err)
 	}
-	return diag.List{d}
+	return w.preferProvisional(d)
 }
 
 // size writes a number of bytes in the largest unit in which it is a whole one.

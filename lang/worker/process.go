@@ -68,6 +68,8 @@ type response struct {
 	Traces []lang.Trace `json:"traces,omitempty"`
 	// Spent says that the process holds so much memory that it should end.
 	Spent bool `json:"spent,omitempty"`
+	// Provisional says that another response follows; see sendProvisional.
+	Provisional bool `json:"provisional,omitempty"`
 
 	made []byte // by a task
 }
@@ -160,6 +162,8 @@ type process struct {
 	gone bool
 	// started says that it has told so; it belongs to whose turn it is too.
 	started bool
+	// provisional are the errors found so far for the request being answered.
+	provisional diag.List
 
 	sending sync.Mutex
 	// last is closed when the answer to the last request has been dealt with.
@@ -248,7 +252,7 @@ func (w *process) answer(ctx context.Context, sent error) (*response, error) {
 	// The process may be busy with anything: only its end ends the reading.
 	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() })
 	defer stop()
-	a, err := readResponse(w.out)
+	a, err := w.readFinalResponse()
 	if err != nil {
 		return nil, fmt.Errorf("read evaluation: %w", err)
 	}

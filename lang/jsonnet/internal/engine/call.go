@@ -58,7 +58,7 @@ func (fn *function) parameters() []ast.Parameter {
 // newFrame returns the frame of a call. The caller puts the arguments in its first slots.
 func (fn *function) newFrame(positional int) *frame {
 	if n := len(fn.parameters()); positional > n {
-		fail("the function takes %d arguments, not %d", n, positional)
+		raise("function expected %d positional argument(s), but got %d", n, positional)
 	}
 	if fn.builtin != nil {
 		return newFrame(len(fn.builtin.parameters))
@@ -74,8 +74,11 @@ func (fn *function) newFrame(positional int) *frame {
 // findParameter returns the slot of a named argument.
 func (fn *function) findParameter(callee *frame, name ast.Identifier) int {
 	i := slices.IndexFunc(fn.parameters(), func(p ast.Parameter) bool { return p.Name == name })
-	if i < 0 || callee.slots[i] != nil {
-		fail("the argument %s is unknown or given twice", name)
+	if i < 0 {
+		raise("function has no parameter %s", name)
+	}
+	if callee.slots[i] != nil {
+		raise("Argument %s already provided", name)
 	}
 	return i
 }
@@ -116,7 +119,7 @@ func (m *Machine) bindDefault(d *definition, callee *frame, i int, isStrict bool
 	p := &d.node.Parameters[i]
 	switch {
 	case p.DefaultArg == nil:
-		fail("the argument %s is missing", p.Name)
+		raise("Missing argument: %s", p.Name)
 	case isStrict && m.isExact() && !isEmptyOrLiteral(p.DefaultArg):
 		leaveToReference("a computed default in a tailstrict call") // go-jsonnet evaluates it without variables
 	}
@@ -147,6 +150,7 @@ func (m *Machine) forceArguments(arguments []*thunk) {
 // trim removes the frame of a tailstrict call when that makes its tail call.
 func (m *Machine) trim(f *frame) {
 	if f.isTrimmable {
+		m.trimOperations()
 		m.depth--
 		m.trimmed++
 	}
@@ -264,14 +268,17 @@ func (c *compiler) compileBuiltinCall(n *ast.Apply, s *scope, isTail bool, site 
 }
 
 func (m *Machine) invokeBuiltin(b *builtin, callee *frame) value {
+	for i := range b.parameters {
+		if callee.slots[i] == nil && b.parameters[i].DefaultArg == nil {
+			raise("Missing argument: %s", b.parameters[i].Name)
+		}
+	}
+
 	base := m.beginBuiltin(b)
 	for _, i := range b.order {
-		switch {
-		case callee.slots[i] != nil:
+		if callee.slots[i] != nil {
 			v := m.force(callee.slots[i])
 			m.operands[base+i] = v
-		case b.parameters[i].DefaultArg == nil:
-			fail("the argument %s is missing", b.parameters[i].Name)
 		}
 	}
 	return m.endBuiltin(b, base, callee.call)
@@ -287,7 +294,9 @@ func (m *Machine) beginBuiltin(b *builtin) int {
 }
 
 func (m *Machine) endBuiltin(b *builtin, base int, site *callSite) value {
+	m.beginOperation(&b.source)
 	v := b.run(m, m.operands[base:], site)
+	m.endOperation()
 	m.operands = m.operands[:base]
 	m.depth -= b.frames
 	return v

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/google/go-jsonnet/ast"
 
@@ -203,7 +204,7 @@ func (c *compiler) compile(n ast.Node, s *scope) code { return c.compileAt(n, s,
 // compileAt compiles an expression. isTail says that go-jsonnet treats a call there as a
 // tail call of a function, which it also does in the last operand of an operator.
 func (c *compiler) compileAt(n ast.Node, s *scope, isTail bool) code {
-	code := c.compileNode(n, s, isTail)
+	code := c.m.trackOperation(n, c.compileNode(n, s, isTail))
 	if hit := c.m.options.Covered[n]; hit != nil {
 		return func(f *frame) value {
 			*hit = true
@@ -259,26 +260,30 @@ func (c *compiler) compileNode(node ast.Node, s *scope, isTail bool) code {
 	case *ast.Error:
 		message := c.compile(n.Expr, s)
 		return func(f *frame) value {
-			failAt(n, "%s", m.toText(message(f)))
+			raiseAt(n, m.toText(message(f)).String())
 			return value{}
 		}
 	}
 	return func(*frame) value { // only a number fails to be a literal
-		failAt(node, "the number is out of range")
+		m.beginOperation(&source{node: node})
+		raise("overflow")
 		return value{}
 	}
 }
 
 func (c *compiler) compileVariable(n *ast.Var, s *scope) code {
-	m, source := c.m, c.file
+	m := c.m
+	home := c.file
+	at := &source{node: n}
+
 	v, ok := c.resolve(n.Id, s)
 	switch i := v.index; {
 	case !ok:
-		return func(*frame) value { return value{data: m.getFileStd(source)} }
+		return func(*frame) value { return value{data: m.getFileStd(home)} }
 	case v.isCaptured:
-		return func(f *frame) value { return m.force(f.captured[i]) }
+		return func(f *frame) value { return m.forceVariable(f.captured[i], at) }
 	default:
-		return func(f *frame) value { return m.force(f.slots[i]) }
+		return func(f *frame) value { return m.forceVariable(f.slots[i], at) }
 	}
 }
 
@@ -359,7 +364,11 @@ func (c *compiler) compileIndex(n *ast.Index, s *scope) code {
 	if literal, ok := n.Index.(*ast.LiteralString); ok && !m.explaining {
 		name := makeValid(literal.Value)
 		return func(f *frame) value {
-			o := as[*object](target(f))
+			container := target(f)
+			o, ok := container.data.(*object)
+			if !ok {
+				failIndex(container, newString(name))
+			}
 			return m.getField(o, o.top, name)
 		}
 	}
@@ -371,10 +380,11 @@ func (c *compiler) compileIndex(n *ast.Index, s *scope) code {
 			v = m.getField(x, x.top, key.asString())
 		case *array:
 			v = m.force(x.items[checkIndex(key, len(x.items))])
+		case *text:
+			i := checkIndex(key, x.count())
+			return m.mark(newString(x.slice(i, i+1)), site, container, value{})
 		default:
-			t := as[*text](container)
-			i := checkIndex(key, t.count())
-			return m.mark(newString(t.slice(i, i+1)), site, container, value{})
+			failIndex(container, key)
 		}
 		if m.explaining {
 			return derivePick(v, n, key.from)
@@ -383,11 +393,21 @@ func (c *compiler) compileIndex(n *ast.Index, s *scope) code {
 	}
 }
 
+// failIndex fails for a container that cannot have the key.
+func failIndex(container, key value) {
+	if is[*array](container) || is[*text](container) {
+		failType(key, number{})
+	}
+
+	name := container.data.typeName().String()
+	raise("Value non indexable: *jsonnet.value%s%s", strings.ToUpper(name[:1]), name[1:])
+}
+
 // checkIndex truncates a fraction, as go-jsonnet does.
 func checkIndex(index value, length int) int {
 	x := index.asNumber()
 	if x <= -1 || x >= float64(length) || length == 0 {
-		fail("index %v is out of bounds", x)
+		raise("Index %d out of bounds, not within [0, %d)", int(x), length)
 	}
 	return int(x)
 }

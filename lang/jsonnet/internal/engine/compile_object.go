@@ -24,6 +24,7 @@ type field struct {
 	node   *ast.DesugaredObjectField
 	// site is the origin of the sum of a field with "+:".
 	site *origin
+	sum  *source
 	code code
 	size int
 	// locals are the indexes of the object's locals that the field may use.
@@ -84,6 +85,7 @@ func (c *compiler) compileMembers(o *objectLiteral, s *scope) (*table, []compute
 			member.ready = &thunk{value: v}
 		} else if member.field = (&field{object: o, node: node}); node.PlusSuper {
 			member.field.site = c.locate(node.Body.Loc())
+			member.field.sum = &source{node: node.Body, name: "+:"}
 		}
 		if literal, ok := node.Name.(*ast.LiteralString); ok {
 			member.name = makeValid(literal.Value)
@@ -109,10 +111,13 @@ func (c *compiler) compileObject(n *ast.DesugaredObject, s *scope) code {
 	if len(n.Asserts) > 0 {
 		traits = hasAsserts
 	}
+	at := &source{node: n}
 	return func(f *frame) value {
 		t := written
 		if !isFixed {
+			m.beginOperation(at)
 			t = computeTable(written, computed, f, isStd)
+			m.endOperation()
 		}
 		o := &object{top: &layer{table: t, captured: captures.take(f), call: f.call, height: 1, traits: traits}}
 		if m.explaining {
@@ -132,6 +137,10 @@ func computeTable(written *table, computed []computedMember, f *frame, isStd boo
 		if is[null](name) {
 			continue
 		}
+		if !is[*text](name) {
+			raise("Field name must be string, got %s", name.data.typeName())
+		}
+
 		member := computed[i].member
 		if member.name = name.asString(); isStd && member.key == nil {
 			member.key = name.from

@@ -3,8 +3,8 @@
 // how it was computed, and which expressions were evaluated.
 //
 // go-jsonnet is the reference. When Evaluate succeeds, go-jsonnet gives the same value
-// and the same traces. When it fails, the caller must ask go-jsonnet: the program may
-// be wrong, or may do something that the engine leaves to the reference.
+// and the same traces. When it fails with a certain Failure, go-jsonnet fails with the same
+// message. After any other failure, the caller must ask go-jsonnet.
 //
 // To keep that promise, the engine is exactly as lazy as go-jsonnet and caches exactly
 // what go-jsonnet caches. An object's locals, for example, are evaluated once for each
@@ -17,8 +17,6 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -85,6 +83,9 @@ type run struct {
 	imports  map[*ast.Import]*thunk
 	// operands is a stack of the arguments of builtins.
 	operands []value
+	// operations are in progress, the innermost last. path is the part being exported.
+	operations []operation
+	path       []lang.Element
 	// depth counts frames as go-jsonnet does. trimmed counts those that tail calls
 	// have removed, which still take Go stack.
 	depth, maxDepth, trimmed int
@@ -176,69 +177,18 @@ func (m *Machine) enter() {
 // require fails unless there is room for more frames.
 func (m *Machine) require(frames int) {
 	if m.depth+frames > m.maxDepth {
-		fail("the stack is too deep")
+		failAtLimit(stackMessage)
 	}
 }
 
 func (m *Machine) checkLimits() {
 	m.require(0)
 	if m.steps > m.maxSteps || m.trimmed > maxTrimmed {
-		fail("the program takes too many steps")
+		failAtLimit("the program takes too many steps")
 	}
 	select {
 	case <-m.done:
-		fail("the evaluation was cancelled")
+		failAtLimit("the evaluation was cancelled")
 	default:
 	}
-}
-
-// Failure ends an evaluation. Its message is not go-jsonnet's.
-type Failure struct {
-	Pos     diag.Position
-	Message string
-	// Missing is a field that an object lacks, and Fields are those that it has.
-	Missing string
-	Fields  []string
-	// IsUnsupported means that the program may be valid. IsBug means that the engine panicked.
-	IsUnsupported, IsBug bool
-}
-
-func (f *Failure) Error() string {
-	if f.Pos.IsValid() {
-		return f.Pos.String() + ": " + f.Message
-	}
-	return f.Message
-}
-
-// Failures unwind as panics, up to try: an error result on every expression would cost
-// time, and Jsonnet cannot catch errors.
-func fail(format string, args ...any) { panic(&Failure{Message: fmt.Sprintf(format, args...)}) }
-
-func failAt(n ast.Node, format string, args ...any) {
-	panic(&Failure{Pos: syntax.Position(n.Loc()), Message: fmt.Sprintf(format, args...)})
-}
-
-// leaveToReference fails for a construct whose behaviour in go-jsonnet is not reproduced.
-func leaveToReference(construct string) {
-	panic(&Failure{Message: construct + " is not supported", IsUnsupported: true})
-}
-
-// try runs f, and returns the *Failure that it raises.
-func (m *Machine) try(f func()) (err error) {
-	depth, trimmed, operands := m.depth, m.trimmed, len(m.operands)
-	defer func() {
-		r := recover()
-		if r == nil {
-			return
-		}
-		m.depth, m.trimmed, m.operands = depth, trimmed, m.operands[:operands]
-		cause, _ := r.(error)
-		failure, ok := errors.AsType[*Failure](cause)
-		if !ok {
-			failure = &Failure{Message: fmt.Sprint("the evaluator failed: ", r), IsBug: true}
-		}
-		err = failure
-	}()
-	f()
-	return nil
 }

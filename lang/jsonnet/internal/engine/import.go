@@ -36,7 +36,7 @@ func (c *compiler) compileDataImport(n ast.Node, path string, convert func(strin
 	return func(*frame) value {
 		content, name, err := m.options.VM.ImportData(from, path)
 		if err != nil {
-			failAt(n, "cannot import %s", path)
+			raiseAt(n, err.Error())
 		}
 		v := convert(content)
 		if m.explaining {
@@ -59,7 +59,7 @@ func (m *Machine) importFile(from string, n *ast.Import) *thunk {
 	}
 	source, name, err := m.options.VM.ImportData(from, n.File.Value)
 	if err != nil {
-		failAt(n, "cannot import %s", n.File.Value)
+		raiseAt(n, err.Error())
 	}
 	if m.units[name] == nil {
 		m.units[name] = m.loadJSON(name, source)
@@ -67,7 +67,7 @@ func (m *Machine) importFile(from string, n *ast.Import) *thunk {
 	if m.units[name] == nil {
 		node, _, err := m.options.VM.ImportAST(from, n.File.Value)
 		if err != nil {
-			failAt(n, "cannot parse %s", name)
+			raiseAt(n, err.Error())
 		}
 		m.units[name] = m.compileFile(node, &file{name: name})
 	}

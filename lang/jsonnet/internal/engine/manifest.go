@@ -20,7 +20,7 @@ import (
 // value. Any other part without a position gets the one around it.
 func (m *Machine) export(v value, around diag.Position, nesting int) lang.Value {
 	if nesting > lang.MaxDepth {
-		fail("arrays and objects are nested too deeply")
+		failAtLimit("arrays and objects are nested too deeply")
 	}
 	m.enter()
 	out := lang.Value{Pos: v.from.positionOr(around)}
@@ -36,6 +36,7 @@ func (m *Machine) export(v value, around diag.Position, nesting int) lang.Value 
 			out.Items = make([]lang.Value, len(x.items))
 		}
 		for i, t := range x.items {
+			m.path = append(m.path[:nesting], lang.Element{Index: i})
 			out.Items[i] = m.export(m.force(t), out.Pos, nesting+1)
 		}
 	case *object:
@@ -45,12 +46,13 @@ func (m *Machine) export(v value, around diag.Position, nesting int) lang.Value 
 			out.Fields = make([]lang.Field, len(fields))
 		}
 		for i, r := range fields {
+			m.path = append(m.path[:nesting], lang.Element{Name: r.name(), Index: -1})
 			field := m.readField(x, r)
 			pos := cmp.Or(r.member().key, field.from).positionOr(out.Pos)
 			out.Fields[i] = lang.Field{Name: r.name(), Pos: pos, Value: m.export(field, pos, nesting+1)}
 		}
 	case *function:
-		fail("a function cannot be converted to JSON")
+		raise("couldn't manifest function as JSON")
 	}
 	m.depth--
 	return out
@@ -137,7 +139,7 @@ func appendScalar(b []byte, v value) []byte {
 	case number:
 		return strconv.AppendFloat(b, v.num, 'f', -1, 64)
 	case *function:
-		fail("a function cannot be converted to JSON")
+		raise("couldn't manifest function as JSON")
 	}
 	return append(b, "null"...)
 }
@@ -164,7 +166,7 @@ func appendQuoted(b []byte, s string) []byte {
 // checkNesting applies the stack limit to the nesting of a document, as go-jsonnet does.
 func (m *Machine) checkNesting(nesting int) {
 	if nesting >= m.maxDepth {
-		fail("arrays and objects are nested too deeply")
+		failAtLimit("arrays and objects are nested too deeply")
 	}
 }
 

@@ -77,7 +77,7 @@ func compareMembers(a, b member) int { return strings.Compare(a.name, b.name) }
 func sortMembers(members []member) {
 	slices.SortFunc(members, compareMembers)
 	if i := findDuplicate(members); i >= 0 {
-		fail("duplicate field name: %s", members[i].name)
+		raise("Duplicate field name: %s", appendQuoted(nil, members[i].name))
 	}
 }
 
@@ -269,9 +269,13 @@ func (o *object) listNames(withHidden bool) []string {
 // getField returns the field of o that is found from the layer l on.
 func (m *Machine) getField(o *object, l *layer, name string) value {
 	m.checkAsserts(o)
+	if l == nil {
+		raise("Attempt to use super when there is no super class.")
+	}
+
 	r := l.find(name)
 	if r.layer == nil {
-		panic(&Failure{Message: "field does not exist: " + name, Missing: name, Fields: o.listNames(true)})
+		panic(&Failure{Message: "Field does not exist: " + name, IsCertain: true, Missing: name, Fields: o.listNames(true)})
 	}
 	return m.readField(o, r)
 }
@@ -344,12 +348,14 @@ func (m *Machine) evaluateMember(o *object, r fieldRef) value {
 	var v, own, inherited value
 	if member.field.node.PlusSuper {
 		m.enter()
+		m.beginOperation(member.field.sum)
 		own = m.evaluateField(member.field, o, r.layer, home)
 		v = own
 		if super := r.layer.below.find(member.name); super.layer != nil {
 			inherited = m.readField(o, super)
 			v = m.add(inherited, own, member.field.site)
 		}
+		m.endOperation()
 		m.depth--
 	} else {
 		v = m.evaluateField(member.field, o, r.layer, home)

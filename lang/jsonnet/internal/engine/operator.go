@@ -57,6 +57,9 @@ func calculate(op ast.BinaryOp, x, y float64) float64 {
 	case ast.BopMult:
 		return x * y
 	case ast.BopDiv:
+		if y == 0 {
+			raise("Division by zero.")
+		}
 		return x / y
 	}
 	if max(x, y, -x, -y) > maxBitwise || y < 0 && (op == ast.BopShiftL || op == ast.BopShiftR) {
@@ -125,11 +128,19 @@ func (m *Machine) add(a, b value, site *origin) value {
 	if v.data == nil {
 		y, ok := b.data.(*text)
 		if !ok {
-			fail("cannot add %s and %s", a.data.typeName(), b.data.typeName())
+			failAddition(a, b)
 		}
 		v.data = concatTexts(m.toText(a), y)
 	}
 	return m.mark(v, site, a, b)
+}
+
+func failAddition(a, b value) {
+	switch a.data.(type) {
+	case number, *array, *object:
+		failType(b, a.data)
+	}
+	raise("Unexpected type %s", a.data.typeName())
 }
 
 func (m *Machine) equal(a, b value) bool {
@@ -149,7 +160,7 @@ func (m *Machine) equal(a, b value) bool {
 		return ok && m.equalObjects(x, y)
 	case *function:
 		if is[*function](b) {
-			fail("functions cannot be compared")
+			raise("Cannot test equality of functions")
 		}
 		return false
 	}
@@ -188,5 +199,9 @@ func (m *Machine) compare(a, b value) int {
 			return m.compare(m.force(s), m.force(t))
 		})
 	}
-	return cmp.Compare(a.asNumber(), b.asNumber())
+
+	if !is[number](a) {
+		raise("Unexpected type %s", a.data.typeName())
+	}
+	return cmp.Compare(a.num, b.asNumber())
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
@@ -135,6 +136,9 @@ func (s subject) compare(t *testing.T, source string) verdict {
 	failure, hasFailed := errors.AsType[*Failure](got.err)
 	switch {
 	case hasFailed && !failure.IsBug && want.err != nil:
+		if failure.IsCertain && !hasRandomOrder.MatchString(source) {
+			compareErrors(t, source, want.err, failure.ToRuntimeError())
+		}
 		return bothFail
 	case hasFailed && failure.IsUnsupported:
 		return leftToReference
@@ -143,7 +147,7 @@ func (s subject) compare(t *testing.T, source string) verdict {
 	if plain := s.runEngine(t.Context(), lang.DefaultStack, true); want.err == nil && (plain.err != nil || plain.json != want.json) {
 		t.Fatalf("%s\ngives %.500s, %v without shortcuts, and go-jsonnet %.500s", source, plain.json, plain.err, want.json)
 	}
-	if hasFailed && strings.Contains(failure.Message, "too deep") {
+	if hasFailed && failure.isLimit {
 		return leftToReference
 	}
 	if hasFailed || want.err != nil || got.json != want.json {
@@ -162,6 +166,30 @@ func (s subject) compare(t *testing.T, source string) verdict {
 		t.Fatalf("%s\nsucceeds with a stack of %d, and go-jsonnet fails: %.100v", source, stack, err)
 	}
 	return bothSucceed
+}
+
+// compareErrors compares the messages, and the frames that users see.
+func compareErrors(t *testing.T, source string, want, got error) {
+	t.Helper()
+	if _, ok := errors.AsType[jsonnet.RuntimeError](want); !ok {
+		return // go-jsonnet has crashed
+	}
+
+	if diff := cmp.Diff(summarizeError(want), summarizeError(got)); diff != "" {
+		t.Errorf("%s\nerror (-go-jsonnet +engine):\n%s", source, diff)
+	}
+}
+
+func summarizeError(err error) []string {
+	failure, _ := errors.AsType[jsonnet.RuntimeError](err)
+	lines := []string{failure.Msg}
+
+	for _, frame := range failure.StackTrace {
+		if pos := syntax.Position(&frame.Loc); pos.IsValid() {
+			lines = append(lines, pos.String()+" "+frame.Name)
+		}
+	}
+	return slices.Compact(lines)
 }
 
 // requireShares fails if too few programs succeed to show anything.
@@ -267,6 +295,10 @@ var hazards = []string{
 	`local f(a) = if a == [] then 0 else a[0] + f(a[1:]); f(std.range(1, 60))`, `local f(x, y=x) = y; f(1) tailstrict`, `local f(x, y=[]) = y; f(1) tailstrict`,
 	`std.foldl(function(o, i) o + {n+: i}, std.range(1, 400), {n: 0})`, `std.foldl(function(o, i) o + {n+: i}, std.range(1, 600), {n: 0})`,
 	`local a = [a]; a`, `local a = {a: a}; std.manifestJson(a)`, `local a = {a: a}; std.manifestYamlDoc(a)`, `'%200s' % 'x'`, `'%600s' % 'x'`,
+	// Errors have go-jsonnet's messages and frames.
+	`{a: error 'x'} + {a+: 1}`, `{a: 1} + {a+: error 'x'}`, `{a: super.a}`, `{a: {assert self.b > 1 : 'x', b: 1}}`, `local x = 1e400; [x]`,
+	`null.a`, `[].a`, `'a'[2]`, `{}[0]`, `1 / 0`, `1 % 0`, `{} < {}`, `{[1]: 2}`, `[x for x in {}]`, `[x for x in [1] if x]`,
+	`'%d' % 'x'`, `'%(a)s' % {}`, `'%s' % [{}.a]`, `std.join(',', ['a', 1 + 1])`, `std.split(null, ',')`, `std.substr(error 'x')`,
 	// Arrays share their memory.
 	`local a = [1, 2, 3] + [4] + [5], b = a + [6], c = a + [7], d = b + [8], e = b + [9]; [a, b, c, d, e, a + a, a + []]`,
 	// Numbers.
@@ -291,7 +323,7 @@ func TestHazards(t *testing.T) {
 	for _, source := range hazards {
 		verdicts[parseSubject(t, source).compare(t, source)]++
 	}
-	requireShares(t, verdicts, 0.5, 0.2)
+	requireShares(t, verdicts, 0.4, 0.2)
 }
 
 func TestJSONImports(t *testing.T) {

@@ -30,12 +30,14 @@ type builtin struct {
 	// frames is added to the stack depth during a call; see shortcut.
 	frames int
 	run    builtinFunc
+	source source
 }
 
 // newBuiltin reads a signature such as "sort(arr,keyF?)", where "?" marks an optional parameter.
 func newBuiltin(signature string, run builtinFunc) (name string, b *builtin) {
 	name, list, _ := strings.Cut(strings.TrimSuffix(signature, ")"), "(")
 	b = &builtin{run: run}
+	b.source = source{builtin: b, name: name}
 	for i, parameter := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
 		p := ast.Parameter{Name: ast.Identifier(strings.TrimSuffix(parameter, "?"))}
 		if strings.HasSuffix(parameter, "?") {
@@ -265,7 +267,7 @@ func (m *Machine) readExternal(a []value, site *callSite) value {
 	if m.external[name] == nil {
 		input, ok := m.program.External[name]
 		if !ok {
-			fail("undefined external variable: %s", name)
+			raise("Undefined external variable: %s", name)
 		}
 		m.external[name] = m.newInput("extvar", name, input)
 	}
@@ -308,7 +310,7 @@ func (m *Machine) findNative(a []value, _ *callSite) value {
 		}
 		result, err := native.Func(arguments)
 		if err != nil {
-			fail("%s: %v", native.Name, err)
+			raise("%v", err)
 		}
 		return importData(result)
 	}

@@ -74,7 +74,7 @@ func listArrayBuiltins() map[string]builtinFunc {
 // checkLength returns the length of a generated array. Each element counts as a step.
 func (m *Machine) checkLength(n int) int {
 	if n > m.maxSteps-m.steps {
-		fail("the program takes too many steps")
+		failAtLimit("the program takes too many steps")
 	}
 	return max(n, 0)
 }

@@ -49,8 +49,11 @@ func newBoolean(b bool) value {
 }
 
 func newNumber(x float64) value {
-	if math.IsInf(x, 0) || math.IsNaN(x) {
-		fail("the result is not a finite number")
+	if math.IsNaN(x) {
+		raise("Not a number")
+	}
+	if math.IsInf(x, 0) {
+		raise("Overflow")
 	}
 	return value{data: number{}, num: x}
 }
@@ -72,7 +75,7 @@ func is[T data](v value) bool {
 }
 
 func failType(got value, want data) {
-	fail("unexpected type %s, expected %s", got.data.typeName(), want.typeName())
+	raise("Unexpected type %s, expected %s", got.data.typeName(), want.typeName())
 }
 
 func (v value) asBoolean() bool {
