@@ -107,31 +107,32 @@ func ownSelf(node ast.Node) ast.Node {
 	return nil
 }
 
-// applied is the program with its arguments. It is imported, so that it has a std
-// of its own.
-func (e *evaluation) applied() ast.Node {
-	program := &ast.Import{
-		NodeBase: ast.NewNodeBaseLoc(*e.node.Loc(), nil),
+// importProgram returns an import of the entry, which gives it a std of its own.
+func (e *evaluation) importProgram() *ast.Import {
+	return &ast.Import{
+		NodeBase: ast.NewNodeBaseLoc(ast.LocationRange{}, nil),
 		File:     &ast.LiteralString{Value: e.entry, Kind: ast.StringDouble},
 	}
-	parameters := e.resolver.parameters(e.node)
-	if parameters == nil {
+}
+
+// applied is the program with its arguments.
+func (e *evaluation) applied() ast.Node {
+	program := e.importProgram()
+	if !e.isFunction {
 		return program
 	}
+
 	call := &ast.Apply{NodeBase: program.NodeBase, Target: program}
 	var free ast.Identifiers
-	for _, p := range parameters {
-		value, ok := e.inputs.text[string(p.Name)]
-		if !ok {
-			continue
-		}
-		var arg ast.Node = &ast.LiteralString{Value: value, Kind: ast.StringDouble}
-		if code := e.inputs.code[string(p.Name)]; code != nil {
+	for _, name := range e.inputs.arguments {
+		var arg ast.Node = &ast.LiteralString{Value: e.inputs.text[name], Kind: ast.StringDouble}
+		if code := e.inputs.code[name]; code != nil {
 			arg = code
 			free = append(free, code.FreeVariables()...)
 		}
-		call.Arguments.Named = append(call.Arguments.Named, ast.NamedArgument{Name: p.Name, Arg: arg})
+		call.Arguments.Named = append(call.Arguments.Named, ast.NamedArgument{Name: ast.Identifier(name), Arg: arg})
 	}
+
 	call.SetFreeVariables(free)
 	return call
 }

@@ -24,9 +24,8 @@ type bound struct {
 
 // bind gives a program its arguments. Parameters is those of the function that
 // the program is, if it is one.
-func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound, error) {
+func (s *surveyor) bind(parameters []ast.Parameter, code codeInputs, program lang.Program) (bound, error) {
 	inputs, have := program.Given(), bound{text: map[string]string{}, code: map[string]ast.Node{}}
-	code, wrong := s.expressions(inputs, program.Settings.Code)
 	known := maps.Clone(s.external)
 	arguments := map[string]bool{}
 	var problems diag.List
@@ -52,46 +51,57 @@ func (s *surveyor) bind(parameters []ast.Parameter, program lang.Program) (bound
 		}
 		have.text[name] = inputs[name]
 		if slices.Contains(program.Settings.Code, name) {
-			have.code[name] = code[name]
+			have.code[name] = code.nodes[name]
 		}
-		problems = append(problems, wrong[name]...)
-		if !arguments[name] {
-			continue
-		}
-		if have.arguments = append(have.arguments, name); have.code[name] != nil {
-			s.vm.TLACode(name, inputs[name])
-		} else {
-			s.vm.TLAVar(name, inputs[name])
+		problems = append(problems, code.problems[name]...)
+		if arguments[name] {
+			have.arguments = append(have.arguments, name)
 		}
 	}
 	return have, problems.Err()
 }
 
-// expressions reads the inputs that are expressions, which may import files and
-// ask for other inputs as the program may. Wrong is what is wrong with some.
-func (s *surveyor) expressions(inputs map[string]string, names []string) (code map[string]ast.Node, wrong map[string]diag.List) {
-	code, wrong = map[string]ast.Node{}, map[string]diag.List{}
-	for _, name := range names {
+// codeInputs are the inputs that are expressions, by name.
+type codeInputs struct {
+	nodes    map[string]ast.Node
+	problems map[string]diag.List
+}
+
+func (c codeInputs) hasProblems() bool {
+	for _, problems := range c.problems {
+		if len(problems) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// parseCodeInputs also surveys the expressions, which may import files and read other inputs.
+func (s *surveyor) parseCodeInputs(program lang.Program) codeInputs {
+	inputs := program.Given()
+	code := codeInputs{nodes: map[string]ast.Node{}, problems: map[string]diag.List{}}
+
+	for _, name := range program.Settings.Code {
 		text, ok := inputs[name]
 		if !ok {
 			continue
 		}
 		if line := tooDeep([]byte(text)); line > 0 {
-			wrong[name] = expressionError(name, diag.Errorf(diag.Position{}, "JSONNET008", "brackets or operators nest deeper than %d", maxNesting))
+			code.problems[name] = expressionError(name, diag.Errorf(diag.Position{}, "JSONNET008", "brackets or operators nest deeper than %d", maxNesting))
 			continue
 		}
 		node, err := jsonnet.SnippetToAST("<input "+name+">", text)
 		if err != nil {
-			wrong[name] = expressionError(name, diagnose("", err))
+			code.problems[name] = expressionError(name, diagnose("", err))
 			continue
 		}
 		f := said(node)
-		wrong[name] = expressionError(name, f.inexact)
+		code.problems[name] = expressionError(name, f.inexact)
 		f.inexact = nil
 		s.take(f)
-		code[name] = node
+		code.nodes[name] = node
 	}
-	return code, wrong
+	return code
 }
 
 // expressionError says of which input problems are: it has no file.

@@ -15,7 +15,7 @@
 // Program.Trace.
 //
 // Inputs are strings, but for those of Settings.Code, which are expressions; what
-// these import is looked for from the module root. When the program is a
+// these import is looked for from the module root. When the program's value is a
 // function, an input is the argument of the parameter with its name; it is also
 // an external variable. An input that is neither is an error that lists those
 // that exist.
@@ -163,6 +163,7 @@ type evaluation struct {
 	meter       *meter          // nil when coverage is not asked for
 	traced      traces
 	usesLibrary bool
+	isFunction  bool
 	// failure is the engine's, if it failed in the last run.
 	failure *engine.Failure
 }
@@ -185,20 +186,25 @@ func (e *evaluation) load() error {
 	}
 	e.resolver = newResolver(e.vm)
 	e.resolver.calls = new([]libraryCall)
-	if e.inputs, err = s.bind(e.resolver.parameters(node), e.program); err != nil {
+	if err := e.bindInputs(s); err != nil {
 		return err
 	}
-	e.written, e.natives, e.inexact = s.large, s.natives, s.inexact
+
+	e.written = s.large
+	e.natives = s.natives
+	e.inexact = s.inexact
 	e.usesLibrary = s.files[libraryDir+"/writ.libsonnet"]
-	if e.external, err = e.bindTanka(s); err != nil {
-		return err
-	}
-	e.kept.give(e.external)
 	if e.program.Cover {
 		e.meter = newMeter(e.vm, s.files)
 		e.meter.machine = engine.New(engine.Options{VM: e.vm, Natives: e.kept.natives, Covered: e.meter.flags()})
 	}
 	return nil
+}
+
+// resetValues makes the next run evaluate all imports again.
+func (e *evaluation) resetValues() {
+	e.kept.forget()
+	e.kept.give(e.external)
 }
 
 // result evaluates the loaded program.

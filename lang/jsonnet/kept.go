@@ -126,7 +126,6 @@ func (k *kept) finds(p lang.Program) bool {
 // begin makes ready for another program.
 func (k *kept) begin(r *lang.Reader, entry string, search []string) {
 	k.importer.begin(r, entry, search)
-	k.vm.TLAReset()
 }
 
 // forget forgets the values of imported files: whoever needs them makes them again.

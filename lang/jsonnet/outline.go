@@ -50,13 +50,14 @@ func (x *Outliner) outline(p lang.Program) (o lang.Outline, err error) {
 		return o, diagnose(entry, err)
 	}
 	s := survey(k, program(entry))
-	s.expressions(p.Given(), p.Settings.Code)
+	s.parseCodeInputs(p)
 	if k.importer.changed {
 		return o, errChanged
 	}
 	names := maps.Clone(s.external)
-	for _, parameter := range newResolver(k.vm).parameters(node) {
+	signature, isComplete := guessSignature(k.vm, node)
+	for _, parameter := range signature.Parameters {
 		names[string(parameter.Name)] = syntax.Position(&parameter.LocRange)
 	}
-	return lang.Outline{Files: lang.FilesOf(reader.Reads()), Inputs: slices.Sorted(maps.Keys(names)), Any: s.any}, nil
+	return lang.Outline{Files: lang.FilesOf(reader.Reads()), Inputs: slices.Sorted(maps.Keys(names)), Any: s.any || !isComplete}, nil
 }

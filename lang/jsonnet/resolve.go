@@ -65,18 +65,6 @@ func newResolver(vm *jsonnet.VM) *resolver {
 	return &resolver{vm: vm, known: map[thunk][]thunk{}, objects: map[thunk]*env{}, names: map[thunk]*names{}}
 }
 
-// parameters is those of the function that a program is, or nil.
-func (r *resolver) parameters(node ast.Node) []ast.Parameter {
-	r = newResolver(r.vm) // a recursive program would use up all steps
-	r.steps = maxSteps - maxParameterSteps
-	for _, t := range r.follow(thunk{node: node}, 0) {
-		if f, ok := t.node.(*ast.Function); ok {
-			return f.Parameters
-		}
-	}
-	return nil
-}
-
 // follow finds the expressions that t may be the value of, the one that
 // overrides the others first.
 func (r *resolver) follow(t thunk, depth int) []thunk {

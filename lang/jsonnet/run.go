@@ -75,6 +75,15 @@ func (e *evaluation) runReference(node ast.Node) (lang.Value, error) {
 		return lang.Value{}, err
 	}
 
+	e.vm.TLAReset()
+	for name, argument := range e.describe(node).Arguments {
+		if argument.IsCode {
+			e.vm.TLACode(name, argument.Text)
+		} else {
+			e.vm.TLAVar(name, argument.Text)
+		}
+	}
+
 	e.vm.SetTraceOut(&e.traced)
 	defer e.vm.SetTraceOut(io.Discard)
 	out, err := e.vm.Evaluate(node)

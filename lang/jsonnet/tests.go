@@ -34,15 +34,13 @@ func (e *evaluation) tests(whole error) (lang.Value, []lang.Fault, error) {
 // whole is an expression of the program, called if it is a function.
 func (e *evaluation) whole() string {
 	whole := "(import " + quote(e.entry) + ")"
-	parameters := e.resolver.parameters(e.node)
-	if parameters == nil {
+	if !e.isFunction {
 		return whole
 	}
+
 	var args []string
-	for _, p := range parameters {
-		if _, ok := e.inputs.text[string(p.Name)]; ok {
-			args = append(args, fmt.Sprintf("%s=std.extVar(%s)", p.Name, quote(string(p.Name))))
-		}
+	for _, name := range e.inputs.arguments {
+		args = append(args, fmt.Sprintf("%s=std.extVar(%s)", name, quote(name)))
 	}
 	return whole + "(" + strings.Join(args, ", ") + ")"
 }

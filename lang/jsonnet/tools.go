@@ -160,8 +160,7 @@ func (e *evaluation) verifyCharts(first lang.Value) error {
 	if len(unstable) == 0 {
 		return nil
 	}
-	e.kept.forget()
-	e.kept.give(e.external)
+	e.resetValues()
 	t.pass = 1
 	second, _, err := e.evaluate()
 	if err != nil || !slices.Equal(first.AppendJSON(nil), second.AppendJSON(nil)) {

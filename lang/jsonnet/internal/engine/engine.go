@@ -72,6 +72,7 @@ type Machine struct {
 	units       map[string]*unit  // by file
 	files       map[string]*thunk // by file
 	bareKeys    map[string]bool   // see isBareKey
+	top         topLevel
 	run
 }
 
@@ -102,24 +103,41 @@ func New(o Options) *Machine {
 }
 
 // Forget drops the values of imported files. Call it when external variables change.
-func (m *Machine) Forget() { clear(m.files) }
+func (m *Machine) Forget() {
+	clear(m.files)
+	m.top = topLevel{}
+}
 
 // Evaluate returns the program's value, with positions outside of Writ's library.
 // Numbers have the shortest text that identifies them, or all digits if they are whole.
 // The error is a *Failure.
 func (m *Machine) Evaluate(ctx context.Context, p Program) (result lang.Value, err error) {
-	// Literals and members of std are read without the frame that go-jsonnet takes
-	// for them. Such a frame has no other above it, so a reserve of one is enough.
-	if m.begin(ctx, p, p.Stack, math.MaxInt); m.isExact() {
-		m.maxDepth--
-	}
-	err = m.try(func() {
+	err = m.runProgram(ctx, p, func() {
 		result = m.export(m.evaluateProgram(), diag.Position{File: p.Node.Loc().FileName}, 0)
 	})
-	if m.run = (run{}); err != nil {
+	m.top = topLevel{}
+	return result, err
+}
+
+// runProgram calls f with the inputs and limits of p.
+func (m *Machine) runProgram(ctx context.Context, p Program, f func()) error {
+	if m.top.node == p.Node && m.top.err != nil {
+		return m.top.err
+	}
+
+	// Literals and members of std are read without the frame that go-jsonnet takes
+	// for them. Such a frame has no other above it, so a reserve of one is enough.
+	m.begin(ctx, p, p.Stack, math.MaxInt)
+	if m.isExact() {
+		m.maxDepth--
+	}
+
+	err := m.try(f)
+	m.run = run{}
+	if err != nil {
 		m.Forget() // an object whose assertion failed is marked as checked
 	}
-	return result, err
+	return err
 }
 
 func (m *Machine) begin(ctx context.Context, p Program, maxDepth, maxSteps int) {
@@ -131,9 +149,7 @@ func (m *Machine) begin(ctx context.Context, p Program, maxDepth, maxSteps int) 
 
 // evaluateProgram returns the program's value. A function is called with the arguments.
 func (m *Machine) evaluateProgram() value {
-	node := m.program.Node
-	name := node.Loc().FileName
-	v := m.force(m.compileFile(node, &file{name: name}).newThunk())
+	v := m.evaluateTopLevel()
 	fn, ok := v.data.(*function)
 	if !ok {
 		return v
