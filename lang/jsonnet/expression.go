@@ -37,6 +37,7 @@ func (e *evaluation) expression() (*lang.Result, error) {
 	}
 	s := survey(e.kept, said(node))
 	e.inexact = s.inexact
+	e.rounded = append(e.rounded, s.rounded...)
 	if err := s.problems.Err(); err != nil {
 		return nil, inSource(diag.From(err), source)
 	}

@@ -98,6 +98,9 @@ func (s *surveyor) parseCodeInputs(program lang.Program) codeInputs {
 		f := said(node)
 		code.problems[name] = expressionError(name, f.inexact)
 		f.inexact = nil
+		for i := range f.rounded {
+			f.rounded[i].input = name
+		}
 		s.take(f)
 		code.nodes[name] = node
 	}

@@ -21,7 +21,7 @@
 // that exist.
 //
 // Jsonnet computes in float64. So that no whole number is ever silently another
-// one, a literal that would be, when it is evaluated, and a result from ±2^53 on that
+// one, a literal whose rounding changes the result, and a result from ±2^53 on that
 // is no literal, and so may have been rounded, are errors. Fractions are rounded, and
 // written as the shortest decimal text that means the same float64.
 //
@@ -161,6 +161,7 @@ type evaluation struct {
 	natives     []diag.Note     // see surveyor.natives
 	inexact     diag.List       // see surveyor.inexact
 	meter       *meter          // nil when coverage is not asked for
+	rounded     []roundedLiteral
 	traced      traces
 	usesLibrary bool
 	isFunction  bool
@@ -193,6 +194,7 @@ func (e *evaluation) load() error {
 	e.written = s.large
 	e.natives = s.natives
 	e.inexact = s.inexact
+	e.rounded = s.rounded
 	e.usesLibrary = s.files[libraryDir+"/writ.libsonnet"]
 	if e.program.Cover {
 		e.meter = newMeter(e.vm, s.files)

@@ -16,10 +16,10 @@ import (
 // run returns the value of the program, or of an expression about it, with positions.
 func (e *evaluation) run(node ast.Node) (lang.Value, error) {
 	if e.meter == nil {
-		return e.runEither(node)
+		return e.runExactly(node)
 	}
 	_, unmeasured := e.meter.machine.Evaluate(e.ctx, e.describe(node)) // only what it has evaluated counts
-	v, err := e.runEither(node)
+	v, err := e.runExactly(node)
 	if err == nil && unmeasured != nil {
 		return v, diag.List{{
 			Code: "JSONNET000", Pos: diag.Position{File: e.entry},

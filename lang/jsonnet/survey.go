@@ -28,9 +28,10 @@ type surveyor struct {
 	external map[string]diag.Position
 	any      bool
 	problems diag.List
-	// inexact is the literals that a float64 cannot hold, which matter only if they
+	// inexact is the literals outside the range of a float64, which matter only if they
 	// are evaluated.
 	inexact diag.List
+	rounded []roundedLiteral
 	// large is the whole numbers from 2^53 on that are written somewhere.
 	large map[string]bool
 	// natives are the native functions that are asked for and that there are not.
@@ -43,6 +44,7 @@ type findings struct {
 	any      bool
 	problems diag.List
 	inexact  diag.List
+	rounded  []roundedLiteral
 	large    []string
 	natives  []diag.Note
 	imports  []location
@@ -102,6 +104,7 @@ func (s *surveyor) take(f *findings) {
 	s.any = s.any || f.any
 	s.problems = append(s.problems, f.problems...)
 	s.inexact = append(s.inexact, f.inexact...)
+	s.rounded = append(s.rounded, f.rounded...)
 	s.natives = append(s.natives, f.natives...)
 	for _, text := range f.large {
 		s.large[text] = true
@@ -153,20 +156,29 @@ func (f *findings) walk(node ast.Node) {
 }
 
 // tooLarge is a number that go-jsonnet fails to evaluate. It takes the place of those
-// that are not exact, as a program may never evaluate them.
+// that are out of range, as a program may never evaluate them.
 const tooLarge = "1e999"
 
 func (f *findings) number(n *ast.LiteralNumber) {
 	text, message := written(n.OriginalString)
-	if message != "" {
-		f.inexact = append(f.inexact, diag.Diagnostic{
-			Code: "JSONNET002", Pos: syntax.Position(n.Loc()), Message: message,
-			Hint: "write it as a string, or use CUE, whose numbers are exact",
-		})
-		n.OriginalString = tooLarge
-	} else if large(text) {
-		f.large = append(f.large, text)
+	if message == "" {
+		if large(text) {
+			f.large = append(f.large, text)
+		}
+		return
 	}
+
+	problem := diag.Diagnostic{
+		Code: "JSONNET002", Pos: syntax.Position(n.Loc()), Message: message,
+		Hint: "write it as a string, or use CUE, whose numbers are exact",
+	}
+	if opposite, ok := roundOppositeWay(n.OriginalString); ok {
+		f.rounded = append(f.rounded, roundedLiteral{node: n, text: n.OriginalString, opposite: opposite, problem: problem})
+		return
+	}
+
+	f.inexact = append(f.inexact, problem)
+	n.OriginalString = tooLarge
 }
 
 // literal is err, or what is wrong with the number that could not be evaluated.

@@ -1,6 +1,8 @@
 package worker_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/writ-dev/writ/lang"
@@ -25,7 +27,10 @@ func TestJsonnetErrorSurvivesReferenceLimit(t *testing.T) {
 			_, err := evaluator.Eval(t.Context(), lang.Program{Entry: "main.jsonnet"})
 			got := diag.From(err)
 			if len(got) != 1 || got[0].Code != want || got[0].Pos.Line != 3 {
-				t.Errorf("got %v, want %s at line 3", err, want)
+				t.Fatalf("got %v, want %s at line 3", err, want)
+			}
+			if notes := fmt.Sprint(got[0].Notes); !strings.Contains(notes, "of memory") {
+				t.Errorf("got the notes %s, want one about the limit", notes)
 			}
 		})
 	}

@@ -190,6 +190,7 @@ func (c *compiler) readLiteral(n ast.Node) (v value, ok bool) {
 			return v, false
 		}
 		v = newNumber(parsed)
+		c.m.hasLargeLiteral = c.m.hasLargeLiteral || parsed >= 1<<53
 	default:
 		return v, false
 	}

@@ -67,12 +67,13 @@ type Machine struct {
 	std        *object
 	stdMembers *stdMembers
 	// stdLiteral and interpreted are the part of std that is written in Jsonnet.
-	stdLiteral  *objectLiteral
-	interpreted map[string]*thunk
-	units       map[string]*unit  // by file
-	files       map[string]*thunk // by file
-	bareKeys    map[string]bool   // see isBareKey
-	top         topLevel
+	stdLiteral      *objectLiteral
+	interpreted     map[string]*thunk
+	units           map[string]*unit  // by file
+	files           map[string]*thunk // by file
+	bareKeys        map[string]bool   // see isBareKey
+	top             topLevel
+	hasLargeLiteral bool
 	run
 }
 
@@ -101,6 +102,9 @@ const maxTrimmed = 500_000
 func New(o Options) *Machine {
 	return &Machine{options: o, stdMembers: loadStdMembers(), units: map[string]*unit{}, files: map[string]*thunk{}, interpreted: map[string]*thunk{}, bareKeys: map[string]bool{}}
 }
+
+// HasLargeLiteral reports whether any code compiled so far has a number from 2^53 on.
+func (m *Machine) HasLargeLiteral() bool { return m.hasLargeLiteral }
 
 // Forget drops the values of imported files. Call it when external variables change.
 func (m *Machine) Forget() {
