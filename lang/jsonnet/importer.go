@@ -193,16 +193,22 @@ func checkNesting(file string, src []byte) error {
 	return nil
 }
 
+var affectsNesting = [256]bool{
+	'(': true, '[': true, '{': true, ')': true, ']': true, '}': true,
+	'!': true, '-': true, '+': true, '~': true,
+}
+
 // tooDeep returns the line on which a source nests too deep, or 0. It does not
 // know strings from code; real programs stay far below the limit all the same.
 func tooDeep(src []byte) int {
-	depth, run, line := 0, 0, 1
-	for _, c := range src {
-		switch c {
-		case ' ', '\t', '\r':
+	var depth, run int
+	for i, c := range src {
+		if run == 0 && !affectsNesting[c] {
 			continue
-		case '\n':
-			line++
+		}
+
+		switch c {
+		case ' ', '\t', '\r', '\n':
 			continue
 		case '(', '[', '{':
 			depth++
@@ -215,7 +221,7 @@ func tooDeep(src []byte) int {
 			run = 0
 		}
 		if max(depth, run) > maxNesting {
-			return line
+			return 1 + bytes.Count(src[:i], []byte("\n"))
 		}
 	}
 	return 0

@@ -19,7 +19,8 @@ import (
 
 // surveyor finds what a program and all it imports say of themselves.
 type surveyor struct {
-	vm *jsonnet.VM
+	vm       *jsonnet.VM
+	importer *importer
 	// known is what files were found to say before.
 	known map[string]*findings
 	files map[string]bool
@@ -63,7 +64,7 @@ type location struct {
 // in use, and every file that may be read: which those are must not depend on what
 // was evaluated before.
 func survey(k *kept, of *findings) *surveyor {
-	s := &surveyor{vm: k.vm, known: k.surveys, files: map[string]bool{}, external: map[string]diag.Position{}, large: map[string]bool{}}
+	s := &surveyor{vm: k.vm, importer: k.importer, known: k.surveys, files: map[string]bool{}, external: map[string]diag.Position{}, large: map[string]bool{}}
 	s.take(of)
 	return s
 }
@@ -79,10 +80,10 @@ func said(node ast.Node) *findings {
 }
 
 // file is what an imported file says of itself.
-func (s *surveyor) file(name, source string) *findings {
+func (s *surveyor) file(name string, source jsonnet.Contents) *findings {
 	// Of a source that is not UTF-8, go-jsonnet would make something else.
-	problems := diag.From(lang.CheckText(name, []byte(source)))
-	if imports, ok := skim(name, source); ok && problems == nil {
+	problems := diag.From(lang.CheckText(name, source.Data()))
+	if imports, ok := skim(name, source.String()); ok && problems == nil {
 		return &findings{imports: imports}
 	}
 	node, _, err := s.vm.ImportAST("", name)
@@ -111,7 +112,7 @@ func (s *surveyor) take(f *findings) {
 	}
 	for _, l := range f.imports {
 		// An import that fails matters only if it is evaluated.
-		source, name, err := s.vm.ImportData(l.from, l.name)
+		source, name, err := s.importer.Import(l.from, l.name)
 		if err != nil || s.files[name] {
 			continue
 		}

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"runtime/debug"
 	"time"
 
 	"github.com/writ-dev/writ/lang"
@@ -22,21 +21,15 @@ type frugalKey struct{}
 type frugality struct{ restore func() }
 
 // SaveMemory wraps an evaluator that is fast enough to trade CPU time for memory. In a
-// worker, a long evaluation then makes the garbage collector run more often until the
-// request is answered.
+// worker, a long evaluation with a large heap then makes the garbage collector run more often
+// until the request is answered.
 func SaveMemory(e lang.Evaluator) lang.Evaluator { return frugal{e} }
 
 type frugal struct{ lang.Evaluator }
 
 func (e frugal) Eval(ctx context.Context, p lang.Program) (*lang.Result, error) {
 	if f, ok := ctx.Value(frugalKey{}).(*frugality); ok && f.restore == nil {
-		previous := make(chan int, 1)
-		timer := time.AfterFunc(largeProgram, func() { previous <- debug.SetGCPercent(largeProgramGOGC) })
-		f.restore = func() {
-			if !timer.Stop() {
-				debug.SetGCPercent(<-previous)
-			}
-		}
+		f.restore = paceCollector()
 	}
 	return e.Evaluator.Eval(ctx, p)
 }

@@ -143,8 +143,11 @@ func (s Service) answer(ctx context.Context, r request, at *place) (a response, 
 	if err := at.open(r); err != nil {
 		return a, err
 	}
+	files := lang.NewRootFS(at.root)
+	defer files.Close()
+
 	p := lang.Program{
-		FS: lang.Edit(at.root.FS(), r.Edits), Entry: r.Entry, Inputs: r.Inputs, Offers: r.Offers, Overlay: r.Overlay, Library: s.Library, Stack: r.Stack, Tests: r.Tests, Cover: r.Cover, Explain: r.Explain,
+		FS: lang.Edit(files, r.Edits), Entry: r.Entry, Inputs: r.Inputs, Offers: r.Offers, Overlay: r.Overlay, Library: s.Library, Stack: r.Stack, Tests: r.Tests, Cover: r.Cover, Explain: r.Explain,
 		Settings: r.Settings, Expression: r.Expression, OnlyExplained: r.OnlyExplained, Still: r.Still, Shared: &at.shared,
 		Trace: func(t lang.Trace) { a.Traces = append(a.Traces, t) },
 	}

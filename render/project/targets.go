@@ -165,7 +165,10 @@ func (l *loader) verifyHome(home string) (v bundler.Verified, err error) {
 			return v, nil
 		}
 	}
-	if v, err = bundler.VerifyIn(l.root.FS(), home); err != nil {
+
+	files := lang.NewRootFS(l.root.Root)
+	defer files.Close()
+	if v, err = bundler.VerifyIn(lang.Edit(files, lang.Edits(l.root.FS())), home); err != nil {
 		return v, err
 	}
 	if b, err := json.Marshal(v.Warnings); err == nil && l.session != nil {

@@ -31,12 +31,13 @@ type packageHash struct {
 	omitsAppleDouble, convertsToLF bool
 	// hasConverted is set once a file's line endings were converted.
 	hasConverted bool
+	buffer       [32 << 10]byte
 }
 
 // addFile returns the number of bytes that it read.
 func (h *packageHash) addFile(file io.Reader) (int64, error) {
 	if !h.convertsToLF {
-		return io.Copy(h, file)
+		return io.CopyBuffer(h, file, h.buffer[:])
 	}
 
 	data, err := io.ReadAll(io.LimitReader(file, lang.MaxFileSize))
@@ -100,7 +101,7 @@ func (v *verifier) tree(dir string, h *packageHash, sums []string) ([]string, er
 	if err != nil {
 		return sums, err
 	}
-	v.list(dir)
+	v.read[dir+"/"] = lang.Listing(dir, entries, nil)
 	for _, e := range entries {
 		name := path.Join(dir, e.Name())
 		if h.omitsAppleDouble && !e.IsDir() && lang.IsAppleDouble(name) {

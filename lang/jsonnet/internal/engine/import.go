@@ -57,11 +57,12 @@ func (m *Machine) importFile(from string, n *ast.Import) *thunk {
 	if t, ok := m.imports[n]; ok {
 		return t
 	}
-	source, name, err := m.options.VM.ImportData(from, n.File.Value)
+	name, err := m.options.VM.ResolveImport(from, n.File.Value)
 	if err != nil {
 		raiseAt(n, err.Error())
 	}
-	if m.units[name] == nil {
+	if m.units[name] == nil && strings.HasSuffix(name, ".json") {
+		source, _, _ := m.options.VM.ImportData(from, n.File.Value) // it was just resolved
 		m.units[name] = m.loadJSON(name, source)
 	}
 	if m.units[name] == nil {
@@ -81,7 +82,7 @@ func (m *Machine) importFile(from string, n *ast.Import) *thunk {
 // loadJSON reads a JSON file without go-jsonnet's parser, which takes five times the time
 // and memory. It returns nil for a file that needs that parser.
 func (m *Machine) loadJSON(name, source string) *unit {
-	if !strings.HasSuffix(name, ".json") || m.explaining || m.options.Covered != nil || strings.HasPrefix(source, "\ufeff") {
+	if m.explaining || m.options.Covered != nil || strings.HasPrefix(source, "\ufeff") {
 		return nil
 	}
 	data, err := lang.ParseJSON(name, []byte(source))
