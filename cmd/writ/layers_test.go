@@ -28,7 +28,7 @@ lang/worker: lang lang/diag lang/internal/command lang/internal/fallback lang/co
 lang/langtest: lang lang/diag
 lang/confine:
 lang/internal/command: lang/confine
-lang/internal/fallback:
+lang/internal/fallback: lang/diag
 lang/tanka: lang lang/diag
 lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine lang/lockfile lang/shellword
 lang/lockfile: lang lang/diag lang/yaml

@@ -241,6 +241,10 @@ func (e *evaluation) result() (*lang.Result, error) {
 
 // describeError converts an error of the program to diagnostics at the user's code.
 func (e *evaluation) describeError(err error) diag.List {
+	if problems, ok := errors.AsType[diag.List](err); ok {
+		return problems
+	}
+
 	problems := diagnose(e.entry, err)
 	d := &problems[0]
 	if ofTool := e.kept.tools.restoreFailure(*d); ofTool != nil {
