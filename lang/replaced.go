@@ -2,6 +2,8 @@ package lang
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -32,4 +34,46 @@ func FindReplacedResources(options Value, path string) (found diag.List) {
 		found = append(found, FindReplacedResources(item, path)...)
 	}
 	return found
+}
+
+// FindReplacedSettings takes the arguments all and of of the standard library's
+// environment selector. It returns a warning for each override that omits a part of the
+// setting that it replaces. An empty override clears a setting on purpose.
+func FindReplacedSettings(all, of Value) (found diag.List) {
+	for _, environment := range of.Fields {
+		for _, override := range environment.Value.Fields {
+			setting := JoinField("all", override.Name)
+			omitted := listOmittedFields(all.Get(override.Name), override.Value, setting)
+			if len(omitted) == 0 || len(override.Value.Fields) == 0 {
+				continue
+			}
+
+			path := JoinField(JoinField("of", environment.Name), override.Name)
+			found = append(found, diag.Diagnostic{
+				Code:    CodeDropped,
+				Pos:     override.Pos,
+				Message: fmt.Sprintf("%s replaces the whole setting, and drops %s", path, strings.Join(omitted, ", ")),
+				Hint:    "repeat these values in the override, or make the part that differs a setting of its own",
+			})
+		}
+	}
+	return found
+}
+
+// listOmittedFields returns the paths of the fields of original that replacement lacks.
+func listOmittedFields(original, replacement Value, path string) (omitted []string) {
+	if replacement.Kind != Object {
+		return nil
+	}
+
+	for _, f := range original.Fields {
+		at := JoinField(path, f.Name)
+		if kept, ok := replacement.Field(f.Name); ok {
+			omitted = append(omitted, listOmittedFields(f.Value, kept, at)...)
+		} else {
+			omitted = append(omitted, at)
+		}
+	}
+	slices.Sort(omitted)
+	return omitted
 }

@@ -83,7 +83,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		Inputs:    result.Inputs,
 		Reads:     union(result.Reads, reader.Reads()),
 		Pins:      c.pins,
-		Warnings:  slices.Concat(result.Warnings, c.warnings, lineEndings),
+		Warnings:  slices.Concat(dropRepeatedWarnings(result.Warnings), c.warnings, lineEndings),
 
 		TankaEnvironments: c.env.names,
 	}

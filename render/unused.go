@@ -67,6 +67,20 @@ func findUnused(v lang.Value, docs []Document, paths []string) diag.List {
 	return f.found
 }
 
+// dropRepeatedWarnings keeps one warning about a line of CUE that several apps or
+// documents share.
+func dropRepeatedWarnings(warnings diag.List) (distinct diag.List) {
+	seen := map[string]bool{}
+	for _, d := range warnings {
+		key := d.Pos.String() + d.Message
+		if !seen[key] || !strings.HasSuffix(d.Pos.File, ".cue") {
+			distinct = append(distinct, d)
+		}
+		seen[key] = true
+	}
+	return distinct
+}
+
 // member is a field or item of a value.
 type member struct {
 	lang.Field
@@ -96,9 +110,6 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 	}
 	// Beside documents are the settings of an app of the CUE library.
 	isApp := slices.Contains(rendered, "documents") && (path != "" || hasField(v, "image"))
-	if isApp {
-		f.found = append(f.found, lang.FindReplacedResources(v, path)...)
-	}
 	// Of alternatives, such as the settings of each environment, only one is used.
 	if len(rendered) == 0 && slices.ContainsFunc(members, func(m member) bool { return f.isUsed(m.Value) }) {
 		return

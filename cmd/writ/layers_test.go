@@ -16,10 +16,11 @@ import (
 const layers = `
 lang/pathexpr:
 lang/shellword:
+lang/spelling:
 lang/diag:
 lang: lang/diag lang/internal/command lang/pathexpr
-lang/cue: lang lang/diag lang/lockfile lang/shellword
-lang/jsonnet: lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback lang/shellword
+lang/cue: lang/spelling lang lang/diag lang/lockfile lang/shellword
+lang/jsonnet: lang/spelling lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback lang/shellword
 lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
 lang/jsonnet/internal/engine: lang lang/diag lang/jsonnet/internal/syntax
@@ -34,7 +35,7 @@ lang/tool: lang lang/diag lang/internal/command lang/yaml lang/confine lang/lock
 lang/lockfile: lang lang/diag lang/yaml
 stdlib:
 cluster/object:
-cluster/api: cluster/object lang/pathexpr
+cluster/api: cluster/object lang/pathexpr lang/spelling
 cluster/atomicfile: lang/shellword
 cluster/builtin:
 cluster/builtin/gen:

@@ -34,15 +34,7 @@ func (l *loader) diagnose(err error) diag.List { return l.diagnoseIn(err, cue.Va
 // diagnoseIn also knows the value that the errors are in, so that an error
 // for which CUE has no position gets that of the field.
 func (l *loader) diagnoseIn(err error, v cue.Value) diag.List {
-	var list diag.List
-	seen := map[string]bool{}
-	for _, e := range cueerrors.Errors(err) {
-		d := l.diagnostic(e, v)
-		if key := d.Error(); !seen[key] {
-			seen[key] = true
-			list = append(list, d)
-		}
-	}
+	list := diag.Deduplicate(l.diagnoseErrors(l.locateErrors(err, v), v))
 	list = l.blameInputs(withoutInner(withoutEchoes(l.withoutConsequences(joinAlternatives(list)))), v)
 	l.blameFile(list)
 	l.blameScope(list)
@@ -133,6 +125,7 @@ func joinAlternatives(list diag.List) diag.List {
 		d.Code, d.Notes = "CUE011", nil
 		d.Message = "no alternative matches"
 		d.Hint = "use one of the alternatives, or add one"
+		first := i
 		for i+1 < len(list) && list[i+1].Path == d.Path {
 			i++
 			if len(d.Notes) == 0 {
@@ -141,9 +134,17 @@ func joinAlternatives(list diag.List) diag.List {
 			d.Notes = append(d.Notes, diag.Note{Pos: list[i].Pos, Text: list[i].Message})
 			d.Notes = append(d.Notes, list[i].Notes...)
 		}
+		if hasOneReason(list[first+1 : i+1]) {
+			d = list[i]
+		}
 		joined = append(joined, d)
 	}
 	return joined
+}
+
+// hasOneReason reports whether all alternatives reject an option for the same reason.
+func hasOneReason(reasons diag.List) bool {
+	return len(reasons) == 1 && strings.HasPrefix(reasons[0].Message, "must be ")
 }
 
 // withoutInner leaves out what was found inside of the library only, when there is more

@@ -53,6 +53,9 @@ func (l *loader) findRaise(e cueerrors.Error) (pos diag.Position, isAlternative 
 			continue
 		}
 		ast.Walk(l.loadSyntax(at.File), func(n ast.Node) bool {
+			if field, ok := n.(*ast.Field); ok && (p.Offset() < field.Pos().Offset() || p.Offset() > field.End().Offset()) {
+				return false
+			}
 			if or, ok := n.(*ast.BinaryExpr); ok && isRaise(or.Y, at) {
 				isAlternative = true
 			}
@@ -206,12 +209,24 @@ func indexFields(root ast.Node, path string, declared map[string]diag.Position) 
 	}, nil)
 }
 
+func involvesLibrary(d diag.Diagnostic) bool {
+	return slices.ContainsFunc(d.Notes, func(n diag.Note) bool { return lang.IsLibrary(n.Pos.File) })
+}
+
+// quotesLibraryError reports whether d only passes on cause, an error of the library.
+func quotesLibraryError(d, cause diag.Diagnostic) bool {
+	if !involvesLibrary(cause) {
+		return false
+	}
+	if d.Code == "CUE011" {
+		return len(d.Notes) == 0 || strings.HasSuffix(d.Notes[0].Text, cause.Message)
+	}
+	return strings.HasPrefix(d.Message, "error in call") && strings.HasSuffix(d.Message, ": "+cause.Message)
+}
+
 // withoutConsequences leaves out what the library reports only because of another
 // error: a value that could not be computed, and the library's own hidden fields.
 func (l *loader) withoutConsequences(list diag.List) diag.List {
-	isFromLibrary := func(d diag.Diagnostic) bool {
-		return slices.ContainsFunc(d.Notes, func(n diag.Note) bool { return lang.IsLibrary(n.Pos.File) })
-	}
 	isInterpolated := func(d diag.Diagnostic) bool {
 		return interpolation.MatchString(d.Message) || slices.ContainsFunc(d.Notes, func(n diag.Note) bool { return n.Text == usedHere })
 	}
@@ -220,16 +235,19 @@ func (l *loader) withoutConsequences(list diag.List) diag.List {
 			return cause.Pos == d.Pos || slices.ContainsFunc(cause.Notes, func(n diag.Note) bool { return n.Pos == d.Pos })
 		}
 		if d.Code == "CUE011" && cause.Code == "CUE002" && cause.Path == d.Path { // the user's own values conflict
-			return !isFromLibrary(cause) || cause.Pos == d.Pos && conflictingStrings.MatchString(cause.Message)
+			return !involvesLibrary(cause) || cause.Pos == d.Pos && conflictingStrings.MatchString(cause.Message)
 		}
 		owner, _, isHidden := strings.Cut(d.Path, "._")
 		return isHidden && owner != "" && strings.HasPrefix(cause.Path, owner+".") && !strings.Contains(cause.Path, "._") && !isInterpolated(d)
 	}
 	kept := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool {
-		if slices.Contains(l.uncomputed, d.Pos) && (d.Code == "CUE011" || isFromLibrary(d) && !isInterpolated(d)) {
+		if slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return quotesLibraryError(d, cause) }) {
 			return true
 		}
-		return isFromLibrary(d) && slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return causes(cause, d) })
+		if slices.Contains(l.uncomputed, d.Pos) && (d.Code == "CUE011" || involvesLibrary(d) && !isInterpolated(d)) {
+			return true
+		}
+		return involvesLibrary(d) && slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return causes(cause, d) })
 	})
 	if len(kept) == 0 {
 		return list
@@ -237,7 +255,7 @@ func (l *loader) withoutConsequences(list diag.List) diag.List {
 	// The same call may fail in every field that uses its result.
 	var once diag.List
 	for _, d := range kept {
-		if !isFromLibrary(d) || !slices.ContainsFunc(once, func(o diag.Diagnostic) bool { return o.Pos == d.Pos && o.Message == d.Message }) {
+		if !involvesLibrary(d) || !slices.ContainsFunc(once, func(o diag.Diagnostic) bool { return o.Pos == d.Pos && o.Message == d.Message }) {
 			once = append(once, d)
 		}
 	}

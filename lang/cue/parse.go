@@ -10,8 +10,16 @@ import (
 // parseFile parses a file however an editor saved it. Lines and columns are those
 // of the file, but offsets are those of normalizeSource(data).
 func parseFile(name string, data []byte, options ...parser.Option) (*ast.File, error) {
-	return parser.ParseFile(name, normalizeSource(data), options...)
+	f, err := parser.ParseFile(name, normalizeSource(data), options...)
+	if err == nil && lang.IsLibrary(name) && f.Pos().File() != nil {
+		f.Pos().File().SetLayer(libraryPriority, false)
+	}
+	return f, err
 }
+
+// libraryPriority makes the library's defaults yield to those of other files, whose
+// priority is 0. Two different defaults of the same priority cancel each other.
+const libraryPriority = -1
 
 // normalizeSource returns UTF-8 with LF line endings. CUE discards carriage returns
 // in multiline strings, but its scanner rejects an empty line that has one.

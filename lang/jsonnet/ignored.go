@@ -47,6 +47,8 @@ func (e *evaluation) warnOfIgnoredOptions(v lang.Value) {
 	if !e.usesLibrary {
 		return
 	}
+	e.warnOfReplacedSettings()
+
 	r := e.resolver
 	r.recordCalls(v, r.result(e.node))
 	seen := map[diag.Position]bool{}

@@ -1,7 +1,9 @@
 package jsonnet
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
+	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // libraryCall is a call of a function of the standard library in the user's files.
@@ -43,6 +46,8 @@ func (e *evaluation) blameArgument(d *diag.Diagnostic, err error) {
 	if !isRaisedByLibrary(err) {
 		return
 	}
+	suggestSpelling(d)
+
 	r := newResolver(e.vm)
 	r.calls = new([]libraryCall)
 	r.way(e.node, printed(err))
@@ -79,6 +84,21 @@ func (e *evaluation) blameArgument(d *diag.Diagnostic, err error) {
 	}
 	d.Pos = best
 	d.Notes = slices.DeleteFunc(d.Notes, func(n diag.Note) bool { return lang.IsLibrary(n.Pos.File) })
+}
+
+// suggestSpelling names the nearest valid name. It replaces the library's own guess,
+// which only compares sets of letters.
+func suggestSpelling(d *diag.Diagnostic) {
+	near := spelling.NearestInMessage(d.Message)
+	if near == "" {
+		return
+	}
+
+	if message, _, hasGuess := strings.Cut(d.Message, "; did you mean "); hasGuess {
+		d.Message = fmt.Sprintf("%s; did you mean %s?", message, near)
+	} else {
+		d.Hint = fmt.Sprintf("did you mean %q?", near)
+	}
 }
 
 func isRaisedByLibrary(err error) bool {
@@ -165,7 +185,9 @@ func (r *resolver) locateArgument(call libraryCall, message string) (pos diag.Po
 		word, _, _ := strings.Cut(m[3], " ")
 		path = "." + word
 	}
-	return r.locatePath(call.arguments.vars["spec"], path), isNamed
+
+	spec := call.arguments.vars["spec"]
+	return cmp.Or(r.locateSetting(spec, path, m[3]), r.locatePath(spec, path)), isNamed
 }
 
 // locatePath returns the position of the innermost part of a path that is found in t.

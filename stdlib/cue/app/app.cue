@@ -89,8 +89,8 @@ package app
 	_meta:      _
 	_selector:  _
 	_compat:    _
-	_service: [if (_compat.service & string) != _|_ {_compat.service}, name][0]
-	_hasService: (_compat.service & false) == _|_
+	_service: [if _compat.service != _|_ if _compat.service != false {_compat.service}, name][0]
+	_hasService: [if _compat.service != _|_ {_compat.service != false}, true][0]
 	documents: {
 		...
 		if offer != _|_ {
@@ -114,7 +114,7 @@ package app
 	// replicas is the number of pods. null leaves it to an autoscaler that is
 	// defined elsewhere.
 	replicas: *1 | (int & >=0 & <=2147483647) | null | error("replicas must be an integer, 0 or more")
-	// autoscale adds a HorizontalPodAutoscaler. It excludes replicas.
+	// autoscale adds a HorizontalPodAutoscaler. It excludes replicas, unless that is a default.
 	autoscale?: #Autoscale
 	// disruptionBudget adds a PodDisruptionBudget.
 	disruptionBudget?: #DisruptionBudget
@@ -145,7 +145,7 @@ package app
 			}, ...]
 		}
 		if probes != _|_ {
-			(_#Checks & {#probes: probes, #ports: _ports}).out
+			(_#Checks & {#probes: probes, #ports: _ports, #name: name}).out
 		}
 	}
 	documents: {
@@ -163,7 +163,8 @@ package app
 			}
 		}
 		if autoscale != _|_ {
-			if (replicas & null) == _|_ {error("autoscale excludes replicas: set autoscale.min instead")}
+			let IsFixed = (replicas & (replicas + 1)) == _|_ && (replicas & (replicas - 1)) == _|_
+			if (replicas & null) == _|_ if IsFixed {error("autoscale excludes replicas: set autoscale.min instead")}
 			autoscaler: (_#Autoscaler & {#spec: autoscale, #kind: _kind, #meta: _meta & {"name": name}}).out
 		}
 		if disruptionBudget != _|_ {
@@ -173,7 +174,7 @@ package app
 				metadata: _meta & {"name": name}
 				spec: {
 					...
-					if len(disruptionBudget) != 1 {error("disruptionBudget needs exactly one of minAvailable and maxUnavailable")}
+					if len(disruptionBudget) != 1 if name != "" {error("disruptionBudget needs exactly one of minAvailable and maxUnavailable")}
 					for k, v in disruptionBudget {(k): v}
 					selector: {matchLabels: _selector, ...}
 				}

@@ -9,32 +9,32 @@ import "list"
 	// selector replaces the label app.kubernetes.io/name. Only pods get these labels.
 	selector?: [string]: string
 	// serviceAccount renames the ServiceAccount. false renders none.
-	serviceAccount?: #ObjectName | false
+	serviceAccount?: #ObjectName | false | error("must be a name or false")
 	// service renames the Service. false renders none.
-	service?: #Name | false
+	service?: #Name | false | error("must be a name or false")
 	// serviceSelector is the Service's selector, if it is not the workload's.
 	serviceSelector?: [string]: string
 	// sorted: false keeps env, ports, mounts and volumes in the order written.
-	sorted?: false
+	sorted?: false | error("must be false or absent")
 	// containerPorts: false leaves the container's ports to container.ports.
-	containerPorts?: false
+	containerPorts?: false | error("must be false or absent")
 	// containerPortNames: false omits the names of the container's ports.
-	containerPortNames?: false
+	containerPortNames?: false | error("must be false or absent")
 	// servicePortNames: false omits the name of the Service's only port.
-	servicePortNames?: false
+	servicePortNames?: false | error("must be false or absent")
 	// targetPort is "target" to use a port's target instead of its name, or false
 	// to omit it.
-	targetPort?: "target" | false
+	targetPort?: "target" | false | error("must be \"target\" or false")
 	// protocol: false omits the protocol TCP.
-	protocol?: false
+	protocol?: false | error("must be false or absent")
 	// ingressPort is "number" to use the port's number instead of its name.
-	ingressPort?: "number"
+	ingressPort?: "number" | error("must be \"number\" or absent")
 	// readOnly: false does not mark mounts of Secrets and ConfigMaps as read-only.
-	readOnly?: false
+	readOnly?: false | error("must be false or absent")
 	// retries: false omits a Job's backoff limit.
-	retries?: false
+	retries?: false | error("must be false or absent")
 	// concurrency: false omits a CronJob's concurrency policy.
-	concurrency?: false
+	concurrency?: false | error("must be false or absent")
 }
 
 // _#Keys lists the keys of a struct in the order of their list entries.

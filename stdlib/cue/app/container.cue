@@ -32,7 +32,7 @@ package app
 			"env": [for n in (_#Keys & {#of: env, #compat: _compat}).out {
 				"name": n
 				if (env[n] & string) != _|_ {value: env[n]}
-				if (env[n] & string) == _|_ {valueFrom: (_#ValueFrom & {source: env[n]}).out}
+				if (env[n] & string) == _|_ {valueFrom: (_#ValueFrom & {source: env[n], variable: n}).out}
 			}, ...]
 		}
 		if len(envFrom) > 0 {
@@ -55,7 +55,7 @@ package app
 
 	_container: {
 		...
-		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}}).out}
+		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}, #name: "sidecar"}).out}
 	}
 }
 
@@ -80,8 +80,14 @@ _#Auxiliary: {
 	}).out
 }
 
-// #EnvSource is the source of an environment variable's value.
-#EnvSource: {secret!: #KeyRef} | {configMap!: #KeyRef} | {field!: string}
+// #EnvSource is the source of an environment variable's value: one of secret,
+// configMap and field.
+#EnvSource: {
+	secret?:    #KeyRef
+	configMap?: #KeyRef
+	// field is the path of a field of the pod, such as "metadata.name".
+	field?: string
+}
 
 // #KeyRef is a key in a Secret or ConfigMap.
 #KeyRef: {
@@ -103,8 +109,10 @@ _#Auxiliary: {
 
 // _#ValueFrom makes the API's form of an #EnvSource.
 _#ValueFrom: {
-	source: _
+	source:   _
+	variable: _
 	out: {
+		if len([for k, _ in source if k == "secret" || k == "configMap" || k == "field" {k}]) != 1 {error("env.\(variable) needs exactly one of secret, configMap and field")}
 		if source.secret != _|_ {secretKeyRef: source.secret}
 		if source.configMap != _|_ {configMapKeyRef: source.configMap}
 		if source.field != _|_ {fieldRef: fieldPath: source.field}

@@ -26,14 +26,14 @@ import (
 	// override.
 	all: {...}
 	// of has each environment's overrides. An override replaces the whole
-	// setting, which must exist in all.
+	// setting, which must exist in all. Omitting a part of it is a warning.
 	of: [#Name]: {...}
 
 	let Known = list.SortStrings([for n, _ in of {n}])
 
 	// value has the resulting settings.
 	value: {
-		if of[name] == _|_ {error("name: there is no environment \(name); there are: \(strings.Join(Known, ", "))")}
+		if of[name] == _|_ {error("name: there is no environment \("\(name)"); there are: \(strings.Join(Known, ", "))")}
 		for e, settings in of for k, _ in settings if all[k] == _|_ {
 			error("of.\(e).\(k) has no default in all: \(strings.Join(list.SortStrings([for k, _ in all {k}]), ", "))")
 		}

@@ -16,7 +16,7 @@ import (
 	// path is the prefix of the routed paths.
 	path: *"/" | =~"^/" | error("a path must begin with /")
 	// port names one of the app's ports.
-	port: *"http" | string
+	port: *"http" | string | error("must be a name of ports")
 	// class names an IngressClass. It defaults to the cluster's.
 	class?: #ObjectName
 	// tls names the Secret that has the certificate for the hosts.
@@ -44,7 +44,7 @@ _#IngressDocument: {
 		}
 		spec: {
 			...
-			if !list.Contains(Ports, #spec.port) {error("ingress.port: no port is named \(#spec.port); ports has [\(strings.Join(Ports, ", "))]")}
+			if !list.Contains(Ports, #spec.port) if #service != "" {error("ingress.port: no port is named \("\(#spec.port)"); ports has [\(strings.Join(Ports, ", "))]")}
 			if #spec.class != _|_ {ingressClassName: #spec.class}
 			if #spec.tls != _|_ {tls: [{hosts: [for h in Hosts if h != "" {h}, ...], secretName: #spec.tls.secret}, ...]}
 			rules: [for h in Hosts {

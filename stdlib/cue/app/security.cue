@@ -13,7 +13,10 @@ package app
 	allowPrivilegeEscalation?: bool
 	privileged?:               bool
 	capabilities?: {add?: [...string], drop?: [...string]}
-	seccompProfile?: {type!: "RuntimeDefault" | "Localhost" | "Unconfined", localhostProfile?: string}
+	seccompProfile?: {
+		type!:             "RuntimeDefault" | "Localhost" | "Unconfined" | error("type must be RuntimeDefault, Localhost or Unconfined")
+		localhostProfile?: string
+	}
 }
 
 // #RBAC has the permissions of a workload's ServiceAccount.
@@ -48,7 +51,7 @@ _#Roles: {
 			let Meta = [
 				if scope == "rules" {#meta & {name: #name}},
 				if #meta.namespace != _|_ {name: "\(#meta.namespace):\(#name)", if #meta.labels != _|_ {labels: #meta.labels}, ...},
-				error("rbac.clusterRules needs the workload's namespace: set namespace"),
+				if #name != "" {error("rbac.clusterRules needs the workload's namespace: set namespace")},
 			][0]
 			(Key): {
 				...

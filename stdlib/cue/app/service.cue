@@ -59,10 +59,10 @@ import (
 			"offer": (_#OfferDocument & {meta: _meta & {"name": name}, terms: offer, backend: workload}).out
 		}
 		if len(ports) > 0 {
-			if len(selector) == 0 {error("ports need a selector: the labels of the pods that serve")}
+			if len(selector) == 0 if name != "" {error("ports need a selector: the labels of the pods that serve")}
 			(_#Services & {#name: name, #meta: _meta, #selector: selector, #ports: ports, #headless: headless, #byName: false}).out
 		}
-		if len(ports)+len(dependencies) == 0 {error("a service needs ports or dependencies")}
+		if len(ports)+len(dependencies) == 0 if name != "" {error("a service needs ports or dependencies")}
 		(_#Edges & {consumer: workload, meta: _meta, prefix: name, uses: dependencies}).out
 	}
 }
@@ -99,7 +99,8 @@ _#Services: {
 						if #compat.servicePortNames == _|_ {name: n}
 						port: p.port
 						if #byName && #compat.targetPort == _|_ {targetPort: n}
-						if !#byName || (#compat.targetPort & "target") != _|_ {targetPort: p.target}
+						if !#byName {targetPort: p.target}
+						if #compat.targetPort != _|_ if #compat.targetPort == "target" {targetPort: p.target}
 						if #compat.protocol == _|_ || p.protocol != "TCP" {protocol: p.protocol}
 						if p.appProtocol != _|_ {appProtocol: p.appProtocol}
 						if p.nodePort != _|_ if second == Split || !p.public {nodePort: p.nodePort}
@@ -171,7 +172,7 @@ _#OfferDocument: {
 	// class names a ServiceClass. The credentials appear in /bindings/NAME.
 	class?: #Name
 	// instance is "dedicated" (the default), "shared", "exact" or "any".
-	instance?: "dedicated" | "shared" | "exact" | "any"
+	instance?: "dedicated" | "shared" | "exact" | "any" | error("instance must be \"dedicated\", \"shared\", \"exact\" or \"any\"")
 	// offer names the exact instance.
 	offer?: {namespace?: #Name, name!: #Name}
 	// where has the labels that any instance must have.
@@ -181,7 +182,7 @@ _#OfferDocument: {
 	// params are the parameters of a dedicated or shared instance.
 	params?: {...}
 	// deletionPolicy is "delete" to delete the instance's data with it.
-	deletionPolicy?: "retain" | "delete"
+	deletionPolicy?: "retain" | "delete" | error("deletionPolicy must be \"retain\" or \"delete\"")
 	// start is "ready" to delay the pods until the service has a ready
 	// endpoint, or "none" (the default).
 	start?: "none" | "ready" | error("start must be \"none\" or \"ready\"")
@@ -204,14 +205,14 @@ _#Edges: {
 				spec: {
 					...
 					"consumer": consumer
-					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 {error("dependencies.\(n) needs either a service or a class")}
+					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 if prefix != "" {error("dependencies.\(n) needs either a service or a class")}
 					for k, v in d if k == "service" {
 						if !strings.Contains(v, ".") {target: "service": (_#Target & {service: v}).out}
 						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
 					}
 					if d.class != _|_ {bindingName: n}
 					for k, v in d if k != "start" && k != "service" && k != "env" {
-						if k != "class" && d.class == _|_ {error("dependencies.\(n).\(k) needs a class")}
+						if k != "class" && d.class == _|_ if prefix != "" {error("dependencies.\(n).\(k) needs a class")}
 						if k == "deletionPolicy" {deletionPolicy: v}
 						if k != "deletionPolicy" && k != "rotate" {target: (k): v}
 					}
@@ -253,9 +254,9 @@ _#External: {
 
 // _#Address builds "namespace/name:port" for each port.
 _#Address: {
-	name:       string
+	name:       _
 	namespace?: string
-	ports: {...}
+	ports:      _
 	out: {
 		for n, _ in ports {
 			if namespace != _|_ {(n): "\(namespace)/\(name):\(n)"}

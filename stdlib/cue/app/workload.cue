@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// An error about an absent option has the condition name != "". It is undecided in a
+// team's template, which has no name, and whose apps may still add the option.
+
 // #Workload has the fields that all workloads share: image, configuration and
 // dependencies. Use #App, #StatefulApp, #Worker, #Job or #CronJob.
 #Workload: {
@@ -64,7 +67,7 @@ import (
 	_compat: {if compat != _|_ {compat}, ...}
 	_selector: [if _compat.selector != _|_ {_compat.selector}, {"app.kubernetes.io/name": name}][0]
 	_account: [if _compat.serviceAccount != _|_ {_compat.serviceAccount}, name][0]
-	_hasAccount: (_account & string) != _|_
+	_hasAccount: [if _compat.serviceAccount != _|_ {_compat.serviceAccount != false}, true][0]
 	_meta: {
 		...
 		if namespace != _|_ {"namespace": namespace}
@@ -78,7 +81,7 @@ import (
 	_config: {
 		if len(config) > 0 {
 			[{
-				isLive: (configUpdate & "live") != _|_
+				isLive: [if configUpdate != _|_ {configUpdate == "live"}, false][0]
 				digest: hex.Encode(sha256.Sum256(strings.Join(list.SortStrings([for n, text in config {"\(n)=\(text)\n"}]), "")))
 				suffix: [if !isLive if _canary.enabled != _|_ {"-\(strings.SliceRunes(digest, 0, 10))"}, ""][0]
 			}][0]
@@ -128,7 +131,7 @@ import (
 				if len(config) > 0 {"name": "config", configMap: {"name": "\(name)-config\(_config.suffix)", ...}},
 				for n in (_#Keys & {#of: mounts, #compat: _compat}).out {
 					"name": n
-					(_#Volume & {mount: mounts[n], at: "mounts.\(n)"}).out
+					(_#Volume & {mount: mounts[n], owner: name, at: "mounts.\(n)"}).out
 				},
 				...,
 			]
@@ -183,11 +186,11 @@ import (
 					...
 					workload: {kind: _kind, "name": name}
 					if metrics != _|_ {
-						"metrics": (_#Endpoint & {#at: "metrics", #spec: metrics, #port: metrics.port, #ports: _ports, #compat: _compat}).out
+						"metrics": (_#Endpoint & {#at: "metrics", #name: name, #spec: metrics, #port: metrics.port, #ports: _ports, #compat: _compat}).out
 					}
 					if status != _|_ {
 						let Port = [if status.port != _|_ {status.port}, if metrics != _|_ {metrics.port}, "http"][0]
-						"status": (_#Endpoint & {#at: "status", #spec: status, #port: Port, #ports: _ports, #compat: _compat}).out
+						"status": (_#Endpoint & {#at: "status", #name: name, #spec: status, #port: Port, #ports: _ports, #compat: _compat}).out
 					}
 					if alerts != _|_ {"alerts": alerts}
 				}

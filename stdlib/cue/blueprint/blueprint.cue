@@ -20,7 +20,7 @@ package blueprint
 	uid: *_imageUID | (int & >0)
 	_imageUID: (_classes.postgres & {"image": image}).imageIDs.uid
 	// documents are the ServiceClass and the Blueprint.
-	documents: (_classes.postgres & {"image": image, "uid": uid, gid: uid}).documents
+	documents: (_classes.postgres & {"image": image, "uid": +uid, gid: +uid}).documents
 }
 
 // #Redis is the class redis: one Redis server with an append-only file.
@@ -69,10 +69,11 @@ package blueprint
 // The entries are in classes.cue, which is generated from stdlib/classes.
 _classes: [string]: {
 	image:           string
+	defaultImage:    string
 	defaultPodImage: _
 
 	// Only an image that the user has not set can still become another.
-	podImage: [if (image & "unset") != _|_ {defaultPodImage}, image][0]
+	podImage: [if (image & "unset") != _|_ if image == defaultImage {defaultPodImage}, image][0]
 	ids: {uid: int, gid: int}
 	alpineIDs: {uid: int, gid: int}
 

@@ -102,9 +102,10 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
 
   // oneWay makes a check of objects that have one of several fields.
   oneWay(check, ways, atLeast=1, message='has one of'):: function(at, v)
-    local have = [w for w in ways if std.objectHas($.object(at, v), w)];
+    local checked = check(at, v);  // first, so that a misspelt field is reported as one
+    local have = [w for w in ways if std.objectHas(checked, w)];
     if std.length(have) > 1 || std.length(have) < atLeast then fail(at, message + ' ' + std.join(', ', ways[:std.length(ways) - 1]) + ' and ' + ways[std.length(ways) - 1])
-    else check(at, v),
+    else checked,
 
   oneOf(values):: function(at, v)
     if std.member(values, v) then v else fail(at, 'must be %s, not %s' % [std.join(' or ', values), show(v)]),

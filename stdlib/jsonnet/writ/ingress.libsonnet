@@ -10,7 +10,7 @@ local c = import 'check.libsonnet';
       host: c.string,
       aliases: c.strings,
       path: c.urlPath,
-      port(at, v): if std.member(known, v) then v else c.fail(at, 'no port is named %s; ports has [%s]' % [v, std.join(', ', known)]),
+      port(at, v): if std.member(known, c.string(at, v)) then v else c.fail(at, 'no port is named %s; ports has [%s]' % [v, std.join(', ', known)]),
       class: c.objectName,
       tls: c.record({ secret: c.objectName }, ['secret']),
       annotations: c.stringMap,

@@ -9,7 +9,7 @@ local hasHandler(p) = [w for w in ways if std.objectHas(p, w)] != [];
 // there are.
 local port(known) = function(at, v)
   if c.isWhole(v, 1, 65535) then v
-  else if !std.isString(v) || !c.isPortName(v) then c.fail(at, 'the port of a probe is a name of ports, or a number from 1 to 65535')
+  else if !std.isString(v) || !c.isPortName(v) then c.fail(at, 'the port of a probe is a name of ports, or a number from 1 to 65535, not ' + c.show(v))
   else if std.member(known, v) then v
   else c.fail(at, 'no port is named %s; use a number, or one of ports: %s' % [v, if known == [] then 'there are none' else std.join(', ', known)]);
 

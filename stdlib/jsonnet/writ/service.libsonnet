@@ -28,8 +28,8 @@ local external(s) =
 
   dependency(at, v)::
     local common = { start: c.oneOf(['none', 'ready']), env: c.stringMap };
-    if !std.objectHas(c.object(at, v), 'class') then c.record(common { service: c.servicePort }, ['service'])(at, v)
-    else c.record(common {
+    local ofService = common { service: c.servicePort };
+    local ofClass = common {
       class: c.name,
       rotate: c.string,
       instance: c.oneOf(['dedicated', 'shared', 'exact', 'any']),
@@ -38,7 +38,10 @@ local external(s) =
       key: c.name,
       params: c.object,
       deletionPolicy: c.oneOf(['retain', 'delete']),
-    })(at, v),
+    };
+    if std.objectHas(c.object(at, v), 'class') then c.record(ofClass)(at, v)
+    else if std.objectHas(v, 'service') then c.record(ofService)(at, v)
+    else c.record(ofService + ofClass, ['service'])(at, v),
 
   offerTerms:: c.record({ class: c.name, visibility: c.list(c.string), approval: c.oneOf(['auto', 'manual']) }),
 

@@ -1,0 +1,236 @@
+package cue
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"cuelang.org/go/cue"
+	"cuelang.org/go/cue/ast"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/spelling"
+)
+
+// maxSketchDepth bounds the comparison of a value with the one that replaces it.
+const maxSketchDepth = 12
+
+// findLostFields warns of the fields of library values in v that reach no document.
+//
+// A warning has the path of the value through which it was found, and depends only on
+// that value and the source files. So a mistake that several apps share is returned
+// for each of them.
+func (l *loader) findLostFields(v cue.Value) diag.List {
+	if !l.importsLibrary() {
+		return nil
+	}
+
+	f := lostFinder{references: &referenceIndex{loader: l}, replaced: map[vertex]diag.List{}}
+	f.visitExported(newVertex(v), "")
+	slices.SortStableFunc(f.found, func(a, b diag.Diagnostic) int { return strings.Compare(a.Path, b.Path) })
+	return f.found
+}
+
+func (l *loader) importsLibrary() bool {
+	for importPath := range l.imported {
+		if strings.HasPrefix(importPath, "writ.dev/") {
+			return true
+		}
+	}
+	return false
+}
+
+type lostFinder struct {
+	references *referenceIndex
+	// replaced caches listReplacedSettings.
+	replaced map[vertex]diag.List
+	found    diag.List
+}
+
+func (f *lostFinder) addAt(path string, warnings diag.List) {
+	for _, d := range warnings {
+		if d.Pos.IsValid() {
+			d.Path = path
+			f.found = append(f.found, d)
+		}
+	}
+}
+
+func (f *lostFinder) visitExported(v vertex, path string) {
+	isApp := v.isApp()
+	switch {
+	case isApp:
+		f.checkApp(v, path, true)
+	case v.isEnvironment():
+		f.checkEnvironment(v, path)
+		return
+	case v.isDocument():
+		if app, ok := v.findOwner(); ok {
+			f.checkApp(app, path, false)
+		} else if items, ok := v.findChild("items"); ok {
+			f.visitExported(items, items.joinPath(path))
+		}
+		return
+	default:
+		f.checkSelectedSettings(v, path)
+	}
+
+	for child := range v.children() {
+		switch {
+		case !child.isSet() || child.isDefinition() || isApp && child.isDeclaredByLibrary():
+		case child.isRegular():
+			f.visitExported(child, child.joinPath(path))
+		case strings.HasPrefix(child.name(), "_"):
+			f.checkSelectedSettings(child, child.joinPath(path))
+		}
+	}
+}
+
+// checkSelectedSettings checks the #Environment that v is, or is the value of.
+func (f *lostFinder) checkSelectedSettings(v vertex, path string) {
+	if v.isEnvironment() {
+		f.checkEnvironment(v, path)
+		return
+	}
+
+	for child := range v.children() {
+		if !child.isDeclaredByLibrary() {
+			continue
+		}
+		for scope := range child.scopes() {
+			if scope.isEnvironment() {
+				f.checkEnvironment(scope, path)
+				break
+			}
+		}
+		return
+	}
+}
+
+func (f *lostFinder) checkEnvironment(environment vertex, path string) {
+	f.addAt(path, f.listReplacedSettings(environment))
+
+	for child := range environment.children() {
+		o := option{child, environment, environment}
+		if o.isRegular() && o.isUnknown() && !f.references.isRead(o) && !o.containsData(vertex.isDocument) {
+			f.addAt(path, diag.List{f.describeUnknown(o, []vertex{child})})
+		}
+	}
+}
+
+func (f *lostFinder) listReplacedSettings(environment vertex) diag.List {
+	found, ok := f.replaced[environment]
+	if !ok {
+		settings := newVertex(environment.toValue()).sketch(maxSketchDepth)
+		found = lang.FindReplacedSettings(settings.Get("all"), settings.Get("of"))
+		f.replaced[environment] = found
+	}
+	return found
+}
+
+// checkApp checks an app. Unless it is exported, path is that of one of its documents.
+func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
+	if !isExported {
+		app = newVertex(app.toValue())
+	}
+
+	visited := map[vertex]bool{}
+	walkOptions(app, func(o option, steps []vertex) {
+		if !o.isSet() {
+			return
+		}
+
+		if o.isUnknown() && !f.isUsed(o, isExported) {
+			f.addAt(path, diag.List{f.describeUnknown(o, steps)})
+		}
+		if o.name() == "container" && o.isDeclaredByLibrary() {
+			f.addAt(path, findReplacedResources(o))
+		}
+		if len(steps) > 1 {
+			f.checkSourceEnvironments(o, path, visited)
+		}
+	})
+}
+
+// checkSourceEnvironments checks each #Environment in which o is written. It may be in a
+// let clause or in another package.
+func (f *lostFinder) checkSourceEnvironments(o option, path string, visited map[vertex]bool) {
+	for scope := range o.scopes() {
+		for outer := range scope.ancestors() {
+			if visited[outer] {
+				break
+			}
+			visited[outer] = true
+			if outer.isEnvironment() {
+				f.checkEnvironment(outer, path)
+			}
+		}
+	}
+}
+
+func findReplacedResources(container option) diag.List {
+	resources, ok := container.parent.findChild("resources")
+	if !ok || !resources.isSet() {
+		return nil
+	}
+
+	var options lang.Value
+	options = options.With("resources", resources.sketch(maxSketchDepth))
+	options = options.With("container", container.sketch(maxSketchDepth))
+	return lang.FindReplacedResources(options, "")
+}
+
+// isUsed reports whether a field that the library does not declare has an effect.
+func (f *lostFinder) isUsed(o option, isExported bool) bool {
+	if isExported && o.containsData(vertex.isDocument) {
+		return true
+	}
+	return f.references.isRead(o) || isCopied(o)
+}
+
+// isCopied reports whether o is in a document because the library copies its parent,
+// as it does with securityContext. The document's schema then decides if it is valid.
+func isCopied(o option) bool {
+	documents, ok := o.app.findChild("documents")
+	if !ok || o.parent == o.app {
+		return false
+	}
+
+	name := o.name()
+	return documents.containsData(func(field vertex) bool {
+		if field.name() != name {
+			return false
+		}
+		for d := range field.declarations() {
+			if _, _, err := ast.LabelName(d.Label); err != nil || position(d.Pos()) == o.findUserPosition() {
+				return true // the label is computed, or is the user's
+			}
+		}
+		return false
+	})
+}
+
+func (f *lostFinder) describeUnknown(o option, steps []vertex) diag.Diagnostic {
+	d := diag.Diagnostic{
+		Code:    lang.CodeDropped,
+		Pos:     o.findUserPosition(),
+		Message: fmt.Sprintf("%s is not an option of the library, and reaches no document", strings.TrimPrefix(joinVertices("", steps), ".")),
+		Hint:    "remove the field, or hide it with a leading underscore",
+	}
+
+	var names []string
+	for sibling := range o.parent.children() {
+		other := option{sibling, o.parent, o.app}
+		if sibling.isRegular() && sibling != o.vertex && (!other.isUnknown() || f.references.isRead(other)) {
+			names = append(names, sibling.name())
+		}
+	}
+	slices.Sort(names)
+	if near := spelling.Nearest(o.name(), names); near != "" {
+		d.Hint = suggestName(near)
+	}
+	return d
+}
+
+func suggestName(near string) string { return fmt.Sprintf("did you mean %q?", near) }

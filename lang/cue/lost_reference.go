@@ -1,0 +1,132 @@
+package cue
+
+import (
+	"slices"
+	"strings"
+
+	"cuelang.org/go/cue/ast"
+
+	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
+)
+
+// referenceIndex tells from the syntax whether a program reads a field. It is built on
+// first use.
+type referenceIndex struct {
+	loader *loader
+	// targets has the position of each value or aliased field that an identifier resolves to.
+	targets map[diag.Position]bool
+	// unresolved has the identifiers that are declared in another file.
+	unresolved map[string]bool
+	// selections are by the name of the selected field.
+	selections map[string][]selection
+}
+
+// selection is an expression such as web.team or apps[n]["team"].
+type selection struct {
+	// base is the name of the field that is selected from, or "" if it may be any.
+	base string
+	// isAlias means that the base is an alias, as in S={a: S.b}.
+	isAlias bool
+	// field is the name of the innermost field around the expression.
+	field string
+	pos   diag.Position // of that field
+}
+
+// isRead reports whether an expression outside of the library may read o.
+func (x *referenceIndex) isRead(o option) bool {
+	x.indexFiles()
+
+	var declared []diag.Position
+	for field := range o.declarations() {
+		pos := position(field.Pos())
+		if x.targets[pos] || x.targets[position(field.Value.Pos())] {
+			return true
+		}
+		declared = append(declared, pos)
+	}
+
+	name := o.name()
+	isTopLevel := unwrapNode(o.parent.node).Parent == nil
+	if isTopLevel && x.unresolved[name] {
+		return true
+	}
+
+	// The app may be selected from under another name. That is not assumed for a likely
+	// typo, as in timezone: settings.timezone.
+	isLikelyTypo := o.findNearest() != ""
+	return slices.ContainsFunc(x.selections[name], func(s selection) bool {
+		switch {
+		case slices.Contains(declared, s.pos):
+			return false
+		case s.base == o.parent.name() || s.isAlias:
+			return true
+		}
+		return !isLikelyTypo || s.base == "" && s.field != name
+	})
+}
+
+func (x *referenceIndex) indexFiles() {
+	if x.targets != nil {
+		return
+	}
+	x.targets = map[diag.Position]bool{}
+	x.unresolved = map[string]bool{}
+	x.selections = map[string][]selection{}
+
+	for _, name := range lang.FilesOf(x.loader.reader.Reads()) {
+		if !lang.IsLibrary(name) && strings.HasSuffix(name, ".cue") {
+			x.indexNode(x.loader.loadSyntax(name), selection{})
+		}
+	}
+}
+
+// indexNode records the references in root, which is in the field that around describes.
+func (x *referenceIndex) indexNode(root ast.Node, around selection) {
+	ast.Walk(root, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.Package, *ast.ImportDecl:
+			return false
+		case *ast.Field:
+			name, _, err := ast.LabelName(n.Label)
+			if err != nil {
+				x.indexNode(n.Label, around)
+			}
+			x.indexNode(n.Value, selection{field: name, pos: position(n.Pos())})
+			return false
+		case *ast.SelectorExpr:
+			x.addSelection(n.X, n.Sel, around)
+			x.indexNode(n.X, around)
+			return false
+		case *ast.IndexExpr:
+			if label, ok := n.Index.(*ast.BasicLit); ok {
+				x.addSelection(n.X, label, around)
+			}
+		case *ast.Ident:
+			if n.Node == nil {
+				x.unresolved[n.Name] = true
+			} else {
+				x.targets[position(n.Node.Pos())] = true
+			}
+		}
+		return true
+	}, nil)
+}
+
+func (x *referenceIndex) addSelection(base ast.Expr, label ast.Label, s selection) {
+	switch base := base.(type) {
+	case *ast.SelectorExpr:
+		s.base, _, _ = ast.LabelName(base.Sel)
+	case *ast.Ident:
+		switch base.Node.(type) {
+		case *ast.Alias, *ast.Field:
+			s.isAlias = true
+		case *ast.Ident, *ast.LetClause: // a variable
+		default:
+			s.base = base.Name
+		}
+	}
+
+	name, _, _ := ast.LabelName(label)
+	x.selections[name] = append(x.selections[name], s)
+}
