@@ -103,6 +103,7 @@ func (m mistake) checkFindings(t *testing.T, found diag.List) {
 		t.Errorf("not at line %d: %q in %q", line, d.Error(), m.program)
 	case typeExpression.MatchString(d.Message):
 		t.Errorf("a type expression: %q in %q", text, m.program)
+	case d.Code == "UnknownField": // the library copied the field, and the hint is the schema's
 	case !strings.Contains(strings.ReplaceAll(text, `"`, ""), m.want):
 		t.Errorf("no %q: %q in %q", m.want, text, m.program)
 	}

@@ -21,12 +21,15 @@ const maxSketchDepth = 12
 // A warning has the path of the value through which it was found, and depends only on
 // that value and the source files. So a mistake that several apps share is returned
 // for each of them.
-func (l *loader) findLostFields(v cue.Value) diag.List {
+//
+// An unknown field that the library copies to a document is left to the document's
+// schema. Its copy in exported, the export of v, gets the position of the user's field.
+func (l *loader) findLostFields(v cue.Value, exported lang.Value) diag.List {
 	if !l.importsLibrary() {
 		return nil
 	}
 
-	f := lostFinder{references: &referenceIndex{loader: l}, replaced: map[vertex]diag.List{}}
+	f := lostFinder{exported: exported, references: &referenceIndex{loader: l}, replaced: map[vertex]diag.List{}}
 	f.visitExported(newVertex(v), "")
 	slices.SortStableFunc(f.found, func(a, b diag.Diagnostic) int { return strings.Compare(a.Path, b.Path) })
 	return f.found
@@ -42,6 +45,7 @@ func (l *loader) importsLibrary() bool {
 }
 
 type lostFinder struct {
+	exported   lang.Value
 	references *referenceIndex
 	// replaced caches listReplacedSettings.
 	replaced map[vertex]diag.List
@@ -141,9 +145,15 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 			return
 		}
 
-		if o.isUnknown() && !f.isUsed(o, isExported) {
+		switch {
+		case !o.isUnknown():
+		case isCopied(o):
+			exported, _ := f.exported.At(path)
+			placeCopies(exported, o.name(), o.findUserPosition())
+		case !f.isUsed(o, isExported):
 			f.addAt(path, diag.List{f.describeUnknown(o, steps)})
 		}
+
 		if o.name() == "container" && o.isDeclaredByLibrary() {
 			f.addAt(path, findReplacedResources(o))
 		}
@@ -186,7 +196,7 @@ func (f *lostFinder) isUsed(o option, isExported bool) bool {
 	if isExported && o.containsData(vertex.isDocument) {
 		return true
 	}
-	return f.references.isRead(o) || isCopied(o)
+	return f.references.isRead(o)
 }
 
 // isCopied reports whether o is in a document because the library copies its parent,
@@ -209,6 +219,22 @@ func isCopied(o option) bool {
 		}
 		return false
 	})
+}
+
+// placeCopies gives pos to the fields of a name that only have their parent's position.
+func placeCopies(v lang.Value, name string, pos diag.Position) {
+	for _, item := range v.Items {
+		placeCopies(item, name, pos)
+	}
+
+	for i := range v.Fields {
+		field := &v.Fields[i]
+		if field.Name == name && field.Pos == v.Pos && pos.IsValid() {
+			field.Pos = pos
+			field.Value.Pos = pos
+		}
+		placeCopies(field.Value, name, pos)
+	}
 }
 
 func (f *lostFinder) describeUnknown(o option, steps []vertex) diag.Diagnostic {

@@ -10,6 +10,11 @@
 //		probes: http: path: "/healthz"
 //	}
 //
+// A team's own default for an option takes precedence over the library's. This needs
+// Writ's evaluator: in the cue command, two defaults conflict.
+//
+//	#Ours: app.#App & {replicas: *2 | int}
+//
 // The Jsonnet equivalent is writ.libsonnet, which renders the same documents.
 package app
 
