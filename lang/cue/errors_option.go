@@ -190,10 +190,11 @@ func findAbsentOptions(app vertex, errs []appError, references *referenceIndex) 
 // requirement once the field is declared again, as in name: _.
 func (o option) findUnmetRequirement() (required diag.Position) {
 	for field := range o.declarations() {
+		_, isComputed := field.Value.(*ast.Interpolation)
 		switch {
 		case field.Constraint == token.NOT:
 			required = position(field.Pos())
-		case !isInLibrary(field) && !isPlaceholder(field):
+		case isComputed, !isInLibrary(field) && !isPlaceholder(field):
 			return diag.Position{}
 		}
 	}
@@ -222,9 +223,19 @@ var kindNames = map[string]string{
 // conflict of kinds without the library's type.
 func (l *loader) describeWrongValue(d *diag.Diagnostic, e located) {
 	field, ok := e.findVertex(0)
-	if !ok || !field.isDeclaredByLibrary() {
+	if !ok {
 		return
 	}
+
+	isOption := field.isDeclaredByLibrary() || field.isItem() && involvesLibrary(*d)
+	if !isOption {
+		return
+	}
+	if strings.HasPrefix(d.Message, "incomplete value ") {
+		d.Message = "incomplete value" // the rest is the library's type
+		return
+	}
+
 	given, ok := findGivenValue(field)
 	if !ok {
 		return

@@ -150,7 +150,8 @@ func (l *loader) describeRejected(v cue.Value, path []string, pos diag.Position)
 				continue
 			}
 			// A constraint of the library may be concrete too, and is not the rejected value.
-			if data, err := c.MarshalJSON(); err == nil && (text == "" || !lang.IsLibrary(position(c.Pos()).File)) {
+			mayBeRejected := text == "" && !isComputed || !lang.IsLibrary(position(c.Pos()).File)
+			if data, err := c.MarshalJSON(); err == nil && mayBeRejected {
 				text = string(data)
 			}
 		}
@@ -215,13 +216,7 @@ func involvesLibrary(d diag.Diagnostic) bool {
 
 // quotesLibraryError reports whether d only passes on cause, an error of the library.
 func quotesLibraryError(d, cause diag.Diagnostic) bool {
-	if !involvesLibrary(cause) {
-		return false
-	}
-	if d.Code == "CUE011" {
-		return len(d.Notes) == 0 || strings.HasSuffix(d.Notes[0].Text, cause.Message)
-	}
-	return strings.HasPrefix(d.Message, "error in call") && strings.HasSuffix(d.Message, ": "+cause.Message)
+	return strings.HasPrefix(d.Message, "error in call") && involvesLibrary(cause) && strings.HasSuffix(d.Message, ": "+cause.Message)
 }
 
 // withoutConsequences leaves out what the library reports only because of another
