@@ -19,7 +19,9 @@ lang/shellword:
 lang/spelling:
 lang/diag:
 lang: lang/diag lang/internal/command lang/pathexpr
-lang/cue: lang/spelling lang lang/diag lang/lockfile lang/shellword
+lang/cue: lang/spelling lang lang/diag lang/lockfile lang/shellword lang/split lang/cue/internal/fieldgraph
+lang/cue/internal/fieldgraph:
+lang/split: lang lang/diag lang/worker
 lang/jsonnet: lang/spelling lang lang/diag lang/jsonnet/bundler lang/yaml lang/jsonnet/internal/syntax lang/jsonnet/internal/engine lang/tanka lang/tool lang/internal/fallback lang/shellword
 lang/jsonnet/bundler: lang lang/diag
 lang/jsonnet/internal/syntax: lang/diag
@@ -110,15 +112,16 @@ cluster/internal/monitoring: cluster/access cluster/alerting cluster/api cluster
 cluster/internal/series: cluster/atomicfile cluster/alerting
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
-render: cluster/access render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr
+render: cluster/access render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr lang/split render/internal/recent
+render/internal/recent:
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
 render/annotation: cluster/alerting cluster/api cluster/object lang/pathexpr
 render/internal/content: lang/diag lang/yaml cluster/api cluster/object cluster/reference lang render/internal/typo render/schema
 render/internal/resolve: cluster/builtin cluster/api cluster/object cluster/reference lang render render/internal/content render/internal/typo
 render/internal/lifecycle/genfields: cluster/object cluster/reference
-render/check: stdlib cluster/binding cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation
-render/units: lang lang/diag render render/cache render/check
+render/check: stdlib cluster/binding cluster/reference render/internal/content render/internal/resolve render/locate cluster/alerting render render/schema render/check/policy render/why cluster/structural lang lang/diag cluster/object cluster/api cluster/admission cluster/access cluster/quota cluster/policy render/internal/junit render/internal/lifecycle render/annotation render/internal/recent
+render/units: lang lang/diag render render/cache render/check lang/split
 render/check/policy: lang lang/cue lang/yaml lang/diag cluster/expression cluster/object cluster/api render render/internal/catalog render/schema
 render/docs: lang lang/cue lang/jsonnet lang/diag cluster/atomicfile
 render/lint: render render/internal/unread render/check lang lang/cue lang/jsonnet lang/yaml lang/diag render/internal/mention cluster/object
@@ -127,7 +130,7 @@ render/test: cluster/access cluster/alerting cluster/object render render/check 
 render/why: render lang lang/diag stdlib cluster/api cluster/object lang/shellword
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
-render/project: cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool lang/shellword
+render/project: cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool lang/shellword lang/split lang/cue
 render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
 render/internal/editorcopy:
 render/internal/typo: cluster/api
@@ -197,7 +200,7 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
 nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/liveaccess cmd/writ/internal/observer cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword cmd/writ/internal/suggest cmd/writ/internal/contextup cmd/writ/internal/copies cmd/writ/internal/subset
+cmd/writ/internal/cli: cmd/writ/internal/liveaccess cmd/writ/internal/observer cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/health cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword cmd/writ/internal/suggest cmd/writ/internal/contextup cmd/writ/internal/copies cmd/writ/internal/subset lang/split
 cmd/writ/internal/compare: cmd/writ/internal/dockerfile apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why lang/shellword cmd/writ/internal/watch
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
@@ -237,7 +240,7 @@ cmd/writ/internal/watch:
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile lang
 cmd/writ/internal/debug: lang lang/diag lang/jsonnet render render/project render/test
 cmd/writ/internal/outline:
-cmd/writ/internal/workspace: cmd/writ/internal/declare cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib
+cmd/writ/internal/workspace: cmd/writ/internal/declare cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib lang/split
 cmd/writ/internal/lsp: render/locate cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile lang/shellword
 cmd/writ/internal/terminal: lang lang/diag

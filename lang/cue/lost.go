@@ -19,20 +19,19 @@ const maxSketchDepth = 12
 // findLostFields warns of the fields of library values in v that reach no document.
 //
 // A warning has the path of the value through which it was found, and depends only on
-// that value and the source files. So a mistake that several apps share is returned
+// that value and on references. So a mistake that several apps share is returned
 // for each of them.
 //
 // An unknown field that the library copies to a document is left to the document's
 // schema. Its copy in exported, the export of v, gets the position of the user's field.
-func (l *loader) findLostFields(v cue.Value, exported lang.Value) diag.List {
+func (l *loader) findLostFields(v cue.Value, exported lang.Value, references *referenceIndex) diag.List {
 	if !l.importsLibrary() {
 		return nil
 	}
 
-	f := lostFinder{exported: exported, references: &referenceIndex{loader: l}, replaced: map[vertex]diag.List{}}
+	f := lostFinder{exported: exported, references: references, replaced: map[vertex]diag.List{}}
 	f.visitExported(newVertex(v), "")
-	slices.SortStableFunc(f.found, func(a, b diag.Diagnostic) int { return strings.Compare(a.Path, b.Path) })
-	return f.found
+	return lang.SortWarnings(f.found)
 }
 
 func (l *loader) importsLibrary() bool {

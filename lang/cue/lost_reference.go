@@ -1,6 +1,7 @@
 package cue
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ type referenceIndex struct {
 	unresolved map[string]bool
 	// selections are by the name of the selected field.
 	selections map[string][]selection
+	digests    map[string]string
+	// consulted, if it is not nil, gets the digests of the selections that isRead looks at.
+	consulted map[string]string
 }
 
 // selection is an expression such as web.team or apps[n]["team"].
@@ -52,6 +56,10 @@ func (x *referenceIndex) isRead(o option) bool {
 		return true
 	}
 
+	if x.consulted != nil {
+		x.consulted[name] = x.digestSelections(name)
+	}
+
 	// The app may be selected from under another name. That is not assumed for a likely
 	// typo, as in timezone: settings.timezone.
 	isLikelyTypo := o.findNearest() != ""
@@ -66,16 +74,45 @@ func (x *referenceIndex) isRead(o option) bool {
 	})
 }
 
+// listFacts returns digestSelections for all names. Whether a field is read depends on other
+// fields than those that its value depends on.
+func (x *referenceIndex) listFacts() map[string]string {
+	x.indexFiles()
+
+	facts := map[string]string{}
+	for name := range x.selections {
+		facts[name] = x.digestSelections(name)
+	}
+	return facts
+}
+
+// digestSelections covers what isRead uses of the selections of a name. It is "" for none.
+func (x *referenceIndex) digestSelections(name string) string {
+	if digest, ok := x.digests[name]; ok || len(x.selections[name]) == 0 {
+		return digest
+	}
+
+	var text []byte
+	for _, s := range x.selections[name] {
+		text = fmt.Appendf(text, "%q %t %t,", s.base, s.isAlias, s.field == name)
+	}
+
+	x.digests[name] = lang.Digest(text)
+	return x.digests[name]
+}
+
 func (x *referenceIndex) indexFiles() {
 	if x.targets != nil {
 		return
 	}
 	x.targets = map[diag.Position]bool{}
+	x.digests = map[string]string{}
 	x.unresolved = map[string]bool{}
 	x.selections = map[string][]selection{}
 
 	for _, name := range lang.FilesOf(x.loader.reader.Reads()) {
-		if !lang.IsLibrary(name) && strings.HasSuffix(name, ".cue") {
+		isGenerated := strings.Contains(name, "cue.mod/gen/")
+		if !lang.IsLibrary(name) && !isGenerated && strings.HasSuffix(name, ".cue") {
 			x.indexNode(x.loader.loadSyntax(name), selection{})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"sync"
 
 	"github.com/writ-dev/writ/lang"
@@ -57,7 +58,10 @@ func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if s.state != b.State {
+
+	// To diagnose a single file is to read others, and the last program's FS may be closed.
+	needsFiles := b.Goal != split.Values && path.Ext(p.Entry) == ".cue"
+	if s.state != b.State || needsFiles {
 		if _, err := s.load(p); err != nil {
 			return nil, err
 		}
@@ -147,6 +151,10 @@ func (d *dividedPackage) plan() *split.Plan {
 	}
 
 	l := d.loader
+	if l.importsLibrary() {
+		plan.Facts = d.references.listFacts()
+	}
+
 	plan.Result = lang.Result{
 		Value:     lang.Value{Kind: lang.Object, Pos: pos},
 		Reads:     l.reader.Reads(),

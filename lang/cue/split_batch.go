@@ -109,13 +109,16 @@ func (d *dividedPackage) hasFile(name string) bool {
 
 // exportPart also reports whether a whole evaluation is certain to give the same result.
 func (s subset) exportPart(v cue.Value, p *fieldgraph.Part) (result split.Result, isCertain bool) {
-	if !p.IsExported() {
-		return result, true
-	}
-
 	root, err := export(v, diag.Position{File: s.loader.program.Entry})
 	if err != nil {
 		return result, false // a whole evaluation reports only the first of these
+	}
+
+	result.Facts = map[string]string{}
+	s.references.consulted = result.Facts
+	result.Warnings = s.loader.findLostFields(v, root, s.references)
+	if !p.IsExported() {
+		return result, true
 	}
 
 	path := p.Path()

@@ -49,10 +49,11 @@ var grammar = map[string][]string{
 		"n<new>: <struct>.nothing", `if <condition> {error("forbidden")}`, "if _unset {n<new>: 1}", "#Bad<new>: 1 & 2", "n<new>: _unset", "<name>: {",
 	},
 
-	"app": {"web", "api", "db"},
+	"app": {"web", "api", "_db"},
 	"appOption": {
 		"replicas: <number>", "env: E<digit>: _env", `env: R<digit>: "\(<app>.replicas)"`, "dependencies: d<digit>: service: <app>.address.http",
 		"ports: p<digit>: port: 9<digit>", `namespace: "n<digit>"`, "labels: <app>.labels", "replica: 2", "team: _env", "gracePeriod: _env",
+		"resources: limits: _set.value.limits", "replicas: *<digit> | int",
 	},
 	"appDeclaration": {"<app>: <appOption>", "<app>: <appOption>", "n<new>: <app>.documents.deployment", "n<new>: <app>.team", "<declaration>"},
 }
@@ -69,7 +70,8 @@ var baseDeclarations = []string{
 var baseApps = []string{
 	`web: app.#App & {name: "web", image: "web:1", ports: http: port: 80}`,
 	`api: {app.#App, name: "api", image: "api:1", team: _env, ports: http: port: 81}`,
-	`db: app.#StatefulApp & {name: "db", image: "db:1", ports: http: port: 82}`,
+	`_db: {app.#StatefulApp, name: "db", image: "db:1", replica: 2, ports: http: port: 82}`, "db: _db.documents",
+	`_set: app.#Environment & {name: _env, all: limits: {cpu: "1", memory: "1Gi"}, of: {dev: {}, prod: limits: cpu: "2"}}`,
 }
 
 var symbolPattern = regexp.MustCompile(`<[a-zA-Z]+>`)

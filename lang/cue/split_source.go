@@ -2,6 +2,7 @@ package cue
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"cuelang.org/go/cue/ast"
@@ -19,6 +20,12 @@ type graphSource struct {
 func (s graphSource) ReadText(file string) []byte {
 	data, _ := s.loader.reader.ReadFile(file) // the reader keeps what was parsed
 	return normalizeSource(data)
+}
+
+// ExposesStruct names the results and settings through which findLostFields reaches a hidden
+// app or #Environment.
+func (graphSource) ExposesStruct(member string) bool {
+	return slices.Contains([]string{"documents", "value", "all", "of"}, member)
 }
 
 func (s graphSource) DigestEmbedded(file string) string { return s.loader.embedded[file] }

@@ -13,10 +13,11 @@ import (
 
 // dividedPackage is a loaded package whose parts can be evaluated apart.
 type dividedPackage struct {
-	loader   *loader
-	context  *cue.Context
-	instance *build.Instance
-	graph    *fieldgraph.Graph
+	loader     *loader
+	context    *cue.Context
+	instance   *build.Instance
+	graph      *fieldgraph.Graph
+	references *referenceIndex
 }
 
 // compile reports the errors of a package that need no evaluation, such as an unknown name.
@@ -46,7 +47,7 @@ func (l *loader) divide(c *cue.Context, inst *build.Instance) (*dividedPackage, 
 	if obstacle != nil {
 		return nil, diag.Note{Pos: position(obstacle.Pos), Text: obstacle.Reason}
 	}
-	return &dividedPackage{loader: l, context: c, instance: inst, graph: graph}, diag.Note{}
+	return &dividedPackage{loader: l, context: c, instance: inst, graph: graph, references: &referenceIndex{loader: l}}, diag.Note{}
 }
 
 // subset is the value of a package that was pruned to some parts and what they refer to.

@@ -117,7 +117,12 @@ func (c *closure) addContext(f *field) {
 
 	for _, s := range parent.shapes {
 		c.addMembers(parent, s.shared)
-		c.addMembers(parent, s.links[f.label])
+
+		siblings, isDeclared := s.links[f.label]
+		c.addMembers(parent, siblings)
+		if isDeclared && c.graph.source.ExposesStruct(f.label.name) {
+			c.pending = append(c.pending, parent)
+		}
 	}
 	c.addContext(parent)
 }

@@ -24,6 +24,9 @@ type Source interface {
 	DigestImport(*build.Instance) string
 	// DigestInputs identifies the inputs that an attribute injects, if any.
 	DigestInputs(*ast.Attribute) string
+	// ExposesStruct reports whether the users of a member that a definition declares depend
+	// on all of its siblings, even on those that cannot change its value.
+	ExposesStruct(member string) bool
 }
 
 // Obstacle is a construct that keeps the fields of a struct from being evaluated apart.
