@@ -71,8 +71,8 @@ apps: c: {image: "c:1", ports: http: port: 83, dependencies: d: service: apps.b.
 
 func TestSplitObstacles(t *testing.T) {
 	for source, want := range map[string]string{
-		"a: 1\nb: 2\n*{c: 1} | {}":                         "evaluated whole: a.cue:4:1: a computed value",
-		"a: 1\nb: 2\n_m\n_m: {a: _, c: a}":                 "evaluated whole: a.cue:4:1: this value adds fields",
+		"a: 1\nb: 2\n*{c: 1} | {}":                         "evaluated whole: a.cue:4:1: this embedded",
+		"a: 1\nb: 2\n_m\n_m: {a: _, c: a}":                 "evaluated whole: a.cue:4:1: this embedded",
 		"a: 1\nb: 2\nfor k in [\"c\"] {(k): 1}":            "evaluated in 2 parts: a.cue:4:17: the fields with this dynamic label",
 		"a: 1\nall: {[string]: {}, b: {}}\nall: *{} | 1":   "evaluated in 2 parts: a.cue:4:6: all is one part, because",
 		"a: #T\nb: 1\n_c: _d.y\n_d: #T\n#T: x: 1":          "evaluated whole: a.cue:4:8: the order of evaluation",

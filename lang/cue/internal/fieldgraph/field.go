@@ -153,7 +153,7 @@ func (g *Graph) addConjunct(at site, e ast.Expr) {
 
 	shapes, ok := g.shapes.resolve(e, g.instance)
 	if !ok {
-		at.owner.obstruct(e, "a computed value, disjunction or validator applies to all fields together")
+		at.owner.obstruct(e, "this embedded or unified value may affect all fields together")
 		return
 	}
 

@@ -65,12 +65,6 @@ func (x shapeIndex) resolve(e ast.Expr, in *build.Instance) ([]*shape, bool) {
 	switch e := e.(type) {
 	case *ast.StructLit:
 		return x.resolveLiteral(e, in)
-	case *ast.BottomLit:
-		return nil, true
-
-	case *ast.CallExpr:
-		name, ok := e.Fun.(*ast.Ident)
-		return nil, ok && name.Name == "error" && name.Node == nil
 
 	case *ast.Ident:
 		if isTopLevelField(e) {
@@ -84,7 +78,17 @@ func (x shapeIndex) resolve(e ast.Expr, in *build.Instance) ([]*shape, bool) {
 			return x.resolveField(l, imported)
 		}
 	}
-	return nil, false
+	return nil, isError(e)
+}
+
+func isError(e ast.Expr) bool {
+	if call, ok := e.(*ast.CallExpr); ok {
+		name, ok := call.Fun.(*ast.Ident)
+		return ok && name.Name == "error" && name.Node == nil
+	}
+
+	_, isBottom := e.(*ast.BottomLit)
+	return isBottom
 }
 
 func isTopLevelField(name *ast.Ident) bool {
@@ -177,16 +181,23 @@ func (t *topLevel) add(all []ast.Decl) {
 			}
 
 		case *ast.Comprehension:
-			if body, ok := d.Value.(*ast.StructLit); ok && d.Fallback == nil {
-				t.add(body.Elts)
-			} else {
-				t.isOpaque = true
-			}
+			t.addEmbedded(d.Value)
+			t.isOpaque = t.isOpaque || d.Fallback != nil
 
+		case *ast.EmbedDecl:
+			t.addEmbedded(d.Expr)
 		case *ast.LetClause, *ast.Ellipsis:
 		default:
 			t.isOpaque = t.isOpaque || !isInert(d)
 		}
+	}
+}
+
+func (t *topLevel) addEmbedded(e ast.Expr) {
+	if literal, ok := e.(*ast.StructLit); ok {
+		t.add(literal.Elts)
+	} else if !isError(e) {
+		t.isOpaque = true
 	}
 }
 
