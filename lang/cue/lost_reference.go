@@ -15,8 +15,9 @@ import (
 // first use.
 type referenceIndex struct {
 	loader *loader
-	// targets has the position of each value or aliased field that an identifier resolves to.
-	targets map[diag.Position]bool
+	// targets has the position of each value that an identifier resolves to, and aliased that
+	// of each such field. A struct without braces has the position of its first field.
+	targets, aliased map[diag.Position]bool
 	// unresolved has the identifiers that are declared in another file.
 	unresolved map[string]bool
 	// selections are by the name of the selected field.
@@ -44,7 +45,7 @@ func (x *referenceIndex) isRead(o option) bool {
 	var declared []diag.Position
 	for field := range o.declarations() {
 		pos := position(field.Pos())
-		if x.targets[pos] || x.targets[position(field.Value.Pos())] {
+		if x.aliased[pos] || x.targets[position(field.Value.Pos())] {
 			return true
 		}
 		declared = append(declared, pos)
@@ -106,6 +107,7 @@ func (x *referenceIndex) indexFiles() {
 		return
 	}
 	x.targets = map[diag.Position]bool{}
+	x.aliased = map[diag.Position]bool{}
 	x.digests = map[string]string{}
 	x.unresolved = map[string]bool{}
 	x.selections = map[string][]selection{}
@@ -140,9 +142,12 @@ func (x *referenceIndex) indexNode(root ast.Node, around selection) {
 				x.addSelection(n.X, label, around)
 			}
 		case *ast.Ident:
-			if n.Node == nil {
+			switch n.Node.(type) {
+			case nil:
 				x.unresolved[n.Name] = true
-			} else {
+			case *ast.Field:
+				x.aliased[position(n.Node.Pos())] = true
+			default:
 				x.targets[position(n.Node.Pos())] = true
 			}
 		}

@@ -87,6 +87,17 @@ func TestSplitObstacles(t *testing.T) {
 	}
 }
 
+func TestReferenceToAppIsNoReadOfItsFirstField(t *testing.T) {
+	p := newSingleFile(`web: {app.#Worker, name: "w", image: "w:1"}
+web: replica: 2
+other: web.name`)
+
+	result, err := cue.Evaluator{}.Eval(t.Context(), p)
+	if err != nil || !strings.Contains(result.Warnings.Error(), "replica is not an option") {
+		t.Errorf("got no warning about replica; error: %v", err)
+	}
+}
+
 func TestSplitNoticesChangedFiles(t *testing.T) {
 	plan, err := new(cue.Splitter).Plan(t.Context(), newSingleFile("a: 1\nb: 2"))
 	if err != nil {
