@@ -53,7 +53,7 @@ func (l *loader) explainAgain(ctx context.Context, r *lang.Result) error {
 		for _, i := range failed {
 			p.Explain = append(p.Explain, l.program.Explain[i])
 		}
-		again, still, err := evalOnce(ctx, p, reuse{}, true)
+		again, still, err := evalOnce(ctx, p, reuse{syntax: l.syntax}, true)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 // names are declared.
 type sources struct {
 	loader  *loader
+	files   []*ast.File // sorted by name
 	parents map[ast.Node]ast.Node
 	// marked are the alternatives with a "*".
 	marked map[ast.Expr]bool
@@ -40,7 +41,8 @@ type taken struct {
 
 func newSources(l *loader) *sources {
 	s := &sources{loader: l, parents: map[ast.Node]ast.Node{}, marked: map[ast.Expr]bool{}, apart: map[valueKey]taken{}}
-	for _, f := range l.files {
+	s.files = l.listEvaluatedFiles()
+	for _, f := range s.files {
 		var stack []ast.Node
 		ast.Walk(f, func(n ast.Node) bool {
 			if len(stack) > 0 {
@@ -131,7 +133,7 @@ func (s *sources) topField(of *ast.File, name string) *ast.Field {
 	if of == nil {
 		return nil
 	}
-	for _, file := range s.sorted() {
+	for _, file := range s.files {
 		if packageName(file) != packageName(of) || path.Dir(file.Filename) != path.Dir(of.Filename) {
 			continue
 		}
@@ -142,10 +144,12 @@ func (s *sources) topField(of *ast.File, name string) *ast.Field {
 	return nil
 }
 
-func (s *sources) sorted() []*ast.File {
+func (l *loader) listEvaluatedFiles() []*ast.File {
 	var files []*ast.File
-	for _, f := range s.loader.files {
-		files = append(files, f)
+	for _, f := range l.files {
+		if !l.isPruned[f] {
+			files = append(files, f)
+		}
 	}
 	slices.SortFunc(files, func(a, b *ast.File) int { return strings.Compare(a.Filename, b.Filename) })
 	return files

@@ -165,7 +165,7 @@ func (s *sources) imported(spec *ast.ImportSpec, name string) *ast.Field {
 		return nil
 	}
 	dirs, _ := s.loader.packageDirs(ast.ParseImportPath(text))
-	for _, f := range s.sorted() {
+	for _, f := range s.files {
 		if slices.Contains(dirs, path.Dir(f.Filename)) {
 			if found := declared(f.Decls, name); found != nil {
 				return found

@@ -35,6 +35,8 @@ type loader struct {
 	syntax       *syntaxCache // may be nil
 	// imported is what importPackage returned.
 	imported map[string]*build.Instance
+	// isPruned has the files of which buildNeeded has evaluated nothing.
+	isPruned map[*ast.File]bool
 	// embeds are the files that embed others.
 	embeds map[string]bool
 	// embedded has, for such a file, a digest of the names and contents of the others.

@@ -28,6 +28,7 @@ var grammar = map[string][]string{
 		"if <condition> {w: <number>}", "_check: <struct>.<option> & <9", "text: json.Marshal(<struct>.tags)",
 		"list: [for k, _ in <struct>.tags {k}]", `text: "\(<struct>.sum)"`, "x: _, y: x", "tags: <struct>.tags",
 		"let l = <number>\n\tw: l", "{<option>: <number>}", "tags: [string]: <=<digit>0",
+		"tags: {if <condition> {c<digit>: 1}}", "tags: *{k1: 1} | {k2: 2}", "for k, v in <struct>.tags {tags: (k + k): v}",
 	},
 	"body":   {"{<member>}", "{\n\t<member>\n\t<member>\n}", "#T & {<member>}", "{#T, <member>}", "{<member>} & lib.#Open", "V={w: V.x}"},
 	"target": {"<name>", "<name>", `"<name>"`, "apps: <name>", "apps: <name>", "_h", "_all: <name>", "teams: t: <name>"},
@@ -42,6 +43,8 @@ var grammar = map[string][]string{
 		`"\(_key)": <body>`, "{<target>: <body>}", "_assert<new>: <number> & <20", "let L<new> = <number>\nn<same>: L<same>",
 		"A<new>=\"q-<same>\": <number>\nn<same>: A<same>", "_n: <digit>", "_settings: <name>: <digit>", "_settings: {if <condition> {e: 1}}",
 		"#T: {tags: k<digit>: 1, ...}", `"_h": <digit>`, "t<new>: *1 | int @tag(size,type=int)", "<mistake>", "<rare>",
+		"n<new>: [for k, _ in apps {k}]", "n<new>: json.Marshal(apps)", "n<new>: (#T & <body>).sum", "n<new>: close({v: <number>})",
+		"<target>: tags: {k<digit>: _, j<digit>: 1} & {[string]: *1 | int}", "<target>: list: [for k, _ in <struct>.tags {k}]",
 	},
 	"rare": {"_mixin", "lib.#Open", "...", "apps: struct.MaxFields(<digit>0)", "apps: _all", "len: <digit>", "g: w: 1", "_unused<new>: <struct>.nothing"},
 	"mistake": {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"cuelang.org/go/cue"
+	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/build"
 
 	"github.com/writ-dev/writ/lang"
@@ -22,12 +23,24 @@ func (l *loader) buildNeeded(c *cue.Context, inst *build.Instance) (v, needed cu
 	// A test must fail if the application that it reads has an error in another field.
 	if !l.program.Tests {
 		if s := d.evaluate(parts, fieldgraph.Referenced); !hasConflict(s.value) {
+			l.isPruned = s.indexPrunedFiles()
 			return s.value, s.selectParts(parts...)
 		}
 	}
 
 	s := d.evaluate(parts, fieldgraph.WholeParts)
 	return s.value, s.selectParts(parts...)
+}
+
+func (s subset) indexPrunedFiles() map[*ast.File]bool {
+	isPruned := map[*ast.File]bool{}
+	for _, f := range s.instance.Files {
+		isPruned[f] = true
+	}
+	for _, f := range s.pruned.Files {
+		delete(isPruned, f)
+	}
+	return isPruned
 }
 
 // findNeededParts returns nil if the whole package must be evaluated.

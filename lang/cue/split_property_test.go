@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -104,6 +105,41 @@ func listNodes(root lang.Value) (lines []string) {
 	return lines
 }
 
+// compareQuestions asks for the values and explanations of some scalars.
+func compareQuestions(ctx context.Context, p lang.Program, random *rand.Rand) string {
+	all, err := cue.Evaluator{}.Eval(ctx, p)
+	if err != nil {
+		return err.Error()
+	}
+
+	worker := cue.Reusing()
+	for path, v := range all.Value.All() {
+		if v.Text == "" || random.IntN(20) > 0 {
+			continue
+		}
+
+		question := p
+		question.Expression = path
+		if got, err := worker.Eval(ctx, question); path[0] == '.' && (err != nil || got.Value.Text != v.Text) {
+			return fmt.Sprintf("%s is not %s: %v", path, v.Text, err)
+		}
+
+		question = p
+		question.Explain = []string{path}
+		want, wantErr := cue.Evaluator{}.Eval(ctx, question)
+
+		question.OnlyExplained = true
+		got, gotErr := worker.Eval(ctx, question)
+		if err := cmp.Or(wantErr, gotErr); err != nil {
+			return err.Error()
+		}
+		if difference := gocmp.Diff(want.Explained, got.Explained); difference != "" {
+			return difference
+		}
+	}
+	return ""
+}
+
 // shrinkFailure removes declarations as long as an evaluation without a cache still differs.
 func shrinkFailure(ctx context.Context, s packageState, difference string) string {
 	for hasShrunk := true; hasShrunk; {
@@ -161,6 +197,10 @@ func TestSplitEqualsWhole(t *testing.T) {
 			if g.random.IntN(3) > 0 {
 				g.state = lastGood
 			}
+		}
+
+		if difference := compareQuestions(t.Context(), lastGood.buildProgram(), g.random); difference != "" {
+			t.Errorf("seed %d: %s\n%s", seed, difference, lastGood)
 		}
 	}
 

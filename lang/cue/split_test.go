@@ -87,10 +87,9 @@ func TestSplitObstacles(t *testing.T) {
 	}
 }
 
-func TestReferenceToAppIsNoReadOfItsFirstField(t *testing.T) {
-	p := newSingleFile(`web: {app.#Worker, name: "w", image: "w:1"}
-web: replica: 2
-other: web.name`)
+func TestReferenceToStructIsNoReadOfItsFirstField(t *testing.T) {
+	p := newSingleFile(`web: {app.#Worker, _sizes, name: "w", image: "w:1"}
+_sizes: replica: 2`)
 
 	result, err := cue.Evaluator{}.Eval(t.Context(), p)
 	if err != nil || !strings.Contains(result.Warnings.Error(), "replica is not an option") {

@@ -70,18 +70,9 @@ func (r *referrer) warn(path, hint, format string, args ...any) {
 	r.found = append(r.found, api.Problem{Code: CodeReference, Path: path, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-// typed is the Go form of a document, or nil when it does not fit.
-func typed[T any](o object.Object) *T {
-	v := new(T)
-	if object.Decode(o.JSON(), v) != nil {
-		return nil
-	}
-	return v
-}
-
 func (r *referrer) document(o object.Object) {
 	if k := o.Key(); k.Group == api.Group && k.Kind == "Dependency" {
-		if d := typed[api.Dependency](o); d != nil && d.Spec.Target.Service != nil {
+		if d, _ := api.Decode[api.Dependency](o); d != nil && d.Spec.Target.Service != nil {
 			r.dependency(cmp.Or(d.Spec.Target.Service.Namespace, k.Namespace), d.Spec.Target.Service.Name)
 		} else if d != nil && d.Spec.Target.External != nil {
 			r.checkExternalHost(d.Spec.Target.External.Host)

@@ -155,6 +155,12 @@ func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*ren
 			continue
 		}
 
+		// CUE reads all of its files before it evaluates, and a large package is slow to outline.
+		if b.Language == render.CUE && b.Bundle != nil {
+			b.outline = slices.Concat(b.outline, listFiles(b.Bundle.Reads))
+			continue
+		}
+
 		o := b.Target.Options(l.root.FS(), l.subdir, nil)
 		outline, err := outliner.Outline(o)
 		b.outline = slices.Concat(b.outline, outline.Files, o.Settings.Helm.Values)

@@ -53,6 +53,7 @@ programs and environments. Each environment is a separate release. All fields ar
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR
   jpath: [jsonnet]                         # Jsonnet import paths, searched before lib and vendor
   jsonnet: writ                            # the Jsonnet evaluator; or go-jsonnet, which is slower
+  cue: split                               # evaluate and cache CUE field by field; or whole
   kubernetes:                              # for target kube; an environment can override it
     dependencies: enforce                  # NetworkPolicies; or provision, or skip
     hosts: cilium                          # external host names; or any-address

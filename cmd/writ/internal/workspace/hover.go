@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -20,6 +22,7 @@ const (
 	maxHoverFields   = 3    // fields to show
 	maxHoverLines    = 12   // of one explanation
 	maxHoverSearched = 1000 // fields of one program to explain in a search
+	manyDocuments    = 40   // above this, a search starts with a single app
 )
 
 // fieldID names a field in any environment.
@@ -47,7 +50,7 @@ func (s *Snapshot) Hover(ctx context.Context, c Cursor) (string, error) {
 		if len(found) > 0 {
 			break
 		}
-		explained, err := s.findExplained(ctx, c, p, field.Start, field.End)
+		explained, err := s.findExplained(ctx, c, p, field)
 		if err != nil {
 			return "", err
 		}
@@ -108,12 +111,54 @@ func hasPosition(v lang.Value, matches func(diag.Position) bool) bool {
 	return matches(v.Pos) || slices.ContainsFunc(v.Items, func(item lang.Value) bool { return hasPosition(item, matches) })
 }
 
-// findExplained returns the fields whose explanation has a step between two offsets. In a
-// large program, it searches the documents that start nearest to them.
-func (s *Snapshot) findExplained(ctx context.Context, c Cursor, p why.Rendering, start, end int) (found []fieldID, err error) {
-	locate, documents := s.newLocator(c, p), slices.Clone(p.Bundle.Documents)
-	distance := func(d render.Document) int { offset := locate(d.Origin.Pos); return max(offset-start, start-offset) }
-	slices.SortStableFunc(documents, func(a, b render.Document) int { return cmp.Compare(distance(a), distance(b)) })
+// findExplained returns the fields whose explanation has a step in a source field. In a
+// large program, it searches the documents of the app around that, and then the nearest ones.
+func (s *Snapshot) findExplained(ctx context.Context, c Cursor, p why.Rendering, field *outline.Node) ([]fieldID, error) {
+	if len(p.Bundle.Documents) > manyDocuments {
+		found, err := s.searchDocuments(ctx, c, p, field, listDocumentsAround(p, field))
+		if len(found) > 0 || err != nil {
+			return found, err
+		}
+	}
+	return s.searchDocuments(ctx, c, p, field, slices.Clone(p.Bundle.Documents))
+}
+
+// listDocumentsAround returns the documents below the innermost field that has any, among
+// a source field and those around it.
+func listDocumentsAround(p why.Rendering, field *outline.Node) (around []render.Document) {
+	path := ""
+	for _, name := range field.Path(nil) {
+		path = lang.JoinField(path, name)
+
+		var below []render.Document
+		for _, d := range p.Bundle.Documents {
+			if rest, ok := strings.CutPrefix(d.Origin.Path, path); ok && (rest == "" || rest[0] == '.' || rest[0] == '[') {
+				below = append(below, d)
+			}
+		}
+		if below == nil {
+			break
+		}
+		around = below
+	}
+	return around
+}
+
+// searchDocuments is findExplained for some documents, which it reorders.
+func (s *Snapshot) searchDocuments(ctx context.Context, c Cursor, p why.Rendering, field *outline.Node, documents []render.Document) (found []fieldID, err error) {
+	start, end := field.Start, field.End
+	locate := s.newLocator(c, p)
+
+	distance := func(d render.Document) int {
+		if offset := locate(d.Origin.Pos); offset >= 0 {
+			return max(offset-start, start-offset)
+		}
+		return math.MaxInt
+	}
+	slices.SortStableFunc(documents, func(a, b render.Document) int {
+		return cmp.Or(cmp.Compare(distance(a), distance(b)), strings.Compare(a.Origin.Path, b.Origin.Path))
+	})
+
 	var questions []why.Question
 	for _, d := range documents {
 		document := why.Found{Rendering: p, Document: d}

@@ -229,7 +229,11 @@ func (s *Snapshot) Buffers() Buffers { return s.buffers }
 func (s *Snapshot) run(ctx context.Context, c project.Config, cache *check.Cache, depth Depth) error {
 	var warm sync.WaitGroup
 	defer warm.Wait()
-	warm.Go(func() { _, _ = s.lint(ctx, Quick, nil) }) // the slow part is memoized
+
+	// This is usually the final result. If not, its slow part is memoized.
+	var linted *check.Report
+	warm.Go(func() { linted, _ = s.lint(ctx, Quick, []lint.Undeclared{}) })
+
 	report, err := s.check(ctx, c, cache, depth)
 	if err != nil {
 		return err
@@ -238,10 +242,15 @@ func (s *Snapshot) run(ctx context.Context, c project.Config, cache *check.Cache
 	s.own = stale.moveFindings(narrowToDependencies(s.adopt(report, s.resolveFromWorkingDir), stale.findText))
 	undeclared := s.findUndeclared(stale)
 	warm.Wait()
-	linted, err := s.lint(ctx, depth, undeclared)
-	if err != nil {
-		return err
+
+	isAllDeclared := undeclared != nil && len(undeclared) == 0
+	if linted == nil || depth == Thorough || !isAllDeclared {
+		linted, err = s.lint(ctx, depth, undeclared)
+		if err != nil {
+			return err
+		}
 	}
+
 	s.own = mergeFindings(s.own, s.adoptLinted(linted, undeclared))
 	stale.markFindings(s.own)
 	return ctx.Err()
