@@ -13,6 +13,9 @@ import (
 // A file is named where it first occurs. It is for processes of one build and
 // for caches that know which build wrote them.
 
+// bytesFlag is Value.IsBytes, in the byte that holds the kind.
+const bytesFlag = 0x80
+
 var errBinary = errors.New("damaged binary value")
 
 // AppendBinary appends v in binary form.
@@ -29,7 +32,12 @@ type binaryEncoder struct {
 }
 
 func (e *binaryEncoder) value(v Value) {
-	e.b = append(e.b, byte(v.Kind))
+	head := byte(v.Kind)
+	if v.IsBytes {
+		head |= bytesFlag
+	}
+
+	e.b = append(e.b, head)
 	e.position(v.Pos)
 	switch v.Kind {
 	case Null:
@@ -94,7 +102,8 @@ func (d *binaryDecoder) value(depth int) Value {
 		d.bad = true
 		return Value{}
 	}
-	v := Value{Kind: Kind(d.text[d.at])}
+	head := d.text[d.at]
+	v := Value{Kind: Kind(head &^ bytesFlag), IsBytes: head&bytesFlag != 0}
 	d.at++
 	v.Pos = d.position()
 	switch v.Kind {

@@ -97,6 +97,8 @@ type Result struct {
 	// Inputs are those that the program has, of the ones given, as given. No
 	// other can have made a difference.
 	Inputs map[string]string `json:"inputs,omitempty"`
+	// InputUsage lists the possible mistakes in the use of inputs.
+	InputUsage InputUsage `json:"inputUsage,omitzero"`
 	// Warnings are about what an external tool drops from its input or output.
 	Warnings diag.List `json:"warnings,omitempty"`
 	// Faults are the tests, and members of tests, that could not be evaluated.

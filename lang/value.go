@@ -23,8 +23,10 @@ const (
 // Value is a JSON value with its source position. Numbers keep their exact
 // decimal text: no value ever passes through a float64.
 type Value struct {
-	Kind Kind          `json:"k"`
-	Pos  diag.Position `json:"p,omitzero"`
+	Kind Kind `json:"k"`
+	// IsBytes marks a String whose Text is the base64 encoding of CUE bytes.
+	IsBytes bool          `json:"-"`
+	Pos     diag.Position `json:"p,omitzero"`
 	// Text is the number's canonical decimal text, or the string's content;
 	// for a Bool it is "true" or "false".
 	Text string `json:"t,omitempty"`
@@ -74,6 +76,16 @@ func (v Value) Get(names ...string) Value {
 		v, _ = v.Field(name)
 	}
 	return v
+}
+
+// HasBytes reports whether IsBytes is set anywhere in v.
+func (v Value) HasBytes() bool {
+	for i := range v.Fields {
+		if v.Fields[i].Value.HasBytes() {
+			return true
+		}
+	}
+	return v.IsBytes || slices.ContainsFunc(v.Items, Value.HasBytes)
 }
 
 // NewString returns a string without a position.

@@ -224,14 +224,29 @@ func CheckOffers(p *Project, s Select, targets []Target, bundles []*Bundle) erro
 	var problems diag.List
 	for _, name := range slices.Sorted(maps.Keys(offered)) {
 		if !used[name] {
-			problems = append(problems, diag.Diagnostic{
-				Code: "LANG004", Pos: offered[name],
-				Message: fmt.Sprintf("no program declares the input %q", name),
-				Hint:    "remove it, or declare it in a program",
-			})
+			problems = append(problems, describeUndeclaredInput(name, offered[name], bundles))
 		}
 	}
 	return problems.Err()
+}
+
+// describeUndeclaredInput has a note, relative to the module root, for each attribute that
+// seems meant for the input.
+func describeUndeclaredInput(name string, pos diag.Position, bundles []*Bundle) diag.Diagnostic {
+	d := diag.Diagnostic{
+		Code: "LANG004", Pos: pos,
+		Message: fmt.Sprintf("no program declares the input %q", name),
+		Hint:    "remove it, or declare it in a program",
+	}
+
+	for _, b := range bundles {
+		for _, missed := range b.InputUsage.Missed {
+			if missed.Input == name {
+				missed.Annotate(&d)
+			}
+		}
+	}
+	return d
 }
 
 // Merge makes one bundle of those of several targets, which must not write one

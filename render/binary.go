@@ -32,6 +32,12 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+
+	usage, err := json.Marshal(b.InputUsage)
+	if err != nil {
+		return nil, err
+	}
+
 	size := 0
 	for _, d := range b.Documents {
 		size += 3 * len(d.Object.JSON()) // with the value and where all of it was written
@@ -41,6 +47,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	out = appendBytes(out, inputs)
 	out = appendBytes(out, pins)
 	out = appendBytes(out, warnings)
+	out = appendBytes(out, usage)
 	out = binary.AppendUvarint(out, uint64(len(b.TankaEnvironments)))
 	for _, name := range b.TankaEnvironments {
 		out = appendBytes(out, name)
@@ -54,11 +61,8 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 		}
 		out = binary.AppendUvarint(out, uint64(d.Origin.Pos.Line))
 		out = binary.AppendUvarint(out, uint64(d.Origin.Pos.Column))
-		unplaced := uint64(0)
-		if d.Unplaced {
-			unplaced = 1
-		}
-		out = binary.AppendUvarint(out, unplaced)
+		out = appendFlag(out, d.Unplaced)
+		out = appendFlag(out, d.Origin.HasBytes())
 		out = appendBytes(out, d.Object.JSON())
 		value = d.Origin.Value().AppendBinary(value[:0])
 		out = appendBytes(out, value)
@@ -83,6 +87,9 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 	if warnings := d.bytes(); len(warnings) > 0 && json.Unmarshal(warnings, &out.Warnings) != nil {
 		return nil, nil, errBinary
 	}
+	if usage := d.bytes(); string(usage) != "{}" && json.Unmarshal(usage, &out.InputUsage) != nil {
+		return nil, nil, errBinary
+	}
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		out.TankaEnvironments = append(out.TankaEnvironments, d.text())
 	}
@@ -96,8 +103,9 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 		k := object.Key{Group: d.text(), Kind: d.text(), Namespace: d.text(), Name: d.text()}
 		o := Origin{Path: d.text(), Pos: diag.Position{File: d.text(), Line: d.count(), Column: d.count()}}
 		unplaced := d.count() == 1
+		hasBytes := d.count() == 1
 		doc := d.bytes()
-		o.value = &originValue{packed: d.bytes()}
+		o.value = &originValue{packed: d.bytes(), hasBytes: hasBytes}
 		if d.bad {
 			return nil, nil, errBinary
 		}
@@ -112,6 +120,13 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 
 func appendBytes[T string | []byte](out []byte, s T) []byte {
 	return append(binary.AppendUvarint(out, uint64(len(s))), s...)
+}
+
+func appendFlag(out []byte, isSet bool) []byte {
+	if isSet {
+		return append(out, 1)
+	}
+	return append(out, 0)
 }
 
 type binaryDecoder struct {

@@ -41,6 +41,8 @@ type Bundle struct {
 	Digest    string
 	Inputs    map[string]string
 	Reads     []lang.Read
+	// InputUsage is that of a single program.
+	InputUsage lang.InputUsage
 	// Pins are the clusters that Tanka environments name.
 	Pins []ClusterPin
 	// TankaEnvironments names the inline environments of one program, selected or not.
@@ -90,6 +92,8 @@ type originValue struct {
 	once   sync.Once
 	packed []byte
 	value  lang.Value
+	// hasBytes is HasBytes of the packed value.
+	hasBytes bool
 }
 
 // NewOrigin is the origin of a document that is v, at path in the program's
@@ -112,6 +116,14 @@ func (o Origin) Value() lang.Value {
 		}
 	})
 	return o.value.value
+}
+
+// HasBytes is Value().HasBytes(), but does not unpack a cached value.
+func (o Origin) HasBytes() bool {
+	if o.value != nil && o.value.packed != nil {
+		return o.value.hasBytes
+	}
+	return o.Value().HasBytes()
 }
 
 // FromObjects is a bundle of documents that come from no sources at hand, such

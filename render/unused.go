@@ -25,7 +25,8 @@ const CodeNotReviewed = "NotReviewed"
 // in the project file can suppress.
 func IsIgnorable(code string) bool {
 	switch code {
-	case lang.CodeUnused, lang.CodeDropped, lang.CodeNotFollowed, lang.CodeCarriageReturn, codeEncryptedFile, CodeConflict, CodeNoNamespace, CodeNotReviewed:
+	case lang.CodeUnused, lang.CodeDropped, lang.CodeNotFollowed, lang.CodeCarriageReturn, codeEncryptedFile, CodeConflict, CodeNoNamespace, CodeNotReviewed,
+		lang.CodeMissedInput, lang.CodeUnknownEnvironment:
 		return true
 	}
 	return false

@@ -130,7 +130,7 @@ render/test: cluster/access cluster/alerting cluster/object render render/check 
 render/why: render lang lang/diag stdlib cluster/api cluster/object lang/shellword
 render/repl: render render/why lang lang/diag stdlib cluster/api
 render/provenance: render render/why lang lang/diag cluster/object cluster/atomicfile
-render/project: cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool lang/shellword lang/split lang/cue
+render/project: lang/spelling cluster/reference render/internal/content render/internal/typo cluster/object lang lang/diag lang/jsonnet/bundler lang/worker render render/cache render/check render/check/policy render/locate render/units render/why stdlib render/editor render/internal/unread lang/yaml cluster/api cluster/structural render/internal/follow lang/lockfile render/schema render/internal/gitopskind render/internal/schemadir lang/tool lang/shellword lang/split lang/cue
 render/rendertest: render render/check render/test lang lang/diag render/locate render/project cluster/atomicfile render/internal/catalog
 render/internal/editorcopy:
 render/internal/typo: cluster/api

@@ -186,7 +186,7 @@ func (l *loader) result(v, needed cue.Value) (*lang.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), Explained: l.explain(v, value), Warnings: l.findLostFields(needed, value, &referenceIndex{loader: l})}, nil
+	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), InputUsage: l.describeInputUsage(), Explained: l.explain(v, value), Warnings: l.findLostFields(needed, value, &referenceIndex{loader: l})}, nil
 }
 
 // cover tells what of the program the result is made of. Without a result

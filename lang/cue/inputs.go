@@ -30,6 +30,8 @@ type inputs struct {
 	replaced map[ast.Node]ast.Node
 	// unset is the fields that did not get an input.
 	unset []unset
+	// attributes are those of all fields of the entry's package.
+	attributes []fieldAttribute
 }
 
 func newInputs(values, must map[string]string) *inputs {
@@ -126,8 +128,7 @@ func (in *inputs) condition(e ast.Expr, pos diag.Position) (bool, error) {
 	return false, diag.Errorf(pos, "CUE005", "an @if condition may contain only names, !, && and")
 }
 
-// inject gives every @tag field of the files its input, and reports inputs
-// that the program has no tag for.
+// inject gives every @tag field of the files its input.
 func (in *inputs) inject(files []*ast.File) error {
 	var problems diag.List
 	for _, f := range files {
@@ -150,19 +151,17 @@ func (in *inputs) inject(files []*ast.File) error {
 	for _, f := range files {
 		reconnect(f, in.replaced)
 	}
-	problems = append(problems, in.unknown()...)
 	return problems.Err()
 }
 
-func (in *inputs) unknown() diag.List {
-	var problems diag.List
+// listUnknown returns the inputs that the program must have, but does not declare.
+func (in *inputs) listUnknown() (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(in.must)) {
-		if _, ok := in.known[name]; ok {
-			continue
+		if _, ok := in.known[name]; !ok {
+			names = append(names, name)
 		}
-		problems = append(problems, lang.UnknownInput(name, in.known, "declare it: "+name+": string @tag("+name+")"))
 	}
-	return problems
+	return names
 }
 
 // used is what the program has of the inputs given.
@@ -178,6 +177,8 @@ func (in *inputs) used() map[string]string {
 
 func (in *inputs) field(f *ast.Field, nested bool) diag.List {
 	for _, a := range f.Attrs {
+		in.attributes = append(in.attributes, fieldAttribute{a, f})
+
 		name, body := a.Split()
 		if name != "tag" {
 			continue

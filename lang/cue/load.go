@@ -37,6 +37,11 @@ type loader struct {
 	imported map[string]*build.Instance
 	// isPruned has the files of which buildNeeded has evaluated nothing.
 	isPruned map[*ast.File]bool
+	// importedSyntax has the files of those packages by name, even if @if excludes them.
+	// It omits the library.
+	importedSyntax map[string]*ast.File
+	// entryPackage is the program's own package.
+	entryPackage *build.Instance
 	// embeds are the files that embed others.
 	embeds map[string]bool
 	// embedded has, for such a file, a digest of the names and contents of the others.
@@ -64,6 +69,8 @@ func newLoader(p lang.Program, k *kept) *loader {
 		embeds:   map[string]bool{},
 		embedded: map[string]string{},
 		kept:     k,
+
+		importedSyntax: map[string]*ast.File{},
 	}
 	if p.Cover {
 		l.meter = newMeter()
@@ -104,12 +111,21 @@ func (l *loader) entry() (*build.Instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.inputs.inject(files); err != nil {
-		return nil, err
-	}
+
+	problems := diag.From(l.inputs.inject(files))
 	inst := l.newInstance(dir)
 	inst.Module = l.module.path
-	if err := l.complete(inst, files); err != nil {
+	l.entryPackage = inst
+	err = l.complete(inst, files)
+
+	// The tag of an unknown input may be in an imported package.
+	if unknown := l.inputs.listUnknown(); len(unknown) > 0 {
+		problems = append(problems, l.reportUnknownInputs(unknown)...)
+	}
+	if len(problems) > 0 {
+		return nil, problems.Err()
+	}
+	if err != nil {
 		return inst, err
 	}
 
@@ -388,7 +404,7 @@ func (l *loader) importedFiles(pos token.Pos, p ast.ImportPath, parse parseFunc)
 		if err != nil || !info.IsDir() {
 			continue
 		}
-		files, err := l.packageFiles(dir, p.Qualifier, m, newInputs(nil, nil), parse)
+		files, err := l.packageFiles(dir, p.Qualifier, m, newInputs(nil, nil), l.recordImported(p.Qualifier, parse))
 		if err != nil {
 			return nil, m, err
 		}

@@ -160,6 +160,8 @@ func (d *dividedPackage) plan() *split.Plan {
 		Reads:     l.reader.Reads(),
 		CRLFFiles: l.reader.ListCRLFFiles(),
 		Inputs:    l.inputs.used(),
+
+		InputUsage: l.describeInputUsage(),
 	}
 	return plan
 }

@@ -61,6 +61,7 @@ func (e *exporter) value(v cue.Value, around diag.Position, depth int) (lang.Val
 		var b []byte
 		b, err = v.Bytes()
 		out.Kind, out.Text = lang.String, base64.StdEncoding.EncodeToString(b)
+		out.IsBytes = true
 	case cue.ListKind:
 		out.Kind = lang.List
 		out.Items, err = e.items(v, out.Pos, depth)

@@ -165,6 +165,8 @@ type evaluation struct {
 	traced      traces
 	usesLibrary bool
 	isFunction  bool
+	parameters  []ast.Parameter
+	files       map[string]bool // the entry and all that it imports
 	// failure is the engine's, if it failed in the last run.
 	failure *engine.Failure
 }
@@ -192,6 +194,7 @@ func (e *evaluation) load() error {
 	}
 
 	e.written = s.large
+	e.files = s.files
 	e.natives = s.natives
 	e.inexact = s.inexact
 	e.rounded = s.rounded
@@ -236,6 +239,7 @@ func (e *evaluation) result() (*lang.Result, error) {
 	return &lang.Result{
 		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
 		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
+		InputUsage: lang.InputUsage{Comparisons: e.findComparisons()},
 	}, nil
 }
 

@@ -89,10 +89,12 @@ type kept struct {
 	surveys  map[string]*findings // by file
 	natives  map[string]*jsonnet.NativeFunction
 	tools    toolCalls
+	// comparisons caches listComparisons.
+	comparisons map[string][]comparison
 }
 
 func newKept() *kept {
-	k := &kept{vm: newVM(), importer: newImporter(), surveys: map[string]*findings{}}
+	k := &kept{vm: newVM(), importer: newImporter(), surveys: map[string]*findings{}, comparisons: map[string][]comparison{}}
 	k.vm.Importer(k.importer)
 	k.registerTools()
 	k.machine = engine.New(engine.Options{VM: k.vm, Natives: k.natives})

@@ -45,6 +45,7 @@ func (e *evaluation) bindInputs(s *surveyor) error {
 func (e *evaluation) bindSignature(s *surveyor, code codeInputs, signature engine.Signature) error {
 	var inputErr, specErr error
 	e.isFunction = signature.IsFunction
+	e.parameters = signature.Parameters
 	e.inputs, inputErr = s.bind(signature.Parameters, code, e.program)
 	e.external, specErr = e.bindTanka(s)
 	e.kept.give(e.external)

@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
 	"github.com/writ-dev/writ/render/check/policy"
@@ -57,7 +58,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, pods: newPods(), unserved: map[string][]render.Document{}}
+	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, pods: newPods(), unserved: map[string][]render.Document{}, reportedBytes: map[diag.Position]bool{}}
 	seen := make([]*looked, len(b.Documents))
 	each(len(seen), func(i int) { seen[i] = s.Cache.look(s, b.Documents[i].Object) })
 	c.custom = definitions(b.Documents, s.Definitions, s.Cache, func(i int) bool { return len(seen[i].Schema.Problems)+len(seen[i].Admitted.Problems) == 0 })
@@ -121,6 +122,8 @@ type checker struct {
 	// kinds that it does not, by apiVersion and kind.
 	served   []checked
 	unserved map[string][]render.Document
+	// reportedBytes has the positions that reportBytes has covered.
+	reportedBytes map[diag.Position]bool
 }
 
 func (c *checker) add(f Finding) {
@@ -213,6 +216,7 @@ func (c *checker) document(d render.Document, l *looked) error {
 	}
 	c.report.Documents = append(c.report.Documents, Document{Object: o.Key().String(), Pos: d.Origin.Pos, Environment: c.subject.Environment, Checked: known})
 	c.cluster(d, known, &found, l.Admitted)
+	c.reportBytes(d, found.Problems)
 	c.problems(d, Error, slices.Concat(found.Problems, l.Annotations.Problems))
 	c.problems(d, Warning, slices.Concat(found.Warnings, l.Annotations.Warnings))
 	for _, w := range l.content {

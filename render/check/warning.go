@@ -17,7 +17,7 @@ var numberedWarning = regexp.MustCompile(`^(DEP|FOLLOW|SOPS|TOOL|VENDOR)\d{3}$`)
 
 // namedWarnings includes the codes that are errors in some cases.
 var namedWarnings = []string{
-	CodeAdmission, CodeNotServed, CodeReference, CodeRoom, CodeUnavailable, CodeUnmatchedPolicy, codeIneffective,
+	CodeAdmission, CodeBytes, CodeNotServed, CodeReference, CodeRoom, CodeUnavailable, CodeUnmatchedPolicy, codeIneffective,
 	admission.CodeIneffectiveAnnotation, admission.CodeImpossibleSchedule, admission.CodeNoEndpoints, admission.CodeUnusedVolume,
 	api.CodeUnknownField, api.CodeType, api.CodeRequired, api.CodeDuplicate, api.CodeInvalid, api.CodeNotFound, api.CodeImmutable, api.CodeUnsupported,
 	content.CodeSyntax, content.CodeSuspicious, resolve.CodeRoute,

@@ -196,7 +196,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 		} else if len(l.files) > 0 {
 			selected.Units = l.files
 		}
-		if err := l.handleError("", l.locateInDir(render.CheckOffers(l.File, selected, targets, bundles))); err != nil {
+		if err := l.handleError("", l.checkOffers(selected, targets, bundles)); err != nil {
 			return nil, err
 		}
 		if len(selected.Units) == 0 {
@@ -283,9 +283,9 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 	bundles, err := render.All(ctx, targets, o)
 	for i, b := range bundles {
 		l.redactor.Add(b)
-		if b != nil && len(b.Warnings) > 0 {
+		if b != nil && (len(b.Warnings) > 0 || !b.InputUsage.IsZero()) {
 			bundles[i] = new(*b) // Config.Render may share it
-			bundles[i].Warnings = l.dropIgnored(slices.Clone(b.Warnings))
+			bundles[i].Warnings = l.dropIgnored(slices.Concat(b.Warnings, l.findInputMistakes(targets[i], b)))
 		}
 	}
 	if err == nil && l.Prove && !slices.Contains(bundles, nil) {

@@ -1,0 +1,51 @@
+package lang
+
+import "github.com/writ-dev/writ/lang/diag"
+
+// Codes of the warnings that are derived from an InputUsage.
+const (
+	CodeMissedInput        = "MissedInput"
+	CodeUnknownEnvironment = "UnknownEnvironment"
+)
+
+// InputUsage lists the places where a program may use its inputs wrongly. It is derived
+// from syntax. Which of them are mistakes depends on the rest of the project.
+type InputUsage struct {
+	Missed      []MissedInput     `json:"missed,omitempty"`
+	Comparisons []InputComparison `json:"comparisons,omitempty"`
+}
+
+// IsZero reports whether u lists nothing.
+func (u InputUsage) IsZero() bool { return len(u.Missed)+len(u.Comparisons) == 0 }
+
+// MissedInput is an attribute that seems meant for a given input, but does not receive it.
+type MissedInput struct {
+	Input string `json:"input"`
+	// Misspelling is the name in the attribute, if that is not Input.
+	Misspelling string `json:"misspelling,omitempty"`
+	// IsUnused means that the program does not depend on the attribute.
+	IsUnused bool            `json:"isUnused,omitempty"`
+	Warning  diag.Diagnostic `json:"warning"`
+}
+
+// Annotate makes the error about an undeclared input point at the attribute.
+func (m MissedInput) Annotate(d *diag.Diagnostic) {
+	for _, note := range d.Notes {
+		if note.Pos == m.Warning.Pos && note.Text == m.Warning.Message {
+			return
+		}
+	}
+
+	d.Notes = append(d.Notes, diag.Note{Pos: m.Warning.Pos, Text: m.Warning.Message})
+	d.Hint = m.Warning.Hint
+}
+
+// InputComparison is a test of whether an input equals a string other than its default.
+type InputComparison struct {
+	Input string `json:"input"`
+	// Shorts are the inputs that, if true, set Input to their own name.
+	Shorts []string `json:"shorts,omitempty"`
+	// Text is the string, and Pos its position.
+	Text string        `json:"text"`
+	Pos  diag.Position `json:"pos"`
+}
