@@ -69,6 +69,9 @@ func (l *loader) looked(c *cue.Context, v cue.Value, p *build.Instance) (cue.Val
 func at(v cue.Value, elements []lang.Element) cue.Value {
 	for _, e := range elements {
 		next := v.LookupPath(stepTo(e))
+		if chosen, hasDefault := v.Default(); hasDefault && !next.Exists() {
+			next = chosen.LookupPath(stepTo(e))
+		}
 		if !next.Exists() && strings.HasPrefix(e.Name, "#") {
 			next = v.LookupPath(cue.ParsePath(e.Name))
 		}

@@ -20,12 +20,12 @@ func (d *dividedPackage) evaluateValues(parts []*fieldgraph.Part) (*split.Outcom
 	s := d.evaluate(parts, fieldgraph.Referenced)
 	defer s.release()
 
-	good := slices.DeleteFunc(slices.Clone(parts), func(p *fieldgraph.Part) bool { return valid(s.selectParts(p)) != nil })
-	if !hasConflict(s.value) {
-		return s.exportParts(good)
+	if !hasConflict(s.value) && valid(s.selectParts(s.covered...)) == nil {
+		return s.exportParts(parts)
 	}
 
-	// Nothing is cached from an evaluation with a conflict.
+	// Nothing is cached from an evaluation with an error.
+	good := slices.DeleteFunc(slices.Clone(parts), func(p *fieldgraph.Part) bool { return valid(s.selectParts(p)) != nil })
 	if len(good) == 0 || len(good) == len(parts) {
 		return &split.Outcome{}, nil
 	}
@@ -50,14 +50,14 @@ func (d *dividedPackage) evaluateErrors(failed []*fieldgraph.Part, goal split.Go
 	s := d.evaluate(parts, extent)
 	defer s.release()
 
-	if hasConflict(s.omitParts(parts)) {
+	if hasConflict(s.omitParts(s.covered)) {
 		if goal == split.FirstErrors {
 			return d.evaluateErrors(failed, split.AllErrors)
 		}
 		return &split.Outcome{Obstacle: diag.Note{Text: "a field fails without the rest of the package"}}, nil
 	}
 
-	if err := valid(s.selectParts(parts...)); err != nil {
+	if err := valid(s.selectParts(s.covered...)); err != nil {
 		l := *d.loader // it records what it has diagnosed
 		return nil, l.reader.NoteCRLFFiles(l.diagnoseIn(err, s.value))
 	}

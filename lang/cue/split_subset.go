@@ -55,6 +55,8 @@ type subset struct {
 	*dividedPackage
 	pruned *build.Instance
 	value  cue.Value
+	// covered are the parts that value has completely.
+	covered []*fieldgraph.Part
 }
 
 func (d *dividedPackage) evaluate(parts []*fieldgraph.Part, extent fieldgraph.Extent) subset {
@@ -63,7 +65,7 @@ func (d *dividedPackage) evaluate(parts []*fieldgraph.Part, extent fieldgraph.Ex
 
 	inst := *d.instance
 	inst.Files = pruned.Files
-	return subset{d, &inst, d.context.BuildInstance(&inst)}
+	return subset{d, &inst, d.context.BuildInstance(&inst), pruned.Covered}
 }
 
 // release makes the value unusable.

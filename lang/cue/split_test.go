@@ -87,6 +87,30 @@ func TestSplitObstacles(t *testing.T) {
 	}
 }
 
+// In these packages, the order of evaluation shows.
+func TestSplitKeepsOrder(t *testing.T) {
+	for _, source := range []string{
+		`first: web.documents.deployment
+web: app.#Worker & {name: "web", image: "web:1"}`,
+
+		`names: [for k, _ in apps {k}]
+apps: d: _
+apps: [string]: #T
+#T: x: *1 | int`,
+
+		`for k, v in apps {sums: (k): v.x}
+#T: {x: *1 | int, w?: int, tags: [string]: int}
+if teams.b.w == _|_ {#T: tags: k: 1}
+apps: {if teams.c.x > 1 {e: {}}}
+teams: {[string]: #T, a: {}, b: {}, c: {}}`,
+	} {
+		e := &split.Evaluator{Backend: &countingBackend{isAlone: true}, Cache: &split.Cache{}}
+		if got := compareWithWhole(t.Context(), e, newSingleFile(source)); got.difference != "" {
+			t.Errorf("%s\n%s", source, got.difference)
+		}
+	}
+}
+
 func TestReferenceToStructIsNoReadOfItsFirstField(t *testing.T) {
 	p := newSingleFile(`web: {app.#Worker, _sizes, name: "w", image: "w:1"}
 _sizes: replica: 2`)

@@ -34,7 +34,10 @@ func (c *closure) addPart(p *Part) {
 	} else {
 		c.pending = append(c.pending, p.field)
 	}
+	c.addPending()
+}
 
+func (c *closure) addPending() {
 	for len(c.pending) > 0 {
 		last := len(c.pending) - 1
 		f := c.pending[last]
@@ -62,11 +65,20 @@ func (c *closure) addField(f *field) {
 	c.covered = appendParts(c.covered, f)
 
 	// Every comprehension of a struct can change the order in which the others run, and
-	// with it the order of this field's conjuncts.
-	if f.countDeferredConjuncts() > 1 {
+	// with it the order of this field's conjuncts, or whether it is read before it has all.
+	if n := f.countDeferredConjuncts(); n > 1 || n > 0 && c.graph.hasChainedGuards {
 		c.addHeaders(c.graph.root.guards)
 		c.addWhole(c.graph.root.wildcards)
 	}
+}
+
+// findChainedGuards reports whether a comprehension at the top reads what one declares.
+func (g *Graph) findChainedGuards() bool {
+	c := g.newClosure()
+	c.addHeaders(g.root.guards)
+	c.addPending()
+
+	return slices.ContainsFunc(c.pieces, func(p *piece) bool { return !p.isHeader && p.isGuarded() })
 }
 
 // countDeferredConjuncts counts the declarations that may reach a field through a

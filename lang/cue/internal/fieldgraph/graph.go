@@ -43,8 +43,9 @@ type Graph struct {
 	root     *field
 	shapes   shapeIndex
 
-	parts   []*Part
-	unsplit *Obstacle
+	parts            []*Part
+	unsplit          *Obstacle
+	hasChainedGuards bool
 
 	// visit numbers the traversals, which mark what they have reached with it.
 	visit int
@@ -78,7 +79,9 @@ func New(instance *build.Instance, source Source) (*Graph, *Obstacle) {
 	if obstacle := g.root.findEntryObstacle(); obstacle != nil {
 		return nil, obstacle
 	}
+
 	g.addParts(g.root)
+	g.hasChainedGuards = g.findChainedGuards()
 	return g, nil
 }
 

@@ -21,6 +21,8 @@ const (
 type Pruned struct {
 	// Files have only the kept declarations until Restore is called.
 	Files []*ast.File
+	// Covered are the parts that are kept completely, some of them twice.
+	Covered []*Part
 
 	undo []func()
 }
@@ -48,7 +50,7 @@ func (g *Graph) Prune(wanted []*Part, extent Extent) *Pruned {
 		}
 	}
 
-	pruned := &Pruned{}
+	pruned := &Pruned{Covered: append(c.covered, wanted...)}
 	for _, f := range g.files {
 		// The first file has the position of the package's value.
 		if isKept[f.syntax] || f.index == 0 {
