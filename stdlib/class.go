@@ -73,6 +73,43 @@ func ListClassEntries() map[string][]string {
 	return entries
 }
 
+// ListClassDocuments returns, for each standard class, a YAML mapping with the keys
+// serviceClass and blueprint. A Blueprint has placeholders for its image and user IDs.
+func ListClassDocuments() ([][]byte, error) {
+	classes, err := readClasses()
+	if err != nil {
+		return nil, err
+	}
+	templates, err := parseTemplates()
+	if err != nil {
+		return nil, err
+	}
+
+	var all [][]byte
+	for _, c := range classes {
+		var text bytes.Buffer
+		if err := templates.ExecuteTemplate(&text, "documents.tmpl", c); err != nil {
+			return nil, err
+		}
+		all = append(all, text.Bytes())
+	}
+
+	plain, _ := fs.Glob(classFiles, "classes/*/documents.yaml") // the pattern is valid
+	for _, file := range plain {
+		text, err := classFiles.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, text)
+	}
+	return all, nil
+}
+
+func parseTemplates() (*template.Template, error) {
+	functions := template.FuncMap{"json": encodeJSON, "yamlFile": convertYAMLFile}
+	return template.New("").Funcs(functions).ParseFS(classFiles, "classes/*.tmpl")
+}
+
 // generateClasses runs a language's template in classes/ on all classes.
 func generateClasses(templateName string) ([]byte, error) {
 	classes, err := readClasses()
@@ -80,8 +117,7 @@ func generateClasses(templateName string) ([]byte, error) {
 		return nil, err
 	}
 
-	functions := template.FuncMap{"json": encodeJSON, "yamlFile": convertYAMLFile}
-	templates, err := template.New("").Funcs(functions).ParseFS(classFiles, "classes/*.tmpl")
+	templates, err := parseTemplates()
 	if err != nil {
 		return nil, err
 	}

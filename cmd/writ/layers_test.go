@@ -240,8 +240,9 @@ cmd/writ/internal/watch:
 cmd/writ/internal/shell: cmd/writ/internal/host cmd/writ/internal/terminal lang/diag render render/project render/repl cluster/atomicfile lang
 cmd/writ/internal/debug: lang lang/diag lang/jsonnet render render/project render/test
 cmd/writ/internal/outline:
-cmd/writ/internal/workspace: cmd/writ/internal/declare cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib lang/split
-cmd/writ/internal/lsp: render/locate cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
+cmd/writ/internal/dataflow: cmd/writ/internal/outline lang
+cmd/writ/internal/workspace: cluster/binding cluster/builtin cmd/writ/internal/dataflow cmd/writ/internal/declare cluster/api cluster/object cmd/writ/internal/compare cmd/writ/internal/outline cmd/writ/internal/terminal lang lang/cue lang/diag lang/worker render render/check render/docs render/lint render/locate render/project render/units render/why stdlib lang/split
+cmd/writ/internal/lsp: cmd/writ/internal/dataflow render/locate cluster/atomicfile cmd/writ/internal/workspace lang lang/diag render/check
 cmd/writ/internal/sourcetree: cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/locate render/project render/provenance render/why stdlib apply cluster/atomicfile lang/shellword
 cmd/writ/internal/terminal: lang lang/diag
 cmd/writ/internal/approval: cluster/api cluster/object

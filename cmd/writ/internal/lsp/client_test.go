@@ -246,8 +246,9 @@ func (e *editor) expectHover(name, part, pattern string) {
 }
 
 type completion struct {
-	Label    string
-	TextEdit protocol.TextEdit
+	Label         string
+	Documentation string
+	TextEdit      protocol.TextEdit
 }
 
 func (e *editor) complete(name, part string) (labels []string, all []completion) {

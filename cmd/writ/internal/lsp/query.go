@@ -45,12 +45,23 @@ func (s *server) ask(ctx context.Context, uri protocol.DocumentUri, at protocol.
 	return q
 }
 
+func (s *server) newQuery(q *question) *workspace.Query {
+	return workspace.NewQuery(q.Cursor, q.snapshot, q.buffers, &s.sources)
+}
+
 func (s *server) hover(ctx context.Context, p *protocol.HoverParams) (*protocol.Hover, error) {
 	q := s.ask(ctx, p.TextDocument.URI, p.Position, patience)
-	if q == nil || q.snapshot == nil {
+	if q == nil {
 		return nil, nil
 	}
-	text, err := q.snapshot.Hover(ctx, q.Cursor)
+
+	var values string
+	var err error
+	if q.snapshot != nil {
+		values, err = q.snapshot.Hover(ctx, q.Cursor)
+	}
+
+	text := strings.TrimSpace(s.newQuery(q).Describe() + "\n\n" + values)
 	if text == "" {
 		return nil, err
 	}
@@ -63,7 +74,7 @@ func (s *server) complete(ctx context.Context, p *protocol.CompletionParams) ([]
 	if q == nil {
 		return items, nil
 	}
-	for _, c := range q.snapshot.Complete(q.Cursor) {
+	for _, c := range s.newQuery(q).Complete() {
 		item := protocol.CompletionItem{Label: c.Label, Kind: new(protocol.CompletionItemKindValue), Detail: &c.Detail, TextEdit: q.convertEdit(c.Edit)}
 		if c.IsField {
 			item.Kind = new(protocol.CompletionItemKindField)
@@ -103,7 +114,7 @@ func (s *server) listActions(ctx context.Context, p *actionParams) (actions []pr
 	}
 	var fixes []workspace.Fix
 	if p.wants(protocol.CodeActionKindQuickFix) && q.snapshot.Buffers()[q.File] == q.Text {
-		fixes, err = q.snapshot.ListFixes(ctx, q.File, int(p.Range.Start.Line)+1, int(p.Range.End.Line)+1)
+		fixes, err = s.newQuery(q).ListFixes(ctx, int(p.Range.Start.Line)+1, int(p.Range.End.Line)+1)
 	}
 	for _, fix := range fixes {
 		actions = append(actions, protocol.CodeAction{

@@ -14,6 +14,7 @@ import (
 	"github.com/sourcegraph/jsonrpc2"
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/dataflow"
 	"github.com/writ-dev/writ/cmd/writ/internal/workspace"
 	"github.com/writ-dev/writ/render/locate"
 )
@@ -29,6 +30,9 @@ const codeCancelled = -32800
 
 // server is one connection.
 type server struct {
+	// sources has its own lock.
+	sources dataflow.Cache
+
 	Options
 	conn *jsonrpc2.Conn
 	// tasks has the goroutines of requests and sessions. exit ends the connection.

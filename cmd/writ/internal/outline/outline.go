@@ -21,6 +21,15 @@ type Node struct {
 	Start, Inner, End int
 	Parent            *Node
 	Children          []*Node
+	// Tokens is the content of the node without comments. Only ScanTokens sets it.
+	Tokens []Token
+}
+
+// Token is a child node, or else a name, a quoted string or one character of an operator.
+// A line end that separates CUE declarations is a comma.
+type Token struct {
+	Text string
+	Node *Node
 }
 
 // IsField reports whether n is a field.
@@ -108,12 +117,18 @@ type scanner struct {
 	depth    int
 	// mayBeField means that a field may start here. isComplete means that a value may end.
 	mayBeField, isComplete bool
+	keepsTokens            bool
 }
 
 // Scan returns the outline of a text.
-func Scan(language Language, text string) *Node {
+func Scan(language Language, text string) *Node { return scan(language, text, false) }
+
+// ScanTokens is Scan that also records the tokens of each node.
+func ScanTokens(language Language, text string) *Node { return scan(language, text, true) }
+
+func scan(language Language, text string, keepsTokens bool) *Node {
 	root := &Node{End: len(text)}
-	s := &scanner{language: language, text: text, open: root, mayBeField: language != Jsonnet}
+	s := &scanner{language: language, text: text, open: root, mayBeField: language != Jsonnet, keepsTokens: keepsTokens}
 	for s.at < len(text) {
 		s.scanToken()
 	}
@@ -123,8 +138,15 @@ func Scan(language Language, text string) *Node {
 	return root
 }
 
+func (s *scanner) addToken(t Token) {
+	if s.keepsTokens {
+		s.open.Tokens = append(s.open.Tokens, t)
+	}
+}
+
 func (s *scanner) push(n *Node) {
 	if s.depth < maxDepth {
+		s.addToken(Token{Node: n})
 		n.Parent, s.open.Children = s.open, append(s.open.Children, n)
 		s.open, s.depth = n, s.depth+1
 	}
@@ -160,7 +182,13 @@ func (s *scanner) scanToken() {
 		s.closeBracket(c)
 	case c == ',' && (s.language != YAML || s.isInBrackets()):
 		s.closeFields()
+		s.addToken(Token{Text: ","})
 		s.isComplete = false
+	case s.language == CUE && strings.HasPrefix(rest, "..."):
+		s.addToken(Token{Text: "..."})
+		s.at += 2
+		s.mayBeField = false
+		s.isComplete = true
 	default:
 		s.scanWord()
 		return
@@ -184,6 +212,9 @@ func (s *scanner) endLine() {
 	if s.language != YAML || s.isInBrackets() {
 		if s.isComplete && (s.language == CUE || !continuation.MatchString(rest)) {
 			s.closeFields()
+			if s.language == CUE {
+				s.addToken(Token{Text: ","})
+			}
 		}
 		return
 	}
@@ -226,6 +257,7 @@ var (
 		YAML: regexp.MustCompile(`^ {0,9}:`), CUE: regexp.MustCompile(`^[?!]? {0,9}:`), Jsonnet: regexp.MustCompile(`^ {0,9}\+?:{1,3}`),
 	}
 	identifier = regexp.MustCompile(`^[#\w$]+`)
+	aliasSign  = regexp.MustCompile(`^=[^=~]`)
 	// A colon is part of a plain scalar unless a space follows.
 	plainScalar = regexp.MustCompile(`^([^\s:,{}\[\]]|:[^\s,{}\[\]])+`)
 )
@@ -249,6 +281,13 @@ func (s *scanner) scanWord() {
 		s.mayBeField, s.isComplete = s.language == CUE, false
 		return
 	}
+
+	if s.language == CUE && s.mayBeField && length > 0 && aliasSign.MatchString(s.text[s.at:]) {
+		s.at++
+		return
+	}
+
+	s.addToken(Token{Text: s.text[start:s.at]})
 	isKeyword := s.language == Jsonnet && slices.Contains([]string{"if", "then", "else", "for", "in", "local", "assert", "error"}, rest[:length])
 	s.mayBeField, s.isComplete = false, length > 0 && !isKeyword
 }

@@ -8,6 +8,8 @@ import (
 // cases map a text with a cursor to the path of the fields around that.
 var cases = map[Language]map[string]string{
 	CUE: {
+		"a: {\n\t...\n\tb: ‸":                       "a.b",
+		"A=a: B={b: ‸":                              "a.b",
 		"a: b: c: ‸":                                "a.b.c",
 		"a: b: 1\nc: {\n\td?: ‸\n}":                 "c.d",
 		"a: #App & {\n\tb: 1\n\t‸\n}":               "a",

@@ -11,6 +11,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/dataflow"
+	"github.com/writ-dev/writ/cmd/writ/internal/declare"
 	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 )
 
@@ -22,63 +24,112 @@ type Completion struct {
 }
 
 var (
-	lastWord = regexp.MustCompile(`\w*$`)
+	begunName = regexp.MustCompile(`["']?[-\w]*$`)
+	plainName = regexp.MustCompile(`^[A-Za-z]\w*$`)
+	// begunEntry matches the start of a reference to a binding's entry, such as ${ho.
+	begunEntry  = regexp.MustCompile(`\$\{([-\w.]*)$`)
+	restOfEntry = regexp.MustCompile(`^[-\w.]*\}?`)
 	// begunValue matches a field's value if it is no more than the start of a string or a word.
 	begunValue = regexp.MustCompile(`^\s*(["']?)([-\w/:.]*)$`)
 	restOfWord = regexp.MustCompile(`^[-\w/:.]*`)
 )
 
-// Complete returns the library's fields and values, and the Services, that fit at the
-// cursor. s may be nil.
-func (s *Snapshot) Complete(c Cursor) (all []Completion) {
-	text, node := c.Text.String(), c.scan().Find(c.Offset)
-	if node.IsField() && c.Offset < node.Inner { // in its name
-		return completeField(c, node.Parent, node)
+// Complete returns the fields and values that fit at the cursor.
+func (q *Query) Complete() []Completion {
+	node := q.source.Root.Find(q.Offset)
+	switch {
+	case isInComment(q.Cursor):
+		return nil
+	case node.IsField() && q.Offset < node.Inner: // in its name
+		return q.completeField(node.Parent, node)
+	case node.Bracket == '{', node.Parent == nil && q.language == outline.CUE:
+		return q.completeField(node, nil)
+	case node.IsField(), node.Bracket == '[':
+		return q.completeValue(node)
 	}
-	if node.Bracket == '{' {
-		return completeField(c, node, nil)
+	return nil
+}
+
+// completeValue completes the value of a field, or an item of a list.
+func (q *Query) completeValue(node *outline.Node) (all []Completion) {
+	before, after := q.text[node.Inner:q.Offset], q.text[q.Offset:]
+	if node.Bracket == '[' {
+		before = before[strings.LastIndexByte(before, ',')+1:]
 	}
-	begun := begunValue.FindStringSubmatch(text[node.Inner:c.Offset])
-	if !node.IsField() || begun == nil {
+
+	if begun := begunEntry.FindStringSubmatch(before); begun != nil {
+		for _, entry := range q.listValues(node) {
+			entry.Edit = q.newEdit(q.Offset-len(begun[1]), q.Offset+len(restOfEntry.FindString(after)), entry.Label+"}")
+			all = append(all, entry)
+		}
+		return all
+	}
+
+	begun := begunValue.FindStringSubmatch(before)
+	if begun == nil {
 		return nil
 	}
-	quote := ""
-	if language := outline.Detect(c.File); begun[1] == "" && language != outline.YAML {
-		quote = map[outline.Language]string{outline.CUE: `"`, outline.Jsonnet: "'"}[language]
-	}
-	for _, value := range s.listValues(c, node) {
-		value.Edit = c.newEdit(c.Offset-len(begun[2]), c.Offset+len(restOfWord.FindString(text[c.Offset:])), quote+value.Label+quote)
+
+	isBare := begun[1] == "" && q.language != outline.YAML
+	for _, value := range q.listValues(node) {
+		text := value.Label
+		if isBare {
+			text = declare.Quote(q.language, text)
+		}
+		value.Edit = q.newEdit(q.Offset-len(begun[2]), q.Offset+len(restOfWord.FindString(after)), text)
 		all = append(all, value)
 	}
-	if quote == `"` { // in CUE, a field may follow a colon
-		all = append(all, completeField(c, node, nil)...)
+
+	if isBare && q.language == outline.CUE && node.IsField() { // a field may follow a colon
+		all = append(all, q.completeField(node, nil)...)
 	}
 	return all
 }
 
 // completeField returns the fields that parent lacks. current is the one at the cursor, or nil.
-func completeField(c Cursor, parent, current *outline.Node) (all []Completion) {
-	definition, path, ok := findSpec(c, parent)
-	symbol, found := followPath(definition, path)
-	text := c.Text.String()
-	start := c.Offset - len(lastWord.FindString(text[max(0, c.Offset-100):c.Offset]))
-	if !ok || !found || strings.HasSuffix(text[:start], ".") || isInComment(c) {
+func (q *Query) completeField(parent, current *outline.Node) (all []Completion) {
+	start := q.Offset - len(begunName.FindString(q.text[max(parent.Inner, q.Offset-100):q.Offset]))
+	if strings.HasSuffix(q.text[:start], ".") {
 		return nil
 	}
-	isJsonnet := outline.Detect(c.File) == outline.Jsonnet
-	for _, f := range listFields(symbol, 0) {
-		isListed := slices.ContainsFunc(all, func(other Completion) bool { return other.Label == f.Name })
-		isParameter := isJsonnet && len(path) == 0 && (f.Name == "name" || f.Name == "documents")
-		if have := parent.Child(f.Name); f.Computed || isListed || isParameter || have != nil && have != current && isJsonnet {
+
+	end := q.Offset
+	if current != nil {
+		start = current.Start
+		end = start + len(strings.TrimRight(q.text[start:current.Inner], " +?!:"))
+	} else if start < end && strings.ContainsAny(q.text[start:end], `"'`) && strings.HasPrefix(q.text[end:], q.text[start:start+1]) {
+		end++ // the editor has closed the quotes
+	}
+
+	container, ok := q.findSchema(parent)
+	if !ok {
+		container = q.guessMixinSchema(parent)
+	}
+
+	for _, f := range container.listFields() {
+		have := parent.Child(f.name)
+		if q.language == outline.Jsonnet && have != nil && have != current {
 			continue
 		}
-		edit := c.newEdit(start, c.Offset, f.Name+": ")
-		if current != nil {
-			edit = c.newEdit(start, c.Offset+len(strings.TrimRight(restOfWord.FindString(text[c.Offset:current.Inner]), ":")), f.Name)
+
+		text := f.name
+		if !plainName.MatchString(text) || text == "local" {
+			text = declare.Quote(q.language, text)
 		}
-		all = append(all, Completion{Label: f.Name, Detail: f.Type, Documentation: f.Text, IsField: true, Edit: edit})
+		if current == nil {
+			text += q.chooseColon(container, f)
+		}
+		all = append(all, Completion{Label: f.name, Detail: f.typeName, Documentation: f.documentation, IsField: true, Edit: q.newEdit(start, end, text)})
 	}
 	return all
+}
+
+// chooseColon returns +: where a plain colon would discard what the Jsonnet library renders.
+func (q *Query) chooseColon(container, field schema) string {
+	if q.language == outline.Jsonnet && container.isRendered && !field.isScalar() {
+		return "+: "
+	}
+	return ": "
 }
 
 func isInComment(c Cursor) bool {
@@ -88,22 +139,21 @@ func isInComment(c Cursor) bool {
 }
 
 // listValues returns the strings that a field may have.
-func (s *Snapshot) listValues(c Cursor, field *outline.Node) (all []Completion) {
+func (q *Query) listValues(field *outline.Node) []Completion {
 	switch path := field.Path(nil); {
 	case hasSuffix(path, "dependencies", "", "service"):
-		return s.listServices(c, true)
+		return q.snapshot.listServices(q.Cursor, true)
 	case hasSuffix(path, "target", "service", "name"):
-		return s.listServices(c, false)
+		return q.snapshot.listServices(q.Cursor, false)
+	case hasSuffix(path, "dependencies", "", "class"), hasSuffix(path, "target", "class"), hasSuffix(path, "providers", "", "class"):
+		return q.listClassNames()
 	}
-	if definition, path, ok := findSpec(c, field); ok {
-		symbol, _ := followPath(definition, path)
-		for _, value := range symbol.Values {
-			if text, isString := strings.CutPrefix(value, `"`); isString {
-				all = append(all, Completion{Label: strings.TrimSuffix(text, `"`), Documentation: symbol.Text})
-			}
-		}
+
+	found, _ := q.findSchema(field)
+	if field.Bracket == '[' {
+		found = found.findChild(dataflow.Wildcard)
 	}
-	return all
+	return found.values
 }
 
 // hasSuffix reports whether a path ends in the given names. An empty one matches any.

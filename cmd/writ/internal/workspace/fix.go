@@ -25,15 +25,16 @@ type Fix struct {
 	Edit    Edit
 }
 
-// ListFixes returns the fixes of the findings in some lines of a file. The file's text
+// ListFixes returns the fixes of the findings in some lines of the query's file. Its text
 // must be that of the snapshot.
-func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLine int) (fixes []Fix, err error) {
-	isStale := slices.ContainsFunc(s.listPrograms(file), s.isStale)
+func (q *Query) ListFixes(ctx context.Context, firstLine, lastLine int) (fixes []Fix, err error) {
+	s := q.snapshot
+	isStale := slices.ContainsFunc(s.listPrograms(q.File), s.isStale)
 	for _, f := range s.Findings {
-		if f.Pos.File != file || f.Pos.Line < firstLine || f.Pos.Line > lastLine {
+		if f.Pos.File != q.File || f.Pos.Line < firstLine || f.Pos.Line > lastLine {
 			continue
 		}
-		fix, err := s.findFix(ctx, f, isStale)
+		fix, err := q.findFix(ctx, f, isStale)
 		if err != nil {
 			return nil, err
 		}
@@ -45,10 +46,11 @@ func (s *Snapshot) ListFixes(ctx context.Context, file string, firstLine, lastLi
 }
 
 // findFix returns nil if a finding has no fix. isStale means that the documents are of another text.
-func (s *Snapshot) findFix(ctx context.Context, f Finding, isStale bool) (*Fix, error) {
+func (q *Query) findFix(ctx context.Context, f Finding, isStale bool) (*Fix, error) {
+	s := q.snapshot
 	switch {
 	case f.Object == "" && f.Severity == check.Error:
-		return cmp.Or(s.renameOption(f), s.correctValue(f)), nil
+		return cmp.Or(q.renameOption(f), q.correctValue(f)), nil
 	case isStale:
 		return nil, nil
 	case f.undeclared != nil && f.undeclared.External == "" && f.undeclared.PortName == "":
@@ -61,7 +63,7 @@ func (s *Snapshot) findFix(ctx context.Context, f Finding, isStale bool) (*Fix, 
 	if f.Object == "" {
 		return nil, nil
 	}
-	return s.correctValue(f), nil
+	return q.correctValue(f), nil
 }
 
 // explainFix finds the source that a finding's fix changes, as 'writ check' does.
@@ -79,15 +81,18 @@ func (s *Snapshot) explainFix(ctx context.Context, f Finding) (*Fix, error) {
 }
 
 // renameOption fixes a misspelt option of the library, which fails the evaluation.
-func (s *Snapshot) renameOption(f Finding) *Fix {
-	c := newCursor(s.buffers[f.Pos.File], f.Pos)
-	field := c.scan().Find(c.Offset)
+func (q *Query) renameOption(f Finding) *Fix {
+	c := newCursor(q.Text, f.Pos)
+	field := q.source.Root.Find(c.Offset)
 	if !field.IsField() || field.Start != c.Offset || !strings.HasPrefix(c.Text.String()[c.Offset:], field.Name) {
 		return nil
 	}
 	var names []string
-	for _, option := range completeField(c, field.Parent, field) {
-		names = append(names, option.Label)
+	parent, _ := q.findSchema(field.Parent)
+	for _, option := range parent.listFields() {
+		if plainName.MatchString(option.name) {
+			names = append(names, option.name)
+		}
 	}
 	return correctSpelling(f, c, c.Offset, c.Offset+len(field.Name), names)
 }
@@ -117,15 +122,15 @@ func (s *Snapshot) repeatsField(e Edit) bool {
 var quotedName = regexp.MustCompile(`^\s*["']([-\w/.]+)[:"']`)
 
 // correctValue fixes a misspelt Service, or value of one of the library's enumerations.
-func (s *Snapshot) correctValue(f Finding) *Fix {
-	c := newCursor(s.buffers[f.Pos.File], f.Pos)
-	field := c.scan().Find(c.Offset)
+func (q *Query) correctValue(f Finding) *Fix {
+	c := newCursor(q.Text, f.Pos)
+	field := q.source.Root.Find(c.Offset)
 	at := quotedName.FindSubmatchIndex(c.Text.data[field.Inner:field.End])
 	if !field.IsField() || at == nil {
 		return nil
 	}
 	var names []string
-	for _, value := range s.listValues(c, field) {
+	for _, value := range q.listValues(field) {
 		name, _, _ := strings.Cut(value.Label, ":")
 		names = append(names, name)
 	}

@@ -1,11 +1,17 @@
 package workspace
 
 import (
+	"cmp"
+	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cmd/writ/internal/dataflow"
 	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/docs"
@@ -29,13 +35,13 @@ var loadDefinitions = sync.OnceValue(func() map[string]lang.Symbol {
 
 var (
 	definitionName = regexp.MustCompile(`#\w+`)
-	mapType        = regexp.MustCompile(`^\{\[[^]]*\]: (.*)\}$`)
+	collectionType = regexp.MustCompile(`^\{\[[^]]*\]: (.*)\}$|^\[\.\.\.(.*)\]$`)
 )
 
 // listFields returns the fields that a value of a symbol's type may have.
 func listFields(symbol lang.Symbol, depth int) []lang.Symbol {
 	fields := slices.Clone(symbol.Fields)
-	if depth > 10 || mapType.MatchString(symbol.Type) {
+	if depth > 10 || collectionType.MatchString(symbol.Type) {
 		return fields
 	}
 	written, rest := splitType(symbol.Type)
@@ -49,9 +55,6 @@ func listFields(symbol lang.Symbol, depth int) []lang.Symbol {
 // splitType returns the fields of the structs that a type writes out, and its other text.
 func splitType(text string) (fields []lang.Symbol, rest string) {
 	structs := outline.Scan(outline.CUE, text).Children
-	if len(structs) == 1 && structs[0].Bracket == '[' {
-		structs = structs[0].Children
-	}
 	end := 0
 	for _, n := range structs {
 		if n.Bracket != '{' {
@@ -67,90 +70,101 @@ func splitType(text string) (fields []lang.Symbol, rest string) {
 	return fields, rest + text[end:]
 }
 
-// followPath returns the symbol of a field below another.
-func followPath(symbol lang.Symbol, path []string) (lang.Symbol, bool) {
-	for _, name := range path {
-		if alias, ok := loadDefinitions()[symbol.Type]; ok && mapType.MatchString(alias.Type) {
-			symbol = alias
-		}
-		if element := mapType.FindStringSubmatch(symbol.Type); element != nil {
-			symbol = lang.Symbol{Type: element[1]}
-			continue
-		}
-		fields := listFields(symbol, 0)
-		i := slices.IndexFunc(fields, func(f lang.Symbol) bool { return f.Name == name })
-		if i < 0 {
-			return symbol, false
-		}
-		symbol = fields[i]
+// newLibrarySchema returns the schema of a definition or an option of the library.
+func newLibrarySchema(symbol lang.Symbol) schema {
+	s := schema{name: symbol.Name, typeName: symbol.Type, documentation: symbol.Text}
+	if s.documentation == "" {
+		s.documentation = loadDefinitions()[symbol.Type].Text
 	}
-	return symbol, true
+	for _, value := range symbol.Values {
+		if text, err := strconv.Unquote(value); err == nil {
+			s.values = append(s.values, Completion{Label: text, Documentation: symbol.Text})
+		}
+	}
+
+	element := collectionType.FindStringSubmatch(symbol.Type)
+	switch {
+	case symbol.Name == "pod":
+		s.fields = newKubernetesSchema(reflect.TypeFor[corev1.PodSpec]()).fields
+	case symbol.Name == "container":
+		s.fields = newKubernetesSchema(reflect.TypeFor[corev1.Container]()).fields
+	case strings.Contains(symbol.Type, "[#ResourceName]"):
+		s.fields = listResourceNames
+	case element != nil:
+		s.element = func(string) schema { return newLibrarySchema(lang.Symbol{Type: element[1] + element[2]}) }
+	default:
+		s.fields = func() []schema { return listOptions(symbol) }
+	}
+	return s
 }
 
-var (
-	jsonnetImport = regexp.MustCompile(`(\w+)\s*=\s*\(?import\s+["']writ\.libsonnet["']`)
-	jsonnetCallee = regexp.MustCompile(`(\w+)\.([a-z])(\w*)$`)
-	cueOperand    = regexp.MustCompile(`^\s*(\w+\.)?(_?#\w+)`)
-)
-
-// findSpec returns the library's definition that a node is in, and the path from there.
-func findSpec(c Cursor, n *outline.Node) (definition lang.Symbol, path []string, ok bool) {
-	text := c.Text.String()
-	for at := n; at != nil; at = at.Parent {
-		name := ""
-		switch language := outline.Detect(c.File); {
-		case language == outline.Jsonnet && at.Bracket == '(':
-			name = nameJsonnetSpec(text, at)
-		case language == outline.CUE && at.IsField():
-			name = nameCUESpec(text, at, 0)
-		}
-		if definition, ok = loadDefinitions()[name]; ok {
-			return definition, n.Path(at), true
-		}
-	}
-	return definition, nil, false
-}
-
-// nameJsonnetSpec returns "#App" for the parentheses of writ.app(...).
-func nameJsonnetSpec(text string, call *outline.Node) string {
-	library, callee := jsonnetImport.FindStringSubmatch(text), jsonnetCallee.FindStringSubmatch(text[max(0, call.Start-100):call.Start])
-	if library == nil || callee == nil || callee[1] != library[1] || callee[2]+callee[3] == "secret" || callee[2]+callee[3] == "environment" {
-		return "" // those two take no spec
-	}
-	return "#" + strings.ToUpper(callee[2]) + callee[3]
-}
-
-// nameCUESpec returns the library's definition that a field is unified with, by itself, by
-// another field of its name or a pattern, or through definitions in the same file.
-func nameCUESpec(text string, field *outline.Node, depth int) string {
-	root := field
-	for root.Parent != nil {
-		root = root.Parent
-	}
-	for _, f := range append([]*outline.Node{field}, listDeclarations(root, field.Path(nil))...) {
-		switch operand := cueOperand.FindStringSubmatch(text[f.Inner:f.End]); {
-		case operand == nil:
-		case operand[1] != "":
-			return operand[2]
-		case depth < 5 && root.Child(operand[2]) != nil:
-			return nameCUESpec(text, root.Child(operand[2]), depth+1)
-		}
-	}
-	return ""
-}
-
-// listDeclarations returns the fields and patterns below n that a path matches.
-func listDeclarations(n *outline.Node, path []string) (found []*outline.Node) {
-	for _, c := range n.Children {
+// listOptions returns the fields of a symbol that a user may set.
+func listOptions(symbol lang.Symbol) (options []schema) {
+	for _, f := range listFields(symbol, 0) {
 		switch {
-		case c.Bracket == '{':
-			found = append(found, listDeclarations(c, path)...)
-		case !c.IsField() || c.Name != path[0] && c.Name != "*":
-		case len(path) == 1:
-			found = append(found, c)
-		default:
-			found = append(found, listDeclarations(c, path[1:])...)
+		case slices.ContainsFunc(options, func(other schema) bool { return other.name == f.Name }):
+		case f.Name == "documents":
+			documents := newDocumentsSchema(cmp.Or(symbol.Name, symbol.Type))
+			documents.documentation = f.Text
+			options = append(options, documents)
+		case !f.Computed:
+			options = append(options, newLibrarySchema(f))
 		}
 	}
-	return found
+	return options
+}
+
+// findLibraryRoot returns the schema of the definition, or of the Jsonnet function's spec or
+// result, that a path starts with, and the rest of the path.
+func findLibraryRoot(path dataflow.Path) (root schema, rest []string, ok bool) {
+	if len(path) < 2 {
+		return root, nil, false
+	}
+
+	if strings.HasPrefix(path[0], dataflow.CUELibrary) {
+		definition, ok := loadDefinitions()[path[1]]
+		return newLibrarySchema(definition), path[2:], ok
+	}
+	if path[0] != dataflow.JsonnetLibrary {
+		return root, nil, false
+	}
+
+	function, rest := path[1], path[2:]
+	if function == "blueprint" && len(rest) > 0 {
+		function, rest = rest[0], rest[1:]
+	}
+	definition, ok := findFunctionDefinition(function)
+	if !ok || len(rest) == 0 {
+		return root, nil, false
+	}
+
+	switch rest[0] {
+	case dataflow.NameArgument("1"), dataflow.NameArgument("spec"):
+		root.fields = func() []schema { return slices.DeleteFunc(listOptions(definition), isOnlyInCUE) }
+		return root, rest[1:], true
+	case dataflow.Result:
+		if len(rest) > 2 && rest[1] == "steps" {
+			return newDocumentsSchema("#Step"), rest[3:], true
+		}
+		return newDocumentsSchema(definition.Name), rest[1:], true
+	}
+	return root, nil, false
+}
+
+func isOnlyInCUE(option schema) bool {
+	return option.name == "name" || option.name == "documents" || option.name == "compat"
+}
+
+// findFunctionDefinition returns #App for the Jsonnet function app.
+func findFunctionDefinition(function string) (lang.Symbol, bool) {
+	if function == "secret" || function == "environment" {
+		return lang.Symbol{}, false // they have neither a spec nor documents
+	}
+
+	for name, definition := range loadDefinitions() {
+		if strings.EqualFold(name, "#"+function) {
+			return definition, true
+		}
+	}
+	return lang.Symbol{}, false
 }
