@@ -67,7 +67,7 @@ func TestOwnDefaults(t *testing.T) {
 }
 
 func TestOwnDefaultsOfBlueprints(t *testing.T) {
-	const own = `import "writ.dev/blueprint", db: blueprint.#Postgres & {image: *"pg:1" | string, uid: *7 | int}`
+	const own = `db: blueprint.#Postgres & {image: *"pg:1" | string, uid: *7 | int}`
 	plain := strings.NewReplacer("*", "", "| string", "", "| int", "").Replace(own)
 	expectSameDocuments(t, plain, own)
 }

@@ -44,7 +44,7 @@ func (s style) writeProgram(o option, name, value string) string {
 
 	label, text := o.writeField(name, value)
 	return strings.NewReplacer(
-		"DEFINITION", o.definition,
+		"app.#DEFINITION", o.pkg+".#"+o.definition,
 		"FUNCTION", strings.ToLower(o.definition[:1])+o.definition[1:],
 		"OTHERS", o.others,
 		"OPTION", fmt.Sprintf("%q", o.path[0]),
@@ -60,6 +60,9 @@ func renderProgram(t *testing.T, file, program string) (*render.Bundle, error) {
 		program = "local writ = import 'writ.libsonnet'; " + program
 	case strings.Contains(program, "app.#"):
 		program = `import "writ.dev/app", ` + program
+	}
+	if strings.Contains(program, "blueprint.#") {
+		program = `import "writ.dev/blueprint", ` + program
 	}
 
 	fsys := fstest.MapFS{file: {Data: []byte(program)}}
@@ -193,5 +196,37 @@ func TestMistakeInEveryOption(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// writeCall returns a Jsonnet program that passes an option as a named argument.
+func writeCall(o option, name, value string) string {
+	function := "blueprint." + strings.ToLower(o.definition)
+	others := ""
+	if o.definition == "Secret" {
+		function = "secret"
+		others = map[string]string{"name": "keys=['a'],", "keys": "name='a',"}[o.Name]
+	}
+	return fmt.Sprintf("{web:\nwrit.%s(%s %s=%s), %s\n}", function, others, name, value, marker)
+}
+
+func TestMistakeInSecretsAndBlueprints(t *testing.T) {
+	options := listParameterOptions(t)
+
+	// A #Secret renders nothing, and a program needs a document.
+	const document = "\n" + `other: {apiVersion: "v1", kind: "ConfigMap", metadata: name: "a"}`
+	for _, s := range styles {
+		if s.file != cueFile {
+			continue
+		}
+		for _, m := range s.listMistakes(options) {
+			expectFinding(t, m.file, m.program+document, m.want)
+		}
+	}
+
+	for _, o := range options {
+		misspelt := o.Name[:1] + o.Name
+		expectFinding(t, jsonnetFile, writeCall(o, misspelt, o.sample), "did you mean "+o.Name+"?")
+		expectFinding(t, jsonnetFile, writeCall(o, o.Name, "true"), "not true")
 	}
 }

@@ -20,6 +20,8 @@ import (
 // option is a field of a definition, with the least that must be written around it.
 type option struct {
 	lang.Symbol
+	// pkg is the name of the CUE package.
+	pkg string
 	// definition is the name of the outermost definition, without #.
 	definition string
 	path       []string
@@ -76,7 +78,32 @@ type optionLister struct {
 func listOptions(t *testing.T) []option {
 	t.Helper()
 
-	names, _ := fs.Glob(stdlib.FS(), "cue/app/*.cue")
+	options := listPackageOptions(t, "app", func(fields []string) bool { return slices.Contains(fields, "documents") })
+	if len(options) < 200 {
+		t.Fatalf("found only %d options", len(options))
+	}
+	return options
+}
+
+// listParameterOptions returns the options of #Secret and the blueprints, which in Jsonnet
+// are parameters of a function.
+func listParameterOptions(t *testing.T) []option {
+	t.Helper()
+
+	options := slices.Concat(
+		listPackageOptions(t, "app", func(fields []string) bool { return slices.Contains(fields, "keys") }),
+		listPackageOptions(t, "blueprint", func([]string) bool { return true }))
+	if len(options) < 8 {
+		t.Fatalf("found only %d options", len(options))
+	}
+	return options
+}
+
+// listPackageOptions returns the options of the definitions whose field names match.
+func listPackageOptions(t *testing.T, pkg string, matches func(fields []string) bool) []option {
+	t.Helper()
+
+	names, _ := fs.Glob(stdlib.FS(), "cue/"+pkg+"/*.cue")
 	files := map[string][]byte{}
 	for _, name := range names {
 		files[name], _ = fs.ReadFile(stdlib.FS(), name)
@@ -93,14 +120,13 @@ func listOptions(t *testing.T) []option {
 		embedded = append(embedded, s.Embeds...)
 	}
 	for _, s := range page.Symbols {
-		hasDocuments := slices.ContainsFunc(l.listFields(s), func(f lang.Symbol) bool { return f.Name == "documents" })
-		if hasDocuments && !slices.Contains(embedded, s.Name) {
-			l.addFields(s, option{definition: s.Name[1:]})
+		var fields []string
+		for _, f := range l.listFields(s) {
+			fields = append(fields, f.Name)
 		}
-	}
-
-	if len(l.options) < 200 {
-		t.Fatalf("found only %d options", len(l.options))
+		if matches(fields) && !slices.Contains(embedded, s.Name) {
+			l.addFields(s, option{pkg: pkg, definition: s.Name[1:]})
+		}
 	}
 	return l.options
 }
@@ -178,6 +204,9 @@ func (l *optionLister) writeNeeded(s lang.Symbol, given string) (text string) {
 		}
 	}
 
+	if lang.FindPrerequisite(given) == "config" {
+		text += `"config": {"a": "a"}, `
+	}
 	for _, field := range companions[s.Name] {
 		if !strings.HasPrefix(field, `"`+given+`"`) {
 			text += field + ", "

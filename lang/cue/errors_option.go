@@ -101,6 +101,9 @@ func selectCauses(app vertex, errs []appError, references *referenceIndex) (caus
 	isRejected := func(e appError) bool { return !e.isDerived && !isIncomplete(e.Diagnostic) }
 	if slices.ContainsFunc(errs, isRejected) {
 		for _, e := range errs {
+			if isValidatorEcho(e, errs) {
+				continue
+			}
 			if !e.isDerived || isOwnConflict(e, errs) {
 				causes = append(causes, e.Diagnostic)
 			}
@@ -121,6 +124,16 @@ func selectCauses(app vertex, errs []appError, references *referenceIndex) (caus
 		}
 	}
 	return causes
+}
+
+// isValidatorEcho reports whether e is a validator's complaint about a value that has
+// already been rejected.
+func isValidatorEcho(e appError, all []appError) bool {
+	const erroneousArgument = "(type _|_)"
+	isCause := func(other appError) bool {
+		return other.Path == e.Path && !strings.Contains(other.Message, erroneousArgument)
+	}
+	return strings.Contains(e.Message, erroneousArgument) && slices.ContainsFunc(all, isCause)
 }
 
 // lacksValue reports whether a misspelt or missing option can cause e.

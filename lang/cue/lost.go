@@ -139,6 +139,7 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 	}
 
 	visited := map[vertex]bool{}
+	var overridden []vertex // the app or its steps, if they use pod or container
 	walkOptions(app, func(o option, steps []vertex) {
 		if !o.isSet() {
 			return
@@ -156,10 +157,20 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 		if o.name() == "container" && o.isDeclaredByLibrary() {
 			f.addAt(path, findReplacedResources(o))
 		}
+		isOverride := o.name() == "container" || o.name() == "pod"
+		if isOverride && !slices.Contains(overridden, o.app) {
+			overridden = append(overridden, o.app)
+		}
+
+		f.addAt(path, f.checkPrerequisite(o))
 		if len(steps) > 1 {
 			f.checkSourceEnvironments(o, path, visited)
 		}
 	})
+
+	for _, workload := range overridden {
+		f.addAt(path, findReplacedOptions(workload))
+	}
 }
 
 // checkSourceEnvironments checks each #Environment in which o is written. It may be in a

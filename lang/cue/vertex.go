@@ -189,14 +189,18 @@ func (v vertex) findUserPosition() diag.Position {
 	return diag.Position{}
 }
 
-// sketch returns the structs and lists in v with the positions of their fields.
-// Everything else is null, so v need not be concrete.
+// sketch returns v with the positions of its fields. What is not concrete is null.
 func (v vertex) sketch(depth int) (out lang.Value) {
 	if depth == 0 {
 		return out
 	}
-	if unwrapNode(v.resolve().node).Kind() == cue.StructKind {
+	switch unwrapNode(v.resolve().node).Kind() {
+	case cue.StructKind:
 		out.Kind = lang.Object
+	case cue.ListKind:
+		out.Kind = lang.List
+	case cue.StringKind, cue.IntKind, cue.BoolKind, cue.StringKind | cue.IntKind:
+		return sketchScalar(v.toValue())
 	}
 
 	for child := range v.children() {
@@ -209,6 +213,22 @@ func (v vertex) sketch(depth int) (out lang.Value) {
 		}
 	}
 	return out
+}
+
+func sketchScalar(v cue.Value) lang.Value {
+	v, _ = v.Default()
+	switch v.Kind() {
+	case cue.StringKind:
+		text, _ := v.String()
+		return lang.Value{Kind: lang.String, Text: text}
+	case cue.IntKind:
+		number, _ := v.Int(nil)
+		return lang.Value{Kind: lang.Number, Text: number.String()}
+	case cue.BoolKind:
+		truth, _ := v.Bool()
+		return lang.Value{Kind: lang.Bool, Text: strconv.FormatBool(truth)}
+	}
+	return lang.Value{}
 }
 
 // formatPath returns the path of v, or "" if it is part of an expression.

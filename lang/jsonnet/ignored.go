@@ -15,8 +15,8 @@ import (
 
 // This file finds, in the syntax, the fields that the standard library and tests ignore.
 
-// maxOptionDepth is the depth of sidecars.NAME.container.resources.limits.cpu.
-const maxOptionDepth = 6
+// maxOptionDepth is the depth of the items of sidecars.NAME.container.livenessProbe.exec.command.
+const maxOptionDepth = 8
 
 // recordCalls follows the expressions that make v down to its documents, and so records
 // the library calls on the way.
@@ -57,6 +57,7 @@ func (e *evaluation) warnOfIgnoredOptions(v lang.Value) {
 		seen[pos] = true
 		return !wasSeen && pos.IsValid()
 	}
+	checker := newOptionChecker(r, e.entry)
 	for _, call := range slices.Clone(*r.calls) {
 		spec := r.follow(call.arguments.vars["spec"], 0)
 		for _, f := range r.findHidden(spec, maxOptionDepth) {
@@ -68,10 +69,7 @@ func (e *evaluation) warnOfIgnoredOptions(v lang.Value) {
 				})
 			}
 		}
-		if !slices.ContainsFunc([]string{"container", "sidecars", "initContainers"}, func(name string) bool { return len(r.fields(spec, name)) > 0 }) {
-			continue
-		}
-		for _, d := range lang.FindReplacedResources(r.sketch(spec, maxOptionDepth), "") {
+		for _, d := range checker.checkCall(spec) {
 			if isNew(d.Pos) {
 				e.reader.Warn(d)
 			}
@@ -200,11 +198,21 @@ func selectsField(node ast.Node, name string) bool {
 	return slices.ContainsFunc(toolutils.Children(node), func(child ast.Node) bool { return selectsField(child, name) })
 }
 
-// sketch returns the objects and lists in values, as far as all their members are
+// sketch returns the literals, objects and lists in values, as far as all their members are
 // written out. Everything else is null.
 func (r *resolver) sketch(values []thunk, depth int) (v lang.Value) {
 	if depth == 0 || len(values) == 0 {
 		return v
+	}
+	if len(values) == 1 {
+		switch n := values[0].node.(type) {
+		case *ast.LiteralString:
+			return lang.Value{Kind: lang.String, Text: n.Value}
+		case *ast.LiteralNumber:
+			return lang.Value{Kind: lang.Number, Text: n.OriginalString}
+		case *ast.LiteralBoolean:
+			return lang.Value{Kind: lang.Bool, Text: fmt.Sprint(n.Value)}
+		}
 	}
 	if items, _ := r.elements(values[0], 0); items != nil {
 		v.Kind = lang.List

@@ -20,16 +20,17 @@ import (
 
 // libraryCall is a call of a function of the standard library in the user's files.
 type libraryCall struct {
-	function  string
-	node      *ast.Apply
-	arguments *env
+	function   string
+	node       *ast.Apply
+	arguments  *env
+	parameters []ast.Parameter
 }
 
 // recordCall notes a call for blameArgument and warnOfIgnoredOptions, if it is a libraryCall.
 func (r *resolver) recordCall(n *ast.Apply, f *ast.Function, arguments *env) {
 	index, ok := n.Target.(*ast.Index)
 	if ok && r.calls != nil && own(*n.Loc()) && f.Body.Loc() != nil && lang.IsLibrary(syntax.Position(f.Body.Loc()).File) {
-		*r.calls = append(*r.calls, libraryCall{syntax.ReadString(index.Index), n, arguments})
+		*r.calls = append(*r.calls, libraryCall{syntax.ReadString(index.Index), n, arguments, f.Parameters})
 	}
 }
 
@@ -44,6 +45,7 @@ var (
 // blameArgument moves an error of the standard library to the argument that it rejects.
 func (e *evaluation) blameArgument(d *diag.Diagnostic, err error) {
 	if !isRaisedByLibrary(err) {
+		e.suggestParameter(d)
 		return
 	}
 	suggestSpelling(d)
@@ -84,6 +86,30 @@ func (e *evaluation) blameArgument(d *diag.Diagnostic, err error) {
 	}
 	d.Pos = best
 	d.Notes = slices.DeleteFunc(d.Notes, func(n diag.Note) bool { return lang.IsLibrary(n.Pos.File) })
+}
+
+// suggestParameter names the nearest parameter if d is about a misspelt argument of a library call.
+func (e *evaluation) suggestParameter(d *diag.Diagnostic) {
+	misspelt, ok := strings.CutPrefix(d.Message, "function has no parameter ")
+	if !ok {
+		return
+	}
+
+	r := newResolver(e.vm)
+	r.calls = new([]libraryCall)
+	r.followAll(thunk{node: e.node}, map[ast.Node]bool{})
+	i := slices.IndexFunc(*r.calls, func(call libraryCall) bool { return syntax.Position(call.node.Loc()) == d.Pos })
+	if i < 0 {
+		return
+	}
+
+	var names []string
+	for _, parameter := range (*r.calls)[i].parameters {
+		names = append(names, string(parameter.Name))
+	}
+	if near := spelling.Nearest(misspelt, names); near != "" {
+		d.Hint = fmt.Sprintf("did you mean %q?", near)
+	}
 }
 
 // suggestSpelling names the nearest valid name. It replaces the library's own guess,

@@ -1,5 +1,7 @@
 // ServiceClasses with their Blueprints.
 
+local c = import 'check.libsonnet';
+
 // classes.libsonnet is generated from stdlib/classes.
 local classes = import 'classes.libsonnet';
 
@@ -12,6 +14,8 @@ local isAlpine(image) =
 // renderClass returns a class's documents. The image is null unless the user set
 // it, and so is id, which replaces both the user and the group ID.
 local renderClass(class, image, id=null) =
+  assert image == null || std.isString(image) : 'image must be a string, not ' + c.show(image);
+  assert id == null || std.isNumber(id) && id > 0 && id == std.floor(id) : 'uid must be an integer, 1 or more, not ' + c.show(id);
   local selected = if image == null then class.defaultImage else image;
   local ids =
     if id != null then { uid: id, gid: id }
@@ -20,9 +24,7 @@ local renderClass(class, image, id=null) =
   class.documents(if image == null then class.defaultPodImage else image, ids.uid, ids.gid);
 
 {
-  postgres(image=null, uid=null)::
-    assert uid == null || std.isNumber(uid) && uid > 0 && uid == std.floor(uid) : 'uid must be an integer, 1 or more';
-    renderClass(classes.postgres, image, uid),
+  postgres(image=null, uid=null):: renderClass(classes.postgres, image, uid),
   redis(image=null):: renderClass(classes.redis, image),
   mysql(image=null):: renderClass(classes.mysql, image),
   amqp(image=null):: renderClass(classes.amqp, image),
