@@ -1,10 +1,12 @@
 package cue
 
 import (
+	"regexp"
 	"slices"
 
 	"cuelang.org/go/cue"
 	"cuelang.org/go/cue/ast"
+	cueerrors "cuelang.org/go/cue/errors"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue/internal/fieldgraph"
@@ -57,12 +59,22 @@ func (d *dividedPackage) evaluateErrors(failed []*fieldgraph.Part, goal split.Go
 		return &split.Outcome{Obstacle: diag.Note{Text: "a field fails without the rest of the package"}}, nil
 	}
 
-	if err := valid(s.selectParts(s.covered...)); err != nil {
-		l := *d.loader // it records what it has diagnosed
-		return nil, l.reader.NoteCRLFFiles(l.diagnoseIn(err, s.value))
+	err := valid(s.selectParts(s.covered...))
+	if err == nil {
+		return s.exportParts(failed)
 	}
-	return s.exportParts(failed)
+	if slices.ContainsFunc(cueerrors.Errors(err), isOrderDependent) {
+		return &split.Outcome{Obstacle: diag.Note{Text: "the order of evaluation decides whether it has a cycle"}}, nil
+	}
+
+	l := *d.loader // it records what it has diagnosed
+	return nil, l.reader.NoteCRLFFiles(l.diagnoseIn(err, s.value))
 }
+
+// cycleMessage matches CUE's errors about a value that was read while it was unfinished.
+var cycleMessage = regexp.MustCompile(`cycle error|cyclic reference|circular dependency|not properly initialized`)
+
+func isOrderDependent(e cueerrors.Error) bool { return cycleMessage.MatchString(e.Error()) }
 
 // exportParts encodes the results of valid parts.
 func (s subset) exportParts(parts []*fieldgraph.Part) (*split.Outcome, error) {

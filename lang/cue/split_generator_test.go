@@ -56,7 +56,7 @@ var grammar = map[string][]string{
 	"appOption": {
 		"replicas: <number>", "env: E<digit>: _env", `env: R<digit>: "\(<app>.replicas)"`, "dependencies: d<digit>: service: <app>.address.http",
 		"ports: p<digit>: port: 9<digit>", `namespace: "n<digit>"`, "labels: <app>.labels", "replica: 2", "team: _env", "gracePeriod: _env",
-		"resources: limits: _set.value.limits", "replicas: *<digit> | int",
+		"resources: limits: _set.value.limits", "replicas: *<digit> | int", `configDir: "/c"`, "env: DIR: <app>.configDir",
 	},
 	"appDeclaration": {"<app>: <appOption>", "<app>: <appOption>", "n<new>: <app>.documents.deployment", "n<new>: <app>.team", "<declaration>"},
 }

@@ -98,6 +98,12 @@ apps: d: _
 apps: [string]: #T
 #T: x: *1 | int`,
 
+		`_first: #T
+apps: d: _
+names: [for k, _ in apps {k}]
+apps: [string]: #T
+#T: x: *1 | int`,
+
 		`for k, v in apps {sums: (k): v.x}
 #T: {x: *1 | int, w?: int, tags: [string]: int}
 if teams.b.w == _|_ {#T: tags: k: 1}
