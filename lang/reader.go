@@ -124,7 +124,7 @@ func (r *Reader) ReadFile(name string) ([]byte, error) {
 	if data, computed := r.overlay[name]; computed {
 		f = newFile(data, nil)
 	} else {
-		f = r.shared.file(name, func() file { return newFile(ReadSource(fsys, inner)) })
+		f = r.shared.file(name, fsys, inner)
 		if !errors.Is(f.err, fs.ErrNotExist) {
 			if err := r.checkCase(name); err != nil {
 				f = file{err: err}

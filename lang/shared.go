@@ -12,12 +12,12 @@ import (
 // the packages that they import in common, which would be read a thousand times.
 // It is not safe for concurrent use.
 type Shared struct {
-	// still is Program.Still. Without it only listings are kept, and their
-	// directories looked at.
+	// still is Program.Still. Without it only files and names are kept, for as long as
+	// their marks stay the same.
 	still bool
 
 	names map[string]markedNames
-	files map[string]file
+	files map[string]markedFile
 	infos map[string]info
 	lists map[string]listing
 	size  int
@@ -48,23 +48,46 @@ type markedNames struct {
 	names []string
 }
 
+type markedFile struct {
+	mark Mark
+	file file
+}
+
 type info struct {
 	fs.FileInfo
 	err error
 }
 
-// file is what is known of a file, or what read tells.
-func (s *Shared) file(name string, read func() file) file {
-	if s == nil || !s.still {
-		return read()
+// file reads the file called name, which is inner in fsys, unless its content is known.
+func (s *Shared) file(name string, fsys fs.FS, inner string) file {
+	if s == nil {
+		return newFile(ReadSource(fsys, inner))
 	}
-	f, ok := s.files[name]
-	if ok {
-		return f
+
+	mark := s.takeMark(fsys, inner)
+	if have, ok := s.files[name]; ok && (s.still || have.mark.Same(mark)) {
+		return have.file
 	}
-	f = read()
-	keep(s, &s.files, name, f, len(f.data))
+
+	f := newFile(ReadSource(fsys, inner))
+	if s.still || mark.Usable() && f.err == nil {
+		keep(s, &s.files, name, markedFile{mark, f}, len(f.data))
+	}
 	return f
+}
+
+// takeMark returns the zero Mark if files do not change, or if the system cannot tell.
+func (s *Shared) takeMark(fsys fs.FS, name string) Mark {
+	if s.still {
+		return Mark{}
+	}
+
+	now := time.Now() // before it is looked at: what changes later gets another mark
+	info, err := fs.Stat(fsys, name)
+	if err != nil {
+		return Mark{}
+	}
+	return markOf(info, now)
 }
 
 // stat is file for what the system tells of a file or directory.
@@ -105,13 +128,7 @@ func (s *Shared) readNames(name string, fsys fs.FS, dir, ext string) ([]string, 
 	}
 	key := path.Join(name, "*"+ext)
 	have, ok := s.names[key]
-	var mark Mark
-	if !s.still {
-		now := time.Now() // before it is looked at: what changes later gets another mark
-		if info, err := fs.Stat(fsys, dir); err == nil {
-			mark = markOf(info, now)
-		}
-	}
+	mark := s.takeMark(fsys, dir)
 	if ok && (s.still || have.mark.Same(mark)) {
 		return have.names, nil
 	}

@@ -92,14 +92,14 @@ type originValue struct {
 	once   sync.Once
 	packed []byte
 	value  lang.Value
-	// hasBytes is HasBytes of the packed value.
+	// hasBytes is HasBytes of the value.
 	hasBytes bool
 }
 
 // NewOrigin is the origin of a document that is v, at path in the program's
 // value.
 func NewOrigin(pos diag.Position, path string, v lang.Value) Origin {
-	return Origin{Pos: pos, Path: path, value: &originValue{value: v}}
+	return Origin{Pos: pos, Path: path, value: &originValue{value: v, hasBytes: v.HasBytes()}}
 }
 
 // Value returns the evaluated tree with the position of every field. The zero
@@ -120,10 +120,7 @@ func (o Origin) Value() lang.Value {
 
 // HasBytes is Value().HasBytes(), but does not unpack a cached value.
 func (o Origin) HasBytes() bool {
-	if o.value != nil && o.value.packed != nil {
-		return o.value.hasBytes
-	}
-	return o.Value().HasBytes()
+	return o.value != nil && o.value.hasBytes
 }
 
 // FromObjects is a bundle of documents that come from no sources at hand, such

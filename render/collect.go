@@ -158,6 +158,9 @@ func (c *collector) walk(v lang.Value, path string, near diag.Position) (found b
 			return true
 		}
 		for _, f := range v.Fields {
+			if len(f.Value.Fields)+len(f.Value.Items) == 0 {
+				continue
+			}
 			found = c.walk(f.Value, api.FieldPath(path, f.Name), own(near, f.Pos)) || found
 		}
 	}

@@ -310,7 +310,7 @@ func expand(dir fs.FS, u Unit) ([]Unit, error) {
 // parts is the unit, or, when that is a directory of several programs, each of them, named
 // after the unit: another may have the same directory.
 func (u Unit) parts(dir fs.FS) []Unit {
-	entries, err := fs.ReadDir(dir, u.Entry)
+	entries, err := lang.ReadDir(dir, u.Entry)
 	if err != nil || u.Helm != nil || isPackage(entries) || !slices.ContainsFunc(entries, isLoose) {
 		return []Unit{u} // what is not there says so when it is rendered
 	}

@@ -102,6 +102,10 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 	if f.holders[path] {
 		return
 	}
+	if !hasObject(v) {
+		return
+	}
+
 	members := listMembers(v, path)
 	var rendered []string
 	for _, m := range members {
@@ -122,6 +126,12 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 			f.visit(m.Value, m.path)
 		}
 	}
+}
+
+// hasObject reports whether a member of v has fields or items. No other can be reported.
+func hasObject(v lang.Value) bool {
+	isComposite := func(m lang.Value) bool { return len(m.Fields)+len(m.Items) > 0 }
+	return slices.ContainsFunc(v.Items, isComposite) || slices.ContainsFunc(v.Fields, func(f lang.Field) bool { return isComposite(f.Value) })
 }
 
 func hasField(v lang.Value, name string) bool {

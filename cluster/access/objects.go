@@ -20,10 +20,11 @@ func NewObjects(list []object.Object) *Objects {
 	for _, x := range list {
 		o.byKey[x.Key()] = x
 	}
-	for _, x := range o.byKey {
-		o.sorted = append(o.sorted, x)
-	}
-	slices.SortFunc(o.sorted, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+
+	// The list is usually sorted within each kind, which makes a stable sort quick.
+	o.sorted = slices.DeleteFunc(slices.Clone(list), func(x object.Object) bool { return o.byKey[x.Key()] != x })
+	slices.SortStableFunc(o.sorted, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+	o.sorted = slices.Compact(o.sorted)
 	return o
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/worker"
@@ -14,6 +15,9 @@ import (
 
 // Task is the name under which a worker must offer Serve.
 const Task = "split"
+
+// parallelGOGC is below a worker's usual setting, because each has the whole package in memory.
+const parallelGOGC = 200
 
 // Remote is the Backend of the workers in a pool.
 type Remote struct{ Pool *worker.Pool }
@@ -85,6 +89,9 @@ func answerRequest(ctx context.Context, backend Backend, p lang.Program, b *Batc
 	if b.IsParallel {
 		previous := runtime.GOMAXPROCS(1)
 		defer runtime.GOMAXPROCS(previous)
+
+		percent := debug.SetGCPercent(parallelGOGC)
+		defer debug.SetGCPercent(percent)
 	}
 
 	outcome, err := backend.Evaluate(ctx, p, *b)

@@ -15,7 +15,7 @@ import (
 
 const (
 	// firstBatchSize keeps a worker's heap small, which makes garbage collection cheap.
-	firstBatchSize = 24
+	firstBatchSize = 16
 	// maxOverhead is how much a batch may evaluate besides its parts before batches grow.
 	maxOverhead = 0.25
 	// slowBatch makes batches grow too: their parts may share a costly computation that

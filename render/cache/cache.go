@@ -20,6 +20,7 @@ package cache
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -75,7 +76,14 @@ func (c *Cache) Partition(name string) *Cache {
 func (c *Cache) Dir() string { return c.dir }
 
 func (c *Cache) key(question string) key {
-	return sha256.Sum256(append(strconv.AppendQuote(nil, c.build), question...))
+	return c.hashQuestion("key", question)
+}
+
+// hashQuestion returns unrelated digests for different purposes, builds and partitions.
+func (c *Cache) hashQuestion(purpose, question string) [sha256.Size]byte {
+	text := append(make([]byte, 0, 512), purpose...)
+	text = binary.BigEndian.AppendUint32(text, uint32(len(c.build)))
+	return sha256.Sum256(append(append(text, c.build...), question...))
 }
 
 // Stats describe a cache.

@@ -49,7 +49,7 @@ func (c *Cache) newCipher(question string) (e entryCipher, err error) {
 	if !c.encrypted {
 		return e, nil
 	}
-	e.key = sha256.Sum256(fmt.Appendf(nil, "cipher%q%s", c.build, question))
+	e.key = c.hashQuestion("cipher", question)
 	block, err := aes.NewCipher(e.key[:])
 	if err == nil {
 		e.aead, err = cipher.NewGCMWithRandomNonce(block)

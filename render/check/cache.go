@@ -69,7 +69,7 @@ func (c *Cache) look(s Subject, o object.Object) *looked {
 	}
 
 	key := lookedKey{c.digest(o), s.Target}
-	return c.looked.Ensure(key, func() *looked { return inspect(o, c.validate(s, o, key)) })
+	return c.looked.Ensure(key, func() *looked { return c.lookStored(s, o, key) })
 }
 
 // storedValidation is followed by the document with its defaults, if it has been made.
@@ -79,7 +79,7 @@ type storedValidation struct {
 	Key        object.Key `json:",omitzero"`
 }
 
-func (c *Cache) validate(s Subject, o object.Object, key lookedKey) validation {
+func (c *Cache) lookStored(s Subject, o object.Object, key lookedKey) *looked {
 	question := "validation " + string(key.target) + " " + key.digest
 
 	var stored storedValidation
@@ -88,10 +88,11 @@ func (c *Cache) validate(s Subject, o object.Object, key lookedKey) validation {
 		if len(full) > 0 {
 			stored.Admitted.full = object.Known(full, stored.APIVersion, stored.Key)
 		}
-		return stored.validation
+		return inspect(o, stored.validation)
 	}
 
-	stored = storedValidation{validation: s.validate(o)}
+	l := inspect(o, s.validate(o))
+	stored = storedValidation{validation: l.validation}
 	if made := stored.Admitted.full; !made.IsZero() {
 		full = made.JSON()
 		stored.APIVersion = made.APIVersion()
@@ -99,7 +100,7 @@ func (c *Cache) validate(s Subject, o object.Object, key lookedKey) validation {
 	}
 
 	save(c, question, stored, full)
-	return stored.validation
+	return l
 }
 
 // verdict is what a Store has: a line of JSON, and an attachment.

@@ -19,18 +19,29 @@ import (
 
 // inspectContent returns what a document defines and refers to, and the warnings about its texts.
 func inspectContent(o object.Object) (*resolve.Facts, []api.Problem) {
+	facts, warnings, _ := inspectTexts(o, false)
+	return facts, warnings
+}
+
+// inspectTexts is inspectContent. Texts are plain if they have neither hosts nor warnings,
+// and are not searched if that is known.
+func inspectTexts(o object.Object, isKnownPlain bool) (_ *resolve.Facts, _ []api.Problem, isPlain bool) {
 	if o.Kind() == api.Definition.Kind {
 		// CRDs are large, and their texts are documentation.
 		var root reference.Node
 		if bytes.Contains(o.JSON(), []byte(`"clientConfig"`)) {
 			root.Value = o.Tree()
 		}
-		return resolve.Collect(o.Key(), root, nil), nil
+		return resolve.Collect(o.Key(), root, nil), nil, true
 	}
 
 	root := reference.Node{Value: o.Tree()}
+	if isKnownPlain {
+		return resolve.Collect(o.Key(), root, nil), nil, true
+	}
+
 	found := content.Check(o.Key(), root)
-	return resolve.Collect(o.Key(), root, found.Hosts), found.Warnings
+	return resolve.Collect(o.Key(), root, found.Hosts), found.Warnings, len(found.Hosts)+len(found.Warnings) == 0
 }
 
 // references warns of references to nothing, of conflicting routes, and of replicas that

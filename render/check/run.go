@@ -152,6 +152,7 @@ type looked struct {
 // validation is the part of looked that is kept between runs.
 type validation struct {
 	Builtin  bool
+	IsPlain  bool          // see inspectTexts
 	Schema   schema.Result `json:",omitzero"`
 	Admitted Judgement     `json:",omitzero"`
 	// Annotations has the problems of Writ's annotations.
@@ -161,7 +162,7 @@ type validation struct {
 func inspect(o object.Object, v validation) *looked {
 	l := &looked{validation: v}
 	l.pods, _ = podOf(o)
-	l.facts, l.content = inspectContent(o)
+	l.facts, l.content, l.IsPlain = inspectTexts(o, v.IsPlain)
 	return l
 }
 

@@ -55,13 +55,16 @@ func (s *server) hover(ctx context.Context, p *protocol.HoverParams) (*protocol.
 		return nil, nil
 	}
 
+	description := make(chan string, 1)
+	go func() { description <- s.newQuery(q).Describe() }()
+
 	var values string
 	var err error
 	if q.snapshot != nil {
 		values, err = q.snapshot.Hover(ctx, q.Cursor)
 	}
 
-	text := strings.TrimSpace(s.newQuery(q).Describe() + "\n\n" + values)
+	text := strings.TrimSpace(<-description + "\n\n" + values)
 	if text == "" {
 		return nil, err
 	}

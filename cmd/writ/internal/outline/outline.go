@@ -262,7 +262,19 @@ var (
 	plainScalar = regexp.MustCompile(`^([^\s:,{}\[\]]|:[^\s,{}\[\]])+`)
 )
 
-func (s *scanner) matchColon(at int) int { return len(colons[s.language].FindString(s.text[at:])) }
+func (s *scanner) matchColon(at int) int {
+	const longest = 16 // package regexp is much slower on a long text
+	return len(colons[s.language].FindString(s.text[at:min(at+longest, len(s.text))]))
+}
+
+// measureWord tries a short prefix of the text first, as matchColon does.
+func measureWord(word *regexp.Regexp, text string) int {
+	const usual = 64
+	if length := len(word.FindString(text[:min(len(text), 2*usual)])); length < usual {
+		return length
+	}
+	return len(word.FindString(text))
+}
 
 // scanWord reads a string, a name or an operator, and opens a field if a colon follows.
 func (s *scanner) scanWord() {
@@ -272,7 +284,7 @@ func (s *scanner) scanWord() {
 	}
 	length := s.measureString(rest)
 	if length == 0 {
-		length = len(word.FindString(rest))
+		length = measureWord(word, rest)
 	}
 	s.at += max(length, 1)
 	if colon := s.matchColon(s.at); colon > 0 && length > 0 && s.mayBeField {

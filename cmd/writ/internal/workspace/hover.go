@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -45,12 +43,14 @@ func (s *Snapshot) Hover(ctx context.Context, c Cursor) (string, error) {
 	for _, p := range programs {
 		found = append(found, s.findWritten(c, p, field.Start, field.End)...)
 	}
+	known := answerCache{}
+
 	// A value that is computed elsewhere has another position, but a step in this field.
 	for _, p := range programs {
 		if len(found) > 0 {
 			break
 		}
-		explained, err := s.findExplained(ctx, c, p, field)
+		explained, err := s.findExplained(ctx, c, p, field, known)
 		if err != nil {
 			return "", err
 		}
@@ -62,7 +62,7 @@ func (s *Snapshot) Hover(ctx context.Context, c Cursor) (string, error) {
 			fields = append(fields, f)
 		}
 	}
-	return s.describeFields(ctx, programs, fields)
+	return s.describeFields(ctx, programs, fields, known)
 }
 
 // limitUnits keeps the first n programs of each environment.
@@ -111,75 +111,7 @@ func hasPosition(v lang.Value, matches func(diag.Position) bool) bool {
 	return matches(v.Pos) || slices.ContainsFunc(v.Items, func(item lang.Value) bool { return hasPosition(item, matches) })
 }
 
-// findExplained returns the fields whose explanation has a step in a source field. In a
-// large program, it searches the documents of the app around that, and then the nearest ones.
-func (s *Snapshot) findExplained(ctx context.Context, c Cursor, p why.Rendering, field *outline.Node) ([]fieldID, error) {
-	if len(p.Bundle.Documents) > manyDocuments {
-		found, err := s.searchDocuments(ctx, c, p, field, listDocumentsAround(p, field))
-		if len(found) > 0 || err != nil {
-			return found, err
-		}
-	}
-	return s.searchDocuments(ctx, c, p, field, slices.Clone(p.Bundle.Documents))
-}
-
-// listDocumentsAround returns the documents below the innermost field that has any, among
-// a source field and those around it.
-func listDocumentsAround(p why.Rendering, field *outline.Node) (around []render.Document) {
-	path := ""
-	for _, name := range field.Path(nil) {
-		path = lang.JoinField(path, name)
-
-		var below []render.Document
-		for _, d := range p.Bundle.Documents {
-			if rest, ok := strings.CutPrefix(d.Origin.Path, path); ok && (rest == "" || rest[0] == '.' || rest[0] == '[') {
-				below = append(below, d)
-			}
-		}
-		if below == nil {
-			break
-		}
-		around = below
-	}
-	return around
-}
-
-// searchDocuments is findExplained for some documents, which it reorders.
-func (s *Snapshot) searchDocuments(ctx context.Context, c Cursor, p why.Rendering, field *outline.Node, documents []render.Document) (found []fieldID, err error) {
-	start, end := field.Start, field.End
-	locate := s.newLocator(c, p)
-
-	distance := func(d render.Document) int {
-		if offset := locate(d.Origin.Pos); offset >= 0 {
-			return max(offset-start, start-offset)
-		}
-		return math.MaxInt
-	}
-	slices.SortStableFunc(documents, func(a, b render.Document) int {
-		return cmp.Or(cmp.Compare(distance(a), distance(b)), strings.Compare(a.Origin.Path, b.Origin.Path))
-	})
-
-	var questions []why.Question
-	for _, d := range documents {
-		document := why.Found{Rendering: p, Document: d}
-		for _, path := range document.Fields() {
-			questions = append(questions, why.Question{Found: document, Path: path})
-		}
-		if len(questions) >= maxHoverSearched {
-			questions = questions[:maxHoverSearched]
-			break
-		}
-	}
-	answers, err := s.newAsker(s.findSource(p).buffers).AskAll(ctx, questions)
-	for i, a := range answers {
-		if slices.ContainsFunc(a.Steps, func(step why.Step) bool { offset := locate(step.Pos); return offset >= start && offset < end }) {
-			found = append(found, identifyField(questions[i]))
-		}
-	}
-	return found, err
-}
-
-func (s *Snapshot) describeFields(ctx context.Context, programs []why.Rendering, fields []fieldID) (string, error) {
+func (s *Snapshot) describeFields(ctx context.Context, programs []why.Rendering, fields []fieldID, known answerCache) (string, error) {
 	shown := fields[:min(len(fields), maxHoverFields)]
 	sections := make([][]string, len(shown))
 	for _, p := range programs {
@@ -195,7 +127,7 @@ func (s *Snapshot) describeFields(ctx context.Context, programs []why.Rendering,
 				sections[i] = append(sections[i], formatEnvironment(p)+"not set")
 			}
 		}
-		answers, err := s.newAsker(s.findSource(p).buffers).AskAll(ctx, questions)
+		answers, err := s.ask(ctx, p, questions, known)
 		if err != nil {
 			return "", err
 		}

@@ -220,6 +220,8 @@ type Snapshot struct {
 	sources map[object.Object]*result
 	// loaded are the buffers that result was loaded with.
 	loaded Buffers
+	// undeclared has the undeclared dependencies of each of its environments.
+	undeclared [][]lint.Undeclared
 }
 
 // Buffers returns the texts that the findings are about.
@@ -272,7 +274,22 @@ func (s *Snapshot) check(ctx context.Context, c project.Config, cache *check.Cac
 		return b, err
 	}
 	o := s.options.Report
-	o.Cache, o.Quick, o.Inspect = cache, depth != Thorough, func(r *project.Result) { s.result, s.loaded = r, s.buffers }
+	o.Cache = cache
+	o.Quick = depth != Thorough
+
+	var search sync.WaitGroup
+	defer search.Wait()
+	o.Inspect = func(r *project.Result) {
+		search.Wait() // for an earlier result
+		s.result = r
+		s.loaded = s.buffers
+		s.undeclared = make([][]lint.Undeclared, len(r.Environments))
+
+		for i, e := range r.Environments {
+			search.Go(func() { s.undeclared[i] = lint.FindUndeclared(s.project.File, e.Spec.Name, e.Documents) })
+		}
+	}
+
 	checked, err := project.ReportPaths(ctx, c, o)
 	if problems, ok := errors.AsType[diag.List](err); ok {
 		report.Fail(problems)
@@ -292,8 +309,8 @@ func (s *Snapshot) findUndeclared(stale staleDocuments) (found []lint.Undeclared
 		return nil
 	}
 	found = []lint.Undeclared{}
-	for _, e := range s.result.Environments {
-		for _, u := range lint.FindUndeclared(s.project.File, e.Spec.Name, e.Documents) {
+	for i, e := range s.result.Environments {
+		for _, u := range s.undeclared[i] {
 			if moved, ok := stale.move(e.Spec.Name, u.Consumer.String(), s.resolve(u.Pos)); ok {
 				u.Pos.Line, u.Pos.Column = moved.Line, moved.Column
 				found = append(found, u)
