@@ -27,10 +27,12 @@ type countingBackend struct {
 	cue.Splitter
 	isAlone   bool
 	evaluated int
+	batches   int
 }
 
 func (c *countingBackend) Evaluate(ctx context.Context, p lang.Program, b split.Batch) (*split.Outcome, error) {
 	c.evaluated += len(b.Parts)
+	c.batches++
 	if b.Goal != split.Values || !c.isAlone {
 		return c.Splitter.Evaluate(ctx, p, b)
 	}

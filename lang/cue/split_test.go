@@ -2,6 +2,7 @@ package cue_test
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -124,6 +125,51 @@ _sizes: replica: 2`)
 	result, err := cue.Evaluator{}.Eval(t.Context(), p)
 	if err != nil || !strings.Contains(result.Warnings.Error(), "replica is not an option") {
 		t.Errorf("got no warning about replica; error: %v", err)
+	}
+}
+
+func repeatField(format string, n int) string {
+	var source strings.Builder
+	for i := range n {
+		fmt.Fprintf(&source, format+"\n", i)
+	}
+	return source.String()
+}
+
+// Each batch evaluates again what its parts share.
+func TestSplitEnlargesBatchesThatShareMuch(t *testing.T) {
+	source := "import \"list\"\n_all: [for i in list.Range(0, 3000, 1) {a: b: i}]\n" + repeatField("f%d: _all[%[1]d]", 200)
+
+	backend := &countingBackend{}
+	got := compareWithWhole(t.Context(), &split.Evaluator{Backend: backend, Cache: &split.Cache{}}, newSingleFile(source))
+	if got.difference != "" || got.Parts == 0 || backend.batches > 3 {
+		t.Errorf("%s, in %d batches; want at most 3\n%s", got.Summary, backend.batches, got.difference)
+	}
+}
+
+func TestSplitFailsFastAndKeepsGoodResults(t *testing.T) {
+	backend := &countingBackend{}
+	e := &split.Evaluator{Backend: backend, Cache: &split.Cache{}, FailFast: true}
+
+	for _, step := range []struct {
+		shared      string
+		isValid     bool
+		least, most int
+	}{
+		{"int", true, 200, 202},
+		{"string", false, 1, 100},
+		{"bool", false, 1, 100},
+		{"int", true, 0, 0},
+		{"number", true, 200, 202},
+		{"int", true, 200, 202}, // it has been trimmed
+	} {
+		backend.evaluated = 0
+		_, _, err := e.EvalParts(t.Context(), newSingleFile("#T: "+step.shared+"\n"+repeatField("f%d: #T & 1", 200)))
+		e.Cache.Trim()
+
+		if (err == nil) != step.isValid || backend.evaluated < step.least || backend.evaluated > step.most {
+			t.Errorf("%+v: evaluated %d parts, error: %v", step, backend.evaluated, err)
+		}
 	}
 }
 

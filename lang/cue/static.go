@@ -86,6 +86,10 @@ func (r *staticResolver) resolve(n ast.Node) *staticValue {
 			if x.Op == token.MUL {
 				s.defaultText = r.resolve(x.X).text
 			}
+		case *ast.Interpolation:
+			if inner := unwrapInterpolation(x); inner != nil {
+				s.addBase(r.resolve(inner))
+			}
 		case *ast.Ident:
 			s.addBase(r.resolveIdent(x))
 		case *ast.SelectorExpr:
@@ -98,6 +102,15 @@ func (r *staticResolver) resolve(n ast.Node) *staticValue {
 		}
 	}
 	return s
+}
+
+// unwrapInterpolation returns x of "\(x)", or nil if the string has more than that.
+func unwrapInterpolation(s *ast.Interpolation) ast.Expr {
+	opening, closing := s.Quotes()
+	if len(s.Elts) == 3 && opening.Value == `"\(` && closing.Value == `)"` {
+		return s.Elts[1]
+	}
+	return nil
 }
 
 func (r *staticResolver) resolveIdent(ident *ast.Ident) *staticValue {

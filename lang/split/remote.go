@@ -17,7 +17,7 @@ import (
 const Task = "split"
 
 // parallelGOGC is below a worker's usual setting, because each has the whole package in memory.
-const parallelGOGC = 200
+const parallelGOGC = 150
 
 // Remote is the Backend of the workers in a pool.
 type Remote struct{ Pool *worker.Pool }

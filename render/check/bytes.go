@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/schema"
 )
@@ -16,6 +17,20 @@ import (
 const CodeBytes = "BytesAsText"
 
 const bytesHint = `use double quotes, "\(x)" to convert bytes, or type=text in @embed; if base64 is intended, use base64.Encode`
+
+// listBytes returns the warnings of reportBytes, for Bundle.
+func listBytes(documents []render.Document, o Options) []Finding {
+	if !slices.ContainsFunc(documents, func(d render.Document) bool { return d.Origin.HasBytes() }) {
+		return nil
+	}
+
+	c := &checker{report: &Report{}, reportedBytes: map[diag.Position]bool{}}
+	c.custom = definitions(documents, o.Definitions, o.Cache, func(int) bool { return false })
+	for _, d := range documents {
+		c.reportBytes(d, nil)
+	}
+	return c.report.Findings
+}
 
 // reportBytes warns of the bytes in a document's text fields, once for each source
 // position. If the encoded value is among the problems, that problem gets a hint instead.

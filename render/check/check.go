@@ -86,6 +86,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 			c.document(b.Documents[i], j)
 		}
 	}
+	c.findings(listBytes(b.Documents, o))
 	if !o.Anywhere {
 		c.findings(unconnected(b.Documents))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/outline"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -78,6 +79,8 @@ func limitUnits(programs []why.Rendering, n int) []why.Rendering {
 func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found []fieldID) {
 	locate := s.newLocator(c, p)
 	isInside := func(pos diag.Position) bool { offset := locate(pos); return offset >= start && offset < end }
+	isCUE := outline.Detect(c.File) == outline.CUE
+
 	for _, d := range p.Bundle.Documents {
 		if !hasPosition(d.Origin.Value(), isInside) {
 			continue
@@ -86,7 +89,11 @@ func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found
 		var visit func(path string, key diag.Position, v lang.Value)
 		visit = func(path string, key diag.Position, v lang.Value) {
 			// An object without braces starts at its first field.
-			if isInside(key) || isInside(v.Pos) && !slices.ContainsFunc(v.Fields, func(f lang.Field) bool { return f.Pos == v.Pos }) {
+			isWritten := isInside(key) || isInside(v.Pos) && !slices.ContainsFunc(v.Fields, func(f lang.Field) bool { return f.Pos == v.Pos })
+
+			// What the library writes has the position of the app, which may lack braces too.
+			isFromLibrary := isCUE && v.Pos == d.Origin.Pos && locate(v.Pos) == start
+			if isWritten && !isFromLibrary {
 				found = append(found, identifyField(why.Question{Found: why.Found{Rendering: p, Document: d}, Path: path}))
 				return
 			}
