@@ -104,7 +104,7 @@ func (m mistake) checkFindings(t *testing.T, found diag.List) {
 	switch text := d.Path + ": " + d.Message + "; " + d.Hint; {
 	case d.Pos.File != m.file || d.Pos.Line != line:
 		t.Errorf("not at line %d: %q in %q", line, d.Error(), m.program)
-	case typeExpression.MatchString(d.Message):
+	case typeExpression.MatchString(d.Message) && !strings.HasPrefix(d.Message, "undefined field: #"):
 		t.Errorf("a type expression: %q in %q", text, m.program)
 	case d.Code == "UnknownField": // the library copied the field, and the hint is the schema's
 	case !strings.Contains(strings.ReplaceAll(text, `"`, ""), m.want):

@@ -11,6 +11,7 @@ import (
 	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/token"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/spelling"
 )
@@ -30,12 +31,21 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 	var apps []vertex
 	var others diag.List
 	byApp := map[coreNode][]appError{}
+	explained := map[string]bool{} // the paths that violate a team's constraint
 	for _, e := range all {
-		d := l.diagnostic(e, v)
+		d := l.diagnostic(l.moveToOwner(e, v), v)
+		if explained[d.Path] {
+			continue
+		}
+
 		moveDiagnostic(&d, e.given)
 		suggestSpelling(&d, e)
 
 		app, isDerived := findApp(v, e.path)
+		if app.node == nil && lang.IsLibrary(d.Pos.File) && isIncomplete(d) {
+			app = findIncompleteOwner(v)
+			isDerived = true
+		}
 		if app.node == nil {
 			others = append(others, d)
 			continue
@@ -44,6 +54,10 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 		if !isDerived {
 			l.describeWrongValue(&d, e)
 			blameUnknownParent(&d, e)
+			if violation, ok := diagnoseTeamConstraint(e); ok {
+				d = violation
+				explained[d.Path] = true
+			}
 		}
 		if byApp[app.node] == nil {
 			apps = append(apps, app)
@@ -61,6 +75,19 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 		return involvesLibrary(d) && slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return mentionsPosition(cause, d.Pos) })
 	})
 	return append(list, others...)
+}
+
+// moveToOwner gives an error that the library raises in the copy of a document the path
+// of the app that renders it.
+func (l *loader) moveToOwner(e located, root cue.Value) located {
+	if raise, isAlternative := l.findRaise(e); !raise.IsValid() || isAlternative {
+		return e
+	}
+
+	if app, _ := findApp(root, e.path); app.node != nil && !hasPrefix(e.path, app.listPath()) {
+		e.path = app.listPath()
+	}
+	return e
 }
 
 func mentionsPosition(d diag.Diagnostic, pos diag.Position) bool {
@@ -96,6 +123,22 @@ func findApp(root cue.Value, path []string) (app vertex, isDerived bool) {
 	return app, false
 }
 
+// findIncompleteOwner returns the app of the first incomplete document, for an error whose
+// path is relative to a let clause of the library.
+func findIncompleteOwner(root cue.Value) (app vertex) {
+	if root.Core().V == nil {
+		return app
+	}
+
+	newVertex(root).containsData(func(v vertex) bool {
+		if owner, ok := v.findOwner(); ok && valid(v.toValue()) != nil {
+			app = owner
+		}
+		return app.node != nil
+	})
+	return app
+}
+
 // selectCauses reduces the errors of one app.
 func selectCauses(app vertex, errs []appError, references *referenceIndex) (causes diag.List) {
 	isRejected := func(e appError) bool { return !e.isDerived && !isIncomplete(e.Diagnostic) }
@@ -117,7 +160,12 @@ func selectCauses(app vertex, errs []appError, references *referenceIndex) (caus
 	}
 
 	isExplained := len(causes) > 0
+	hasOpenOption := slices.ContainsFunc(errs, func(e appError) bool { return !e.isDerived })
 	for _, e := range errs {
+		if hasOpenOption && e.isDerived && lacksValue(e) {
+			continue
+		}
+
 		isConsequence := lacksValue(e) || e.isDerived && !isOwnConflict(e, errs)
 		if !isExplained || !isConsequence {
 			causes = append(causes, e.Diagnostic)
@@ -165,7 +213,7 @@ func isIncomplete(d diag.Diagnostic) bool {
 func findAbsentOptions(app vertex, errs []appError, references *referenceIndex) diag.List {
 	var misspelt, missing diag.List
 	walkOptions(app, func(o option, steps []vertex) {
-		isUndefined := func(e appError) bool { return strings.HasSuffix(e.Message, "undefined field: "+o.name()) }
+		isUndefined := func(e appError) bool { return strings.HasSuffix(e.Message, undefinedField+o.name()) }
 		if o.isUnknown() && !references.isRead(o) && (o.findNearest() != "" || slices.ContainsFunc(errs, isUndefined)) {
 			hint := "remove the field"
 			if near := o.findNearest(); near != "" {
@@ -246,6 +294,11 @@ func (l *loader) describeWrongValue(d *diag.Diagnostic, e located) {
 	}
 	if strings.HasPrefix(d.Message, "incomplete value ") {
 		d.Message = "incomplete value" // the rest is the library's type
+		if rejected, pos := findRejectedDefault(field); pos.IsValid() {
+			d.Message = "incomplete value: " + describeRejectedDefault(rejected)
+			d.Hint = rejectedDefaultHint
+			moveDiagnostic(d, pos)
+		}
 		return
 	}
 
@@ -254,13 +307,7 @@ func (l *loader) describeWrongValue(d *diag.Diagnostic, e located) {
 		return
 	}
 
-	text := kindNames[given.Kind().String()]
-	if given.Kind()&scalarKinds != 0 {
-		if literal := fmt.Sprint(given); len(literal) <= maxRejected && !strings.Contains(literal, "\n") {
-			text = literal
-		}
-	}
-
+	text := summarizeValue(given)
 	if kinds := mismatchedKinds.FindStringSubmatch(d.Message); kinds != nil {
 		want := kinds[1]
 		if want == given.Kind().String() {
@@ -275,6 +322,16 @@ func (l *loader) describeWrongValue(d *diag.Diagnostic, e located) {
 	}
 
 	moveDiagnostic(d, findLiteralPosition(given))
+}
+
+// summarizeValue returns a short scalar as it is written, and otherwise the kind of v.
+func summarizeValue(v cue.Value) string {
+	if v.Kind()&scalarKinds != 0 {
+		if literal := fmt.Sprint(v); len(literal) <= maxRejected && !strings.Contains(literal, "\n") {
+			return literal
+		}
+	}
+	return kindNames[v.Kind().String()]
 }
 
 // moveDiagnostic moves d to another line of the user's, and keeps its position as a note.
@@ -325,7 +382,12 @@ func findNearestField(v vertex, name string) string {
 
 	// The library allows the names of resources by a pattern.
 	if v.isDeclaredByLibrary() && (v.name() == "limits" || v.name() == "requests") {
-		names = append(names, "cpu", "memory", "ephemeral-storage")
+		for _, resource := range []string{"cpu", "memory", "ephemeral-storage"} {
+			if len(name) > 2 && strings.Contains(resource, name) { // mem, storage
+				return resource
+			}
+			names = append(names, resource)
+		}
 	}
 	slices.Sort(names)
 	return spelling.Nearest(name, names)
@@ -336,6 +398,9 @@ func suggestSpelling(d *diag.Diagnostic, e located) {
 	near := spelling.NearestInMessage(d.Message)
 	if parent, ok := e.findVertex(1); ok && d.Code == notAllowed {
 		near = findNearestField(parent, strings.Trim(e.path[len(e.path)-1], `"`))
+	}
+	if _, name, ok := strings.Cut(d.Message, undefinedField); ok {
+		near = findNearestSelected(e, name)
 	}
 	if near != "" {
 		d.Hint = suggestName(near)

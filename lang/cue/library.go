@@ -23,6 +23,8 @@ var (
 	interpolation = regexp.MustCompile(`^(invalid interpolation: ([^\s:]+: )?)+`)
 	// conflictingStrings is a conflict between two values, not between a value and its type.
 	conflictingStrings = regexp.MustCompile(`^conflicting values ".*" and ".*"$`)
+	// renderedSuffix matches a path that continues into an app's documents or hidden fields.
+	renderedSuffix = regexp.MustCompile(`^(.+?)\.(?:documents\b|_).*`)
 	// leadingPath is the field that a message of the library starts with.
 	leadingPath = regexp.MustCompile(`^([a-zA-Z]+(?:\.[^\s:]+|\[\d+\][^\s:]*)*):? `)
 )
@@ -68,7 +70,13 @@ func (l *loader) findRaise(e cueerrors.Error) (pos diag.Position, isAlternative 
 	return pos, isAlternative
 }
 
+// isRaise reports whether n is the error(MESSAGE) or _incomplete[MESSAGE] that fails at a position.
 func isRaise(n ast.Node, at diag.Position) bool {
+	if index, ok := n.(*ast.IndexExpr); ok {
+		name, ok := index.X.(*ast.Ident)
+		return ok && name.Name == "_incomplete" && position(index.Index.Pos()) == at
+	}
+
 	call, ok := n.(*ast.CallExpr)
 	if !ok || position(call.Pos()) != at {
 		return false
@@ -83,6 +91,14 @@ func (l *loader) blameLibraryCall(d *diag.Diagnostic, e cueerrors.Error, v cue.V
 	if !raise.IsValid() {
 		return
 	}
+
+	if before, quoted, ok := strings.Cut(d.Message, undefinedField); ok && !isAlternative {
+		if text, err := strconv.Unquote(quoted); err == nil {
+			d.Message = before + text
+			d.Path = renderedSuffix.ReplaceAllString(d.Path, "$1")
+		}
+	}
+
 	message := interpolation.ReplaceAllString(d.Message, "")
 	if isAlternative { // the value fits no other alternative
 		value, isComputed := l.describeRejected(v, e.Path(), d.Pos)
@@ -92,7 +108,7 @@ func (l *loader) blameLibraryCall(d *diag.Diagnostic, e cueerrors.Error, v cue.V
 		if value != "" && message == d.Message && len(value) <= maxRejected && !strings.Contains(value, "\n") {
 			head, advice, hasAdvice := strings.Cut(message, "; ")
 			if d.Message = head + ", not " + value; hasAdvice {
-				d.Message += "; " + advice
+				d.Message += "; " + adaptAdvice(advice, value)
 			}
 		}
 		return
@@ -113,6 +129,18 @@ func (l *loader) blameLibraryCall(d *diag.Diagnostic, e cueerrors.Error, v cue.V
 	if owner, _, isHidden := strings.Cut(d.Path, "._"); isHidden && owner != "" {
 		d.Path = owner // the rest is internal to the library
 	}
+}
+
+// adaptAdvice replaces the library's advice about numbers if value is of another kind.
+func adaptAdvice(advice, value string) string {
+	switch {
+	case advice != "put numbers in quotes":
+	case value == "null":
+		return `write "" for an empty value`
+	case strings.HasPrefix(value, "'"):
+		return "write text in double quotes"
+	}
+	return advice
 }
 
 const usedHere = "the result is used here"

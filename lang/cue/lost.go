@@ -29,7 +29,7 @@ func (l *loader) findLostFields(v cue.Value, exported lang.Value, references *re
 		return nil
 	}
 
-	f := lostFinder{exported: exported, references: references, replaced: map[vertex]diag.List{}}
+	f := lostFinder{exported: exported, references: references, replaced: map[vertex]diag.List{}, validDefaults: map[defaultKey]bool{}}
 	f.visitExported(newVertex(v), "")
 	return lang.SortWarnings(f.found)
 }
@@ -48,7 +48,9 @@ type lostFinder struct {
 	references *referenceIndex
 	// replaced caches listReplacedSettings.
 	replaced map[vertex]diag.List
-	found    diag.List
+	// validDefaults caches the verdicts of hasOnlyValidDefaults.
+	validDefaults map[defaultKey]bool
+	found         diag.List
 }
 
 func (f *lostFinder) addAt(path string, warnings diag.List) {
@@ -147,6 +149,11 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 
 		switch {
 		case !o.isUnknown():
+			warnings := f.checkDefault(o, steps)
+			if len(warnings) == 0 && !isExported {
+				warnings = checkResolved(o, steps)
+			}
+			f.addAt(path, warnings)
 		case isCopied(o):
 			exported, _ := f.exported.At(path)
 			placeCopies(exported, o.name(), o.findUserPosition())
@@ -160,6 +167,10 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 		isOverride := o.name() == "container" || o.name() == "pod"
 		if isOverride && !slices.Contains(overridden, o.app) {
 			overridden = append(overridden, o.app)
+		}
+		if isOverride && o.isDeclaredByLibrary() {
+			exported, _ := f.exported.At(path)
+			placeOverrides(exported, o.vertex)
 		}
 
 		f.addAt(path, f.checkPrerequisite(o))
@@ -251,7 +262,7 @@ func (f *lostFinder) describeUnknown(o option, steps []vertex) diag.Diagnostic {
 	d := diag.Diagnostic{
 		Code:    lang.CodeDropped,
 		Pos:     o.findUserPosition(),
-		Message: fmt.Sprintf("%s is not an option of the library, and reaches no document", strings.TrimPrefix(joinVertices("", steps), ".")),
+		Message: fmt.Sprintf("%s is not an option of the library, and reaches no document", formatOption(steps)),
 		Hint:    "remove the field, or hide it with a leading underscore",
 	}
 

@@ -1,6 +1,7 @@
 package cue
 
 import (
+	"cmp"
 	"slices"
 
 	"cuelang.org/go/cue/ast"
@@ -20,7 +21,28 @@ func findReplacedOptions(app vertex) diag.List {
 			options.Fields = append(options.Fields, field)
 		}
 	}
-	return lang.FindReplacedOptions(options)
+	return append(lang.FindReplacedOptions(options), checkReplacedAccount(app, options)...)
+}
+
+// checkReplacedAccount reports rbac if the pods do not use the ServiceAccount that it binds.
+func checkReplacedAccount(app vertex, options lang.Value) diag.List {
+	rbac, hasRBAC := app.findChild("rbac")
+	if !hasRBAC || !rbac.isSet() {
+		return nil
+	}
+
+	used := options.Get("pod").Get("serviceAccountName").Text
+	bound := cmp.Or(options.Get("compat").Get("serviceAccount").Text, options.Get("name").Text)
+	if used == "" || used == bound {
+		return nil
+	}
+
+	return diag.List{{
+		Code:    lang.CodeDropped,
+		Pos:     rbac.findUserPosition(),
+		Message: "rbac has no effect on the pods, because pod.serviceAccountName replaces their ServiceAccount",
+		Hint:    "remove pod.serviceAccountName; to rename the ServiceAccount, set compat.serviceAccount",
+	}}
 }
 
 // checkPrerequisite reports o if it is written for its app alone, and needs an option

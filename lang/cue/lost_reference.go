@@ -23,6 +23,10 @@ type referenceIndex struct {
 	// selections are by the name of the selected field.
 	selections map[string][]selection
 	digests    map[string]string
+	// values has the expressions of all fields and let clauses, by name.
+	values map[string][]ast.Expr
+	// origins and mentions cache listOrigins and listMentions.
+	origins, mentions map[string][]string
 	// consulted, if it is not nil, gets the digests of the selections that isRead looks at.
 	consulted map[string]string
 }
@@ -31,6 +35,8 @@ type referenceIndex struct {
 type selection struct {
 	// base is the name of the field that is selected from, or "" if it may be any.
 	base string
+	// root is the name that the expression starts with, or "" if it is a variable.
+	root string
 	// isAlias means that the base is an alias, as in S={a: S.b}.
 	isAlias bool
 	// field is the name of the innermost field around the expression.
@@ -64,15 +70,25 @@ func (x *referenceIndex) isRead(o option) bool {
 	// The app may be selected from under another name. That is not assumed for a likely
 	// typo, as in timezone: settings.timezone.
 	isLikelyTypo := o.findNearest() != ""
-	return slices.ContainsFunc(x.selections[name], func(s selection) bool {
+	var indirect []selection
+	for _, s := range x.selections[name] {
 		switch {
 		case slices.Contains(declared, s.pos):
-			return false
 		case s.base == o.parent.name() || s.isAlias:
 			return true
+		case !isLikelyTypo || s.base == "" && s.field != name:
+			if x.listOrigins(s.root) == nil {
+				return true
+			}
+			indirect = append(indirect, s)
 		}
-		return !isLikelyTypo || s.base == "" && s.field != name
-	})
+	}
+	if len(indirect) == 0 {
+		return false
+	}
+
+	holders := x.listHolders(o, declared)
+	return slices.ContainsFunc(indirect, func(s selection) bool { return x.maySelectFrom(s, holders) })
 }
 
 // listFacts returns digestSelections for all names. Whether a field is read depends on other
@@ -95,7 +111,7 @@ func (x *referenceIndex) digestSelections(name string) string {
 
 	var text []byte
 	for _, s := range x.selections[name] {
-		text = fmt.Appendf(text, "%q %t %t,", s.base, s.isAlias, s.field == name)
+		text = fmt.Appendf(text, "%q %t %t %q,", s.base, s.isAlias, s.field == name, x.listOrigins(s.root))
 	}
 
 	x.digests[name] = lang.Digest(text)
@@ -109,6 +125,9 @@ func (x *referenceIndex) indexFiles() {
 	x.targets = map[diag.Position]bool{}
 	x.aliased = map[diag.Position]bool{}
 	x.digests = map[string]string{}
+	x.values = map[string][]ast.Expr{}
+	x.origins = map[string][]string{}
+	x.mentions = map[string][]string{}
 	x.unresolved = map[string]bool{}
 	x.selections = map[string][]selection{}
 
@@ -131,8 +150,11 @@ func (x *referenceIndex) indexNode(root ast.Node, around selection) {
 			if err != nil {
 				x.indexNode(n.Label, around)
 			}
+			x.values[name] = append(x.values[name], n.Value)
 			x.indexNode(n.Value, selection{field: name, pos: position(n.Pos())})
 			return false
+		case *ast.LetClause:
+			x.values[n.Ident.Name] = append(x.values[n.Ident.Name], n.Expr)
 		case *ast.SelectorExpr:
 			x.addSelection(n.X, n.Sel, around)
 			x.indexNode(n.X, around)
@@ -156,6 +178,8 @@ func (x *referenceIndex) indexNode(root ast.Node, around selection) {
 }
 
 func (x *referenceIndex) addSelection(base ast.Expr, label ast.Label, s selection) {
+	s.root = findRootName(base)
+
 	switch base := base.(type) {
 	case *ast.SelectorExpr:
 		s.base, _, _ = ast.LabelName(base.Sel)

@@ -131,6 +131,9 @@ func joinVertices(path string, steps []vertex) string {
 	return path
 }
 
+// formatOption returns the path of an option within its app, such as ports.http.port.
+func formatOption(steps []vertex) string { return strings.TrimPrefix(joinVertices("", steps), ".") }
+
 func (v vertex) isResult() bool {
 	return slices.Contains(resultFields, v.name()) && v.isDeclaredByLibrary()
 }

@@ -232,30 +232,44 @@ func sketchScalar(v cue.Value) lang.Value {
 }
 
 // formatPath returns the path of v, or "" if it is part of an expression.
-func (v vertex) formatPath() string {
-	var names []string
+func (v vertex) formatPath() string { return jsonPath(v.listPath()) }
+
+// listPath returns the elements of the path of v, or nil if it is part of an expression.
+func (v vertex) listPath() (names []string) {
 	for _, label := range unwrapNode(v.node).Path() {
 		if label.IsLet() {
-			return ""
+			return nil
 		}
 		names = append(names, label.SelectorString(v.root.Core().R))
 	}
-	return jsonPath(names)
+	return names
 }
 
 // userConjuncts evaluates, each on its own, the expressions of v that are not the library's.
 func (v vertex) userConjuncts() iter.Seq[cue.Value] {
 	return func(yield func(cue.Value) bool) {
+		for _, value := range v.evaluateConjuncts(func(source ast.Node) bool { return !isInLibrary(source) }) {
+			if !yield(value) {
+				return
+			}
+		}
+	}
+}
+
+// evaluateConjuncts evaluates, each on its own, the expressions of v whose source matches.
+func (v vertex) evaluateConjuncts(matches func(source ast.Node) bool) iter.Seq2[ast.Node, cue.Value] {
+	return func(yield func(ast.Node, cue.Value) bool) {
 		node := unwrapNode(v.node)
 		for conjunct := range node.LeafConjuncts() {
-			if source := conjunct.Source(); source == nil || isInLibrary(source) {
+			source := conjunct.Source()
+			if source == nil || !matches(source) {
 				continue
 			}
 
 			alone := newLike(node)
 			conjunct.CloseInfo = *newLike(&conjunct.CloseInfo)
 			alone.AddConjunct(conjunct)
-			if !yield(exposed(*v.root, alone)) {
+			if !yield(source, exposed(*v.root, alone)) {
 				return
 			}
 		}

@@ -55,7 +55,7 @@ package app
 
 	_container: {
 		...
-		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}, #name: "sidecar"}).out}
+		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}}).out}
 	}
 }
 
@@ -112,7 +112,7 @@ _#ValueFrom: {
 	source:   _
 	variable: _
 	out: {
-		if len([for k, _ in source if k == "secret" || k == "configMap" || k == "field" {k}]) != 1 {error("env.\(variable) needs exactly one of secret, configMap and field")}
+		if source != _|_ if len([for k, _ in source if k == "secret" || k == "configMap" || k == "field" {k}]) != 1 {_incomplete["env.\(variable) needs exactly one of secret, configMap and field"]}
 		if source.secret != _|_ {secretKeyRef: source.secret}
 		if source.configMap != _|_ {configMapKeyRef: source.configMap}
 		if source.field != _|_ {fieldRef: fieldPath: source.field}
@@ -131,7 +131,7 @@ _#EnvFromSource: {
 		}
 	}
 	out: {
-		if (source.secret != _|_) == (source.configMap != _|_) {error("\(at) needs exactly one of secret and configMap")}
+		if (source.secret != _|_) == (source.configMap != _|_) {_incomplete["\(at) needs exactly one of secret and configMap"]}
 		if source.secret != _|_ {secretRef: (Ref & {ref: source.secret}).out}
 		if source.configMap != _|_ {configMapRef: (Ref & {ref: source.configMap}).out}
 		if source.prefix != _|_ {prefix: source.prefix}

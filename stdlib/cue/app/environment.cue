@@ -33,8 +33,8 @@ import (
 
 	// value has the resulting settings.
 	value: {
-		if of[name] == _|_ {error("name: there is no environment \("\(name)"); there are: \(strings.Join(Known, ", "))")}
-		for e, settings in of for k, _ in settings if all[k] == _|_ {
+		if of[name] == _|_ if !list.Contains(Known, "\(name)") {error("name: there is no environment \("\(name)"); there are: \(strings.Join(Known, ", "))")}
+		for e, settings in of for k, _ in settings if all[k] == _|_ if !list.Contains([for n, _ in all {n}], k) {
 			error("of.\(e).\(k) has no default in all: \(strings.Join(list.SortStrings([for k, _ in all {k}]), ", "))")
 		}
 		for k, v in all if of[name][k] == _|_ {(k): v}

@@ -82,11 +82,10 @@ package app
 // _#Volume makes the API's form of a #Mount, which is written at.
 _#Volume: {
 	mount: _
-	owner: _
 	at:    string
 	let Sources = [for s in ["secret", "configMap", "claim", "emptyDir"] if mount[s] != _|_ {s}]
 	out: {
-		if len(Sources) != 1 if owner != "" {error("\(at) needs exactly one of secret, configMap, claim and emptyDir")}
+		if len(Sources) != 1 {_incomplete["\(at) needs exactly one of secret, configMap, claim and emptyDir"]}
 		if mount.secret != _|_ {secret: {secretName: mount.secret, ...}}
 		if mount.configMap != _|_ {configMap: {name: mount.configMap, ...}}
 		if mount.claim != _|_ {persistentVolumeClaim: {claimName: mount.claim, ...}}

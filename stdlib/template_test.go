@@ -1,0 +1,94 @@
+package stdlib_test
+
+import (
+	"os"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"testing"
+)
+
+// sampleToken matches a label or a scalar of a sample.
+var sampleToken = regexp.MustCompile(`"[^"]*":?|\d+|true|false`)
+
+// replaceScalarsWithTypes turns {"a": 1} into {"a": int}.
+func replaceScalarsWithTypes(sample string) string {
+	return sampleToken.ReplaceAllStringFunc(sample, func(token string) string {
+		switch {
+		case strings.HasSuffix(token, ":"):
+			return token
+		case token[0] == '"':
+			return "string"
+		case token == "true" || token == "false":
+			return "bool"
+		}
+		return "int"
+	})
+}
+
+// WRIT_FULL adds more ways to leave an option open.
+func TestTemplateLeavesEveryOptionOpen(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+
+	for _, o := range append(listOptions(t), listParameterOptions(t)...) {
+		if o.definition == "Secret" { // renders no document
+			continue
+		}
+
+		write := func(template, value string) string {
+			return style{template: template + "\n"}.writeProgram(o, o.Name, value)
+		}
+		bareType := replaceScalarsWithTypes(o.sample)
+		program := write("#Ours: app.#DEFINITION & {OTHERS LABEL: VALUE}", bareType) +
+			write("web: #Ours & {LABEL: VALUE}", o.sample)
+		if os.Getenv("WRIT_FULL") != "" {
+			program += write("#Unnamed: app.#DEFINITION & {LABEL: VALUE}", bareType) +
+				write("#Top: app.#DEFINITION & {OTHERS LABEL: VALUE}", "_") +
+				write("#Computed: app.#DEFINITION & {_in: {...}, OTHERS LABEL: VALUE}", "_in.value")
+		}
+
+		expectSameDocuments(t, styles[0].writeProgram(o, o.Name, o.sample), program)
+	}
+}
+
+// The library tests options with != _|_, which must not hide what a template may leave open.
+func TestTemplateLeftOpenIsAnError(t *testing.T) {
+	for _, field := range []string{
+		`env: A: {}`, `envFrom: [{}], container: tty: true`, `probes: period: 1, container: readinessProbe: periodSeconds: 1`,
+		`mounts: a: path: "/a", pod: volumes: []`, `dependencies: a: {}`, `disruptionBudget: {}`, `metrics: port: "m"`,
+		`sidecars: s: {image: "a", probes: period: 1}`, `sidecars: s: {image: "a", env: A: {}}`,
+		`initContainers: [{name: "a", image: "a", envFrom: [{}]}]`, `ingress: host: "a"`,
+		`rbac: clusterRules: [{verbs: ["get"], resources: ["pods"]}]`,
+	} {
+		web := `app.#App & {BASE, ` + field + `}`
+		for _, program := range []string{`^web: ` + web + ` HERE`, `^_w: ` + web + ` HERE out: [for d in _w.documents {d}]`} {
+			want := "needs"
+			if strings.HasPrefix(field, "metrics") || strings.HasPrefix(field, "ingress") {
+				want = "no port is named"
+			}
+			expectFinding(t, cueFile, expandProgram(program), want)
+		}
+	}
+}
+
+func TestTemplateLeavesEntriesOpen(t *testing.T) {
+	for _, c := range []struct{ open, filled string }{
+		{`env: A: string`, `env: A: "a"`},
+		{`env: A: =~"a"`, `env: A: "a"`},
+		{`env: A: "a" | "b"`, `env: A: "a"`},
+		{`_a: string, env: A: "\(_a)"`, `_a: "a", env: A: "a"`},
+		{`env: A: app.#EnvSource`, `env: A: field: "metadata.name"`},
+		{`sidecars: s: {env: A: string, probes: period: int}`, `sidecars: s: {image: "a", env: A: "a", probes: {period: 1, tcp: port: 1}}`},
+		{`envFrom: [app.#EnvFrom]`, `envFrom: [{secret: "a"}]`},
+		{`mounts: a: app.#Mount`, `mounts: a: {path: "/a", claim: "a"}`},
+		{`dependencies: a: app.#Dependency`, `dependencies: a: service: "a:1"`},
+		{`namespace: string, rbac: clusterRules: [{verbs: ["get"], resources: ["pods"]}]`, `namespace: "a", rbac: clusterRules: [{verbs: ["get"], resources: ["pods"]}]`},
+	} {
+		expectSameDocuments(t,
+			expandProgram(`web: app.#App & {BASE, `+c.filled+`}`),
+			expandProgram(`#T: app.#App & {BASE, `+c.open+`}, web: #T & {`+c.filled+`}`))
+	}
+
+	const settings = `#S: app.#Environment & {name: string, all: n: int, of: a: n: 2}, _s: #S & {name: "a", all: n: 1}^`
+	expectNoWarning(t, cueFile, expandProgram(settings+`web: app.#App & {BASE, replicas: _s.value.n}`))
+}
