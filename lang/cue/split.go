@@ -109,16 +109,21 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 	if err != nil {
 		return diag.Note{}, err
 	}
-	if compile(k.context, inst) != nil {
-		v := k.context.BuildInstance(inst)
-		_, err := l.result(v, v)
-		return diag.Note{}, l.reader.NoteCRLFFiles(err)
-	}
 	s.kept = k
 
 	d, obstacle := l.divide(k.context, inst)
 	if d == nil {
 		return obstacle, nil
+	}
+	if countFields(d.graph.Parts()) < 2 {
+		return describeObstacle(d.graph.Unsplit()), nil
+	}
+
+	if compile(k.context, inst) != nil {
+		s.kept = nil
+		v := k.context.BuildInstance(inst)
+		_, err := l.result(v, v)
+		return diag.Note{}, l.reader.NoteCRLFFiles(err)
 	}
 
 	settings, err := json.Marshal(p.Settings)
@@ -132,17 +137,11 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 }
 
 func (d *dividedPackage) plan() *split.Plan {
-	plan := &split.Plan{}
-	if unsplit := d.graph.Unsplit(); unsplit != nil {
-		plan.Obstacle = diag.Note{Pos: position(unsplit.Pos), Text: unsplit.Reason}
-	}
+	plan := &split.Plan{Obstacle: describeObstacle(d.graph.Unsplit())}
 
 	pos := position(d.instance.Files[0].Pos())
 	if !pos.IsValid() || foreign(pos.File) {
 		return &split.Plan{Obstacle: diag.Note{Text: "its first file is empty or belongs to another module"}}
-	}
-	if countFields(d.graph.Parts()) < 2 {
-		return plan
 	}
 
 	plan.Parts = d.describeParts()

@@ -41,13 +41,20 @@ func forgetInstance(c *cue.Context, inst *build.Instance) {
 	*inst = build.Instance{}
 }
 
-// divide analyzes a package that compiles. It returns nil and the reason if it has no parts.
+// divide analyzes a package. It returns nil and the reason if it has no parts.
 func (l *loader) divide(c *cue.Context, inst *build.Instance) (*dividedPackage, diag.Note) {
 	graph, obstacle := fieldgraph.New(inst, graphSource{l, map[*build.Instance]string{}})
 	if obstacle != nil {
-		return nil, diag.Note{Pos: position(obstacle.Pos), Text: obstacle.Reason}
+		return nil, describeObstacle(obstacle)
 	}
 	return &dividedPackage{loader: l, context: c, instance: inst, graph: graph, references: &referenceIndex{loader: l}}, diag.Note{}
+}
+
+func describeObstacle(o *fieldgraph.Obstacle) diag.Note {
+	if o == nil {
+		return diag.Note{}
+	}
+	return diag.Note{Pos: position(o.Pos), Text: o.Reason}
 }
 
 // subset is the value of a package that was pruned to some parts and what they refer to.

@@ -19,6 +19,10 @@ const Task = "split"
 // parallelGOGC is below a worker's usual setting, because each has the whole package in memory.
 const parallelGOGC = 150
 
+// wholePrefix starts the answer about a program without parts, as no gob stream does. For a
+// small program, setting up gob would take a large share of the time.
+const wholePrefix = "\x00"
+
 // Remote is the Backend of the workers in a pool.
 type Remote struct{ Pool *worker.Pool }
 
@@ -51,7 +55,12 @@ func (r Remote) ask(ctx context.Context, p lang.Program, b *Batch) (a answer, er
 		return a, err
 	}
 
-	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&a); err != nil {
+	if obstacle, isWhole := bytes.CutPrefix(data, []byte(wholePrefix)); isWhole {
+		err = json.Unmarshal(obstacle, &a.Plan.Obstacle)
+	} else {
+		err = gob.NewDecoder(bytes.NewReader(data)).Decode(&a)
+	}
+	if err != nil {
 		return a, fmt.Errorf("decode the parts of %s: %w", p.Entry, err)
 	}
 	return a, nil
@@ -68,6 +77,11 @@ func Serve(backend Backend) worker.Task {
 		a, err := answerRequest(ctx, backend, p, b)
 		if err != nil {
 			return nil, nil, err
+		}
+
+		if b == nil && len(a.Plan.Parts) == 0 {
+			obstacle, err := json.Marshal(a.Plan.Obstacle)
+			return append([]byte(wholePrefix), obstacle...), nil, err
 		}
 
 		var data bytes.Buffer

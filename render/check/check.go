@@ -90,7 +90,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	if !o.Anywhere {
 		c.findings(unconnected(b.Documents))
 	}
-	ofPods := o.Policies != nil || slices.ContainsFunc(b.Documents, func(d render.Document) bool { return limitsOthers(d.Object) })
+	ofPods := needsPods(b.Documents, o.Policies)
 	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool {
 		return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) || api.MonitorKind.Is(d.Object) || api.WorkflowKind.Is(d.Object)
 	}) {

@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check/policy"
 )
 
 // podSet is the pods of one document. Path is where its template is; empty for
@@ -29,6 +30,11 @@ type pods struct {
 type podLabel struct{ namespace, key, value string }
 
 func newPods() pods { return pods{map[object.Key]podSet{}, map[podLabel][]podSet{}} }
+
+// needsPods reports whether a policy, quota or limit range looks at the documents' pods.
+func needsPods(documents []render.Document, policies *policy.Set) bool {
+	return policies != nil || slices.ContainsFunc(documents, func(d render.Document) bool { return limitsOthers(d.Object) })
+}
 
 func podsOf(documents []render.Document) pods {
 	all := newPods()

@@ -44,19 +44,24 @@ func inspectTexts(o object.Object, isKnownPlain bool) (_ *resolve.Facts, _ []api
 	return resolve.Collect(o.Key(), root, found.Hosts), found.Warnings, len(found.Hosts)+len(found.Warnings) == 0
 }
 
+func listFacts(seen []*looked) []*resolve.Facts {
+	facts := make([]*resolve.Facts, len(seen))
+	for i, l := range seen {
+		facts[i] = l.facts
+	}
+	return facts
+}
+
 // references warns of references to nothing, of conflicting routes, and of replicas that
-// an autoscaler sets. seen[i] belongs to documents[i].
-func (c *checker) references(documents []render.Document, seen []*looked) {
+// an autoscaler sets. facts[i] belongs to documents[i].
+func (c *checker) references(documents []render.Document, facts []*resolve.Facts, index *resolve.Index) {
 	r := &referrer{services: map[object.Key]bool{}}
-	facts := make([]*resolve.Facts, len(documents))
-	for i, d := range documents {
-		facts[i] = seen[i].facts
+	for _, d := range documents {
 		if api.Service.Is(d.Object) {
 			r.services[d.Object.Key()] = true
 		}
 	}
 
-	index := resolve.NewIndex(documents, facts)
 	widen := sync.OnceValue(func() *resolve.Index { return c.subject.Neighbors.buildIndex(documents, facts) })
 	r.scaled = index.ListScaled()
 	for i, d := range documents {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
@@ -58,13 +59,22 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, pods: newPods(), unserved: map[string][]render.Document{}, reportedBytes: map[diag.Position]bool{}}
+	c := &checker{ctx: ctx, subject: s, release: release, report: &Report{}, unserved: map[string][]render.Document{}, reportedBytes: map[diag.Position]bool{}}
 	seen := make([]*looked, len(b.Documents))
 	each(len(seen), func(i int) { seen[i] = s.Cache.look(s, b.Documents[i].Object) })
+
+	var index *resolve.Index
+	var indexing sync.WaitGroup
+	defer indexing.Wait()
+	facts := listFacts(seen)
+	indexing.Go(func() { index = resolve.NewIndex(b.Documents, facts) })
+
+	if needsPods(b.Documents, s.Policies) {
+		c.pods = podsOf(b.Documents)
+	}
 	c.custom = definitions(b.Documents, s.Definitions, s.Cache, func(i int) bool { return len(seen[i].Schema.Problems)+len(seen[i].Admitted.Problems) == 0 })
 
 	for i, d := range b.Documents {
-		c.pods.add(seen[i].pods)
 		if err := c.document(d, seen[i]); err != nil {
 			return nil, err
 		}
@@ -78,7 +88,10 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 			c.add(f)
 		}
 	}
-	c.references(b.Documents, seen)
+
+	indexing.Wait()
+	c.references(b.Documents, facts, index)
+
 	result, err := obey(ctx, s.Policies, b.Documents, c.served, c.pods)
 	if err != nil {
 		return nil, err
@@ -143,7 +156,6 @@ func (c *checker) problems(d render.Document, s Severity, list []api.Problem) {
 // and Writ's cluster.
 type looked struct {
 	validation
-	pods  podSet
 	facts *resolve.Facts
 	// content has the warnings about its texts.
 	content []api.Problem
@@ -161,7 +173,6 @@ type validation struct {
 
 func inspect(o object.Object, v validation) *looked {
 	l := &looked{validation: v}
-	l.pods, _ = podOf(o)
 	l.facts, l.content, l.IsPlain = inspectTexts(o, v.IsPlain)
 	return l
 }

@@ -57,7 +57,7 @@ type file struct {
 	text   []byte
 }
 
-// New analyzes a complete instance that compiles.
+// New analyzes a complete instance. Pruning may hide its compile errors.
 func New(instance *build.Instance, source Source) (*Graph, *Obstacle) {
 	g := &Graph{
 		instance: instance,
