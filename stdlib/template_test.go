@@ -54,14 +54,19 @@ func TestTemplateLeavesEveryOptionOpen(t *testing.T) {
 // The library tests options with != _|_, which must not hide what a template may leave open.
 func TestTemplateLeftOpenIsAnError(t *testing.T) {
 	for _, field := range []string{
-		`env: A: {}`, `envFrom: [{}], container: tty: true`, `probes: period: 1, container: readinessProbe: periodSeconds: 1`,
+		`env: A: {}`, `env: A: {field: "a", secret: {name: "s", key: "k"}}`,
+		`envFrom: [{}], container: tty: true`, `probes: period: 1, container: readinessProbe: periodSeconds: 1`,
 		`mounts: a: path: "/a", pod: volumes: []`, `dependencies: a: {}`, `disruptionBudget: {}`, `metrics: port: "m"`,
 		`sidecars: s: {image: "a", probes: period: 1}`, `sidecars: s: {image: "a", env: A: {}}`,
 		`initContainers: [{name: "a", image: "a", envFrom: [{}]}]`, `ingress: host: "a"`,
 		`rbac: clusterRules: [{verbs: ["get"], resources: ["pods"]}]`,
 	} {
 		web := `app.#App & {BASE, ` + field + `}`
-		for _, program := range []string{`^web: ` + web + ` HERE`, `^_w: ` + web + ` HERE out: [for d in _w.documents {d}]`} {
+		for _, program := range []string{
+			`^web: ` + web + ` HERE`,
+			`^_w: ` + web + ` HERE out: [for d in _w.documents {d}]`,
+			`^_w: ` + web + ` HERE out: [for d in _w.documents if d.spec != _|_ {d}]`,
+		} {
 			want := "needs"
 			if strings.HasPrefix(field, "metrics") || strings.HasPrefix(field, "ingress") {
 				want = "no port is named"
@@ -78,6 +83,8 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 		{`env: A: "a" | "b"`, `env: A: "a"`},
 		{`_a: string, env: A: "\(_a)"`, `_a: "a", env: A: "a"`},
 		{`env: A: app.#EnvSource`, `env: A: field: "metadata.name"`},
+		{`env: A: *{field: "metadata.name"} | app.#EnvSource`, `env: A: secret: {name: "s", key: "k"}`},
+		{`env: A: {field: string} | {secret: _}`, `env: A: secret: {name: "s", key: "k"}`},
 		{`sidecars: s: {env: A: string, probes: period: int}`, `sidecars: s: {image: "a", env: A: "a", probes: {period: 1, tcp: port: 1}}`},
 		{`envFrom: [app.#EnvFrom]`, `envFrom: [{secret: "a"}]`},
 		{`mounts: a: app.#Mount`, `mounts: a: {path: "/a", claim: "a"}`},
@@ -86,7 +93,7 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 	} {
 		expectSameDocuments(t,
 			expandProgram(`web: app.#App & {BASE, `+c.filled+`}`),
-			expandProgram(`#T: app.#App & {BASE, `+c.open+`}, web: #T & {`+c.filled+`}`))
+			expandProgram(`#T: app.#App & {`+c.open+`}, web: #T & {BASE, `+c.filled+`}`))
 	}
 
 	const settings = `#S: app.#Environment & {name: string, all: n: int, of: a: n: 2}, _s: #S & {name: "a", all: n: 1}^`

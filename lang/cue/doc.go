@@ -98,7 +98,7 @@ func definitions(f *ast.File) []lang.Symbol {
 		}
 		if name := labelName(field); strings.HasPrefix(name, "#") {
 			s := symbol(field, lang.SymbolDefinition)
-			if text, isText := field.Value.(*ast.StructLit); isText {
+			if text, isText := unparen(field.Value).(*ast.StructLit); isText {
 				s.Embeds = embeds(text)
 			}
 			out = append(out, s)
@@ -139,7 +139,7 @@ func symbol(f *ast.Field, kind string) lang.Symbol {
 
 // describeValue adds what a field may be.
 func describeValue(s *lang.Symbol, value ast.Expr) {
-	text, ok := value.(*ast.StructLit)
+	text, ok := unparen(value).(*ast.StructLit)
 	if !ok {
 		t := describedBy(value)
 		s.Type, s.Values, s.Default, s.Computed = t.text, t.values, t.value, t.computed

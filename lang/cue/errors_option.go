@@ -72,7 +72,11 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 
 	// An error in one of the library's helpers has a path that is relative to the helper.
 	others = slices.DeleteFunc(others, func(d diag.Diagnostic) bool {
-		return involvesLibrary(d) && slices.ContainsFunc(list, func(cause diag.Diagnostic) bool { return mentionsPosition(cause, d.Pos) })
+		isCause := func(cause diag.Diagnostic) bool {
+			isCopy := cause.Message == d.Message && slices.Equal(cause.Notes, d.Notes)
+			return isCopy || mentionsPosition(cause, d.Pos)
+		}
+		return involvesLibrary(d) && slices.ContainsFunc(list, isCause)
 	})
 	return append(list, others...)
 }

@@ -150,7 +150,7 @@ package app
 			}, ...]
 		}
 		if probes != _|_ {
-			(_#Checks & {#probes: probes, #ports: _ports}).out
+			(_#Checks & {#probes: probes, #ports: _ports, #name: name}).out
 		}
 	}
 	documents: {
@@ -179,7 +179,7 @@ package app
 				metadata: _meta & {"name": name}
 				spec: {
 					...
-					if len(disruptionBudget) != 1 {_incomplete["disruptionBudget needs exactly one of minAvailable and maxUnavailable"]}
+					if len(disruptionBudget) != 1 if name != "" {error("disruptionBudget needs exactly one of minAvailable and maxUnavailable")}
 					for k, v in disruptionBudget {(k): v}
 					selector: {matchLabels: _selector, ...}
 				}

@@ -36,7 +36,7 @@ package app
 			}, ...]
 		}
 		if len(envFrom) > 0 {
-			"envFrom": [for i, s in envFrom {(_#EnvFromSource & {source: s, at: "envFrom[\(i)]"}).out}, ...]
+			"envFrom": [for i, s in envFrom {(_#EnvFromSource & {source: s, owner: image, at: "envFrom[\(i)]"}).out}, ...]
 		}
 		if resources != _|_ {"resources": resources}
 	}
@@ -46,6 +46,7 @@ package app
 // from completing.
 #Sidecar: {
 	#Container
+	image!: _
 
 	// mounts has volumes of the pod by name: the workload's mounts and volumes,
 	// "config", or those in pod.volumes.
@@ -55,7 +56,7 @@ package app
 
 	_container: {
 		...
-		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}}).out}
+		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}, #name: image}).out}
 	}
 }
 
@@ -82,11 +83,16 @@ _#Auxiliary: {
 
 // #EnvSource is the source of an environment variable's value: one of secret,
 // configMap and field.
-#EnvSource: {
+#EnvSource: Source={
 	secret?:    #KeyRef
 	configMap?: #KeyRef
 	// field is the path of a field of the pod, such as "metadata.name".
 	field?: string
+
+	// A conflict lets an app replace a default of another kind.
+	_check: {
+		if len([for k, _ in Source if k == "secret" || k == "configMap" || k == "field" {k}]) > 1 {error("needs exactly one of secret, configMap and field")}
+	}
 }
 
 // #KeyRef is a key in a Secret or ConfigMap.
@@ -107,12 +113,16 @@ _#Auxiliary: {
 	optional?: bool
 }
 
+// _incomplete[MESSAGE] fails like error(MESSAGE), but only where a concrete value is required.
+// A test with != _|_ can hide it, so prefer error.
+_incomplete: {...}
+
 // _#ValueFrom makes the API's form of an #EnvSource.
 _#ValueFrom: {
 	source:   _
 	variable: _
 	out: {
-		if source != _|_ if len([for k, _ in source if k == "secret" || k == "configMap" || k == "field" {k}]) != 1 {_incomplete["env.\(variable) needs exactly one of secret, configMap and field"]}
+		if source != _|_ if len([for k, _ in source if k == "secret" || k == "configMap" || k == "field" {k}]) == 0 {_incomplete["env.\(variable) needs exactly one of secret, configMap and field"]}
 		if source.secret != _|_ {secretKeyRef: source.secret}
 		if source.configMap != _|_ {configMapKeyRef: source.configMap}
 		if source.field != _|_ {fieldRef: fieldPath: source.field}
@@ -122,6 +132,7 @@ _#ValueFrom: {
 // _#EnvFromSource makes the API's form of an #EnvFrom, which is written at.
 _#EnvFromSource: {
 	source: _
+	owner:  _
 	at:     string
 	let Ref = {
 		ref: string
@@ -131,9 +142,9 @@ _#EnvFromSource: {
 		}
 	}
 	out: {
-		if (source.secret != _|_) == (source.configMap != _|_) {_incomplete["\(at) needs exactly one of secret and configMap"]}
-		if source.secret != _|_ {secretRef: (Ref & {ref: source.secret}).out}
-		if source.configMap != _|_ {configMapRef: (Ref & {ref: source.configMap}).out}
+		if len([for k, _ in source if k == "secret" || k == "configMap" {k}]) != 1 if owner != "" {error("\(at) needs exactly one of secret and configMap")}
+		for k, _ in source if k == "secret" {secretRef: (Ref & {ref: source.secret}).out}
+		for k, _ in source if k == "configMap" {configMapRef: (Ref & {ref: source.configMap}).out}
 		if source.prefix != _|_ {prefix: source.prefix}
 	}
 }

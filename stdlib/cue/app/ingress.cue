@@ -44,7 +44,7 @@ _#IngressDocument: {
 		}
 		spec: {
 			...
-			if !list.Contains(Ports, #spec.port) {_incomplete["ingress.port: no port is named \("\(#spec.port)"); ports has [\(strings.Join(Ports, ", "))]"]}
+			if !list.Contains(Ports, #spec.port) if #service != "" {error("ingress.port: no port is named \("\(#spec.port)"); ports has [\(strings.Join(Ports, ", "))]")}
 			if #spec.class != _|_ {ingressClassName: #spec.class}
 			if #spec.tls != _|_ {tls: [{hosts: [for h in Hosts if h != "" {h}, ...], secretName: #spec.tls.secret}, ...]}
 			rules: [for h in Hosts {

@@ -42,6 +42,7 @@ import (
 // _#Endpoint resolves the port of #Metrics or #Status.
 _#Endpoint: {
 	#at:     string
+	#name:   _
 	#spec:   _
 	#port:   _
 	#ports:  _
@@ -50,7 +51,7 @@ _#Endpoint: {
 	let IsName = "\(#port)" =~ "[a-z]"
 	out: {
 		...
-		if IsName if !list.Contains(Names, #port) {_incomplete["\(#at).port: no port is named \("\(#port)"); use a number, or one of ports: [\(strings.Join(Names, ", "))]"]}
+		if IsName if !list.Contains(Names, #port) if #name != "" {error("\(#at).port: no port is named \("\(#port)"); use a number, or one of ports: [\(strings.Join(Names, ", "))]")}
 		port: [if IsName if #compat.containerPortNames != _|_ || #compat.containerPorts != _|_ {#ports[#port].target}, #port][0]
 		if #spec.path != _|_ {path: #spec.path}
 	}

@@ -46,6 +46,7 @@ import (
 _#Checks: {
 	#probes: _
 	#ports:  _
+	#name:   _
 	out: {
 		for c in [
 			if len([for k, _ in #probes if k != "start" && k != "live" {k}]) > 0 {field: "readinessProbe", at: "probes", probe: #probes},
@@ -54,12 +55,12 @@ _#Checks: {
 		] {
 			(c.field): {
 				...
-				if len([for k, _ in c.probe if k =~ "^(http|tcp|grpc|exec)$" {k}]) != 1 {_incomplete["\(c.at) needs exactly one of http, tcp, grpc and exec"]}
+				if len([for k, _ in c.probe if k =~ "^(http|tcp|grpc|exec)$" {k}]) != 1 if #name != "" {error("\(c.at) needs exactly one of http, tcp, grpc and exec")}
 				for k, v in c.probe if k != "start" && k != "live" {
 					(_probeFields[k]): v
-					if k == "http" || k == "tcp" if "\(v.port)" =~ "[a-z]" if len([for n, _ in #ports if n == v.port {n}]) == 0 {
+					if k == "http" || k == "tcp" if "\(v.port)" =~ "[a-z]" if len([for n, _ in #ports if n == v.port {n}]) == 0 if #name != "" {
 						let Names = [if len(#ports) == 0 {"there are none"}, for n, _ in #ports {n}]
-						_incomplete["\(c.at).\(k).port: no port is named \("\(v.port)"); use a number, or one of ports: \(strings.Join(list.SortStrings(Names), ", "))"]
+						error("\(c.at).\(k).port: no port is named \("\(v.port)"); use a number, or one of ports: \(strings.Join(list.SortStrings(Names), ", "))")
 					}
 				}
 			}

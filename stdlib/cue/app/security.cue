@@ -51,7 +51,7 @@ _#Roles: {
 			let Meta = [
 				if scope == "rules" {#meta & {name: #name}},
 				if #meta.namespace != _|_ {name: "\(#meta.namespace):\(#name)", if #meta.labels != _|_ {labels: #meta.labels}, ...},
-				{name: _incomplete["rbac.clusterRules needs the workload's namespace: set namespace"], ...},
+				if #name != "" {error("rbac.clusterRules needs the workload's namespace: set namespace")},
 			][0]
 			(Key): {
 				...

@@ -59,10 +59,10 @@ import (
 			"offer": (_#OfferDocument & {meta: _meta & {"name": name}, terms: offer, backend: workload}).out
 		}
 		if len(ports) > 0 {
-			if len(selector) == 0 {_incomplete["ports need a selector: the labels of the pods that serve"]}
+			if len(selector) == 0 if name != "" {error("ports need a selector: the labels of the pods that serve")}
 			(_#Services & {#name: name, #meta: _meta, #selector: selector, #ports: ports, #headless: headless, #byName: false}).out
 		}
-		if len(ports)+len(dependencies) == 0 {_incomplete["a service needs ports or dependencies"]}
+		if len(ports)+len(dependencies) == 0 if name != "" {error("a service needs ports or dependencies")}
 		(_#Edges & {consumer: workload, meta: _meta, prefix: name, uses: dependencies}).out
 	}
 }
@@ -205,14 +205,14 @@ _#Edges: {
 				spec: {
 					...
 					"consumer": consumer
-					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 {_incomplete["dependencies.\(n) needs either a service or a class"]}
+					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 if prefix != "" {error("dependencies.\(n) needs either a service or a class")}
 					for k, v in d if k == "service" {
 						if !strings.Contains(v, ".") {target: "service": (_#Target & {service: v}).out}
 						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
 					}
 					if d.class != _|_ {bindingName: n}
 					for k, v in d if k != "start" && k != "service" && k != "env" {
-						if k != "class" && d.class == _|_ {_incomplete["dependencies.\(n).\(k) needs a class"]}
+						if k != "class" && d.class == _|_ if prefix != "" {error("dependencies.\(n).\(k) needs a class")}
 						if k == "deletionPolicy" {deletionPolicy: v}
 						if k != "deletionPolicy" && k != "rotate" {target: (k): v}
 					}

@@ -82,14 +82,17 @@ package app
 // _#Volume makes the API's form of a #Mount, which is written at.
 _#Volume: {
 	mount: _
+	owner: _
 	at:    string
-	let Sources = [for s in ["secret", "configMap", "claim", "emptyDir"] if mount[s] != _|_ {s}]
+	let Sources = [for k, _ in mount if k =~ "^(secret|configMap|claim|emptyDir)$" {k}]
 	out: {
-		if len(Sources) != 1 {_incomplete["\(at) needs exactly one of secret, configMap, claim and emptyDir"]}
-		if mount.secret != _|_ {secret: {secretName: mount.secret, ...}}
-		if mount.configMap != _|_ {configMap: {name: mount.configMap, ...}}
-		if mount.claim != _|_ {persistentVolumeClaim: {claimName: mount.claim, ...}}
-		if mount.emptyDir != _|_ {emptyDir: mount.emptyDir}
+		if len(Sources) != 1 if owner != "" {error("\(at) needs exactly one of secret, configMap, claim and emptyDir")}
+		for k in Sources {
+			if k == "secret" {secret: {secretName: mount.secret, ...}}
+			if k == "configMap" {configMap: {name: mount.configMap, ...}}
+			if k == "claim" {persistentVolumeClaim: {claimName: mount.claim, ...}}
+			if k == "emptyDir" {emptyDir: mount.emptyDir}
+		}
 	}
 }
 

@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// _incomplete[MESSAGE] fails like error(MESSAGE), but only where a concrete value is
-// required. It reports an absent option, which the users of a template may still add.
-_incomplete: {...}
+// An error about an absent option has the condition name != "". It is undecided in a
+// team's template, which has no name, and whose apps may still add the option.
 
 // #Workload has the fields that all workloads share: image, configuration and
 // dependencies. Use #App, #StatefulApp, #Worker, #Job or #CronJob.
@@ -132,7 +131,7 @@ _incomplete: {...}
 				if len(config) > 0 {"name": "config", configMap: {"name": "\(name)-config\(_config.suffix)", ...}},
 				for n in (_#Keys & {#of: mounts, #compat: _compat}).out {
 					"name": n
-					(_#Volume & {mount: mounts[n], at: "mounts.\(n)"}).out
+					(_#Volume & {mount: mounts[n], owner: name, at: "mounts.\(n)"}).out
 				},
 				...,
 			]
@@ -187,11 +186,11 @@ _incomplete: {...}
 					...
 					workload: {kind: _kind, "name": name}
 					if metrics != _|_ {
-						"metrics": (_#Endpoint & {#at: "metrics", #spec: metrics, #port: metrics.port, #ports: _ports, #compat: _compat}).out
+						"metrics": (_#Endpoint & {#at: "metrics", #name: name, #spec: metrics, #port: metrics.port, #ports: _ports, #compat: _compat}).out
 					}
 					if status != _|_ {
 						let Port = [if status.port != _|_ {status.port}, if metrics != _|_ {metrics.port}, "http"][0]
-						"status": (_#Endpoint & {#at: "status", #spec: status, #port: Port, #ports: _ports, #compat: _compat}).out
+						"status": (_#Endpoint & {#at: "status", #name: name, #spec: status, #port: Port, #ports: _ports, #compat: _compat}).out
 					}
 					if alerts != _|_ {"alerts": alerts}
 				}
