@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/engine"
@@ -38,7 +39,12 @@ func (d *Debugging) debug(ctx context.Context, p lang.Program) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p.Stack = cmp.Or(p.Stack, d.Stack)
-	e, err := newEvaluation(ctx, p, newKept())
+
+	// The search for parameters runs outside of the debugger, and may never end.
+	k := newKept()
+	k.signatureTimeout = time.Second
+
+	e, err := newEvaluation(ctx, p, k)
 	if err != nil {
 		return
 	}

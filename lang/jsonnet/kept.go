@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/google/go-jsonnet"
 
@@ -77,6 +78,9 @@ func (e *reusing) Lint(ctx context.Context, p lang.Program) (found diag.List, re
 
 // kept is what programs of one process share.
 type kept struct {
+	// signatureTimeout, if set, bounds the search for parameters. They are then guessed.
+	signatureTimeout time.Duration
+
 	vm       *jsonnet.VM
 	machine  *engine.Machine
 	importer *importer

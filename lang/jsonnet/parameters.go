@@ -2,6 +2,7 @@ package jsonnet
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -59,12 +60,19 @@ func (e *evaluation) findSignature() (engine.Signature, error) {
 		node = e.importProgram() // the expression reuses the value of this import
 	}
 
-	signature, err := e.kept.machine.FindSignature(e.ctx, e.describe(node))
+	ctx := e.ctx
+	if timeout := e.kept.signatureTimeout; timeout > 0 {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		ctx = limited
+	}
+
+	signature, err := e.kept.machine.FindSignature(ctx, e.describe(node))
 	failure, hasFailed := errors.AsType[*engine.Failure](err)
 	if !hasFailed {
 		return signature, nil
 	}
-	if failure.IsCertain || e.ctx.Err() != nil {
+	if failure.IsCertain || ctx.Err() != nil {
 		return signature, failure.ToRuntimeError()
 	}
 
