@@ -26,7 +26,7 @@ up: ## Run the guestbook until Ctrl-C.
 # half of tests that run on both runtimes, and scripts.
 SYSTEM_PACKAGE := nodeagent/runtime/containerd
 ON_CONTAINERD  := Containerd.*|RuntimeScripts|RestartsDisturbNothing|TwoHundredPodsLeaveNothing
-MULTI_NODE     := TwoNodesOnOneMachine|EnforcementInCluster
+MULTI_NODE     := TwoNodesOnOneMachine|HealthFaults|EnforcementInCluster
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
 BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress
@@ -57,7 +57,7 @@ test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests 
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
 	WRIT_FULL=1 .ci/run --no-limit
 	CI=true WRIT_FULL=1 $(MAKE) classes shop
-	CI=true $(MAKE) applications faults race test-install fuzz conformance
+	CI=true $(MAKE) applications health faults race test-install fuzz conformance
 	env -u CI $(MAKE) restricted windows
 
 .PHONY: restricted
@@ -157,6 +157,10 @@ classes: $(CLASSES)/bin/weed ## Restart, kill, rotate and restore the standard c
 .PHONY: faults
 faults: ## Kill, pause and partition servers, cut their power (needs root), and check the histories.
 	WRIT_FAULTS=2m $(GO) test -vet=off -count=1 -timeout 15m -run 'TestFaults|TestDiskFaults|TestPowerFaults' -v ./cmd/writ
+
+.PHONY: health
+health: kubectl ## Cause the fault of every health check, and roll out thirty times without an alert (needs root, containerd and Alertmanager).
+	WRIT_HEALTH=1 WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 30m -parallel 3 -run 'TestHealthFaults|TestHealthyRollouts' ./cmd/writ
 
 .PHONY: soak
 soak: ## The same with 1,000 faults.

@@ -76,6 +76,11 @@ func IsCanaryAbandoned(live object.Object, now time.Time) bool {
 	return now.Sub(s.Due) > maxAbsence
 }
 
+// InspectCanary combines [DescribeCanary] and [IsCanaryAbandoned], for the health checks.
+func InspectCanary(live object.Object, now time.Time) (description string, isAbandoned bool) {
+	return DescribeCanary(live), IsCanaryAbandoned(live, now)
+}
+
 // ListCanaryPods returns the new pods of a Deployment's canary. They still exist while
 // [RunOptions.Progress] reports its failure.
 func ListCanaryPods(ctx context.Context, c api.Client, deployment object.Key) ([]*corev1.Pod, error) {

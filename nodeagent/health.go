@@ -9,9 +9,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/network"
 )
 
 const runtimePingTimeout = 2 * time.Second
@@ -33,6 +36,9 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 			report.Volumes = append(report.Volumes, e.Name())
 		}
 	}
+
+	var probing sync.WaitGroup
+	probing.Go(func() { report.Tunnels = a.probeTunnels(r.Context()) })
 	if daemon, ok := a.o.Runtime.(pinger); ok {
 		ctx, cancel := context.WithTimeout(r.Context(), runtimePingTimeout)
 		defer cancel()
@@ -40,9 +46,43 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 			report.RuntimeError = err.Error()
 		}
 	}
+	probing.Wait()
+
 	report.Time = time.Now()
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(report) // the reader is gone
+}
+
+// probeTunnels probes the other nodes. It knows none until the tunnel is programmed.
+func (a *agent) probeTunnels(ctx context.Context) map[string]api.TunnelProbe {
+	probes := map[string]api.TunnelProbe{}
+	current := a.peers.current.Load()
+	if current == nil {
+		return probes
+	}
+
+	results, err := a.fabric.ProbeTunnel(ctx, current.connected)
+	for _, n := range a.peers.nodes.all() {
+		peer := readPeer(n)
+		i := slices.Index(current.connected, peer)
+
+		switch {
+		case slices.Contains(current.unreachable, peer):
+			probes[n.Name] = api.TunnelProbe{Unusable: a.explainUnreachable(peer)}
+		case i >= 0 && err != nil:
+			probes[n.Name] = api.TunnelProbe{Error: err.Error()}
+		case i >= 0:
+			probes[n.Name] = results[i]
+		}
+	}
+	return probes
+}
+
+func (a *agent) explainUnreachable(peer network.Peer) string {
+	if err := peer.CheckReachable(a.fabric.TunnelEndpoint()); err != nil {
+		return err.Error()
+	}
+	return "node " + a.o.Name + " cannot set up its tunnel; its Event PodNetworkUnreachable says why"
 }
 
 // describeDisk measures the file system that holds dir, or will once dir is created.

@@ -20,15 +20,27 @@ const (
 	maxHealthReport = 1 << 20
 )
 
-// ServeHealth serves api.PathNodeHealth. It asks all agents at once, so that any
-// number of dead nodes costs one timeout.
+// ServeHealth serves api.PathNodeHealth.
 func (a *Agents) ServeHealth(w http.ResponseWriter, r *http.Request) error {
-	nodes, err := a.cluster.List(r.Context(), api.Node, api.ListOptions{})
+	reports, err := a.ReadHealth(r.Context())
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
+
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(reports)
+}
+
+// ReadHealth asks all agents at once, so that any number of dead nodes costs one timeout.
+func (a *Agents) ReadHealth(ctx context.Context) ([]api.NodeHealth, error) {
+	nodes, err := a.cluster.List(ctx, api.Node, api.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
+
 	reports := make([]api.NodeHealth, len(nodes.Items))
 	var all sync.WaitGroup
 	for i, node := range nodes.Items {
@@ -38,8 +50,7 @@ func (a *Agents) ServeHealth(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	all.Wait()
-	w.Header().Set("Content-Type", "application/json")
-	return json.NewEncoder(w).Encode(reports)
+	return reports, nil
 }
 
 func (a *Agents) fetchHealth(ctx context.Context, node string) (report api.NodeHealth) {

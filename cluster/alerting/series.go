@@ -51,6 +51,8 @@ const (
 	MetricDependencyBytes  = "writ_dependency_bytes_total"
 	MetricDependencyReady  = "writ_dependency_ready"
 	MetricSyncFailing      = "writ_source_failing"
+	MetricCheckProblems    = "writ_check_problems"
+	MetricCheckFailing     = "writ_check_failing"
 )
 
 // MetricUp is 1 if a pod's declared metrics were read, and else 0.
@@ -71,6 +73,8 @@ var builtins = []struct{ labels, metrics []string }{
 	{[]string{"ingress", "service", LabelNode, "code"}, []string{MetricIngressRequests, MetricIngressSeconds}},
 	{[]string{"dependency", LabelNode}, []string{MetricDependencyBytes, MetricDependencyReady}},
 	{[]string{"source"}, []string{MetricSyncFailing}},
+	{[]string{LabelCheck}, []string{MetricCheckProblems}},
+	{[]string{LabelCheck, LabelSubject, LabelNode}, []string{MetricCheckFailing}},
 }
 
 // ListLabels returns the labels of a built-in metric besides those of its workload, or else nil.
@@ -112,5 +116,5 @@ func isNamedByPod(metric string) bool {
 
 // IsOfWorkload reports whether the series of a built-in metric belong to workloads.
 func IsOfWorkload(metric string) bool {
-	return !slices.Contains([]string{MetricDiskFree, MetricDiskSize, MetricNodeUp, MetricSyncFailing}, metric)
+	return !slices.Contains([]string{MetricDiskFree, MetricDiskSize, MetricNodeUp, MetricSyncFailing, MetricCheckProblems}, metric)
 }

@@ -5,6 +5,10 @@ import "time"
 // PathNodeHealth serves a [NodeHealth] for each node, for a GET by an administrator.
 const PathNodeHealth = "/writ/v1/node-health"
 
+// PathHealth runs the cluster's health checks for a GET by an administrator, and serves
+// a Report of package cluster/health.
+const PathHealth = "/writ/v1/health"
+
 // NodeHealth is the health report of a node's agent. If Error or Outdated is set, the
 // fields after them are zero.
 type NodeHealth struct {
@@ -30,6 +34,22 @@ type NodeHealth struct {
 	Volumes []string `json:"volumes,omitzero"`
 	// RuntimeError is why the container runtime did not respond.
 	RuntimeError string `json:"runtimeError,omitempty"`
+	// Tunnels has the result of a probe of each other node, by name. It is nil if the
+	// agent is too old to send and answer probes.
+	Tunnels map[string]TunnelProbe `json:"tunnels,omitzero"`
+}
+
+// TunnelProbe is the result of a round trip through the tunnel to another node. The
+// zero value is a success.
+type TunnelProbe struct {
+	// Error is why the node could not send a probe.
+	Error string `json:"error,omitempty"`
+	// Unusable is why the two nodes cannot have a tunnel.
+	Unusable string `json:"unusable,omitempty"`
+	// Unanswered is set if no packet came back.
+	Unanswered bool `json:"unanswered,omitempty"`
+	// LostBytes is the size of the pods' largest packets, if only small ones came back.
+	LostBytes int `json:"lostBytes,omitempty"`
 }
 
 // DiskSpace describes the file system of a directory.

@@ -110,6 +110,8 @@ type Alert struct {
 	Severity string `json:"severity"`
 	// Summary is the rule's summary with its placeholders expanded.
 	Summary string `json:"summary,omitempty"`
+	// Remedy says what to do about the alert of a health check.
+	Remedy string `json:"remedy,omitempty"`
 	// Labels identify the alert. They include alertname and severity.
 	Labels map[string]string `json:"labels"`
 	// Value is the expression's last value, as Prometheus formats it.

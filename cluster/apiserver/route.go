@@ -22,8 +22,10 @@ type Route struct {
 	Serve func(http.ResponseWriter, *http.Request) error
 }
 
-// ServeMonitoring adds the routes for metrics and alerts, before Serve.
+// ServeMonitoring adds the routes for metrics, alerts and health, before Serve.
 func (s *Server) ServeMonitoring(m *monitoring.Service) {
+	s.addRoute(Route{Pattern: "GET " + api.PathHealth, Serve: m.ServeHealth, AdminOnly: true})
+
 	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request, monitoring.Caller) error{
 		"GET " + api.PathAlerts: m.ServeAlerts, api.PathPrometheus + "/": m.ServeQuery,
 	} {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,6 +28,13 @@ func (c *Client) ClusterStatus(ctx context.Context, digest bool) (status api.Clu
 func (c *Client) NodeHealth(ctx context.Context) (nodes []api.NodeHealth, err error) {
 	err = c.call(ctx, request{method: http.MethodGet, path: api.PathNodeHealth}, maxObject, &nodes)
 	return nodes, err
+}
+
+// CheckHealth has the leader run the health checks, and returns a Report of package
+// cluster/health. The error is NotFound if the leader is too old to support it.
+func (c *Client) CheckHealth(ctx context.Context) (report json.RawMessage, err error) {
+	err = c.call(ctx, request{method: http.MethodGet, path: api.PathHealth}, maxList, &report)
+	return report, err
 }
 
 // OpenBackup streams a backup of the cluster, without volumes or uploaded images. The

@@ -327,7 +327,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 		return err
 	}
 	front.ServeImages(images, member.ReplicateImage)
-	monitor, err := s.openMonitoring(p, nodes)
+	monitor, err := s.openMonitoring(p, nodes, member)
 	if err != nil {
 		return err
 	}

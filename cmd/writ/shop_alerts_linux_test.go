@@ -29,10 +29,10 @@ func (m *machines) expectUsageMetrics() {
 }
 
 // startAlertmanager returns the states that a real Alertmanager announces for one alert.
-func (m *machines) startAlertmanager(alert string) <-chan string {
+func (l *lab) startAlertmanager(alert string) <-chan string {
 	announced := make(chan string, 100)
 	listener, err := net.Listen("tcp", labAddress+":0")
-	must(m.t, err)
+	must(l.t, err)
 	hook := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var message struct {
 			Status                          string
@@ -43,10 +43,10 @@ func (m *machines) startAlertmanager(alert string) <-chan string {
 		}
 	})}
 	go func() { _ = hook.Serve(listener) }()
-	m.t.Cleanup(func() { _ = hook.Close() })
+	l.t.Cleanup(func() { _ = hook.Close() })
 	config := `{route: {receiver: test, group_by: [alertname], group_wait: 0s, group_interval: 1s}, receivers: [{name: test, webhook_configs: [{url: "http://` + listener.Addr().String() + `"}]}]}`
-	must(m.t, os.WriteFile(filepath.Join(m.dir, "alertmanager.yml"), []byte(config), 0o600))
-	m.start("alertmanager", machine{}, "prometheus-alertmanager", "--config.file=alertmanager.yml", "--storage.path=alertmanager", "--cluster.listen-address=", "--web.listen-address="+alertmanagerAddress)
+	must(l.t, os.WriteFile(filepath.Join(l.dir, "alertmanager.yml"), []byte(config), 0o600))
+	l.start("alertmanager", machine{}, "prometheus-alertmanager", "--config.file=alertmanager.yml", "--storage.path=alertmanager", "--cluster.listen-address=", "--web.listen-address="+alertmanagerAddress)
 	return announced
 }
 
@@ -88,5 +88,5 @@ func (m *machines) stopDatabase() {
 	}
 	m.run("kubectl scale statefulset api-db --replicas=1")
 	expect("resolved")
-	m.await(`^no alerts`, "writ get alerts")
+	m.await(`^no alerts`, "writ get alerts DatabaseUnreachable PostgresDown DependencyNotReady")
 }

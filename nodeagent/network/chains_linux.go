@@ -116,6 +116,7 @@ func (r *rules) verdict(c *nftables.Chain) {
 		}, accept())
 	}
 	r.rule(c, direction(reply), marked(agentMark), accept())
+	r.rule(c, matchProbe(), r.fromTunnel(), accept())
 	// Errors about allowed packets: path MTU, port unreachable.
 	for _, icmpType := range []byte{3, 11, 12} {
 		r.rule(c, state(stateRelated), protocol(ICMP), []expr.Any{

@@ -86,6 +86,11 @@ func (f *Fabric) SetNetworks(api.Networks) error { return ErrUnsupported }
 // SetPeers returns ErrUnsupported.
 func (f *Fabric) SetPeers(netip.Prefix, []Peer) error { return ErrUnsupported }
 
+// ProbeTunnel returns ErrUnsupported.
+func (f *Fabric) ProbeTunnel(context.Context, []Peer) ([]api.TunnelProbe, error) {
+	return nil, ErrUnsupported
+}
+
 // TunnelEndpoint returns the zero value.
 func (f *Fabric) TunnelEndpoint() netip.AddrPort { return netip.AddrPort{} }
 

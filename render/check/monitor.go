@@ -130,10 +130,7 @@ func (c *monitorChecker) checkAlerts(g checked, m *api.Monitor) {
 	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
 		rule, path := m.Spec.Alerts[name], api.FieldPath(".spec.alerts", name)
 		if rule.Disabled {
-			var defaults []string
-			for _, r := range alerting.ListWorkloadDefaults() {
-				defaults = append(defaults, r.Name)
-			}
+			defaults := alerting.ListReplaceable()
 			if rule.Expr == "" && !slices.Contains(defaults, name) {
 				c.add(Warning, g, codeIneffective, path, "use one of: "+strings.Join(defaults, ", "), "%s is no default alert of a workload, so nothing is disabled", name)
 			}

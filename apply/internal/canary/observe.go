@@ -347,6 +347,11 @@ func (r Observer) countsAlert(a api.Alert, tested object.Key) bool {
 		return false
 	}
 
+	// The health checks cannot tell new pods from old ones, and one reports the hold itself.
+	if alerting.IsOfCheck(a) {
+		return false
+	}
+
 	isDeclared := false
 	for _, rule := range r.Rules {
 		isItsFailure := a.Name == alerting.AlertRuleFailed && a.Labels[alerting.LabelRule] == rule.Name

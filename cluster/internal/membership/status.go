@@ -72,12 +72,17 @@ func (m *Member) fetchStatus(ctx context.Context, peer consensus.Peer, digest bo
 }
 
 func (m *Member) serveStatus(w http.ResponseWriter, r *http.Request) error {
+	return writeJSON(w, http.StatusOK, m.ReadStatus(r.Context(), r.URL.Query().Get("digest") == "true"))
+}
+
+// ReadStatus asks all servers for their status. It needs no quorum.
+func (m *Member) ReadStatus(ctx context.Context, digest bool) api.ClusterStatus {
 	members := m.o.Node.Members()
 	status := api.ClusterStatus{Members: make([]api.MemberStatus, len(members)), Received: time.Now()}
 	var all sync.WaitGroup
 	for i, member := range members {
 		all.Go(func() {
-			status.Members[i] = m.fetchStatus(r.Context(), member.Peer, r.URL.Query().Get("digest") == "true")
+			status.Members[i] = m.fetchStatus(ctx, member.Peer, digest)
 		})
 	}
 	all.Wait()
@@ -100,7 +105,7 @@ func (m *Member) serveStatus(w http.ResponseWriter, r *http.Request) error {
 	}
 	_, status.CAExpires = m.o.Credentials.Expiry()
 	status.Answered = time.Now()
-	return writeJSON(w, http.StatusOK, status)
+	return status
 }
 
 // CollectMetrics returns this server's current gauges.

@@ -25,14 +25,14 @@ const (
 	alertLifetime = 10 * time.Minute
 )
 
-// receiver is an Alertmanager, which gets all alerts after each round, or a webhook,
-// which gets each change at least once.
+// receiver is an Alertmanager, which gets all alerts after each round, a webhook,
+// which gets each change at least once, or a monitor, which gets only a heartbeat.
 type receiver struct {
 	// name has no path or credentials.
-	name, url string
-	isWebhook bool
-	due       chan struct{}
-	failure   atomic.Pointer[string]
+	name, url              string
+	isWebhook, isHeartbeat bool
+	due                    chan struct{}
+	failure                atomic.Pointer[string]
 	// sent has a webhook's last state of each alert, by fingerprint.
 	sent map[string]string
 }
@@ -60,15 +60,28 @@ type webhookMessage struct {
 }
 
 func newReceivers(o Options) (list []*receiver) {
-	for i, address := range slices.Concat(o.Alertmanagers, o.Webhooks) {
+	for i, address := range slices.Concat(o.Alertmanagers, o.Webhooks, o.Heartbeats) {
 		u, _ := url.Parse(address) // the server has validated it
-		r := &receiver{name: fmt.Sprintf("receiver %d at %s", i+1, u.Host), url: address, isWebhook: i >= len(o.Alertmanagers), due: make(chan struct{}, 1)}
-		if !r.isWebhook {
+		r := &receiver{name: fmt.Sprintf("receiver %d at %s", i+1, u.Host), url: address, due: make(chan struct{}, 1)}
+
+		switch {
+		case i < len(o.Alertmanagers):
 			r.url = u.JoinPath("api/v2/alerts").String()
+		case i < len(o.Alertmanagers)+len(o.Webhooks):
+			r.isWebhook = true
+		default:
+			r.isHeartbeat = true
 		}
 		list = append(list, r)
 	}
 	return list
+}
+
+func (r *receiver) describeFailure(cause string) string {
+	if r.isHeartbeat {
+		return "the heartbeat does not reach " + r.name + ": " + cause
+	}
+	return "alerts do not reach " + r.name + ": " + cause
 }
 
 func (r *receiver) wake() {
@@ -92,11 +105,17 @@ func (s *Service) deliver(ctx context.Context, r *receiver) {
 
 func (s *Service) sendAlerts(ctx context.Context, r *receiver) {
 	var err error
-	if s.o.IsLeader() {
+	switch {
+	case r.isHeartbeat:
+		err = s.sendHeartbeat(ctx, r)
+	case s.o.IsLeader():
 		err = r.send(ctx, s.alerts.list(s.alerts.listTenants(), api.AlertPending))
-	} else {
-		r.sent = nil // another leader may send other states
+	default:
+		// This also forgets what else was sent, as another leader may send other states.
+		alerts := s.alerts.list([]string{clusterTenant}, api.AlertPending)
+		err = r.send(ctx, slices.DeleteFunc(alerts, func(a api.Alert) bool { return !isAboutOwnQuorum(a) }))
 	}
+
 	if err == nil || ctx.Err() != nil {
 		r.failure.Store(nil)
 	} else if r.failure.Swap(new(err.Error())) == nil {
@@ -112,7 +131,7 @@ func (r *receiver) send(ctx context.Context, alerts []api.Alert) error {
 	for batch := range slices.Chunk(alerts, alertsPerPost) {
 		body, err := r.encode(batch)
 		if err == nil {
-			err = r.post(ctx, body)
+			err = r.request(ctx, http.MethodPost, body)
 		}
 		if err != nil {
 			return err
@@ -159,7 +178,7 @@ func (r *receiver) encode(alerts []api.Alert) ([]byte, error) {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b") // no links or mentions in a chat
 	for _, a := range alerts {
 		n := notification{Labels: a.Labels, StartsAt: a.FiredAt, EndsAt: a.ResolvedAt, Annotations: map[string]string{
-			"summary": a.Summary, "source": a.Origin, "failing_dependencies": strings.Join(a.FailingDependencies, "; "),
+			"summary": a.Summary, "remedy": a.Remedy, "source": a.Origin, "failing_dependencies": strings.Join(a.FailingDependencies, "; "),
 		}}
 		maps.DeleteFunc(n.Annotations, func(_, text string) bool { return text == "" })
 		if r.isWebhook {
@@ -189,14 +208,16 @@ func intersect(common, next map[string]string) map[string]string {
 	return common
 }
 
-func (r *receiver) post(ctx context.Context, body []byte) error {
+func (r *receiver) request(ctx context.Context, method string, body []byte) error {
 	// A redirect would turn the POST into a GET, and lose the alerts.
 	client := http.Client{Timeout: deliveryTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, r.url, bytes.NewReader(body))
 	if err != nil {
 		return omitURL(err)
 	}
-	request.Header.Set("Content-Type", "application/json")
+	if body != nil {
+		request.Header.Set("Content-Type", "application/json")
+	}
 	response, err := client.Do(request)
 	if err != nil {
 		return omitURL(err)

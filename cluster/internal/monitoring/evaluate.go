@@ -61,6 +61,7 @@ func (r *round) evaluateTenant(ctx context.Context, t *tenant) {
 			next[rule.Name], _ = previous[rule.Name].Advance(holding, rule.For, r.at) // Evaluate has rejected duplicates
 		}
 	}
+	r.evaluateChecks(t, previous, next, replaced)
 	next[problemsKey], _ = previous[problemsKey].Advance(t.problems, 0, r.at)
 	if ctx.Err() == nil {
 		r.recordChanges(ctx, r.commit(t.uid, previous, next))

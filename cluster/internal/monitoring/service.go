@@ -1,7 +1,8 @@
-// Package monitoring records metrics, evaluates alerts and serves both.
+// Package monitoring records metrics, runs the health checks, evaluates alerts and serves all three.
 //
 // Every server does all of this by itself, so a new leader has the same history and
-// alerts. Only the leader writes Events and sends alerts.
+// alerts. Only the leader writes Events and sends alerts, except that each server
+// reports its own lack of a quorum.
 //
 // Namespaces are kept apart: each has its own limits and its own goroutine in a round,
 // and its series belong to its UID, so that a recreated one inherits nothing.
@@ -25,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/fair"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/internal/series"
 	"github.com/writ-dev/writ/cluster/store"
 )
@@ -41,16 +43,18 @@ type Nodes interface {
 	DialPod(ctx context.Context, pod *corev1.Pod, port int32) (net.Conn, error)
 }
 
-// Options configure a Service. Interval, Alertmanagers and Webhooks may be zero.
+// Options configure a Service. Interval, Health and the URLs may be zero.
 type Options struct {
 	Store    series.Options
 	Interval time.Duration
 	State    *store.Store
 	Nodes    Nodes
 	// Env writes Events and logs.
-	Env                     controller.Env
-	IsLeader                func() bool
-	Alertmanagers, Webhooks []string
+	Env                                 controller.Env
+	IsLeader                            func() bool
+	Alertmanagers, Webhooks, Heartbeats []string
+	// Health turns on the health checks.
+	Health *HealthOptions
 }
 
 // Service is the monitoring of one server.
@@ -67,6 +71,8 @@ type Service struct {
 	events      eventLog
 	// rules has the declared rules of the last round, by tenant.
 	rules atomic.Pointer[map[string][]alerting.RuleStatus]
+	// lastRound is when the last round ended, or else when the Service was opened.
+	lastRound atomic.Pointer[time.Time]
 }
 
 // Open reads the history and alerts of earlier runs.
@@ -76,12 +82,14 @@ func Open(o Options) (*Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; remove that directory to start without the history", err)
 	}
-	return &Service{
+	s := &Service{
 		o: o, store: history, scraper: newScraper(o.Nodes), alerts: loadAlerts(o.Store.Dir, o.Env.Logger), receivers: newReceivers(o),
 		ruleEngine: alerting.NewEngine(ruleBudget), queryEngine: alerting.NewEngine(queryTimeout),
 		evaluations: semaphore.NewWeighted(2),
 		queries:     fair.New(fair.Options{Seats: 2, PerFlow: 1, Queue: 256, Wait: 2 * queryTimeout}),
-	}, nil
+	}
+	s.lastRound.Store(new(time.Now()))
+	return s, nil
 }
 
 // Run records and evaluates until ctx ends, and returns nil.
@@ -118,6 +126,9 @@ type round struct {
 	state store.Snapshot
 	// tenants are by namespace; the cluster's has the name "".
 	tenants map[string]*tenant
+	// health is the result of checks.
+	health health.Report
+	checks []health.Check
 }
 
 // tenant is one namespace in a round.
@@ -129,6 +140,8 @@ type tenant struct {
 	rules     []alerting.RuleStatus
 	// defaults has the results of the default rules, by rule.
 	defaults map[string][]api.Alert
+	// failing has what the health checks found, by code.
+	failing map[string][]health.Problem
 	// problems are alerts about the monitoring itself.
 	problems []api.Alert
 }
@@ -142,10 +155,19 @@ type workloadPod struct {
 func (s *Service) runRound(ctx context.Context, at time.Time) {
 	r := &round{Service: s, at: at, state: s.o.State.View()}
 	r.listTenants()
+
+	var checking sync.WaitGroup
+	if s.o.Health != nil {
+		r.checks = health.ListChecks()
+		checking.Go(func() { r.health = s.checkHealth(ctx, nil) })
+	}
 	r.collectBuiltins(r.readNodes(ctx))
+	checking.Wait()
 	if ctx.Err() != nil { // the nodes did not fail
 		return
 	}
+
+	r.collectChecks()
 	for _, t := range r.tenants {
 		r.record(t, false, t.builtin)
 	}
@@ -166,6 +188,7 @@ func (s *Service) runRound(ctx context.Context, at time.Time) {
 	}
 	r.resolveDeleted()
 	s.alerts.save()
+	s.lastRound.Store(new(time.Now()))
 	for _, receiver := range s.receivers {
 		receiver.wake()
 	}
@@ -174,7 +197,7 @@ func (s *Service) runRound(ctx context.Context, at time.Time) {
 func (r *round) listTenants() {
 	r.tenants = map[string]*tenant{}
 	for name, uid := range listNamespaces(r.state) {
-		r.tenants[name] = &tenant{name: name, uid: uid, defaults: map[string][]api.Alert{}}
+		r.tenants[name] = &tenant{name: name, uid: uid, defaults: map[string][]api.Alert{}, failing: map[string][]health.Problem{}}
 	}
 	for o := range r.state.List("", api.Pod.Kind, "") {
 		pod, err := api.Decode[corev1.Pod](o)
@@ -197,6 +220,13 @@ func listNamespaces(state store.Snapshot) map[string]string {
 		tenants[o.Name()] = o.Meta().UID
 	}
 	return tenants
+}
+
+func hasAny(state store.Snapshot, k api.Kind) bool {
+	for range state.List(k.Group, k.Kind, "") {
+		return true
+	}
+	return false
 }
 
 func listTyped[T any](state store.Snapshot, k api.Kind, namespace string) (list []*T) {
@@ -231,7 +261,7 @@ func (r *round) checkOwnHealth() {
 	}
 	for _, receiver := range r.receivers {
 		if failure := receiver.failure.Load(); failure != nil {
-			r.tenants[""].addProblem("DeliveryFailed", map[string]string{"receiver": receiver.name}, "alerts do not reach "+receiver.name+": "+*failure)
+			r.tenants[""].addProblem("DeliveryFailed", map[string]string{"receiver": receiver.name}, receiver.describeFailure(*failure))
 		}
 	}
 }

@@ -23,10 +23,12 @@ import (
 func registerMonitoringFlags(f *pflag.FlagSet, o *server.MonitoringOptions) {
 	f.StringArrayVar(&o.Alertmanagers, "alertmanager", nil, "`URL` of an Alertmanager that gets all alerts (repeatable; default: $WRIT_ALERTMANAGER)")
 	f.StringArrayVar(&o.Webhooks, "alert-webhook", nil, "`URL` that gets each alert when it fires and resolves (repeatable; default: $WRIT_ALERT_WEBHOOK)")
+	f.StringArrayVar(&o.Heartbeats, "heartbeat-url", nil, "`URL` of an outside monitor, which gets a GET after each evaluation of the alerts (repeatable; default: $WRIT_HEARTBEAT_URL)")
 	f.DurationVar(&o.Interval, "metrics-interval", 0, "how often metrics are recorded and alerts evaluated (default: 15s)")
 	f.Func("metrics-max-size", "`size` limit of the server's metrics, which are kept for 8 days (default: 2Gi)", newSizeParser(&o.MaxBytes))
 	// After the flags, so that the help does not show a secret as a default.
 	o.Alertmanagers, o.Webhooks = strings.Fields(os.Getenv("WRIT_ALERTMANAGER")), strings.Fields(os.Getenv("WRIT_ALERT_WEBHOOK"))
+	o.Heartbeats = strings.Fields(os.Getenv("WRIT_HEARTBEAT_URL"))
 }
 
 func registerLogSizeFlag(f *pflag.FlagSet, bytes *int64) {

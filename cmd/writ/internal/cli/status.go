@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cmd/writ/internal/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/members"
+	"github.com/writ-dev/writ/cmd/writ/internal/status"
 )
 
 func (a *app) statusCmd() *cobra.Command {
@@ -17,9 +17,9 @@ func (a *app) statusCmd() *cobra.Command {
 	var strict bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show whether the cluster is healthy",
-		Long: `List the servers, then each problem with its cause and remedy: of servers, nodes, disks,
-certificates, clocks, workloads, volumes and backups. What could not be checked is listed
-too. The last line says whether the cluster is healthy.
+		Long: `List the servers, then each problem with its cause and remedy: of servers, nodes, tunnels,
+disks, certificates, clocks, workloads, volumes and backups, and each critical alert. What
+could not be checked is listed too. The last line says whether the cluster is healthy.
 
 Without a leader or a quorum, the command still prints the servers and exits with code 1.
 Other problems change the exit code only with --strict.
@@ -34,7 +34,7 @@ controller and the observer.`,
 			}
 			defer c.Close()
 
-			report, err := health.Check(cmd.Context(), c.Direct, namespace, c.Namespace)
+			report, err := status.Check(cmd.Context(), c.Direct, namespace, c.Namespace)
 			if err != nil {
 				return err
 			}

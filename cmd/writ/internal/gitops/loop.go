@@ -41,9 +41,10 @@ func AddToServer(o *server.Options, allowFile bool, r Restrictions) error {
 	return nil
 }
 
-// AddCanarySweeper makes a server end abandoned canaries, whether or not it syncs.
+// AddCanarySweeper makes a server end or report abandoned canaries, whether or not it syncs.
 func AddCanarySweeper(o *server.Options) {
 	o.Loops = append(o.Loops, apply.NewCanarySweeper)
+	o.Monitoring.InspectCanary = apply.InspectCanary
 }
 
 // loopback connects a server to its own API, where requests are authorized and

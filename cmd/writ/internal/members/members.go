@@ -16,63 +16,24 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
-// Status is the result of writ status.
-type Status struct {
-	api.ClusterStatus
-	// Server is the address of the server whose view this is.
-	Server string `json:"server"`
-	// Quorum is true if there is a leader, and it and most voters have answered.
-	Quorum          bool `json:"quorum"`
-	Voters          int  `json:"voters"`
-	ReachableVoters int  `json:"reachableVoters"`
-	// CallerClock compares this machine's clock with Server's, unless that is an older one.
-	CallerClock *api.ClockOffset `json:"callerClock,omitempty"`
-}
-
-// MaxLag is the lag in revisions that a busy server may have.
-const MaxLag = 1000
-
 // FetchStatus asks the first server that answers. It needs no quorum.
-func FetchStatus(ctx context.Context, c *client.Client) (s Status, err error) {
+func FetchStatus(ctx context.Context, c *client.Client) (health.ServerStatus, error) {
 	start := time.Now()
-	s.ClusterStatus, err = c.ClusterStatus(ctx, false)
+	view, err := c.ClusterStatus(ctx, false)
+
+	s := health.SummarizeServers(view, c.CurrentAddress())
 	if !s.Received.IsZero() {
 		s.CallerClock = &api.ClockOffset{MinSeconds: start.Sub(s.Received).Seconds(), MaxSeconds: time.Since(s.Answered).Seconds()}
 	}
-	s.Server = c.CurrentAddress()
-	hasLeader := false
-	for _, m := range s.Members {
-		if m.Role == api.RoleNonVoter {
-			continue
-		}
-		if s.Voters++; m.Error == "" {
-			s.ReachableVoters++
-			hasLeader = hasLeader || m.ID == s.Leader
-		}
-	}
-	s.Quorum = hasLeader && s.countSpareVoters() >= 0
 	return s, err
 }
 
-func (s Status) countSpareVoters() int { return s.ReachableVoters - s.Voters/2 - 1 }
-
-// CheckQuorum returns an error if the server cannot serve requests.
-func (s Status) CheckQuorum() error {
-	switch {
-	case s.Quorum:
-		return nil
-	case s.countSpareVoters() >= 0:
-		return fmt.Errorf("no leader: server %s reaches a majority, so an election is probably under way; try again", s.Server)
-	}
-	return fmt.Errorf("no quorum: server %s reaches %d of %d voters and needs %d; start or reconnect the others or, if they are lost for good, see 'writ recover --help'; "+api.HintMovedServers,
-		s.Server, s.ReachableVoters, s.Voters, s.Voters/2+1)
-}
-
 // Print writes a table of the members and a summary.
-func (s Status) Print(out io.Writer) error {
+func Print(out io.Writer, s health.ServerStatus) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tADDRESS\tROLE\tREVISION\tLAG\tVERSION\tCERT EXPIRES\tKEY\tSTATUS")
 	for _, m := range s.Members {
@@ -85,7 +46,7 @@ func (s Status) Print(out io.Writer) error {
 	}
 	fmt.Fprintf(w, "\n%d of %d voters reachable", s.ReachableVoters, s.Voters)
 	if s.Quorum {
-		fmt.Fprintf(w, ", failure tolerance %d", s.countSpareVoters())
+		fmt.Fprintf(w, ", failure tolerance %d", s.CountSpareVoters())
 	}
 	fmt.Fprintf(w, "; the CA expires on %s\n", s.CAExpires.Format(time.DateOnly))
 	return w.Flush()
@@ -95,7 +56,7 @@ func describeState(m api.MemberStatus) string {
 	switch {
 	case m.Disk != nil && m.Disk.IsFull():
 		return "refuses writes: no disk space"
-	case m.Lag > MaxLag:
+	case m.Lag > health.MaxLag:
 		return "lagging"
 	case m.Disk != nil && m.Disk.IsLow():
 		return "low disk space"
@@ -113,7 +74,7 @@ func Remove(ctx context.Context, c *client.Client, name string) (api.MemberStatu
 	if err != nil {
 		return member, err
 	}
-	if s.countSpareVoters() < 0 {
+	if s.CountSpareVoters() < 0 {
 		return member, s.CheckQuorum()
 	}
 	// A removal can lose its own response. It is then repeated, and refused as a conflict.

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/graph"
 )
@@ -52,6 +53,7 @@ type server struct {
 	templates *template.Template
 	overview  memo[*overview]
 	project   memo[*Project]
+	health    memo[health.Report]
 	sizing    sizingCache
 }
 
@@ -129,13 +131,15 @@ func (s *server) servePage(w http.ResponseWriter, r *http.Request, path string) 
 	_ = s.templates.ExecuteTemplate(w, "view", v)
 }
 
-// findPage takes "", "releases", "workflows" or "NAMESPACE/Kind/NAME".
+// findPage takes "", "releases", "workflows", "cluster" or "NAMESPACE/Kind/NAME".
 func (s *server) findPage(path string) (p page, ok bool) {
 	switch path {
 	case "":
 		return page{Title: "Workloads", Sections: []section{{"alerts", "Alerts", "", s.readAlerts}, {"workloads", "Workloads", "", s.readWorkloads}}}, true
 	case "workflows":
 		return page{Title: "Workflows", Sections: []section{{"workflows", "Workflows", "", s.readWorkflows}}}, true
+	case "cluster":
+		return s.buildClusterPage(), true
 	case "releases":
 		return page{Title: "Releases", Sections: []section{{"releases", "Releases", "", s.readReleases}, {"sources", "Sources", "", s.readSources}}}, true
 	}

@@ -24,23 +24,27 @@ func checkClocks(r *Report, f Facts) {
 	}
 	for _, m := range s.Members {
 		if m.Clock != nil && m.ID != s.Leader {
-			checkClock(r, "server "+m.Address, reference, rebase(m.Clock))
+			checkClock(r, nameServer(m), reference, rebase(m.Clock))
 		}
 	}
 	for _, n := range r.Nodes {
 		if n.Agent != nil && n.Agent.Clock != nil {
-			checkClock(r, "node "+n.Name, reference, *n.Agent.Clock)
+			checkClock(r, nameNode(n.Name), reference, *n.Agent.Clock)
 		}
 	}
-	if s.CallerClock == nil {
-		r.addUnchecked(Clocks, "clock of this machine", "the server that answered runs an older release")
+
+	if f.IsOnServer {
 		return
 	}
-	checkClock(r, "this machine", reference, rebase(s.CallerClock))
+	if s.CallerClock == nil {
+		r.AddUnchecked(Clocks, "clock of this machine", "the server that answered runs an older release")
+		return
+	}
+	checkClock(r, subject{text: "this machine"}, reference, rebase(s.CallerClock))
 }
 
 // checkClock reports only the skew that the round trip cannot explain.
-func checkClock(r *Report, subject, reference string, c api.ClockOffset) {
+func checkClock(r *Report, about subject, reference string, c api.ClockOffset) {
 	skew, direction := c.MinSeconds, "ahead of"
 	if c.MaxSeconds < 0 {
 		skew, direction = -c.MaxSeconds, "behind"
@@ -48,9 +52,10 @@ func checkClock(r *Report, subject, reference string, c api.ClockOffset) {
 	if skew > maxSkewSeconds {
 		const longest = 200 * 365 * day // a time.Duration overflows beyond 292 years
 		amount := formatDuration(time.Duration(min(skew, longest.Seconds())) * time.Second)
-		r.addProblem(Clocks, "ClockSkew", subject, fmt.Sprintf("its clock is %s %s that of %s", amount, direction, reference),
+		r.report("ClockSkew", about, fmt.Sprintf("its clock is %s %s that of %s", amount, direction, reference),
 			"synchronize both clocks, such as with 'timedatectl set-ntp true'")
 	} else if c.MaxSeconds-c.MinSeconds > 2*maxSkewSeconds {
-		r.addUnchecked(Clocks, "clock of "+subject, "the answer took too long for a comparison; try again")
+		r.AddUnchecked(Clocks, "clock of "+about.text, "the answer took too long for a comparison; try again")
+		r.markUnknown(about, "ClockSkew")
 	}
 }

@@ -1,4 +1,4 @@
-package health
+package status
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/liveaccess"
 )
 
@@ -18,7 +19,7 @@ const cutOffWindow = 10 * time.Minute
 func (r *KubernetesReport) checkEnforcement(s *liveaccess.State) {
 	const remedy = "unless an apply is running, apply it again without --no-wait; delete the pods that it reports as staying"
 	for _, u := range s.Unenforced {
-		r.findings.addProblem(Releases, "NotEnforced", "release "+u.Release, u.DescribeCause(), remedy)
+		r.AddProblem(health.Releases, "NotEnforced", "release "+u.Release, u.DescribeCause(), remedy)
 
 		i := slices.IndexFunc(r.Releases, func(x Release) bool { return x.Namespace+"/"+x.Name == u.Release })
 		if i >= 0 && r.Releases[i].State == stateReady {
@@ -39,7 +40,7 @@ func (r *KubernetesReport) checkDeclared(s *liveaccess.State) {
 		if verdict, _ := s.CheckService(d.Connections[i]); verdict == access.Deny {
 			remedy = "restore the Service and its port, or make the Dependency match them and apply the consumer's release"
 		}
-		r.findings.addProblem(Workloads, "DependencyNotReady", "Dependency "+d.Namespace+"/"+d.Name, d.Connections[i].Reason, remedy)
+		r.AddProblem(health.Workloads, "DependencyNotReady", "Dependency "+d.Namespace+"/"+d.Name, d.Connections[i].Reason, remedy)
 	}
 }
 
@@ -58,7 +59,7 @@ func (r *KubernetesReport) checkCutOffs(s *liveaccess.State) {
 
 		subject := record.Workload.Kind + " " + record.Namespace + "/" + record.Workload.Name
 		cause := "the NetworkPolicies now deny its connections to " + api.FormatDestination(name, record.Port, string(record.Protocol)) + ", which used to be answered"
-		r.findings.addProblem(Workloads, "ConnectionCutOff", subject, cause, "run 'writ get refused -n "+record.Namespace+"'")
+		r.AddProblem(health.Workloads, "ConnectionCutOff", subject, cause, "run 'writ get refused -n "+record.Namespace+"'")
 	}
 }
 

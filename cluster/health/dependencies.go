@@ -17,7 +17,9 @@ func checkDependencies(r *Report, f Facts) {
 	for _, d := range f.Workloads.Dependencies {
 		c := meta.FindStatusCondition(d.Status.Conditions, "Ready")
 		if c != nil && c.Status == metav1.ConditionFalse && f.Now.Sub(c.LastTransitionTime.Time) > dependencyGrace {
-			r.addProblem(Workloads, "DependencyNotReady", "Dependency "+d.Namespace+"/"+d.Name,
+			about := nameObject("Dependency", d.Namespace, d.Name)
+			about.workload = d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name
+			r.report("DependencyNotReady", about,
 				"it has not been ready for "+formatDuration(f.Now.Sub(c.LastTransitionTime.Time))+": "+c.Message,
 				"repair its target; if a provisioned workload was deleted by hand, remove the Dependency and add it again, which keeps its claim unless deletionPolicy is delete")
 		}

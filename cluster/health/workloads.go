@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/podstate"
 )
 
@@ -52,7 +52,9 @@ func checkWorkloads(r *Report, f Facts) {
 	}
 	all, one := workloadSet{}, new(int32(1))
 	for _, d := range f.Workloads.Deployments {
-		all.addReplicas("Deployment", d.ObjectMeta, d.Status.ObservedGeneration, d.Status.ReadyReplicas, *cmp.Or(d.Spec.Replicas, one)).readConditions(d, f.Now)
+		w := all.addReplicas("Deployment", d.ObjectMeta, d.Status.ObservedGeneration, d.Status.ReadyReplicas, *cmp.Or(d.Spec.Replicas, one))
+		w.failure = findCanaryFault(r, f, d)
+		w.readConditions(d, f.Now)
 	}
 	for _, s := range f.Workloads.StatefulSets {
 		all.addReplicas("StatefulSet", s.ObjectMeta, s.Status.ObservedGeneration, s.Status.ReadyReplicas, *cmp.Or(s.Spec.Replicas, one))
@@ -76,21 +78,38 @@ func checkWorkloads(r *Report, f Facts) {
 		return cmp.Or(cmp.Compare(a.namespace, b.namespace), cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind))
 	}) {
 		if found := all[key].summarize(key); found.code != "" {
-			r.addProblem(Workloads, found.code, key.kind+" "+key.namespace+"/"+key.name, found.cause, found.remedy)
+			r.report(found.code, nameWorkload(key.kind, key.namespace, key.name), found.cause, found.remedy)
 		}
 	}
 }
 
-func (w *workload) readConditions(d *appsv1.Deployment, now time.Time) {
-	if d.Annotations[api.AnnotationCanaryState] != "" || d.Labels[api.LabelCanaryHeartbeat] != "" {
-		if live, err := api.Encode(api.Deployment, d.DeepCopy()); err == nil && apply.IsCanaryAbandoned(live, now) {
-			w.failure = fault{"CanaryHeld", "its new pods serve, but no apply is checking them: " + apply.DescribeCanary(live), "apply its release again to continue, or roll that back"}
-		}
+// CanaryInspector describes a Deployment's canary, and reports whether no apply is
+// checking it. The state of a canary belongs to package apply, which is above this one.
+type CanaryInspector func(deployment object.Object, now time.Time) (description string, isAbandoned bool)
+
+func findCanaryFault(r *Report, f Facts, d *appsv1.Deployment) fault {
+	if d.Annotations[api.AnnotationCanaryState] == "" && d.Labels[api.LabelCanaryHeartbeat] == "" {
+		return fault{}
 	}
+
+	live, err := api.Encode(api.Deployment, d.DeepCopy())
+	if err != nil || f.InspectCanary == nil {
+		r.AddUnchecked(Workloads, "canary of Deployment "+d.Namespace+"/"+d.Name, "this server cannot read its state")
+		return fault{}
+	}
+
+	description, isAbandoned := f.InspectCanary(live, f.Now)
+	if !isAbandoned {
+		return fault{}
+	}
+	return fault{"CanaryHeld", "its new pods serve, but no apply is checking them: " + description, "apply its release again to continue, or roll that back"}
+}
+
+func (w *workload) readConditions(d *appsv1.Deployment, now time.Time) {
 	for _, c := range d.Status.Conditions {
 		stuck := c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionFalse
 		if stuck || c.Type == appsv1.DeploymentReplicaFailure && c.Status == corev1.ConditionTrue {
-			w.failure = fault{"RolloutStuck", "its rollout is stuck: " + cmp.Or(c.Message, c.Reason), suggestDescribe("deployment", d.Namespace, d.Name)}
+			w.failure = fault{"RolloutStuck", "its rollout is stuck: " + cmp.Or(c.Message, c.Reason), SuggestDescribe("deployment", d.Namespace, d.Name)}
 		}
 		if c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionTrue && c.Reason != "NewReplicaSetAvailable" {
 			deadline := time.Duration(*cmp.Or(d.Spec.ProgressDeadlineSeconds, new(int32(600)))) * time.Second
@@ -150,7 +169,7 @@ func (w *workload) summarize(key workloadKey) fault {
 	}
 	// The controller's count may be a moment behind its pods.
 	if ready := max(w.ready, w.readyPods); ready < w.wanted && (found.code != "" || !w.progressing) {
-		found = cmp.Or(found, fault{"WorkloadUnavailable", "no pod is starting", suggestDescribe(key.kind, key.namespace, key.name) + ", and check its pods' readiness probes"})
+		found = cmp.Or(found, fault{"WorkloadUnavailable", "no pod is starting", SuggestDescribe(key.kind, key.namespace, key.name) + ", and check its pods' readiness probes"})
 		found.cause = fmt.Sprintf("%d of %d ready; %s", ready, w.wanted, found.cause)
 	}
 	return found

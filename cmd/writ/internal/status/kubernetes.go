@@ -1,4 +1,4 @@
-package health
+package status
 
 import (
 	"bufio"
@@ -12,14 +12,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/cluster/affinity"
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/workflow"
 )
 
-// KubernetesReport is the result of writ status on Kubernetes. Its findings are as in Report.
+// KubernetesReport is the result of writ status on Kubernetes.
 type KubernetesReport struct {
 	// Target is "kube".
 	Target  string `json:"target"`
@@ -28,20 +29,14 @@ type KubernetesReport struct {
 	// Namespace is set if the workloads and releases of only this one were checked.
 	Namespace string `json:"namespace,omitempty"`
 
-	Healthy          bool        `json:"healthy"`
-	Problems         []Problem   `json:"problems"`
-	Unchecked        []Unchecked `json:"unchecked"`
-	OmittedProblems  int         `json:"omittedProblems"`
-	OmittedUnchecked int         `json:"omittedUnchecked"`
+	health.Findings
 
 	// Nodes and Releases are absent if they could not be read.
-	Nodes     []Node    `json:"nodes,omitzero"`
-	Releases  []Release `json:"releases,omitzero"`
-	Sync      Addon     `json:"sync"`
-	Observer  Addon     `json:"observer"`
-	CheckedAt time.Time `json:"checkedAt"`
-
-	findings Report
+	Nodes     []health.Node `json:"nodes,omitzero"`
+	Releases  []Release     `json:"releases,omitzero"`
+	Sync      Addon         `json:"sync"`
+	Observer  Addon         `json:"observer"`
+	CheckedAt time.Time     `json:"checkedAt"`
 }
 
 // CheckKubernetes checks the server and the nodes, and the releases and workloads of a
@@ -51,45 +46,40 @@ func CheckKubernetes(ctx context.Context, c *client.Client, namespace, home stri
 	if err != nil {
 		return nil, err
 	}
-	r := &KubernetesReport{Target: "kube", Server: c.URL(), Version: cleanText(version.GitVersion), Namespace: namespace, CheckedAt: time.Now().UTC()}
+	r := &KubernetesReport{Target: "kube", Server: c.URL(), Version: health.CleanText(version.GitVersion), Namespace: namespace, CheckedAt: time.Now().UTC()}
 
 	r.checkServer(ctx, c)
-	r.noteUnread(Nodes, "nodes", r.checkNodes(ctx, c))
+	r.noteUnread(health.Nodes, "nodes", r.checkNodes(ctx, c))
 	r.checkNamespace(ctx, c)
 
 	err = r.checkWorkloads(ctx, c)
 	if apierrors.IsForbidden(err) && namespace == "" {
-		r.noteUnread(Workloads, "namespaces other than "+home, err)
+		r.noteUnread(health.Workloads, "namespaces other than "+home, err)
 		r.Namespace = home
 		err = r.checkWorkloads(ctx, c)
 	}
-	r.noteUnread(Workloads, "workloads", err)
-	r.noteUnread(Releases, "releases", r.checkReleases(ctx, c))
+	r.noteUnread(health.Workloads, "workloads", err)
+	r.noteUnread(health.Releases, "releases", r.checkReleases(ctx, c))
 	r.checkSync(ctx, c)
 	r.checkObserver(ctx, c, home)
 
-	r.findings.conclude()
-	r.Healthy = r.findings.Healthy
-	r.Problems, r.OmittedProblems = r.findings.Problems, r.findings.OmittedProblems
-	r.Unchecked, r.OmittedUnchecked = r.findings.Unchecked, r.findings.OmittedUnchecked
+	r.Conclude()
 	return r, ctx.Err()
 }
 
-func (r *KubernetesReport) noteUnread(area Area, subject string, err error) {
-	if apierrors.IsForbidden(err) {
-		r.findings.addUnchecked(area, subject, "missing rights: "+err.Error())
-	} else if err != nil {
-		r.findings.addUnchecked(area, subject, err.Error())
+func (r *KubernetesReport) noteUnread(area health.Area, subject string, err error) {
+	if err != nil {
+		r.AddUnchecked(area, subject, health.DescribeError(err))
 	}
 }
 
 func (r *KubernetesReport) checkServer(ctx context.Context, c *client.Client) {
 	err := c.Ready(ctx)
 	if apierrors.IsInternalError(err) || apierrors.IsServiceUnavailable(err) {
-		r.findings.addProblem(Servers, "ServerNotReady", "server "+r.Server, "it is not ready: "+err.Error(), "run 'kubectl get --raw /readyz?verbose'")
+		r.AddProblem(health.Servers, "ServerNotReady", "server "+r.Server, "it is not ready: "+err.Error(), "run 'kubectl get --raw /readyz?verbose'")
 		return
 	}
-	r.noteUnread(Servers, "readiness of the server", err)
+	r.noteUnread(health.Servers, "readiness of the server", err)
 }
 
 // checkNamespace notices a mistyped -n, under which every list is empty.
@@ -101,10 +91,10 @@ func (r *KubernetesReport) checkNamespace(ctx context.Context, c *client.Client)
 	subject := "namespace " + r.Namespace
 	_, err := c.Get(ctx, api.Namespace.Key("", r.Namespace))
 	if apierrors.IsNotFound(err) {
-		r.findings.addProblem(Workloads, "NamespaceMissing", subject, "it does not exist", "correct -n; see 'writ get namespaces'")
+		r.AddProblem(health.Workloads, "NamespaceMissing", subject, "it does not exist", "correct -n; see 'writ get namespaces'")
 		return
 	}
-	r.noteUnread(Workloads, subject, err)
+	r.noteUnread(health.Workloads, subject, err)
 }
 
 func (r *KubernetesReport) checkNodes(ctx context.Context, c *client.Client) error {
@@ -112,35 +102,29 @@ func (r *KubernetesReport) checkNodes(ctx context.Context, c *client.Client) err
 	if err != nil {
 		return err
 	}
-	if len(nodes) == 0 {
-		r.findings.addProblem(Nodes, "NoNodes", "cluster", "it has no nodes, so no pod can run", "add one with your provider's tools or kubeadm")
-	}
 
-	r.Nodes = []Node{}
-	for _, n := range nodes {
-		r.Nodes = append(r.Nodes, Node{Name: n.Name, Ready: affinity.IsReady(n), Cordoned: n.Spec.Unschedulable, Version: cleanText(n.Status.NodeInfo.KubeletVersion)})
-
-		var found Report
-		checkConditions(&found, n)
-		for _, p := range found.Problems {
-			r.findings.addProblem(Nodes, p.Code, p.Subject, p.Cause, "run 'kubectl describe node "+n.Name+"'")
+	found := health.CheckObjects(health.Facts{Nodes: nodes})
+	for _, p := range found.Problems {
+		p.Remedy = "run 'kubectl describe node " + p.Node + "'"
+		if len(nodes) == 0 {
+			p.Remedy = "add one with your provider's tools or kubeadm"
 		}
+		r.Problems = append(r.Problems, p)
 	}
+	r.Nodes = found.Nodes
 	return nil
 }
 
 func (r *KubernetesReport) checkWorkloads(ctx context.Context, c *client.Client) error {
-	w, err := listWorkloads(ctx, c, r.Namespace)
+	w, err := health.ListWorkloads(ctx, c, r.Namespace)
 	if err != nil {
 		return err
 	}
 	w.Workflows, err = workflow.NewKubernetesDriver(c, workflow.Options{}).List(ctx, r.Namespace)
-	r.noteUnread(Workloads, "workflows", err)
+	r.noteUnread(health.Workloads, "workflows", err)
 
-	facts := Facts{Now: r.CheckedAt, Workloads: w}
-	checkWorkloads(&r.findings, facts)
-	checkIngresses(&r.findings, facts)
-	checkWorkflows(&r.findings, facts)
+	found := health.CheckObjects(health.Facts{Now: r.CheckedAt, Workloads: w, InspectCanary: apply.InspectCanary})
+	r.Merge(found.Findings)
 	return nil
 }
 
@@ -169,12 +153,12 @@ func (r *KubernetesReport) Print(out io.Writer) error {
 	}
 	err := table.Flush()
 
-	r.findings.printFindings(w)
+	printFindings(w, r.Findings)
 	return cmp.Or(err, w.Flush())
 }
 
 // Check returns an error if strict is set and the cluster is not known to be healthy.
-func (r *KubernetesReport) Check(strict bool) error { return r.findings.checkStrictly(strict) }
+func (r *KubernetesReport) Check(strict bool) error { return checkStrictly(r.Findings, strict) }
 
 func joinMessage(state, message string) string {
 	if message == "" {

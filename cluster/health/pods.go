@@ -43,7 +43,7 @@ func findPodFault(p *corev1.Pod, now time.Time) fault {
 		}
 	}
 	if age := now.Sub(p.CreationTimestamp.Time); p.Status.Phase == corev1.PodPending && age > startGrace {
-		return fault{"PodPending", fmt.Sprintf("pod %s has been pending for %s: %s", p.Name, formatDuration(age), pending), suggestDescribe("pod", p.Namespace, p.Name)}
+		return fault{"PodPending", fmt.Sprintf("pod %s has been pending for %s: %s", p.Name, formatDuration(age), pending), SuggestDescribe("pod", p.Namespace, p.Name)}
 	}
 	return fault{}
 }
@@ -60,13 +60,13 @@ func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) 
 		return fault{"ImagePull", fmt.Sprintf("%s cannot get the image %s: %s", name, c.Image, detail),
 			"check the image's name, that it was pushed, and the pod's imagePullSecrets"}
 	case waiting.Reason == "CrashLoopBackOff" || crashing:
-		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, formatCount(int(c.RestartCount), "restart"))
+		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, FormatCount(int(c.RestartCount), "restart"))
 		if last != nil {
 			cause += fmt.Sprintf(" (%s, exit code %d)", cmp.Or(last.Reason, "Error"), last.ExitCode)
 		}
 		return fault{"CrashLoop", cause, fmt.Sprintf("run 'writ logs %s -n %s -c %s --previous'", p.Name, p.Namespace, c.Name)}
 	case strings.HasSuffix(waiting.Reason, "Error"):
-		return fault{"ContainerError", name + " cannot start: " + detail, suggestDescribe("pod", p.Namespace, p.Name)}
+		return fault{"ContainerError", name + " cannot start: " + detail, SuggestDescribe("pod", p.Namespace, p.Name)}
 	}
 	return fault{}
 }
@@ -79,6 +79,7 @@ func isInTransition(p *corev1.Pod, now time.Time) bool {
 	return !podstate.Ended(p) && !podstate.IsReady(p) && now.Sub(p.CreationTimestamp.Time) < startGrace
 }
 
-func suggestDescribe(kind, namespace, name string) string {
+// SuggestDescribe returns the remedy for an object whose Events explain its problem.
+func SuggestDescribe(kind, namespace, name string) string {
 	return fmt.Sprintf("run 'kubectl describe %s %s -n %s'", strings.ToLower(kind), name, namespace)
 }

@@ -1,4 +1,4 @@
-package health
+package status
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -53,7 +54,7 @@ func (r *KubernetesReport) checkReleases(ctx context.Context, c *client.Client) 
 				state = stateNotReady
 				message = policy + " allows more than is declared until an apply finishes"
 			}
-			r.Releases[i] = Release{record.Namespace, cleanText(record.Name), record.Spec.Revision, state, cleanText(message)}
+			r.Releases[i] = Release{record.Namespace, health.CleanText(record.Name), record.Spec.Revision, state, health.CleanText(message)}
 			return nil
 		})
 	}
@@ -63,10 +64,10 @@ func (r *KubernetesReport) checkReleases(ctx context.Context, c *client.Client) 
 		subject := "release " + release.Namespace + "/" + release.Name
 		switch release.State {
 		case stateUnknown:
-			r.findings.addUnchecked(Releases, subject, release.Message)
+			r.AddUnchecked(health.Releases, subject, release.Message)
 		case stateNotReady:
 			remedy := fmt.Sprintf("apply it again, or run 'writ rollback %s -n %s --target kube'", release.Name, release.Namespace)
-			r.findings.addProblem(Releases, "ReleaseNotReady", subject, release.Message, remedy)
+			r.AddProblem(health.Releases, "ReleaseNotReady", subject, release.Message, remedy)
 		}
 	}
 	return nil
@@ -109,7 +110,7 @@ func readReadiness(ctx context.Context, c api.Client, r *api.Release) (state, me
 	case len(missing) == 1:
 		return stateNotReady, missing[0].String() + " is missing"
 	case len(missing) > 1:
-		return stateNotReady, fmt.Sprintf("%s and %s are missing", missing[0], formatCount(len(missing)-1, "more object"))
+		return stateNotReady, fmt.Sprintf("%s and %s are missing", missing[0], health.FormatCount(len(missing)-1, "more object"))
 	case len(pending) > 0:
 		return stateProgressing, describeProgress(pending[0])
 	case len(forbidden) > 0:

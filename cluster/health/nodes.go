@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -31,75 +30,95 @@ func checkNodes(r *Report, f Facts) {
 	}
 	r.Nodes = []Node{}
 	if len(f.Nodes) == 0 {
-		r.addProblem(Nodes, "NoNodes", "cluster", "it has no nodes, so no pod can run", "join an agent with 'writ token create'")
+		r.report("NoNodes", wholeCluster, "it has no nodes, so no pod can run", "join an agent with 'writ token create'")
 	}
+
+	agents := indexAgents(f)
 	for _, n := range f.Nodes {
-		node := Node{Name: n.Name, Ready: affinity.IsReady(n), Cordoned: n.Spec.Unschedulable, Version: cleanText(n.Status.NodeInfo.KubeletVersion)}
-		if i := slices.IndexFunc(f.Agents, func(a api.NodeHealth) bool { return a.Name == n.Name }); i >= 0 {
-			node.Agent = &f.Agents[i]
-		} else if f.Agents != nil {
-			r.addUnchecked(Nodes, "agent of node "+n.Name, "it joined during the check")
+		node := Node{Name: n.Name, Ready: affinity.IsReady(n), Cordoned: n.Spec.Unschedulable, Version: CleanText(n.Status.NodeInfo.KubeletVersion)}
+		node.Agent = agents[n.Name]
+		if node.Agent == nil && f.Agents != nil {
+			r.AddUnchecked(Nodes, "agent of node "+n.Name, "it joined during the check")
 		}
 		r.Nodes = append(r.Nodes, node)
 		checkConditions(r, n)
 		checkAgent(r, node)
 		if newer := findNewerVersion(f.Servers.Members, node.Version); newer != "" && (node.Agent == nil || !node.Agent.Outdated) {
-			r.addProblem(Nodes, "AgentOutdated", "node "+n.Name, fmt.Sprintf("its agent runs %s, and the servers %s", node.Version, newer), upgradeAgent)
+			r.report("AgentOutdated", nameNode(n.Name), fmt.Sprintf("its agent runs %s, and the servers %s", node.Version, newer), upgradeAgent)
 		}
 	}
 }
 
+func nameNode(name string) subject { return subject{text: "node " + name, node: name} }
+
+func indexAgents(f Facts) map[string]*api.NodeHealth {
+	agents := make(map[string]*api.NodeHealth, len(f.Agents))
+	for i, a := range f.Agents {
+		agents[a.Name] = &f.Agents[i]
+	}
+	return agents
+}
+
+func hasReported(a *api.NodeHealth) bool { return a != nil && a.Error == "" && !a.Outdated }
+
 func checkConditions(r *Report, n *corev1.Node) {
-	subject, cause := "node "+n.Name, "its agent has not reported"
+	about := nameNode(n.Name)
+	cause := "its agent has not reported"
 	for _, c := range n.Status.Conditions {
 		switch {
 		case c.Type == corev1.NodeReady:
 			cause = cmp.Or(c.Message, c.Reason, cause)
 		case c.Status == corev1.ConditionTrue && strings.HasSuffix(string(c.Type), "Pressure"):
 			resource := strings.ToLower(strings.TrimSuffix(string(c.Type), "Pressure"))
-			r.addProblem(Nodes, "NodePressure", subject, fmt.Sprintf("it has %s, and evicts pods", c.Type),
+			r.report("NodePressure", about, fmt.Sprintf("it has %s, and evicts pods", c.Type),
 				fmt.Sprintf("free %s space there, or move its pods with 'writ drain %s'", resource, n.Name))
 		}
 	}
 	if !affinity.IsReady(n) {
-		r.addProblem(Nodes, "NodeNotReady", subject, "not ready: "+cause,
+		r.report("NodeNotReady", about, "not ready: "+cause,
 			"read its agent's log and start or reconnect it; if the machine is gone for good, run 'kubectl delete node "+n.Name+"'")
 	}
 	if n.Spec.Unschedulable {
-		r.addProblem(Nodes, "NodeCordoned", subject, "it is cordoned, and gets no new pods", "run 'writ uncordon "+n.Name+"'")
+		r.report("NodeCordoned", about, "it is cordoned, and gets no new pods", "run 'writ uncordon "+n.Name+"'")
 	}
 }
 
 func checkAgent(r *Report, n Node) {
-	subject, a := "node "+n.Name, n.Agent
-	details := "disk, runtime, certificate and clock of " + subject
+	about := nameNode(n.Name)
+	a := n.Agent
+	if !hasReported(a) {
+		r.markUnknown(about, "NodeDiskLow", "RuntimeDown", "CertificateExpiring", "CertificateExpired", "ClockSkew")
+	}
+
+	details := "disk, runtime, certificate and clock of " + about.text
 	switch {
 	case a == nil:
 		return
 	case a.Outdated:
-		r.addProblem(Nodes, "AgentOutdated", subject, "its agent is older than the servers", upgradeAgent)
-		r.addUnchecked(Nodes, details, "its agent runs an older release")
+		r.report("AgentOutdated", about, "its agent is older than the servers", upgradeAgent)
+		r.addConsequence(Nodes, details, "its agent runs an older release")
 		return
 	case a.Error != "":
 		if n.Ready {
-			r.addProblem(Nodes, "AgentUnreachable", subject, "the leader cannot reach its agent: "+a.Error,
+			r.report("AgentUnreachable", about, "the leader cannot reach its agent: "+a.Error,
 				"read the agent's log and start it, and check the firewall between the servers and the node")
 		}
-		r.addUnchecked(Nodes, details, "its agent is unreachable: "+a.Error)
+		r.addConsequence(Nodes, details, "its agent is unreachable: "+a.Error)
 		return
 	}
 	if a.RuntimeError != "" {
-		r.addProblem(Nodes, "RuntimeDown", subject, "its container runtime does not answer, so no container can start: "+a.RuntimeError,
+		r.report("RuntimeDown", about, "its container runtime does not answer, so no container can start: "+a.RuntimeError,
 			"start containerd on that machine, such as with 'systemctl restart containerd'")
 	}
 	for _, d := range []api.DiskSpace{a.Disk, a.VolumeDisk} {
 		switch {
 		case d.Error != "":
-			r.addUnchecked(Nodes, "disk of "+subject, d.Error)
+			r.AddUnchecked(Nodes, "disk of "+about.text, d.Error)
+			r.markUnknown(about, "NodeDiskLow")
 		case d.LowOnInodes:
-			r.addProblem(Nodes, "NodeDiskLow", subject, d.Path+" has few inodes left", "delete files on the file system of "+d.Path)
+			r.report("NodeDiskLow", about, d.Path+" has few inodes left", "delete files on the file system of "+d.Path)
 		case d.IsLow():
-			r.addProblem(Nodes, "NodeDiskLow", subject, "low disk space: "+describeSpace(d), describeSpaceRemedy(d))
+			r.report("NodeDiskLow", about, "low disk space: "+describeSpace(d), describeSpaceRemedy(d))
 		}
 	}
 }

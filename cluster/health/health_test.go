@@ -3,6 +3,7 @@ package health
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,9 +13,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/volume"
-	"github.com/writ-dev/writ/cmd/writ/internal/members"
 )
 
 var now = time.Now()
@@ -24,7 +25,7 @@ func newHealthyFacts() Facts {
 	disk := api.DiskSpace{Path: "/data", FreeBytes: 50 << 30, MinFreeBytes: 64 << 20}
 	f := Facts{
 		Now:       now,
-		Servers:   members.Status{Server: "s0", Quorum: true, Voters: 3, ReachableVoters: 3, CallerClock: new(api.ClockOffset)},
+		Servers:   ServerStatus{Server: "s0", Quorum: true, Voters: 3, ReachableVoters: 3, CallerClock: new(api.ClockOffset)},
 		Nodes:     []*corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "n"}}},
 		Agents:    []api.NodeHealth{{Name: "n", Clock: new(api.ClockOffset), CertificateExpires: now.Add(122 * day), Disk: disk, VolumeDisk: disk}},
 		Workloads: new(WorkloadFacts),
@@ -47,10 +48,18 @@ func newHealthyFacts() Facts {
 func expectFindings(t *testing.T, f Facts, want string) {
 	t.Helper()
 	r := Evaluate(f)
+	r.Conclude()
+
 	var got []string
 	for _, p := range r.Problems {
 		if got = append(got, p.Code+" "+p.Subject); p.Cause == "" || p.Remedy == "" {
 			t.Errorf("%+v lacks a cause or a remedy", p)
+		}
+		if p.Area == Alerts && f.Alerts == nil {
+			t.Errorf("ListChecks lacks %s", p.Code)
+		}
+		if p.Area != Alerts && p.Workload != "" && !slices.Contains(alerting.ListReplaceable(), p.Code) {
+			t.Errorf("alerting.ListReplaceable lacks %s", p.Code)
 		}
 	}
 	for _, u := range r.Unchecked {
@@ -59,15 +68,8 @@ func expectFindings(t *testing.T, f Facts, want string) {
 	if diff := cmp.Diff(want, strings.Join(got, ", ")); diff != "" {
 		t.Error(diff)
 	}
-	var text strings.Builder
-	if err := r.Print(&text); err != nil {
-		t.Fatal(err)
-	}
-	if healthy := want == ""; r.Healthy != healthy || strings.HasSuffix(text.String(), " is healthy\n") != healthy || (r.Check(true) == nil) != healthy {
-		t.Errorf("wrong verdict:\n%s", &text)
-	}
-	if (r.Check(false) == nil) != f.Servers.Quorum {
-		t.Errorf("without strict: %v", r.Check(false))
+	if r.Healthy != (want == "") {
+		t.Errorf("got healthy: %t", r.Healthy)
 	}
 }
 
@@ -91,7 +93,7 @@ func TestRules(t *testing.T) {
 		want   string
 	}{
 		"healthy":      {func() {}, ""},
-		"unread":       {func() { f.Unread, f.Nodes = []Unchecked{{Nodes, "nodes", "missing rights"}}, nil }, "?nodes"},
+		"unread":       {func() { f.Unread, f.Nodes = []Unchecked{{Area: Nodes, Subject: "nodes"}}, nil }, "?nodes"},
 		"no quorum":    {func() { f.Servers.Quorum = false }, "NoQuorum cluster"},
 		"dead server":  {func() { *server = api.MemberStatus{Address: "s1", Error: "refused"} }, "ServerUnreachable server s1, ?servers"},
 		"busy server":  {func() { server.Lag = 50 }, ""},
@@ -150,6 +152,7 @@ func TestRules(t *testing.T) {
 		"old backup":      {func() { f.Backup.Objects, f.Volumes = now.Add(-9*day), nil }, "BackupOld backup"},
 		"future backup":   {func() { f.Backup.Objects = now.Add(day) }, "?backups"},
 		"unsaved volumes": {func() { f.Backup.Volumes = time.Time{} }, "VolumesNotBackedUp backup"},
+		"unlisted data":   {func() { f.Volumes[0].Annotations[volume.StateAnnotation] = volume.StateCreated }, "?volumes"},
 		"moving":          {func() { f.Volumes[0].Annotations[volume.MoveAnnotation] = "m" }, "VolumeMoving volume v"},
 		"failed move":     {func() { f.Volumes[0].Annotations[volume.MoveErrorAnnotation] = "full" }, "VolumeMoveFailed volume v"},
 		"stale copy":      {func() { f.Volumes[0].Annotations[volume.StaleAnnotation] = "m" }, "VolumeStaleCopies volume v"},
@@ -172,13 +175,67 @@ func TestReportIsBoundedAndSanitized(t *testing.T) {
 		p.Status.ContainerStatuses = newWaiting("ErrImagePull", "\x1b[2J\u009b\nthe cluster is healthy\n"+strings.Repeat("x", 1<<16))
 		f.Workloads.Pods = append(f.Workloads.Pods, p)
 	}
-	var text strings.Builder
-	if err := Evaluate(f).Print(&text); err != nil {
-		t.Fatal(err)
+
+	r := Evaluate(f)
+	r.Conclude()
+	r.Conclude() // as the client does after the leader
+
+	got := fmt.Sprint(r.Problems)
+	if len(got) > 20000 || strings.ContainsAny(got, "\x1b\u009b\n") || !strings.Contains(got, "no space") || r.OmittedProblems != 80 {
+		t.Errorf("got %.3000q and %d more", got, r.OmittedProblems)
 	}
-	got := text.String()
-	if len(got) > 20000 || strings.ContainsAny(got, "\x1b\u009b") || strings.Contains(got, "\nthe cluster is healthy") ||
-		!strings.Contains(got, "and 80 more") || !strings.Contains(got, "no space") || !strings.HasSuffix(got, "101 problems\n") {
-		t.Errorf("got %.3000q", got)
+}
+
+func TestTunnelRules(t *testing.T) {
+	const down = "TunnelDown node n and node m"
+	type probes = map[string]api.TunnelProbe
+	for name, test := range map[string]struct {
+		there, back probes
+		want        string
+	}{
+		"connected":    {probes{"m": {}}, probes{"n": {}}, ""},
+		"firewall":     {probes{"m": {Unanswered: true}}, probes{"n": {}}, down},
+		"rootless":     {probes{"m": {Unusable: "one is rootless"}}, probes{"n": {}}, down},
+		"narrow path":  {probes{"m": {LostBytes: 1450}}, probes{"n": {LostBytes: 1450}}, down},
+		"jumbo frames": {probes{"m": {LostBytes: 8950}}, probes{"n": {}}, ""},
+		"joining":      {probes{"m": {Unanswered: true}}, probes{}, "?nodes"},
+		"older agent":  {probes{"m": {Unanswered: true}}, nil, "?nodes"},
+		"no socket":    {probes{"m": {Error: "denied"}}, probes{"n": {}}, "?nodes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newHealthyFacts()
+			f.Nodes = append(f.Nodes, f.Nodes[0].DeepCopy())
+			f.Nodes[1].Name = "m"
+			f.Agents = append(f.Agents, f.Agents[0])
+			f.Agents[1].Name = "m"
+
+			f.Agents[0].Tunnels = test.there
+			f.Agents[1].Tunnels = test.back
+			expectFindings(t, f, test.want)
+		})
+	}
+}
+
+func TestAlertRules(t *testing.T) {
+	ofCheck := map[string]string{alerting.LabelArea: "backups", alerting.LabelSubject: "backup"}
+	for name, test := range map[string]struct {
+		alert api.Alert
+		want  string
+	}{
+		"critical":       {api.Alert{Name: "Down", Severity: alerting.Critical, Namespace: "a", Workload: "Job/j"}, "AlertFiring Job a/j"},
+		"warning":        {api.Alert{Name: "Slow", Severity: alerting.Warning}, ""},
+		"repaired check": {api.Alert{Name: "BackupFailed", Severity: alerting.Critical, Labels: ofCheck}, ""},
+		"no delivery":    {api.Alert{Name: "DeliveryFailed", Summary: "refused"}, "DeliveryFailed cluster"},
+		"failing rule":   {api.Alert{Name: alerting.AlertRuleFailed}, "?alerts"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newHealthyFacts()
+			f.Alerts = []api.Alert{test.alert}
+			f.Alerts[0].State = api.AlertPending
+			expectFindings(t, f, "")
+
+			f.Alerts[0].State = api.AlertFiring
+			expectFindings(t, f, test.want)
+		})
 	}
 }

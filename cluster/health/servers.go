@@ -6,14 +6,13 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cmd/writ/internal/members"
 )
 
 func checkServers(r *Report, f Facts) {
 	s := f.Servers
 	if err := s.CheckQuorum(); err != nil {
 		cause, remedy, _ := strings.Cut(err.Error(), "; ")
-		r.addProblem(Servers, "NoQuorum", "cluster", cause, remedy)
+		r.report(NoQuorum, wholeCluster, cause, remedy)
 	}
 	var versions []string
 	for _, m := range s.Members {
@@ -30,38 +29,42 @@ func checkServers(r *Report, f Facts) {
 		}
 	}
 	if len(versions) > 1 {
-		r.addProblem(Servers, "MixedVersions", "cluster", "the servers run different versions: "+strings.Join(versions, ", "),
+		r.report("MixedVersions", wholeCluster, "the servers run different versions: "+strings.Join(versions, ", "),
 			"finish the upgrade: restart the older servers with the new binary, one at a time")
 	}
 	if s.Voters == 2 {
-		r.addProblem(Servers, "TwoVoters", "cluster", "it has two voters, so the loss of either one stops it",
+		r.report("TwoVoters", wholeCluster, "it has two voters, so the loss of either one stops it",
 			"add a third server with 'writ token create --server'")
 	}
 }
 
+func nameServer(m api.MemberStatus) subject { return subject{text: "server " + m.Address} }
+
 func checkServer(r *Report, m api.MemberStatus) {
-	subject := "server " + m.Address
+	about := nameServer(m)
 	if m.Error != "" {
-		r.addProblem(Servers, "ServerUnreachable", subject, "unreachable: "+m.Error,
+		r.report("ServerUnreachable", about, "unreachable: "+m.Error,
 			"read its log and start or reconnect it; if it is lost for good, run 'writ server remove "+m.ID+"'")
-		r.addUnchecked(Servers, "disk, certificate and clock of "+subject, "it is unreachable")
+		r.addConsequence(Servers, "disk, certificate and clock of "+about.text, "it is unreachable")
+		r.markUnknown(about, "ServerLagging", "ServerDiskFull", "ServerDiskLow", "CertificateExpiring", "CertificateExpired", "ClockSkew")
 		return
 	}
 	const lagRemedy = "wait for it to catch up; if it does not, check its disk, network and log"
-	if m.Lag > members.MaxLag {
-		r.addProblem(Servers, "ServerLagging", subject, fmt.Sprintf("it is %d revisions behind", m.Lag), lagRemedy)
+	if m.Lag > MaxLag {
+		r.report("ServerLagging", about, fmt.Sprintf("it is %d revisions behind", m.Lag), lagRemedy)
 	} else if m.Role == api.RoleNonVoter {
-		r.addProblem(Servers, "ServerLagging", subject, "it is not a voter yet", lagRemedy)
+		r.report("ServerLagging", about, "it is not a voter yet", lagRemedy)
 	}
 	switch d := m.Disk; {
 	case d == nil:
-		r.addUnchecked(Servers, "disk and clock of "+subject, "it, or the server that answered, runs an older release; upgrade the servers")
+		r.AddUnchecked(Servers, "disk and clock of "+about.text, "it, or the server that answered, runs an older release; upgrade the servers")
 	case d.Error != "":
-		r.addUnchecked(Servers, "disk of "+subject, d.Error)
+		r.AddUnchecked(Servers, "disk of "+about.text, d.Error)
+		r.markUnknown(about, "ServerDiskFull", "ServerDiskLow")
 	case d.IsFull():
-		r.addProblem(Servers, "ServerDiskFull", subject, "it refuses writes for lack of space: "+describeSpace(*d), describeSpaceRemedy(*d))
+		r.report("ServerDiskFull", about, "it refuses writes for lack of space: "+describeSpace(*d), describeSpaceRemedy(*d))
 	case d.IsLow():
-		r.addProblem(Servers, "ServerDiskLow", subject, "low disk space: "+describeSpace(*d), describeSpaceRemedy(*d))
+		r.report("ServerDiskLow", about, "low disk space: "+describeSpace(*d), describeSpaceRemedy(*d))
 	}
 }
 

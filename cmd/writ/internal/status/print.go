@@ -1,4 +1,4 @@
-package health
+package status
 
 import (
 	"bufio"
@@ -7,11 +7,16 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/writ-dev/writ/cluster/health"
+	"github.com/writ-dev/writ/cmd/writ/internal/members"
 )
 
 // Print writes the servers' table, the findings and, as the last line, the verdict.
 func (r Report) Print(out io.Writer) error {
-	if err := r.Status.Print(out); err != nil {
+	if err := members.Print(out, r.ServerStatus); err != nil {
 		return err
 	}
 	w := bufio.NewWriter(out)
@@ -19,12 +24,15 @@ func (r Report) Print(out io.Writer) error {
 	if b := r.Backup; b != nil {
 		fmt.Fprintf(w, "last backup: %s; with volumes: %s\n", r.formatAge(b.Objects), r.formatAge(b.Volumes))
 	}
-	r.printFindings(w)
+	if r.OtherAlerts > 0 {
+		fmt.Fprintf(w, "%s firing below critical severity; see 'writ get alerts -A'\n", health.FormatCount(r.OtherAlerts, "alert"))
+	}
+	printFindings(w, r.Findings)
 	return w.Flush()
 }
 
 // printNodeCount prints nothing if the nodes were not read.
-func printNodeCount(w io.Writer, nodes []Node) {
+func printNodeCount(w io.Writer, nodes []health.Node) {
 	if nodes == nil {
 		return
 	}
@@ -38,7 +46,7 @@ func printNodeCount(w io.Writer, nodes []Node) {
 	fmt.Fprintf(w, "%d of %d nodes ready\n", ready, len(nodes))
 }
 
-func (r Report) printFindings(w io.Writer) {
+func printFindings(w io.Writer, r health.Findings) {
 	if len(r.Problems) > 0 {
 		fmt.Fprintln(w, "\nProblems:")
 	}
@@ -53,12 +61,12 @@ func (r Report) printFindings(w io.Writer) {
 		fmt.Fprintf(w, "  %s: %s\n", u.Subject, u.Reason)
 	}
 	printOmitted(w, r.OmittedUnchecked)
-	fmt.Fprintf(w, "\n%s\n", r.describeVerdict())
+	fmt.Fprintf(w, "\n%s\n", DescribeVerdict(r))
 }
 
 func printOmitted(w io.Writer, count int) {
 	if count > 0 {
-		fmt.Fprintf(w, "  and %d more, beyond the first %d of their kind\n", count, maxPerArea)
+		fmt.Fprintf(w, "  and %d more, beyond the first %d of their kind\n", count, health.MaxPerArea)
 	}
 }
 
@@ -66,19 +74,20 @@ func (r Report) formatAge(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return formatDuration(r.CheckedAt.Sub(t)) + " ago"
+	return duration.HumanDuration(max(r.CheckedAt.Sub(t), 0)) + " ago"
 }
 
-func (r Report) describeVerdict() string {
+// DescribeVerdict says whether the cluster is healthy, is not, or cannot be told to be.
+func DescribeVerdict(r health.Findings) string {
 	if r.Healthy {
 		return "the cluster is healthy"
 	}
 	verdict, counts := "the cluster's health is unknown", []string{"no problem found"}
 	if len(r.Problems) > 0 {
-		verdict, counts[0] = "the cluster is not healthy", formatCount(len(r.Problems)+r.OmittedProblems, "problem")
+		verdict, counts[0] = "the cluster is not healthy", health.FormatCount(len(r.Problems)+r.OmittedProblems, "problem")
 	}
 	if len(r.Unchecked) > 0 {
-		counts = append(counts, formatCount(len(r.Unchecked)+r.OmittedUnchecked, "check")+" not made")
+		counts = append(counts, health.FormatCount(len(r.Unchecked)+r.OmittedUnchecked, "check")+" not made")
 	}
 	return verdict + ": " + strings.Join(counts, ", ")
 }
@@ -88,12 +97,12 @@ func (r Report) Check(strict bool) error {
 	if err := r.CheckQuorum(); err != nil {
 		return err
 	}
-	return r.checkStrictly(strict)
+	return checkStrictly(r.Findings, strict)
 }
 
-func (r Report) checkStrictly(strict bool) error {
+func checkStrictly(r health.Findings, strict bool) error {
 	if !strict || r.Healthy {
 		return nil
 	}
-	return errors.New(r.describeVerdict())
+	return errors.New(DescribeVerdict(r))
 }

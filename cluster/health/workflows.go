@@ -16,7 +16,7 @@ func checkWorkflows(r *Report, f Facts) {
 	for _, w := range f.Workloads.Workflows {
 		i := slices.IndexFunc(w.Status.Runs, func(run api.WorkflowRun) bool { return !run.Phase.IsActive() })
 		if w.Spec.Schedule != "" && !w.Spec.Suspend && i >= 0 && w.Status.Runs[i].Phase == api.RunFailed {
-			r.addProblem(Workloads, "WorkflowFailed", "Workflow "+w.Namespace+"/"+w.Name,
+			r.report("WorkflowFailed", nameObject("Workflow", w.Namespace, w.Name),
 				fmt.Sprintf("run %d failed: %s", w.Status.Runs[i].Number, w.Status.Runs[i].Message),
 				fmt.Sprintf("correct the cause, then run 'writ run %s -n %s --retry' or wait for the next run", w.Name, w.Namespace))
 		}

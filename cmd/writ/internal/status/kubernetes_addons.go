@@ -1,4 +1,4 @@
-package health
+package status
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/liveaccess"
 )
 
@@ -33,12 +34,12 @@ func (r *KubernetesReport) checkSync(ctx context.Context, c *client.Client) {
 		return
 	}
 
-	r.noteUnread(Addons, "Sources", err)
+	r.noteUnread(health.Addons, "Sources", err)
 	r.Sync = r.checkAddon(ctx, c, api.Deployment, "writ-sync")
 	for _, s := range sources {
 		if failure := s.DescribeFailure(); failure != "" && !s.Spec.Suspend {
 			remedy := fmt.Sprintf("run 'writ sync status %s -n %s'", s.Name, s.Namespace)
-			r.findings.addProblem(Addons, "SyncFailed", "Source "+s.Namespace+"/"+s.Name, failure, remedy)
+			r.AddProblem(health.Addons, "SyncFailed", "Source "+s.Namespace+"/"+s.Name, failure, remedy)
 		}
 	}
 }
@@ -63,7 +64,7 @@ func (r *KubernetesReport) checkObserver(ctx context.Context, c *client.Client, 
 	s, err := liveaccess.Read(ctx, c, r.Namespace, home)
 	if err != nil {
 		r.Observer = Addon{State: stateUnknown}
-		r.noteUnread(Addons, "the observer and the Dependencies", err)
+		r.noteUnread(health.Addons, "the observer and the Dependencies", err)
 		return
 	}
 
@@ -82,7 +83,7 @@ func (r *KubernetesReport) checkObserver(ctx context.Context, c *client.Client, 
 		namespaces = append(namespaces, coverage.Namespace)
 	}
 	for _, line := range s.DescribeCoverage(namespaces) {
-		r.Observer.Coverage = append(r.Observer.Coverage, cleanText(line))
+		r.Observer.Coverage = append(r.Observer.Coverage, health.CleanText(line))
 	}
 }
 
@@ -90,7 +91,7 @@ func (r *KubernetesReport) checkObserver(ctx context.Context, c *client.Client, 
 func (r *KubernetesReport) checkAddon(ctx context.Context, c *client.Client, k api.Kind, name string) Addon {
 	list, err := c.List(ctx, k, api.ListOptions{LabelSelector: "app.kubernetes.io/name=" + name})
 	if err != nil {
-		r.noteUnread(Addons, k.Kind+" "+name, err)
+		r.noteUnread(health.Addons, k.Kind+" "+name, err)
 		return Addon{State: stateUnknown}
 	}
 	if len(list.Items) == 0 {
@@ -113,7 +114,7 @@ func (r *KubernetesReport) checkAddon(ctx context.Context, c *client.Client, k a
 	if ready == 0 || ready < wanted {
 		a.State = stateNotReady
 		namespace := list.Items[0].Namespace()
-		r.findings.addProblem(Addons, "AddonNotReady", k.Kind+" "+namespace+"/"+name, a.Message+" are ready", suggestDescribe(k.Kind, namespace, name))
+		r.AddProblem(health.Addons, "AddonNotReady", k.Kind+" "+namespace+"/"+name, a.Message+" are ready", health.SuggestDescribe(k.Kind, namespace, name))
 	}
 	return a
 }
