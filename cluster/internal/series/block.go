@@ -23,6 +23,8 @@ const (
 	segmentBytes = 16 << 20
 )
 
+var errNoBlock = errors.New("the directory is not named as a block")
+
 // block is a directory of immutable files, which are mapped into memory.
 type block struct {
 	dir         string
@@ -36,7 +38,7 @@ func openBlock(dir string) (*block, error) {
 	b := &block{dir: dir}
 	_, err := fmt.Sscanf(filepath.Base(dir), "%d-%d", &b.first, &b.last)
 	if err != nil {
-		return nil, err
+		return nil, errNoBlock
 	}
 	if b.index, err = index.NewFileReader(filepath.Join(dir, "index"), index.DecodePostingsRaw); err != nil {
 		return nil, err

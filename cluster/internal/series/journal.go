@@ -44,32 +44,42 @@ func appendFrame(out, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(body)), body...)
 }
 
+var errUnreadJournal = errors.New("read the journal")
+
 // replay fills an empty head, and cuts the file off at the first incomplete record.
 func (j *journal) replay(h *head) error {
 	f, err := os.Open(j.path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errUnreadJournal, err)
 	}
-	valid := replayFrames(bufio.NewReader(f), h)
+
+	valid, err := replayFrames(bufio.NewReader(f), h)
+	if err != nil {
+		return errors.Join(fmt.Errorf("%w: %w", errUnreadJournal, err), f.Close())
+	}
 	if err := errors.Join(f.Close(), os.Truncate(j.path, valid)); err != nil {
 		return fmt.Errorf("repair %s: %w", j.path, err)
 	}
 	return nil
 }
 
-// replayFrames returns the length of the records that it could apply.
-func replayFrames(r io.Reader, h *head) (valid int64) {
+// replayFrames returns the length of the records that it could apply. An error is
+// the reader's, so the rest may be intact.
+func replayFrames(r io.Reader, h *head) (valid int64, _ error) {
 	decoder := record.NewDecoder(nil, slog.New(slog.DiscardHandler))
 	for {
 		var header [frameHeader]byte
-		if _, err := io.ReadFull(r, header[:]); err != nil {
-			return valid
+		if _, err := io.ReadFull(r, header[:]); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return valid, nil
+		} else if err != nil {
+			return valid, err
 		}
+
 		body, err := io.ReadAll(io.LimitReader(r, int64(min(binary.BigEndian.Uint32(header[:]), maxRecord))))
 		if err != nil || crc32.ChecksumIEEE(body) != binary.BigEndian.Uint32(header[4:]) || !applyRecord(&decoder, body, h) {
-			return valid
+			return valid, err
 		}
 		valid += frameHeader + int64(len(body))
 	}

@@ -15,6 +15,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,19 +71,22 @@ type Store struct {
 	live map[Group][]labels.Labels
 	// failure is what was lost since the last complete block, and blockFailure with that block.
 	failure, blockFailure error
+	// unreadable has, by directory, why a block that may be intact could not be opened.
+	unreadable map[string]error
+	retried    time.Time
 
 	mu     sync.RWMutex // guards what follows, which only a holder of writing changes
 	head   *head
 	blocks []*block // oldest first
 }
 
-// Open reads what earlier runs stored. It removes what is damaged, which Err reports.
+// Open reads what earlier runs stored. It removes only what is corrupt, which Err reports.
 func Open(o Options) (*Store, error) {
 	o.Dir, o.MaxBytes = filepath.Join(o.Dir, "v1"), cmp.Or(o.MaxBytes, DefaultMaxBytes)
 	if o.IsDiskLow == nil {
 		o.IsDiskLow = func() bool { return false }
 	}
-	s := &Store{o: o, live: map[Group][]labels.Labels{}, head: newHead(), journal: &journal{path: filepath.Join(o.Dir, "journal")}}
+	s := &Store{o: o, live: map[Group][]labels.Labels{}, unreadable: map[string]error{}, head: newHead(), journal: &journal{path: filepath.Join(o.Dir, "journal")}}
 	entries, err := os.ReadDir(o.Dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("open the metrics store: %w", err)
@@ -94,13 +98,10 @@ func Open(o Options) (*Store, error) {
 		dir := filepath.Join(o.Dir, e.Name())
 		if filepath.Ext(dir) == unfinishedSuffix {
 			_ = os.RemoveAll(dir) // the journal still has its samples
-		} else if b, err := openBlock(dir); err != nil {
-			s.blockFailure = errors.Join(fmt.Errorf("removed the damaged block %s: %w", dir, err), os.RemoveAll(dir))
 		} else {
-			s.blocks = append(s.blocks, b)
+			s.loadBlock(dir)
 		}
 	}
-	slices.SortFunc(s.blocks, func(a, b *block) int { return cmp.Compare(a.first, b.first) })
 	s.failure = s.journal.replay(s.head)
 	return s, nil
 }
@@ -113,6 +114,8 @@ func (s *Store) Append(g Group, at time.Time, samples []Sample) (dropped []label
 	if len(samples)+len(s.live[g]) == 0 {
 		return nil
 	}
+	s.retryFailures(at)
+
 	t := at.UnixMilli()
 	// A clock that was set back starts a block too.
 	if h := s.head; len(h.series) > 0 && (t-h.first >= blockDuration.Milliseconds() || t < h.last-time.Minute.Milliseconds()) {
@@ -142,16 +145,28 @@ func (s *Store) write(f func() error) error {
 
 // cutBlock moves the head to disk, or drops it if that fails.
 func (s *Store) cutBlock(now time.Time) {
-	var written *block
-	s.blockFailure = s.write(func() (err error) {
+	written, err := s.writeHead()
+	s.blockFailure = err
+	s.replaceHead(written, now)
+}
+
+func (s *Store) writeHead() (written *block, err error) {
+	err = s.write(func() (err error) {
 		written, err = writeBlock(s.o.Dir, s.head)
 		return err
 	})
+	return written, err
+}
+
+// replaceHead starts an empty head. written has the old one's samples, or is nil.
+func (s *Store) replaceHead(written *block, now time.Time) {
 	s.mu.Lock()
-	if s.head = newHead(); written != nil {
+	s.head = newHead()
+	if written != nil {
 		s.blocks = append(s.blocks, written)
 	}
 	s.mu.Unlock()
+
 	s.failure = s.journal.reset()
 	s.trim(now)
 }
@@ -180,6 +195,10 @@ func (s *Store) trim(now time.Time) {
 func (s *Store) Err() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+
+	if dirs := slices.Sorted(maps.Keys(s.unreadable)); len(dirs) > 0 {
+		return cmp.Or(s.failure, s.unreadable[dirs[0]])
+	}
 	return cmp.Or(s.failure, s.blockFailure)
 }
 

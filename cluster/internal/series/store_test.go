@@ -172,7 +172,7 @@ func FuzzJournal(f *testing.F) {
 	seed, _ := os.ReadFile(s.journal.path)
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if valid := replayFrames(bytes.NewReader(data), newHead()); valid > int64(len(data)) {
+		if valid, _ := replayFrames(bytes.NewReader(data), newHead()); valid > int64(len(data)) {
 			t.Errorf("%d of %d bytes are valid", valid, len(data))
 		}
 	})
