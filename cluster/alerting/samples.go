@@ -27,34 +27,57 @@ type Samples struct {
 // Add parses a series in promtool's notation, such as `up{pod="a"}` and "1+1x10 _ stale",
 // and returns its metric's name. It gets the subject's labels unless it has its own.
 func (s *Samples) Add(subject Subject, series, values string, step time.Duration) (metric string, err error) {
-	if strings.Contains(values, "{") {
-		return "", errors.New("native histograms are not supported")
+	added, err := s.parse(series, values, step)
+	if err != nil {
+		return "", err
 	}
+
+	added.Metric = addSubject(subject, added.Metric)
+	return added.Metric.Get(LabelMetric), s.insert(added)
+}
+
+func (s *Samples) parse(series, values string, step time.Duration) (promql.Series, error) {
+	if strings.Contains(values, "{") {
+		return promql.Series{}, errors.New("native histograms are not supported")
+	}
+
 	// The parser allocates whatever a repetition asks for.
 	for word := range strings.FieldsSeq(values) {
 		s.count++
 		for _, times := range strings.Split(word, "x")[1:] {
 			n, err := strconv.ParseUint(times, 10, 64)
 			if err != nil {
-				return "", fmt.Errorf("%q needs a decimal count after x", word)
+				return promql.Series{}, fmt.Errorf("%q needs a decimal count after x", word)
 			}
 			s.count += int(min(n, maxSamples))
 		}
 		if s.count > maxSamples {
-			return "", fmt.Errorf("a test has at most %d samples", maxSamples)
+			return promql.Series{}, fmt.Errorf("a test has at most %d samples", maxSamples)
 		}
 	}
+
 	own, err := NewParser().ParseMetric(series)
 	if err != nil {
-		return "", err
+		return promql.Series{}, err
 	}
 	_, sequence, err := NewParser().ParseSeriesDesc("{} " + values)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("invalid values: %w", err)
+		return promql.Series{}, fmt.Errorf("invalid values: %w", err)
 	case len(sequence) == 0 || !own.Has(LabelMetric):
-		return "", errors.New("a series needs a metric name and values")
+		return promql.Series{}, errors.New("a series needs a metric name and values")
 	}
+
+	added := promql.Series{Metric: own}
+	for i, v := range sequence {
+		if !v.Omitted {
+			added.Floats = append(added.Floats, promql.FPoint{T: int64(i) * step.Milliseconds(), F: v.Value})
+		}
+	}
+	return added, nil
+}
+
+func addSubject(subject Subject, own labels.Labels) labels.Labels {
 	b := labels.NewBuilder(own)
 	for name, value := range subject.Labels() {
 		if isForeign := own.Has(LabelWorkload) && own.Get(LabelWorkload) != subject.Workload.Name; !own.Has(name) && (name == LabelNamespace || !isForeign) {
@@ -64,18 +87,16 @@ func (s *Samples) Add(subject Subject, series, values string, step time.Duration
 	if !own.Has(LabelJob) && !IsOfPlatform(own.Get(LabelMetric)) {
 		b.Set(LabelJob, b.Get(LabelWorkload))
 	}
-	added := promql.Series{Metric: b.Labels()}
-	for i, v := range sequence {
-		if !v.Omitted {
-			added.Floats = append(added.Floats, promql.FPoint{T: int64(i) * step.Milliseconds(), F: v.Value})
-		}
-	}
+	return b.Labels()
+}
+
+func (s *Samples) insert(added promql.Series) error {
 	i, exists := slices.BinarySearchFunc(s.series, added, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 	if exists {
-		return "", fmt.Errorf("another series also has the labels %s", added.Metric)
+		return fmt.Errorf("another series also has the labels %s", added.Metric)
 	}
 	s.series = slices.Insert(s.series, i, added)
-	return own.Get(LabelMetric), nil
+	return nil
 }
 
 // Querier implements storage.Queryable.

@@ -32,7 +32,7 @@ func (s Subject) Labels() map[string]string {
 }
 
 // Scope limits each selector of an expression to the subject's namespace, and to its
-// workload unless the selector has a workload label.
+// workload unless the selector has a workload label. Bounds of buckets match by value.
 func (s Subject) Scope(expr string) (string, error) {
 	tree, err := NewParser().ParseExpr(expr)
 	if err != nil {
@@ -44,6 +44,7 @@ func (s Subject) Scope(expr string) (string, error) {
 		}
 	}
 	for _, selector := range listSelectors(tree) {
+		widenBounds(selector)
 		added, err := s.listMatchers(selector)
 		if err != nil {
 			return "", err

@@ -10,9 +10,8 @@ import (
 
 // ownFailures has the remedies for the warnings that are about Writ itself.
 var ownFailures = map[string]string{
-	"DeliveryFailed":  "start the receiver, or correct its URL on every server",
-	"HistoryNotSaved": "check the disk and the permissions of the directory metrics in the leader's data directory",
-	"SyncFailed":      "correct the repository or the Source",
+	"DeliveryFailed": "start the receiver, or correct its URL on every server",
+	"SyncFailed":     "correct the repository or the Source",
 }
 
 // blindSpots are the warnings under which a critical alert may be unable to fire.

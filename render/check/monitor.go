@@ -167,7 +167,7 @@ func (c *monitorChecker) explainMismatch(m *api.Monitor, s alerting.Selector) (p
 	}
 	known := alerting.ListLabels(s.Metric)
 	if job := s.Labels[alerting.LabelJob]; known == nil && job != "" && job != own.Name {
-		return fmt.Sprintf("job %s, but the series of %s %s have the job %[3]s", job, own.Kind, own.Name), "remove the label job"
+		return fmt.Sprintf("job %s, but the series of %s %s have the job %[3]s", job, own.Kind, own.Name), "remove the label job; if the application sets it, use exported_job"
 	}
 	for _, label := range slices.Sorted(maps.Keys(s.Labels)) {
 		if known != nil && !c.forKubernetes && label != alerting.LabelWorkloadKind && !slices.Contains(known, label) {
@@ -184,7 +184,7 @@ func explainMissingMetric(metric string, isScraped bool) string {
 	case alerting.IsBuiltin(metric) && alerting.IsOfWorkload(metric):
 		return ""
 	case alerting.IsBuiltin(metric):
-		return "it describes a node or a Source, and has a default alert"
+		return "it describes the cluster, a node or a Source, and has a default alert"
 	case near != "" && (!isScraped || isTypo(metric, near)):
 		return fmt.Sprintf("the nearest built-in metric is %s", near)
 	case alerting.IsOfPlatform(metric):

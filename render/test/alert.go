@@ -46,7 +46,7 @@ func (c *testCase) checkAlerts(ctx context.Context, b *render.Bundle) (problems 
 	}
 	var samples alerting.Samples
 	for _, f := range a.series {
-		if metric, err := samples.Add(subject, f.Name, f.Value.Text, a.interval); err != nil {
+		if metric, err := samples.AddScraped(subject, f.Name, f.Value.Text, a.interval); err != nil {
 			problems = append(problems, c.problem("TEST002", f.Pos, "", "series %s: %v", f.Name, err)...)
 		} else if !slices.Contains(metrics, metric) && !slices.Contains(metrics, "") {
 			problems = append(problems, c.problem("TEST002", f.Pos, suggest(metric, metrics), "no alert of %s reads %s", a.workload, metric)...)

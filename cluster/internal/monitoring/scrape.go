@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/textparse"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
@@ -28,7 +27,7 @@ import (
 // Limits of scrapes.
 const (
 	maxScrapeBytes = 2 << 20
-	maxLabelBytes  = 1024 // of one series
+	maxRedirects   = 10
 	scrapeTimeout  = 5 * time.Second
 	// A namespace has scrapesAtOnce, for scrapeBudget in each round.
 	scrapesAtOnce = 32
@@ -48,7 +47,7 @@ type targetKey struct{}
 
 func newScraper(nodes Nodes) *scraper {
 	return &scraper{&http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: followWithinPod,
 		Transport: &http.Transport{
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 				t := ctx.Value(targetKey{}).(target)
@@ -57,6 +56,24 @@ func newScraper(nodes Nodes) *scraper {
 			MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
 		},
 	}}
+}
+
+// followWithinPod follows a redirect to another path on the scraped port.
+func followWithinPod(next *http.Request, via []*http.Request) error {
+	first := via[0]
+	host := net.JoinHostPort(next.URL.Hostname(), cmp.Or(next.URL.Port(), "80"))
+	isSameTarget := host == first.URL.Host || host == first.Host
+
+	switch {
+	case next.URL.Scheme != "http" || !isSameTarget:
+		return fmt.Errorf("the answer redirects to %.20s://%.100s, and only redirects on the same port of the pod are followed", next.URL.Scheme, next.URL.Host)
+	case len(via) > maxRedirects:
+		return fmt.Errorf("the answer redirects over %d times", maxRedirects)
+	}
+
+	next.URL.Host = first.URL.Host
+	next.Host = first.Host
+	return nil
 }
 
 // scrapeTenant returns the samples of all pods that declare metrics, with their series up.
@@ -77,15 +94,13 @@ func (r *round) scrapeTenant(parent context.Context, t *tenant) (all []series.Sa
 		}
 		group.Go(func() error {
 			port, _ := access.FindTargetPort(corev1.ServicePort{TargetPort: endpoint.Port}, &p.Spec)
-			own := labels.FromStrings(labelWorkload(p.workload, alerting.LabelNamespace, t.name, alerting.LabelPod, p.Name,
-				alerting.LabelJob, p.workload.Name, alerting.LabelInstance, fmt.Sprintf("%s:%d", p.Status.PodIP, port))...)
+			own := alerting.Subject{Namespace: t.name, Workload: p.workload}.LabelTarget(p.Name, fmt.Sprintf("%s:%d", p.Status.PodIP, port))
 			samples, err := r.scraper.scrape(ctx, target{p.Pod, port}, endpoint.Path, own)
 			mu.Lock()
 			if len(all)+len(samples) > series.MaxGroupSeries {
 				samples, err = nil, fmt.Errorf("the pods of a namespace may have %d series together", series.MaxGroupSeries)
 			}
-			up := labels.NewBuilder(own).Set(alerting.LabelMetric, alerting.MetricUp).Labels()
-			all = append(append(all, series.Sample{Labels: up, Value: countTrue(err == nil)}), samples...)
+			all = append(append(all, series.Sample{Labels: alerting.LabelUp(own), Value: countTrue(err == nil)}), samples...)
 			mu.Unlock()
 			// A container that starts or crashes has Events of its own.
 			if err != nil && parent.Err() == nil && hasBeenRunning(p.Pod, r.at.Add(-r.o.Interval)) {
@@ -149,54 +164,12 @@ func omitURL(err error) error {
 	return err
 }
 
-// parseSamples reads Prometheus' text format or OpenMetrics, and ignores timestamps.
 func parseSamples(body []byte, contentType string, own labels.Labels) (samples []series.Sample, _ error) {
-	parser := textparse.NewPromParser(body, nil, false)
-	if strings.HasPrefix(contentType, "application/openmetrics-text") {
-		parser = textparse.NewOpenMetricsParser(body, nil)
-	}
-	for {
-		entry, err := parser.Next()
-		if errors.Is(err, io.EOF) {
-			return samples, nil
-		} else if err != nil {
-			return nil, fmt.Errorf("the answer is not in Prometheus' text format: %.200s", err)
-		} else if entry != textparse.EntrySeries {
-			continue
-		}
-		text, _, value := parser.Series()
-		if len(samples) == alerting.MaxScrapeSamples {
-			return nil, fmt.Errorf("the answer has over %d series", alerting.MaxScrapeSamples)
-		} else if len(text) > maxLabelBytes {
-			return nil, fmt.Errorf("the labels of %.60q are over %d bytes", text, maxLabelBytes)
-		}
-		var l labels.Labels
-		parser.Labels(&l)
-		if name, repeated := l.HasDuplicateLabelNames(); repeated {
-			return nil, fmt.Errorf("%.60q has the label %s twice", text, name)
-		}
-		samples = append(samples, series.Sample{Labels: assignLabels(l, own), Value: value})
-	}
-}
-
-// assignLabels adds a pod's own labels. As in Prometheus, one that the pod set itself gets
-// the prefix exported_, and so do internal labels and the names of Writ's own metrics.
-func assignLabels(l, own labels.Labels) labels.Labels {
-	const prefix = "exported_"
-	b := labels.NewBuilder(l)
-	l.Range(func(x labels.Label) {
-		if x.Name == alerting.LabelMetric {
-			if x.Value == alerting.MetricUp || alerting.IsBuiltin(x.Value) {
-				b.Set(x.Name, prefix+x.Value)
-			}
-		} else if own.Has(x.Name) || strings.HasPrefix(x.Name, "__") {
-			name := prefix + x.Name
-			for l.Has(name) {
-				name = prefix + name
-			}
-			b.Del(x.Name).Set(name, x.Value)
-		}
+	err := alerting.ParseScrape(body, contentType, own, func(l labels.Labels, value float64) {
+		samples = append(samples, series.Sample{Labels: l, Value: value})
 	})
-	own.Range(func(x labels.Label) { b.Set(x.Name, x.Value) })
-	return b.Labels()
+	if err != nil {
+		return nil, err
+	}
+	return samples, nil
 }

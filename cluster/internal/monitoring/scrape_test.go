@@ -47,11 +47,12 @@ func TestBadScrapesAreReported(t *testing.T) {
 	}
 	for want, handler := range map[string]http.HandlerFunc{
 		"over 5000 series":        write(many.String()),
-		"are over 1024 bytes":     write("n 1\n" + `n{a="` + strings.Repeat("x", maxLabelBytes) + "\"} 1\n"),
+		"are over 1024 bytes":     write("n 1\n" + `n{a="` + strings.Repeat("x", alerting.MaxLabelBytes) + "\"} 1\n"),
 		"not in Prometheus' text": write("n 1\n<html>\x1b[2J"),
 		"has the label a twice":   write(`n{a="1",a="2"} 1` + "\n"),
 		"status 404":              http.NotFound,
-		"status 302":              func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/other", http.StatusFound) },
+		"to http://127.0.0.1:1,":  http.RedirectHandler("http://127.0.0.1:1/", http.StatusFound).ServeHTTP,
+		"redirects over 10 times": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/other", http.StatusFound) },
 		"over 2 MiB": func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			for z := gzip.NewWriter(w); r.Context().Err() == nil; z.Flush() {
@@ -105,4 +106,31 @@ func FuzzParseSamples(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestScrapeFollowsRedirectsWithinThePod(t *testing.T) {
+	f := newFixture(t)
+	f.addPod("a", "web", "")
+	f.handle("a/web", func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/metrics":
+			http.Redirect(w, r, "/metrics/", http.StatusFound)
+		case "/metrics/":
+			http.Redirect(w, r, "http://"+r.Host+"/last", http.StatusTemporaryRedirect)
+		default:
+			fmt.Fprintln(w, "orders 7")
+		}
+	})
+
+	f.runRounds(1)
+	f.expectQuery("a", "orders", "7")
+}
+
+func TestAlertsMatchBoundsByValue(t *testing.T) {
+	f := newFixture(t)
+	f.addPod("a", "web", `Typed: {expr: 'wait_bucket{le="1"}'}, Untyped: {expr: 'size_bucket{le="1e6"}'}, Other: {expr: 'wait_bucket{le!="1"}'}`)
+	f.serve("a/web", "size_bucket{le=\"1000000\"} 1\n# TYPE wait histogram\nwait_bucket{le=\"1\"} 1\n")
+
+	f.runRounds(1)
+	f.expectAlerts("a", "Typed Pod/web firing", "Untyped Pod/web firing")
 }
