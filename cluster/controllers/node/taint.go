@@ -107,7 +107,7 @@ func isHealthTaint(t corev1.Taint) bool {
 	return t.Effect == corev1.TaintEffectNoExecute && (t.Key == corev1.TaintNodeUnreachable || t.Key == corev1.TaintNodeNotReady)
 }
 
-// syncHealthTaint makes a Node's taints agree with its Ready condition.
+// syncHealthTaint makes a Node's taints agree with its conditions.
 func (r *reconciler) syncHealthTaint(ctx context.Context, key object.Key) error {
 	o, err := r.Client.Get(ctx, key)
 	if err != nil {
@@ -127,6 +127,7 @@ func (r *reconciler) syncHealthTaint(ctx context.Context, key object.Key) error 
 	if want != "" && !slices.ContainsFunc(taints, isHealthTaint) {
 		taints = append(taints, corev1.Taint{Key: want, Effect: corev1.TaintEffectNoExecute, TimeAdded: &metav1.Time{Time: r.Now()}})
 	}
+	taints = applyConditionTaints(taints, n.Status.Conditions)
 	if slices.Equal(taints, n.Spec.Taints) {
 		return nil
 	}
