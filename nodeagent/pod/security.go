@@ -15,6 +15,7 @@ func applySecurity(c *runtime.ContainerConfig, pod corev1.PodSecurityContext, ow
 	c.RunAsNonRoot = valueOf(cmp.Or(own.RunAsNonRoot, pod.RunAsNonRoot))
 	c.ReadOnlyRoot = valueOf(own.ReadOnlyRootFilesystem)
 	c.AllowPrivilegeEscalation = own.AllowPrivilegeEscalation == nil || *own.AllowPrivilegeEscalation
+	c.AppArmorUnconfined = valueOf(cmp.Or(own.AppArmorProfile, pod.AppArmorProfile)).Type == corev1.AppArmorProfileTypeUnconfined
 	c.StrictGroups = valueOf(pod.SupplementalGroupsPolicy) == corev1.SupplementalGroupsPolicyStrict
 	c.SupplementalGroups = slices.Clone(pod.SupplementalGroups)
 	if pod.FSGroup != nil {

@@ -81,7 +81,9 @@ type ContainerConfig struct {
 	// AllowPrivilegeEscalation lets set-user-ID programs and file capabilities
 	// take effect. Kubernetes' default is true.
 	AllowPrivilegeEscalation bool
-	Resources                Resources
+	// AppArmorUnconfined omits the runtime's default AppArmor profile, if it has one.
+	AppArmorUnconfined bool
+	Resources          Resources
 	// Labels are returned by ListContainers.
 	Labels map[string]string
 	// Log is where a Durable runtime writes the output, before it passes it to Streams.

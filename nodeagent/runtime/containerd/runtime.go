@@ -39,12 +39,13 @@ type images = setup.Images
 // Runtime runs pods on containerd. Make one with New.
 type Runtime struct {
 	images
-	o      Options
-	dir    string
-	lock   *os.File
-	daemon *daemon
-	cgroup cgroup.Group
-	logger *logger.Client
+	o        Options
+	dir      string
+	lock     *os.File
+	daemon   *daemon
+	cgroup   cgroup.Group
+	logger   *logger.Client
+	defaults hostDefaults
 	// monitors are the goroutines that wait for containers.
 	monitors sync.WaitGroup
 
@@ -84,6 +85,9 @@ func open(ctx context.Context, o Options) (_ *Runtime, err error) {
 			r.Close()
 		}
 	}()
+	if r.defaults, err = readHostDefaults(pid); err != nil {
+		return nil, err
+	}
 	if err := r.lockDir(); err != nil {
 		return nil, err
 	}

@@ -67,6 +67,9 @@ func (r *Runtime) generateSpec(ctx context.Context, c *container, config runtime
 	}
 	spec.Root.Readonly, spec.Process.Terminal = process.ReadOnlyRoot, config.TTY
 	applyResources(spec, config.Resources, p.cgroup.CanLimitSwap())
+	if err := r.defaults.applyTo(spec.Process, config); err != nil {
+		return nil, err
+	}
 	return spec, applyProcess(spec.Process, process, c.Layer)
 }
 
@@ -82,7 +85,6 @@ func applyProcess(to *specs.Process, from setup.Process, root string) error {
 	}
 	to.Args, to.Env, to.Cwd = from.Argv, from.Env, from.Dir // runc adds HOME
 	to.NoNewPrivileges = !from.Privileges.AllowEscalation
-	to.Rlimits = nil // those of the daemon, as in Kubernetes
 	return err
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/opencontainers/runtime-spec/specs-go"
+
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -25,10 +27,38 @@ func (r *Runtime) Usage() (map[string]runtime.Usage, error) {
 	return usage, nil
 }
 
-// MemoryHeadroom returns what is left of the cgroup parent's memory limit.
+// LimitPodMemory limits this runtime's pods together. It refuses a limit at which the
+// kernel would kill running pods at once.
+func (r *Runtime) LimitPodMemory(bytes int64) error {
+	if _, used := r.readPodMemory(); used > bytes {
+		return fmt.Errorf("limit pods to %dMi: they use %dMi; move some to other nodes and restart the agent", bytes>>20, used>>20)
+	}
+	return r.cgroup.Create(&specs.LinuxResources{Memory: &specs.LinuxMemory{Limit: &bytes}})
+}
+
+// readPodMemory leaves out all cached files, which grow to fill any limit.
+func (r *Runtime) readPodMemory() (limit, used int64) {
+	stats, err := r.cgroup.ReadStats()
+	if err != nil {
+		return math.MaxInt64, 0 // The cgroup does not exist yet.
+	}
+
+	used = max(0, stats.WorkingSet-stats.ActiveFile)
+	if stats.MemoryLimit == 0 || stats.MemoryLimit > math.MaxInt64/2 {
+		return math.MaxInt64, used
+	}
+	return int64(stats.MemoryLimit), used
+}
+
+// MemoryHeadroom returns what is left of the cgroup parent's memory limit, or of that
+// of LimitPodMemory if that is less.
 func (r *Runtime) MemoryHeadroom() int64 {
 	limit, used := r.readParentMemory()
-	return limit - used
+	ownLimit, ownUsed := r.readPodMemory()
+	if ownLimit == math.MaxInt64 {
+		return limit - used
+	}
+	return min(limit-used, ownLimit-ownUsed)
 }
 
 // ReadMemoryLimit returns the cgroup parent's memory limit.

@@ -151,6 +151,8 @@ type Stats struct {
 	MemoryLimit, OOMKills uint64
 	// PeakMemory is 0 where the kernel does not record it.
 	PeakMemory uint64
+	// ActiveFile is the part of WorkingSet that is cached files.
+	ActiveFile int64
 }
 
 // ReadStats reads the cgroup's counters.
@@ -162,7 +164,7 @@ func (g Group) ReadStats() (Stats, error) {
 		}
 		m, err := group.Stat()
 		workingSet := int64(m.GetMemory().GetUsage()) - int64(m.GetMemory().GetInactiveFile())
-		return Stats{time.Duration(m.GetCPU().GetUsageUsec()) * time.Microsecond, max(0, workingSet), m.GetMemory().GetUsageLimit(), m.GetMemoryEvents().GetOomKill(), m.GetMemory().GetMaxUsage()}, err
+		return Stats{time.Duration(m.GetCPU().GetUsageUsec()) * time.Microsecond, max(0, workingSet), m.GetMemory().GetUsageLimit(), m.GetMemoryEvents().GetOomKill(), m.GetMemory().GetMaxUsage(), int64(m.GetMemory().GetActiveFile())}, err
 	}
 	group, err := cgroup1.Load(g.pathIn, cgroup1.WithHierarchy(selectControllers))
 	if err != nil {
@@ -170,7 +172,7 @@ func (g Group) ReadStats() (Stats, error) {
 	}
 	m, err := group.Stat(cgroup1.IgnoreNotExist)
 	workingSet := int64(m.GetMemory().GetUsage().GetUsage()) - int64(m.GetMemory().GetTotalInactiveFile())
-	return Stats{time.Duration(m.GetCPU().GetUsage().GetTotal()), max(0, workingSet), m.GetMemory().GetUsage().GetLimit(), m.GetMemoryOomControl().GetOomKill(), m.GetMemory().GetUsage().GetMax()}, err
+	return Stats{time.Duration(m.GetCPU().GetUsage().GetTotal()), max(0, workingSet), m.GetMemory().GetUsage().GetLimit(), m.GetMemoryOomControl().GetOomKill(), m.GetMemory().GetUsage().GetMax(), int64(m.GetMemory().GetTotalActiveFile())}, err
 }
 
 // Kill kills the processes of the cgroup itself. Remove reports if any is left.
