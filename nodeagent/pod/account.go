@@ -3,6 +3,8 @@ package pod
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -30,9 +32,13 @@ type TokenIssuer interface {
 	CreateToken(ctx context.Context, namespace, account string, spec authenticationv1.TokenRequestSpec) (authenticationv1.TokenRequestStatus, error)
 }
 
+// tokenClockSkew is less than the servers tolerate in a token from the future.
+const tokenClockSkew = time.Minute
+
 type token struct {
-	value   string
-	renewAt time.Time
+	value string
+	// The token is kept while the clock is between these.
+	validFrom, renewAt time.Time
 }
 
 func (w *Worker) accountName() string {
@@ -118,10 +124,11 @@ func newAPIAccessVolume() *corev1.Volume {
 	return spec
 }
 
-// renewToken returns old, or a new token once half of old's lifetime has passed.
+// renewToken returns old, or a new token once half of old's lifetime has passed
+// or if old was issued by a clock that is ahead of this one.
 func (w *Worker) renewToken(ctx context.Context, old token, p *corev1.ServiceAccountTokenProjection) (token, error) {
 	now := w.o.Now().Round(0) // wall time: tokens also age while the machine sleeps
-	if now.Before(old.renewAt) {
+	if now.Before(old.renewAt) && !now.Before(old.validFrom) {
 		return old, nil
 	}
 	if w.o.Tokens == nil {
@@ -138,5 +145,28 @@ func (w *Worker) renewToken(ctx context.Context, old token, p *corev1.ServiceAcc
 	if err != nil {
 		return old, fmt.Errorf("request token: %w", err)
 	}
-	return token{issued.Token, now.Add(issued.ExpirationTimestamp.Sub(now) / 2)}, nil
+
+	return token{
+		value:     issued.Token,
+		validFrom: cmp.Or(readNotBefore(issued.Token), now).Add(-tokenClockSkew),
+		renewAt:   now.Add(issued.ExpirationTimestamp.Sub(now) / 2),
+	}, nil
+}
+
+// readNotBefore returns a JWT's nbf claim, or the zero time if it has none.
+func readNotBefore(jwt string) time.Time {
+	_, rest, _ := strings.Cut(jwt, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(encoded)
+	if err != nil {
+		return time.Time{}
+	}
+
+	var claims struct {
+		NotBefore int64 `json:"nbf"`
+	}
+	if json.Unmarshal(payload, &claims) != nil || claims.NotBefore == 0 {
+		return time.Time{}
+	}
+	return time.Unix(claims.NotBefore, 0)
 }
