@@ -12,7 +12,8 @@
 //
 // Run returns when its context ends, with every pod stopped. Should the
 // process die instead, the kernel takes network, rules and containers with it.
-// With Options.KeepPods they stay in both cases, and the next Run adopts them.
+// With Options.KeepPods they stay in both cases, and the next Run adopts them,
+// unless the context's cause is ErrShutdown.
 //
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package nodeagent
@@ -89,6 +90,12 @@ type Options struct {
 	// agent to adopt. It has no effect unless Runtime is a runtime.Durable.
 	// If the program calls Init, DNS, egress and published ports keep working too.
 	KeepPods bool
+	// ShutdownTimeout bounds the stop of all pods after ErrShutdown;
+	// DefaultShutdownTimeout when 0.
+	ShutdownTimeout time.Duration
+	// ReservedMemory is kept from pods, in bytes. When 0 it depends on the size
+	// of the machine; when negative, nothing is reserved.
+	ReservedMemory int64
 	// LogMaxBytes bounds the archive of compressed logs; 1 GiB when 0.
 	LogMaxBytes int64
 	// Logger may be nil.
@@ -138,6 +145,9 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("node agent: open network: %w", err)
 	}
 	err = a.run(ctx)
+	if isShutdown(ctx) {
+		err = errors.Join(err, a.stopUnknownPods(ctx))
+	}
 	if err = errors.Join(err, a.closeNetwork(ctx)); err != nil {
 		return fmt.Errorf("node agent: %w", err)
 	}
@@ -198,6 +208,9 @@ func (a *agent) run(ctx context.Context) error {
 	}
 
 	a.createParts(logListener.Addr())
+	if err := a.node.reserveMemory(); err != nil {
+		return err
+	}
 	if err := a.node.register(ctx); err != nil {
 		if errors.Is(err, context.Canceled) {
 			return nil
@@ -207,9 +220,23 @@ func (a *agent) run(ctx context.Context) error {
 	if err := a.applyNetworks(); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	return a.runParts(ctx, logListener)
+}
+
+// runParts runs the parts until one fails, or until request has ended and the pods
+// that must stop have stopped.
+func (a *agent) runParts(request context.Context, logListener net.Listener) error {
+	running, cancel := context.WithCancelCause(context.WithoutCancel(request))
+	defer cancel(nil)
+	g, ctx := errgroup.WithContext(running)
+	g.Go(func() error {
+		a.stopPodsAfter(ctx, request)
+		cancel(context.Cause(request))
+		return nil
+	})
+
 	for _, part := range []func(context.Context) error{
-		a.node.heartbeat, a.events.run, a.programs.run, a.afterFirstProgram(a.watchRefusals), a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
+		a.node.heartbeat, a.node.watchRuntime, a.events.run, a.programs.run, a.afterFirstProgram(a.watchRefusals), a.services.run, a.publisher.run, a.volumes.Run, a.pods.run,
 		a.peers.run, a.afterFirstProgram(a.peers.watchLiveness), a.reportApplied, a.afterFirstProgram(a.watchTraffic), a.afterFirstProgram(a.restoreEgress),
 		func(ctx context.Context) error { return a.serveLogs(ctx, logListener) }, a.archiveLogs,
 		func(ctx context.Context) error { return a.follow(ctx, api.GrantKind, a.grants.own, a.grants) },
@@ -219,7 +246,7 @@ func (a *agent) run(ctx context.Context) error {
 	} {
 		g.Go(func() error { return part(ctx) })
 	}
-	err = g.Wait()
+	err := g.Wait()
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil
 	}

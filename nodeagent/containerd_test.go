@@ -16,6 +16,7 @@ import (
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/nodeagent/image"
@@ -181,9 +182,12 @@ containers:
 	c.daemon.Kill()
 	late := c.launch("late", "restartPolicy: Never\ncontainers: [{name: app, args: [do]}]")
 	time.Sleep(11 * time.Second) // long enough for two timeouts
+	c.awaitCondition(affinity.NodeRuntimeUnavailable, true)
+	c.awaitCondition(corev1.NodeReady, true)
 	c.must(errors.Join(os.RemoveAll(probed), os.WriteFile(c.podFile(p, "volumes/v/back"), nil, 0o644)))
 	c.daemon.Restart()
 	c.awaitLog(p, "waiting")
+	c.awaitCondition(affinity.NodeRuntimeUnavailable, false)
 	c.awaitStatus(late, "Phase:Succeeded")
 	c.awaitStatus(p, "Type:Ready,Status:True", "RestartCount:0")
 }

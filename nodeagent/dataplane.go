@@ -41,7 +41,7 @@ func (a *agent) closeNetwork(ctx context.Context) error {
 		}
 		return a.fabric.Close()
 	}
-	keep := a.hasProxyProcess() && a.keepsPods(ctx) && (a.fabric.HasPods() || a.plane.IsPublishing())
+	keep := a.hasProxyProcess() && a.keepsPods(ctx) && !isShutdown(ctx) && (a.fabric.HasPods() || a.plane.IsPublishing())
 	a.plane.Close(keep)
 	if keep {
 		return a.fabric.Leave()

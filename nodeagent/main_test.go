@@ -164,13 +164,16 @@ type cluster struct {
 	ca       *auth.Authority
 	dir      string
 	stop     func()
+	// cancel ends the agent's context without waiting.
+	cancel context.CancelCauseFunc
 	// imageDir and plainRuntime, which hides runtime.Engine, apply at the next start.
 	imageDir     string
 	plainRuntime bool
 	// daemon, if set, runs the pods, and they outlive the agent.
 	daemon *containerdtest.Daemon
-	// reclaimWarmUp applies at the next start.
-	reclaimWarmUp time.Duration
+	// These apply at the next start.
+	reclaimWarmUp, shutdownTimeout time.Duration
+	reservedMemory                 int64
 }
 
 const nodeName = "n1"
@@ -223,17 +226,18 @@ func (c *cluster) start(client api.Client) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancelCause(context.Background())
+	c.cancel = cancel
 	done := make(chan error, 1)
 	go func() {
 		done <- Run(ctx, Options{
 			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: offered, Dir: filepath.Join(c.dir, "agent"),
 			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()}, KeepPods: c.daemon != nil,
-			reclaimWarmUp: c.reclaimWarmUp,
+			reclaimWarmUp: c.reclaimWarmUp, ShutdownTimeout: c.shutdownTimeout, ReservedMemory: c.reservedMemory,
 		})
 	}()
 	c.stop = sync.OnceFunc(func() {
-		cancel()
+		cancel(nil)
 		start := time.Now()
 		select {
 		case err := <-done:

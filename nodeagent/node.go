@@ -47,6 +47,10 @@ type node struct {
 	// applied goes into the Lease, and renewNow asks for an early heartbeat.
 	applied  atomic.Uint64
 	renewNow signal
+	// conditions are written with the next heartbeat.
+	conditions conditionSet
+	// reservedMemory is the capacity that is not allocatable, in bytes.
+	reservedMemory int64
 
 	tunnel netip.AddrPort
 	o      Options
@@ -93,6 +97,7 @@ func (n *node) put(ctx context.Context) error {
 		return err
 	}
 	n.annotateTunnel(want)
+	n.conditions.applyTo(&want.Status)
 	o, err := api.Encode(api.Node, want)
 	if err != nil {
 		return err
@@ -173,10 +178,11 @@ func (n *node) object() (*corev1.Node, error) {
 		corev1.ResourceMemory: *resource.NewQuantity(machine.memory, resource.BinarySI),
 		corev1.ResourcePods:   *resource.NewQuantity(int64(n.o.MaxPods), resource.DecimalSI),
 	}
-	n.allocatable.Store(new(resources.DeepCopy()))
-	allocatable := resources
+	allocatable := resources.DeepCopy()
+	allocatable[corev1.ResourceMemory] = *resource.NewQuantity(max(0, machine.memory-n.reservedMemory), resource.BinarySI)
+	n.allocatable.Store(new(allocatable.DeepCopy()))
 	if _, ok := n.o.Runtime.(runtime.Durable); ok {
-		allocatable = mergeResources(resources, reclaimOffer{}.listResources())
+		allocatable = mergeResources(allocatable, reclaimOffer{}.listResources())
 	}
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.o.Name, Labels: map[string]string{
@@ -244,6 +250,8 @@ func (n *node) leave(ctx context.Context) {
 		return
 	}
 	next := live.DeepCopy()
+	n.conditions.remove(affinity.NodeShuttingDown) // Ready says it from now on
+	n.conditions.applyTo(&next.Status)
 	for i := range next.Status.Conditions {
 		if c := &next.Status.Conditions[i]; c.Type == corev1.NodeReady {
 			c.Status, c.Reason, c.Message = corev1.ConditionFalse, "AgentStopped", "the node agent and its pods have stopped"
@@ -278,14 +286,14 @@ func (n *node) renew(ctx context.Context) error {
 	return err
 }
 
-// revive writes the status again if the Node is gone or not ready.
+// revive writes the status again if the Node is gone, not ready or out of date.
 func (n *node) revive(ctx context.Context) error {
 	live, err := n.refresh(ctx)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
 	if err == nil && affinity.IsReady(live) && readPeer(live).Endpoint == n.tunnel {
-		return nil
+		return n.syncConditions(ctx)
 	}
 	return n.put(ctx)
 }

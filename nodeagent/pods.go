@@ -27,6 +27,8 @@ type podSet struct {
 	pods map[string]*hostedPod // by UID
 	// arrivals counts the pods hosted so far.
 	arrivals int
+	// isClosed means that the node is shutting down, and starts no more pods.
+	isClosed bool
 	// ctx is what workers live in, from run on.
 	ctx     context.Context
 	workers sync.WaitGroup
@@ -119,7 +121,7 @@ func (s *podSet) update(o object.Object) {
 		return
 	}
 	h.pod = p
-	gate := !h.gating && pod.Granted(p)
+	gate := !h.gating && !s.isClosed && pod.Granted(p)
 	h.gating = h.gating || gate
 	s.mu.Unlock()
 

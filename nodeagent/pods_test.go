@@ -339,3 +339,12 @@ func TestStopDuringRegistration(t *testing.T) {
 	c.start(stalledClient{c.client()})
 	c.stop() // fails the test if Run returns an error
 }
+
+func TestPreviousLogInBackOff(t *testing.T) {
+	c := newCluster(t)
+	p := c.launch("crasher", `
+volumes: [{name: v}]
+containers: [{name: app, args: [do, append /v/runs x, cat /v/runs, exit 1], volumeMounts: [{name: v, mountPath: /v}]}]`)
+	c.awaitStatus(p, "CrashLoopBackOff")
+	c.expectPreviousLog(p, "/v/runs=xx")
+}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -38,6 +39,11 @@ type publisher struct {
 	ingresses mirror[networkingv1.Ingress]
 	classes   mirror[networkingv1.IngressClass]
 	wake      signal
+
+	mu             sync.Mutex // guards what was last sent to the data plane
+	routes         *dataplane.Routes
+	ports          []dataplane.Port
+	isShuttingDown bool
 
 	// The rest belongs to the goroutine that reconciles.
 	ready []readyNode
@@ -104,7 +110,7 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 		wanted = append(wanted, health)
 	}
 	cordoned := slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return n.Name == p.a.o.Name && n.Spec.Unschedulable })
-	if p.open, err = p.a.plane.Publish(p.buildRoutes(ctx, served, cordoned), wanted); err != nil {
+	if p.open, err = p.sendRoutes(p.buildRoutes(ctx, served, cordoned), wanted); err != nil {
 		return err
 	}
 	if len(wanted) > 0 {
@@ -116,6 +122,39 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 	p.publishServices(ctx, services)
 	p.publishIngresses(ctx, served)
 	return nil
+}
+
+// sendRoutes returns the open ports. With nil routes, the data plane keeps those it has.
+func (p *publisher) sendRoutes(routes *dataplane.Routes, ports []dataplane.Port) (map[dataplane.Port]int32, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.routes = routes
+	p.ports = ports
+	return p.sendRoutesLocked()
+}
+
+func (p *publisher) sendRoutesLocked() (map[dataplane.Port]int32, error) {
+	if p.isShuttingDown && p.routes != nil {
+		p.routes = new(*p.routes) // the client remembers the old value
+		p.routes.Cordoned = true
+	}
+	return p.a.plane.Publish(p.routes, p.ports)
+}
+
+// failHealthCheck turns outside load balancers away, and reports whether any port is
+// published. It does not wait for a reconcile, which may be waiting for a server.
+func (p *publisher) failHealthCheck() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isShuttingDown = true
+	if len(p.ports) == 0 {
+		return false
+	}
+
+	if _, err := p.sendRoutesLocked(); err != nil {
+		p.a.log.Warn("leave the load balancer", "error", err.Error())
+	}
+	return true
 }
 
 func (p *publisher) buildRoster(clusterIP string) roster {

@@ -102,7 +102,8 @@ func (r *reclaimer) run(ctx context.Context) {
 		cpu, memory := r.recordSample(pods, sample)
 		allocatable := r.a.node.latest.Load().Status.Allocatable
 		cpu.allocatable, memory.allocatable = allocatable.Cpu().MilliValue(), allocatable.Memory().Value()
-		memory.available = min(r.a.node.allocatable.Load().Memory().Value()-sample.machine.Memory().Value(), durable.MemoryHeadroom())
+		capacity := r.a.node.allocatable.Load().Memory().Value() + r.a.node.reservedMemory
+		memory.available = min(capacity-sample.machine.Memory().Value(), durable.MemoryHeadroom())
 		r.offer.Store(&reclaimOffer{sample.at, cpu.computeReclaimable(), memory.computeReclaimable()})
 		scarce, victims := r.chooseEvictions(cpu, memory, sample.at)
 		for _, p := range victims {

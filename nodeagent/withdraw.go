@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -92,7 +93,10 @@ func (t *serviceTable) offers(uid string) bool {
 		for _, e := range s.Endpoints {
 			leaving := e.Conditions.Terminating != nil && *e.Conditions.Terminating
 			if e.TargetRef != nil && string(e.TargetRef.UID) == uid && !leaving && (e.Conditions.Ready == nil || *e.Conditions.Ready) {
-				return true
+				// Such a Service also lists a pod that a shutdown has made unready.
+				if !t.publishesAll(s.Namespace + "/" + s.Labels[discoveryv1.LabelServiceName]) {
+					return true
+				}
 			}
 		}
 	}

@@ -12,7 +12,8 @@ import (
 
 // ReadOptions select what of a log is read.
 type ReadOptions struct {
-	// Previous reads the run before the latest.
+	// Previous reads the run before the latest, or the latest if it was given to
+	// MarkPrevious.
 	Previous bool
 	// Follow waits for more until the run has ended.
 	Follow bool
@@ -33,7 +34,7 @@ var errLimit = errors.New("limit reached")
 // ended or ctx is done.
 func (s *Store) Read(ctx context.Context, container string, o ReadOptions, w io.Writer) error {
 	runs := s.runs(container)
-	if o.Previous {
+	if o.Previous && !s.isLatestMarked(container, runs) {
 		if len(runs) < 2 {
 			return fmt.Errorf("read previous log of %s: %w", container, ErrNotFound)
 		}
@@ -54,6 +55,17 @@ func (s *Store) Read(ctx context.Context, container string, o ReadOptions, w io.
 		return nil
 	}
 	return err
+}
+
+// MarkPrevious says that a run has ended and its container waits for the next.
+func (s *Store) MarkPrevious(container string, run int) { s.previous.Store(container, run) }
+
+// UnmarkPrevious undoes MarkPrevious.
+func (s *Store) UnmarkPrevious(container string) { s.previous.Delete(container) }
+
+func (s *Store) isLatestMarked(container string, runs []int) bool {
+	marked, ok := s.previous.Load(container)
+	return ok && len(runs) > 0 && marked == slices.Max(runs)
 }
 
 // reader reads one log once.

@@ -42,6 +42,9 @@ type Options struct {
 // Store holds the logs below one directory. It is safe for concurrent use.
 // Each log has one writer, which may be another process.
 type Store struct {
+	// previous has the run given to MarkPrevious, by container.
+	previous sync.Map
+
 	dir string
 	max int64
 	now func() time.Time

@@ -87,9 +87,14 @@ func (w *Worker) awaitExit(ctx context.Context, c *container, r *run) {
 	}
 	w.closeRun(r)
 	exit.Message = cmp.Or(exit.Message, w.readTerminationMessage(ctx, c.spec, exit.Code != 0))
-	w.saveExit(r.begun, exit, "")
+
+	reason := ""
+	if w.isInterrupted.Load() {
+		reason = ReasonNodeShutdown
+	}
+	w.saveExit(r.begun, exit, reason)
 	w.removeContainer(id)
-	w.ended(c, exit, "")
+	w.ended(c, exit, reason)
 }
 
 // launch starts the process.

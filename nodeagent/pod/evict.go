@@ -36,11 +36,17 @@ func (m *machine) evict(message string) bool {
 
 // findDisruption says how the node ended the pod for good, or is empty if it did not.
 func (m *machine) findDisruption() string {
+	for _, c := range m.containers {
+		if c.wasShutDown() && !m.restarts(c) {
+			return "the node shut down"
+		}
+	}
+
 	if m.eviction != "" || m.pod.Spec.RestartPolicy != corev1.RestartPolicyNever || m.pod.DeletionTimestamp != nil {
 		return m.eviction
 	}
 	for _, c := range m.containers {
-		if !c.init && (m.leaving && m.ended == "" && c.stop || c.state != nil && c.state.Reason == reasonUnknown) {
+		if !c.sidecar && (m.leaving && m.ended == "" && c.stop || c.state != nil && c.state.Reason == reasonUnknown) {
 			return "the node agent stopped"
 		}
 	}

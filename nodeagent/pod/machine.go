@@ -115,7 +115,7 @@ func (c *container) isInitDone() bool {
 	if c.sidecar {
 		return c.passed
 	}
-	return c.phase == exited && c.state.ExitCode == 0
+	return c.phase == exited && c.hasSucceeded()
 }
 
 // alive says that a process may exist.
@@ -141,6 +141,12 @@ type machine struct {
 	// leaving says that the pod must stop: it is deleted or the agent ends.
 	leaving bool
 	leaveBy time.Time
+	// shutdownBy is when the node's shutdown kills the containers; zero without one.
+	shutdownBy time.Time
+	// isInterrupted means that the shutdown found the pod neither deleted nor ended.
+	isInterrupted bool
+	// isDraining makes the pod unready, whatever its containers are.
+	isDraining bool
 	// forced means that there is no grace period, and so no overtime.
 	forced bool
 	// held is until when the containers of a deleted pod are not asked to end,
@@ -215,8 +221,11 @@ func (m *machine) resetInit() {
 	}
 }
 
-// isStopping reports whether no container will start again.
-func (m *machine) isStopping() bool { return m.leaving || m.ended != "" }
+// isStopping reports whether no container will start again under this worker.
+func (m *machine) isStopping() bool { return m.isFinal() || m.isInterrupted }
+
+// isFinal reports whether the restart policy no longer applies.
+func (m *machine) isFinal() bool { return m.leaving || m.ended != "" }
 
 // resume takes over what the status says of earlier runs.
 func (m *machine) resume(left remains, now time.Time) {
@@ -238,7 +247,7 @@ func (m *machine) resume(left remains, now time.Time) {
 		case s.State.Running != nil:
 			c.run++
 			c.startedAt = s.State.Running.StartedAt.Time
-			m.exit(c, runtime.Exit{Code: 137, At: now, Message: "its node agent stopped"}, reasonUnknown, now)
+			m.exit(c, runtime.Exit{Code: 137, At: now, Message: "its machine was reset, or its node agent stopped"}, reasonUnknown, now)
 		case c.last != nil || c.run > 0:
 			c.run++
 			c.state, c.last = c.last, nil
@@ -348,10 +357,13 @@ func (m *machine) exit(c *container, e runtime.Exit, reason string, now time.Tim
 func (m *machine) settle(c *container, now time.Time) {
 	replaced := c.replaced
 	c.replaced = false
-	if m.isStopping() || !replaced && !m.restarts(c) {
+	if m.isFinal() || !replaced && !m.restarts(c) {
 		return
 	}
 	c.phase, c.reason, c.message = waiting, reasonCreating, ""
+	if c.wasShutDown() {
+		return
+	}
 	if c.crashes > 0 {
 		delay := backoff(backoffBase, backoffMax, c.crashes-1)
 		c.retryAt = now.Add(delay)
@@ -371,9 +383,12 @@ func (m *machine) restarts(c *container) bool {
 	case corev1.RestartPolicyNever:
 		return false
 	case corev1.RestartPolicyOnFailure:
-		return c.state.ExitCode != 0
+		if c.wasShutDown() {
+			return !isOwnedByJob(m.pod) // a Job can replace it on another node
+		}
+		return !c.hasSucceeded()
 	}
-	return !c.init || c.state.ExitCode != 0
+	return !c.init || !c.hasSucceeded()
 }
 
 // kill ends a run because of a failed probe or hook; the restart policy goes on.

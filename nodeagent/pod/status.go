@@ -74,7 +74,7 @@ func (m *machine) phase() corev1.PodPhase {
 		return m.ended
 	}
 	if m.pod.DeletionTimestamp != nil && m.gone() {
-		if slices.ContainsFunc(m.containers, func(c *container) bool { return !c.init && (c.state == nil || c.state.ExitCode != 0) }) {
+		if slices.ContainsFunc(m.containers, func(c *container) bool { return !c.init && !c.hasSucceeded() }) {
 			return corev1.PodFailed
 		}
 		return corev1.PodSucceeded
@@ -115,6 +115,9 @@ func (m *machine) containerStatus(c *container) corev1.ContainerStatus {
 func (m *machine) waitingState(c *container) *corev1.ContainerStateWaiting {
 	w := &corev1.ContainerStateWaiting{Reason: c.reason, Message: c.message}
 	switch {
+	case m.isInterrupted:
+		w.Reason = ReasonNodeShutdown
+		w.Message = "it starts when its node is back"
 	case w.Reason != "" && w.Reason != reasonCreating:
 	case m.sandboxError != "":
 		w.Reason, w.Message = reasonSandbox, m.sandboxError
@@ -152,6 +155,9 @@ func (m *machine) conditions(old []corev1.PodCondition, now time.Time) []corev1.
 		readyReason = "ContainersNotReady"
 	}
 	podReason := readyReason
+	if m.isDraining && m.ended == "" {
+		podReason = ReasonNodeShutdown
+	}
 	for _, gate := range m.pod.Spec.ReadinessGates {
 		if podReason == "" && !hasCondition(m.pod, gate.ConditionType) {
 			podReason = "ReadinessGatesNotReady"

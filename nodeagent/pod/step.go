@@ -75,13 +75,13 @@ func (m *machine) enforceDeadline(now time.Time, at func(time.Time)) {
 
 // conclude finds out whether the pod has ended by itself.
 func (m *machine) conclude() {
-	if m.isStopping() {
+	if m.isFinal() {
 		return
 	}
 	failed := false
 	for _, c := range m.containers {
 		if c.init {
-			if !c.sidecar && c.phase == exited && c.state.ExitCode != 0 {
+			if !c.sidecar && c.phase == exited && !c.hasSucceeded() {
 				m.ended = corev1.PodFailed
 				return
 			}
@@ -90,7 +90,7 @@ func (m *machine) conclude() {
 		if c.phase != exited {
 			return
 		}
-		failed = failed || c.state.ExitCode != 0
+		failed = failed || !c.hasSucceeded()
 	}
 	m.ended = corev1.PodSucceeded
 	if failed {
@@ -189,6 +189,9 @@ func (m *machine) windDown(now time.Time, at func(time.Time)) []action {
 			by = now
 		} else if m.leaving {
 			by = m.leaveBy
+		}
+		if !m.shutdownBy.IsZero() && m.shutdownBy.Before(by) {
+			by = m.shutdownBy
 		}
 		if !c.stop || by.Before(c.killAt) {
 			c.stop, c.killAt = true, by

@@ -96,6 +96,10 @@ type Worker struct {
 	wake chan struct{}
 	// freed is closed when the sandbox is removed for good.
 	freed chan struct{}
+	// stopped is closed when the pod has no sandbox any more, or Run has returned.
+	stopped chan struct{}
+	// isInterrupted is the machine's field, for the tasks that wait for containers.
+	isInterrupted atomic.Bool
 
 	engine    runtime.Engine  // nil if the runtime is not one
 	durable   runtime.Durable // likewise
@@ -130,6 +134,7 @@ func New(o Options) *Worker {
 	w := &Worker{
 		o: o, pod: o.Pod, log: o.Logger.With("pod", o.Pod.Namespace+"/"+o.Pod.Name),
 		wake: make(chan struct{}, 1), freed: make(chan struct{}), probes: map[*container]context.CancelFunc{},
+		stopped: make(chan struct{}),
 		machine: newMachine(o.Pod, o.Now()),
 		volumes: volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
 	}
@@ -176,6 +181,7 @@ func (w *Worker) report() {
 	if w.o.HostIP != "" {
 		s.HostIP, s.HostIPs = w.o.HostIP, []corev1.HostIP{{IP: w.o.HostIP}}
 	}
+	w.markPreviousLogs()
 	w.o.Report(s)
 }
 
@@ -184,6 +190,10 @@ func (w *Worker) report() {
 // Options.StopGrace and its logs stay. Nothing of the pod runs when it returns,
 // unless Options.Keep applies.
 func (w *Worker) Run(ctx context.Context) error {
+	markStopped := sync.OnceFunc(func() { close(w.stopped) })
+	defer markStopped()
+	defer w.unmarkPreviousLogs()
+
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	setup, cancelSetup := context.WithCancel(work)
@@ -199,6 +209,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	ending := ctx.Done()
 	w.report()
 	for !m.gone() {
+		w.isInterrupted.Store(m.isInterrupted)
 		todo, wake := m.step(w.o.Now())
 		for _, a := range todo {
 			w.perform(work, setup, a)
@@ -211,6 +222,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		w.superviseProbes(work)
 		w.report()
+		if m.stage == removed {
+			markStopped()
+		}
 		if m.gone() {
 			break
 		}
@@ -224,7 +238,9 @@ func (w *Worker) Run(ctx context.Context) error {
 				return nil
 			}
 			ending = nil
-			m.leave(min(w.o.StopGrace, gracePeriod(w.pod, nil)), w.o.Now())
+			grace := w.ComputeStopGrace(false)
+			m.shutDown(grace, w.o.Now())
+			m.leave(grace, w.o.Now())
 			m.withdrawn() // there is nobody left who could be told
 		}
 		stop()
@@ -291,9 +307,12 @@ func (w *Worker) perform(ctx, setup context.Context, a action) {
 	case prepareSandbox:
 		w.task(func() { w.prepare(setup) })
 	case removeSandbox:
+		isFinal := w.machine.isFinal()
 		w.task(func() {
 			w.removeSandbox()
-			w.removeVolumes()
+			if isFinal { // an emptyDir survives a reboot
+				w.removeVolumes()
+			}
 			close(w.freed)
 			w.send(func(m *machine) { m.sandboxDown() })
 		})
