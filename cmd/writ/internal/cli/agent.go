@@ -26,7 +26,10 @@ restart needs neither --join nor a token. It waits for a server that is not up.
 
 Requires Linux. The sandbox runtime needs neither root nor a daemon, and its pods stop
 when the agent stops. With --runtime containerd they keep running, and the next agent
-adopts them.`,
+adopts them.
+
+When systemd shuts the machine down, or on SIGUSR1, the agent stops all pods as a
+deletion does, consumers first, and exits. They run again at its next start.`,
 		Example: `  writ agent --join https://192.0.2.1:6443 --token TOKEN --runtime containerd --dir /var/lib/writ-agent --port 10250
   writ agent --kubeconfig data/node.kubeconfig --name node-2`,
 		Args: cobra.NoArgs,
@@ -35,6 +38,9 @@ adopts them.`,
 			o.Kubeconfig, o.Logger = a.cluster.Kubeconfig, a.logger(verbose)
 			if o.Token != "" && o.TokenFile != "" || o.Kubeconfig != "" && o.Token+o.TokenFile != "" {
 				return terminal.UsageError("use only one of --token, --token-file and --kubeconfig")
+			}
+			if o.ShutdownTimeout <= 0 {
+				return terminal.UsageError("--shutdown-timeout must be positive, such as 5m")
 			}
 			return localcluster.RunAgent(cmd.Context(), a.ui, o)
 		},
@@ -55,6 +61,14 @@ adopts them.`,
 	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: 50 less than that of the interface with --address)")
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	f.Uint16Var(&o.Port, "port", 0, "TCP `port` at which the servers reach this agent (default: any free one)")
+	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", localcluster.DefaultShutdownTimeout, "time that all pods together get to stop when the machine shuts down")
+	f.Func("reserved-memory", "`size` of the memory that is kept from pods, or 0 (default: 10%, from 512Mi to 2Gi, at most 25%)", func(text string) error {
+		if text == "0" {
+			o.ReservedMemory = localcluster.NoReservedMemory
+			return nil
+		}
+		return newSizeParser(&o.ReservedMemory)(text)
+	})
 	registerServersFlag(cmd, &o.Servers)
 	registerNetworkFlags(f, &o)
 	registerLogSizeFlag(f, &o.LogMaxBytes)

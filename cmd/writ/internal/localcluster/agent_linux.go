@@ -23,6 +23,15 @@ func RunAgent(ctx context.Context, ui *terminal.Printer, o AgentOptions) (err er
 		return err
 	}
 	quickstart.Stay()
+
+	ctx, stop := watchShutdown(ctx, o.Logger)
+	defer stop()
+	context.AfterFunc(ctx, func() {
+		if errors.Is(context.Cause(ctx), nodeagent.ErrShutdown) {
+			ui.Step("stopping", "all pods for a shutdown, within %s", o.ShutdownTimeout)
+		}
+	})
+
 	o.waiting = func(cause error) { ui.Step("waiting", "for the server, and will keep trying: %v", cause) }
 	return runNode(ctx, o, "", func(id *identity.Identity) { ui.Step("joined", "as node %s at %s", id.Name, id.Address) })
 }
@@ -38,6 +47,7 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, HistoryDir: o.historyDir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
 		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),
 		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(), LogMaxBytes: o.LogMaxBytes,
+		ShutdownTimeout: o.ShutdownTimeout, ReservedMemory: o.ReservedMemory,
 	})
 	return errors.Join(err, rt.Close())
 }

@@ -95,6 +95,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")
 	o.Address, o.embedded = netip.AddrFrom4([4]byte{127, 0, 0, 1}), true
 	o.Runtime.ephemeral, o.historyDir = true, filepath.Join(data, "node-history")
+	o.ReservedMemory = NoReservedMemory // a project must fit although there is no other node
 	joined := make(chan struct{})
 	err = start("node agent", agentStopTimeout, joined, func(ctx context.Context) error {
 		return runNode(ctx, o.AgentOptions, filepath.Join(data, "persistent-volumes"), func(*identity.Identity) { close(joined) })

@@ -13,11 +13,18 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/undeclared"
+	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
 // contextRemedy is offered wherever pods cannot run.
 const contextRemedy = "run the project on a Kubernetes cluster, such as kind or Docker Desktop, with 'writ up --context NAME'"
+
+// Values of AgentOptions.
+const (
+	DefaultShutdownTimeout = nodeagent.DefaultShutdownTimeout
+	NoReservedMemory       = -1
+)
 
 // AgentOptions are the flags of writ agent.
 type AgentOptions struct {
@@ -28,6 +35,10 @@ type AgentOptions struct {
 	LogMaxBytes                     int64
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
+
+	// ShutdownTimeout and ReservedMemory are those of nodeagent.Options.
+	ShutdownTimeout time.Duration
+	ReservedMemory  int64
 
 	Join, Token, TokenFile string
 	Servers                []string
