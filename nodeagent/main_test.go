@@ -172,6 +172,7 @@ type cluster struct {
 	// daemon, if set, runs the pods, and they outlive the agent.
 	daemon *containerdtest.Daemon
 	// These apply at the next start.
+	publish                        string
 	reclaimWarmUp, shutdownTimeout time.Duration
 	reservedMemory                 int64
 }
@@ -233,7 +234,7 @@ func (c *cluster) start(client api.Client) {
 		done <- Run(ctx, Options{
 			Name: nodeName, CA: string(c.ca.PEM()), Client: client, Runtime: offered, Dir: filepath.Join(c.dir, "agent"),
 			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: c.ca.Pool()}, KeepPods: c.daemon != nil,
-			reclaimWarmUp: c.reclaimWarmUp, ShutdownTimeout: c.shutdownTimeout, ReservedMemory: c.reservedMemory,
+			reclaimWarmUp: c.reclaimWarmUp, ShutdownTimeout: c.shutdownTimeout, ReservedMemory: c.reservedMemory, Publish: c.publish,
 		})
 	}()
 	c.stop = sync.OnceFunc(func() {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -99,6 +101,32 @@ func testShutdown(t *testing.T, c *cluster) {
 		c.expectPreviousLog(p, "/v/hook=ran")
 		c.must(os.WriteFile(c.podFile(p, "volumes/v/go"), nil, 0o644))
 	}
+}
+
+func TestShutdownFailsHealthCheck(t *testing.T) {
+	c := newCluster(t)
+	c.stop()
+	c.publish = fmt.Sprintf("127.200.%d.%d", rand.N(256), 1+rand.N(254)) // the port is fixed
+	c.start(c.client())
+	web := c.launchWaiting("web", savingPod)
+	c.service("default", "web", corev1.ServiceTypeNodePort)
+	checkHealth := func(want int) error {
+		response, err := http.Get(fmt.Sprintf("http://%s:%d/healthz", c.publish, healthPort))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != want {
+			return fmt.Errorf("the health check answers %s, want %d", response.Status, want)
+		}
+		return nil
+	}
+	c.eventually("the node is healthy", func() error { return checkHealth(http.StatusOK) })
+
+	c.cancel(ErrShutdown)
+	c.awaitStatus(web, "Type:Ready,Status:False")
+	c.must(checkHealth(http.StatusServiceUnavailable))
+	c.must(os.WriteFile(c.podFile(web, "volumes/v/go"), nil, 0o644))
 }
 
 // cutClient writes no status once isCut is set.
