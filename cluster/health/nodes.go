@@ -68,6 +68,8 @@ func checkConditions(r *Report, n *corev1.Node) {
 		switch {
 		case c.Type == corev1.NodeReady:
 			cause = cmp.Or(c.Message, c.Reason, cause)
+		case c.Type == affinity.NodeShuttingDown && affinity.IsReady(n):
+			r.report("NodeNotReady", about, "it is shutting down", "wait for it to start again")
 		case c.Status == corev1.ConditionTrue && strings.HasSuffix(string(c.Type), "Pressure"):
 			resource := strings.ToLower(strings.TrimSuffix(string(c.Type), "Pressure"))
 			r.report("NodePressure", about, fmt.Sprintf("it has %s, and evicts pods", c.Type),

@@ -15,10 +15,11 @@ import (
 const (
 	// startGrace is how long a pod may take to become ready.
 	startGrace = 5 * time.Minute
-	// A container that has restarted this often, last within startGrace, is in a crash loop.
+	// A container is in a crash loop if it has failed within shortRun or, after
+	// crashLoopRestarts, within stableRun.
 	crashLoopRestarts = 3
-	// So is one that has failed within shortRun, until it has run for that long.
-	shortRun = time.Minute
+	shortRun          = time.Minute
+	stableRun         = 10 * time.Minute
 )
 
 // fault is what is wrong with a pod or a workload. The zero value is nothing.
@@ -51,15 +52,13 @@ func findPodFault(p *corev1.Pod, now time.Time) fault {
 func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) fault {
 	waiting := cmp.Or(c.State.Waiting, new(corev1.ContainerStateWaiting))
 	name, detail := "container "+c.Name+" of pod "+p.Name, cmp.Or(waiting.Message, waiting.Reason)
-	// Between two back-offs the container runs, and may even be ready.
 	last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-	crashing := last != nil && last.ExitCode != 0 && (c.RestartCount >= crashLoopRestarts && now.Sub(last.FinishedAt.Time) < startGrace ||
-		c.RestartCount > 0 && last.FinishedAt.Sub(last.StartedAt.Time) < shortRun && now.Sub(last.FinishedAt.Time) < shortRun)
+
 	switch {
 	case strings.Contains(waiting.Reason, "Image"):
 		return fault{"ImagePull", fmt.Sprintf("%s cannot get the image %s: %s", name, c.Image, detail),
 			"check the image's name, that it was pushed, and the pod's imagePullSecrets"}
-	case waiting.Reason == "CrashLoopBackOff" || crashing:
+	case waiting.Reason == "CrashLoopBackOff" || isBetweenCrashes(last, c.RestartCount, now):
 		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, FormatCount(int(c.RestartCount), "restart"))
 		if last != nil {
 			cause += fmt.Sprintf(" (%s, exit code %d)", cmp.Or(last.Reason, "Error"), last.ExitCode)
@@ -69,6 +68,18 @@ func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) 
 		return fault{"ContainerError", name + " cannot start: " + detail, SuggestDescribe("pod", p.Namespace, p.Name)}
 	}
 	return fault{}
+}
+
+// isBetweenCrashes reports whether a container is in a crash loop, although it runs and
+// may even be ready. The count of restarts alone cannot tell, because it includes reboots.
+func isBetweenCrashes(last *corev1.ContainerStateTerminated, restarts int32, now time.Time) bool {
+	if last == nil || last.ExitCode == 0 || restarts == 0 || podstate.IsEndedByNode(last) {
+		return false
+	}
+
+	ran := last.FinishedAt.Sub(last.StartedAt.Time)
+	hasFailedSoon := ran < shortRun || restarts >= crashLoopRestarts && ran < stableRun
+	return hasFailedSoon && now.Sub(last.FinishedAt.Time) < max(shortRun, 2*ran)
 }
 
 // isInTransition reports whether a pod has only just been created or told to stop.

@@ -63,6 +63,13 @@ func TestWorkloadRules(t *testing.T) {
 		c.RestartCount, c.LastTerminationState.Terminated.StartedAt = 1, metav1.NewTime(now.Add(-ran))
 		return pods
 	}
+	ended := func(reason string, ran, ago time.Duration) []*corev1.Pod {
+		pods := restarted(ago)
+		last := pods[0].Status.ContainerStatuses[0].LastTerminationState.Terminated
+		last.Reason = reason
+		last.StartedAt = metav1.NewTime(now.Add(-ago - ran))
+		return pods
+	}
 	ingress := []*networkingv1.Ingress{{ObjectMeta: web, Spec: networkingv1.IngressSpec{
 		DefaultBackend: &networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{Name: "web"}},
 	}}}
@@ -92,25 +99,29 @@ func TestWorkloadRules(t *testing.T) {
 		"crashing rollout": {WorkloadFacts{Deployments: deployment(0, "True", "ReplicaSetUpdated"), Pods: []*corev1.Pod{
 			newPod("ReplicaSet", "p", 0, crashing...), newPod("ReplicaSet", "q", 0, crashing...),
 		}}, "CrashLoop Deployment a/web"},
-		"starting":        {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Minute)}}, ""},
-		"pending":         {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Hour)}}, "PodPending StatefulSet a/web"},
-		"DaemonSet":       {WorkloadFacts{DaemonSets: []*appsv1.DaemonSet{{ObjectMeta: web, Status: appsv1.DaemonSetStatus{DesiredNumberScheduled: 2, NumberReady: 1}}}}, "WorkloadUnavailable DaemonSet a/web"},
-		"pull":            {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("ImagePullBackOff", "")...)}}, "ImagePull Pod a/p"},
-		"configuration":   {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("CreateContainerConfigError", "")...)}}, "ContainerError Pod a/p"},
-		"between crashes": {WorkloadFacts{Pods: restarted(time.Minute)}, "CrashLoop Pod a/p"},
-		"first short run": {WorkloadFacts{Pods: restartedOnce(12 * time.Second)}, "CrashLoop Pod a/p"},
-		"reboot":          {WorkloadFacts{Pods: restartedOnce(day)}, ""},
-		"Ingress":         {WorkloadFacts{Ingresses: ingress, Services: []*corev1.Service{{ObjectMeta: web}}}, ""},
-		"lost Service":    {WorkloadFacts{Ingresses: ingress}, "IngressServiceMissing Ingress a/web"},
-		"new Dependency":  {WorkloadFacts{Dependencies: unready(time.Second)}, ""},
-		"lost instance":   {WorkloadFacts{Dependencies: unready(time.Hour)}, "DependencyNotReady Dependency a/web"},
-		"failed workflow": {WorkloadFacts{Workflows: workflow("@daily", api.RunRunning, api.RunFailed)}, "WorkflowFailed Workflow a/web"},
-		"later success":   {WorkloadFacts{Workflows: workflow("@daily", api.RunSucceeded, api.RunFailed)}, ""},
-		"manual workflow": {WorkloadFacts{Workflows: workflow("", api.RunFailed)}, ""},
-		"recovered":       {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
-		"failed Job":      {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
-		"failed last run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},
-		"superseded run":  {WorkloadFacts{Jobs: []*batchv1.Job{job("CronJob", 0, batchv1.JobComplete), failedRun}}, ""},
+		"starting":                   {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Minute)}}, ""},
+		"pending":                    {WorkloadFacts{StatefulSets: sets, Pods: []*corev1.Pod{newPod("StatefulSet", "p", time.Hour)}}, "PodPending StatefulSet a/web"},
+		"DaemonSet":                  {WorkloadFacts{DaemonSets: []*appsv1.DaemonSet{{ObjectMeta: web, Status: appsv1.DaemonSetStatus{DesiredNumberScheduled: 2, NumberReady: 1}}}}, "WorkloadUnavailable DaemonSet a/web"},
+		"pull":                       {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("ImagePullBackOff", "")...)}}, "ImagePull Pod a/p"},
+		"configuration":              {WorkloadFacts{Pods: []*corev1.Pod{newPod("", "p", 0, newWaiting("CreateContainerConfigError", "")...)}}, "ContainerError Pod a/p"},
+		"between crashes":            {WorkloadFacts{Pods: ended("Error", 2*time.Minute, time.Minute)}, "CrashLoop Pod a/p"},
+		"first short run":            {WorkloadFacts{Pods: restartedOnce(12 * time.Second)}, "CrashLoop Pod a/p"},
+		"clean reboots":              {WorkloadFacts{Pods: ended("NodeShutdown", time.Second, time.Second)}, ""},
+		"power cuts":                 {WorkloadFacts{Pods: ended("ContainerStatusUnknown", time.Second, time.Second)}, ""},
+		"one crash after reboots":    {WorkloadFacts{Pods: ended("Error", day, time.Second)}, ""},
+		"failed start after reboots": {WorkloadFacts{Pods: ended("Error", time.Second, 2*time.Minute)}, ""},
+		"first crash":                {WorkloadFacts{Pods: restartedOnce(day)}, ""},
+		"Ingress":                    {WorkloadFacts{Ingresses: ingress, Services: []*corev1.Service{{ObjectMeta: web}}}, ""},
+		"lost Service":               {WorkloadFacts{Ingresses: ingress}, "IngressServiceMissing Ingress a/web"},
+		"new Dependency":             {WorkloadFacts{Dependencies: unready(time.Second)}, ""},
+		"lost instance":              {WorkloadFacts{Dependencies: unready(time.Hour)}, "DependencyNotReady Dependency a/web"},
+		"failed workflow":            {WorkloadFacts{Workflows: workflow("@daily", api.RunRunning, api.RunFailed)}, "WorkflowFailed Workflow a/web"},
+		"later success":              {WorkloadFacts{Workflows: workflow("@daily", api.RunSucceeded, api.RunFailed)}, ""},
+		"manual workflow":            {WorkloadFacts{Workflows: workflow("", api.RunFailed)}, ""},
+		"recovered":                  {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
+		"failed Job":                 {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
+		"failed last run":            {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},
+		"superseded run":             {WorkloadFacts{Jobs: []*batchv1.Job{job("CronJob", 0, batchv1.JobComplete), failedRun}}, ""},
 		"superseded by a deleted run": {WorkloadFacts{Jobs: []*batchv1.Job{failedRun}, CronJobs: []*batchv1.CronJob{
 			{ObjectMeta: web, Status: batchv1.CronJobStatus{LastSuccessfulTime: new(metav1.NewTime(now))}},
 		}}, ""},
