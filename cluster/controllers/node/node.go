@@ -8,7 +8,8 @@
 //
 // NoExecute taints evict the pods that do not tolerate them. A not-ready or
 // unreachable node gets the taint of that name, which pods tolerate for
-// Options.EvictAfter unless they set tolerationSeconds.
+// Options.EvictAfter unless they set tolerationSeconds. While most nodes are
+// unreachable, that taint evicts nothing.
 //
 // An unreachable node may still run its pods, so an evicted pod keeps its name
 // and address until its agent confirms, the Node is deleted, or the Node is
@@ -62,12 +63,16 @@ type reconciler struct {
 	// exposed holds, by node, when each exposure was first seen. Only the one
 	// worker uses it.
 	exposed map[string]map[exposure]time.Time
+	// paused holds the nodes whose evictions an outage has stopped. Only the worker uses it.
+	paused map[string]bool
 }
 
 // heartbeat is the last renewal seen of a node's lease.
 type heartbeat struct {
 	uid, renewal string
 	at           time.Time
+	// grace is how long the renewal lasts.
+	grace time.Duration
 }
 
 // New makes the controller.
@@ -76,7 +81,7 @@ func New(o Options) (*controller.Controller, error) {
 	if o.EvictAfter <= 0 {
 		o.EvictAfter = time.Minute
 	}
-	r := &reconciler{Options: o, heard: map[string]heartbeat{}, addressed: map[string]bool{}, exposed: map[string]map[exposure]time.Time{}}
+	r := &reconciler{Options: o, heard: map[string]heartbeat{}, addressed: map[string]bool{}, paused: map[string]bool{}, exposed: map[string]map[exposure]time.Time{}}
 	return controller.New(controller.Options{
 		Name: component,
 		Env:  o.Env,
@@ -147,7 +152,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if err := r.syncHealthTaint(ctx, k); err != nil {
 		return controller.Result{}, err
 	}
-	next, err := r.evictIntolerant(ctx, n.Name, listEvictingTaints(n, unreachable))
+	next, err := r.evictUnlessOutage(ctx, o, n, unreachable)
 	if err == nil && isOutOfService(n) {
 		err = r.evict(ctx, n.Name, "its node is out of service", func(p object.Object) bool { return p.Meta().DeletionTimestamp == "" })
 	}
@@ -189,9 +194,10 @@ func (r *reconciler) listen(ctx context.Context, n *corev1.Node) (time.Time, tim
 	h, ok := r.heard[n.Name]
 	if !ok || h.uid != string(n.UID) || renewal != "" && h.renewal != renewal {
 		h = heartbeat{uid: string(n.UID), renewal: renewal, at: r.Now()}
-		r.heard[n.Name] = h
 	}
-	return h.at, cmp.Or(r.GracePeriod, duration), nil
+	h.grace = cmp.Or(r.GracePeriod, duration)
+	r.heard[n.Name] = h
+	return h.at, h.grace, nil
 }
 
 func (r *reconciler) forget(name string) {
@@ -200,6 +206,7 @@ func (r *reconciler) forget(name string) {
 	delete(r.heard, name)
 	delete(r.addressed, name)
 	delete(r.exposed, name)
+	delete(r.paused, name)
 }
 
 func readiness(s *corev1.NodeStatus) *corev1.NodeCondition {

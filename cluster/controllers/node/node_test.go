@@ -184,13 +184,14 @@ func TestSilence(t *testing.T) {
 func TestBackInTime(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.node("n")
-		w.pass(40 * time.Second)
+		w.node("alive")
+		w.pass(40*time.Second, "alive")
 		w.expect("silent", "n", corev1.ConditionUnknown, true, false)
 		w.renew("n")
-		w.pass(8 * time.Second)
-		w.pass(50 * time.Second)
+		w.pass(8*time.Second, "alive")
+		w.pass(50*time.Second, "alive")
 		w.expect("silent for 58 s again", "n", corev1.ConditionUnknown, true, false)
-		w.pass(20 * time.Second)
+		w.pass(20*time.Second, "alive")
 		w.expect("for 78 s", "n", corev1.ConditionUnknown, false, false)
 	})
 }
