@@ -53,9 +53,23 @@ func probePeer(ctx context.Context, from netip.Addr, peer network.Peer) bool {
 	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
 }
 
+func probePeers(ctx context.Context, from netip.Addr, peers []network.Peer) (answered []bool) {
+	answered = make([]bool, len(peers))
+	var probes sync.WaitGroup
+	for i, peer := range peers {
+		probes.Go(func() { answered[i] = probePeer(ctx, from, peer) })
+	}
+	probes.Wait()
+	return answered
+}
+
 // watchLiveness finds the nodes that have lost power or their link, long before the
 // cluster does.
 func (t *peerTable) watchLiveness(ctx context.Context) error {
+	var resetting sync.WaitGroup
+	defer resetting.Wait()
+	resetting.Go(func() { t.resetLostConnections(ctx) })
+
 	var misses missCounts
 	for ctx.Err() == nil {
 		var peers []network.Peer
@@ -63,12 +77,7 @@ func (t *peerTable) watchLiveness(ctx context.Context) error {
 			peers = current.connected
 		}
 		round, cancel := context.WithTimeout(ctx, peerProbePeriod+time.Duration(len(peers))*peerProbeCost)
-		answered := make([]bool, len(peers))
-		var probes sync.WaitGroup
-		for i, peer := range peers {
-			probes.Go(func() { answered[i] = probePeer(round, t.a.o.Address, peer) })
-		}
-		probes.Wait()
+		answered := probePeers(round, t.a.o.Address, peers)
 		var silent []netip.Prefix
 		if misses, silent = misses.record(peers, answered); ctx.Err() == nil && !slices.Equal(silent, t.listSilent()) {
 			t.a.log.Warn("the set of nodes that do not answer has changed; Services avoid their pods", "podRanges", silent)

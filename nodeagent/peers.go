@@ -29,6 +29,8 @@ type peerTable struct {
 	current atomic.Pointer[topology]
 	// silent has the pod ranges of connected nodes that have stopped answering.
 	silent atomic.Pointer[[]netip.Prefix]
+	// lost has those that have answered nothing for lossDelay.
+	lost atomic.Pointer[[]netip.Prefix]
 	// warned holds the last warning about each node. It belongs to run.
 	warned map[string]string
 }

@@ -103,5 +103,8 @@ func (f *Fabric) Leave() error { return nil }
 // HasPods returns false.
 func (f *Fabric) HasPods() bool { return false }
 
+// ResetConnections returns ErrUnsupported.
+func (f *Fabric) ResetConnections(context.Context, netip.Prefix) error { return ErrUnsupported }
+
 // RebalanceConnects returns ErrUnsupported.
 func (f *Fabric) RebalanceConnects(netip.Prefix) error { return ErrUnsupported }

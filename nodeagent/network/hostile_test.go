@@ -104,7 +104,7 @@ func checkForgedPackets(t *testing.T, s *scene) {
 		{"control: SYN of the declared", web, store, true, [][]byte{buildIPv4(web.ip, store.ip, TCP, 1, 0, tcp(client, server, syn, 1, 0))}},
 		{"control: UDP of the declared", web, store, true, [][]byte{buildIPv4(web.ip, store.ip, UDP, 2, 0, whole)}},
 		{"control: fragments of the declared", web, store, true, [][]byte{
-			buildIPv4(web.ip, store.ip, UDP, 3, more, whole[:48]), ipv4(web.ip, store.ip, UDP, 3, 6, whole[48:])}},
+			buildIPv4(web.ip, store.ip, UDP, 3, more, whole[:48]), buildIPv4(web.ip, store.ip, UDP, 3, 6, whole[48:])}},
 		{"source of the declared", intruder, store, false, [][]byte{buildIPv4(web.ip, store.ip, TCP, 4, 0, tcp(client, server, syn, 1, 0))}},
 		{"source of the declared, UDP", intruder, store, false, [][]byte{buildIPv4(web.ip, store.ip, UDP, 5, 0, whole)}},
 		{"source of the gateway", intruder, store, false, [][]byte{buildIPv4(Gateway(), store.ip, TCP, 6, 0, tcp(at(Gateway(), 1), server, syn, 1, 0))}},
@@ -115,12 +115,12 @@ func checkForgedPackets(t *testing.T, s *scene) {
 		{"server's port as source", store, web, false, [][]byte{buildIPv4(store.ip, web.ip, TCP, 11, 0, tcp(server, at(web.ip, 4001), syn, 1, 0))}},
 		{"second fragment alone", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, UDP, 12, 6, whole[48:])}},
 		{"fragments of the undeclared", intruder, store, false, [][]byte{
-			buildIPv4(intruder.ip, store.ip, UDP, 13, more, whole[:48]), ipv4(intruder.ip, store.ip, UDP, 13, 6, whole[48:])}},
+			buildIPv4(intruder.ip, store.ip, UDP, 13, more, whole[:48]), buildIPv4(intruder.ip, store.ip, UDP, 13, 6, whole[48:])}},
 		{"overlapping fragments that change the port", web, store, false, [][]byte{
-			buildIPv4(web.ip, store.ip, UDP, 21, more, whole[:48]), ipv4(web.ip, store.ip, UDP, 21, more, udp(4000, port+1, big)[:56]), ipv4(web.ip, store.ip, UDP, 21, 7, whole[56:])}},
+			buildIPv4(web.ip, store.ip, UDP, 21, more, whole[:48]), buildIPv4(web.ip, store.ip, UDP, 21, more, udp(4000, port+1, big)[:56]), ipv4(web.ip, store.ip, UDP, 21, 7, whole[56:])}},
 		{"GRE", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 47, 14, 0, big)}},
 		{"ESP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 50, 15, 0, big)}},
-		{"IP in IP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 4, 16, 0, ipv4(web.ip, store.ip, UDP, 17, 0, whole))}},
+		{"IP in IP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 4, 16, 0, buildIPv4(web.ip, store.ip, UDP, 17, 0, whole))}},
 		{"SCTP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 132, 18, 0, big)}},
 		{"ICMP echo", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, ICMP, 19, 0, []byte{8, 0, 0xf7, 0xff, 0, 0, 0, 0})}},
 		{"ICMP error about nothing", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, ICMP, 20, 0,

@@ -34,8 +34,8 @@ type balancer struct {
 	mu    sync.Mutex // guards what follows, and all that pools and endpoints hold
 	pools map[poolKey]*pool
 	// endpoints has those of TCP ports.
-	endpoints map[netip.AddrPort]*endpoint
-	silent    []netip.Prefix
+	endpoints    map[netip.AddrPort]*endpoint
+	silent, lost []netip.Prefix
 }
 
 type poolKey struct {
@@ -92,6 +92,7 @@ func (b *balancer) setBackends(all Backends) {
 		}
 	}
 	b.pools, b.endpoints, b.silent = pools, endpoints, all.Silent
+	b.lost = all.Lost
 }
 
 // isSilent reports whether an endpoint's node has stopped answering. b.mu is held.
@@ -158,7 +159,8 @@ func (b *balancer) dialPod(ctx context.Context, network, address string) (net.Co
 }
 
 // watchConnection closes a connection when the node of a replaceable pod acknowledges
-// nothing, so that the client moves on. It repeats until the connection is closed.
+// nothing, or that of any pod is lost, so that the client moves on.
+// It repeats until the connection is closed.
 func (b *balancer) watchConnection(c *net.TCPConn, address netip.AddrPort, e *endpoint, wasReplaceable bool) {
 	stalled, err := isStalled(c)
 	if err != nil {
@@ -166,11 +168,12 @@ func (b *balancer) watchConnection(c *net.TCPConn, address netip.AddrPort, e *en
 	}
 	b.mu.Lock()
 	replaceable := e.replaceable
+	isLost := slices.ContainsFunc(b.lost, func(pods netip.Prefix) bool { return pods.Contains(address.Addr()) })
 	if stalled && replaceable {
 		b.markFailed(address, e)
 	}
 	b.mu.Unlock()
-	if stalled && replaceable {
+	if isLost || stalled && replaceable {
 		_ = c.SetLinger(0) // so that the request is not delivered later
 		c.Close()
 		return

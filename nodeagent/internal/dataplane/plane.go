@@ -199,7 +199,9 @@ func (p *plane) handle(q request) (r response) {
 func (p *plane) applyState(s state) error {
 	p.state.merge(s)
 	if s.APIAddress != nil {
-		p.apiAddress.Store(s.APIAddress)
+		if before := p.apiAddress.Swap(s.APIAddress); before != nil && *before != *s.APIAddress {
+			p.egress.ResetAPIConnections()
+		}
 	}
 	if s.Backends != nil {
 		p.balancer.setBackends(*s.Backends)

@@ -31,6 +31,8 @@ type Backends struct {
 	Ports []ServicePort
 	// Silent are the pod ranges of nodes that have stopped answering.
 	Silent []netip.Prefix
+	// Lost are those of nodes that are gone, whose connections end.
+	Lost []netip.Prefix `json:",omitempty"`
 }
 
 // ServicePort is a port of a Service, with its ready endpoints.

@@ -168,6 +168,21 @@ func (g *Gateway) connect(ctx context.Context, from netip.Addr, to netip.AddrPor
 	return f, nil
 }
 
+// ResetAPIConnections ends all connections to the API, after Options.APIAddress has moved
+// on from a failed server. A pod's client would take far longer to notice.
+func (g *Gateway) ResetAPIConnections() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	for _, p := range g.pods {
+		for f := range p.flows {
+			if f.candidates[0].to == apiAddress {
+				f.cancel()
+			}
+		}
+	}
+}
+
 // admitFlow registers f until ctx ends, if a rule allows the connection.
 func (g *Gateway) admitFlow(ctx context.Context, from netip.Addr, c connection, f *flow) (reports []Report, ok bool) {
 	g.mu.Lock()

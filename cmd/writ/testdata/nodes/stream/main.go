@@ -1,10 +1,11 @@
 // Command stream echoes TCP on port 7000. GET :8080/hold?to=ADDRESS connects to
 // another's echo, answers "connected SOURCE", and sends a byte every millisecond.
 // The response ends with the error that ended the connection. GET /broken lists
-// those errors.
+// those errors. GET /api calls the cluster's API on one lasting connection.
 package main
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"log"
@@ -23,6 +24,7 @@ func main() {
 		log.Fatal(err)
 	}
 	http.HandleFunc("/hold", holdConnection)
+	http.HandleFunc("/api", callAPI)
 	http.HandleFunc("/broken", func(w http.ResponseWriter, _ *http.Request) {
 		for err := range broken.Range {
 			fmt.Fprintln(w, err)
@@ -41,6 +43,18 @@ func main() {
 			_, _ = io.Copy(c, c)
 		}()
 	}
+}
+
+var apiClient = http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}}
+
+func callAPI(w http.ResponseWriter, _ *http.Request) {
+	response, err := apiClient.Get("https://10.96.0.1/readyz")
+	if err != nil {
+		fmt.Fprintln(w, err)
+		return
+	}
+	defer response.Body.Close()
+	fmt.Fprintln(w, response.Proto, response.Status)
 }
 
 func holdConnection(w http.ResponseWriter, r *http.Request) {
