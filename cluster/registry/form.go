@@ -223,6 +223,9 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 	if err := limited(k, o, ranges); err != nil {
 		return o, err
 	}
+	if err := t.authorizePriority(k, o, old); err != nil {
+		return o, err
+	}
 	if validate := findHooks(k.Group, k.Kind).validate; validate != nil {
 		if err := validate(t, o, old); err != nil {
 			return o, err

@@ -47,6 +47,37 @@ func (t *tx) prioritise(tree map[string]any) error {
 	return nil
 }
 
+// authorizePriority guards the system classes, whose pods preempt those of every
+// namespace and are never evicted. It checks templates too, because controllers create
+// pods with their own rights. old is zero on create.
+func (t *tx) authorizePriority(k api.Kind, o, old object.Object) error {
+	if !t.u.isRestricted() {
+		return nil
+	}
+	template, path := api.PodTemplate(o)
+	if template == nil {
+		return nil
+	}
+	class := template.Spec.PriorityClassName
+	if _, isSystem := admission.SystemClasses[class]; !isSystem {
+		return nil
+	}
+
+	if !old.IsZero() {
+		if was, _ := api.PodTemplate(old); was != nil && was.Spec.PriorityClassName == class {
+			return nil
+		}
+	}
+
+	// Neither right can come from a RoleBinding.
+	if t.may("create", k, "", "") || t.may("use", api.PriorityClass, "", class) {
+		return nil
+	}
+	return apierrors.NewForbidden(resourceOf(k), o.Name(), fmt.Errorf(
+		"%s.spec.priorityClassName: %s is reserved for the cluster's own pods; choose another class, or ask for a ClusterRoleBinding that gives user %q the verb \"use\" on this PriorityClass",
+		path, class, t.u.Name))
+}
+
 // priorityClass finds the class of that name. Without a name it is the default
 // one, or one of no name and priority 0.
 func (t *tx) priorityClass(name string) (*schedulingv1.PriorityClass, bool) {
