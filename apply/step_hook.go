@@ -167,11 +167,19 @@ func (h *hookStep) recallResult(ctx context.Context) (status, error) {
 			break
 		}
 		live, err := request.Get(ctx, h.client, peer.Key)
-		switch {
-		case err != nil:
+		if err != nil {
 			return status{}, err
-		case peer.isCurrent(live) && evaluateHook(live).State == converge.Failed:
-			return fail(peer.buildError(errors.New(evaluateHook(live).Message))), nil
+		}
+		if !peer.isCurrent(live) || peer.hasPassed(current.Spec.Journal) {
+			continue
+		}
+
+		result, err := peer.confirmResult(ctx, live)
+		if err != nil {
+			return status{}, err
+		}
+		if result.State == converge.Failed {
+			return fail(peer.buildError(errors.New(result.Message))), nil
 		}
 	}
 	return status{verdict: api.VerdictUnknown}, nil

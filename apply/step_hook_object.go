@@ -87,8 +87,12 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 	case h.isCurrent(live) && secret.Is(h.Key): // the run's digest does not cover its values
 		err := h.send(ctx, api.Operation{Action: api.ActionApply, Object: doc, UID: live.Meta().UID, FieldManager: api.ManagerApply, Force: true})
 		return err == nil, err
-	case h.isCurrent(live) && !mustRunAgain(h.phase, live):
-		return true, nil
+	case h.isCurrent(live):
+		result, err := h.confirmResult(ctx, live)
+		if err != nil || !mustRunAgain(h.phase, live, result.State) {
+			return err == nil, err
+		}
+		return false, h.deleteObject(ctx, live)
 	case live.Meta().UID != h.Replaces && !isHookOf(live, h.Plan.Namespace, h.Plan.Release):
 		return false, errors.New("an object of that name was created outside this release")
 	default:
@@ -103,8 +107,7 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 
 // mustRunAgain reports whether the result of an interrupted run cannot be used. That of a
 // pre-delete hook, such as a backup, may be of any age.
-func mustRunAgain(phase Phase, live object.Object) bool {
-	state := evaluateHook(live).State
+func mustRunAgain(phase Phase, live object.Object, state converge.State) bool {
 	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && (api.Job.Is(live) || api.Pod.Is(live))
 }
 
@@ -116,9 +119,14 @@ func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
 	if !h.isCurrent(live) {
 		return converge.Status{}, errors.New("it was deleted before it finished")
 	}
+
 	status := evaluateHook(live)
-	if status.State != converge.Done && api.Job.Is(live) {
-		if explained, err := Look(ctx, h.client, []object.Key{h.Key}); err == nil && len(explained) > 0 {
+	if status.State == converge.Done {
+		return h.confirmResult(ctx, live)
+	}
+	if api.Job.Is(live) {
+		explained, err := Look(ctx, h.client, []object.Key{h.Key})
+		if err == nil && len(explained) > 0 && explained[0].Status.State != converge.Done {
 			status = explained[0].Status // with the trouble of its pods
 		}
 	}

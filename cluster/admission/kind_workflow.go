@@ -45,6 +45,9 @@ func (p *problems) validateWorkflow(w *api.Workflow) {
 	if s.TimeoutSeconds != nil {
 		p.atLeast(".spec.timeoutSeconds", int64(*s.TimeoutSeconds), 1)
 	}
+	if s.StartTimeoutSeconds != nil {
+		p.atLeast(".spec.startTimeoutSeconds", int64(*s.StartTimeoutSeconds), 1)
+	}
 	if n := s.HistoryLimit; n != nil && (*n < 1 || *n > maxWorkflowHistory) {
 		p.invalid(".spec.historyLimit", "must be from 1 to %d", maxWorkflowHistory)
 	}

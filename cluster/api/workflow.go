@@ -28,6 +28,9 @@ type WorkflowSpec struct {
 	// TimeoutSeconds limits the duration of each attempt of a run, in seconds. The
 	// minimum is 1. By default there is no limit.
 	TimeoutSeconds *int32 `json:"timeoutSeconds,omitempty"`
+	// StartTimeoutSeconds limits how long a step may wait for a pod to start, in
+	// seconds. The minimum is 1, and the default is 600.
+	StartTimeoutSeconds *int32 `json:"startTimeoutSeconds,omitempty"`
 	// Params maps the name of each parameter to its default value. Steps receive the
 	// parameters as environment variables. There may be at most 32, with values of at
 	// most 1024 bytes.
@@ -93,6 +96,8 @@ type WorkflowRun struct {
 	StartTime metav1.Time `json:"startTime"`
 	// Deadline is when this attempt times out, if the Workflow has a timeout.
 	Deadline *metav1.Time `json:"deadline,omitempty"`
+	// StartTimeoutSeconds is copied from the spec when this attempt begins.
+	StartTimeoutSeconds *int32 `json:"startTimeoutSeconds,omitempty"`
 	// EndTime is when the run was observed to have ended.
 	EndTime *metav1.Time `json:"endTime,omitempty"`
 	// Steps lists the state of each step, in dependency order.
@@ -117,6 +122,14 @@ type StepStatus struct {
 	JobUID string `json:"jobUID,omitempty"`
 	// Phase is the state of the step: Pending, Running, Succeeded, Failed or Skipped.
 	Phase RunPhase `json:"phase"`
+	// WaitingSince is set while the step is Running but none of its pods is.
+	WaitingSince *metav1.Time `json:"waitingSince,omitempty"`
+	// Confirmed lists the completions whose pods were seen to succeed without an
+	// interruption, such as "0-2,5". It is set only on Kubernetes, while the step runs.
+	Confirmed string `json:"confirmed,omitempty"`
+	// Restarts is how often the step's Job was replaced, because Kubernetes may have
+	// counted an interrupted pod as a success.
+	Restarts int32 `json:"restarts,omitempty"`
 	// Message explains why the step has failed.
 	Message string `json:"message,omitempty"`
 }

@@ -85,7 +85,11 @@ func (d *Driver) Advance(ctx context.Context, namespace, name string) (_ *api.Wo
 		s, err := d.readSnapshot(ctx, namespace, name)
 		if err == nil {
 			p := plan(s.input)
-			if len(p.create)+len(p.resume)+len(p.delete) == 0 && equality.Semantic.DeepEqual(p.status, s.workflow.Status) {
+			if p.needsPodRefusals {
+				s.podRefusals = d.readPodRefusals(ctx, s)
+				p = plan(s.input)
+			}
+			if len(p.create)+len(p.restart)+len(p.resume)+len(p.delete) == 0 && equality.Semantic.DeepEqual(p.status, s.workflow.Status) {
 				return s.workflow, p.again, nil
 			}
 			err = d.execute(ctx, s, p)
@@ -121,6 +125,7 @@ func (d *Driver) readSnapshot(ctx context.Context, namespace, name string) (*sna
 		return nil, err
 	}
 	s := &snapshot{input{workflow: r.workflow, jobs: map[string]*batchv1.Job{}, schedules: d.options.Schedules, now: time.Now()}, r, map[string]object.Object{}}
+	_, s.confirmsSuccess = d.store.(kubeStore)
 	if d.options.Now != nil {
 		s.now = d.options.Now()
 	}
@@ -134,7 +139,7 @@ func (d *Driver) readSnapshot(ctx context.Context, namespace, name string) (*sna
 			return nil, err
 		}
 	}
-	if findLatest(&r.workflow.Status).Phase == api.RunPending {
+	if findLatest(&r.workflow.Status).Phase.IsActive() {
 		if s.pods, err = d.ListPods(ctx, namespace, name); err != nil {
 			return nil, err
 		}
@@ -177,7 +182,9 @@ func (d *Driver) execute(ctx context.Context, s *snapshot, p *decision) error {
 		if err := d.store.saveStatus(ctx, s.record, p.status); err != nil {
 			return fmt.Errorf("record the run: %w", err)
 		}
-		p.create = nil // left to the next plan, whose record is current if a Job is refused
+		// These are left to the next plan, whose record is current if a Job is refused.
+		p.create = nil
+		p.restart = nil
 	}
 	for _, name := range p.resume {
 		if err := ignoreNotFound(d.resumeJob(ctx, s.objects[name])); err != nil {
@@ -197,7 +204,7 @@ func (d *Driver) execute(ctx context.Context, s *snapshot, p *decision) error {
 			return fmt.Errorf("create Job %s: %w", step.Job, err)
 		}
 	}
-	return nil
+	return d.createReplacements(ctx, s, p.restart)
 }
 
 // resumeJob edits the Job's tree, which keeps the fields of a newer Kubernetes.
@@ -223,8 +230,13 @@ func (d *Driver) createJob(ctx context.Context, w *api.Workflow, step api.StepSt
 		}
 		err = write(ctx, d.client.Create, api.Job, buildJob(c, w.Name, step.Job, params))
 	}
+	return d.classifyCreation(ctx, w, step.Job, err)
+}
+
+// classifyCreation turns the result of creating a Job into nil, errRefused or a transient error.
+func (d *Driver) classifyCreation(ctx context.Context, w *api.Workflow, job string, err error) error {
 	if apierrors.IsAlreadyExists(err) {
-		other, getErr := d.client.Get(ctx, api.Job.Key(w.Namespace, step.Job))
+		other, getErr := d.client.Get(ctx, api.Job.Key(w.Namespace, job))
 		if getErr != nil || other.Meta().Labels[api.LabelWorkflow] == w.Name { // another driver was first
 			return ignoreNotFound(getErr)
 		}

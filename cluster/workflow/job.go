@@ -28,6 +28,8 @@ func buildJob(c *batchv1.CronJob, workflow, name string, params map[string]strin
 	if job.Spec.PodReplacementPolicy == nil { // the default overlaps a pod with its replacement
 		job.Spec.PodReplacementPolicy = new(batchv1.Failed)
 	}
+	ignoreDisruptions(&job.Spec)
+
 	var env []corev1.EnvVar
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		// Unescaped, $(VAR) in a value would read other variables, Secrets among them.

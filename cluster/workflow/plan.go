@@ -31,10 +31,15 @@ type input struct {
 	workflow *api.Workflow
 	// jobs have the Workflow's label, and are by name.
 	jobs map[string]*batchv1.Job
-	// pods have the Workflow's label. They are read only for a Pending run.
+	// pods have the Workflow's label. They are read only for an active run.
 	pods []*corev1.Pod
 	// refusal is why a Job of the Pending run could not be created.
 	refusal string
+	// podRefusals say, by step, why its Job cannot create pods, and restartRefusals
+	// why its Job could not be replaced.
+	podRefusals, restartRefusals map[string]string
+	// confirmsSuccess is set if the Job controller may count an interrupted pod as a success.
+	confirmsSuccess bool
 	// schedules enables scheduled runs.
 	schedules bool
 	now       time.Time
@@ -46,6 +51,10 @@ type decision struct {
 	// create, resume and delete concern Jobs. The first two are those of status.Runs[0].
 	create         []api.StepStatus
 	resume, delete []string
+	// restart are the steps whose Jobs need a replacement.
+	restart []api.StepStatus
+	// needsPodRefusals asks to plan again with input.podRefusals.
+	needsPodRefusals bool
 	// again is when to plan again though nothing has changed; 0 is never.
 	again time.Duration
 }
@@ -109,6 +118,7 @@ func (p *decision) startRun(in input, r request) {
 	if t := w.Spec.TimeoutSeconds; t != nil { // rounded up, so that no run gets less
 		run.Deadline = stampTime(in.now.Add(time.Duration(*t)*time.Second + time.Second - 1))
 	}
+	run.StartTimeoutSeconds = w.Spec.StartTimeoutSeconds
 	var previous api.WorkflowRun
 	values := r.Params
 	if r.Attempt > 1 {
@@ -153,7 +163,7 @@ func haveSucceeded(run *api.WorkflowRun, steps []string) bool {
 
 func (p *decision) advanceRun(in input, run *api.WorkflowRun) {
 	if run.Phase == api.RunRunning {
-		observeJobs(in, run)
+		p.observeJobs(in, run)
 	}
 	if run.Deadline != nil && slices.ContainsFunc(run.Steps, func(s api.StepStatus) bool { return s.Phase.IsActive() }) {
 		left := run.Deadline.Sub(in.now)
@@ -172,6 +182,7 @@ func (p *decision) advanceRun(in input, run *api.WorkflowRun) {
 		if s.Phase == api.RunPending && haveSucceeded(run, s.After) {
 			s.Phase = api.RunRunning
 		}
+		p.enforceStartDeadline(in, run, s)
 		if s.Phase == api.RunRunning && isSuspended(in.jobs[s.Job]) {
 			p.resume = append(p.resume, s.Job)
 		}
@@ -217,7 +228,7 @@ func (p *decision) prepareRun(in input, run *api.WorkflowRun) {
 }
 
 // observeJobs copies the results of Jobs into the run, which no longer needs them then.
-func observeJobs(in input, run *api.WorkflowRun) {
+func (p *decision) observeJobs(in input, run *api.WorkflowRun) {
 	for i := range run.Steps {
 		s := &run.Steps[i]
 		if !s.Phase.IsActive() {
@@ -225,13 +236,35 @@ func observeJobs(in input, run *api.WorkflowRun) {
 		}
 		job := in.jobs[s.Job]
 		if job == nil || string(job.UID) != s.JobUID || job.DeletionTimestamp != nil && findOutcome(job) == nil {
-			s.Phase, s.Message = api.RunFailed, "its Job was deleted"
-		} else if c := findOutcome(job); c != nil && s.Phase == api.RunRunning {
-			if s.Phase = api.RunSucceeded; c.Type == batchv1.JobFailed {
-				s.Phase, s.Message = api.RunFailed, fmt.Sprintf("%.*s", maxMessage, cmp.Or(c.Message, c.Reason, "its Job failed"))
-			}
+			endStep(s, api.RunFailed, "its Job was deleted")
+		} else if s.Phase == api.RunRunning {
+			p.observeOutcome(in, s, job)
 		}
 	}
+}
+
+func (p *decision) observeOutcome(in input, s *api.StepStatus, job *batchv1.Job) {
+	confirmed := int(job.Status.Succeeded)
+	if in.confirmsSuccess {
+		confirmed = confirmCompletions(s, in.pods)
+	}
+
+	switch outcome := findOutcome(job); {
+	case outcome == nil:
+	case outcome.Type == batchv1.JobFailed:
+		endStep(s, api.RunFailed, cmp.Or(outcome.Message, outcome.Reason, "its Job failed"))
+	case confirmed < int(job.Status.Succeeded):
+		p.restartStep(in, s)
+	default:
+		endStep(s, api.RunSucceeded, "")
+	}
+}
+
+func endStep(s *api.StepStatus, phase api.RunPhase, message string) {
+	s.Phase = phase
+	s.Message = fmt.Sprintf("%.*s", maxMessage, message)
+	s.WaitingSince = nil
+	s.Confirmed = ""
 }
 
 // endRun gives the run and all its steps a final phase. cause is empty unless it is aborted.
@@ -243,7 +276,7 @@ func endRun(run *api.WorkflowRun, now time.Time, cause string) {
 		case api.RunPending:
 			s.Phase = api.RunSkipped
 		case api.RunRunning:
-			s.Phase, s.Message = api.RunFailed, cause
+			endStep(s, api.RunFailed, cause)
 		}
 		if s.Phase == api.RunFailed {
 			failed = append(failed, s.Name)

@@ -73,7 +73,7 @@ cluster/client: cluster/internal/validity cluster/api cluster/object cluster/int
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
 cluster/internal/validity:
-cluster/agents: cluster/internal/validity cluster/api cluster/object cluster/auth
+cluster/agents: cluster/volume cluster/internal/validity cluster/api cluster/object cluster/auth
 cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image cluster/internal/monitoring
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
@@ -85,7 +85,7 @@ cluster/controllers/storage: cluster/affinity cluster/api cluster/controller clu
 cluster/controllers/job: cluster/internal/indexset cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
 cluster/controllers/workflow: cluster/api cluster/controller cluster/object cluster/workflow
-cluster/workflow: cluster/api cluster/client cluster/controller cluster/internal/index cluster/object cluster/podstate cluster/schedule
+cluster/workflow: cluster/internal/indexset cluster/api cluster/client cluster/controller cluster/internal/index cluster/object cluster/podstate cluster/schedule
 cluster/controllers/endpoint: cluster/controller cluster/api cluster/object cluster/podstate cluster/access cluster/internal/index
 cluster/controllers/gc: cluster/controller cluster/api cluster/object cluster/internal/index
 cluster/controllers/namespace: cluster/controller cluster/api cluster/object
@@ -107,7 +107,7 @@ cluster/internal/clustertest: cluster/api cluster/controller cluster/object clus
 cluster/internal/membership: cluster/internal/validity cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section cluster/internal/imagestore
 cluster/internal/watchstream:
 cluster/internal/index: cluster/api cluster/object
-cluster/internal/transfer: cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
+cluster/internal/transfer: cluster/scheduler cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
 cluster/internal/imagestore: cluster/api cluster/atomicfile cluster/object nodeagent/image
 cluster/internal/monitoring: cluster/health cluster/access cluster/alerting cluster/api cluster/atomicfile cluster/controller cluster/fair cluster/internal/series cluster/object cluster/podstate cluster/rbac cluster/store
 cluster/internal/series: cluster/atomicfile cluster/alerting
@@ -154,7 +154,7 @@ render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile r
 apply/converge: cluster/object cluster/api cluster/volume
 apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
-apply: apply/internal/promoperator apply/internal/cutoff cluster/binding cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
+apply: cluster/podstate apply/internal/promoperator apply/internal/cutoff cluster/binding cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword
 apply/secret: cluster/object
 apply/kube: cluster/reference apply/converge cluster/client cluster/diff cluster/structural cluster/api cluster/object apply/internal/record cluster/builtin cluster/ownership apply/internal/holding
 apply/review: lang/shellword apply apply/internal/lower apply/secret render cluster/diff cluster/api cluster/object lang/diag apply/internal/display apply/internal/protect apply/internal/risk cluster/admission apply/diagram cluster/access apply/internal/hook render/annotation render/check

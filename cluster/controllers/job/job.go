@@ -67,6 +67,8 @@ func New(env controller.Env) (*controller.Controller, error) {
 type pod struct {
 	object object.Object
 	*corev1.Pod
+	// isPrerequisite is set if the Job is a workflow step or a hook.
+	isPrerequisite bool
 }
 
 func (p pod) tracked() bool { return slices.Contains(p.Finalizers, finalizer) }
@@ -110,7 +112,7 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 		if err != nil {
 			return controller.Result{}, err
 		}
-		return controller.Result{}, r.forget(ctx, []pod{{o, typed}})
+		return controller.Result{}, r.forget(ctx, []pod{{object: o, Pod: typed}})
 	}
 	var job *batchv1.Job
 	uid := ""
@@ -132,6 +134,10 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	}
 	if adopted, err := r.adopter.Adopt(ctx, o); adopted || err != nil {
 		return controller.Result{}, err
+	}
+
+	for i := range mine {
+		mine[i].isPrerequisite = isPrerequisite(job)
 	}
 	in := input{job: job, pods: mine, now: r.Now()}
 	p := plan(in)
@@ -168,7 +174,7 @@ func (r *reconciler) pods(ctx context.Context, k object.Key, uid string) (mine, 
 		if err != nil {
 			return nil, nil, err
 		}
-		p := pod{item, typed}
+		p := pod{object: item, Pod: typed}
 		switch {
 		case ref.UID == uid:
 			mine = append(mine, p)

@@ -120,6 +120,10 @@ func (p *decision) awaitReport(in input, q pod) bool {
 
 // replacesOnlyFailed reports whether a terminating pod keeps its place until it has ended.
 func replacesOnlyFailed(job *batchv1.Job) bool {
+	if isHook(job) { // a migration must not overlap its repetition
+		return true
+	}
+
 	policy := job.Spec.PodReplacementPolicy
 	return policy != nil && *policy == batchv1.Failed
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // matchFailurePolicy returns the action of the first rule that a failed pod matches,
-// and a description of the match. Without a match the action is Count.
+// and a description of the match. Without a match the action is Count, or Ignore for
+// an interrupted step or hook.
 func matchFailurePolicy(job *batchv1.Job, q pod) (batchv1.PodFailurePolicyAction, string) {
 	if findBatchDisruption(q.Pod) != nil {
 		return batchv1.PodFailurePolicyActionIgnore, ""
@@ -21,11 +22,14 @@ func matchFailurePolicy(job *batchv1.Job, q pod) (batchv1.PodFailurePolicyAction
 			}
 		}
 	}
+	if q.mustRepeat() {
+		return batchv1.PodFailurePolicyActionIgnore, ""
+	}
 	return batchv1.PodFailurePolicyActionCount, ""
 }
 
 func matchFailureRule(rule batchv1.PodFailurePolicyRule, q pod) string {
-	if on := rule.OnExitCodes; on != nil {
+	if on := rule.OnExitCodes; on != nil && !q.mustRepeat() {
 		for _, c := range slices.Concat(q.Status.ContainerStatuses, q.Status.InitContainerStatuses) {
 			exit := c.State.Terminated
 			if exit == nil || exit.ExitCode == 0 || on.ContainerName != nil && *on.ContainerName != c.Name {

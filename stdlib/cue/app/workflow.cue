@@ -19,6 +19,8 @@ package app
 	suspend: *false | bool | error("suspend must be true or false")
 	// timeout is the deadline of a run in seconds. A retry has a new one.
 	timeout?: #Positive
+	// startTimeout is how many seconds a step may wait for a pod to start: 600 by default.
+	startTimeout?: #Positive
 	// keep is how many finished runs are kept.
 	keep: *3 | (int & >=1 & <=10) | error("keep must be an integer from 1 to 10")
 
@@ -45,6 +47,7 @@ package app
 			if timeZone != _|_ {"timeZone": timeZone}
 			if suspend {"suspend": true}
 			if timeout != _|_ {timeoutSeconds: timeout}
+			if startTimeout != _|_ {startTimeoutSeconds: startTimeout}
 			if len(params) > 0 {"params": params}
 			historyLimit: keep
 			"steps": {

@@ -22,6 +22,7 @@ function(name, spec, task)
     timeZone: c.string,
     suspend: c.boolean,
     timeout: c.positive,
+    startTimeout: c.positive,
     keep: c.whole(1, 10),
   })(at, spec);
   local place = { [if 'namespace' in s then 'namespace']: s.namespace };
@@ -54,6 +55,7 @@ function(name, spec, task)
       spec: { [f]: s[f] for f in ['schedule', 'timeZone'] if f in s } + {
         [if s.suspend then 'suspend']: true,
         [if 'timeout' in s then 'timeoutSeconds']: s.timeout,
+        [if 'startTimeout' in s then 'startTimeoutSeconds']: s.startTimeout,
         [if s.params != {} then 'params']: s.params,
         historyLimit: s.keep,
         steps: {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cmd/writ/internal/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -96,22 +94,4 @@ func (w lineWriter) Write(lines []byte) (int, error) {
 		}
 	}
 	return len(lines), nil
-}
-
-// explainWait returns what keeps a pod from starting or has disrupted it, unless that is routine.
-func explainWait(pod *corev1.Pod) string {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return c.Message
-		}
-	}
-	if c := podstate.FindDisruption(pod); c != nil {
-		return "disrupted: " + c.Message
-	}
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
-			return strings.TrimSuffix(w.Reason+": "+w.Message, ": ")
-		}
-	}
-	return ""
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/workflow"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
@@ -192,6 +193,9 @@ func (f *follower) printProgress(ctx context.Context, run *api.WorkflowRun) {
 			f.printOnce(s.Name, "kept", fmt.Sprintf("%s, which succeeded in attempt %d", s.Name, s.Attempt))
 			continue
 		}
+		if s.Restarts > 0 {
+			f.printOnce(s.Name+"//restart", "repeating", fmt.Sprintf("%s (try %d): a pod was interrupted, or removed before its success was seen", s.Name, s.Restarts+1))
+		}
 		if s.Phase == api.RunRunning {
 			f.printOnce(s.Name, "running", s.Name+" (job/"+s.Job+")")
 		}
@@ -207,7 +211,7 @@ func (f *follower) printProgress(ctx context.Context, run *api.WorkflowRun) {
 		for _, pod := range pods {
 			if workflow.IsOfStep(pod, s) {
 				f.logs.followPod(ctx, s.Name, pod)
-				if reason := explainWait(pod); reason != "" {
+				if reason := podstate.ExplainWait(pod); reason != "" {
 					f.printOnce(s.Name+"/"+pod.Name, "waiting", fmt.Sprintf("%s: pod %s: %s", s.Name, pod.Name, reason))
 				}
 			}

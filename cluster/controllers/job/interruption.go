@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -22,9 +23,23 @@ func findBatchDisruption(p *corev1.Pod) *corev1.PodCondition {
 	return podstate.FindDisruption(p)
 }
 
-// phase is the pod's phase for its Job. A batch pod that a disruption stopped has
+func isHook(job *batchv1.Job) bool { return job.Annotations[api.AnnotationHookRun] != "" }
+
+// isPrerequisite reports whether Writ starts other work when the Job succeeds.
+func isPrerequisite(job *batchv1.Job) bool {
+	return isHook(job) || job.Labels[api.LabelWorkflow] != ""
+}
+
+// mustRepeat reports whether the pod's exit code is void.
+func (p pod) mustRepeat() bool { return p.isPrerequisite && podstate.IsInterrupted(p.Pod) }
+
+// phase is the pod's phase for its Job. An interrupted step, hook or batch pod has
 // failed even if it exited with 0, because its work may be incomplete.
 func (p pod) phase() corev1.PodPhase {
+	if p.mustRepeat() && podstate.Ended(p.Pod) {
+		return corev1.PodFailed
+	}
+
 	d := findBatchDisruption(p.Pod)
 	if d == nil || p.Status.Phase != corev1.PodSucceeded {
 		return p.Status.Phase

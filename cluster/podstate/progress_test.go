@@ -1,4 +1,4 @@
-package runner
+package podstate_test
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ import (
 func TestExplainWaitNamesDisruption(t *testing.T) {
 	pod := &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodFailed}}
 	podstate.MarkDisrupted(&pod.Status, corev1.PodReasonTerminationByKubelet, "services needed the cpu", time.Now())
-	if got, want := explainWait(pod), "disrupted: services needed the cpu"; got != want {
+	if got, want := podstate.ExplainWait(pod), "disrupted: services needed the cpu"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
