@@ -25,7 +25,7 @@ import (
 const logReader = "writ-apiserver"
 
 // serveLogs serves /containerLogs, /exec and /attach of NAMESPACE/POD/CONTAINER,
-// /portForward of NAMESPACE/POD, /dial of UID/PORT, /access, /usage, /health and /volumes, until ctx ends.
+// /portForward of NAMESPACE/POD, /dial of UID/PORT, /access, /usage, /health, /prefetch and /volumes, until ctx ends.
 func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", a.containerLogs)
@@ -40,6 +40,7 @@ func (a *agent) serveLogs(ctx context.Context, l net.Listener) error {
 	mux.HandleFunc("GET /usage", a.usageReport)
 	mux.HandleFunc("GET /health", a.serveHealth)
 	mux.HandleFunc("GET /metrics", a.serveMetrics)
+	mux.HandleFunc("POST /prefetch", a.servePrefetch)
 	copier := a.newCopier()
 	copier.Register(mux)
 	defer copier.Wait()

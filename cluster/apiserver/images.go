@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/nodeagent/image"
 )
 
@@ -68,19 +69,39 @@ func (s imageRoutes) authorizeUser(r *http.Request, verb, namespace, digest stri
 	return s.allowed(c.user, auth.Attributes{Verb: verb, Group: api.Group, Resource: api.ResourceImages, Namespace: namespace, Name: digest}, c.record)
 }
 
-// authorizeNode admits the node of a pod of the namespace that names the digest.
+// authorizeNode admits the node of a pod of the namespace that names the digest, and
+// the node that the pod is about to move to.
 func (s imageRoutes) authorizeNode(r *http.Request, namespace, digest string) error {
 	c, query := callOf(r), r.URL.Query()
 	decision := auth.Decision{Reason: "only the node of a pod that names an image may fetch it"}
 	if o, err := s.o.Registry.As(registry.System).Get(r.Context(), api.Pod.Key(namespace, query.Get("pod"))); err == nil && c.user.Node() != "" {
 		pod, err := api.Decode[corev1.Pod](o)
-		decision.Allowed = err == nil && pod.Spec.NodeName == c.user.Node() && string(pod.UID) == query.Get("uid") &&
+		decision.Allowed = err == nil && s.isDestinedFor(r.Context(), pod, c.user.Node()) && string(pod.UID) == query.Get("uid") &&
 			slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c corev1.Container) bool { return api.UploadDigest(c.Image) == digest })
 	}
 	if c.record.decided(decision); !decision.Allowed {
 		return apierrors.NewForbidden(imagesResource, digest, errText(decision.Reason))
 	}
 	return nil
+}
+
+// isDestinedFor reports whether a pod is on the node, or one of its volumes is moving there.
+func (s imageRoutes) isDestinedFor(ctx context.Context, pod *corev1.Pod, node string) bool {
+	if pod.Spec.NodeName == node {
+		return true
+	}
+
+	volumes, err := s.o.Registry.As(registry.System).List(ctx, api.PersistentVolume, api.ListOptions{})
+	if err != nil {
+		return false
+	}
+	for _, o := range volumes.Items {
+		v, err := api.Decode[corev1.PersistentVolume](o)
+		if err == nil && volume.MoveTarget(v) == node && volume.IsUsedBy(v, pod) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s imageRoutes) serveStatus(w http.ResponseWriter, r *http.Request, namespace, digest string) (err error) {

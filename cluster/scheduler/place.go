@@ -53,6 +53,36 @@ type Decision struct {
 // Place decides for each waiting pod, in their order, which must be by priority. It
 // changes nothing it is given.
 func Place(s Snapshot, waiting []Pod) []Decision {
+	return placeAll(buildRooms(s), s, waiting)
+}
+
+// CheckFit fails unless all pods fit on the named node together, without preemption.
+func CheckFit(s Snapshot, node string, pods []Pod) error {
+	rooms := buildRooms(s)
+	i := slices.IndexFunc(rooms, func(r *room) bool { return r.node.Name == node })
+	if i < 0 {
+		return fmt.Errorf("node %s does not exist", node)
+	}
+
+	storage := binding.NewIndex(s.Storage)
+	for _, p := range pods {
+		h := newHolder(p)
+		h.terms = parseTerms(p.Pod, s.Namespaces)
+		c, err := newCandidate(h, rooms, storage)
+		if err != nil {
+			return err
+		}
+
+		if why := rooms[i].refuse(c); len(why) > 0 {
+			return fmt.Errorf("pod %s/%s cannot run on node %s: %s", p.Namespace, p.Name, node, why[0])
+		}
+		rooms[i].addHolder(h)
+	}
+	return nil
+}
+
+// buildRooms returns the nodes with their pods, sorted by name.
+func buildRooms(s Snapshot) []*room {
 	bound := map[string][]holder{}
 	for _, p := range s.Bound {
 		bound[p.Spec.NodeName] = append(bound[p.Spec.NodeName], newHolder(p))
@@ -62,7 +92,7 @@ func Place(s Snapshot, waiting []Pod) []Decision {
 		nodes = append(nodes, newRoom(n, bound[n.Name], s.Namespaces))
 	}
 	slices.SortFunc(nodes, func(a, b *room) int { return strings.Compare(a.node.Name, b.node.Name) })
-	return placeAll(nodes, s, waiting)
+	return nodes
 }
 
 // placeAll is Place on nodes that are sorted by name and stand for s.Nodes and s.Bound.

@@ -77,6 +77,7 @@ func prepareState(state *store.Store, r RestoreOptions) error {
 	for _, v := range transfer.ListVolumes(view) {
 		if v = v.DeepCopy(); volume.MoveTarget(v) != "" || len(volume.ListStale(v)) > 0 {
 			delete(v.Annotations, volume.MoveAnnotation)
+			delete(v.Annotations, volume.MoveProgressAnnotation)
 			delete(v.Annotations, volume.StaleAnnotation)
 			err = errors.Join(err, transfer.UpdateVolumes(ctx, system, v))
 		}

@@ -16,6 +16,11 @@ const (
 	MoveAnnotation = "writ.dev/move-to"
 	// MoveErrorAnnotation is why the last move failed.
 	MoveErrorAnnotation = "writ.dev/move-error"
+	// MoveProgressAnnotation is the server's record of a move, from the eviction of the
+	// volume's pods until they are ready on the new node. The old copy is kept meanwhile.
+	MoveProgressAnnotation = "writ.dev/move-progress"
+	// MoveDowntimeAnnotation is how long the last move kept the pods down, such as "4.2s".
+	MoveDowntimeAnnotation = "writ.dev/move-downtime"
 	// StaleAnnotation lists the nodes that may have an outdated copy to delete. A
 	// volume's affinity can change only if this lists the node that it leaves.
 	StaleAnnotation = "writ.dev/stale-copies"
@@ -27,7 +32,11 @@ const SourceAnnotation = "writ.dev/restored-from"
 
 // IsAnnotation reports whether key is one of this package's annotations of a PersistentVolume.
 func IsAnnotation(key string) bool {
-	return key == StateAnnotation || key == MoveAnnotation || key == MoveErrorAnnotation || key == StaleAnnotation || key == SourceAnnotation
+	switch key {
+	case StateAnnotation, MoveAnnotation, MoveErrorAnnotation, MoveProgressAnnotation, MoveDowntimeAnnotation, StaleAnnotation, SourceAnnotation:
+		return true
+	}
+	return false
 }
 
 // MoveTarget returns the node that v is to move to, or "".
@@ -101,4 +110,12 @@ func CheckSpace(node string, needed, free int64) error {
 		return fmt.Errorf("node %s has %d MiB to spare, and the data needs %d MiB; free disk space there, or choose another node", node, free>>20, needed>>20+1)
 	}
 	return nil
+}
+
+// Prefetch asks the agent on the target of a move to fetch the images of a pod.
+type Prefetch struct {
+	// Pod also names the imagePullSecrets that it inherits from its ServiceAccount.
+	Pod *corev1.Pod `json:"pod"`
+	// PullSecrets are by name. The node may not read them until the pod is bound to it.
+	PullSecrets map[string]*corev1.Secret `json:"pullSecrets,omitempty"`
 }

@@ -22,12 +22,14 @@ import (
 
 // A move has these steps, each of which can be repeated by the next leader:
 //
-//  1. Check the target, and list it as stale, so that a copy there is never forgotten.
+//  1. Check the target, and let it fetch the images. List it as stale, so that a copy
+//     there is never forgotten.
 //  2. Evict the pods. volume.MoveAnnotation keeps new ones from starting.
 //  3. Copy the data.
 //  4. Change the affinity, and list the source as stale, unless the volume has changed.
+//  5. Wait until the pods are ready. Only then is the stale copy deleted.
 //
-// A failure ends the move, and the pods start again where they were.
+// A failure before step 4 ends the move, and the pods start again where they were.
 
 const (
 	component = "volume-mover"
@@ -51,6 +53,8 @@ func (t Volumes) NewMover(env controller.Env) (*controller.Controller, error) {
 		Watches: []controller.Watch{{Kind: api.PersistentVolume, Map: func(_ context.Context, c controller.Change) (keys []object.Key) {
 			if annotations := c.Object().Meta().Annotations; annotations[volume.MoveAnnotation] != "" {
 				return []object.Key{moveKey}
+			} else if annotations[volume.MoveProgressAnnotation] != "" {
+				return []object.Key{arrivalKey}
 			} else if annotations[volume.StaleAnnotation] != "" {
 				return []object.Key{staleKey}
 			}
@@ -67,6 +71,9 @@ func (m *mover) Reconcile(ctx context.Context, key object.Key) (controller.Resul
 	}
 	if key == staleKey {
 		return m.deleteStaleCopies(ctx, all), nil
+	}
+	if key == arrivalKey {
+		return m.observeArrivals(ctx, all)
 	}
 	first := slices.IndexFunc(all, func(v *corev1.PersistentVolume) bool { return volume.MoveTarget(v) != "" })
 	if first < 0 {
@@ -95,6 +102,12 @@ type batch struct {
 
 func (b *batch) copyVolumes(ctx context.Context) error {
 	if err := b.checkPods(ctx); err != nil {
+		return err
+	}
+	if err := b.fetchImages(ctx); err != nil {
+		return err
+	}
+	if err := b.checkPods(ctx); err != nil { // a pull can take minutes
 		return err
 	}
 	if err := b.prepareTarget(ctx); err != nil {
@@ -140,12 +153,10 @@ func (b *batch) checkPods(ctx context.Context) error {
 		return fmt.Errorf("node %s is cordoned or not ready; choose another", b.target)
 	}
 	pods, err := b.listPods(ctx)
+	if err != nil {
+		return err
+	}
 	for _, p := range pods {
-		spec := p.Spec
-		spec.NodeName = ""
-		if why := affinity.Refuse(node, &spec); why != "" {
-			return fmt.Errorf("pod %s/%s cannot run on node %s, which is %s; choose another", p.Namespace, p.Name, b.target, why)
-		}
 		if metav1.GetControllerOf(p) == nil && p.DeletionTimestamp == nil {
 			return fmt.Errorf("pod %s/%s has no controller to replace it; delete it first", p.Namespace, p.Name)
 		}
@@ -155,7 +166,7 @@ func (b *batch) checkPods(ctx context.Context) error {
 			}
 		}
 	}
-	return err
+	return b.checkFit(ctx)
 }
 
 // prepareTarget finds what it can before any pod stops.
@@ -183,6 +194,9 @@ func (b *batch) prepareTarget(ctx context.Context) error {
 	}
 	for _, v := range b.volumes {
 		volume.SetStale(v, b.target, true)
+		if err := b.recordDeparture(ctx, v); err != nil {
+			return err
+		}
 	}
 	if err := UpdateVolumes(ctx, b.System, b.volumes...); err != nil {
 		return err
@@ -244,27 +258,33 @@ func (b *batch) copyVolume(ctx context.Context, v *corev1.PersistentVolume) erro
 	return b.Agents.WriteVolume(ctx, b.target, v.Name, stream)
 }
 
-// finish ends the move. The write fails if a volume has changed during the copy:
+// finish ends the copy. The write fails if a volume has changed during the copy:
 // a pod may have used it between a cancellation and a new request.
 func (b *batch) finish(ctx context.Context, failure error) error {
-	kind, reason, message := corev1.EventTypeNormal, "VolumeMoved", fmt.Sprintf("moved from node %s to %s", b.source, b.target)
+	kind, reason, message := corev1.EventTypeNormal, "VolumeCopied", fmt.Sprintf("copied from node %s to %s", b.source, b.target)
 	for _, v := range b.volumes {
 		delete(v.Annotations, volume.MoveAnnotation)
 		delete(v.Annotations, volume.MoveErrorAnnotation)
+		delete(v.Annotations, volume.MoveDowntimeAnnotation)
 		if failure != nil {
 			kind, reason, message = corev1.EventTypeWarning, "VolumeMoveFailed", fmt.Sprintf("%v; the data stays on node %s", failure, b.source)
 			v.Annotations[volume.MoveErrorAnnotation] = message
 		} else {
 			volume.Reassign(v, b.target)
+			b.recordCopy(v)
 		}
 	}
 	if err := UpdateVolumes(ctx, b.System, b.volumes...); err != nil {
 		return err
 	}
 	for _, v := range b.volumes {
-		if o, err := api.Encode(api.PersistentVolume, v); err == nil {
-			b.env.Record(ctx, component, o, kind, reason, message)
-		}
+		b.recordEvent(ctx, v, kind, reason, message)
 	}
 	return nil
+}
+
+func (m *mover) recordEvent(ctx context.Context, v *corev1.PersistentVolume, kind, reason, message string) {
+	if o, err := api.Encode(api.PersistentVolume, v); err == nil {
+		m.env.Record(ctx, component, o, kind, reason, message)
+	}
 }

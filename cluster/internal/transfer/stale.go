@@ -17,7 +17,8 @@ import (
 func (m *mover) deleteStaleCopies(ctx context.Context, all []*corev1.PersistentVolume) (result controller.Result) {
 	for _, v := range all {
 		stale := volume.ListStale(v)
-		if volume.MoveTarget(v) != "" || len(stale) == 0 {
+		isMoving := volume.MoveTarget(v) != "" || v.Annotations[volume.MoveProgressAnnotation] != ""
+		if isMoving || len(stale) == 0 {
 			continue
 		}
 		next := v.DeepCopy()

@@ -28,7 +28,7 @@ A pod with a local volume can run nowhere else, so it needs --move-volumes-to or
 	f.BoolVar(&o.DeleteEmptyDirData, "delete-emptydir-data", false, "also evict pods with emptyDir volumes, whose data is lost")
 	f.StringVar(&o.MoveVolumesTo, "move-volumes-to", "", "move the node's volumes, and with them their pods, to this node")
 	f.BoolVar(&o.LeaveVolumes, "leave-volumes", false, "also evict pods with local volumes, which stay down until 'writ uncordon'")
-	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for evictions; 0 waits forever")
+	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for evictions, and for the pods of each moved volume to be ready; 0 waits forever")
 	return cmd
 }
 

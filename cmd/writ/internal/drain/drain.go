@@ -41,6 +41,8 @@ type Result struct {
 	// PersistentVolumes that have left it.
 	Stranded []string `json:"stranded,omitempty"`
 	Moved    []string `json:"moved,omitempty"`
+	// DowntimeSeconds is, by moved volume, the time from the eviction of its pods to their readiness.
+	DowntimeSeconds map[string]float64 `json:"downtimeSeconds,omitempty"`
 }
 
 // SetUnschedulable cordons or uncordons a node.
@@ -64,7 +66,7 @@ type drainer struct {
 // Run cordons a node, evicts its pods and waits until they are gone. If a pod
 // needs an option that is not set, it changes nothing.
 func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, node string, o Options) (Result, error) {
-	d := &drainer{client: c, ui: ui, o: o, result: Result{Node: node, Unschedulable: true}, blocked: map[string]string{}}
+	d := &drainer{client: c, ui: ui, o: o, result: Result{Node: node, Unschedulable: true, DowntimeSeconds: map[string]float64{}}, blocked: map[string]string{}}
 	if o.MoveVolumesTo != "" && o.LeaveVolumes {
 		return Result{}, terminal.UsageError("use either --move-volumes-to or --leave-volumes")
 	}

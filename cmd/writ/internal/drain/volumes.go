@@ -62,6 +62,10 @@ func (d *drainer) moveVolumes(ctx context.Context) error {
 	if d.o.MoveVolumesTo == "" {
 		return nil
 	}
+	if err := d.awaitEarlierMoves(ctx); err != nil {
+		return err
+	}
+
 	volumes, err := d.listVolumes(ctx)
 	if err != nil {
 		return err
@@ -81,12 +85,16 @@ func (d *drainer) moveVolumes(ctx context.Context) error {
 			return fmt.Errorf("move %s to node %s: %w\nnode %s stays cordoned; run this command again, or 'writ uncordon %[4]s' to use the data where it is",
 				volume.Describe(group[0]), d.o.MoveVolumesTo, err, d.result.Node)
 		}
+		for _, v := range group {
+			if err := d.awaitPods(ctx, v); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
 func (d *drainer) moveGroup(ctx context.Context, group []*corev1.PersistentVolume, users []*corev1.Pod) error {
-	start := time.Now()
 	// This fails on an older server, and on Kubernetes, which would ignore the request.
 	if _, err := d.client.ReadVolumeState(ctx, group[0].Name); err != nil {
 		return err
@@ -122,8 +130,7 @@ func (d *drainer) moveGroup(ctx context.Context, group []*corev1.PersistentVolum
 		if err := d.awaitMove(ctx, v.Name); err != nil {
 			return err
 		}
-		d.result.Moved = append(d.result.Moved, v.Name)
-		d.ui.Step("moved", "%s in %s", volume.Describe(v), time.Since(start).Round(100*time.Millisecond))
+		d.ui.Step("copied", "%s", volume.Describe(v))
 		if v.Annotations[volume.ProvisionedByAnnotation] == "" {
 			d.ui.Warnf("PersistentVolume %s is static: name node %s in the nodeAffinity of its source too", v.Name, d.o.MoveVolumesTo)
 		}

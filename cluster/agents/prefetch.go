@@ -1,0 +1,31 @@
+package agents
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+// PrefetchImages returns when a node has the images of a pod. It returns
+// errors.ErrUnsupported if the agent is too old.
+func (a *Agents) PrefetchImages(ctx context.Context, node string, p volume.Prefetch) error {
+	body, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	if _, err := a.address(ctx, node); err != nil {
+		return err
+	}
+
+	err = closeBody(a.send(ctx, a.slow, node, request{method: http.MethodPost, path: "/prefetch", body: bytes.NewReader(body)}))
+	if apierrors.IsNotFound(err) {
+		return errors.ErrUnsupported
+	}
+	return err
+}
