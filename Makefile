@@ -101,6 +101,7 @@ RUN.kubesync := TestKubeSyncWorkflows/^%$$
 RUN.recommend := TestRecommend/^%$$
 RUN.kubeprometheus := TestKubePrometheusSelectors/^%$$
 RUN.kubeplugin := TestKubePluginPolicies/^%$$
+RUN.kubescheduler := TestKubeScheduler/^%$$
 RUN.kubenode := TestKubeNode/^%$$
 RUN.outside := TestOutside/^%$$
 RUN.runtime := TestRuntimeScripts/^%.txtar$$

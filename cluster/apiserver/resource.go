@@ -61,7 +61,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, c *call) error
 		s.deprecated(w, k, i.version)
 	}
 	if !ok {
-		return rejectResource(r, i)
+		return s.serveUnstored(w, r, c)
 	}
 	if !k.Namespaced && i.namespace != "" {
 		return noSuchPath(r)

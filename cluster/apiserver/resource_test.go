@@ -177,8 +177,8 @@ func TestUnservedResourcesAreNamed(t *testing.T) {
 		"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas":                  "FlowSchema",
 		"/apis/networking.k8s.io/v1/ipaddresses":                             "IPAddress",
 		"/apis/node.k8s.io/v1":                                               "node.k8s.io/v1",
-		"/apis/resource.k8s.io/v1/namespaces/default/resourceclaims":         "ResourceClaim",
-		"/apis/storage.k8s.io/v1/csistoragecapacities":                       "CSIStorageCapacity",
+		"/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/a":       "ResourceClaim",
+		"/apis/storage.k8s.io/v1/namespaces/a/csistoragecapacities/a":        "CSIStorageCapacity",
 		"/apis/storagemigration.k8s.io/v1/storageversionmigrations":          "StorageVersionMigration",
 		"/apis/apiregistration.k8s.io/v1/apiservices/a":                      "APIService",
 	} {

@@ -7,15 +7,42 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // Bind assigns a pod to a node. uid may be empty.
 func (c *Client) Bind(ctx context.Context, namespace, name, uid, node string, w WriteOptions) (Outcome, error) {
 	return c.one(ctx, func(t *tx) (outcome, error) {
-		return t.bind(api.Pod.Key(namespace, name), node, preconditions{uid: uid})
+		key := api.Pod.Key(namespace, name)
+		if err := t.checkVolumesAtRest(key); err != nil {
+			return outcome{}, err
+		}
+		return t.bind(key, node, preconditions{uid: uid})
 	}, w.DryRun)
+}
+
+// checkVolumesAtRest keeps another scheduler from binding a pod to the node that its volume is leaving.
+func (t *tx) checkVolumesAtRest(key object.Key) error {
+	pod := access.Find[corev1.Pod](view{t}, key)
+	if pod == nil {
+		return nil
+	}
+
+	for _, name := range volume.ClaimNames(&pod.Spec) {
+		claim := access.Find[corev1.PersistentVolumeClaim](view{t}, api.PersistentVolumeClaim.Key(key.Namespace, name))
+		if claim == nil {
+			continue
+		}
+
+		v := access.Find[corev1.PersistentVolume](view{t}, api.PersistentVolume.Key("", claim.Spec.VolumeName))
+		if volume.IsBound(v, claim) && volume.MoveTarget(v) != "" {
+			return conflict(api.Pod, key.Name, fmt.Sprintf("the volume of claim %s is moving to node %s", name, volume.MoveTarget(v)))
+		}
+	}
+	return nil
 }
 
 func (t *tx) bindOperation(o object.Object, p preconditions) (outcome, error) {

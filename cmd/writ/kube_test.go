@@ -48,6 +48,15 @@ func TestKubePluginPolicies(t *testing.T) {
 	testscript.Run(t, scripts(t, "testdata/kubeplugin", map[string]string{"KUBECONFIG": startKubernetes(t), "TARGET": "kube"}))
 }
 
+// TestKubeScheduler runs kube-scheduler as a second scheduler of Writ's cluster.
+func TestKubeScheduler(t *testing.T) {
+	scheduler := filepath.Join(os.Getenv("WRIT_KUBE"), "kube-scheduler")
+	if _, err := os.Stat(scheduler); err != nil {
+		t.Skip("WRIT_KUBE has no kube-scheduler: run 'make kube-prebuilt'")
+	}
+	testscript.Run(t, scripts(t, "testdata/kubescheduler", map[string]string{"SCHEDULER": scheduler}))
+}
+
 func mustRunWrit(t testing.TB, kubeconfig string, args ...string) string {
 	t.Helper()
 	out, err := tryWrit(kubeconfig, args...)

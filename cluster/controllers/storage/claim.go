@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -21,7 +22,10 @@ func (p *pass) syncClaim(ctx context.Context, c *corev1.PersistentVolumeClaim) e
 	}
 	v := p.index.BoundVolume(c)
 	if v == nil {
-		return p.bindClaim(ctx, c, node)
+		return p.bindClaim(ctx, c, cmp.Or(node, p.findSelectedNode(c)))
+	}
+	if p.isExternal(c) && c.Annotations[bindCompletedAnnotation] == "" {
+		return p.markBound(ctx, c)
 	}
 	// Admission has checked that the class allows expansion.
 	if size := c.Spec.Resources.Requests.Storage(); size.Cmp(*v.Spec.Capacity.Storage()) > 0 {

@@ -67,6 +67,8 @@ type pass struct {
 	// usedOn maps each claim of a scheduled pod to that pod's node.
 	usedOn   map[types.NamespacedName]string
 	messages map[types.UID]string
+	// external has the claims of pods that wait for another scheduler.
+	external map[types.NamespacedName]bool
 }
 
 // Reconcile runs one pass.
@@ -86,6 +88,7 @@ func (r *reconciler) Reconcile(ctx context.Context, _ object.Key) (controller.Re
 	if err != nil {
 		return controller.Result{}, err
 	}
+	p.external = findExternalClaims(pods)
 	for _, pod := range pods {
 		if pod.Spec.NodeName == "" || pod.Status.PodIP == "" { // Without an address, its node does not exist.
 			continue
