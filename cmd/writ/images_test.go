@@ -11,6 +11,24 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
+// servePrivateRegistry serves one registry at two URLs. The second needs the password "secret".
+func servePrivateRegistry(t *testing.T) (openURL, privateURL string) {
+	handler := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+	open := httptest.NewServer(handler)
+	t.Cleanup(open.Close)
+
+	private := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "secret" {
+			w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}))
+	t.Cleanup(private.Close)
+	return open.URL, private.URL
+}
+
 // TestBuiltImages runs scripts with registry.test, which works, and in place of all
 // other registries one that is empty and refuses writes.
 func TestBuiltImages(t *testing.T) {
@@ -28,7 +46,9 @@ func TestBuiltImages(t *testing.T) {
 		return server.URL
 	}
 	empty := serve(false)
+	open, private := servePrivateRegistry(t)
 	testscript.Run(t, scripts(t, "testdata/images", map[string]string{
 		"WRIT_REGISTRY_MIRRORS": "registry.test=" + serve(true) + ",*=" + empty, "EMPTY_REGISTRY": empty,
+		"OPEN_REGISTRY": open, "PRIVATE_REGISTRY": private,
 	}))
 }
