@@ -232,10 +232,10 @@ var enforcementCases = map[string]func(*testing.T, *scene){
 		if err := ask(c, 20*time.Second); !errors.Is(err, unix.ECONNREFUSED) {
 			t.Errorf("a closed UDP port: %v", err)
 		}
-		sent := buildIPv4(s.web.ip, s.store.ip, UDP, 1, 0x4000, udp(uint16(c.LocalAddr().(*net.UDPAddr).Port), closed, nil))
+		sent := ipv4(s.web.ip, s.store.ip, UDP, 1, 0x4000, udp(uint16(c.LocalAddr().(*net.UDPAddr).Port), closed, nil))
 		message := append([]byte{3, 4, 0, 0, 0, 0, 0x02, 0x40}, sent...)
 		binary.BigEndian.PutUint16(message[2:], checksum(message))
-		s.store.inject(buildIPv4(s.store.ip, s.web.ip, ICMP, 2, 0, message))
+		s.store.inject(ipv4(s.store.ip, s.web.ip, ICMP, 2, 0, message))
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, unix.EMSGSIZE) {
 			t.Errorf("a path MTU message: %v", err)
 		}

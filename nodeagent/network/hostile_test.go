@@ -26,8 +26,8 @@ func checksum(b []byte) uint16 {
 	return ^uint16(sum)
 }
 
-// buildIPv4 builds a packet. Offset and more describe a fragment.
-func buildIPv4(from, to netip.Addr, proto Protocol, id, fragment uint16, payload []byte) []byte {
+// ipv4 builds a packet. Offset and more describe a fragment.
+func ipv4(from, to netip.Addr, proto Protocol, id, fragment uint16, payload []byte) []byte {
 	h := make([]byte, 20, 20+len(payload))
 	h[0], h[8], h[9] = 0x45, 64, byte(proto)
 	binary.BigEndian.PutUint16(h[2:], uint16(20+len(payload)))
@@ -101,30 +101,30 @@ func checkForgedPackets(t *testing.T, s *scene) {
 		arrives bool
 		packets [][]byte
 	}{
-		{"control: SYN of the declared", web, store, true, [][]byte{buildIPv4(web.ip, store.ip, TCP, 1, 0, tcp(client, server, syn, 1, 0))}},
-		{"control: UDP of the declared", web, store, true, [][]byte{buildIPv4(web.ip, store.ip, UDP, 2, 0, whole)}},
+		{"control: SYN of the declared", web, store, true, [][]byte{ipv4(web.ip, store.ip, TCP, 1, 0, tcp(client, server, syn, 1, 0))}},
+		{"control: UDP of the declared", web, store, true, [][]byte{ipv4(web.ip, store.ip, UDP, 2, 0, whole)}},
 		{"control: fragments of the declared", web, store, true, [][]byte{
-			buildIPv4(web.ip, store.ip, UDP, 3, more, whole[:48]), buildIPv4(web.ip, store.ip, UDP, 3, 6, whole[48:])}},
-		{"source of the declared", intruder, store, false, [][]byte{buildIPv4(web.ip, store.ip, TCP, 4, 0, tcp(client, server, syn, 1, 0))}},
-		{"source of the declared, UDP", intruder, store, false, [][]byte{buildIPv4(web.ip, store.ip, UDP, 5, 0, whole)}},
-		{"source of the gateway", intruder, store, false, [][]byte{buildIPv4(Gateway(), store.ip, TCP, 6, 0, tcp(at(Gateway(), 1), server, syn, 1, 0))}},
-		{"source of nobody", intruder, store, false, [][]byte{buildIPv4(netip.MustParseAddr("192.0.2.1"), store.ip, UDP, 7, 0, whole)}},
-		{"SYN of the undeclared", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, TCP, 8, 0, tcp(other, server, syn, 1, 0))}},
-		{"ACK in the middle", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, TCP, 9, 0, tcp(other, server, ack, 9, 9))}},
-		{"SYN-ACK first", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, TCP, 10, 0, tcp(other, server, syn|ack, 1, 1))}},
-		{"server's port as source", store, web, false, [][]byte{buildIPv4(store.ip, web.ip, TCP, 11, 0, tcp(server, at(web.ip, 4001), syn, 1, 0))}},
-		{"second fragment alone", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, UDP, 12, 6, whole[48:])}},
+			ipv4(web.ip, store.ip, UDP, 3, more, whole[:48]), ipv4(web.ip, store.ip, UDP, 3, 6, whole[48:])}},
+		{"source of the declared", intruder, store, false, [][]byte{ipv4(web.ip, store.ip, TCP, 4, 0, tcp(client, server, syn, 1, 0))}},
+		{"source of the declared, UDP", intruder, store, false, [][]byte{ipv4(web.ip, store.ip, UDP, 5, 0, whole)}},
+		{"source of the gateway", intruder, store, false, [][]byte{ipv4(Gateway(), store.ip, TCP, 6, 0, tcp(at(Gateway(), 1), server, syn, 1, 0))}},
+		{"source of nobody", intruder, store, false, [][]byte{ipv4(netip.MustParseAddr("192.0.2.1"), store.ip, UDP, 7, 0, whole)}},
+		{"SYN of the undeclared", intruder, store, false, [][]byte{ipv4(intruder.ip, store.ip, TCP, 8, 0, tcp(other, server, syn, 1, 0))}},
+		{"ACK in the middle", intruder, store, false, [][]byte{ipv4(intruder.ip, store.ip, TCP, 9, 0, tcp(other, server, ack, 9, 9))}},
+		{"SYN-ACK first", intruder, store, false, [][]byte{ipv4(intruder.ip, store.ip, TCP, 10, 0, tcp(other, server, syn|ack, 1, 1))}},
+		{"server's port as source", store, web, false, [][]byte{ipv4(store.ip, web.ip, TCP, 11, 0, tcp(server, at(web.ip, 4001), syn, 1, 0))}},
+		{"second fragment alone", intruder, store, false, [][]byte{ipv4(intruder.ip, store.ip, UDP, 12, 6, whole[48:])}},
 		{"fragments of the undeclared", intruder, store, false, [][]byte{
-			buildIPv4(intruder.ip, store.ip, UDP, 13, more, whole[:48]), buildIPv4(intruder.ip, store.ip, UDP, 13, 6, whole[48:])}},
+			ipv4(intruder.ip, store.ip, UDP, 13, more, whole[:48]), ipv4(intruder.ip, store.ip, UDP, 13, 6, whole[48:])}},
 		{"overlapping fragments that change the port", web, store, false, [][]byte{
-			buildIPv4(web.ip, store.ip, UDP, 21, more, whole[:48]), buildIPv4(web.ip, store.ip, UDP, 21, more, udp(4000, port+1, big)[:56]), ipv4(web.ip, store.ip, UDP, 21, 7, whole[56:])}},
-		{"GRE", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 47, 14, 0, big)}},
-		{"ESP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 50, 15, 0, big)}},
-		{"IP in IP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 4, 16, 0, buildIPv4(web.ip, store.ip, UDP, 17, 0, whole))}},
-		{"SCTP", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, 132, 18, 0, big)}},
-		{"ICMP echo", web, store, false, [][]byte{buildIPv4(web.ip, store.ip, ICMP, 19, 0, []byte{8, 0, 0xf7, 0xff, 0, 0, 0, 0})}},
-		{"ICMP error about nothing", intruder, store, false, [][]byte{buildIPv4(intruder.ip, store.ip, ICMP, 20, 0,
-			append([]byte{3, 4, 0, 0, 0, 0, 2, 0}, buildIPv4(store.ip, web.ip, TCP, 1, 0, tcp(server, client, ack, 1, 1))...))}},
+			ipv4(web.ip, store.ip, UDP, 21, more, whole[:48]), ipv4(web.ip, store.ip, UDP, 21, more, udp(4000, port+1, big)[:56]), ipv4(web.ip, store.ip, UDP, 21, 7, whole[56:])}},
+		{"GRE", web, store, false, [][]byte{ipv4(web.ip, store.ip, 47, 14, 0, big)}},
+		{"ESP", web, store, false, [][]byte{ipv4(web.ip, store.ip, 50, 15, 0, big)}},
+		{"IP in IP", web, store, false, [][]byte{ipv4(web.ip, store.ip, 4, 16, 0, ipv4(web.ip, store.ip, UDP, 17, 0, whole))}},
+		{"SCTP", web, store, false, [][]byte{ipv4(web.ip, store.ip, 132, 18, 0, big)}},
+		{"ICMP echo", web, store, false, [][]byte{ipv4(web.ip, store.ip, ICMP, 19, 0, []byte{8, 0, 0xf7, 0xff, 0, 0, 0, 0})}},
+		{"ICMP error about nothing", intruder, store, false, [][]byte{ipv4(intruder.ip, store.ip, ICMP, 20, 0,
+			append([]byte{3, 4, 0, 0, 0, 0, 2, 0}, ipv4(store.ip, web.ip, TCP, 1, 0, tcp(server, client, ack, 1, 1))...))}},
 	} {
 		if got := s.countArrivals(c.to, func() { c.from.inject(c.packets...) }); (got > 0) != c.arrives {
 			t.Errorf("%s: %d packets arrived", c.name, got)

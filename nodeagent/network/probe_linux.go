@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/net/icmp"
-	"golang.org/x/net/ipv4"
+	netipv4 "golang.org/x/net/ipv4"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -72,7 +72,7 @@ func (f *Fabric) ProbeTunnel(ctx context.Context, peers []Peer) ([]api.TunnelPro
 func sendEchoes(conn net.PacketConn, echoes map[echo]bool, data []byte) {
 	_ = conn.SetWriteDeadline(time.Now().Add(probeWait))
 	for e := range echoes {
-		request := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{Data: data[:e.size]}}
+		request := icmp.Message{Type: netipv4.ICMPTypeEcho, Body: &icmp.Echo{Data: data[:e.size]}}
 		packet, _ := request.Marshal(nil)                            // an echo is always valid
 		_, _ = conn.WriteTo(packet, &net.IPAddr{IP: e.to.AsSlice()}) // a pod's packet would be lost too
 	}
@@ -90,7 +90,7 @@ func receiveEchoes(conn net.PacketConn, missing map[echo]bool, data []byte) {
 		}
 
 		message, err := icmp.ParseMessage(int(ICMP), buffer[:n])
-		if err != nil || message.Type != ipv4.ICMPTypeEchoReply {
+		if err != nil || message.Type != netipv4.ICMPTypeEchoReply {
 			continue
 		}
 		if answer, ok := message.Body.(*icmp.Echo); ok && bytes.HasPrefix(data, answer.Data) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
-	"golang.org/x/net/ipv4"
+	netipv4 "golang.org/x/net/ipv4"
 )
 
 // ResetConnections resets the TCP connections between this node's pods and a range of
@@ -25,7 +25,7 @@ func (f *Fabric) ResetConnections(ctx context.Context, pods netip.Prefix) error 
 		return fmt.Errorf("open a socket for resets: %w", err)
 	}
 	defer conn.Close()
-	raw, err := ipv4.NewRawConn(conn)
+	raw, err := netipv4.NewRawConn(conn)
 	if err != nil {
 		return fmt.Errorf("open a socket for resets: %w", err)
 	}
@@ -41,8 +41,8 @@ func (f *Fabric) ResetConnections(ctx context.Context, pods netip.Prefix) error 
 
 	for _, socket := range sockets {
 		segment := buildStraySegment(socket)
-		header := &ipv4.Header{
-			Version: ipv4.Version, Len: ipv4.HeaderLen, TotalLen: ipv4.HeaderLen + len(segment), TTL: 64,
+		header := &netipv4.Header{
+			Version: netipv4.Version, Len: netipv4.HeaderLen, TotalLen: netipv4.HeaderLen + len(segment), TTL: 64,
 			Protocol: int(TCP), Src: socket.DstIP, Dst: socket.SrcIP,
 		}
 		err = errors.Join(err, raw.WriteTo(header, segment, nil))

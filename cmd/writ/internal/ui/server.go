@@ -1,7 +1,7 @@
 // Package ui serves the read-only web page of writ ui and writ up.
 //
 // A page is a frame whose sections load and refresh separately, so a slow or failing one
-// blocks no other and shows its error. The package never reads a Secret. All text from
+// blocks no other and shows its error. The package never shows a Secret. All text from
 // the cluster passes through html/template or textContent.
 package ui
 
