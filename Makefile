@@ -391,6 +391,10 @@ SCALE ?= Scale
 bench-scale: $(PEERS) ## Measure large graphs, beside smaller ones and Kubernetes.
 	WRIT_KUBE=$(PEERS) $(GO) test -timeout 60m -run '^$$' -bench '$(SCALE)' -benchtime 1x ./cmd/writ
 
+.PHONY: bench-idle
+bench-idle: build $(BIN)/writ-$(RELEASE) ## Measure an idle server beside that of RELEASE.
+	.ci/bench-idle.sh $(BIN)/writ-$(RELEASE) $(BIN)/writ
+
 .PHONY: bench-nodes
 bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).
 	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -53,16 +52,12 @@ func (a *Agents) ReadHealth(ctx context.Context) ([]api.NodeHealth, error) {
 	return reports, nil
 }
 
-func (a *Agents) fetchHealth(ctx context.Context, node string) (report api.NodeHealth) {
+func (a *Agents) fetchHealth(ctx context.Context, node string) api.NodeHealth {
 	if _, err := a.address(ctx, node); err != nil {
 		return api.NodeHealth{Error: err.Error()}
 	}
 	start := time.Now()
-	body, err := a.Get(ctx, node, "/health", nil)
-	if err == nil {
-		defer body.Close()
-		err = json.NewDecoder(io.LimitReader(body, maxHealthReport)).Decode(&report)
-	}
+	report, err := fetchReport[api.NodeHealth](ctx, a, node, "/health", maxHealthReport)
 	switch {
 	case err == nil:
 		report.Clock = api.MeasureClock(start, report.Time, time.Now())

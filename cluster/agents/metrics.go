@@ -10,11 +10,20 @@ import (
 
 // ReadMetrics asks a node for its measurements. An older agent answers NotFound.
 func (a *Agents) ReadMetrics(ctx context.Context, node string) (report api.MetricsReport, _ error) {
-	body, err := a.Get(ctx, node, "/metrics", nil)
+	return fetchReport[api.MetricsReport](ctx, a, node, "/metrics", maxReport)
+}
+
+// fetchReport reads an answer to its end, so that the next one reuses the connection.
+func fetchReport[T any](ctx context.Context, a *Agents, node, path string, limit int64) (report T, _ error) {
+	body, err := a.Get(ctx, node, path, nil)
 	if err != nil {
 		return report, err
 	}
 	defer body.Close()
-	err = json.NewDecoder(io.LimitReader(body, maxReport)).Decode(&report)
+
+	text, err := io.ReadAll(io.LimitReader(body, limit))
+	if err == nil {
+		err = json.Unmarshal(text, &report)
+	}
 	return report, err
 }

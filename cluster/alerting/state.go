@@ -73,6 +73,9 @@ func (s State) Advance(active []api.Alert, hold time.Duration, now time.Time) (S
 		if before, ok := s[key]; ok && before.State != api.AlertResolved {
 			a.State, a.ActiveAt, a.FiredAt = before.State, before.ActiveAt, before.FiredAt
 		}
+		if a.ActiveAt.After(now) { // the clock was set back
+			a.ActiveAt = now
+		}
 		if a.State == api.AlertPending && now.Sub(a.ActiveAt) >= hold {
 			a.State, a.FiredAt = api.AlertFiring, now
 		}

@@ -157,6 +157,7 @@ func TestRules(t *testing.T) {
 		"unsaved volumes": {func() { f.Backup.Volumes = time.Time{} }, "VolumesNotBackedUp backup"},
 		"unlisted data":   {func() { f.Volumes[0].Annotations[volume.StateAnnotation] = volume.StateCreated }, "?volumes"},
 		"moving":          {func() { f.Volumes[0].Annotations[volume.MoveAnnotation] = "m" }, "VolumeMoving volume v"},
+		"arriving":        {func() { f.Volumes[0].Annotations[volume.MoveProgressAnnotation] = "{}" }, "VolumeMoving volume v"},
 		"failed move":     {func() { f.Volumes[0].Annotations[volume.MoveErrorAnnotation] = "full" }, "VolumeMoveFailed volume v"},
 		"stale copy":      {func() { f.Volumes[0].Annotations[volume.StaleAnnotation] = "m" }, "VolumeStaleCopies volume v"},
 		"volume's node":   {func() { f.Volumes[0].Spec.NodeAffinity = volume.NodeAffinity("m") }, "VolumeNodeMissing volume v"},

@@ -51,6 +51,8 @@ func checkMove(r *Report, v *corev1.PersistentVolume, about subject) {
 	} else if cause := v.Annotations[volume.MoveErrorAnnotation]; cause != "" {
 		r.report("VolumeMoveFailed", about, "its last move failed: "+cause,
 			"fix that and repeat it with "+annotate(volume.MoveAnnotation+"=NODE")+", or dismiss this with "+annotate(volume.MoveErrorAnnotation+"-"))
+	} else if v.Annotations[volume.MoveProgressAnnotation] != "" {
+		r.report("VolumeMoving", about, "it has moved to node "+volume.NodeName(v)+", and its pods are not ready yet", "wait, or read their Events")
 	} else if stale := volume.ListStale(v); len(stale) > 0 {
 		r.report("VolumeStaleCopies", about, "an outdated copy may take space on node "+strings.Join(stale, ", "), "start the agent there, and the server deletes the copy")
 	}

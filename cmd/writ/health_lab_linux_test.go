@@ -159,7 +159,7 @@ func (l *healthLab) runSkewedAgent(name string) {
 
 // requestIngress sends requests to a node's port 80 until the test ends.
 func (l *healthLab) requestIngress(node string) {
-	address := "http://" + l.nodes[node].address
+	address := "http://" + l.nodes[node].address + "/name"
 	go func() {
 		for l.t.Context().Err() == nil {
 			readURL(address)

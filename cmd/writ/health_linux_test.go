@@ -82,7 +82,7 @@ func TestHealthyRolloutsRaiseNoAlert(t *testing.T) {
 
 	l := startHealthLab(t)
 	l.runSteps([]string{`cp -r "$FILES/rollout" app && writ apply app --yes`})
-	l.await("^200$", "curl -s -o /dev/null -w %{http_code} "+l.nodes["n1"].address)
+	l.await("^200$", "curl -s -o /dev/null -w %{http_code} "+l.nodes["n1"].address+"/name")
 	l.runSteps([]string{"@request n1"})
 
 	for i := range 30 {

@@ -115,14 +115,14 @@ volumes:
     subject: backup
     cause: [writ cordon n1, 'for claim in a b; do "$FILES/volume.sh" $claim >$claim; done', writ uncordon n1]
     repair: [writ backup backups/ --volumes --key-file key]
-  - code: VolumeMoving
-    subject: claim default/a
-    cause: ['kubectl annotate pv $(cat a) writ.dev/move-to=n1']
-    repair: [kubectl delete pod a-0 --now --wait=false]
   - code: VolumeMoveFailed
     subject: claim default/b
     cause: ['kubectl annotate pv $(cat b) writ.dev/move-to=absent']
     repair: ['kubectl annotate pv $(cat b) writ.dev/move-error-']
+- - code: VolumeMoving
+    subject: claim default/a
+    cause: ['kubectl annotate pv $(cat a) writ.dev/move-to=n1']
+    repair: [kubectl delete pod a-0 --now --wait=false]
 - - code: VolumeDataMissing
     subject: claim default/b
     cause: ['mv n2/persistent-volumes/$(cat b) n2/lost']

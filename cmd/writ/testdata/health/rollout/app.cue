@@ -9,7 +9,7 @@ web: app.#App & {
 	args: ["serve"]
 	env: VERSION: "first"
 	ports: http: port: 8080
-	probes: {http: path: "/", period: 1}
+	probes: {http: path: "/name", period: 1}
 	dependencies: backend: service: "api:8080"
 }
 
