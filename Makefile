@@ -56,8 +56,9 @@ test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests 
 .PHONY: full
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
 	WRIT_FULL=1 .ci/run --no-limit
+	apt-get -qq install -y --no-install-recommends qemu-system-x86
 	CI=true WRIT_FULL=1 $(MAKE) classes shop
-	CI=true $(MAKE) applications health faults race test-install fuzz conformance
+	CI=true $(MAKE) applications health faults race test-install fuzz conformance vm
 	env -u CI $(MAKE) restricted windows
 
 .PHONY: restricted
@@ -67,6 +68,13 @@ restricted: ## Run 'make test' as on a machine that forbids user namespaces.
 .PHONY: windows
 windows: ## Run the client's tests under Wine (needs root, Debian and mmdebstrap).
 	.ci/windows.sh $(filter-out ./...,$(PACKAGES))
+
+$(BIN)/vm/disk.img: .ci/vm/disk.sh
+	$< $(@D)
+
+.PHONY: vm
+vm: build kubectl $(BIN)/vm/disk.img ## Test limits, firewalls, a reboot and a reset under systemd (needs root, Debian on amd64, mmdebstrap, BusyBox and qemu-system-x86).
+	.ci/vm/run.sh $(BIN)/vm $(BIN)/writ "$$(cat $(BIN)/kubectl.path)"
 
 # client-go's clientset takes minutes to compile, so the files that need it have a build tag.
 CLIENTSET_FILES = $(shell git grep -lE --untracked '^//go:build clientset' -- '*_test.go')
