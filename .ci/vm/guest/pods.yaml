@@ -20,13 +20,6 @@ metadata: {name: store}
 spec:
   defaultBackend: {service: {name: store, port: {number: 8080}}}
 ---
-apiVersion: writ.dev/v1alpha1
-kind: Dependency
-metadata: {name: client-store}
-spec:
-  consumer: {kind: Pod, name: client}
-  target: {service: {name: store}}
----
 apiVersion: v1
 kind: Pod
 metadata: {name: store, labels: {app: store}}
@@ -42,7 +35,7 @@ spec:
         sleep 2
         echo the store is saving
         echo store-saved >>/data/events
-        exit
+        exit 0
       }
       trap save TERM
       echo store >/data/name
@@ -67,7 +60,7 @@ spec:
       finish() {
         sleep 3
         echo "client-reached-$(wget -q -O - http://store:8080/name)" >>/data/events
-        exit
+        exit 0
       }
       trap finish TERM
       sleep 1d &
@@ -76,6 +69,13 @@ spec:
     securityContext: {allowPrivilegeEscalation: false}
     volumeMounts: [{name: data, mountPath: /data}]
   volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+---
+apiVersion: writ.dev/v1alpha1
+kind: Dependency
+metadata: {name: client-store}
+spec:
+  consumer: {kind: Pod, name: client}
+  target: {service: {name: store}}
 ---
 # As process 1, sleep ignores SIGTERM.
 apiVersion: v1

@@ -4,7 +4,9 @@ install /share/writ /share/kubectl /usr/local/bin
 
 runManual 'writ systemd server'
 retry expectOutput '*writ token create*' journalctl -u writ-server
-runManual 'writ token create --kubeconfig' 2>&1 | tee -a /dev/stderr | sed -n 's/^  //p' | sh -e
+lines=$(runManual 'writ token create --kubeconfig' 2>&1) || true
+expect 'the lines for an agent' "$lines" '*systemctl enable*'
+sed -n 's/^  //p' <<<"$lines" | sh -e
 
 writ image load /share/busybox.tar
 kubectl create --validate=false -f pods.yaml
