@@ -104,6 +104,7 @@ func TestOf(t *testing.T) {
 		{"replica set that pulls", `{"apiVersion":"apps/v1","kind":"ReplicaSet","metadata":{"name":"r","uid":"r"}}`, []string{podWith("r", `"phase":"Pending","containerStatuses":[{"name":"c","state":{"waiting":{"reason":"ContainerCreating","message":"pulling redis"}}}]`)}, Moving, "ready; pulling redis"},
 		{"pod rate limited", podWith("r", `"phase":"Pending","containerStatuses":[{"name":"c","state":{"waiting":{"reason":"ImagePullBackOff","message":"429"}}}]`), nil, Stuck, "429"},
 		{"job running", jobWith(`"active":1`), nil, Moving, "0 of 1"},
+		{"job that repeats an interrupted pod", jobWith(`"active":1`), []string{podWith("j", `"phase":"Failed","conditions":[{"type":"DisruptionTarget","status":"True"}]`)}, Moving, "0 of 1"},
 		{"job complete", jobWith(`"succeeded":1,"conditions":[{"type":"Complete","status":"True"}]`), nil, Done, "1 of 1"},
 		{"job failed", jobWith(`"conditions":[{"type":"Failed","status":"True","reason":"BackoffLimitExceeded","message":"limit reached"}]`), nil, Failed, "limit reached"},
 		{"job failing", jobWith(`"conditions":[{"type":"FailureTarget","status":"True","reason":"FailedIndexes","message":"has failed indexes"}],"failedIndexes":"1,3"`), nil, Failed, "has failed indexes (failed indexes: 1,3)"},

@@ -2,12 +2,14 @@ package converge
 
 import (
 	"cmp"
+	"slices"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // job has failed as soon as that is certain, but is done only when its pods have stopped.
@@ -45,7 +47,15 @@ func job(o object.Object, v View) (Status, error) {
 	case conditions[batchv1.JobSuspended] != nil:
 		return Status{Done, "Suspended", "suspended"}, nil // as its spec says
 	}
-	return v.because(Status{Moving, "Running", progress}, v.below(o.Meta().UID, "", "Pod")), nil
+
+	pods := slices.DeleteFunc(slices.Clone(v.below(o.Meta().UID, "", "Pod")), isDisrupted)
+	return v.because(Status{Moving, "Running", progress}, pods), nil
+}
+
+// isDisrupted reports whether the cluster has stopped a pod, which says nothing about its Job.
+func isDisrupted(o object.Object) bool {
+	pod, err := api.Decode[corev1.Pod](o)
+	return err == nil && podstate.FindDisruption(pod) != nil
 }
 
 const reasonComplete = "Complete"

@@ -92,6 +92,7 @@ var checks = []Check{
 	{Workloads, "DependencyNotReady", alerting.Warning, afterReboot},
 	{Workloads, "IngressServiceMissing", alerting.Warning, confirmed},
 	{Workloads, "IngressErrors", alerting.Critical, confirmed},
+	{Workloads, "JobBlocked", alerting.Warning, afterReboot},
 	{Workloads, "JobFailed", alerting.Warning, atOnce},
 	{Workloads, "WorkflowFailed", alerting.Warning, atOnce},
 

@@ -58,6 +58,8 @@ type WorkloadFacts struct {
 	Services     []*corev1.Service
 	Dependencies []*api.Dependency
 	Workflows    []*api.Workflow
+	// Refusals are the Events about objects that a controller could not create.
+	Refusals []*corev1.Event
 }
 
 // Report is the result of the checks.

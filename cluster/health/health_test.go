@@ -113,7 +113,8 @@ func TestRules(t *testing.T) {
 		}, "NodePressure node n"},
 		"shutting down": {func() {
 			node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{Type: "ShuttingDown", Status: corev1.ConditionTrue})
-		}, "NodeNotReady node n"},
+			agent.Error = "refused"
+		}, "NodeNotReady node n, ?nodes"},
 		"low volume disk": {func() { agent.VolumeDisk.FreeBytes = 1 << 20 }, "NodeDiskLow node n"},
 		"inodes":          {func() { agent.Disk.LowOnInodes = true }, "NodeDiskLow node n"},
 		"runtime":         {func() { agent.RuntimeError = "refused" }, "RuntimeDown node n"},

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,7 +36,7 @@ func checkNodes(r *Report, f Facts) {
 
 	agents := indexAgents(f)
 	for _, n := range f.Nodes {
-		node := Node{Name: n.Name, Ready: affinity.IsReady(n), Cordoned: n.Spec.Unschedulable, Version: CleanText(n.Status.NodeInfo.KubeletVersion)}
+		node := Node{Name: n.Name, Ready: affinity.IsReady(n) && !isShuttingDown(n), Cordoned: n.Spec.Unschedulable, Version: CleanText(n.Status.NodeInfo.KubeletVersion)}
 		node.Agent = agents[n.Name]
 		if node.Agent == nil && f.Agents != nil {
 			r.AddUnchecked(Nodes, "agent of node "+n.Name, "it joined during the check")
@@ -57,6 +58,10 @@ func indexAgents(f Facts) map[string]*api.NodeHealth {
 		agents[a.Name] = &f.Agents[i]
 	}
 	return agents
+}
+
+func isShuttingDown(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == affinity.NodeShuttingDown })
 }
 
 func hasReported(a *api.NodeHealth) bool { return a != nil && a.Error == "" && !a.Outdated }
@@ -104,6 +109,8 @@ func checkAgent(r *Report, n Node) {
 		if n.Ready {
 			r.report("AgentUnreachable", about, "the leader cannot reach its agent: "+a.Error,
 				"read the agent's log and start it, and check the firewall between the servers and the node")
+		} else {
+			r.markUnknown(about, "AgentUnreachable") // NodeNotReady replaces the problem, which has not ended
 		}
 		r.addConsequence(Nodes, details, "its agent is unreachable: "+a.Error)
 		return

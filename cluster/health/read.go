@@ -116,7 +116,7 @@ func readWorkloads(ctx context.Context, c api.Client, f *Facts) error {
 		return err
 	}
 	f.Workloads = w
-	return nil
+	return w.ReadRefusals(ctx, c, "")
 }
 
 // ListWorkloads reads the kinds that Kubernetes has too. An empty namespace means all.

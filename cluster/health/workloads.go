@@ -63,6 +63,7 @@ func checkWorkloads(r *Report, f Facts) {
 		all.addReplicas("DaemonSet", d.ObjectMeta, d.Status.ObservedGeneration, d.Status.NumberReady, d.Status.DesiredNumberScheduled)
 	}
 	jobOwners := all.addJobs(f.Workloads)
+	all.addRefusals(f.Workloads, jobOwners)
 	for _, p := range f.Workloads.Pods {
 		key := findWorkload(p)
 		w := all.get(cmp.Or(jobOwners[key], key))
@@ -139,8 +140,7 @@ func (s workloadSet) addJobs(f *WorkloadFacts) map[workloadKey]workloadKey {
 			}
 			latest[key], s.get(key).failure = j.CreationTimestamp.Time, fault{}
 			if c.Type == batchv1.JobFailed {
-				s[key].failure = fault{"JobFailed", "Job " + j.Name + " failed: " + cmp.Or(c.Message, c.Reason),
-					fmt.Sprintf("read 'writ logs job/%s -n %s', then run it again or 'kubectl delete job %[1]s -n %[2]s'", j.Name, j.Namespace)}
+				s[key].failure = fault{"JobFailed", "Job " + j.Name + " failed: " + cmp.Or(c.Message, c.Reason), suggestRetry(j)}
 			}
 		}
 	}

@@ -84,6 +84,8 @@ func TestWorkloadRules(t *testing.T) {
 		}
 		return []*api.Workflow{w}
 	}
+	refused := []*corev1.Event{{ObjectMeta: web, LastTimestamp: metav1.NewTime(now.Add(-time.Hour))}}
+	nightly := []*batchv1.CronJob{{ObjectMeta: web}}
 	crashing := newWaiting("CrashLoopBackOff", "")
 	sets, failedRun := []*appsv1.StatefulSet{{ObjectMeta: web}}, job("CronJob", time.Hour, batchv1.JobFailed)
 	for name, test := range map[string]struct {
@@ -119,6 +121,10 @@ func TestWorkloadRules(t *testing.T) {
 		"later success":              {WorkloadFacts{Workflows: workflow("@daily", api.RunSucceeded, api.RunFailed)}, ""},
 		"manual workflow":            {WorkloadFacts{Workflows: workflow("", api.RunFailed)}, ""},
 		"recovered":                  {WorkloadFacts{Pods: restarted(time.Hour)}, ""},
+		"Job without quota":          {WorkloadFacts{Jobs: []*batchv1.Job{{ObjectMeta: web}}, Refusals: refused}, "JobBlocked Job a/web"},
+		"Job that got quota":         {WorkloadFacts{Jobs: []*batchv1.Job{{ObjectMeta: web}}, Pods: []*corev1.Pod{newPod("Job", "p", 0)}, Refusals: refused}, ""},
+		"CronJob without quota":      {WorkloadFacts{CronJobs: nightly, Refusals: refused}, "JobBlocked CronJob a/web"},
+		"CronJob that got quota":     {WorkloadFacts{CronJobs: nightly, Jobs: []*batchv1.Job{job("CronJob", 0, batchv1.JobComplete)}, Refusals: refused}, ""},
 		"failed Job":                 {WorkloadFacts{Jobs: []*batchv1.Job{job("", 0, batchv1.JobFailed)}}, "JobFailed Job a/web"},
 		"failed last run":            {WorkloadFacts{Jobs: []*batchv1.Job{failedRun, job("CronJob", day, batchv1.JobComplete), job("CronJob", 0, "")}}, "JobFailed CronJob a/web"},
 		"superseded run":             {WorkloadFacts{Jobs: []*batchv1.Job{job("CronJob", 0, batchv1.JobComplete), failedRun}}, ""},

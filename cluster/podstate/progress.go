@@ -18,12 +18,20 @@ func HasCompleted(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodSucceeded && !IsInterrupted(p)
 }
 
+// AwaitsOtherScheduler reports whether a pod has no node, and names a scheduler of its own.
+func AwaitsOtherScheduler(p *corev1.Pod) bool {
+	return p.Spec.NodeName == "" && p.Spec.SchedulerName != "" && p.Spec.SchedulerName != corev1.DefaultSchedulerName
+}
+
 // ExplainWait says what keeps a pod from running, or returns "" if it reports no obstacle.
 func ExplainWait(p *corev1.Pod) string {
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Message
 		}
+	}
+	if AwaitsOtherScheduler(p) {
+		return "the scheduler " + p.Spec.SchedulerName + " has not bound it"
 	}
 	if c := FindDisruption(p); c != nil {
 		return "disrupted: " + c.Message

@@ -32,6 +32,7 @@ func TestTaintEviction(t *testing.T) {
 				w.make(`{apiVersion: v1, kind: Pod, metadata: {name: %s, namespace: default}, spec: {containers: [{name: c, image: bad}], tolerations: [{operator: Exists, effect: NoExecute, %s}]}}`, pod, toleration)
 			}
 			w.pass(time.Second)
+			w.node("n2") // evictions stop while most nodes are unreachable
 			disturb(w)
 			w.pass(290 * time.Second)
 			tolerated, expired := "forever bad, limited bad", "forever bad"

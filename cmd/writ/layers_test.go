@@ -81,7 +81,7 @@ cluster/controllers/deployment: cluster/controller cluster/revision cluster/api 
 cluster/controllers/replicaset: cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/adoption
 cluster/controllers/daemonset: cluster/controller cluster/revision cluster/affinity cluster/podstate cluster/api cluster/object cluster/internal/adoption
 cluster/controllers/statefulset: cluster/controller cluster/revision cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
-cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume
+cluster/controllers/storage: cluster/affinity cluster/api cluster/controller cluster/internal/binding cluster/object cluster/volume cluster/podstate
 cluster/controllers/job: cluster/internal/indexset cluster/controller cluster/podstate cluster/api cluster/object cluster/internal/index cluster/internal/adoption
 cluster/controllers/cronjob: cluster/controller cluster/schedule cluster/api cluster/object
 cluster/controllers/workflow: cluster/api cluster/controller cluster/object cluster/workflow
@@ -151,7 +151,7 @@ render/importer/internal/adopt: cluster/reference cluster/api cluster/object lan
 render/importer/internal/compose: render render/locate lang lang/diag lang/yaml render/importer/internal/source render/internal/mention lang/shellword
 render/importer/internal/source: lang lang/cue
 render/editor: cluster/builtin lang lang/diag render stdlib cluster/atomicfile render/internal/editorcopy
-apply/converge: cluster/object cluster/api cluster/volume
+apply/converge: cluster/object cluster/api cluster/volume cluster/podstate
 apply/git: lang/shellword cluster/atomicfile
 apply/git/gittest: nodeagent/testenv
 apply: cluster/podstate apply/internal/promoperator apply/internal/cutoff cluster/binding cluster/client apply/internal/serving cluster/controller apply/internal/wait apply/internal/request cluster/reference apply/internal/canary cluster/alerting cluster/affinity cluster/scheduler render lang/diag cluster/access cluster/diff apply/converge cluster/api cluster/object apply/secret cluster/quota cluster/admission apply/internal/display apply/internal/protect apply/internal/record apply/internal/risk cluster/builtin cluster/ownership cluster/volume apply/internal/lower apply/internal/hook apply/internal/holding render/annotation lang/pathexpr lang/shellword

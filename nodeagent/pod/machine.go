@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -21,7 +22,7 @@ const (
 	reasonError        = "Error"
 	reasonOOMKilled    = "OOMKilled"
 	reasonStartError   = "StartError"
-	reasonUnknown      = "ContainerStatusUnknown"
+	reasonUnknown      = podstate.ReasonStatusUnknown
 	reasonSandbox      = "FailedCreatePodSandBox"
 	reasonPullError    = "ErrImagePull"
 	reasonPullBackOff  = "ImagePullBackOff"

@@ -8,11 +8,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // ReasonNodeShutdown marks a container that was stopped with its node. Whatever its
 // exit code, it has neither completed nor crashed.
-const ReasonNodeShutdown = "NodeShutdown"
+const ReasonNodeShutdown = podstate.ReasonNodeShutdown
 
 // ComputeStopGrace returns the pod's grace period. Options.StopGrace bounds it unless
 // the machine shuts down.

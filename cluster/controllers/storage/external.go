@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -24,8 +24,7 @@ const (
 func findExternalClaims(pods []*corev1.Pod) map[types.NamespacedName]bool {
 	claims := map[types.NamespacedName]bool{}
 	for _, pod := range pods {
-		scheduler := cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName)
-		if pod.Spec.NodeName != "" || scheduler == corev1.DefaultSchedulerName {
+		if !podstate.AwaitsOtherScheduler(pod) {
 			continue
 		}
 

@@ -37,6 +37,7 @@ func (r *round) readNodes(ctx context.Context) map[string]api.MetricsReport {
 				report.Error, err = "its agent is too old; upgrade it", nil
 			}
 			cluster.add(alerting.MetricNodeUp, countTrue(err == nil), []string{alerting.LabelNode, node.Name()})
+			r.silentNodes[node.Name()] = err != nil
 			if err == nil {
 				reports[node.Name()] = report
 			}

@@ -59,6 +59,7 @@ func (r *round) evaluateTenant(ctx context.Context, t *tenant) {
 		if holding, ok := t.defaults[rule.Name]; ok {
 			holding = slices.DeleteFunc(holding, func(a api.Alert) bool { return replaced[[2]string{a.Workload, a.Name}] })
 			next[rule.Name], _ = previous[rule.Name].Advance(holding, rule.For, r.at) // Evaluate has rejected duplicates
+			r.keepUnmeasured(t, rule, previous[rule.Name], next[rule.Name])
 		}
 	}
 	r.evaluateChecks(t, previous, next, replaced)
@@ -92,6 +93,7 @@ func (r *round) evaluateMonitors(ctx context.Context, t *tenant, previous, next 
 			default:
 				view := series.View{Store: r.store, Tenants: []string{t.uid}, MaxSeries: maxQuerySeries}
 				next[key], err = rule.Evaluate(ctx, r.ruleEngine, view, previous[key], r.at)
+				r.keepUnmeasured(t, rule, previous[key], next[key])
 			}
 			r.evaluations.Release(1)
 			r.noteEvaluation(t, subject, name, err)

@@ -74,7 +74,7 @@ func (r *round) evaluateChecks(t *tenant, previous, next ruleStates, replaced ma
 
 		hold := time.Duration(check.Intervals) * r.o.Interval
 		next[key], _ = previous[key].Advance(r.newCheckAlerts(check, problems), hold, r.at) // collectChecks has removed duplicates
-		r.keepUnknown(previous[key], next[key])
+		keepFiring(previous[key], next[key], func(a api.Alert) bool { return r.health.IsUnknown(a.Name, a.Labels[alerting.LabelSubject]) })
 	}
 }
 
@@ -111,16 +111,6 @@ func (r *round) newCheckAlerts(check health.Check, problems []health.Problem) (a
 		alerts = append(alerts, a)
 	}
 	return alerts
-}
-
-// keepUnknown keeps an alert firing until its check can run again.
-func (r *round) keepUnknown(previous, next alerting.State) {
-	for id, a := range previous {
-		hasEnded := a.State == api.AlertFiring && next[id].State == api.AlertResolved
-		if hasEnded && r.health.IsUnknown(a.Name, a.Labels[alerting.LabelSubject]) {
-			next[id] = a
-		}
-	}
 }
 
 // isAboutOwnQuorum reports whether an alert says that this server has no leader.

@@ -75,6 +75,12 @@ func TestAlertOfCheckEndsOnlyWithEvidence(t *testing.T) {
 	f.expectQuery("", count, "")
 	f.expectVerdict(false, "critical alert RuntimeDown")
 
+	f.runRounds(8)
+	f.setStatus(api.Node, "", "n1", `conditions: [{type: Ready, status: Unknown}]`)
+	f.runRounds(1)
+	f.expectAlerts("", "AgentUnreachable  firing", "NodeNotReady  pending", "RuntimeDown  firing", "TunnelDown  firing")
+
+	f.setStatus(api.Node, "", "n1", `conditions: [{type: Ready, status: "True"}]`)
 	f.agents[0].Error = ""
 	f.agents[0].RuntimeError = ""
 	f.agents[1].Tunnels["n1"] = api.TunnelProbe{}

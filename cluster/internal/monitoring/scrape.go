@@ -101,6 +101,9 @@ func (r *round) scrapeTenant(parent context.Context, t *tenant) (all []series.Sa
 				samples, err = nil, fmt.Errorf("the pods of a namespace may have %d series together", series.MaxGroupSeries)
 			}
 			all = append(append(all, series.Sample{Labels: alerting.LabelUp(own), Value: countTrue(err == nil)}), samples...)
+			if err != nil {
+				t.unscraped = append(t.unscraped, p)
+			}
 			mu.Unlock()
 			// A container that starts or crashes has Events of its own.
 			if err != nil && parent.Err() == nil && hasBeenRunning(p.Pod, r.at.Add(-r.o.Interval)) {

@@ -126,6 +126,8 @@ type round struct {
 	state store.Snapshot
 	// tenants are by namespace; the cluster's has the name "".
 	tenants map[string]*tenant
+	// silentNodes are those whose agents did not report metrics.
+	silentNodes map[string]bool
 	// health is the result of checks.
 	health health.Report
 	checks []health.Check
@@ -140,6 +142,8 @@ type tenant struct {
 	rules     []alerting.RuleStatus
 	// defaults has the results of the default rules, by rule.
 	defaults map[string][]api.Alert
+	// unscraped are the pods whose scrape failed.
+	unscraped []workloadPod
 	// failing has what the health checks found, by code.
 	failing map[string][]health.Problem
 	// problems are alerts about the monitoring itself.
@@ -153,7 +157,7 @@ type workloadPod struct {
 }
 
 func (s *Service) runRound(ctx context.Context, at time.Time) {
-	r := &round{Service: s, at: at, state: s.o.State.View()}
+	r := &round{Service: s, at: at, state: s.o.State.View(), silentNodes: map[string]bool{}}
 	r.listTenants()
 
 	var checking sync.WaitGroup

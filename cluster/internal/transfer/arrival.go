@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -33,6 +34,8 @@ type progress struct {
 	Pods    int       `json:"pods"`
 	Stopped time.Time `json:"stopped"`
 	Copied  time.Time `json:"copied,omitzero"`
+	// Reminders counts the writes of remindScheduler.
+	Reminders int `json:"reminders,omitempty"`
 }
 
 // readProgress returns zero for a missing or malformed record.
@@ -109,7 +112,8 @@ func (m *mover) observeArrivals(ctx context.Context, all []*corev1.PersistentVol
 		if err := UpdateVolumes(ctx, m.System, next); err != nil {
 			return result, err
 		}
-		if readProgress(v).Target == volume.NodeName(v) {
+		isReminder := readProgress(next).Reminders > readProgress(v).Reminders
+		if !isReminder && readProgress(v).Target == volume.NodeName(v) {
 			m.reportArrival(ctx, next)
 		}
 	}
@@ -145,6 +149,7 @@ func evaluateArrival(v *corev1.PersistentVolume, pods []*corev1.Pod, now time.Ti
 		v.Annotations[volume.MoveDowntimeAnnotation] = measureDowntime(p, pods, now).String()
 		return 0
 	case now.Sub(p.Copied) < readyTimeout:
+		remindScheduler(v, pods, now)
 		return arrivalPoll
 	case unready < 0: // the workload may have been scaled down, so waiting could be endless
 		delete(v.Annotations, volume.MoveProgressAnnotation)
@@ -155,6 +160,18 @@ func evaluateArrival(v *corev1.PersistentVolume, pods []*corev1.Pod, now time.Ti
 	pod := pods[unready]
 	v.Annotations[volume.MoveErrorAnnotation] = fmt.Sprintf("the data is on node %s, but pod %s/%s is not ready after %s; see its events, or move the volume back", p.Target, pod.Namespace, pod.Name, readyTimeout)
 	return staleRetry
+}
+
+// remindScheduler changes v at growing intervals while one of its pods waits for another
+// scheduler. kube-scheduler can miss a change of affinity, which Kubernetes does not allow,
+// and then tries the pod again only after five minutes or the volume's next change.
+func remindScheduler(v *corev1.PersistentVolume, pods []*corev1.Pod, now time.Time) {
+	p := readProgress(v)
+	isDue := now.Sub(p.Copied).Seconds() >= math.Pow(2, float64(p.Reminders))
+	if isDue && slices.ContainsFunc(pods, podstate.AwaitsOtherScheduler) {
+		p.Reminders++
+		writeProgress(v, p)
+	}
 }
 
 // measureDowntime goes by the pods' own times if their readiness was noticed late, as

@@ -122,6 +122,7 @@ func (r *KubernetesReport) checkWorkloads(ctx context.Context, c *client.Client)
 	}
 	w.Workflows, err = workflow.NewKubernetesDriver(c, workflow.Options{}).List(ctx, r.Namespace)
 	r.noteUnread(health.Workloads, "workflows", err)
+	r.noteUnread(health.Workloads, "Events of Jobs", w.ReadRefusals(ctx, c, r.Namespace))
 
 	found := health.CheckObjects(health.Facts{Now: r.CheckedAt, Workloads: w, InspectCanary: apply.InspectCanary})
 	r.Merge(found.Findings)

@@ -19,6 +19,11 @@ quick:
       kubectl create job once --image app:1 --dry-run=client -o yaml -- /absent | sed 's/^spec:/&\n  backoffLimit: 0/' | kubectl create -f -
       kubectl wait job once --for condition=Failed --timeout 2m
     repair: [kubectl delete job once]
+  - code: JobBlocked
+    subject: Job full/late
+    text: quota
+    cause: [kubectl create namespace full, kubectl -n full create quota none --hard pods=0, 'kubectl -n full create job late --image app:1']
+    repair: [kubectl -n full delete job late]
   - code: TunnelDown
     subject: node n1 and node n2
     text: UDP port 8473
@@ -171,6 +176,11 @@ workloads:
     cause:
     - kubectl -n limited wait pod half-0 --for create
     - kubectl -n limited create deployment stuck --image app:1
+  - code: JobBlocked
+    subject: CronJob limited/nightly
+    cause:
+    - kubectl -n limited create quota jobs --hard count/jobs.batch=0
+    - kubectl -n limited create cronjob nightly --image app:1 --schedule '* * * * *'
   - code: WorkflowFailed
     subject: Workflow default/report
     cause: ['writ apply "$FILES/workflow" --yes']
