@@ -52,7 +52,7 @@ func checkMove(r *Report, v *corev1.PersistentVolume, about subject) {
 		r.report("VolumeMoveFailed", about, "its last move failed: "+cause,
 			"fix that and repeat it with "+annotate(volume.MoveAnnotation+"=NODE")+", or dismiss this with "+annotate(volume.MoveErrorAnnotation+"-"))
 	} else if v.Annotations[volume.MoveProgressAnnotation] != "" {
-		r.report("VolumeMoving", about, "it has moved to node "+volume.NodeName(v)+", and its pods are not ready yet", "wait, or read their Events")
+		r.report("VolumeMoving", about, "a move has stopped its pods, which are not ready on node "+volume.NodeName(v)+" yet", "wait, or read their Events")
 	} else if stale := volume.ListStale(v); len(stale) > 0 {
 		r.report("VolumeStaleCopies", about, "an outdated copy may take space on node "+strings.Join(stale, ", "), "start the agent there, and the server deletes the copy")
 	}

@@ -81,8 +81,19 @@ func TestContainerdVolumeFaults(t *testing.T) {
 		t.Errorf("the container changed from %s to %s", before, after)
 	}
 
-	// A move outlives the command and the server that began it.
+	// A cancelled move ends its copy, which keeps the pod from starting.
 	c.joinNodes("n3")
+	c.run("tc qdisc add dev n3 root tbf rate 50mbit burst 64k latency 50ms")
+	c.start("cancelled", machine{}, "writ", "drain", "n1", "--move-volumes-to=n3")
+	c.await("sparse", "ls n3/persistent-volumes/.receiving")
+	c.run("kubectl annotate pv --all writ.dev/move-to-")
+	c.await("error: ", "cat cancelled.log")
+	c.run("writ uncordon n1")
+	c.await("fill=8", "kubectl exec app-0 -- ledger show")
+	c.await(`^$`, "ls -A n3/persistent-volumes")
+	c.run("tc qdisc delete dev n3 root")
+
+	// A move outlives the command and the server that began it.
 	drain := c.start("drain", machine{}, "writ", "drain", "n1", "--move-volumes-to=n3")
 	c.await("sparse", "ls n3/persistent-volumes/.receiving")
 	stopProcess(drain, syscall.SIGKILL)

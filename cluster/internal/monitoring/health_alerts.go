@@ -74,7 +74,7 @@ func (r *round) evaluateChecks(t *tenant, previous, next ruleStates, replaced ma
 
 		hold := time.Duration(check.Intervals) * r.o.Interval
 		next[key], _ = previous[key].Advance(r.newCheckAlerts(check, problems), hold, r.at) // collectChecks has removed duplicates
-		keepFiring(previous[key], next[key], func(a api.Alert) bool { return r.health.IsUnknown(a.Name, a.Labels[alerting.LabelSubject]) })
+		keepFiring(previous[key], next[key], r.explainUnknownCheck)
 	}
 }
 

@@ -18,6 +18,9 @@ func TestFailedScrapeResolvesNoAlert(t *testing.T) {
 	f.setContainer("a", "web", "ready: true, state: {running: {}}")
 	f.runRounds(2)
 	f.expectAlerts("a", "Bad Pod/web firing", "ScrapeFailed Pod/web pending", "Total Pod/web firing")
+	if got, want := f.listAlerts("a")[0].Summary, "(last known state: pod web cannot be scraped)"; got != want {
+		t.Errorf("got the summary %q, want %q", got, want)
+	}
 
 	f.serve("a/web", "bad 0\n")
 	f.runRounds(2)

@@ -116,12 +116,49 @@ func (b *batch) copyVolumes(ctx context.Context) error {
 	if err := b.evictPods(ctx); err != nil {
 		return err
 	}
+	return runWhile(ctx, b.checkUnchanged, b.copyData)
+}
+
+func (b *batch) copyData(ctx context.Context) error {
 	for _, v := range b.volumes {
 		if err := b.copyVolume(ctx, v); err != nil {
 			return fmt.Errorf("copy %s: %w", volume.Describe(v), err)
 		}
 	}
 	return nil
+}
+
+// checkUnchanged is a Conflict if finish would discard the copy, as after a cancellation.
+func (b *batch) checkUnchanged(ctx context.Context) error {
+	for _, v := range b.volumes {
+		now, err := b.getVolume(ctx, v.Name)
+		if err != nil || now.ResourceVersion != v.ResourceVersion {
+			return apierrors.NewConflict(corev1.Resource(api.PersistentVolume.Resource), v.Name, errors.New("it changed during the copy"))
+		}
+	}
+	return nil
+}
+
+// runWhile runs a task, and cancels it if a periodic check fails.
+func runWhile(ctx context.Context, check, task func(context.Context) error) error {
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error)
+	go func() { done <- task(running) }()
+
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(evictionPoll):
+		}
+
+		if err := check(ctx); err != nil {
+			cancel()
+			<-done
+			return err
+		}
+	}
 }
 
 // listPods returns the pods that use the volumes, and have not ended.

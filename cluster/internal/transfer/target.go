@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -81,31 +80,18 @@ func (b *batch) fetchImages(ctx context.Context) error {
 	}
 	pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return !b.isMoving(p) })
 
-	var fetching sync.WaitGroup
-	defer fetching.Wait()
-	fetchCtx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-	done := make(chan error, 1)
-	fetching.Go(func() { done <- b.prefetchPods(fetchCtx, pods) })
-
-	for {
-		select {
-		case err := <-done:
-			if errors.Is(err, errors.ErrUnsupported) {
-				b.recordEvent(ctx, b.volumes[0], corev1.EventTypeWarning, "ImagesNotFetched", "the agent on node "+b.target+" is too old to fetch images before the pods stop; upgrade it")
-				return nil
-			}
-			return err
-		case <-time.After(evictionPoll):
-		}
-
-		if err := b.reload(ctx); err != nil {
-			return err
-		}
+	err = runWhile(ctx, b.reload, func(ctx context.Context) error { return b.prefetchPods(ctx, pods) })
+	if errors.Is(err, errors.ErrUnsupported) {
+		b.recordEvent(ctx, b.volumes[0], corev1.EventTypeWarning, "ImagesNotFetched", "the agent on node "+b.target+" is too old to fetch images before the pods stop; upgrade it")
+		return nil
 	}
+	return err
 }
 
 func (b *batch) prefetchPods(ctx context.Context, pods []*corev1.Pod) error {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+
 	if len(pods) == 0 { // a pod without containers tests only the runtime
 		return b.Agents.PrefetchImages(ctx, b.target, volume.Prefetch{Pod: &corev1.Pod{}})
 	}

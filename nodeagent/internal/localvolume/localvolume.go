@@ -108,7 +108,7 @@ func (m *Manager) findVolume(ctx context.Context, namespace, name string) (*core
 		return nil, fmt.Errorf("PersistentVolume %q is moving to node %q", v.Name, target)
 	}
 	if _, paused := m.paused.Load(v.Name); paused {
-		return nil, fmt.Errorf("PersistentVolume %q is being backed up; the pod starts afterwards", v.Name)
+		return nil, fmt.Errorf("PersistentVolume %q is being backed up or copied; the pod starts afterwards", v.Name)
 	}
 	return v, nil
 }
