@@ -26,7 +26,7 @@ up: ## Run the guestbook until Ctrl-C.
 # half of tests that run on both runtimes, and scripts.
 SYSTEM_PACKAGE := nodeagent/runtime/containerd
 ON_CONTAINERD  := Containerd.*|RuntimeScripts|RestartsDisturbNothing|TwoHundredPodsLeaveNothing
-MULTI_NODE     := TwoNodesOnOneMachine|HealthFaults|MachineLoss|EnforcementInCluster
+MULTI_NODE     := TwoNodesOnOneMachine|AutomaticHTTPS|HealthFaults|MachineLoss|EnforcementInCluster
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
 BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress

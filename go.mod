@@ -79,16 +79,22 @@ require (
 	github.com/bmatcuk/doublestar/v4 v4.10.7
 	github.com/go-sql-driver/mysql v1.9.3
 	github.com/google/go-dap v0.12.0
+	github.com/letsencrypt/pebble/v2 v2.10.3
 	github.com/mitchellh/copystructure v1.2.0
+	github.com/pires/go-proxyproto v0.15.0
 	github.com/prometheus/common v0.71.0
 	github.com/sourcegraph/jsonrpc2 v0.2.5
+	github.com/tg123/go-htpasswd v1.2.5
 	github.com/tliron/glsp v0.2.2
 	github.com/valyala/fasttemplate v1.2.2
 )
 
 require (
 	filippo.io/edwards25519 v1.1.0 // indirect
+	github.com/GehirnInc/crypt v0.0.0-20230320061759-8cc1b52080c5 // indirect
 	github.com/Masterminds/goutils v1.1.1 // indirect
+	github.com/go-jose/go-jose/v4 v4.1.8 // indirect
+	github.com/letsencrypt/challtestsrv v1.4.2 // indirect
 	github.com/mitchellh/reflectwalk v1.0.2 // indirect
 	github.com/shopspring/decimal v1.4.0 // indirect
 	github.com/spf13/cast v1.7.0 // indirect

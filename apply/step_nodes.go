@@ -62,13 +62,20 @@ func changesSpec(o ObjectPlan) bool {
 		o.Action == Update && slices.ContainsFunc(o.Changes, func(c FieldChange) bool { return strings.HasPrefix(c.Path, ".spec") })
 }
 
+// changesProtections reports whether a plan alters the annotations of an Ingress, which
+// say who may use it.
+func changesProtections(o ObjectPlan) bool {
+	return slices.ContainsFunc(o.Changes, func(c FieldChange) bool { return strings.HasPrefix(c.Path, ".metadata.annotations") })
+}
+
 // findAudience returns the nodes that have rules or routes which p is about to replace.
 func (r *Run) findAudience(ctx context.Context, p *Plan) (a audience) {
 	for _, o := range p.Objects {
 		switch {
-		case !r.awaitsNodes() || o.Base == nil || !changesSpec(o):
-		case hasKind(o.Key, api.Ingress):
+		case !r.awaitsNodes() || o.Base == nil:
+		case hasKind(o.Key, api.Ingress) && (changesSpec(o) || changesProtections(o)):
 			return audience{all: true}
+		case !changesSpec(o):
 		case hasKind(o.Key, api.DependencyKind):
 			stored, err := r.client.Get(ctx, o.Key)
 			if err == nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
 )
 
-// secretRefresh is how often TLS Secrets are read: nodes cannot watch Secrets.
+// secretRefresh is how often the Secrets of Ingresses are read: nodes cannot watch Secrets.
 const secretRefresh = 10 * time.Second
 
 type cachedSecret struct {
@@ -32,7 +32,7 @@ func (p *publisher) listServedIngresses() []*networkingv1.Ingress {
 		return nil
 	}
 	classes := p.classes.all()
-	served := slices.DeleteFunc(p.ingresses.all(), func(in *networkingv1.Ingress) bool { return !ingress.IsServed(in, classes) })
+	served := slices.DeleteFunc(p.ingresses.all(), func(in *networkingv1.Ingress) bool { return !api.IsIngressServed(in, classes) })
 	slices.SortFunc(served, func(a, b *networkingv1.Ingress) int { return cmp.Compare(a.UID, b.UID) })
 	return served
 }
@@ -44,21 +44,23 @@ func (p *publisher) listIngressPorts(list ...*networkingv1.Ingress) []dataplane.
 	switch {
 	case len(list) == 0:
 		return nil
-	case slices.ContainsFunc(list, func(in *networkingv1.Ingress) bool { return len(in.Spec.TLS) > 0 }):
+	case slices.ContainsFunc(list, ingress.NeedsHTTPS):
 		return []dataplane.Port{http, https}
 	}
 	return []dataplane.Port{http}
 }
 
-// buildRoutes reads the certificates and warns about what is not served as written. It
-// returns nil while an adopted proxy may have a certificate that cannot be read now.
+// buildRoutes reads the Secrets and warns about what is not served as written. It
+// returns nil while an adopted proxy may have a Secret that cannot be read now.
 func (p *publisher) buildRoutes(ctx context.Context, served []*networkingv1.Ingress, cordoned bool) *dataplane.Routes {
-	routes := &dataplane.Routes{Ingresses: served, KeyPairs: map[string]dataplane.KeyPair{}, Cordoned: cordoned}
+	routes := &dataplane.Routes{Ingresses: served, KeyPairs: map[string]dataplane.KeyPair{}, Passwords: map[string]map[string][]byte{}, Cordoned: cordoned}
+	routes.Trust = ingress.Trust{Headers: p.a.o.TrustedProxies, ProxyProtocol: p.a.o.ProxyProtocolFrom}
+
 	getSecret, complete := p.newSecretGetter(ctx), true
 	warnings := ingress.Check(served, func(namespace, name string) (*corev1.Secret, error) {
 		secret, err := getSecret(namespace, name)
 		if err == nil {
-			routes.KeyPairs[namespace+"/"+name] = dataplane.KeyPair{Certificate: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
+			routes.AddSecret(secret)
 		}
 		complete = complete && (err == nil || permanent(err))
 		return secret, err

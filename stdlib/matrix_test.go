@@ -64,7 +64,7 @@ var common = twin{
 var production = twin{
 	must: []string{`"image": "x:1"`, `"namespace": "shop"`, `"ports": {"http": {"port": 80}, "b": {"port": 81, "public": true}}`, `"mounts": {"tmp": {"path": "/tmp", "emptyDir": {}}}`},
 	good: map[string][]string{
-		"ingress":          {`{"host": ""}`, `{"host": "a.example", "aliases": ["*.b.example"], "path": "/a", "port": "b", "class": "c", "tls": {"secret": "s"}, "annotations": {"a": "b"}}`},
+		"ingress":          {`{"host": ""}`, `{"host": "a.example", "aliases": ["*.b.example"], "path": "/a", "port": "b", "class": "c", "tls": {"secret": "s"}, "annotations": {"a": "b"}}`, `{"host": "a.example", "tls": {"issuer": "public"}}`, `{"name": "n", "host": "a.example", "tls": {"issuer": "public", "secret": "s"}, "annotations": {"a": "b"}}`},
 		"autoscale":        {`{"max": 3}`, `{"min": 2, "max": 3, "cpu": 150, "memory": 70, "metrics": [{"type": "Pods", "pods": {"metric": {"name": "q"}, "target": {"type": "AverageValue", "averageValue": "1"}}}]}`},
 		"disruptionBudget": {`{"minAvailable": "50%"}`, `{"maxUnavailable": 0}`},
 		"sidecars":         {`{}`, `{"z": {"image": "z:1"}, "log": {"image": "l:1", "env": {"A": "b"}, "mounts": {"tmp": {"path": "/t", "readOnly": true}}, "probes": {"tcp": {"port": 9}}, "container": {"securityContext": {"runAsUser": 7}}}}`},
@@ -76,7 +76,7 @@ var production = twin{
 		"container":        {`{"workingDir": "/", "ports": [{"containerPort": 9}], "securityContext": {"runAsUser": 2}}`},
 	},
 	bad: map[string][]string{
-		"ingress":          {`{}`, `{"host": "a", "port": "nope"}`, `{"host": "a", "tls": {}}`, `{"host": "a", "pth": "/"}`},
+		"ingress":          {`{}`, `{"host": "a", "port": "nope"}`, `{"host": "a", "tls": {}}`, `{"host": "a", "tls": {"issuer": "A"}}`, `{"host": "a", "pth": "/"}`},
 		"autoscale":        {`{}`, `{"max": 0}`, `{"max": 2, "cpus": 1}`, `{"max": 2}, "replicas": 1`},
 		"disruptionBudget": {`{}`, `{"minAvailable": "1"}`, `{"minAvailable": 1, "maxUnavailable": 1}`},
 		"sidecars":         {`{"a": {}}`, `{"a": {"image": "x", "arg": []}}`},

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/protection"
 )
 
 var ingressStrategy = strategy{
@@ -26,6 +27,7 @@ spec.rules[].http.paths[].backend.service.*
 spec.rules[].http.paths[].path
 spec.rules[].http.paths[].pathType
 spec.tls[].*`,
+	restrict: typed((*problems).restrictIngress),
 	refusals: []refusal{
 		{".spec.defaultBackend.resource", "", api.CodeUnsupported, "not supported by Writ: resource backends", "use a service backend"},
 		{".spec.rules[].http.paths[].backend.resource", "", api.CodeUnsupported, "not supported by Writ: resource backends", "use a service backend"},
@@ -70,6 +72,14 @@ func (p *problems) validateIngress(ingress *networkingv1.Ingress) {
 		for j := range rule.HTTP.Paths {
 			p.validateIngressPath(api.IndexPath(at+".http.paths", j), &rule.HTTP.Paths[j])
 		}
+	}
+}
+
+// restrictIngress rejects the protections that Writ's cluster would not enforce as written.
+func (p *problems) restrictIngress(ingress *networkingv1.Ingress) {
+	_, found := protection.Read(ingress)
+	for _, problem := range found {
+		p.add(problem.Code, problem.Path, problem.Hint, "%s", problem.Message)
 	}
 }
 

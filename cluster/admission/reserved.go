@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/protection"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -49,6 +50,9 @@ func (p *problems) reserved(at, hint, format string, args ...any) {
 func isReserved(key string) bool {
 	prefix, _, ok := strings.Cut(key, "/")
 	if !ok || prefix != api.Group && !strings.HasSuffix(prefix, "."+api.Group) {
+		return false
+	}
+	if slices.Contains([]string{api.AnnotationRetryCertificate, api.LabelIssued, api.AnnotationAuthority, protection.AnnotationIgnore}, key) {
 		return false
 	}
 	// These are for everybody to say.

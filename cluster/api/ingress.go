@@ -17,7 +17,25 @@ const (
 	AnnotationDeniedHosts = "writ.dev/denied-hosts"
 	// AnyHost represents the host of an Ingress rule that names none.
 	AnyHost = "*"
+	// IngressController is the spec.controller of an IngressClass that Writ serves.
+	IngressController = "writ.dev/ingress"
 )
+
+// IsIngressServed reports whether Writ's cluster serves an Ingress. It serves all but
+// those whose class exists and names another controller, so that manifests written for
+// a class such as "nginx" work unchanged.
+func IsIngressServed(in *networkingv1.Ingress, classes []*networkingv1.IngressClass) bool {
+	name := in.Annotations["kubernetes.io/ingress.class"]
+	if in.Spec.IngressClassName != nil {
+		name = *in.Spec.IngressClassName
+	}
+
+	return !slices.ContainsFunc(classes, func(c *networkingv1.IngressClass) bool {
+		isDefault := c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true"
+		isSelected := c.Name == name || name == "" && isDefault
+		return isSelected && c.Spec.Controller != IngressController
+	})
+}
 
 // ListIngressHosts returns the sorted, deduplicated hosts of an Ingress's rules and
 // TLS entries. They include [AnyHost] if the Ingress has no rules, or a rule without a

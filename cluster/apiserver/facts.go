@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/protection"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/volume"
 )
@@ -47,7 +48,7 @@ func (s *Server) facts() auth.Facts {
 					return true
 				}
 			}
-			return resource == "secrets" && isIngressCertificate(c, namespace, name)
+			return resource == "secrets" && isIngressSecret(c, namespace, name)
 		},
 	}
 }
@@ -62,13 +63,19 @@ func isPullSecretOf(c api.Client, account object.Key, secret string) bool {
 	return err == nil && slices.Contains(a.ImagePullSecrets, corev1.LocalObjectReference{Name: secret})
 }
 
-// isIngressCertificate reports whether an Ingress names a Secret for TLS. Any
+// isIngressSecret reports whether an Ingress names a Secret for TLS or for passwords. Any
 // node may become the one that serves it.
-func isIngressCertificate(c api.Client, namespace, secret string) bool {
+func isIngressSecret(c api.Client, namespace, secret string) bool {
 	l, err := c.List(context.Background(), api.Ingress, api.ListOptions{Namespace: namespace})
 	return err == nil && namespace != "" && slices.ContainsFunc(l.Items, func(o object.Object) bool {
 		in, err := api.Decode[networkingv1.Ingress](o)
-		return err == nil && slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == secret })
+		if err != nil {
+			return false
+		}
+
+		rules, _ := protection.Read(in)
+		hasPasswords := rules.BasicAuth != nil && rules.BasicAuth.Secret == secret
+		return hasPasswords || slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == secret })
 	})
 }
 

@@ -79,6 +79,7 @@ var checks = []Check{
 	{Certificates, "CertificateExpiring", alerting.Warning, confirmed},
 	{Certificates, "CertificateExpired", alerting.Critical, atOnce},
 	{Certificates, "CertificateInvalid", alerting.Critical, afterReboot},
+	{Certificates, "CertificateNotIssued", alerting.Warning, afterReboot},
 	{Clocks, "ClockSkew", alerting.Warning, afterReboot},
 
 	// The rules of the same names take over from the first two when they become critical.
@@ -92,6 +93,8 @@ var checks = []Check{
 	{Workloads, "DependencyNotReady", alerting.Warning, afterReboot},
 	{Workloads, "IngressServiceMissing", alerting.Warning, confirmed},
 	{Workloads, "IngressErrors", alerting.Critical, confirmed},
+	{Workloads, "IngressUnprotected", alerting.Critical, atOnce},
+	{Workloads, "IngressPasswordsInvalid", alerting.Warning, confirmed},
 	{Workloads, "JobBlocked", alerting.Warning, afterReboot},
 	{Workloads, "JobFailed", alerting.Warning, atOnce},
 	{Workloads, "WorkflowFailed", alerting.Warning, atOnce},

@@ -33,17 +33,18 @@ type Facts struct {
 	// IsOnServer says that there is no caller whose clock could be checked.
 	IsOnServer bool
 	// Caller is the kubeconfig's client certificate, if it has one.
-	Caller        *x509.Certificate
-	Nodes         []*corev1.Node
-	Agents        []api.NodeHealth
-	TLSSecrets    []TLSSecret
-	Workloads     *WorkloadFacts
-	InspectCanary CanaryInspector
-	RouteErrors   []RouteErrors
-	Volumes       []*corev1.PersistentVolume
-	Backup        *api.BackupRecord
-	Alerts        []api.Alert
-	Unread        []Unchecked
+	Caller          *x509.Certificate
+	Nodes           []*corev1.Node
+	Agents          []api.NodeHealth
+	TLSSecrets      []TLSSecret
+	ServedIngresses []ServedIngress
+	Workloads       *WorkloadFacts
+	InspectCanary   CanaryInspector
+	RouteErrors     []RouteErrors
+	Volumes         []*corev1.PersistentVolume
+	Backup          *api.BackupRecord
+	Alerts          []api.Alert
+	Unread          []Unchecked
 }
 
 // WorkloadFacts are the workloads of all namespaces.
@@ -81,7 +82,7 @@ type Report struct {
 // Evaluate runs all checks. The report has no verdict until [Findings.Conclude].
 func Evaluate(f Facts) Report {
 	return runChecks(f, checkUnread, checkServers, checkNodes, checkTunnels, checkCertificates, checkClocks, checkWorkloads,
-		checkIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkVolumes, checkBackups, checkAlerts)
+		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkVolumes, checkBackups, checkAlerts)
 }
 
 // CheckObjects runs only the checks of nodes and workloads, which apply to Kubernetes too.

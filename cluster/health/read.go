@@ -46,6 +46,7 @@ func (r Reader) listSources(ctx context.Context, f *Facts) []source {
 		{Nodes, "nodes", func() error { return readList(ctx, c, api.Node, &f.Nodes) }},
 		{Nodes, "disks, runtimes, tunnels, certificates and clocks of nodes", func() error { return readInto(ctx, r.ReadAgents, &f.Agents) }},
 		{Certificates, "certificates of Ingresses", func() error { return readTLSSecrets(ctx, c, f) }},
+		{Workloads, "protections of Ingresses", func() error { return readServedIngresses(ctx, c, f) }},
 		{Workloads, "workloads", func() error { return readWorkloads(ctx, c, f) }},
 		{Workloads, "errors of Ingresses", func() error { return readInto(ctx, r.ReadRouteErrors, &f.RouteErrors) }},
 		{Volumes, "volumes", func() error { return readList(ctx, c, api.PersistentVolume, &f.Volumes) }},
@@ -148,7 +149,7 @@ func readTLSSecrets(ctx context.Context, c api.Client, f *Facts) error {
 			if i, seen := positions[key]; seen {
 				secrets[i].Hosts = slices.Concat(secrets[i].Hosts, t.Hosts)
 			} else if t.SecretName != "" {
-				positions[key], secrets = len(secrets), append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName, Hosts: t.Hosts})
+				positions[key], secrets = len(secrets), append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName, Hosts: t.Hosts, IsAutomatic: api.RequestsCertificates(ingress)})
 			}
 		}
 	}

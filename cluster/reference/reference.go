@@ -169,6 +169,10 @@ func (f field) read(namespace string, holder Node) (Reference, bool) {
 	}
 
 	r.Target.Name = name.Text("")
+	if before, after, found := strings.Cut(r.Target.Name, "/"); found && f.isQualified {
+		namespace = before
+		r.Target.Name = after
+	}
 	if f.namespace != "" {
 		namespace = cmp.Or(holder.Text(f.namespace), namespace)
 	}

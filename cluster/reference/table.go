@@ -18,6 +18,8 @@ type field struct {
 	name, namespace, keys, port string
 	// isTyped says that the map may have kind, and group, apiGroup or apiVersion.
 	isTyped bool
+	// isQualified says that the name may be written NAMESPACE/NAME.
+	isQualified bool
 	// isOptional makes every such reference optional, as optional: true in the map does.
 	isOptional bool
 	use        Use
@@ -127,6 +129,7 @@ var table = []struct {
 		{path: "spec.defaultBackend.service", target: service, port: "port", use: Published},
 		{path: "spec.rules.http.paths.backend.service", target: service, port: "port", use: Published},
 		{path: "spec.tls", name: "secretName", target: secret, use: Credential},
+		{path: "metadata.annotations", name: "nginx.ingress.kubernetes.io/auth-secret", target: secret, use: Credential, isQualified: true},
 		{path: "spec", name: "ingressClassName", target: "IngressClass.networking.k8s.io"},
 	}},
 	{"Ingress.networking.k8s.io Gateway.gateway.networking.k8s.io", []field{

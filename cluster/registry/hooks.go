@@ -67,7 +67,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.WorkflowKind):
 		return hooks{validate: (*tx).authorizeWorkflow}
 	case is(&api.Ingress):
-		return hooks{prepare: (*tx).setDefaultIngressClass, carry: carryAnnotation(api.AnnotationDeniedHosts)}
+		return hooks{prepare: (*tx).setDefaultIngressClass, carry: (*tx).carryIngress}
 	case is(&api.RevisionKind):
 		return hooks{allocate: (*tx).recordRevisionAuthor, carry: carryAnnotation(api.AnnotationAuthor)}
 	}

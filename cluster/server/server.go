@@ -53,6 +53,7 @@ import (
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
+	"github.com/writ-dev/writ/cluster/internal/issuance"
 	"github.com/writ-dev/writ/cluster/internal/membership"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/metrics"
@@ -140,6 +141,8 @@ type Options struct {
 	Metrics *metrics.Set
 	// Monitoring configures the history of metrics and the delivery of alerts.
 	Monitoring MonitoringOptions
+	// ACME turns on automatic certificates for Ingresses.
+	ACME ACMEOptions
 	// Logger receives the server's logs. If it is nil, they are discarded.
 	Logger *slog.Logger
 }
@@ -151,6 +154,7 @@ var Companion = registry.User{Name: "system:writ:companion", Groups: []string{au
 // Server is one member of a control plane. Create one with [New].
 type Server struct {
 	o          Options
+	authority  issuance.Authority
 	ready      chan struct{}
 	localNode  string     // set before ready is closed
 	url        string     // set before ready is closed
@@ -182,10 +186,14 @@ func New(o Options) (*Server, error) {
 	if err := o.Monitoring.Validate(); err != nil {
 		return nil, err
 	}
+	authority, err := o.ACME.loadAuthority()
+	if err != nil {
+		return nil, err
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Server{o: o, ready: make(chan struct{})}, nil
+	return &Server{o: o, authority: authority, ready: make(chan struct{})}, nil
 }
 
 // Ready returns a channel that is closed when the API is serving. The channel is never

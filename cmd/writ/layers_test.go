@@ -51,9 +51,10 @@ cluster/affinity:
 cluster/podstate:
 cluster/internal/indexset:
 cluster/podsecurity:
-cluster/admission: cluster/binding cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint
+cluster/protection: cluster/api
+cluster/admission: cluster/binding cluster/alerting cluster/internal/indexset cluster/policy cluster/schedule cluster/api cluster/object cluster/builtin cluster/expression cluster/structural cluster/podsecurity cluster/volume cluster/internal/blueprint cluster/protection
 cluster/alerting: cluster/api
-cluster/health: cluster/affinity cluster/alerting cluster/api cluster/controller cluster/object cluster/podstate cluster/volume
+cluster/health: cluster/affinity cluster/alerting cluster/api cluster/controller cluster/object cluster/podstate cluster/volume cluster/protection
 cluster/reference: cluster/api cluster/object
 cluster/rbac: cluster/api cluster/object
 cluster/quota: cluster/api cluster/object cluster/podstate cluster/volume
@@ -74,7 +75,7 @@ cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
 cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
 cluster/internal/validity:
 cluster/agents: cluster/volume cluster/internal/validity cluster/api cluster/object cluster/auth
-cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image cluster/internal/monitoring
+cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image cluster/internal/monitoring cluster/protection
 cluster/controller: cluster/api cluster/object cluster/internal/index
 cluster/revision: cluster/controller cluster/api cluster/object
 cluster/controllers/deployment: cluster/controller cluster/revision cluster/api cluster/object cluster/internal/adoption
@@ -97,7 +98,7 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object cluster/internal/index
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/health cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series lang/shellword
+cluster/server: cluster/health cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series lang/shellword cluster/internal/issuance
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index cluster/object
@@ -106,6 +107,7 @@ cluster/internal/blueprint: cluster/api cluster/object cluster/structural
 cluster/internal/clustertest: cluster/api cluster/controller cluster/object cluster/registry cluster/store
 cluster/internal/membership: cluster/internal/validity cluster/api cluster/apiserver cluster/auth cluster/consensus cluster/jointoken cluster/metrics cluster/object cluster/store cluster/internal/backup cluster/internal/watchstream cluster/atomicfile cluster/section cluster/internal/imagestore
 cluster/internal/watchstream:
+cluster/internal/issuance: cluster/api cluster/controller cluster/object
 cluster/internal/index: cluster/api cluster/object
 cluster/internal/transfer: cluster/scheduler cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
 cluster/internal/imagestore: cluster/api cluster/atomicfile cluster/object nodeagent/image
@@ -165,7 +167,7 @@ apply/internal/protect: cluster/api cluster/object
 apply/internal/request: cluster/api cluster/object
 apply/internal/wait: apply/converge apply/internal/request cluster/api cluster/object render/annotation
 apply/internal/record: apply/internal/request apply/secret cluster/api cluster/object cluster/ownership cluster/rbac
-apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural
+apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural cluster/protection
 apply/internal/cutoff: apply/internal/lower cluster/access cluster/api cluster/object cluster/reference
 apply/internal/lower: render/annotation cluster/binding cluster/reference cluster/alerting cluster/diff cluster/access cluster/admission cluster/api cluster/object lang/diag render
 apply/internal/hook: apply/internal/protect cluster/api cluster/object render/annotation
@@ -187,7 +189,7 @@ nodeagent/runtime/internal/registrytest: nodeagent/image nodeagent/runtime
 nodeagent/runtime/internal/setup: cluster/podsecurity nodeagent/image nodeagent/runtime
 nodeagent/image: cluster/atomicfile nodeagent/internal/hostcheck
 nodeagent/internal/egress: cluster/api nodeagent/dns nodeagent/internal/relay nodeagent/network
-nodeagent/internal/ingress: cluster/api
+nodeagent/internal/ingress: cluster/api cluster/protection
 nodeagent/internal/relay:
 nodeagent/internal/localvolume: cluster/api cluster/controller cluster/object cluster/volume cluster/atomicfile cluster/section
 nodeagent/internal/dataplane: cluster/api nodeagent/dns nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/network
@@ -201,7 +203,7 @@ nodeagent/stream:
 nodeagent/pod: nodeagent/runtime nodeagent/probe nodeagent/logs nodeagent/console cluster/api cluster/podstate cluster/atomicfile
 nodeagent: cluster/volume nodeagent/pod nodeagent/network nodeagent/dns nodeagent/probe nodeagent/logs nodeagent/console nodeagent/runtime cluster/client cluster/api cluster/object nodeagent/stream nodeagent/internal/egress nodeagent/internal/ingress nodeagent/internal/relay nodeagent/internal/localvolume cluster/affinity cluster/podstate nodeagent/internal/dataplane cluster/atomicfile cluster/fair nodeagent/internal/logarchive
 cmd/writ/internal/quickstart:
-cmd/writ/internal/cli: cmd/writ/internal/liveaccess cmd/writ/internal/observer cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/status cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword cmd/writ/internal/suggest cmd/writ/internal/contextup cmd/writ/internal/copies cmd/writ/internal/subset lang/split
+cmd/writ/internal/cli: cmd/writ/internal/liveaccess cmd/writ/internal/observer cmd/writ/internal/runner cmd/writ/internal/recommend cmd/writ/internal/ui cmd/writ/internal/setup cmd/writ/internal/quickstart lang lang/diag lang/worker render render/cache render/check render/docs render/lint render/repl render/test render/units render/why apply cluster/server cluster/client cluster/api cluster/seal nodeagent/image nodeagent/runtime/sandbox render/provenance apply/review apply/gitsync cmd/writ/internal/undeclared apply/git cmd/writ/internal/destination cmd/writ/internal/compare cmd/writ/internal/deploy cmd/writ/internal/gitops cmd/writ/internal/host cmd/writ/internal/inspect cmd/writ/internal/localcluster cmd/writ/internal/shell cmd/writ/internal/sourcetree cmd/writ/internal/terminal render/locate render/project cmd/writ/internal/hello cluster/jointoken cmd/writ/internal/drain cmd/writ/internal/identity cmd/writ/internal/approval cmd/writ/internal/members cmd/writ/internal/rotation cmd/writ/internal/graph render/editor render/importer cmd/writ/internal/crash cluster/atomicfile cmd/writ/internal/backups cmd/writ/internal/status cmd/writ/internal/clustercrds cmd/writ/internal/fetch cmd/writ/internal/debug cmd/writ/internal/lsp cmd/writ/internal/workspace lang/shellword cmd/writ/internal/suggest cmd/writ/internal/contextup cmd/writ/internal/copies cmd/writ/internal/subset lang/split cluster/protection
 cmd/writ/internal/compare: cmd/writ/internal/dockerfile apply apply/git apply/review apply/secret cluster/api cluster/object cmd/writ/internal/deploy cmd/writ/internal/host cmd/writ/internal/terminal lang lang/diag lang/jsonnet/bundler render render/locate render/project render/units cluster/atomicfile cmd/writ/internal/fetch lang/lockfile render/why lang/shellword cmd/writ/internal/watch
 cmd/writ/internal/consistency: cluster/api cluster/client cluster/object
 cmd/writ/internal/published: cluster/api cluster/object render
@@ -279,6 +281,9 @@ var only = map[string]string{
 	"github.com/hashicorp/raft-wal":           "cluster/consensus",
 	"github.com/miekg/dns":                    "nodeagent/dns",
 	"github.com/moby/patternmatcher":          "cmd/writ/internal/dockerfile render/importer/internal/compose",
+	"github.com/pires/go-proxyproto":          "nodeagent/internal/ingress",
+	"github.com/tg123/go-htpasswd":            "cluster/protection",
+	"golang.org/x/crypto/acme":                "cluster/internal/issuance",
 	"github.com/robfig/cron/v3":               "cluster/schedule",
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
 	"github.com/vishvananda/netlink":          "nodeagent/network",

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,11 +22,16 @@ var machineNames = []string{"n1", "n2", "n3"}
 // store until they are wiped.
 type machines struct {
 	*labCluster
-	servers map[string]*exec.Cmd
-	wiped   bool
+	servers   map[string]*exec.Cmd
+	wiped     bool
+	authority *pebble
 }
 
 func (m *machines) startServerOn(name, binary string, flags ...string) {
+	if binary == "writ" {
+		flags = slices.Concat(flags, m.authority.flags)
+	}
+
 	_ = os.Truncate(filepath.Join(m.dir, name+"-server.log"), 0)
 	m.servers[name] = m.start(name+"-server", m.nodes[name], append([]string{binary, "server", "--data=" + name + "-data", "--listen=" + m.nodes[name].address + ":6443"}, flags...)...)
 	m.await("serving", "cat "+name+"-server.log")
@@ -74,6 +80,7 @@ func TestShopOnThreeMachines(t *testing.T) {
 	}
 	startShopServices(t, parts)
 	m := &machines{labCluster: newLabCluster(t), servers: map[string]*exec.Cmd{}}
+	m.authority = startPebble(t, m.lab)
 	must(t, os.Mkdir(filepath.Join(m.dir, "released"), 0o755))
 	must(t, os.Symlink(cmp.Or(os.Getenv("WRIT_BASELINE"), filepath.Join(binDir, "writ")), filepath.Join(m.dir, "released/writ")))
 	m.env = append(m.env, "KUBECONFIG="+filepath.Join(m.dir, "n1-data/admin.kubeconfig"))
@@ -88,7 +95,7 @@ func TestShopOnThreeMachines(t *testing.T) {
 	m.runOnPath("../../examples/shop", "released/writ", "apply", "-y", "--timeout=7m")
 	m.join("n2", "released/writ")
 	m.join("n3", "released/writ")
-	load, stop := startOrderLoad(t, addresses)
+	load, stop := startOrderLoad(t, addresses, nil)
 	m.upgradeRelease(load)
 	m.spreadStateless()
 	m.restartAgents(load)
@@ -111,10 +118,16 @@ func TestShopOnThreeMachines(t *testing.T) {
 	m.expectRows(load.listAcknowledged(), "the move")
 	m.run("writ uncordon n1")
 
-	curl := "curl -sS -m 5 -H Host:shop.localhost " + addresses[0] + "/api/orders"
+	stop()
+	earlier := load.listAcknowledged()
+	serial := m.issueCertificate(addresses)
+	load, stop = startOrderLoad(t, addresses, m.authority.roots)
+	serial = m.renewAcrossElection(load, addresses, serial)
+
+	curl := "curl -sSk -m 5 --connect-to ::" + addresses[0] + ": https://shop.localhost/api/orders"
 	views, _ := strconv.Atoi(m.await(`"views":(\d+)`, curl))
 	m.run("writ key new backup.key")
-	saved, start := load.listAcknowledged(), time.Now()
+	saved, start := append(earlier, load.listAcknowledged()...), time.Now()
 	if out := m.run("writ backup backups/ --volumes --key-file backup.key"); len(regexp.MustCompile(`(?m)^dumped claim default/api-(db|cache):`).FindAllString(out, -1)) != 2 {
 		t.Fatalf("the databases were not dumped:\n%s", out)
 	}
@@ -122,9 +135,48 @@ func TestShopOnThreeMachines(t *testing.T) {
 	stop()
 	m.wipeAndRestore()
 	m.expectRows(saved, "the restore")
+	if restored := m.authority.awaitSerial(addresses, "shop.localhost", ""); restored != serial {
+		t.Errorf("the restored certificate is %s, want %s", restored, serial)
+	}
 	if now, _ := strconv.Atoi(m.await(`"views":(\d+)`, curl)); now <= views {
 		t.Errorf("Redis had counted %d views before the backup, and counts %d", views, now)
 	}
+}
+
+// issueCertificate adds one field to the shop, and returns the serial number of a certificate
+// whose renewal is held up by the authority.
+func (m *machines) issueCertificate(addresses []string) string {
+	m.authority.zone.Store("shop.localhost", addresses[0])
+	m.authority.dueIn.Store(int64(20 * time.Second))
+
+	project := filepath.Join(m.dir, "shop")
+	must(m.t, os.CopyFS(project, os.DirFS("../../examples/shop")))
+	must(m.t, os.WriteFile(filepath.Join(project, "tls.cue"), []byte("package shop\nweb: ingress: tls: issuer: \"public\"\n"), 0o644))
+	m.runOnPath(project, "writ", "apply", "-y", "--timeout=7m")
+
+	m.await("CertificateIssued", "kubectl get events")
+	m.authority.failure.Store(http.StatusServiceUnavailable)
+	return m.authority.awaitSerial(addresses, "shop.localhost", "")
+}
+
+// renewAcrossElection kills the leader that has begun the renewal. The next one completes
+// it, through another node.
+func (m *machines) renewAcrossElection(load *orderLoad, addresses []string, old string) string {
+	start := time.Now()
+	m.await("closed for maintenance", "writ status")
+	address := m.await(`"address":"([0-9.]+):6443","role":"leader"`, "kubectl get --raw /writ/v1/members")
+	leader := machineNames[slices.Index(addresses, address)]
+	stopProcess(m.servers[leader], syscall.SIGKILL)
+
+	m.authority.zone.Store("shop.localhost", addresses[2])
+	m.authority.dueIn.Store(int64(time.Hour))
+	m.authority.failure.Store(0)
+	serial := m.authority.awaitSerial(addresses, "shop.localhost", old)
+
+	m.startServerOn(leader, "writ", monitoringFlags...)
+	m.await(`3 of 3 voters`, "writ status")
+	load.expectNoFailure(start, "during the renewal")
+	return serial
 }
 
 func (m *machines) upgradeRelease(load *orderLoad) {

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"maps"
@@ -9,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,8 +19,9 @@ import (
 
 // orderLoad places orders through any node that accepts a connection.
 type orderLoad struct {
-	t  *testing.T
-	mu sync.Mutex
+	t   *testing.T
+	url string
+	mu  sync.Mutex
 	// acknowledged are the items of the orders that succeeded.
 	acknowledged []string
 	failures     []failedOrder
@@ -30,14 +34,20 @@ type failedOrder struct {
 	err     error
 }
 
-func startOrderLoad(t *testing.T, addresses []string) (l *orderLoad, stop func()) {
-	l = &orderLoad{t: t, pending: map[int]time.Time{}}
+// startOrderLoad uses HTTPS if it is given roots.
+func startOrderLoad(t *testing.T, addresses []string, roots *x509.CertPool) (l *orderLoad, stop func()) {
+	l = &orderLoad{t: t, url: "http://shop.localhost/api/orders", pending: map[int]time.Time{}}
+	if roots != nil {
+		l.url = "https://shop.localhost/api/orders"
+	}
+
+	scheme, _, _ := strings.Cut(l.url, ":")
 	done := make(chan struct{})
 	var clients sync.WaitGroup
 	for i := range 3 {
 		client := &http.Client{
 			Timeout: 20 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-			Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialAny(addresses, i)},
+			Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialAny(addresses, i), TLSClientConfig: &tls.Config{RootCAs: roots}},
 		}
 		clients.Go(func() {
 			for n := 0; ; n++ {
@@ -45,7 +55,7 @@ func startOrderLoad(t *testing.T, addresses []string) (l *orderLoad, stop func()
 				case <-done:
 					return
 				case <-time.After(30 * time.Millisecond):
-					l.placeOrder(client, i, fmt.Sprintf("item-%d-%d", i, n))
+					l.placeOrder(client, i, fmt.Sprintf("%s-%d-%d", scheme, i, n))
 				}
 			}
 		})
@@ -57,10 +67,11 @@ func startOrderLoad(t *testing.T, addresses []string) (l *orderLoad, stop func()
 
 // dialAny connects to the next address in turn, and moves on if that fails.
 func dialAny(addresses []string, turn int) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, _ string) (c net.Conn, err error) {
+	return func(ctx context.Context, network, target string) (c net.Conn, err error) {
+		_, port, _ := net.SplitHostPort(target)
 		for range addresses {
 			turn++
-			if c, err = (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext(ctx, network, addresses[turn%len(addresses)]+":80"); err == nil {
+			if c, err = (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext(ctx, network, addresses[turn%len(addresses)]+":"+port); err == nil {
 				break
 			}
 		}
@@ -73,7 +84,7 @@ func (l *orderLoad) placeOrder(client *http.Client, id int, item string) {
 	l.mu.Lock()
 	l.pending[id] = start
 	l.mu.Unlock()
-	response, err := client.PostForm("http://shop.localhost/api/orders", url.Values{"item": {item}})
+	response, err := client.PostForm(l.url, url.Values{"item": {item}})
 	if err == nil {
 		body, _ := io.ReadAll(response.Body)
 		if response.Body.Close(); response.StatusCode != http.StatusSeeOther {

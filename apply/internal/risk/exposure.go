@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/protection"
 )
 
 // DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service, Ingress or
@@ -122,7 +123,20 @@ func compareIngresses(old, new *networkingv1.Ingress) []string {
 	if class := findIngressClass(new); class != "" && class != findIngressClass(old) {
 		out = append(out, "is served by ingress class "+class)
 	}
-	return append(out, compareSources(listIngressSources(old), listIngressSources(new))...)
+
+	before, _ := protection.Read(old)
+	after, _ := protection.Read(new)
+	if before.BasicAuth != nil && after.BasicAuth == nil {
+		out = append(out, "asks for no password")
+	} else if before.BasicAuth != nil && after.SatisfyAny && !before.SatisfyAny {
+		out = append(out, "asks clients of its allow list for no password")
+	}
+	for _, denied := range before.Deny {
+		if !containsCIDR(formatRanges(after.Deny), denied.String()) {
+			out = append(out, "no longer denies clients from "+denied.String())
+		}
+	}
+	return append(out, compareSources(formatRanges(before.Allow), formatRanges(after.Allow))...)
 }
 
 func findIngressClass(in *networkingv1.Ingress) string {
@@ -132,10 +146,11 @@ func findIngressClass(in *networkingv1.Ingress) string {
 	return in.Annotations["kubernetes.io/ingress.class"]
 }
 
-func listIngressSources(in *networkingv1.Ingress) []string {
-	const prefix = "nginx.ingress.kubernetes.io/"
-	list := cmp.Or(in.Annotations[prefix+"allowlist-source-range"], in.Annotations[prefix+"whitelist-source-range"])
-	return strings.Fields(strings.ReplaceAll(list, ",", " "))
+func formatRanges(ranges []netip.Prefix) (texts []string) {
+	for _, r := range ranges {
+		texts = append(texts, r.String())
+	}
+	return texts
 }
 
 func listRoutes(in *networkingv1.Ingress) []string {

@@ -208,6 +208,7 @@ func (p *plane) applyState(s state) error {
 	}
 	if s.Routes != nil {
 		p.cordoned.Store(s.Routes.Cordoned)
+		p.ingress.SetTrust(s.Routes.Trust)
 		p.ingress.Configure(s.Routes.Ingresses, s.Routes.getSecret)
 	}
 	if s.Access == nil {

@@ -49,6 +49,9 @@ type Routes struct {
 	Ingresses []*networkingv1.Ingress
 	// KeyPairs has the TLS Secrets by "namespace/name".
 	KeyPairs map[string]KeyPair
+	// Passwords has the data of the Secrets for basic authentication, by the same keys.
+	Passwords map[string]map[string][]byte `json:",omitempty"`
+	Trust     ingress.Trust                `json:",omitzero"`
 	// Cordoned makes the health check fail.
 	Cordoned bool
 }
@@ -57,11 +60,27 @@ type Routes struct {
 type KeyPair struct{ Certificate, Key []byte }
 
 func (r *Routes) getSecret(namespace, name string) (*corev1.Secret, error) {
-	pair, ok := r.KeyPairs[namespace+"/"+name]
+	key := namespace + "/" + name
+	if data, ok := r.Passwords[key]; ok {
+		return &corev1.Secret{Data: data}, nil
+	}
+
+	pair, ok := r.KeyPairs[key]
 	if !ok {
 		return nil, errors.New("no such Secret")
 	}
 	return &corev1.Secret{Data: map[string][]byte{corev1.TLSCertKey: pair.Certificate, corev1.TLSPrivateKeyKey: pair.Key}}, nil
+}
+
+// AddSecret adds a Secret that one of the Ingresses names.
+func (r *Routes) AddSecret(secret *corev1.Secret) {
+	key := secret.Namespace + "/" + secret.Name
+	if certificate := secret.Data[corev1.TLSCertKey]; certificate != nil {
+		r.KeyPairs[key] = KeyPair{Certificate: certificate, Key: secret.Data[corev1.TLSPrivateKeyKey]}
+	}
+	if secret.Type != corev1.SecretTypeTLS || secret.Data["auth"] != nil {
+		r.Passwords[key] = secret.Data
+	}
 }
 
 // Role is what a published port serves.

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/util/cert"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -34,6 +35,9 @@ func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[strin
 			secret, err := get(in.Namespace, t.SecretName)
 			if err == nil {
 				pair, err = tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
+			}
+			if apierrors.IsNotFound(err) && api.RequestsCertificates(in) {
+				continue // the server reports on its issuance
 			}
 			if err != nil {
 				warnings = append(warnings, Warning{in, "InvalidCertificate", fmt.Sprintf(
@@ -64,23 +68,35 @@ func generateFallbackCertificate() (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// selectCertificate prefers the namespaces that may serve the host. Another's is
-// used only if it is a wildcard certificate that is valid for the host.
 func (p *Proxy) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	config, patterns := p.config.Load(), hostPatterns(hello.ServerName)
-	var foreign *tls.Certificate
+	if found := p.config.Load().findCertificate(hello.ServerName); found != nil {
+		return found, nil
+	}
+	return p.fallbackCertificate()
+}
+
+// findCertificate prefers a certificate that is valid for the host, of a namespace that may
+// serve it. Another namespace's is used only if it is valid for the host. It may return nil.
+func (c *config) findCertificate(host string) *tls.Certificate {
+	patterns := hostPatterns(host)
+	var mismatched, foreign *tls.Certificate
 	for _, pattern := range patterns {
-		for _, c := range config.certificates[pattern] {
-			if config.routes.users.mayServe(patterns, c.namespace) {
-				return c.pair, nil
-			}
-			if pattern != api.AnyHost && c.pair.Leaf != nil && c.pair.Leaf.VerifyHostname(hello.ServerName) == nil {
-				foreign = cmp.Or(foreign, c.pair)
+		for _, candidate := range c.certificates[pattern] {
+			mayServe := c.routes.users.mayServe(patterns, candidate.namespace)
+			isValid := isValidFor(candidate.pair, host)
+			switch {
+			case mayServe && isValid:
+				return candidate.pair
+			case mayServe:
+				mismatched = cmp.Or(mismatched, candidate.pair)
+			case isValid && pattern != api.AnyHost:
+				foreign = cmp.Or(foreign, candidate.pair)
 			}
 		}
 	}
-	if foreign != nil {
-		return foreign, nil
-	}
-	return p.fallbackCertificate()
+	return cmp.Or(mismatched, foreign)
+}
+
+func isValidFor(pair *tls.Certificate, host string) bool {
+	return pair != nil && pair.Leaf != nil && pair.Leaf.VerifyHostname(host) == nil
 }

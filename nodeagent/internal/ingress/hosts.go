@@ -17,8 +17,12 @@ const unmatched = "<unmatched>"
 
 // hostPatterns lists the patterns that match a host, the most specific first.
 func hostPatterns(host string) []string {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	host = normalizeHost(host)
 	return []string{host, api.FindWildcardHost(host), api.AnyHost, unmatched}
+}
+
+func normalizeHost(host string) string {
+	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
 // hostUsers has, for each pattern, the namespaces that route it and those that each

@@ -49,7 +49,7 @@ func TestCertificatesFollowHosts(t *testing.T) {
 	p := New(Options{})
 	fallback, _ := p.fallbackCertificate()
 	certificates := map[string][]certificate{api.AnyHost: {{foreign, "blue"}}, "*.example": {{foreign, "blue"}, {own, "d"}}, "*.apps.example": {{foreign, "blue"}}, "*.test": {{foreign, "blue"}}}
-	p.config.Store(&config{routes, certificates})
+	p.config.Store(&config{routes: routes, certificates: certificates})
 	for host, want := range map[string]*tls.Certificate{"shop.example": own, "a.apps.example": foreign, "a.test": fallback, "plain.other": fallback, "unowned.other": foreign} {
 		if got, err := p.selectCertificate(&tls.ClientHelloInfo{ServerName: host}); got != want {
 			t.Errorf("%s gets the wrong certificate, %v", host, err)

@@ -40,11 +40,18 @@ type Proxy struct {
 	draining            atomic.Bool
 	config              atomic.Pointer[config]
 	fallbackCertificate func() (*tls.Certificate, error)
+	trust               atomic.Pointer[Trust]
+	// httpsPort is where HTTPS is served, or 0.
+	httpsPort atomic.Uint32
 }
 
 type config struct {
 	routes       routeTable
 	certificates map[string][]certificate
+	// guards has an entry for each Ingress.
+	guards map[*networkingv1.Ingress]*guard
+	// thumbprints has the ACME account of each host with an automatic certificate.
+	thumbprints map[string]string
 }
 
 // New returns a Proxy without routes.
@@ -55,6 +62,7 @@ func New(o Options) *Proxy {
 	p.h2c.Protocols = new(http.Protocols)
 	p.h2c.Protocols.SetUnencryptedHTTP2(true)
 	p.config.Store(new(config))
+	p.trust.Store(new(Trust))
 	return p
 }
 
@@ -76,8 +84,11 @@ func buildConfig(list []*networkingv1.Ingress, secret SecretGetter) (*config, []
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 	routes, warnings := buildRoutes(list)
-	certificates, more := loadCertificates(list, secret)
-	return &config{routes, certificates}, append(warnings, more...)
+	certificates, certificateWarnings := loadCertificates(list, secret)
+	guards, guardWarnings := buildGuards(list, secret)
+
+	c := &config{routes: routes, certificates: certificates, guards: guards, thumbprints: indexThumbprints(list)}
+	return c, slices.Concat(warnings, certificateWarnings, guardWarnings)
 }
 
 // Drain asks each client, with its next response, to use a new connection. Closing an
@@ -99,8 +110,9 @@ func (p *Proxy) Serve(ctx context.Context, l net.Listener, secure bool) error {
 	defer p.http1.CloseIdleConnections()
 	defer p.h2c.CloseIdleConnections()
 	defer context.AfterFunc(ctx, func() { server.Close() })()
-	l = countedListener{l, &active}
+	l = p.acceptProxyProtocol(countedListener{l, &active})
 	if secure {
+		p.httpsPort.Store(uint32(parseAddress(l.Addr().String()).Port()))
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: p.selectCertificate})
 	}
 	err := server.Serve(l)
@@ -148,13 +160,35 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, `the path must not contain ".."`, http.StatusBadRequest)
 		return
 	}
-	matched, ok := p.config.Load().routes.findRoute((&url.URL{Host: r.Host}).Hostname(), r.URL.Path)
+
+	config := p.config.Load()
+	host := normalizeHost((&url.URL{Host: r.Host}).Hostname())
+	if config.answerChallenge(w, host, r.URL.Path) {
+		return
+	}
+
+	matched, ok := config.routes.findRoute(host, r.URL.Path)
 	if !ok {
 		http.Error(w, "no Ingress rule matches this host and path", http.StatusNotFound)
 		return
 	}
 	backend, start := matched.backend, time.Now()
 	count := func(status int) { p.requests.add(matched, status, start) }
+
+	from := p.trust.Load().findOrigin(r)
+	guards := config.listGuards(matched, host, r.URL.Path)
+	if !from.isSecure && config.requiresHTTPS(host, guards) {
+		count(http.StatusPermanentRedirect)
+		p.redirectToHTTPS(w, r, host)
+		return
+	}
+	for _, g := range guards {
+		if status := g.refuse(w, r, from.client); status != 0 {
+			count(status)
+			return
+		}
+	}
+
 	endpoints, appProtocol := p.o.Endpoints(backend)
 	if len(endpoints) == 0 {
 		count(http.StatusServiceUnavailable)
@@ -168,7 +202,10 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) {
 			pr.Out.URL.RawQuery = pr.In.URL.RawQuery // not interpreted here, so passed on as it is
-			pr.SetXForwarded()
+			from.setHeaders(pr.Out.Header)
+			if slices.ContainsFunc(guards, (*guard).asksForPassword) {
+				pr.Out.Header.Del("Authorization")
+			}
 		},
 		Transport: countingTransport{failover{transport, endpoints}, count}, BufferPool: &p.buffers,
 		ErrorLog: slog.NewLogLogger(p.o.Logger.Handler(), slog.LevelDebug),

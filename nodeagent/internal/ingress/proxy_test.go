@@ -14,6 +14,8 @@ import (
 
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 func toService(name string) *networkingv1.IngressBackend {
@@ -54,11 +56,11 @@ func TestRouting(t *testing.T) {
 
 func TestOtherControllersKeepTheirClasses(t *testing.T) {
 	classes := []*networkingv1.IngressClass{
-		{ObjectMeta: metav1.ObjectMeta{Name: "ours"}, Spec: networkingv1.IngressClassSpec{Controller: Controller}},
+		{ObjectMeta: metav1.ObjectMeta{Name: "ours"}, Spec: networkingv1.IngressClassSpec{Controller: api.IngressController}},
 		{ObjectMeta: metav1.ObjectMeta{Name: "theirs"}, Spec: networkingv1.IngressClassSpec{Controller: "example.com/other"}},
 	}
 	for class, want := range map[string]bool{"": true, "ours": true, "absent": true, "theirs": false} {
-		if got := IsServed(&networkingv1.Ingress{Spec: networkingv1.IngressSpec{IngressClassName: &class}}, classes); got != want {
+		if got := api.IsIngressServed(&networkingv1.Ingress{Spec: networkingv1.IngressSpec{IngressClassName: &class}}, classes); got != want {
 			t.Errorf("class %q is served: %v, want %v", class, got, want)
 		}
 	}

@@ -1,6 +1,6 @@
 // Package ingress is the HTTP reverse proxy that serves Ingresses. It routes by
-// host and path as the Kubernetes API specifies and terminates TLS. Its caller
-// watches the objects and opens the listeners.
+// host and path as the Kubernetes API specifies, terminates TLS, answers ACME challenges
+// and enforces protections. Its caller watches the objects and opens the listeners.
 package ingress
 
 import (
@@ -13,24 +13,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/protection"
 )
-
-// Controller is the spec.controller of an IngressClass that Writ serves.
-const Controller = "writ.dev/ingress"
-
-// IsServed reports whether Writ serves an Ingress. It serves all but those whose
-// class exists and names another controller, so that manifests written for a
-// class such as "nginx" work unchanged.
-func IsServed(in *networkingv1.Ingress, classes []*networkingv1.IngressClass) bool {
-	name := in.Annotations["kubernetes.io/ingress.class"]
-	if in.Spec.IngressClassName != nil {
-		name = *in.Spec.IngressClassName
-	}
-	return !slices.ContainsFunc(classes, func(c *networkingv1.IngressClass) bool {
-		selected := c.Name == name || name == "" && c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true"
-		return selected && c.Spec.Controller != Controller
-	})
-}
 
 // Backend is a port of a Service, by name or by number.
 type Backend struct {
@@ -52,6 +36,9 @@ type route struct {
 	fallback bool
 	backend  Backend
 	owner    *networkingv1.Ingress
+	// twins are the other Ingresses of its namespace with the same host, path and backend.
+	// Their protections apply too.
+	twins []*networkingv1.Ingress
 }
 
 // routeTable holds the routes of each host pattern in order of precedence.
@@ -75,6 +62,8 @@ func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
 				table[host] = append(table[host], r)
 			} else if other := table[host][i]; other.backend != r.backend {
 				warnings = append(warnings, Warning{in, "RouteConflict", describeConflict(host, r, other)})
+			} else if other.owner != in {
+				table[host][i].twins = append(other.twins, in)
 			}
 		}
 		if len(in.Spec.Rules) == 0 {
@@ -157,7 +146,7 @@ func (r route) precedence() int {
 
 func checkAnnotations(in *networkingv1.Ingress) []Warning {
 	foreign := slices.DeleteFunc(slices.Sorted(maps.Keys(in.Annotations)), func(key string) bool {
-		return !strings.Contains(key, "ingress.kubernetes.io/") && !strings.HasPrefix(key, "nginx.org/") && !strings.HasPrefix(key, "haproxy.org/")
+		return !protection.IsForeignAnnotation(key)
 	})
 	if len(foreign) == 0 {
 		return nil
@@ -173,12 +162,17 @@ func (t routeTable) findRoute(host, path string) (route, bool) {
 			if !t.users.mayServe(patterns, r.backend.Namespace) {
 				continue
 			}
-			if r.fallback {
-				fallback = cmp.Or(fallback, r)
-			} else if path == r.path || !r.exact && strings.HasPrefix(path, r.path+"/") {
+			if !r.fallback && r.matches(path) {
 				return r, true
+			}
+			if r.fallback && fallback.owner == nil {
+				fallback = r
 			}
 		}
 	}
-	return fallback, fallback != route{}
+	return fallback, fallback.owner != nil
+}
+
+func (r route) matches(path string) bool {
+	return path == r.path || !r.exact && strings.HasPrefix(path, r.path+"/")
 }

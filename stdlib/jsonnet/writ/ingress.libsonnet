@@ -12,7 +12,7 @@ local c = import 'check.libsonnet';
       path: c.urlPath,
       port(at, v): if std.member(known, c.string(at, v)) then v else c.fail(at, 'no port is named %s; ports has [%s]' % [v, std.join(', ', known)]),
       class: c.objectName,
-      tls: c.record({ secret: c.objectName }, ['secret']),
+      tls(at, v): c.record({ issuer: c.objectName, secret: c.objectName }, if 'issuer' in c.object(at, v) then [] else ['secret'])(at, v),
       annotations: c.stringMap,
     }, ['host'])(at, { aliases: [], path: '/', port: 'http' } + c.object(at, v)),
 
@@ -20,13 +20,16 @@ local c = import 'check.libsonnet';
   document(meta, s)::
     local hosts = [s.host] + s.aliases;
     local path = { path: s.path, pathType: 'Prefix', backend: { service: { name: meta.name, port: { name: s.port } } } };
+    local name = std.get(s, 'name', meta.name);
+    local hasIssuer = 'tls' in s && 'issuer' in s.tls;
+    local issuer = { [if hasIssuer then 'annotations']+: { 'cert-manager.io/cluster-issuer': s.tls.issuer } };
     {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'Ingress',
-      metadata: meta + { [f]: s[f] for f in ['name', 'annotations'] if f in s },
+      metadata: meta + { [f]: s[f] for f in ['name', 'annotations'] if f in s } + issuer,
       spec: {
         [if 'class' in s then 'ingressClassName']: s.class,
-        [if 'tls' in s then 'tls']: [{ hosts: [h for h in hosts if h != ''], secretName: s.tls.secret }],
+        [if 'tls' in s then 'tls']: [{ hosts: [h for h in hosts if h != ''], secretName: std.get(s.tls, 'secret', name + '-tls') }],
         rules: [{ [if h != '' then 'host']: h, http: { paths: [path] } } for h in hosts],
       },
     },

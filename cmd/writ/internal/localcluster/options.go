@@ -36,6 +36,9 @@ type AgentOptions struct {
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
 
+	// TrustedProxies and ProxyProtocolFrom are those of nodeagent.Options.
+	TrustedProxies, ProxyProtocolFrom []netip.Prefix
+
 	// ShutdownTimeout and ReservedMemory are those of nodeagent.Options.
 	ShutdownTimeout time.Duration
 	ReservedMemory  int64

@@ -76,7 +76,13 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-metadata: {name: front, namespace: broken}
+metadata:
+  name: front
+  namespace: broken
+  annotations:
+    cert-manager.io/cluster-issuer: public
+    nginx.ingress.kubernetes.io/auth-type: basic
+    nginx.ingress.kubernetes.io/auth-secret: users
 spec:
   defaultBackend: {service: {name: absent, port: {number: 80}}}
   tls:

@@ -168,6 +168,8 @@ workloads:
   - {code: CanaryHeld, subject: Deployment broken/held}
   - {code: IngressServiceMissing, subject: Ingress broken/front}
   - {code: CertificateInvalid, subject: Secret broken/absent}
+  - {code: CertificateNotIssued, subject: Ingress broken/front, text: no ACME authority}
+  - {code: IngressPasswordsInvalid, subject: Ingress broken/front, text: Secret users does not exist}
   - {code: CertificateExpired, subject: Secret broken/expired, cause: ['@certificate expired']}
   - {code: CertificateExpiring, subject: Secret broken/expiring, cause: ['@certificate expiring']}
   - {code: WorkloadUnavailable, subject: StatefulSet limited/half, text: 1 of 2 ready}

@@ -1,0 +1,92 @@
+package health
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/protection"
+)
+
+// ServedIngress is an Ingress that Writ's cluster serves.
+type ServedIngress struct {
+	*networkingv1.Ingress
+	// PasswordError says what is wrong with its Secret for basic authentication, if anything.
+	PasswordError string
+}
+
+// readServedIngresses keeps all Ingresses, also when it cannot read a Secret.
+func readServedIngresses(ctx context.Context, c api.Client, f *Facts) error {
+	ingresses, err := controller.List[networkingv1.Ingress](ctx, c, api.Ingress, "")
+	if err != nil || len(ingresses) == 0 {
+		return err
+	}
+	classes, err := controller.List[networkingv1.IngressClass](ctx, c, api.IngressClass, "")
+	if err != nil {
+		return err
+	}
+
+	var lastErr error
+	for _, in := range ingresses {
+		if !api.IsIngressServed(in, classes) {
+			continue
+		}
+
+		passwordError, err := findPasswordError(ctx, c, in)
+		if err != nil {
+			lastErr = err
+		}
+		f.ServedIngresses = append(f.ServedIngresses, ServedIngress{Ingress: in, PasswordError: passwordError})
+	}
+	return lastErr
+}
+
+func findPasswordError(ctx context.Context, c api.Client, in *networkingv1.Ingress) (string, error) {
+	rules, _ := protection.Read(in)
+	auth := rules.BasicAuth
+	if auth == nil || auth.Secret == "" {
+		return "", nil
+	}
+
+	secret, err := controller.Get[corev1.Secret](ctx, c, api.Secret.Key(in.Namespace, auth.Secret))
+	if apierrors.IsNotFound(err) {
+		return "Secret " + auth.Secret + " does not exist", nil
+	}
+	if err != nil {
+		return "", err
+	}
+
+	if _, err := auth.ParseUsers(secret.Data); err != nil {
+		return "Secret " + auth.Secret + " is invalid: " + err.Error(), nil
+	}
+	return "", nil
+}
+
+func checkServedIngresses(r *Report, f Facts) {
+	for _, in := range f.ServedIngresses {
+		about := nameObject("Ingress", in.Namespace, in.Name)
+
+		if _, problems := protection.Read(in.Ingress); len(problems) > 0 {
+			r.report("IngressUnprotected", about, problems[0].Path+": "+problems[0].Message, problems[0].Hint)
+		}
+		if in.PasswordError != "" {
+			r.report("IngressPasswordsInvalid", about, "users cannot log in, because "+in.PasswordError, protection.HintPasswords)
+		}
+
+		failures := api.ReadCertificateStatus(in.Ingress).Failures
+		for _, secret := range slices.Sorted(maps.Keys(failures)) {
+			failure := failures[secret]
+			if !failure.RetryAt.IsZero() {
+				failure.Cause += "; the next attempt is at " + failure.RetryAt.Format(time.RFC3339)
+			}
+			r.report("CertificateNotIssued", about, failure.Cause, failure.Remedy)
+		}
+	}
+}
