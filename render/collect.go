@@ -525,7 +525,7 @@ func rank(k object.Key) int {
 
 // unranked are served kinds that keep the place of unknown ones, which they had
 // in a release: users' snapshots and the digests of saved plans depend on it.
-var unranked = []api.Kind{api.StorageClass, api.PersistentVolume, api.PersistentVolumeClaim, api.IngressClass, api.Ingress, api.PodTemplateKind, api.Endpoints, api.MonitorKind, api.WorkflowKind}
+var unranked = []api.Kind{api.StorageClass, api.PersistentVolume, api.PersistentVolumeClaim, api.IngressClass, api.Ingress, api.PodTemplateKind, api.Endpoints, api.MonitorKind, api.WorkflowKind, api.LoginKind}
 
 // digest is over the canonical documents, one a line, without the values of
 // Secrets: a digest is shown to many, and a short value could be guessed by it.

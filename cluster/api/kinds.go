@@ -8,9 +8,9 @@
 // objects, which package cluster/client implements over HTTPS.
 //
 // Users write [Dependency], [Offer], [Monitor] and [Workflow] objects. Administrators
-// write [Source], [ServiceClass] and [Blueprint] objects. An apply records a [Release]
-// and a [ReleaseRevision], and only the control plane writes [Grant] and [Binding]
-// objects.
+// write [Source], [ServiceClass], [Blueprint] and [Login] objects. An apply records a
+// [Release] and a [ReleaseRevision], and only the control plane writes [Grant] and
+// [Binding] objects.
 //
 // The values that Decode returns are shared, and must be copied before they are
 // modified. This package holds data and small helpers: objects are validated by
@@ -139,6 +139,7 @@ var (
 	GrantKind             = Kind{Group: Group, Version: Version, Kind: "Grant", Resource: "grants", Singular: "grant", System: true, New: func() runtime.Object { return new(Grant) }}
 	ReleaseKind           = Kind{Group: Group, Version: Version, Kind: "Release", Resource: "releases", Singular: "release", Namespaced: true, New: func() runtime.Object { return new(Release) }}
 	RevisionKind          = Kind{Group: Group, Version: Version, Kind: "ReleaseRevision", Resource: "releaserevisions", Singular: "releaserevision", Namespaced: true, New: func() runtime.Object { return new(ReleaseRevision) }}
+	LoginKind             = Kind{Group: Group, Version: Version, Kind: "Login", Resource: "logins", Singular: "login", New: func() runtime.Object { return new(Login) }}
 	SourceKind            = Kind{Group: Group, Version: Version, Kind: "Source", Resource: "sources", Singular: "source", ShortNames: []string{"src"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(Source) }}
 )
 
@@ -147,7 +148,7 @@ var (
 var Kinds = []Kind{
 	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
 	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, Endpoints, EndpointSlice, IngressClass, Ingress,
-	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, WorkflowKind, EventKind, ReleaseKind, RevisionKind, SourceKind,
+	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, WorkflowKind, EventKind, ReleaseKind, RevisionKind, SourceKind, LoginKind,
 }
 
 // Lookup returns the entry of [Kinds] with the given group and kind, and whether there

@@ -94,6 +94,7 @@ var printers = map[string]printer{
 	"Binding":      {[]column{colName, text("Offer"), text("Generation"), text("Chain"), colAge}, typed(bindingOfferCells)},
 	"ServiceClass": {[]column{colName, text("Blueprint"), colAge}, typed(serviceClassCells)},
 	"Blueprint":    {[]column{colName, text("Objects"), colAge}, typed(blueprintCells)},
+	"Login":        {[]column{colName, text("Role"), text("Namespaces"), text("Expires"), text("Status"), colAge}, typed(loginCells)},
 	"Monitor":      {[]column{colName, text("Workload"), text("Metrics"), text("Alerts"), colAge}, typed(monitorCells)},
 	"Workflow":     {[]column{colName, text("Schedule"), text("Run"), text("Steps"), text("Status"), colAge}, typed(workflowCells)},
 	"Offer":        {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},

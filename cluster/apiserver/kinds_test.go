@@ -41,6 +41,7 @@ func sampleBodies() map[string]string {
 		"StatefulSet":                      `spec: {selector: {matchLabels: {app: a}}, serviceName: a, template: ` + template + `}`,
 		"ReplicationController":            `spec: {template: ` + template + `}`,
 		"CronJob":                          fmt.Sprintf(`spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: %q}]}}}}}`, image),
+		"Login":                            `spec: {role: view, namespaces: [default], expires: "2100-01-01T00:00:00Z", tokenHash: ` + strings.Repeat("a", 64) + `}`,
 		"Monitor":                          `spec: {workload: {kind: Deployment, name: a}}`,
 		"Workflow":                         `spec: {steps: {a: {cronJob: a}}}`,
 		"Offer":                            `spec: {backend: {workload: {kind: Deployment, name: a}}}`,

@@ -16,7 +16,7 @@ import (
 type Route struct {
 	// Pattern is as in http.ServeMux.
 	Pattern string
-	// AdminOnly requires the group system:masters, whatever roles allow.
+	// AdminOnly requires the group system:masters, or a Login with every right.
 	AdminOnly bool
 	// Serve returns an error, which becomes a Status, only before it has written.
 	Serve func(http.ResponseWriter, *http.Request) error
@@ -48,8 +48,8 @@ func (i *requestInfo) monitors() bool {
 
 func (s *Server) addRoute(route Route) {
 	s.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) {
-		if route.AdminOnly && !callOf(r).user.In(auth.GroupMasters) {
-			s.fail(w, r, apierrors.NewForbidden(anyResource, "", errText("this requires the group system:masters; use a server's admin.kubeconfig")))
+		if route.AdminOnly && !s.isAdministrator(callOf(r).user) {
+			s.fail(w, r, apierrors.NewForbidden(anyResource, "", errText("this requires the group system:masters; use a server's admin.kubeconfig, or a login with the role cluster-admin in all namespaces")))
 		} else if err := route.Serve(w, r); err != nil {
 			s.fail(w, r, err)
 		}

@@ -68,6 +68,8 @@ type Options struct {
 	// Ready says whether the server can serve; nil means always. It is asked
 	// for /readyz and its error is shown.
 	Ready func(context.Context) error
+	// HasLeader says whether the server knows a leader; nil means always.
+	HasLeader func() bool
 	// Audit is told of every request but those for health; it may be nil.
 	Audit *audit.Log
 	// Hooks answers below /hooks/, also those who have no credential: it finds
@@ -210,12 +212,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *record) error 
 	u, err := s.authenticate(r)
 	if err != nil || u.Name == registry.System.Name { // which no credential stands for
 		w.Header().Set("WWW-Authenticate", `Bearer realm="writ"`)
+		if rejection, ok := errors.AsType[rejectionError](err); ok {
+			rejection.report(w, a)
+		}
 		return unauthorizedError(err)
 	}
 	a.by(u)
 	if node := u.Node(); node != "" && info.long() {
 		var stop func()
 		r, stop = s.cancelOnRevocation(r, node)
+		defer stop()
+	}
+	if isLogin(u) || u.Name == auth.AdminUser {
+		var stop func()
+		r, stop = s.cancelOnRejection(r)
 		defer stop()
 	}
 	release, err := s.place(r.Context(), u, info)

@@ -50,6 +50,7 @@ jobs.batch status
 leases.coordination.k8s.io
 limitranges
 localsubjectaccessreviews.authorization.k8s.io
+logins.writ.dev
 mutatingwebhookconfigurations.admissionregistration.k8s.io
 namespaces finalize status
 monitors.writ.dev
@@ -328,27 +329,45 @@ func TestTenantsStayApart(t *testing.T) {
 			bindRole(t, h, pair[0]+"-"+role.Name, role.Name, pair[0])
 		}
 	}
-	revision := h.registry.Revision()
-	for _, role := range rbac.DefaultRoles() {
-		for _, pair := range tenants[:testenv.ChooseRounds(1, 2)] {
-			t.Run(pair[0]+"/"+role.Name, func(t *testing.T) {
-				transport := &http.Transport{TLSClientConfig: h.userTLS(t, pair[0]+"-"+role.Name)}
-				defer transport.CloseIdleConnections()
-				u := &tenant{t, h.url, &http.Client{Transport: transport}, pair[0], pair[1]}
-				// The role works where it is bound.
-				_, answer := u.send("GET", endpoint{kind: api.ConfigMap}.path(u.own, "a"), "", "")
-				if reads := slices.Contains([]string{"view", "edit", "admin", "cluster-admin", "system:aggregate-to-view"}, role.Name); reads != strings.Contains(answer, "private-to-"+u.own) {
-					t.Errorf("in its own namespace: %s", answer)
-				}
-				for _, e := range endpoints {
-					u.tryVerbs(e, formatSample(t, e.kind, u.other))
-				}
-				for _, k := range kinds {
-					u.tryTransactions(formatSample(t, k, u.other))
-					u.tryInventory(k)
-				}
-			})
+
+	// A tenant has a certificate and a RoleBinding, or a Login.
+	type credential struct {
+		name, role, own, other string
+		transport              bearerTransport
+	}
+	var credentials []credential
+	for _, pair := range tenants[:testenv.ChooseRounds(1, 2)] {
+		for _, role := range rbac.DefaultRoles() {
+			transport := bearerTransport{Transport: &http.Transport{TLSClientConfig: h.userTLS(t, pair[0]+"-"+role.Name)}}
+			credentials = append(credentials, credential{pair[0] + "/" + role.Name, role.Name, pair[0], pair[1], transport})
 		}
+		for _, role := range []string{"view", "edit", "admin", "cluster-admin"} {
+			transport := h.transportWith(h.issueLogin(t, pair[0]+"-"+role, roleIn(role, pair[0])))
+			credentials = append(credentials, credential{pair[0] + "/login/" + role, role, pair[0], pair[1], transport})
+		}
+	}
+
+	revision := h.registry.Revision()
+	for _, c := range credentials {
+		t.Run(c.name, func(t *testing.T) {
+			defer c.transport.CloseIdleConnections()
+			u := &tenant{t, h.url, &http.Client{Transport: c.transport}, c.own, c.other}
+			// The role works where it is bound.
+			_, answer := u.send("GET", endpoint{kind: api.ConfigMap}.path(u.own, "a"), "", "")
+			if reads := slices.Contains([]string{"view", "edit", "admin", "cluster-admin", "system:aggregate-to-view"}, c.role); reads != strings.Contains(answer, "private-to-"+u.own) {
+				t.Errorf("in its own namespace: %s", answer)
+			}
+			for _, e := range endpoints {
+				u.tryVerbs(e, formatSample(t, e.kind, u.other))
+			}
+			for _, k := range kinds {
+				u.tryTransactions(formatSample(t, k, u.other))
+				u.tryInventory(k)
+			}
+			if code, answer := u.send("POST", api.PathRotateAdmin, "", ""); code != http.StatusForbidden {
+				t.Errorf("POST %s: %d %s", api.PathRotateAdmin, code, answer)
+			}
+		})
 	}
 	if now := h.registry.Revision(); now != revision {
 		t.Errorf("the requests wrote %d revisions", now-revision)

@@ -41,7 +41,7 @@ const (
 )
 
 // authenticate tells who sends r: by certificate, by the nodes' token, or by
-// the token of a service account.
+// the token of a Login or a service account.
 func (s *Server) authenticate(r *http.Request) (auth.User, error) {
 	u, err := s.o.Credentials.Authenticate(r)
 	if err != nil && auth.IsPublicPath(r.URL.Path) {
@@ -50,7 +50,13 @@ func (s *Server) authenticate(r *http.Request) (auth.User, error) {
 	if node := u.Node(); node != "" {
 		return u, s.checkRevocation(r, node)
 	}
+	if u.Name == auth.AdminUser {
+		return u, s.checkAdminGeneration(r)
+	}
 	if token := auth.Bearer(r); errors.Is(err, auth.ErrUnauthenticated) && token != "" {
+		if t, isLogin := auth.ParseLoginToken(token); isLogin {
+			return s.authenticateLogin(r.Context(), t)
+		}
 		if t, err := jointoken.Parse(token); err == nil {
 			u = auth.User{Name: "system:bootstrap:" + t.ID, Groups: []string{auth.GroupBootstrap}}
 			return u, jointoken.Verify(r.Context(), s.o.Registry.As(registry.System), t, time.Now())

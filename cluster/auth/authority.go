@@ -101,6 +101,8 @@ type Subject struct {
 	// ClientOnly certificates are not valid for server authentication, whatever
 	// their Hosts.
 	ClientOnly bool
+	// Generation marks certificates that are revoked together. It may be empty.
+	Generation string
 }
 
 // Issue makes a key and a certificate for it.
@@ -128,7 +130,7 @@ func (a *Authority) sign(s Subject, public crypto.PublicKey) ([]byte, error) {
 	now := a.now()
 	t := &x509.Certificate{
 		SerialNumber: serial.Add(serial, big.NewInt(1)),
-		Subject:      pkix.Name{CommonName: s.Name, Organization: s.Groups},
+		Subject:      pkix.Name{CommonName: s.Name, Organization: s.Groups, SerialNumber: s.Generation},
 		NotBefore:    now.Add(-backdate),
 		NotAfter:     earlier(now.Add(certLife), a.cert.NotAfter),
 		KeyUsage:     x509.KeyUsageDigitalSignature,
@@ -160,6 +162,9 @@ func (a *Authority) fresh(p Pair, s Subject) bool {
 		return false
 	}
 	if a.now().Before(cert.NotBefore) { // issued while the clock was ahead
+		return false
+	}
+	if CertificateGeneration(cert) != s.Generation {
 		return false
 	}
 	left := cert.NotAfter.Sub(a.now())

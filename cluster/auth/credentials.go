@@ -67,8 +67,9 @@ type Credentials struct {
 	serving  *tls.Certificate
 	client   *tls.Certificate
 
-	adminMu sync.Mutex // guards admin and its files
-	admin   adminKubeconfig
+	adminMu         sync.Mutex // guards admin, its files and adminGeneration
+	adminGeneration string
+	admin           adminKubeconfig
 }
 
 // adminKubeconfig is the file that WriteAdminKubeconfig last wrote.
@@ -94,7 +95,7 @@ func Open(o Options) (*Credentials, error) {
 		}
 	}
 	o.Hosts = hosts
-	c := &Credentials{o: o, authority: a}
+	c := &Credentials{o: o, authority: a, adminGeneration: readAdminGeneration(o.Dir)}
 	if c.token, err = openToken(filepath.Join(o.Dir, "node.token")); err != nil {
 		return nil, err
 	}
@@ -219,7 +220,7 @@ func (c *Credentials) refreshAdminKubeconfig() error {
 	if c.admin == (adminKubeconfig{}) {
 		return nil
 	}
-	p, err := c.stored("admin", Subject{Name: AdminUser, Groups: []string{GroupMasters}})
+	p, err := c.stored("admin", Subject{Name: AdminUser, Groups: []string{GroupMasters}, Generation: c.adminGeneration})
 	if err != nil || string(p.Cert) == c.admin.certificate {
 		return err
 	}

@@ -95,6 +95,8 @@ type table struct {
 type Index struct {
 	cluster table
 	local   map[string]table
+	// logins holds the valid Logins by user name.
+	logins map[string]*loginGrant
 }
 
 // Compile reads the roles and bindings of a state.
@@ -184,6 +186,10 @@ func Rules(s State, ref rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, 
 // unless namespace is empty, for that one.
 func (i *Index) grants(u User, namespace string) iter.Seq[*grant] {
 	return func(yield func(*grant) bool) {
+		own, u := i.resolveLogin(u, namespace)
+		if own != nil && !yield(own) {
+			return
+		}
 		if !i.cluster.grants(u, yield) || namespace == "" {
 			return
 		}

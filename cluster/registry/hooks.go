@@ -66,6 +66,8 @@ func findHooks(group, kind string) hooks {
 		return hooks{allocate: (*tx).recordSourceAuthor}
 	case is(&api.WorkflowKind):
 		return hooks{validate: (*tx).authorizeWorkflow}
+	case is(&api.LoginKind):
+		return hooks{validate: (*tx).authorizeLogin}
 	case is(&api.Ingress):
 		return hooks{prepare: (*tx).setDefaultIngressClass, carry: (*tx).carryIngress}
 	case is(&api.RevisionKind):

@@ -26,6 +26,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -92,6 +93,7 @@ type Registry struct {
 	pages   pages
 	moments moments
 	roles   derived[*rbac.Index]
+	logins  atomic.Pointer[loginRoles]
 	customs derived[*custom.Set]
 	rules   derived[*policy.Set]
 	// turn is held by the one write that was overtaken too often.

@@ -21,7 +21,8 @@ import (
 const masters = "system:masters"
 
 func (r *Registry) rolesOf(s store.Snapshot) *rbac.Index {
-	return r.roles.of(s.Mark(rbacv1.GroupName, ""), func() *rbac.Index { return rbac.Compile(s) })
+	base := r.roles.of(s.Mark(rbacv1.GroupName, ""), func() *rbac.Index { return rbac.Compile(s) })
+	return r.addLogins(base, s)
 }
 
 // Roles returns who may do what by the roles as they are now.

@@ -23,6 +23,9 @@ const remoteKubeconfig = "remote.kubeconfig"
 
 // updateKubeconfigs writes the kubeconfigs at start and when the members have changed.
 func (s *Server) updateKubeconfigs(p *parts) error {
+	p.kubeconfigMu.Lock()
+	defer p.kubeconfigMu.Unlock()
+
 	urls := []string{}
 	for _, member := range p.node.Members() {
 		urls = append(urls, "https://"+member.Address)

@@ -39,6 +39,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -257,8 +258,13 @@ type parts struct {
 	creds    *auth.Credentials
 	peers    *membership.Peers
 	registry *registry.Registry
+
+	// kubeconfigMu guards the kubeconfig files and the fields below.
+	kubeconfigMu sync.Mutex
 	// listed are the servers in the kubeconfigs.
 	listed []string
+	// isAdminStale is set while replacing the administrator's kubeconfigs fails.
+	isAdminStale bool
 }
 
 // openParts opens the store. Its lock also guards the credentials, so they come after.
@@ -329,7 +335,8 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	front, err := apiserver.New(apiserver.Options{
 		Registry: p.registry, Credentials: p.creds, Version: s.o.Version, Audit: s.audit,
 		AdvertiseURL: p.reach.nodes, Hooks: s.o.Hooks, Metrics: s.o.Metrics, Logger: s.o.Logger.With("component", "api"),
-		Wrap: member.Wrap, Routes: append(append(member.Routes(), nodeHealth), volumes.Routes()...), CollectMetrics: member.CollectMetrics,
+		Wrap: member.Wrap, Routes: append(append(member.Routes(), nodeHealth, s.newRotateAdminRoute(p)), volumes.Routes()...),
+		CollectMetrics: member.CollectMetrics, HasLeader: member.HasLeader,
 	})
 	if err != nil {
 		return err
@@ -369,11 +376,12 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	g.Go(func() error { return member.Run(ctx) })
 	g.Go(func() error { return member.SyncImages(ctx) })
 	g.Go(func() error { return tendCollector(ctx, p.node) })
-	renew := func() error { return errors.Join(p.creds.Renew(), s.writeRemoteKubeconfig(p.reach)) }
+	renew := func() error { return s.renewCertificates(p) }
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", renew) })
 	g.Go(func() error { return s.keepSealed(ctx, p.node, p.keys) })
 	if member.AwaitReady(ctx) {
-		update := func() error { return s.updateKubeconfigs(p) }
+		member.CatchUp(ctx) // a server that has just joined may not know of a rotation yet
+		update := func() error { return errors.Join(s.followAdminRotation(ctx, p, member), s.updateKubeconfigs(p)) }
 		_ = update() // the task retries and logs
 		g.Go(func() error { return s.repeatTask(ctx, membersEvery, "update the kubeconfigs", update) })
 		g.Go(func() error { return monitor.Run(ctx) })

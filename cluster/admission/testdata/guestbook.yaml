@@ -540,3 +540,12 @@ spec:
   steps:
     extract: {cronJob: extract}
     load: {cronJob: load, after: [extract]}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Login
+metadata: {name: ann}
+spec:
+  role: edit
+  namespaces: [default]
+  expires: "2100-01-01T00:00:00Z"
+  tokenHash: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa

@@ -60,7 +60,13 @@ func (m *Member) route(w http.ResponseWriter, r *http.Request, handler http.Hand
 	switch r.URL.Path {
 	case pathPeerRaft, pathPeerStatus:
 		return m.servePeer(w, r)
-	case "/healthz", "/livez", "/metrics", api.PathMembers: // needed most without a leader
+	case "/metrics", api.PathMembers: // needed most without a leader
+		if err := m.confirmLogin(r, handler, forwarded); err != nil {
+			return err
+		}
+		handler.ServeHTTP(w, r)
+		return nil
+	case "/healthz", "/livez":
 		handler.ServeHTTP(w, r)
 		return nil
 	case pathPeerMember:

@@ -15,6 +15,7 @@ import (
 var kubernetesAlternatives = map[string]string{
 	"writ backup":  "back up etcd and the volumes with your provider's tools or Velero",
 	"writ restore": "restore etcd and the volumes with your provider's tools or Velero",
+	"writ login":   "issue credentials with your provider's tools, and give them roles with RoleBindings",
 	"writ offer":   "edit the annotation writ.dev/approved of the Offer in the provider's documents, and apply",
 	"writ rotate":  "change the dependency's field rotate (in YAML, the annotation writ.dev/rotate), and apply",
 	"writ server":  "manage the control plane with your provider's tools or kubeadm",

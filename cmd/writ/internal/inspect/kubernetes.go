@@ -50,6 +50,7 @@ var replacements = map[string]string{
 	api.MonitorKind.Kind:      "a Monitor compiles to objects of the Prometheus Operator; see 'kubectl get podmonitors,prometheusrules' and 'writ get alerts'",
 	api.BindingKind.Kind:      "a binding is the Secret writ-binding-DEPENDENCY; see 'writ get secrets'",
 	api.GrantKind.Kind:        "NetworkPolicies grant access; see 'writ get access' or 'writ get networkpolicies'",
+	api.LoginKind.Kind:        "your provider issues credentials; see 'writ get rolebindings' for their rights",
 	api.ServiceClassKind.Kind: "classes exist only in a project's documents; see 'writ render'",
 	api.BlueprintKind.Kind:    "Blueprints exist only in a project's documents; see 'writ render'",
 }

@@ -1,0 +1,98 @@
+// Package logins issues, lists and revokes the kubeconfigs of people, for 'writ login'.
+//
+// The secret of a credential is generated here and written only to the kubeconfig. The
+// cluster gets its hash, in an api.Login, and decides who may issue which rights.
+package logins
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Info describes a Login. It has nothing of the credential.
+type Info struct {
+	Name          string    `json:"name"`
+	User          string    `json:"user"`
+	Role          string    `json:"role"`
+	Namespaces    []string  `json:"namespaces,omitempty"`
+	AllNamespaces bool      `json:"allNamespaces,omitempty"`
+	Expires       time.Time `json:"expires"`
+	// Status is valid, expired or revoked.
+	Status string `json:"status"`
+}
+
+// DescribeNamespaces returns the namespaces for a table.
+func (i Info) DescribeNamespaces() string {
+	return api.LoginSpec{Namespaces: i.Namespaces, AllNamespaces: i.AllNamespaces}.DescribeNamespaces()
+}
+
+func describeLogin(o object.Object) (Info, error) {
+	login, err := api.Decode[api.Login](o)
+	if err != nil {
+		return Info{}, err
+	}
+
+	return Info{
+		Name:          login.Name,
+		User:          login.Username(),
+		Role:          login.Spec.Role,
+		Namespaces:    slices.Clone(login.Spec.Namespaces),
+		AllNamespaces: login.Spec.AllNamespaces,
+		Expires:       login.Spec.Expires.UTC(),
+		Status:        login.DescribeStatus(time.Now()),
+	}, nil
+}
+
+// List returns all Logins by name, including expired ones.
+func List(ctx context.Context, c *client.Client) ([]Info, error) {
+	list, err := c.List(ctx, api.LoginKind, api.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list logins: %w", explainOldServer(err))
+	}
+
+	infos := []Info{}
+	for _, o := range list.Items {
+		info, err := describeLogin(o)
+		if err != nil {
+			return nil, err
+		}
+		infos = append(infos, info)
+	}
+	return infos, nil
+}
+
+// Revoke deletes a Login.
+func Revoke(ctx context.Context, c *client.Client, name string) error {
+	err := c.Delete(ctx, api.LoginKind.Key("", name), "")
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("there is no login %q; see 'writ login list', or revoke the administrator's kubeconfigs with 'writ login rotate-admin'", name)
+	}
+	if err != nil {
+		return fmt.Errorf("revoke login %q: %w", name, err)
+	}
+	return nil
+}
+
+// RotateAdmin revokes all administrator's kubeconfigs.
+func RotateAdmin(ctx context.Context, c *client.Client) error {
+	if err := c.RotateAdmin(ctx); err != nil {
+		return fmt.Errorf("rotate the administrator's kubeconfigs: %w", explainOldServer(err))
+	}
+	return nil
+}
+
+// explainOldServer adds the remedy to the error of a request that names no object.
+func explainOldServer(err error) error {
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("%w; this version of the server has no logins, so upgrade all servers first", err)
+	}
+	return err
+}
