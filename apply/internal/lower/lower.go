@@ -97,7 +97,7 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	default:
 		steps = []func(){c.warnOfSkipped, c.describeOperators, c.resolveBoundEdges, c.bindConsumers}
 	}
-	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows) {
+	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows, c.warnOfLogins) {
 		if step(); len(errs) == 0 {
 			errs = slices.Clip(c.errs)
 		}
@@ -233,6 +233,15 @@ func (c *compiler) pinNamespaces() {
 			c.warn("the project names no namespace, so it is compiled for %q; set namespace in %s, or pass --default-namespace", d.Object.Namespace(), render.ProjectFile)
 		}
 		c.documents[i].Unplaced = false
+	}
+}
+
+// warnOfLogins reports the Login documents, which compile to nothing.
+func (c *compiler) warnOfLogins() {
+	for _, doc := range c.documents {
+		if api.LoginKind.Is(doc.Object) {
+			c.warn("%s is skipped, because only Writ's cluster has logins; on Kubernetes, use a RoleBinding", doc.Object.Key())
+		}
 	}
 }
 
