@@ -2,7 +2,13 @@ package server_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,16 +102,85 @@ func watchOnEach(t *testing.T, members []*running, config client.Config) (awaitE
 	}
 }
 
+// startPod creates the pod default/p on a node whose agent holds each connection open.
+func startPod(t *testing.T, admin *client.Client, data string) {
+	t.Helper()
+	ca, err := auth.OpenAuthority(filepath.Join(data, "pki"), nil)
+	expectMessage(t, err, "<nil>")
+	issued, err := ca.Issue(auth.Subject{Name: auth.NodePrefix + "n1", Groups: []string{auth.GroupNodes}})
+	expectMessage(t, err, "<nil>")
+	pair, err := tls.X509KeyPair(issued.Cert, issued.Key)
+	expectMessage(t, err, "<nil>")
+
+	agent := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") == "" {
+			http.NotFound(w, r)
+			return
+		}
+		conn, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n")
+		_, _ = io.Copy(io.Discard, conn)
+	}))
+	agent.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	agent.StartTLS()
+	t.Cleanup(agent.Close)
+
+	create(t, admin, doc(t, `{"apiVersion":"v1","kind":"Node","metadata":{"name":"n1"},
+		"status":{"addresses":[{"type":"InternalIP","address":"127.0.0.1"}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%d}}}}`, agent.Listener.Addr().(*net.TCPAddr).Port))
+	create(t, admin, doc(t, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p","namespace":"default"},"spec":{"nodeName":"n1","containers":[{"name":"c","image":"i"}]}}`))
+}
+
+// execOnEach opens an exec stream through each server, and returns what waits for their end.
+func execOnEach(t *testing.T, members []*running, config client.Config) (awaitEnd func()) {
+	t.Helper()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(config.CA)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
+
+	var streams []io.ReadCloser
+	for _, member := range members {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, member.URL()+"/api/v1/namespaces/default/pods/p/exec", nil)
+		expectMessage(t, err, "<nil>")
+		request.Header = http.Header{"Authorization": {"Bearer " + config.Token}, "Connection": {"Upgrade"}, "Upgrade": {"SPDY/3.1"}}
+
+		response, err := transport.RoundTrip(request)
+		expectMessage(t, err, "<nil>")
+		t.Cleanup(func() { _ = response.Body.Close() })
+		if response.StatusCode != http.StatusSwitchingProtocols {
+			t.Fatalf("exec through %s: %s", member.URL(), response.Status)
+		}
+		streams = append(streams, response.Body)
+	}
+
+	return func() {
+		t.Helper()
+		for _, stream := range streams {
+			timeout := time.AfterFunc(time.Minute, func() { _ = stream.Close() })
+			_, _ = io.Copy(io.Discard, stream)
+			if !timeout.Stop() {
+				t.Fatal("an exec stream stayed open")
+			}
+			_ = stream.Close()
+		}
+	}
+}
+
 func TestRevokedLoginFailsOnEveryServer(t *testing.T) {
-	members, _ := startMembers(t, 3)
+	members, options := startMembers(t, 3)
 	admin := members[1].admin(t)
+	startPod(t, admin, options[0].Data)
 	ann := issueLogin(t, admin, "ann", "cluster-admin")
 	for _, member := range members {
 		c := member.connect(t, ann)
 		expectMessage(t, listNamespaces(t, c), "<nil>")
 		awaitMessage(t, "<nil>", func() error { return readStatus(t, c) })
 	}
-	awaitEnd := watchOnEach(t, members, ann)
+	awaitWatches := watchOnEach(t, members, ann)
+	awaitExecs := execOnEach(t, members, ann)
 
 	// The very next request fails, whether or not its server has the deletion yet.
 	expectMessage(t, admin.Delete(t.Context(), api.LoginKind.Key("", "ann"), ""), "<nil>")
@@ -114,7 +189,8 @@ func TestRevokedLoginFailsOnEveryServer(t *testing.T) {
 		expectMessage(t, readStatus(t, c), `login "ann" was revoked`)
 		expectMessage(t, listNamespaces(t, c), `login "ann" was revoked`)
 	}
-	awaitEnd()
+	awaitWatches()
+	awaitExecs()
 }
 
 func TestServerWithoutLeaderAcceptsNoLogin(t *testing.T) {
