@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,7 +22,11 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cluster/store"
 )
 
 var healthFlags = []string{"--alertmanager=http://" + alertmanagerAddress, "--metrics-interval=1s", "--election-timeout=2s"}
@@ -50,7 +55,7 @@ func startHealthLab(t *testing.T) *healthLab {
 	l.runOnPath("../../nodeagent/testdata/app", "writ", "image", "build", "-t=app:1")
 	l.runSteps([]string{"for d in data n2; do mkdir $d; mount -t tmpfs -o size=8g,mode=700 tmpfs $d; done"})
 	l.startAlertmanager("")
-	l.startServer(labAddress, healthFlags...)
+	l.runFirstServer()
 	l.runSteps([]string{"writ key new key", "writ backup backups/", "@agent n1", "@agent n2"})
 
 	l.start("ui", machine{}, "writ", "ui")
@@ -70,6 +75,7 @@ func (l *healthLab) runSteps(steps []string) {
 		"@skewed-agent": l.runSkewedAgent,
 		"@request":      l.requestIngress,
 		"@certificate":  l.storeCertificate,
+		"@unvalidated":  l.storeUnvalidated,
 		"@stop":         func(name string) { l.stops[name]() },
 		"@kill-runtime": func(string) { l.daemon.Kill() },
 		"@runtime":      func(string) { l.daemon.Restart() },
@@ -83,6 +89,30 @@ func (l *healthLab) runSteps(steps []string) {
 			l.t.Fatalf("%s: %v\n%s", step, err, out)
 		}
 	}
+}
+
+func (l *healthLab) runFirstServer() {
+	process := l.startServer(labAddress, healthFlags...)
+	l.stops["server"] = func() { stopProcess(process, syscall.SIGTERM) }
+}
+
+// storeUnvalidated writes a file of testdata/health past admission, as an earlier release
+// with fewer rules did. It restarts the server, which must be the only one.
+func (l *healthLab) storeUnvalidated(name string) {
+	text, err := os.ReadFile(filepath.Join("testdata/health", name))
+	must(l.t, err)
+	o, err := object.Parse(text)
+	must(l.t, err)
+
+	l.stops["server"]()
+	keys, err := seal.OpenFile(filepath.Join(l.dir, "data/encryption.key"))
+	must(l.t, err)
+	node, err := consensus.Open(l.t.Context(), consensus.Options{Dir: filepath.Join(l.dir, "data/raft"), Store: store.New(store.Options{}), Keys: keys})
+	must(l.t, err)
+
+	_, err = node.Propose(l.t.Context(), store.Command{Mutations: []store.Mutation{{Key: o.Key(), Object: o.JSON(), ExpectAbsent: true}}})
+	must(l.t, errors.Join(err, node.Close()))
+	l.runFirstServer()
 }
 
 // ensureMachine reports whether the machine is new.

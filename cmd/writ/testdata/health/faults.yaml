@@ -158,6 +158,13 @@ volumes:
     - kubectl -n kube-system patch configmap writ-backup -p '{"data":{"record.json":"damaged"}}'
     repair: [writ backup backups/ --volumes --key-file key]
 
+stored:
+- - code: IngressUnprotected
+    subject: Ingress default/old
+    text: auth-url
+    cause: [kubectl create service clusterip old --tcp 80, '@unvalidated ingress.json']
+    repair: [kubectl annotate ingress old writ.dev/ignore-annotations=nginx.ingress.kubernetes.io/auth-url]
+
 workloads:
 - - code: ImagePull
     subject: Deployment broken/absent
