@@ -273,6 +273,7 @@ func (a *agent) createParts(served net.Addr) {
 	a.node = &node{o: a.o, logs: served, log: a.log, tunnel: a.fabric.TunnelEndpoint(), renewNow: newSignal()}
 	a.services = newServiceTable(a)
 	a.volumes = localvolume.New(a.o.Client, a.o.Name, a.o.VolumeDir, a.log)
+	a.volumes.KeepRecords(filepath.Join(a.o.Dir, "volume-records"))
 	a.pods = newPodSet(a)
 	a.grants = newGrantTable(a.o.Client, a.o.Name)
 	a.publisher = newPublisher(a)

@@ -35,6 +35,7 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 		for _, e := range entries {
 			report.Volumes = append(report.Volumes, e.Name())
 		}
+		report.VolumeRecords = a.volumes.ReadRecords(report.Volumes)
 	}
 
 	var probing sync.WaitGroup

@@ -78,6 +78,7 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 		}
 	}
 	for _, o := range sortByArrival(items) {
+		s.rewind(o)
 		s.update(o)
 	}
 	s.listed.Do(func() {
@@ -86,6 +87,26 @@ func (s *podSet) replace(items []object.Object, _ uint64) {
 		s.workers.Go(func() { s.pressure.run(s.ctx) })
 		s.workers.Go(func() { newReclaimer(s.a).run(s.ctx) })
 	})
+}
+
+// rewind accepts a listed pod even if a later version is known. After a restore that
+// version is lost, and the status that it had must be written again.
+func (s *podSet) rewind(o object.Object) {
+	p, err := api.Decode[corev1.Pod](o)
+	if err != nil {
+		return // update reports it
+	}
+
+	s.mu.Lock()
+	h := s.pods[string(p.UID)]
+	if h != nil {
+		h.pod = p
+	}
+	s.mu.Unlock()
+
+	if h != nil {
+		h.status.rewind(p)
+	}
 }
 
 func (s *podSet) apply(e api.Event) {

@@ -69,6 +69,14 @@ func (w *statusWriter) rebase(p *corev1.Pod) {
 	}
 }
 
+// rewind takes any version of the object. If it is outdated, the next write conflicts.
+func (w *statusWriter) rewind(p *corev1.Pod) {
+	w.mu.Lock()
+	w.base = p
+	w.mu.Unlock()
+	w.poke()
+}
+
 // abandon says that there is no object to write to any more.
 func (w *statusWriter) abandon() {
 	w.mu.Lock()

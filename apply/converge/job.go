@@ -46,6 +46,8 @@ func job(o object.Object, v View) (Status, error) {
 		return Status{Moving, "Running", progress + "; stopping the remaining pods"}, nil
 	case conditions[batchv1.JobSuspended] != nil:
 		return Status{Done, "Suspended", "suspended"}, nil // as its spec says
+	case api.IsHeld(j.Annotations):
+		return Status{Moving, "Held", api.MessageHeld}, nil
 	}
 
 	pods := slices.DeleteFunc(slices.Clone(v.below(o.Meta().UID, "", "Pod")), isDisrupted)

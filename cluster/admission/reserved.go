@@ -62,7 +62,7 @@ func isReserved(key string) bool {
 		key != api.AnnotationCanary && key != api.AnnotationSkipCanaries && key != api.AnnotationCanaryState && key != api.AnnotationConfigUpdate && key != api.AnnotationConfigVersion &&
 		key != api.AnnotationWait && key != api.AnnotationSettle && key != api.LabelCanaryHeartbeat &&
 		key != api.AnnotationVariables && key != api.AnnotationRestarted && key != api.AnnotationInstance && key != api.AnnotationReadyCondition &&
-		key != api.AnnotationRun && key != api.LabelWorkflow && key != api.AnnotationTier && !strings.HasPrefix(key, api.AnnotationStepPrefix)
+		key != api.AnnotationHeld && key != api.AnnotationRun && key != api.LabelWorkflow && key != api.AnnotationTier && !strings.HasPrefix(key, api.AnnotationStepPrefix)
 }
 
 func (p *problems) reservedKeys(at string, now, was map[string]string) {

@@ -1,6 +1,11 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
 
 // PathVolumes, followed by the name of a PersistentVolume, serves its [VolumeState]
 // for a GET. A PUT of one volume section of a backup restores its missing data.
@@ -15,6 +20,27 @@ type VolumeState struct {
 	// FreeBytes is how much more the node can store before it comes under disk
 	// pressure.
 	FreeBytes int64 `json:"freeBytes"`
+}
+
+// VolumeRecord is what a node remembers of one of its volumes, so that the claim can be
+// named and created again if a restored cluster lacks it.
+type VolumeRecord struct {
+	// Namespace is that of the claim.
+	Namespace string `json:"namespace"`
+	// Claim is the name of the claim.
+	Claim string `json:"claim"`
+	// Labels are those of the claim when a pod last mounted it.
+	Labels map[string]string `json:"labels,omitempty"`
+	// Released reports whether the claim was deleted.
+	Released bool `json:"released,omitempty"`
+	// Size is the capacity of the volume.
+	Size resource.Quantity `json:"size"`
+	// StorageClass is the class of the volume.
+	StorageClass string `json:"storageClass,omitempty"`
+	// ReclaimPolicy is that of the volume.
+	ReclaimPolicy corev1.PersistentVolumeReclaimPolicy `json:"reclaimPolicy,omitempty"`
+	// AccessModes are those of the volume.
+	AccessModes []corev1.PersistentVolumeAccessMode `json:"accessModes,omitempty"`
 }
 
 // BackupRecordName is the name of the ConfigMap in kube-system in which 'writ backup'

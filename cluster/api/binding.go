@@ -86,6 +86,9 @@ type Credential struct {
 	Generation int32 `json:"generation"`
 	// ActiveFrom is the time at which the consumer receives the credential.
 	ActiveFrom metav1.Time `json:"activeFrom"`
+	// Salt is a random value from a rotation. It keeps a generation that is issued again
+	// after a restore from having the same user name and password. It is not a secret.
+	Salt string `json:"salt,omitempty"`
 }
 
 // BindingFiles holds the files that a node mounts into a pod for its bindings. The

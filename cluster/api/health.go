@@ -32,6 +32,9 @@ type NodeHealth struct {
 	// Volumes are the names in the node's volume directory, or nil if it cannot be
 	// read.
 	Volumes []string `json:"volumes,omitzero"`
+	// VolumeRecords has what the node remembers of those volumes, by name. Older agents
+	// remember nothing.
+	VolumeRecords map[string]VolumeRecord `json:"volumeRecords,omitempty"`
 	// RuntimeError is why the container runtime did not respond.
 	RuntimeError string `json:"runtimeError,omitempty"`
 	// Tunnels has the result of a probe of each other node, by name. It is nil if the

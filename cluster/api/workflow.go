@@ -90,9 +90,12 @@ type WorkflowRun struct {
 	Phase RunPhase `json:"phase"`
 	// Message explains why the run is waiting or has failed.
 	Message string `json:"message,omitempty"`
+	// Held is true while a restore holds the run. Its timeouts start over when it is
+	// resumed.
+	Held bool `json:"held,omitempty"`
 	// Params holds the value of every parameter in this run.
 	Params map[string]string `json:"params,omitempty"`
-	// StartTime is when this attempt began.
+	// StartTime is when this attempt began, or was resumed after a restore.
 	StartTime metav1.Time `json:"startTime"`
 	// Deadline is when this attempt times out, if the Workflow has a timeout.
 	Deadline *metav1.Time `json:"deadline,omitempty"`

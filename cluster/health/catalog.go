@@ -98,12 +98,14 @@ var checks = []Check{
 	{Workloads, "JobBlocked", alerting.Warning, afterReboot},
 	{Workloads, "JobFailed", alerting.Warning, atOnce},
 	{Workloads, "WorkflowFailed", alerting.Warning, atOnce},
+	{Workloads, "HeldAfterRestore", alerting.Warning, atOnce},
 
 	{Volumes, "VolumeMoving", alerting.Warning, afterMaintenance},
 	{Volumes, "VolumeMoveFailed", alerting.Warning, atOnce},
 	{Volumes, "VolumeStaleCopies", alerting.Warning, afterMaintenance},
 	{Volumes, "VolumeNodeMissing", alerting.Critical, confirmed},
 	{Volumes, "VolumeDataMissing", alerting.Critical, confirmed},
+	{Volumes, "VolumeDataUnexpected", alerting.Warning, confirmed},
 
 	{Backups, "BackupFailed", alerting.Critical, atOnce},
 	{Backups, "BackupOverdue", alerting.Critical, atOnce},

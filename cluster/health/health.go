@@ -59,6 +59,7 @@ type WorkloadFacts struct {
 	Services     []*corev1.Service
 	Dependencies []*api.Dependency
 	Workflows    []*api.Workflow
+	Sources      []*api.Source
 	// Refusals are the Events about objects that a controller could not create.
 	Refusals []*corev1.Event
 }
@@ -82,7 +83,7 @@ type Report struct {
 // Evaluate runs all checks. The report has no verdict until [Findings.Conclude].
 func Evaluate(f Facts) Report {
 	return runChecks(f, checkUnread, checkServers, checkNodes, checkTunnels, checkCertificates, checkClocks, checkWorkloads,
-		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkVolumes, checkBackups, checkAlerts)
+		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkHolds, checkVolumes, checkUnexpectedData, checkBackups, checkAlerts)
 }
 
 // CheckObjects runs only the checks of nodes and workloads, which apply to Kubernetes too.

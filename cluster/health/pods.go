@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/podstate"
 )
 
@@ -27,6 +28,9 @@ type fault struct{ code, cause, remedy string }
 
 func findPodFault(p *corev1.Pod, now time.Time) fault {
 	if podstate.Ended(p) || p.DeletionTimestamp != nil {
+		return fault{}
+	}
+	if api.IsHeld(p.Annotations) { // checkHolds reports it, or its owner
 		return fault{}
 	}
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {

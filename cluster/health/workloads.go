@@ -92,6 +92,9 @@ func findCanaryFault(r *Report, f Facts, d *appsv1.Deployment) fault {
 	if d.Annotations[api.AnnotationCanaryState] == "" && d.Labels[api.LabelCanaryHeartbeat] == "" {
 		return fault{}
 	}
+	if api.IsCanaryHeld(&d.ObjectMeta) { // checkHolds reports it
+		return fault{}
+	}
 
 	live, err := api.Encode(api.Deployment, d.DeepCopy())
 	if err != nil || f.InspectCanary == nil {

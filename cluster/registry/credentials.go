@@ -28,7 +28,15 @@ func (t *tx) ensureSeed() string {
 }
 
 func (t *tx) deriveLogin(b *api.Binding, generation int32) (username, password string) {
-	id := sha256.Sum256([]byte(b.UID))
+	// With the salt in the user name, a provider also ends the sessions of a lost rotation.
+	var salt string
+	for _, c := range b.Spec.Credentials {
+		if c.Generation == generation {
+			salt = c.Salt
+		}
+	}
+
+	id := sha256.Sum256([]byte(string(b.UID) + salt))
 	username = fmt.Sprintf("writ_%x_%d", id[:8], generation)
 	return username, access.DeriveSecret(t.readSeed(), "password", string(b.UID), username)
 }

@@ -182,11 +182,18 @@ func operation(o api.Operation) op {
 	}
 }
 
+// WithoutPolicies returns a Client whose writes no admission policy can refuse. It is for
+// the writes without which a server cannot start.
+func (c *Client) WithoutPolicies() *Client {
+	c = c.r.As(c.u)
+	c.u.unjudged = true
+	return c
+}
+
 // Bootstrap creates the namespaces that always exist and the default roles. It
 // may be called again.
 func (c *Client) Bootstrap(ctx context.Context) error {
-	c = c.r.As(c.u)
-	c.u.unjudged = true
+	c = c.WithoutPolicies()
 	for _, name := range protected {
 		o, err := object.FromTree(map[string]any{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": name}})
 		if err != nil {

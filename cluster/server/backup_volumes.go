@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/seal"
@@ -26,6 +27,10 @@ type BackupContents struct {
 	Images int `json:"images,omitempty"`
 	// ImageErrors describes the images that could not be read.
 	ImageErrors []string `json:"imageErrors,omitempty"`
+	// Held is the unfinished work that [BackupFile.RestoreWith] has held.
+	Held []health.Hold `json:"held,omitempty"`
+	// Skipped describes the schedules on which it has kept the cluster from catching up.
+	Skipped []string `json:"skipped,omitempty"`
 }
 
 // The values of [BackupVolume.Method].

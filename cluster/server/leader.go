@@ -30,6 +30,9 @@ func (s *Server) prepareTerm(ctx context.Context, p *parts) error {
 	if err := reg.SetNetworks(ctx, s.o.Networks); err != nil {
 		return err
 	}
+	if err := s.prepareCopiedData(ctx, p); err != nil {
+		return err
+	}
 	if s.localNode != "" { // its agent has been running since an earlier term
 		return nil
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,17 +8,14 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/internal/hold"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
-	"github.com/writ-dev/writ/cluster/internal/transfer"
-	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/volume"
 )
 
 // restoringMarker keeps a server from starting on the remains of a killed restore.
@@ -51,9 +47,10 @@ func (b BackupFile) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error)
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
 		return BackupInfo{}, fmt.Errorf("%s is not empty; move it aside, or choose another directory with --data", o.Data)
 	}
+	var held hold.Result
 	found, err := b.load()
 	if err == nil {
-		err = prepareState(found.State, r)
+		held, err = prepareBackup(found, r)
 	}
 	if err == nil {
 		if err = s.importState(b, found); err != nil && absent {
@@ -63,31 +60,11 @@ func (b BackupFile) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error)
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("restore %s: %w", b.Path, err)
 	}
-	return b.newInfo(found), nil
-}
 
-// prepareState forgets the moves of volumes, whose stale copy may since have become
-// the only one, and applies the options.
-func prepareState(state *store.Store, r RestoreOptions) error {
-	reg, err := registry.New(registry.Options{Store: state, Proposer: store.Local(state)})
-	if err != nil {
-		return err
-	}
-	ctx, system, view := context.Background(), reg.As(registry.System), state.View()
-	for _, v := range transfer.ListVolumes(view) {
-		if v = v.DeepCopy(); volume.MoveTarget(v) != "" || len(volume.ListStale(v)) > 0 {
-			delete(v.Annotations, volume.MoveAnnotation)
-			delete(v.Annotations, volume.MoveProgressAnnotation)
-			delete(v.Annotations, volume.StaleAnnotation)
-			err = errors.Join(err, transfer.UpdateVolumes(ctx, system, v))
-		}
-	}
-	for node := range view.List("", api.Node.Kind, "") {
-		if key, _ := system.NodeKey(node.Name()); r.NewNodes {
-			err = errors.Join(err, system.BindNodeKey(ctx, node.Name(), registry.NodeKeyBinding{Previous: key}))
-		}
-	}
-	return err
+	info := b.newInfo(found)
+	info.Held = held.Held
+	info.Skipped = held.Skipped
+	return info, nil
 }
 
 // importState fills an empty data directory, and empties it again on failure.

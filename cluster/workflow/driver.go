@@ -89,7 +89,7 @@ func (d *Driver) Advance(ctx context.Context, namespace, name string) (_ *api.Wo
 				s.podRefusals = d.readPodRefusals(ctx, s)
 				p = plan(s.input)
 			}
-			if len(p.create)+len(p.restart)+len(p.resume)+len(p.delete) == 0 && equality.Semantic.DeepEqual(p.status, s.workflow.Status) {
+			if len(p.create)+len(p.restart)+len(p.resume)+len(p.release)+len(p.delete) == 0 && equality.Semantic.DeepEqual(p.status, s.workflow.Status) {
 				return s.workflow, p.again, nil
 			}
 			err = d.execute(ctx, s, p)
@@ -189,6 +189,11 @@ func (d *Driver) execute(ctx context.Context, s *snapshot, p *decision) error {
 	for _, name := range p.resume {
 		if err := ignoreNotFound(d.resumeJob(ctx, s.objects[name])); err != nil {
 			return fmt.Errorf("resume Job %s: %w", name, err)
+		}
+	}
+	for _, name := range p.release {
+		if err := ignoreNotFound(controller.Annotate(ctx, d.client, s.objects[name].Key(), api.AnnotationHeld, "")); err != nil {
+			return fmt.Errorf("release Job %s: %w", name, err)
 		}
 	}
 	for _, name := range p.delete {

@@ -51,6 +51,8 @@ type decision struct {
 	// create, resume and delete concern Jobs. The first two are those of status.Runs[0].
 	create         []api.StepStatus
 	resume, delete []string
+	// release are the Jobs of a resumed run that a restore still holds.
+	release []string
 	// restart are the steps whose Jobs need a replacement.
 	restart []api.StepStatus
 	// needsPodRefusals asks to plan again with input.podRefusals.
@@ -164,6 +166,9 @@ func haveSucceeded(run *api.WorkflowRun, steps []string) bool {
 func (p *decision) advanceRun(in input, run *api.WorkflowRun) {
 	if run.Phase == api.RunRunning {
 		p.observeJobs(in, run)
+	}
+	if p.applyHold(in, run) {
+		return
 	}
 	if run.Deadline != nil && slices.ContainsFunc(run.Steps, func(s api.StepStatus) bool { return s.Phase.IsActive() }) {
 		left := run.Deadline.Sub(in.now)

@@ -112,7 +112,10 @@ func (d *Driver) requestRun(ctx context.Context, namespace, name string, o Start
 		return Ticket{}, err
 	}
 	r, isRequested := findRequest(w)
+	heldRun, isHeld := api.FindHeldRun(w)
 	switch {
+	case isHeld:
+		return Ticket{}, &HeldError{Workflow: name, Run: heldRun}
 	case last.Phase.IsActive():
 		t := Ticket{last.Number, last.Attempt, true, o.Params}
 		return t, compareParams(t, last.Params)

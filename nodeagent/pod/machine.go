@@ -33,6 +33,9 @@ const (
 	eventFailedMount   = "FailedMount"
 )
 
+// reasonHeld is why a container of a pod with api.AnnotationHeld waits.
+const reasonHeld = "HeldAfterRestore"
+
 // Back-off of restarts: the first comes at once, the second after backoffBase,
 // doubling up to backoffMax; a run of backoffReset makes the next one the first
 // again.

@@ -118,6 +118,9 @@ func (m *machine) waitingState(c *container) *corev1.ContainerStateWaiting {
 	case m.isInterrupted:
 		w.Reason = ReasonNodeShutdown
 		w.Message = "it starts when its node is back"
+	case c.phase == waiting && api.IsHeld(m.pod.Annotations):
+		w.Reason = reasonHeld
+		w.Message = api.MessageHeld
 	case w.Reason != "" && w.Reason != reasonCreating:
 	case m.sandboxError != "":
 		w.Reason, w.Message = reasonSandbox, m.sandboxError

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // verb is what the worker shall do.
@@ -53,7 +55,7 @@ func (m *machine) step(now time.Time) (todo []action, wake time.Time) {
 		m.stage = preparing
 		todo = append(todo, action{verb: prepareSandbox})
 	case ready:
-		if m.granted && !m.reattaching {
+		if m.granted && !m.reattaching && !api.IsHeld(m.pod.Annotations) {
 			todo = append(todo, m.starting(now, at)...)
 		}
 	}

@@ -87,6 +87,12 @@ func isHeld(live object.Object) bool {
 	return err == nil && int64(d.Spec.MinReadySeconds) == holdSeconds
 }
 
+// IsRestored reports whether a restore holds the canary until a person decides on it.
+func IsRestored(live object.Object) bool {
+	d, err := api.Decode[appsv1.Deployment](live)
+	return err == nil && api.IsCanaryHeld(&d.ObjectMeta)
+}
+
 // FindStable returns the ReplicaSet of the old pods, or nil.
 func (s *State) FindStable(sets []*appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	return findNamedSet(sets, s.Recover(sets).Stable)

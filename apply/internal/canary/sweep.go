@@ -43,7 +43,7 @@ func NewSweeper(env controller.Env) (*controller.Controller, error) {
 
 func (s *sweeper) reconcile(ctx context.Context, k object.Key) (controller.Result, error) {
 	live, err := request.Get(ctx, s.Client, k)
-	if err != nil || ReadState(live) == nil || live.Meta().Labels[api.LabelCanaryHeartbeat] == "" {
+	if err != nil || ReadState(live) == nil || live.Meta().Labels[api.LabelCanaryHeartbeat] == "" || IsRestored(live) {
 		delete(s.seen, k) // an outage stops heartbeats too
 		return controller.Result{}, err
 	}

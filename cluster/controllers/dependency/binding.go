@@ -2,6 +2,7 @@ package dependency
 
 import (
 	"cmp"
+	"crypto/rand"
 	"slices"
 	"strings"
 	"time"
@@ -96,6 +97,7 @@ func (s schedule) advance(b *api.BindingSpec, request string, now time.Time) (du
 		minted := api.Credential{Generation: 1, ActiveFrom: metav1.NewTime(now.Add(s.delay).Truncate(time.Second))}
 		if n := len(b.Credentials); n > 0 {
 			minted.Generation += b.Credentials[n-1].Generation
+			minted.Salt = rand.Text() // a first credential is unique by its Binding's UID
 			if strings.HasSuffix(request, api.RotateNow) {
 				b.Credentials, minted.ActiveFrom.Time = nil, now.Truncate(time.Second)
 			}

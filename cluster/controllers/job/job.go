@@ -135,6 +135,9 @@ func (r *reconciler) Reconcile(ctx context.Context, k object.Key) (controller.Re
 	if adopted, err := r.adopter.Adopt(ctx, o); adopted || err != nil {
 		return controller.Result{}, err
 	}
+	if changed, err := r.releasePods(ctx, job, mine); changed || err != nil {
+		return controller.Result{}, err
+	}
 
 	for i := range mine {
 		mine[i].isPrerequisite = isPrerequisite(job)

@@ -37,7 +37,7 @@ func (p *decision) scale(in input, pods census) {
 		occupants = slices.Concat(occupants, pods.terminating)
 	}
 	missing := min(want-len(occupants), maxBatch)
-	if missing <= 0 {
+	if missing <= 0 || api.IsHeld(in.job.Annotations) {
 		return
 	}
 	switch left := backoff(in); {

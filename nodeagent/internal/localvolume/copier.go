@@ -104,5 +104,5 @@ func (c *Copier) serveDeleteStale(_ http.ResponseWriter, r *http.Request, v *cor
 	if volume.NodeName(v) == c.node || !slices.Contains(volume.ListStale(v), c.node) {
 		return fmt.Errorf("the copy of volume %s on node %s is not stale", v.Name, c.node)
 	}
-	return removeDir(filepath.Join(c.dir, v.Name), string(v.UID))
+	return c.removeVolume(v)
 }

@@ -35,6 +35,10 @@ const (
 type Manager struct {
 	env       controller.Env
 	node, dir string
+	// recordDir has a file for each volume, or is empty if none are kept.
+	recordDir string
+	// recording serializes the writes of those files.
+	recording sync.Mutex
 	// receiving serializes the uses of the staging directory.
 	receiving sync.Mutex
 	// paused has the names of the volumes that no further pod may mount for now.
@@ -63,7 +67,11 @@ func (m *Manager) Run(ctx context.Context) error {
 // are meant for the pod's status, and the call may be retried.
 func (m *Manager) ClaimDir(ctx context.Context, namespace, name string) (string, error) {
 	for {
-		v, err := m.findVolume(ctx, namespace, name)
+		claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, m.env.Client, api.PersistentVolumeClaim.Key(namespace, name))
+		if err != nil {
+			return "", err
+		}
+		v, err := m.findVolume(ctx, claim)
 		if err != nil {
 			return "", err
 		}
@@ -79,6 +87,7 @@ func (m *Manager) ClaimDir(ctx context.Context, namespace, name string) (string,
 			err = m.setState(ctx, v, volume.StateCreated)
 		}
 		if err == nil {
+			m.saveRecord(v, claim)
 			return dir, nil
 		}
 		if !apierrors.IsConflict(err) {
@@ -87,19 +96,14 @@ func (m *Manager) ClaimDir(ctx context.Context, namespace, name string) (string,
 	}
 }
 
-func (m *Manager) findVolume(ctx context.Context, namespace, name string) (*corev1.PersistentVolume, error) {
-	c, err := controller.Get[corev1.PersistentVolumeClaim](ctx, m.env.Client, api.PersistentVolumeClaim.Key(namespace, name))
-	if err != nil {
-		return nil, err
-	}
-	var v *corev1.PersistentVolume
+func (m *Manager) findVolume(ctx context.Context, c *corev1.PersistentVolumeClaim) (v *corev1.PersistentVolume, err error) {
 	if c.Spec.VolumeName != "" {
 		if v, err = controller.Get[corev1.PersistentVolume](ctx, m.env.Client, api.PersistentVolume.Key("", c.Spec.VolumeName)); err != nil {
 			return nil, err
 		}
 	}
 	if !volume.IsBound(v, c) {
-		return nil, fmt.Errorf("PersistentVolumeClaim %q is not bound; see its events", name)
+		return nil, fmt.Errorf("PersistentVolumeClaim %q is not bound; see its events", c.Name)
 	}
 	if node := volume.NodeName(v); node != m.node {
 		return nil, fmt.Errorf("PersistentVolume %q is on node %q; recreate the pod with that nodeName, or with none", v.Name, node)
@@ -140,12 +144,13 @@ func (m *Manager) reconcile(ctx context.Context, k object.Key) (controller.Resul
 	}
 	dir := filepath.Join(m.dir, v.Name)
 	if !volume.ShouldDelete(v) {
+		m.saveRecord(v, nil)
 		if v.Spec.ClaimRef != nil && isDiskFull(dir) {
 			err = m.reportFullDisk(ctx, v.Spec.ClaimRef, dir)
 		}
 		return controller.Result{RequeueAfter: diskCheckInterval}, err
 	}
-	if err := removeDir(dir, string(v.UID)); err != nil {
+	if err := m.removeVolume(v); err != nil {
 		m.env.Record(ctx, component, o, corev1.EventTypeWarning, "VolumeFailedDelete", err.Error())
 		return controller.Result{}, err
 	}

@@ -72,8 +72,19 @@ func (r RestoreResult) Print(out io.Writer, ui *terminal.Printer, o RestoreOptio
 	for _, v := range r.Kept {
 		fmt.Fprintf(&text, "kept %s: node %s has its data\n", v.description, v.Node)
 	}
+	for _, v := range r.Adopted {
+		fmt.Fprintf(&text, "adopted %s: it uses the data on node %s\n", terminal.Sanitize(v.description), v.Node)
+	}
 	if o.Server.Data != "" {
 		fmt.Fprintf(&text, "restored revision %d of %s into %s\n", r.Revision, r.Created.Format(time.RFC3339), o.Server.Data)
+		for _, h := range r.Held {
+			fmt.Fprintf(&text, "held %s, which may have finished since\n  to resume it, %s\n  to abandon it, %s\n", h, h.Resume, h.Abandon)
+		}
+		for _, schedule := range r.Skipped {
+			fmt.Fprintf(&text, "skipped %s\n", schedule)
+		}
+
+		ui.Step("note", "rotations and revocations after the backup are undone, so the passwords and access of that time are valid again; repeat them, as with 'writ rotate NAME --now'")
 		if omitted := listNames(r.Volumes, isOmitted); omitted != "" {
 			ui.Warnf("the backup lacks the data of %s", omitted)
 		}

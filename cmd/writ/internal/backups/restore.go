@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -28,6 +29,8 @@ type RestoreOptions struct {
 	Volumes       bool
 	Claim, As     string
 	Node          string
+	// Prefer chooses between the backup and a node's copy that may be newer.
+	Prefer string
 }
 
 // RestoreResult is the backup, and what became of its volumes.
@@ -36,6 +39,11 @@ type RestoreResult struct {
 	Restored []PlacedVolume `json:"restored,omitempty"`
 	// Kept had data, which may be newer than the backup's.
 	Kept []PlacedVolume `json:"kept,omitempty"`
+	// Adopted now use the data that was on their node unexpectedly.
+	Adopted []PlacedVolume `json:"adopted,omitempty"`
+	// Unexpected is such data that is still unused, and Unchecked are nodes that may have more.
+	Unexpected []health.UnexpectedData `json:"unexpected,omitempty"`
+	Unchecked  []UncheckedNode         `json:"unchecked,omitempty"`
 }
 
 // PlacedVolume is a PersistentVolume of the running cluster.
@@ -58,6 +66,10 @@ func (o RestoreOptions) validate() error {
 		return terminal.UsageError("--node needs --volumes or --claim")
 	case o.Claim == "" && o.As != "":
 		return terminal.UsageError("--as needs --claim")
+	case o.Prefer != "" && o.Prefer != preferNode && o.Prefer != preferBackup:
+		return terminal.Usagef("--prefer %q: use node or backup", o.Prefer)
+	case o.Prefer != "" && o.Server.Data != "":
+		return terminal.UsageError("--prefer needs --volumes or --claim")
 	}
 	return nil
 }
@@ -91,13 +103,38 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	if err != nil {
 		return result, err
 	}
+
+	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
+	if err := r.compareNodes(ctx); err != nil {
+		return result, err
+	}
+	defer r.warnOfNodes()
+
+	if o.Prefer == preferNode {
+		err = r.preferNodes(ctx, file)
+		return r.result, err
+	}
+
 	volumes, err := selectVolumes(info, o.Claim)
 	if err != nil {
 		return result, err
 	}
-	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
 	err = r.restoreVolumes(ctx, file, volumes)
 	return r.result, err
+}
+
+// preferNodes uses the data that nodes have, and the backup only for the other volumes.
+func (r *restorer) preferNodes(ctx context.Context, file server.BackupFile) error {
+	if r.o.Claim != "" {
+		return r.adoptClaim(ctx)
+	}
+
+	err := r.adoptAll(ctx)
+	if !r.result.HasVolumes {
+		r.ui.Step("note", "%s has no volumes, so none was restored from it", file.Path)
+		return err
+	}
+	return errors.Join(err, r.restoreVolumes(ctx, file, r.result.Volumes))
 }
 
 func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,9 +33,18 @@ type restorer struct {
 	ui     *terminal.Printer
 	client *client.Client
 	result RestoreResult
+	// agents are the nodes' reports from before any change.
+	agents []api.NodeHealth
 }
 
 func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume, write func(io.Writer) error) error {
+	if slices.ContainsFunc(r.result.Adopted, func(v PlacedVolume) bool { return v.Name == saved.Name }) {
+		return nil
+	}
+	if err := r.checkNewest(saved); err != nil {
+		return err
+	}
+
 	v, err := r.findVolume(ctx, saved)
 	if err != nil {
 		return err
@@ -101,6 +111,9 @@ func (r *restorer) checkUnsaved(ctx context.Context, v *corev1.PersistentVolume)
 		return r.assignNode(ctx, v)
 	}
 	state, err := r.client.ReadVolumeState(ctx, v.Name)
+	if other, ok := r.findOtherCopy(v.Name, ""); ok && !state.Exists {
+		return fmt.Errorf("the backup lacks its data, but node %s has a copy; add --prefer node to use it", other.Node)
+	}
 	if !state.Exists {
 		return fmt.Errorf("the backup lacks its data, and %v; use another backup, or delete the claim to start empty", cmp.Or(err, errors.New("so does its node")))
 	}
@@ -141,28 +154,43 @@ func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, n
 	if _, err := r.client.Get(ctx, api.Node.Key("", node)); err != nil {
 		return nil, fmt.Errorf("%w; choose a node with --node", err)
 	}
-	old := saved.ClaimObject
+
 	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-		Name: "restored-" + string(uuid.NewUUID()),
-		Annotations: map[string]string{
-			volume.ProvisionedByAnnotation: volume.Provisioner, volume.StateAnnotation: volume.StateCreated, volume.SourceAnnotation: r.formatSource(saved),
-		},
+		Name:        "restored-" + string(uuid.NewUUID()),
+		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)},
 	}}
-	v.Spec.Local, v.Spec.NodeAffinity = &corev1.LocalVolumeSource{Path: volume.PathPrefix + v.Name}, volume.NodeAffinity(node)
+	claim := linkClaim(v, node, name, saved.ClaimObject)
+	return v, r.createPair(ctx, v, claim)
+}
+
+// linkClaim returns a claim like old with another name, and reserves v for it on a node.
+func linkClaim(v *corev1.PersistentVolume, node, name string, old *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaim {
+	metav1.SetMetaDataAnnotation(&v.ObjectMeta, volume.ProvisionedByAnnotation, volume.Provisioner)
+	metav1.SetMetaDataAnnotation(&v.ObjectMeta, volume.StateAnnotation, volume.StateCreated)
+	v.Spec.Local = &corev1.LocalVolumeSource{Path: volume.PathPrefix + v.Name}
+	v.Spec.NodeAffinity = volume.NodeAffinity(node)
 	v.Spec.ClaimRef = &corev1.ObjectReference{APIVersion: "v1", Kind: api.PersistentVolumeClaim.Kind, Namespace: old.Namespace, Name: name}
+
 	claim := &corev1.PersistentVolumeClaim{Spec: *old.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{Namespace: old.Namespace, Name: name, Labels: maps.Clone(old.Labels)}}
-	claim.Spec.VolumeName, claim.Spec.Selector = v.Name, nil
+	claim.Spec.VolumeName = v.Name
+	claim.Spec.Selector = nil
 	if claim.Labels[instanceLabel] == old.Name {
 		claim.Labels[instanceLabel] = name // so that a Dependency of that name starts on the data
 	}
+	return claim
+}
+
+// createPair creates both objects or neither.
+func (r *restorer) createPair(ctx context.Context, v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) error {
 	createVolume, volumeErr := controller.CreateOperation(api.PersistentVolume, v)
 	createClaim, claimErr := controller.CreateOperation(api.PersistentVolumeClaim, claim)
 	if err := errors.Join(volumeErr, claimErr); err != nil {
-		return nil, err
+		return err
 	}
+
 	_, err := r.client.Transact(ctx, api.Transaction{Operations: []api.Operation{createVolume, createClaim}})
 	if err == nil && r.o.As == "" {
-		r.ui.Step("note", "the claim is new; if a project defines it, apply that with --adopt")
+		r.ui.Step("note", "the claim %s is new; if a project defines it, apply that with --adopt", claim.Name)
 	}
-	return v, err
+	return err
 }

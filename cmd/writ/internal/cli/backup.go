@@ -60,7 +60,11 @@ cluster, run 'writ server --data DIR', and join the others with empty directorie
 is unchanged, so kubeconfigs and node identities stay valid.
 
 --volumes gives a running cluster's nodes the volumes that they lack, and --claim one of
-them. With --as, the data goes to a new claim. Existing data is never replaced.`,
+them. With --as, the data goes to a new claim. Existing data is never replaced. If another
+node has a copy that may be newer, choose between it and the backup with --prefer.
+
+Workflow runs, Jobs and canaries that were unfinished in the backup are held until you
+resume or abandon them, and schedules do not catch up.`,
 		Example: `  writ restore cluster.backup --key-file backup.key --data data --new-nodes
   writ restore cluster.backup --key-file backup.key --volumes
   writ restore cluster.backup --key-file backup.key --claim shop/api-db --as api-old`, Args: cobra.ExactArgs(1),
@@ -86,6 +90,7 @@ them. With --as, the data goes to a new claim. Existing data is never replaced.`
 	f.StringVar(&o.Claim, "claim", "", "restore the volume of this NAMESPACE/NAME, and the claim if it is gone")
 	f.StringVar(&o.As, "as", "", "with --claim: the name of a new claim in the same namespace")
 	f.StringVar(&o.Node, "node", "", "the node for new claims, and for volumes whose Node was deleted")
+	f.StringVar(&o.Prefer, "prefer", "", "what to use if a node has data that the cluster does not expect there: node or backup")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

@@ -50,6 +50,8 @@ command starts the steps, so the remaining ones wait until it is run again.`,
 	}
 	cmd.Flags().StringArrayVar(&o.Params, "param", nil, "set a declared parameter, as `KEY=VALUE`; repeatable")
 	cmd.Flags().BoolVar(&o.Retry, "retry", false, "resume the latest run, which failed: steps that succeeded are kept")
+	cmd.Flags().BoolVar(&o.Resume, "resume", false, "continue the run that a restore holds, from its state in the backup")
+	cmd.Flags().BoolVar(&o.Abandon, "abandon", false, "fail the run that a restore holds")
 	a.namespaceFlag(cmd, &o.Namespace)
 	a.targetFlag(cmd)
 	a.envFlag(cmd)

@@ -35,6 +35,8 @@ type Options struct {
 	// Params are KEY=VALUE.
 	Params            []string
 	Retry, Kubernetes bool
+	// Resume and Abandon end the hold of a restore.
+	Resume, Abandon bool
 	// Output is "json", "yaml" or empty.
 	Output string
 	// Command attaches to the run again, and is shown in hints.
@@ -66,14 +68,18 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options)
 	if o.Kubernetes {
 		f.driver = workflow.NewKubernetesDriver(c, workflow.Options{})
 	}
-	ticket, err := f.driver.Start(ctx, o.Namespace, o.Name, workflow.StartOptions{Params: params, Retry: o.Retry})
+	ticket, err := f.requestRun(ctx, params)
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("workflow %s not found in namespace %s; apply it first, or check -n and --target", o.Name, o.Namespace)
 	} else if err != nil {
 		return err
 	}
 	verb := "started"
-	if ticket.Attached {
+	if o.Abandon {
+		verb = "abandoning"
+	} else if o.Resume {
+		verb = "resumed"
+	} else if ticket.Attached {
 		verb = "attached"
 	} else if o.Retry {
 		verb = "retrying"
@@ -93,7 +99,29 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options)
 	return f.printResult(run)
 }
 
+// requestRun returns the attempt to follow.
+func (f *follower) requestRun(ctx context.Context, params map[string]string) (workflow.Ticket, error) {
+	switch {
+	case f.Resume:
+		return f.driver.Resume(ctx, f.Namespace, f.Name)
+	case f.Abandon:
+		return f.driver.Abandon(ctx, f.Namespace, f.Name)
+	}
+
+	ticket, err := f.driver.Start(ctx, f.Namespace, f.Name, workflow.StartOptions{Params: params, Retry: f.Retry})
+	if errors.As(err, new(*workflow.HeldError)) {
+		err = fmt.Errorf("%w; run '%s --resume' or '%[2]s --abandon'", err, f.Command)
+	}
+	return ticket, err
+}
+
 func parseParams(o Options) (map[string]string, error) {
+	if o.Resume && o.Abandon {
+		return nil, terminal.UsageError("use one of --resume and --abandon")
+	}
+	if (o.Resume || o.Abandon) && (o.Retry || len(o.Params) > 0) {
+		return nil, terminal.UsageError("--resume and --abandon concern the held run as it is; remove --retry and --param")
+	}
 	if o.Retry && len(o.Params) > 0 {
 		return nil, terminal.UsageError("--retry keeps the parameters of the failed run; remove --param, or start a new run")
 	}
@@ -234,6 +262,10 @@ func (f *follower) printOnce(key, label, text string) {
 func (f *follower) printResult(run *api.WorkflowRun) (err error) {
 	if f.Output != "" {
 		err = f.ui.Encode(f.Output, run)
+	}
+	if f.Abandon {
+		f.ui.Step("abandoned", "run %d of workflow %s; '%s --retry' repeats the steps that had not succeeded", run.Number, f.Name, f.Command)
+		return err
 	}
 	if run.Phase != api.RunSucceeded {
 		return errors.Join(err, fmt.Errorf("run %d of workflow %s: %s; resume it with '%s --retry'", run.Number, f.Name, terminal.Sanitize(run.Message), f.Command))

@@ -135,6 +135,11 @@ volumes:
     subject: backup
     cause: ['! writ backup backups/ --volumes --key-file key']
     repair: ['mv n2/lost n2/persistent-volumes/$(cat b)', writ backup backups/ --volumes --key-file key]
+- - code: VolumeDataUnexpected
+    subject: claim default/b
+    text: node n1 has a copy
+    cause: ['mkdir -p n1/persistent-volumes/$(cat b)']
+    repair: ['rmdir n1/persistent-volumes/$(cat b)']
 - - code: VolumeStaleCopies
     subject: claim default/a
     cause: ['@stop n2', 'kubectl annotate pv $(cat a) writ.dev/stale-copies=n2']
@@ -194,5 +199,11 @@ workloads:
     subject: Workflow default/report
     cause: ['writ apply "$FILES/workflow" --yes']
     repair: [writ delete workflow --yes]
+  - code: HeldAfterRestore
+    subject: Job default/held
+    text: kubectl delete job held
+    cause:
+    - kubectl create job held --image app:1 --dry-run=client -o yaml | kubectl annotate --local -f - -o yaml writ.dev/held=restore | kubectl create -f -
+    repair: [kubectl delete job held]
   - {code: DependencyNotReady, subject: Dependency broken/db}
   - {code: PodPending, subject: Pod broken/nowhere}
