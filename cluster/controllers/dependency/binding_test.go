@@ -30,3 +30,23 @@ func TestRotationOverlaps(t *testing.T) {
 		}
 	}
 }
+
+// TestRepeatedRotationDiffers: a restore or a recovery brings an earlier state back, and
+// the same request may follow it.
+func TestRepeatedRotationDiffers(t *testing.T) {
+	now := time.Unix(0, 0)
+	var saved api.BindingSpec
+	schedule{}.advance(&saved, "", now)
+
+	issued := map[api.Credential]bool{}
+	for range 3 {
+		restored := saved
+		schedule{}.advance(&restored, "a"+api.RotateNow, now)
+
+		minted := restored.Credentials[0]
+		if issued[minted] {
+			t.Fatalf("%+v was issued twice", minted)
+		}
+		issued[minted] = true
+	}
+}

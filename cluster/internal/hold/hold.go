@@ -66,33 +66,40 @@ func listWorkloads(ctx context.Context, c api.Client) (*health.WorkloadFacts, er
 	return w, err
 }
 
+// mark is the annotation that one object gets.
+type mark struct {
+	key   object.Key
+	value string
+}
+
+// annotateWork holds owners first, because a controller releases what has no held owner.
 func annotateWork(ctx context.Context, c api.Client, w *health.WorkloadFacts) error {
-	values := map[object.Key]string{}
+	var marks []mark
 	for _, flow := range w.Workflows {
 		if ticket, ok := workflow.FindUnfinished(flow); ok {
-			values[api.WorkflowKind.Key(flow.Namespace, flow.Name)] = api.FormatRunHold(ticket.Run, ticket.Attempt)
+			marks = append(marks, mark{api.WorkflowKind.Key(flow.Namespace, flow.Name), api.FormatRunHold(ticket.Run, ticket.Attempt)})
 		}
 	}
 	for _, d := range w.Deployments {
 		if value := api.FormatCanaryHold(&d.ObjectMeta); value != "" {
-			values[api.Deployment.Key(d.Namespace, d.Name)] = value
+			marks = append(marks, mark{api.Deployment.Key(d.Namespace, d.Name), value})
 		}
 	}
 	for _, j := range w.Jobs {
 		if mayRunAgain(j) {
-			values[api.Job.Key(j.Namespace, j.Name)] = heldValue
+			marks = append(marks, mark{api.Job.Key(j.Namespace, j.Name), heldValue})
 		}
 	}
 	for _, p := range w.Pods {
 		runsToCompletion := p.Spec.RestartPolicy != corev1.RestartPolicyAlways
 		if runsToCompletion && !podstate.Ended(p) && p.DeletionTimestamp == nil {
-			values[api.Pod.Key(p.Namespace, p.Name)] = heldValue
+			marks = append(marks, mark{api.Pod.Key(p.Namespace, p.Name), heldValue})
 		}
 	}
 
-	for key, value := range values {
-		if err := controller.Annotate(ctx, c, key, api.AnnotationHeld, value); err != nil {
-			return fmt.Errorf("hold %s: %w", key, err)
+	for _, m := range marks {
+		if err := controller.Annotate(ctx, c, m.key, api.AnnotationHeld, m.value); err != nil {
+			return fmt.Errorf("hold %s: %w", m.key, err)
 		}
 	}
 	return nil
