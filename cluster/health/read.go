@@ -116,11 +116,8 @@ func readWorkloads(ctx context.Context, c api.Client, f *Facts) error {
 	if err := readList(ctx, c, api.WorkflowKind, &w.Workflows); err != nil && !apierrors.IsNotFound(err) { // an older server has none
 		return err
 	}
-	if err := readList(ctx, c, api.SourceKind, &w.Sources); err != nil {
-		return err
-	}
 	f.Workloads = w
-	return w.ReadRefusals(ctx, c, "")
+	return errors.Join(readList(ctx, c, api.SourceKind, &w.Sources), w.ReadRefusals(ctx, c, ""))
 }
 
 // ListWorkloads reads the kinds that Kubernetes has too. An empty namespace means all.

@@ -78,3 +78,16 @@ func TestHeldRunOutlastsItsTimeouts(t *testing.T) {
 		clustertest.Want("Workflow", "{.status.runs[0].message}", "the run timed out"),
 	}}.Run(t, job.New, workflows.New)
 }
+
+func TestHeldJobReplacesNoPod(t *testing.T) {
+	clustertest.Cases{"resume": {
+		clustertest.Create("Job/once", "spec: "+jobSpec),
+		restore(0, 1, 0),
+		clustertest.Delete("Pod"),
+		clustertest.Advance(time.Hour),
+		clustertest.WantNames("Pod"),
+
+		clustertest.Patch("Job/once", `metadata: {annotations: {`+api.AnnotationHeld+`: null}}`),
+		clustertest.Want("Pod", "{.kind}", "Pod"),
+	}}.Run(t, job.New)
+}
