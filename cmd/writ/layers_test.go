@@ -98,7 +98,7 @@ cluster/controllers/node: cluster/controller cluster/api cluster/object cluster/
 cluster/controllers/dependency: cluster/controller cluster/access cluster/api cluster/object cluster/internal/index
 cluster/controllers/offer: cluster/access cluster/api cluster/controller cluster/object
 cluster/scheduler: cluster/affinity cluster/controller cluster/disruption cluster/api cluster/object cluster/internal/binding cluster/volume cluster/podstate
-cluster/server: cluster/health cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series lang/shellword cluster/internal/issuance
+cluster/server: cluster/health cluster/controllers/workflow cluster/audit cluster/consensus cluster/seal cluster/store cluster/registry cluster/apiserver cluster/auth cluster/admission cluster/controller cluster/controllers/deployment cluster/controllers/replicaset cluster/controllers/daemonset cluster/controllers/statefulset cluster/controllers/job cluster/controllers/cronjob cluster/controllers/endpoint cluster/controllers/gc cluster/controllers/namespace cluster/controllers/clusterrole cluster/controllers/node cluster/agents cluster/controllers/autoscaler cluster/controllers/disruption cluster/controllers/quota cluster/controllers/dependency cluster/scheduler cluster/api cluster/object cluster/metrics cluster/access cluster/controllers/storage cluster/internal/membership cluster/jointoken cluster/controllers/offer cluster/internal/backup cluster/atomicfile cluster/internal/transfer cluster/section cluster/volume cluster/internal/imagestore cluster/internal/monitoring cluster/internal/series lang/shellword cluster/internal/issuance cluster/internal/hold
 cluster/volume:
 cluster/internal/binding: cluster/api cluster/controller cluster/volume
 cluster/internal/adoption: cluster/api cluster/controller cluster/internal/index cluster/object
@@ -109,6 +109,7 @@ cluster/internal/membership: cluster/internal/validity cluster/api cluster/apise
 cluster/internal/watchstream:
 cluster/internal/issuance: cluster/api cluster/controller cluster/object
 cluster/internal/index: cluster/api cluster/object
+cluster/internal/hold: cluster/api cluster/controller cluster/health cluster/object cluster/podstate cluster/schedule cluster/workflow
 cluster/internal/transfer: cluster/scheduler cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
 cluster/internal/imagestore: cluster/api cluster/atomicfile cluster/object nodeagent/image
 cluster/internal/monitoring: cluster/health cluster/access cluster/alerting cluster/api cluster/atomicfile cluster/controller cluster/fair cluster/internal/series cluster/object cluster/podstate cluster/rbac cluster/store
@@ -253,7 +254,7 @@ cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/health cluster/api cluster/client cmd/writ/internal/terminal
 cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/podstate cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
-cmd/writ/internal/backups: cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
+cmd/writ/internal/backups: cluster/health cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal
 cmd/writ/internal/status: cluster/health apply/kube cluster/access cluster/object cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/liveaccess apply cluster/api cluster/client cluster/controller cmd/writ/internal/members cmd/writ/internal/terminal
 cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host lang/shellword
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
