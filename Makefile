@@ -30,7 +30,7 @@ MULTI_NODE     := TwoNodesOnOneMachine|AutomaticHTTPS|HealthFaults|MachineLoss|E
 KILLING        := Kill|KilledApplies|KilledSteps|SyncKilled
 SYSTEM_TESTS   := $(ON_CONTAINERD)|$(MULTI_NODE)|$(KILLING)
 BOTH_RUNTIMES  := PodVolumesAndEnvironment|PodSidecarAndHooks|PodFailures|PodAPICredentials|ExecStreams|PortForwardSPDY|KubectlStreams|PodImageChange|PodWithIgnoredFields|ProxyDialsPodAddress
-SYSTEM_SCRIPTS := join|logs_search|server_agent|server_backup|server_failover|server_members|up_user|volume_backup
+SYSTEM_SCRIPTS := join|logs_search|restore_holds|restore_nodes|restore_objects|server_agent|server_backup|server_failover|server_members|up_user|volume_backup
 SYSTEM         := ^Test($(SYSTEM_TESTS))$$|^Test($(BOTH_RUNTIMES))$$/^containerd$$|^TestScripts$$/^($(SYSTEM_SCRIPTS))$$
 
 # findPackages lists the packages that have a test whose name, without Test, matches $(1).

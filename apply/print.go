@@ -68,6 +68,19 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	return err
 }
 
+// PrintObjects writes the objects that are created, changed or kept, as [Plan.Print] does.
+func PrintObjects(w io.Writer, objects []ObjectPlan, colour bool) error {
+	out := &printer{colour: colour}
+	for _, o := range objects {
+		if o.Action != Unchanged {
+			out.object(o, nil)
+		}
+	}
+
+	_, err := io.WriteString(w, out.text.String())
+	return err
+}
+
 func (p *Plan) summary() string {
 	var parts []string
 	for _, s := range []struct {

@@ -46,8 +46,8 @@ func (p *problems) reserved(at, hint, format string, args ...any) {
 	p.add(api.CodeReserved, at, hint, format, args...)
 }
 
-// isReserved says whether the key of a label or an annotation is the cluster's.
-func isReserved(key string) bool {
+// IsReservedKey reports whether only the control plane may set a label or an annotation.
+func IsReservedKey(key string) bool {
 	prefix, _, ok := strings.Cut(key, "/")
 	if !ok || prefix != api.Group && !strings.HasSuffix(prefix, "."+api.Group) {
 		return false
@@ -69,7 +69,7 @@ func (p *problems) reservedKeys(at string, now, was map[string]string) {
 	var keys []string
 	for _, m := range []map[string]string{now, was} {
 		for key := range m {
-			if isReserved(key) {
+			if IsReservedKey(key) {
 				keys = append(keys, key)
 			}
 		}

@@ -19,6 +19,8 @@ package api
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -76,6 +78,14 @@ func (k Kind) GVR() schema.GroupVersionResource {
 
 // APIVersion returns "v1" or "group/version".
 func (k Kind) APIVersion() string { return k.GVK().GroupVersion().String() }
+
+// HasName reports whether a word of a command line names the kind: in the singular or plural,
+// with or without its group, or by a short name. It ignores case.
+func (k Kind) HasName(word string) bool {
+	word = strings.ToLower(word)
+	name := strings.TrimSuffix(word, "."+k.Group)
+	return name == k.Resource || name == k.Singular || name == strings.ToLower(k.Kind) || slices.Contains(k.ShortNames, word)
+}
 
 // Key returns the key of an object of this kind. It ignores namespace if the kind is
 // cluster-scoped.

@@ -12,12 +12,13 @@ import (
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
-// BackupContents describes what a backup holds besides the API objects.
+// BackupContents describes what a backup holds.
 type BackupContents struct {
 	// HasVolumes reports whether volumes were requested for the backup.
 	HasVolumes bool `json:"hasVolumes"`
@@ -31,6 +32,10 @@ type BackupContents struct {
 	Held []health.Hold `json:"held,omitempty"`
 	// Skipped describes the schedules on which it has kept the cluster from catching up.
 	Skipped []string `json:"skipped,omitempty"`
+	// SavedImages are the images that Images counts.
+	SavedImages []BackupImage `json:"-"`
+	// Objects are all stored objects, including Secrets and the server's own records.
+	Objects []object.Object `json:"-"`
 }
 
 // The values of [BackupVolume.Method].
@@ -77,6 +82,8 @@ func (v BackupVolume) HasData() bool { return v.Method == MethodDump || v.Method
 
 func listContents(found *backup.Backup) *BackupContents {
 	contents, view := &BackupContents{HasVolumes: found.HasVolumes}, found.State.View()
+	contents.Objects = slices.Collect(view.All())
+	contents.SavedImages = listImages(found.Sections)
 	pauses := map[string]int64{}
 	for _, s := range found.Sections {
 		pauses[s.Pause] = max(pauses[s.Pause], s.PausedMillis)

@@ -65,6 +65,9 @@ func (f File) namespace() string { return path.Dir(path.Dir(string(f))) }
 func (f File) owner() string     { return path.Base(path.Dir(string(f))) }
 func (f File) digest() string    { return "sha256:" + strings.TrimSuffix(path.Base(string(f)), ".tar") }
 
+// Split returns the namespace of an upload and the digest of its image.
+func (f File) Split() (namespace, digest string) { return f.namespace(), f.digest() }
+
 // Store is one server's copy of the uploads.
 type Store struct {
 	dir     string

@@ -81,6 +81,9 @@ func (r *restorer) checkNewest(saved server.BackupVolume) error {
 	if r.isOnNode(saved.Name, expectedNode) { // It is kept, so nothing is restored.
 		return nil
 	}
+	if r.o.isSet() {
+		return fmt.Errorf("node %s has data that may be newer than the backup's; use it first with --claim %s --prefer node, or add --prefer backup to restore the older copy", other.Node, saved.Claim)
+	}
 	return fmt.Errorf("node %s has data that may be newer than the backup's; add --prefer node to use it, or --prefer backup to restore the older copy", other.Node)
 }
 

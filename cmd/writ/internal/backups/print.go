@@ -66,6 +66,9 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 // Print reports a restore.
 func (r RestoreResult) Print(out io.Writer, ui *terminal.Printer, o RestoreOptions) error {
 	var text strings.Builder
+	if r.Committed && !r.Plan.IsEmpty() {
+		text.WriteString("restored the objects; 'writ status' shows whether their pods start\n")
+	}
 	for _, v := range r.Restored {
 		fmt.Fprintf(&text, "restored %s on node %s\n", v.description, v.Node)
 	}
@@ -83,7 +86,11 @@ func (r RestoreResult) Print(out io.Writer, ui *terminal.Printer, o RestoreOptio
 		for _, schedule := range r.Skipped {
 			fmt.Fprintf(&text, "skipped %s\n", schedule)
 		}
+		for _, login := range r.Logins {
+			fmt.Fprintf(&text, "login %[1]s is valid again, until %[2]s; if it was revoked since, run 'writ login revoke %[1]s'\n", login.Name, login.Expires.Format(time.RFC3339))
+		}
 
+		ui.Step("note", "the administrator's kubeconfigs of that time are valid again; if they were revoked since, run 'writ login rotate-admin'")
 		ui.Step("note", "rotations and revocations after the backup are undone, so the passwords and access of that time are valid again; repeat them, as with 'writ rotate NAME --now'")
 		if omitted := listNames(r.Volumes, isOmitted); omitted != "" {
 			ui.Warnf("the backup lacks the data of %s", omitted)

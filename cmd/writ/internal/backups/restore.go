@@ -18,6 +18,8 @@ import (
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/cmd/writ/internal/logins"
+	"github.com/writ-dev/writ/cmd/writ/internal/objectplan"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
 )
 
@@ -31,6 +33,7 @@ type RestoreOptions struct {
 	Node          string
 	// Prefer chooses between the backup and a node's copy that may be newer.
 	Prefer string
+	ObjectOptions
 }
 
 // RestoreResult is the backup, and what became of its volumes.
@@ -44,6 +47,11 @@ type RestoreResult struct {
 	// Unexpected is such data that is still unused, and Unchecked are nodes that may have more.
 	Unexpected []health.UnexpectedData `json:"unexpected,omitempty"`
 	Unchecked  []UncheckedNode         `json:"unchecked,omitempty"`
+	// Plan is that of a namespace or of objects. Committed says that it was carried out.
+	Plan      *objectplan.Plan `json:"plan,omitempty"`
+	Committed bool             `json:"committed,omitempty"`
+	// Logins are valid again in the restored data directory.
+	Logins []logins.Info `json:"logins,omitempty"`
 }
 
 // PlacedVolume is a PersistentVolume of the running cluster.
@@ -54,16 +62,18 @@ type PlacedVolume struct {
 }
 
 func (o RestoreOptions) validate() error {
-	modes := len(slices.DeleteFunc([]bool{o.Server.Data != "", o.Volumes, o.Claim != ""}, func(set bool) bool { return !set }))
+	modes := len(slices.DeleteFunc([]bool{o.Server.Data != "", o.Volumes, o.Claim != "", o.isSet()}, func(set bool) bool { return !set }))
 	switch {
 	case modes == 0:
-		return terminal.UsageError("--data DIR is required, or for a running cluster --volumes or --claim NAMESPACE/NAME")
+		return terminal.UsageError("--data DIR is required, or for a running cluster --volumes or --claim NAMESPACE/NAME, or --namespace or --object")
 	case modes > 1:
-		return terminal.UsageError("use one of --data, --volumes and --claim; volumes are restored after the server has started")
+		return terminal.UsageError("use one of --data, --volumes and --claim, or --namespace and --object; volumes are restored after the server has started")
 	case o.Server.Data == "" && (o.NewNodes || o.Server.EncryptionKeyFile != ""):
 		return terminal.UsageError("--new-nodes and --encryption-key-file need --data")
 	case o.Server.Data != "" && o.Node != "":
 		return terminal.UsageError("--node needs --volumes or --claim")
+	case (o.DryRun || o.Yes) && !o.isSet():
+		return terminal.UsageError("--dry-run and --yes need --namespace or --object")
 	case o.Claim == "" && o.As != "":
 		return terminal.UsageError("--as needs --claim")
 	case o.Prefer != "" && o.Prefer != preferNode && o.Prefer != preferBackup:
@@ -92,6 +102,9 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	}
 	if o.Server.Data != "" {
 		result.BackupInfo, err = file.RestoreWith(o.Server, server.RestoreOptions{NewNodes: o.NewNodes})
+		if err == nil {
+			result.Logins = logins.ListValid(result.Objects)
+		}
 		return result, err
 	}
 	c, err := connect()
@@ -110,6 +123,10 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	}
 	defer r.warnOfNodes()
 
+	if o.isSet() {
+		err = r.restoreObjects(ctx, file)
+		return r.result, err
+	}
 	if o.Prefer == preferNode {
 		err = r.preferNodes(ctx, file)
 		return r.result, err

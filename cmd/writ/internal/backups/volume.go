@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"time"
 
@@ -150,17 +149,32 @@ func (r *restorer) assignNode(ctx context.Context, v *corev1.PersistentVolume) e
 
 // createClaim creates a claim like the saved one, with a volume that lacks its data.
 func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, name string) (*corev1.PersistentVolume, error) {
+	retained, err := r.findRetainedVolume(ctx, saved)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkNotRetained(retained, saved); err != nil {
+		return nil, err
+	}
+
+	v, claim, err := r.buildClaim(ctx, saved, name)
+	if err != nil {
+		return nil, err
+	}
+	return v, r.createPair(ctx, v, claim)
+}
+
+func (r *restorer) buildClaim(ctx context.Context, saved server.BackupVolume, name string) (*corev1.PersistentVolume, *corev1.PersistentVolumeClaim, error) {
 	node := cmp.Or(r.o.Node, saved.Node)
 	if _, err := r.client.Get(ctx, api.Node.Key("", node)); err != nil {
-		return nil, fmt.Errorf("%w; choose a node with --node", err)
+		return nil, nil, fmt.Errorf("%w; choose a node with --node", err)
 	}
 
 	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
 		Name:        "restored-" + string(uuid.NewUUID()),
 		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)},
 	}}
-	claim := linkClaim(v, node, name, saved.ClaimObject)
-	return v, r.createPair(ctx, v, claim)
+	return v, linkClaim(v, node, name, saved.ClaimObject), nil
 }
 
 // linkClaim returns a claim like old with another name, and reserves v for it on a node.
@@ -171,24 +185,28 @@ func linkClaim(v *corev1.PersistentVolume, node, name string, old *corev1.Persis
 	v.Spec.NodeAffinity = volume.NodeAffinity(node)
 	v.Spec.ClaimRef = &corev1.ObjectReference{APIVersion: "v1", Kind: api.PersistentVolumeClaim.Kind, Namespace: old.Namespace, Name: name}
 
-	claim := &corev1.PersistentVolumeClaim{Spec: *old.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{Namespace: old.Namespace, Name: name, Labels: maps.Clone(old.Labels)}}
-	claim.Spec.VolumeName = v.Name
-	claim.Spec.Selector = nil
+	claim := copyClaim(old, v.Name)
+	claim.Name = name
 	if claim.Labels[instanceLabel] == old.Name {
 		claim.Labels[instanceLabel] = name // so that a Dependency of that name starts on the data
 	}
 	return claim
 }
 
-// createPair creates both objects or neither.
-func (r *restorer) createPair(ctx context.Context, v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) error {
+func planPair(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) ([]api.Operation, error) {
 	createVolume, volumeErr := controller.CreateOperation(api.PersistentVolume, v)
 	createClaim, claimErr := controller.CreateOperation(api.PersistentVolumeClaim, claim)
-	if err := errors.Join(volumeErr, claimErr); err != nil {
+	return []api.Operation{createVolume, createClaim}, errors.Join(volumeErr, claimErr)
+}
+
+// createPair creates both objects or neither.
+func (r *restorer) createPair(ctx context.Context, v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) error {
+	operations, err := planPair(v, claim)
+	if err != nil {
 		return err
 	}
 
-	_, err := r.client.Transact(ctx, api.Transaction{Operations: []api.Operation{createVolume, createClaim}})
+	_, err = r.client.Transact(ctx, api.Transaction{Operations: operations})
 	if err == nil && r.o.As == "" {
 		r.ui.Step("note", "the claim %s is new; if a project defines it, apply that with --adopt", claim.Name)
 	}

@@ -52,7 +52,7 @@ func (a *app) restoreCmd() *cobra.Command {
 	var o backups.RestoreOptions
 	var output string
 	cmd := &cobra.Command{
-		Use: "restore FILE|DIR", Short: "Restore a server's data directory, or volumes, from a backup",
+		Use: "restore FILE|DIR", Short: "Restore a server's data directory, volumes or objects from a backup",
 		Long: `Verify a backup, or the latest complete one in a directory, and restore a part of it.
 
 --data creates the data directory of a cluster of one server. Stop all servers of the old
@@ -63,13 +63,22 @@ is unchanged, so kubeconfigs and node identities stay valid.
 them. With --as, the data goes to a new claim. Existing data is never replaced. If another
 node has a copy that may be newer, choose between it and the backup with --prefer.
 
+--namespace restores one namespace with its volumes into a running cluster, and --object
+single objects. Both show a plan and ask first, and delete nothing.
+
 Workflow runs, Jobs and canaries that were unfinished in the backup are held until you
 resume or abandon them, and schedules do not catch up.`,
 		Example: `  writ restore cluster.backup --key-file backup.key --data data --new-nodes
   writ restore cluster.backup --key-file backup.key --volumes
-  writ restore cluster.backup --key-file backup.key --claim shop/api-db --as api-old`, Args: cobra.ExactArgs(1),
+  writ restore cluster.backup --key-file backup.key --claim shop/api-db --as api-old
+  writ restore cluster.backup --key-file backup.key -n shop --object secret/pay`, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Path = args[0]
+			o.PlanOutput = a.out
+			if output != "" {
+				o.PlanOutput = a.err
+			}
+
 			result, err := backups.Restore(cmd.Context(), a.ui, func() (*client.Client, error) { return a.connectToWrit(cmd, new(string)) }, o)
 			if result.File == "" {
 				return err
@@ -90,6 +99,10 @@ resume or abandon them, and schedules do not catch up.`,
 	f.StringVar(&o.Claim, "claim", "", "restore the volume of this NAMESPACE/NAME, and the claim if it is gone")
 	f.StringVar(&o.As, "as", "", "with --claim: the name of a new claim in the same namespace")
 	f.StringVar(&o.Node, "node", "", "the node for new claims, and for volumes whose Node was deleted")
+	f.StringVarP(&o.Namespace, "namespace", "n", "", "restore this namespace, or look for --object in it")
+	f.StringSliceVar(&o.Objects, "object", nil, "restore the object `KIND/NAME` (repeatable)")
+	f.BoolVar(&o.DryRun, "dry-run", false, "with --namespace or --object: only show the plan")
+	f.BoolVarP(&o.Yes, "yes", "y", false, "with --namespace or --object: do not ask for confirmation")
 	f.StringVar(&o.Prefer, "prefer", "", "what to use if a node has data that the cluster does not expect there: node or backup")
 	a.outputFlag(cmd, &output)
 	return cmd

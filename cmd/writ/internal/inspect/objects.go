@@ -47,11 +47,7 @@ func findKinds(word string) ([]api.Kind, error) {
 	var known []string
 	for _, k := range api.Kinds {
 		known = append(known, k.Resource)
-		names := []string{k.Resource, k.Singular, strings.ToLower(k.Kind)}
-		for _, name := range names {
-			names = append(names, name+"."+k.Group) // as -o name prints it
-		}
-		if slices.Contains(slices.Concat(names, k.ShortNames, k.Categories), strings.ToLower(word)) {
+		if k.HasName(word) || slices.Contains(k.Categories, strings.ToLower(word)) {
 			kinds = append(kinds, k)
 		}
 	}

@@ -39,7 +39,10 @@ func describeLogin(o object.Object) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
+	return newInfo(login), nil
+}
 
+func newInfo(login *api.Login) Info {
 	return Info{
 		Name:          login.Name,
 		User:          login.Username(),
@@ -48,7 +51,15 @@ func describeLogin(o object.Object) (Info, error) {
 		AllNamespaces: login.Spec.AllNamespaces,
 		Expires:       login.Spec.Expires.UTC(),
 		Status:        login.DescribeStatus(time.Now()),
-	}, nil
+	}
+}
+
+// ListValid returns the Logins among stored objects that are valid now.
+func ListValid(objects []object.Object) (infos []Info) {
+	for _, login := range api.ListValidLogins(objects, time.Now()) {
+		infos = append(infos, newInfo(login))
+	}
+	return infos
 }
 
 // List returns all Logins by name, including expired ones.

@@ -1,0 +1,58 @@
+package server
+
+import (
+	"errors"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/internal/backup"
+	"github.com/writ-dev/writ/cluster/internal/imagestore"
+	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/cluster/section"
+)
+
+// BackupImage is an uploaded image in a backup.
+type BackupImage struct {
+	// Namespace is the one that may run the image.
+	Namespace string `json:"namespace"`
+	// Digest is that of its manifest.
+	Digest string `json:"digest"`
+	// position is the index of its section.
+	position int
+}
+
+func listImages(sections []backup.Section) (images []BackupImage) {
+	for i, s := range sections {
+		if s.Kind != section.Image || s.Error != "" {
+			continue
+		}
+		if file, err := imagestore.ParseFile(s.Name); err == nil {
+			namespace, digest := file.Split()
+			images = append(images, BackupImage{Namespace: namespace, Digest: digest, position: i})
+		}
+	}
+	return images
+}
+
+// ReadImages calls use with the archive of each image, in file order, and stops at the first
+// error. The images must come from [BackupFile.Verify]. The archive is valid until use returns.
+func (b BackupFile) ReadImages(images []BackupImage, use func(image BackupImage, archive io.Reader) error) error {
+	images = slices.SortedFunc(slices.Values(images), func(a, b BackupImage) int { return a.position - b.position })
+	return b.read(func(f *os.File, keys *seal.Ring) error {
+		in, err := backup.OpenSections(f, keys)
+		for position := 0; err == nil && len(images) > 0; position++ {
+			var h section.Header
+			if h, err = in.Next(); err != nil || position < images[0].position {
+				continue
+			}
+			if h.Kind != section.Image {
+				return errors.New("the backup has changed since it was verified; try again")
+			}
+
+			err = use(images[0], in)
+			images = images[1:]
+		}
+		return err
+	})
+}
