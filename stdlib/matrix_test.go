@@ -64,7 +64,7 @@ var common = twin{
 var production = twin{
 	must: []string{`"image": "x:1"`, `"namespace": "shop"`, `"ports": {"http": {"port": 80}, "b": {"port": 81, "public": true}}`, `"mounts": {"tmp": {"path": "/tmp", "emptyDir": {}}}`},
 	good: map[string][]string{
-		"ingress":          {`{"host": ""}`, `{"host": "a.example", "aliases": ["*.b.example"], "path": "/a", "port": "b", "class": "c", "tls": {"secret": "s"}, "annotations": {"a": "b"}}`, `{"host": "a.example", "tls": {"issuer": "public"}}`, `{"name": "n", "host": "a.example", "tls": {"issuer": "public", "secret": "s"}, "annotations": {"a": "b"}}`},
+		"ingress":          {`{"host": ""}`, `{"host": "a.example", "aliases": ["*.b.example"], "path": "/a", "port": "b", "class": "c", "tls": {"secret": "s"}, "annotations": {"a": "b"}}`, `{"host": "a.example", "tls": {"issuer": "public"}}`, `{"host": "a.example", "tls": {"issuer": "public", "secret": "s"}, "annotations": {"a": "b"}}`},
 		"autoscale":        {`{"max": 3}`, `{"min": 2, "max": 3, "cpu": 150, "memory": 70, "metrics": [{"type": "Pods", "pods": {"metric": {"name": "q"}, "target": {"type": "AverageValue", "averageValue": "1"}}}]}`},
 		"disruptionBudget": {`{"minAvailable": "50%"}`, `{"maxUnavailable": 0}`},
 		"sidecars":         {`{}`, `{"z": {"image": "z:1"}, "log": {"image": "l:1", "env": {"A": "b"}, "mounts": {"tmp": {"path": "/t", "readOnly": true}}, "probes": {"tcp": {"port": 9}}, "container": {"securityContext": {"runAsUser": 7}}}}`},

@@ -51,6 +51,7 @@ var choices = map[string][]string{
 	"#EnvSource":        {"secret", "configMap", "field"},
 	"#Dependency":       {"class", "service"},
 	"#DisruptionBudget": {"minAvailable", "maxUnavailable"},
+	"tls":               {"secret", "issuer"},
 }
 
 // companions are optional fields that other options of a definition rely on.

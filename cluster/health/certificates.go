@@ -26,8 +26,6 @@ type TLSSecret struct {
 	Certificate []byte
 	// Hosts are those for which Ingresses name it.
 	Hosts []string
-	// IsAutomatic says that an Ingress asks for it to be issued.
-	IsAutomatic bool
 }
 
 // validity is a certificate to check. A zero start is unknown.
@@ -76,7 +74,7 @@ func checkCertificates(r *Report, f Facts) {
 	for _, s := range f.TLSSecrets {
 		about := nameObject("Secret", s.Namespace, s.Name)
 		remedy := "store a current certificate and its key in it, as tls.crt and tls.key"
-		if s.IsAutomatic {
+		if isRequested(f, s) {
 			remedy = "wait for it to be issued, or see the problem CertificateNotIssued of its Ingress"
 		}
 		if s.Missing {

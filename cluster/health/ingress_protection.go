@@ -69,6 +69,14 @@ func findPasswordError(ctx context.Context, c api.Client, in *networkingv1.Ingre
 	return "", nil
 }
 
+// isRequested reports whether an Ingress asks for a Secret to be issued.
+func isRequested(f Facts, s TLSSecret) bool {
+	return slices.ContainsFunc(f.ServedIngresses, func(in ServedIngress) bool {
+		namesSecret := slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == s.Name })
+		return in.Namespace == s.Namespace && namesSecret && api.RequestsCertificates(in.Ingress)
+	})
+}
+
 func checkServedIngresses(r *Report, f Facts) {
 	for _, in := range f.ServedIngresses {
 		about := nameObject("Ingress", in.Namespace, in.Name)

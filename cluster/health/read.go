@@ -149,7 +149,7 @@ func readTLSSecrets(ctx context.Context, c api.Client, f *Facts) error {
 			if i, seen := positions[key]; seen {
 				secrets[i].Hosts = slices.Concat(secrets[i].Hosts, t.Hosts)
 			} else if t.SecretName != "" {
-				positions[key], secrets = len(secrets), append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName, Hosts: t.Hosts, IsAutomatic: api.RequestsCertificates(ingress)})
+				positions[key], secrets = len(secrets), append(secrets, TLSSecret{Namespace: ingress.Namespace, Name: t.SecretName, Hosts: t.Hosts})
 			}
 		}
 	}

@@ -34,6 +34,8 @@ func TestRisks(t *testing.T) {
 		block   = "networking.k8s.io/v1 NetworkPolicy|spec: {ingress: [{from: [{ipBlock: {cidr: $}}], ports: [{port: 80}]}]}"
 		service = "v1 Service|spec: {ports: [{port: 80}], $}"
 		ingress = "networking.k8s.io/v1 Ingress|spec: {rules: [{host: $, http: {paths: [{path: /, backend: {service: {name: s, port: {number: 80}}}}]}}]}"
+		guarded = "networking.k8s.io/v1 Ingress|metadata: {name: a, annotations: {$}}, spec: {rules: [{host: a.test}]}"
+		nginx   = "nginx.ingress.kubernetes.io/"
 		claim   = "v1 PersistentVolumeClaim|spec: {accessModes: [ReadWriteOnce], $}"
 		pod     = "v1 Pod|spec: {containers: [{name: c, image: i, ports: [{containerPort: 80, $}]}]}"
 		custom  = "x.dev/v1 DB|spec: {$}"
@@ -62,6 +64,10 @@ func TestRisks(t *testing.T) {
 		{pod, "-", "name: http", ""},
 		{pod, "hostPort: 8080", "-", ""},
 		{ingress, "a.test", "b.test", "exposes Service s:80 at b.test/"},
+		{guarded, nginx + "auth-type: basic", "", "asks for no password"},
+		{guarded, "", nginx + "auth-type: basic", ""},
+		{guarded, nginx + "whitelist-source-range: 192.0.2.1", nginx + "allowlist-source-range: 192.0.2.0/24", "accepts clients from 192.0.2.0/24"},
+		{guarded, nginx + "denylist-source-range: 192.0.2.0/24", "", "no longer denies clients from 192.0.2.0/24"},
 		{claim, "storageClassName: a", "storageClassName: b", ".spec.storageClassName"},
 		{claim, "resources: {requests: {storage: 1Gi}}", "resources: {requests: {storage: 2Gi}}", ""},
 		{custom, "", "engine: mysql", ".spec.engine"},
