@@ -12,12 +12,10 @@ package converge
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -169,14 +167,6 @@ func service(o object.Object) (Status, error) {
 func evaluateIngress(o object.Object) (Status, error) {
 	if hosts := o.Meta().Annotations[api.AnnotationDeniedHosts]; hosts != "" {
 		return Status{Stuck, "HostDenied", "the owner of " + hosts + " does not share it with this namespace"}, nil
-	}
-
-	// DNS may point here only later, so a missing certificate does not fail an apply.
-	if in, err := api.Decode[networkingv1.Ingress](o); err == nil {
-		failures := api.ReadCertificateStatus(in).Failures
-		if secrets := slices.Sorted(maps.Keys(failures)); len(secrets) > 0 {
-			return Status{Done, "CertificateNotIssued", failures[secrets[0]].Cause + "; " + failures[secrets[0]].Remedy}, nil
-		}
 	}
 	return computeKstatus(o)
 }

@@ -28,6 +28,8 @@ type CertificateStatus struct {
 	Thumbprint string `json:"thumbprint,omitempty"`
 	// Hosts are those whose challenges the nodes answer with Thumbprint.
 	Hosts []string `json:"hosts,omitempty"`
+	// Issued are the hosts for which its Secrets have a certificate that has not expired.
+	Issued []string `json:"issued,omitempty"`
 	// Failures has the certificates that could not be issued or renewed, by Secret name.
 	Failures map[string]CertificateFailure `json:"failures,omitempty"`
 }

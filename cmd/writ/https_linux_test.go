@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,7 +26,12 @@ func TestAutomaticHTTPS(t *testing.T) {
 	authority := startPebble(t, l)
 	server := l.startServer("127.0.0.1")
 	l.start("n1", machine{}, "writ", "agent", "--kubeconfig=data/node.kubeconfig", "--name=n1", "--trusted-proxies=127.0.0.1")
-	l.runOnPath("testdata/nodes/https.yaml", "writ", "apply", "--yes")
+	project, err := os.ReadFile("testdata/nodes/https.yaml")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(l.dir, "site.yaml"), project, 0o644))
+	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "1 not verified") {
+		t.Errorf("the apply does not say that the certificate is missing:\n%s", out)
+	}
 
 	const (
 		curl  = "curl -sSki --resolve site.example:80:127.0.0.1 --resolve site.example:443:127.0.0.1 -H X-Forwarded-For:192.0.2.7 "
@@ -54,7 +60,7 @@ func TestAutomaticHTTPS(t *testing.T) {
 	l.await("HTTP/2 401", curl+"-u admin:wrong https://site.example/")
 	l.await("HTTP/2 403", curl+"-u admin:sesame -H X-Forwarded-For:192.0.2.8 https://site.example/")
 	l.await("no ready endpoint", curl+"-u admin:sesame https://site.example/")
-	l.runOnPath("testdata/nodes/https.yaml", "writ", "plan") // the status is no change
+	l.await("nothing to do", "writ plan site.yaml")
 
 	// The renewal fails, and the old certificate keeps serving.
 	l.await("is down: closed for maintenance", "writ status")
@@ -75,6 +81,10 @@ func TestAutomaticHTTPS(t *testing.T) {
 	authority.awaitSerial(nodes, "site.example", first)
 	if out, _ := l.try(machine{}, "writ", "status"); strings.Contains(out, "Secret site-tls") {
 		t.Errorf("a problem remains:\n%s", out)
+	}
+	l.run("sed -i s/192.0.2.7/192.0.2.6,192.0.2.7/ site.yaml")
+	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "all ready") {
+		t.Errorf("the apply does not see the certificate:\n%s", out)
 	}
 
 	// Nothing is ordered for another's host, over a Secret of the user's, or past a quota.

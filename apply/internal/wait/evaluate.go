@@ -60,6 +60,8 @@ func (e *evaluator) evaluate(ctx context.Context, k object.Key, o object.Object,
 	case s.Reason == converge.ReasonNoStatus:
 		kind, _, err := e.goal.FindKind(ctx, k)
 		return evaluateMissingStatus(kind), err
+	case api.Ingress.Is(o):
+		return e.evaluateCertificates(ctx, o, s)
 	case e.goal.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && api.DependencyKind.Is(o):
 		s.State = converge.Stuck
 		return s, nil

@@ -199,6 +199,7 @@ func (i *issuer) buildStatus(ctx context.Context, in *networkingv1.Ingress, requ
 		if r.isManaged {
 			status.Hosts = append(status.Hosts, r.hosts...)
 		}
+		status.Issued = append(status.Issued, r.listIssued(in, i.Now())...)
 	}
 
 	if len(status.Hosts) > 0 {
@@ -209,7 +210,7 @@ func (i *issuer) buildStatus(ctx context.Context, in *networkingv1.Ingress, requ
 
 func (i *issuer) writeStatus(ctx context.Context, listed *networkingv1.Ingress, status api.CertificateStatus) error {
 	var text []byte
-	if len(status.Hosts)+len(status.Failures) > 0 {
+	if len(status.Hosts)+len(status.Issued)+len(status.Failures) > 0 {
 		text, _ = json.Marshal(status) // strings, numbers and recent times always encode
 	}
 

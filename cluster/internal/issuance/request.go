@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -38,8 +39,8 @@ type request struct {
 	// order is a digest of what would be ordered, and dueAt is when.
 	order string
 	dueAt time.Time
-	// expiry is that of the stored certificate, or zero.
-	expiry  time.Time
+	// leaf is the stored certificate, or nil.
+	leaf    *x509.Certificate
 	failure api.CertificateFailure
 }
 
@@ -117,6 +118,7 @@ func (i *issuer) schedule(ctx context.Context, r *request) error {
 		}
 	}
 
+	r.leaf = parseLeaf(secret)
 	isForeign := secret != nil && !isIssued(secret)
 	hasAuthority := i.Authority.Directory != ""
 	r.isBlocked = isForeign || !hasAuthority
@@ -140,13 +142,9 @@ func (i *issuer) schedule(ctx context.Context, r *request) error {
 
 // scheduleOrder takes a nil Secret if there is none yet.
 func (r *request) scheduleOrder(secret *corev1.Secret, directory string, now time.Time) {
-	if leaf := parseLeaf(secret); leaf != nil {
-		r.expiry = leaf.NotAfter
-
-		lacksHost := slices.ContainsFunc(r.hosts, func(host string) bool { return leaf.VerifyHostname(host) != nil })
-		if !lacksHost && secret.Annotations[api.AnnotationAuthority] == directory {
-			r.dueAt = findRenewalTime(leaf)
-		}
+	lacksHost := slices.ContainsFunc(r.hosts, func(host string) bool { return !r.isIssuedFor(host, now) })
+	if r.leaf != nil && !lacksHost && secret.Annotations[api.AnnotationAuthority] == directory {
+		r.dueAt = findRenewalTime(r.leaf)
 	}
 	if r.dueAt.After(now) {
 		return
@@ -167,6 +165,26 @@ func (r *request) scheduleOrder(secret *corev1.Secret, directory string, now tim
 	}
 }
 
+// isIssuedFor reports whether the stored certificate serves a host, which may be a wildcard.
+func (r *request) isIssuedFor(host string, now time.Time) bool {
+	if r.leaf == nil || now.After(r.leaf.NotAfter) {
+		return false
+	}
+	return slices.Contains(r.leaf.DNSNames, host) || r.leaf.VerifyHostname(host) == nil
+}
+
+// listIssued returns the hosts of an Ingress that the stored certificate serves.
+func (r *request) listIssued(in *networkingv1.Ingress, now time.Time) (hosts []string) {
+	for _, entry := range in.Spec.TLS {
+		for _, host := range entry.Hosts {
+			if entry.SecretName == r.secret.Name && r.isIssuedFor(host, now) {
+				hosts = append(hosts, host)
+			}
+		}
+	}
+	return hosts
+}
+
 func (r *request) findFailure(in *networkingv1.Ingress) api.CertificateFailure {
 	return cmp.Or(r.failure, r.rejections[in])
 }
@@ -183,8 +201,8 @@ func (r *request) recordFailure(e explanation, now time.Time) {
 	for range r.failure.Attempts {
 		delay = min(growth*delay, maxDelay)
 	}
-	if left := r.expiry.Sub(now); left > 0 {
-		delay = min(delay, max(left/growth, transientDelay))
+	if r.leaf != nil && now.Before(r.leaf.NotAfter) {
+		delay = min(delay, max(r.leaf.NotAfter.Sub(now)/growth, transientDelay))
 	}
 
 	r.failure = api.CertificateFailure{
