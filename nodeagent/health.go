@@ -73,10 +73,21 @@ func (a *agent) probeTunnels(ctx context.Context) map[string]api.TunnelProbe {
 		case i >= 0 && err != nil:
 			probes[n.Name] = api.TunnelProbe{Error: err.Error()}
 		case i >= 0:
-			probes[n.Name] = results[i]
+			probes[n.Name] = a.explainUnanswered(peer, results[i])
 		}
 	}
 	return probes
+}
+
+// explainUnanswered replaces a failed probe with its cause, if that is a route outside WireGuard.
+func (a *agent) explainUnanswered(peer network.Peer, probe api.TunnelProbe) api.TunnelProbe {
+	if !probe.Unanswered {
+		return probe
+	}
+	if err := a.fabric.CheckEncrypted(peer); err != nil {
+		return api.TunnelProbe{Unusable: err.Error()}
+	}
+	return probe
 }
 
 func (a *agent) explainUnreachable(peer network.Peer) string {

@@ -91,6 +91,9 @@ func (f *Fabric) ProbeTunnel(context.Context, []Peer) ([]api.TunnelProbe, error)
 	return nil, ErrUnsupported
 }
 
+// CheckEncrypted returns ErrUnsupported.
+func (f *Fabric) CheckEncrypted(Peer) error { return ErrUnsupported }
+
 // TunnelEndpoint returns the zero value.
 func (f *Fabric) TunnelEndpoint() netip.AddrPort { return netip.AddrPort{} }
 

@@ -37,6 +37,8 @@ type carrier interface {
 type tunnel struct {
 	endpoint netip.AddrPort
 	mtu      int
+	// requiredKind is the only kind of link that the kernel's tunnel may use, or empty.
+	requiredKind string
 
 	mu      sync.Mutex // guards what follows
 	carrier carrier
@@ -53,7 +55,7 @@ func (f *Fabric) openTunnel(o Options) error {
 	var err error
 	if !o.Address.IsLoopback() {
 		t.endpoint = netip.AddrPortFrom(o.Address, TunnelPort)
-		if err = f.host.do(func() error { t.mtu, err = findPodMTU(o.Address); return err }); err != nil {
+		if err = f.host.do(t.fitHostLink); err != nil {
 			return err
 		}
 	}
@@ -67,24 +69,34 @@ func (f *Fabric) openTunnel(o Options) error {
 	}
 	if !o.Address.IsLoopback() {
 		t.endpoint = netip.AddrPortFrom(o.Address, RootlessTunnelPort)
+		t.requiredKind = "" // only root can filter the host's packets
 	}
 	t.carrier, err = openUDPCarrier(f)
 	return err
 }
 
-// findPodMTU returns the largest packet that fits through the interface of an address.
-func findPodMTU(address netip.Addr) (int, error) {
+// fitHostLink adapts the tunnel to the interface that has its address.
+func (t *tunnel) fitHostLink() error {
+	link, err := findHostLink(t.endpoint.Addr())
+	if err != nil {
+		return err
+	}
+
+	t.mtu = min(link.Attrs().MTU, 65535) - tunnelOverhead
+	if link.Type() == wireGuardKind {
+		t.requiredKind = wireGuardKind
+	}
+	return nil
+}
+
+func findHostLink(address netip.Addr) (netlink.Link, error) {
 	addresses, err := netlink.AddrList(nil, unix.AF_INET)
 	for _, a := range addresses {
 		if a.IP.Equal(address.AsSlice()) {
-			link, err := netlink.LinkByIndex(a.LinkIndex)
-			if err != nil {
-				return 0, err
-			}
-			return min(link.Attrs().MTU, 65535) - tunnelOverhead, nil
+			return netlink.LinkByIndex(a.LinkIndex)
 		}
 	}
-	return 0, errors.Join(err, fmt.Errorf("no interface of this machine has the address %s; choose one of its own with --address", address))
+	return nil, errors.Join(err, fmt.Errorf("no interface of this machine has the address %s; choose one of its own with --address", address))
 }
 
 // TunnelEndpoint is where other nodes send this node's pod traffic. It is zero

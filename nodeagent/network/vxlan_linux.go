@@ -58,7 +58,14 @@ func openVXLAN(f *Fabric) (carrier, error) {
 }
 
 func (c vxlanCarrier) setPeers(peers []Peer) (netlink.Link, error) {
-	if err := c.replaceFilter(func(conn *nftables.Conn, table *nftables.Table) error { return addTunnelFilter(conn, table, peers) }); err != nil {
+	addFilters := func(conn *nftables.Conn, table *nftables.Table) error {
+		err := addTunnelFilter(conn, table, peers)
+		if kind := c.f.tunnel.requiredKind; kind != "" {
+			addLinkFilter(conn, table, kind)
+		}
+		return err
+	}
+	if err := c.replaceFilter(addFilters); err != nil {
 		return nil, fmt.Errorf("filter UDP port %d: %w", TunnelPort, err)
 	}
 	route := c.f.route
