@@ -49,6 +49,9 @@ type Options struct {
 	Waiting func(cause error)
 	// Logger may be nil.
 	Logger *slog.Logger
+
+	// findAddress replaces findLocalAddress in tests.
+	findAddress func(ctx context.Context, server string) (netip.Addr, error)
 }
 
 // Identity is a joined node.
@@ -87,6 +90,10 @@ func (id *Identity) AfterConfirmation(f func()) {
 // stored certificate is still valid. A deleted node that cannot join again gets a RevokedError.
 func Open(ctx context.Context, o Options) (_ *Identity, err error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.findAddress == nil {
+		o.findAddress = findLocalAddress
+	}
+
 	id := &Identity{o: o, path: filepath.Join(o.Dir, fileName), interval: 5 * time.Second}
 	if id.stored, err = loadRecord(id.path); err != nil {
 		return nil, err

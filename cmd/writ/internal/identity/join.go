@@ -31,12 +31,17 @@ const (
 )
 
 // waitForCertificate returns when the node has a valid certificate, or is refused.
+//
+// While a VPN is down, the route to the server leaves by another interface. So the node
+// takes a new address from that route only once a server has answered over it.
 func (id *Identity) waitForCertificate(ctx context.Context) error {
-	pair, timeout := id.current.Load(), joinTimeout
-	valid := pair != nil && time.Now().Before(pair.Leaf.NotAfter) && len(pair.Leaf.IPAddresses) > 0
-	if valid {
+	pair := id.current.Load()
+	last := readCertifiedAddress(pair)
+	timeout := joinTimeout
+	if last.IsValid() {
 		timeout = restartTimeout
 	}
+
 	var reported time.Time
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, maxPause) {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
@@ -45,8 +50,18 @@ func (id *Identity) waitForCertificate(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if err == nil && id.hasRouteChanged(ctx) {
+			id.Address = id.o.Address
+			last = netip.Addr{} // its certificate has been replaced
+			continue
+		}
 		if retry, err := classifyError(err); !retry {
 			return err
+		}
+
+		isRerouted := !id.o.Address.IsValid() && id.Address.IsValid() && last.IsValid() && id.Address != last
+		if isRerouted {
+			err = fmt.Errorf("%w; the route to it now leaves from %s instead of %s, so check that interface, or set --address", err, id.Address, last)
 		}
 		if id.o.Waiting != nil && time.Since(reported) > reportInterval {
 			reported = time.Now()
@@ -55,14 +70,37 @@ func (id *Identity) waitForCertificate(ctx context.Context) error {
 			}
 			id.o.Waiting(err)
 		}
-		if valid {
-			last, _ := netip.AddrFromSlice(pair.Leaf.IPAddresses[0])
-			id.Address = cmp.Or(id.Address, last.Unmap())
+		if last.IsValid() && !isRerouted {
+			id.Address = cmp.Or(id.Address, last)
 			return nil
 		}
+
 		id.Address = id.o.Address // routes may still be coming up
-		sleep(ctx, pause)
+		timeout = joinTimeout
+		if !sleep(ctx, pause) {
+			return ctx.Err()
+		}
 	}
+}
+
+// readCertifiedAddress returns the address in a certificate, or zero if there is no valid one.
+func readCertifiedAddress(pair *tls.Certificate) netip.Addr {
+	if pair == nil || !time.Now().Before(pair.Leaf.NotAfter) || len(pair.Leaf.IPAddresses) == 0 {
+		return netip.Addr{}
+	}
+
+	address, _ := netip.AddrFromSlice(pair.Leaf.IPAddresses[0])
+	return address.Unmap()
+}
+
+// hasRouteChanged reports whether the node's address came from a route that has been replaced.
+func (id *Identity) hasRouteChanged(ctx context.Context) bool {
+	if id.o.Address.IsValid() {
+		return false
+	}
+
+	source, err := id.o.findAddress(ctx, id.APIAddress)
+	return err == nil && source != id.Address
 }
 
 // classifyError reports whether waiting can help, and adds a remedy to TLS errors.
@@ -82,7 +120,7 @@ func classifyError(err error) (retry bool, _ error) {
 // obtainCertificate renews or joins, and stores the result.
 func (id *Identity) obtainCertificate(ctx context.Context, mayRejoin bool) (err error) {
 	if !id.Address.IsValid() {
-		if id.Address, err = findLocalAddress(ctx, id.APIAddress); err != nil {
+		if id.Address, err = id.o.findAddress(ctx, id.APIAddress); err != nil {
 			return err
 		}
 	}
@@ -181,5 +219,5 @@ func validateAddress(address netip.Addr) error {
 			return l.Close()
 		}
 	}
-	return fmt.Errorf("--address %s is not a unicast address of this machine; choose one from 'ip address', or omit the flag", address)
+	return fmt.Errorf("--address %s is not a unicast address of this machine; bring its interface up, choose one from 'ip address', or omit the flag and $WRIT_ADDRESS", address)
 }
