@@ -51,6 +51,9 @@ type node struct {
 	conditions conditionSet
 	// reservedMemory is the capacity that is not allocatable, in bytes.
 	reservedMemory int64
+	// externalIP is where clients reach published ports, unless that is the node's address.
+	// The publisher sets it before register.
+	externalIP string
 
 	tunnel netip.AddrPort
 	o      Options
@@ -65,6 +68,14 @@ func (n *node) address() string {
 		return ""
 	}
 	return host
+}
+
+func (n *node) listAddresses() []corev1.NodeAddress {
+	addresses := []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: n.address()}}
+	if n.externalIP != "" {
+		addresses = append(addresses, corev1.NodeAddress{Type: corev1.NodeExternalIP, Address: n.externalIP})
+	}
+	return append(addresses, corev1.NodeAddress{Type: corev1.NodeHostName, Address: n.o.Name})
 }
 
 // register creates or updates the Node, and tries until it is there.
@@ -191,10 +202,7 @@ func (n *node) object() (*corev1.Node, error) {
 		}},
 		Status: corev1.NodeStatus{
 			Capacity: resources, Allocatable: allocatable,
-			Addresses: []corev1.NodeAddress{
-				{Type: corev1.NodeInternalIP, Address: n.address()},
-				{Type: corev1.NodeHostName, Address: n.o.Name},
-			},
+			Addresses:       n.listAddresses(),
 			DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(number)}},
 			Conditions: []corev1.NodeCondition{{
 				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "AgentReady",

@@ -36,6 +36,7 @@ const (
 // Services and Ingresses, and keeps this node's entry in their status.
 type publisher struct {
 	a         *agent
+	address   publishAddress
 	ingresses mirror[networkingv1.Ingress]
 	classes   mirror[networkingv1.IngressClass]
 	wake      signal
@@ -59,6 +60,9 @@ type publisher struct {
 
 func newPublisher(a *agent) *publisher {
 	p := &publisher{a: a, wake: newSignal(), secrets: map[[2]string]cachedSecret{}, written: map[types.UID]statusWrite{}}
+	p.address = findPublishAddress(a.o)
+	a.node.externalIP = p.address.external
+
 	p.classes.changed = p.wake.raise
 	p.ingresses.changed = func() { a.programs.poke(); p.wake.raise() }
 	return p
@@ -105,7 +109,7 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 	for _, s := range services {
 		wanted = append(wanted, p.listPorts(s)...)
 	}
-	health := dataplane.Port{Role: dataplane.Health, Protocol: corev1.ProtocolTCP, Host: p.a.o.Publish, Number: healthPort}
+	health := dataplane.Port{Role: dataplane.Health, Protocol: corev1.ProtocolTCP, Host: p.address.listen, Number: healthPort}
 	if len(wanted) > 0 {
 		wanted = append(wanted, health)
 	}
@@ -158,7 +162,8 @@ func (p *publisher) failHealthCheck() bool {
 }
 
 func (p *publisher) buildRoster(clusterIP string) roster {
-	return buildRoster(p.ready, readyNode{p.a.o.Name, p.a.node.address()}, clusterIP)
+	self := readyNode{name: p.a.o.Name, address: p.a.node.address(), published: p.advertise(p.address.listen)}
+	return buildRoster(p.ready, self, clusterIP)
 }
 
 // listPorts returns where a Service is to be published.
@@ -168,10 +173,10 @@ func (p *publisher) listPorts(s *corev1.Service) []dataplane.Port {
 	for _, port := range s.Spec.Ports {
 		backend := ingress.Backend{Namespace: s.Namespace, Service: s.Name, Port: networkingv1.ServiceBackendPort{Number: port.Port}}
 		if port.NodePort != 0 {
-			list = append(list, dataplane.Port{Role: dataplane.NodePort, Backend: backend, Protocol: port.Protocol, Host: p.a.o.Publish, Number: port.NodePort})
+			list = append(list, dataplane.Port{Role: dataplane.NodePort, Backend: backend, Protocol: port.Protocol, Host: p.address.listen, Number: port.NodePort})
 		}
 		if balanced {
-			host := findBalancerHost(p.a.o.Publish, s.Spec.ClusterIP)
+			host := findBalancerHost(p.address.listen, s.Spec.ClusterIP)
 			list = append(list, dataplane.Port{Role: dataplane.LoadBalancer, Backend: backend, Protocol: port.Protocol, Host: host, Number: port.Port})
 		}
 	}
@@ -186,7 +191,7 @@ func isBalanced(s *corev1.Service) bool {
 // advertise returns the IP address under which clients reach an open port.
 func (p *publisher) advertise(host string) string {
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
-		return p.a.node.address()
+		return cmp.Or(p.address.external, p.a.node.address())
 	}
 	return host
 }
@@ -217,7 +222,7 @@ func (p *publisher) publishServices(ctx context.Context, services []*corev1.Serv
 func (p *publisher) reportLoadBalancer(ctx context.Context, s *corev1.Service, ports []corev1.PortStatus) {
 	var own []corev1.LoadBalancerIngress
 	if len(ports) == len(s.Spec.Ports) {
-		own = append(own, corev1.LoadBalancerIngress{IP: p.advertise(findBalancerHost(p.a.o.Publish, s.Spec.ClusterIP)), IPMode: new(corev1.LoadBalancerIPModeProxy), Ports: ports})
+		own = append(own, corev1.LoadBalancerIngress{IP: p.advertise(findBalancerHost(p.address.listen, s.Spec.ClusterIP)), IPMode: new(corev1.LoadBalancerIPModeProxy), Ports: ports})
 	}
 	r := p.buildRoster(s.Spec.ClusterIP)
 	entries := mergeEntries(r, s.Status.LoadBalancer.Ingress, own, func(e corev1.LoadBalancerIngress) string { return e.IP })

@@ -84,7 +84,7 @@ func (p *publisher) publishIngresses(ctx context.Context, served []*networkingv1
 	}
 	r := p.buildRoster("")
 	for _, in := range served {
-		entry, open := networkingv1.IngressLoadBalancerIngress{IP: p.advertise(p.a.o.Publish)}, true
+		entry, open := networkingv1.IngressLoadBalancerIngress{IP: p.advertise(p.address.listen)}, true
 		for _, port := range p.listIngressPorts(in) {
 			entry.Ports = append(entry.Ports, networkingv1.IngressPortStatus{Port: p.open[port], Protocol: corev1.ProtocolTCP})
 			if err := failures[port]; err != nil {

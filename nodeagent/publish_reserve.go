@@ -29,13 +29,13 @@ func (p *publisher) findIngressPort(role dataplane.Role) (dataplane.Port, []int3
 	if chosen != 0 {
 		numbers = []int32{int32(chosen)}
 	}
-	return dataplane.Port{Role: role, Protocol: corev1.ProtocolTCP, Host: p.a.o.Publish, Number: numbers[0]}, numbers
+	return dataplane.Port{Role: role, Protocol: corev1.ProtocolTCP, Host: p.address.listen, Number: numbers[0]}, numbers
 }
 
 // listReserved returns the ports that a LoadBalancer must leave alone, although they
 // may be free now: node ports, and those of Ingresses, the health check, the API and the agent.
 func (p *publisher) listReserved(port dataplane.Port) []dataplane.Range {
-	if port.Host != p.a.o.Publish {
+	if port.Host != p.address.listen {
 		return nil // it has an address of its own
 	}
 	reserved := []dataplane.Range{{First: api.FirstNodePort, Last: api.LastNodePort}}

@@ -20,7 +20,11 @@ import (
 const minRewritePause, maxRewritePause = time.Second, 30 * time.Second
 
 // readyNode is a node that may be in a status.
-type readyNode struct{ name, address string }
+type readyNode struct {
+	name string
+	// address is where other nodes reach it, and published is where clients do.
+	address, published string
+}
 
 // listReadyNodes returns the oldest first.
 func listReadyNodes(nodes []*corev1.Node) (ready []readyNode) {
@@ -28,12 +32,23 @@ func listReadyNodes(nodes []*corev1.Node) (ready []readyNode) {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})
 	for _, n := range nodes {
-		i := slices.IndexFunc(n.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP })
-		if i >= 0 && affinity.IsReady(n) {
-			ready = append(ready, readyNode{n.Name, n.Status.Addresses[i].Address})
+		address := findNodeAddress(n, corev1.NodeInternalIP)
+		if address != "" && affinity.IsReady(n) {
+			published := cmp.Or(findNodeAddress(n, corev1.NodeExternalIP), address)
+			ready = append(ready, readyNode{name: n.Name, address: address, published: published})
 		}
 	}
 	return ready
+}
+
+// findNodeAddress returns a node's first address of a type, or "".
+func findNodeAddress(n *corev1.Node, addressType corev1.NodeAddressType) string {
+	for _, a := range n.Status.Addresses {
+		if a.Type == addressType {
+			return a.Address
+		}
+	}
+	return ""
 }
 
 // findBalancerHost gives each Service its own address on loopback, so that several
@@ -58,19 +73,29 @@ type roster struct {
 }
 
 // buildRoster gives each address to the oldest ready node that has it. clusterIP is
-// that of a LoadBalancer, and empty for an Ingress.
+// that of a LoadBalancer, and empty for an Ingress. Machines that share a published
+// address, such as a floating one, all open their ports, and the oldest writes the entry.
 func buildRoster(ready []readyNode, self readyNode, clusterIP string) roster {
 	r := roster{own: -1}
 	for _, n := range ready {
-		if address := findBalancerHost(n.address, clusterIP); !slices.Contains(r.addresses, address) {
+		if address := findBalancerHost(n.published, clusterIP); !slices.Contains(r.addresses, address) {
 			if n.name == self.name {
 				r.own = len(r.addresses)
 			}
 			r.addresses = append(r.addresses, address)
 		}
 	}
-	r.yields = r.own < 0 && slices.Contains(r.addresses, findBalancerHost(self.address, clusterIP))
+
+	first := slices.IndexFunc(ready, func(n readyNode) bool { return n.sharesPorts(self, clusterIP) })
+	r.yields = r.own < 0 && first >= 0 && ready[first].name != self.name
 	return r
+}
+
+// sharesPorts reports whether two agents would open the same ports on one machine.
+func (n readyNode) sharesPorts(other readyNode, clusterIP string) bool {
+	areBothOnLoopback := net.ParseIP(n.address).IsLoopback() && net.ParseIP(other.address).IsLoopback()
+	isSameMachine := n.address == other.address || areBothOnLoopback
+	return isSameMachine && findBalancerHost(n.published, clusterIP) == findBalancerHost(other.published, clusterIP)
 }
 
 // mergeEntries returns a status with this node's entries, and the existing ones of

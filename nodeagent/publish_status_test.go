@@ -17,7 +17,7 @@ import (
 )
 
 func TestOneAgentPublishesOnEachAddress(t *testing.T) {
-	ready := []readyNode{{"a", "127.0.0.1"}, {"b", "127.0.0.1"}, {"c", "127.0.0.2"}}
+	ready := []readyNode{{"a", "127.0.0.1", "127.0.0.1"}, {"b", "127.0.0.1", "127.0.0.1"}, {"c", "127.0.0.2", "127.0.0.2"}}
 	for _, c := range []struct {
 		self            readyNode
 		clusterIP, want string
@@ -26,7 +26,7 @@ func TestOneAgentPublishesOnEachAddress(t *testing.T) {
 		{ready[1], "", "{[127.0.0.1 127.0.0.2] -1 true}"},
 		{ready[2], "", "{[127.0.0.1 127.0.0.2] 1 false}"},
 		{ready[2], "10.96.3.4", "{[127.96.3.4] -1 true}"},
-		{readyNode{"unready", "192.0.2.1"}, "", "{[127.0.0.1 127.0.0.2] -1 false}"},
+		{readyNode{"unready", "192.0.2.1", "192.0.2.1"}, "", "{[127.0.0.1 127.0.0.2] -1 false}"},
 	} {
 		if got := fmt.Sprint(buildRoster(ready, c.self, c.clusterIP)); got != c.want {
 			t.Errorf("%s, %q: got %s, want %s", c.self.name, c.clusterIP, got, c.want)

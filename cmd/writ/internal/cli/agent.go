@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"net/netip"
+	"os"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -43,6 +44,12 @@ deletion does, consumers first, and exits. They run again at its next start.`,
 			if o.ShutdownTimeout <= 0 {
 				return terminal.UsageError("--shutdown-timeout must be positive, such as 5m")
 			}
+			if !o.Address.IsValid() {
+				var err error
+				if o.Address, err = readAddressVariable(); err != nil {
+					return err
+				}
+			}
 			return localcluster.RunAgent(cmd.Context(), a.ui, o)
 		},
 	}
@@ -53,12 +60,8 @@ deletion does, consumers first, and exits. They run again at its next start.`,
 	f.StringVar(&o.Join, "join", "", "`URL` of the server (default: $WRIT_JOIN, then the stored one)")
 	f.StringVar(&o.Token, "token", "", "join token from 'writ token create' (default: $WRIT_TOKEN)")
 	f.StringVar(&o.TokenFile, "token-file", "", "read the join token from this `file`")
-	f.Func("address", "`IP` at which the server and other nodes reach this node (default: the source of the route to the server)", func(text string) (err error) {
-		if o.Address, err = netip.ParseAddr(text); err != nil {
-			return errors.New("must be an IP address")
-		}
-		return nil
-	})
+	f.Func("address", "`IP` at which the server and other nodes reach this node (default: $WRIT_ADDRESS, then the source of the route to the server)", newAddressParser(&o.Address))
+	f.Func("publish-address", "`IP` at which clients reach Ingresses and published Services: one of this machine's, 0.0.0.0 for all, or its public one behind NAT (default: --address)", newAddressParser(&o.PublishAddress))
 	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: 50 less than that of the interface with --address)")
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	f.Uint16Var(&o.Port, "port", 0, "TCP `port` at which the servers reach this agent (default: any free one)")
@@ -93,6 +96,31 @@ func registerNetworkFlags(f *pflag.FlagSet, n *localcluster.AgentOptions) {
 		}
 		return nil
 	})
+}
+
+func newAddressParser(address *netip.Addr) func(string) error {
+	return func(text string) error {
+		parsed, err := netip.ParseAddr(text)
+		if err != nil {
+			return errors.New("must be an IP address")
+		}
+
+		*address = parsed.Unmap()
+		return nil
+	}
+}
+
+// readAddressVariable returns $WRIT_ADDRESS, or zero if it is not set.
+func readAddressVariable() (address netip.Addr, _ error) {
+	text := os.Getenv("WRIT_ADDRESS")
+	if text == "" {
+		return address, nil
+	}
+
+	if err := newAddressParser(&address)(text); err != nil {
+		return address, terminal.Usagef("$WRIT_ADDRESS %v, such as 10.8.0.1; got %q", err, text)
+	}
+	return address, nil
 }
 
 func newRangesParser(ranges *[]netip.Prefix) func(string) error {

@@ -87,6 +87,15 @@ authorized clients at /metrics.`,
 			if o.Join != "" {
 				o.JoinToken = cmp.Or(o.JoinToken, os.Getenv("WRIT_TOKEN"))
 			}
+			if o.Advertise == "" {
+				address, err := readAddressVariable()
+				if err != nil {
+					return err
+				}
+				if address.IsValid() {
+					o.Advertise = address.String()
+				}
+			}
 			gitops.AddCanarySweeper(&o)
 			if syncSources {
 				if err := gitops.AddToServer(&o, syncFiles, restrictions); err != nil {
@@ -117,7 +126,7 @@ authorized clients at /metrics.`,
 	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
 	aliasFlag(cmd, "data", "dir")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
-	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes and other servers reach the API (default: from --listen)")
+	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes and other servers reach the API (default: $WRIT_ADDRESS, then from --listen)")
 	f.StringSliceVar(&o.CertificateNames, "tls-san", nil, "extra DNS `names` or IP addresses for the API's certificate")
 	f.StringVar(&o.CertFile, "tls-cert-file", "", "certificate from another CA, served to clients that ask for one of its DNS names")
 	f.StringVar(&o.KeyFile, "tls-key-file", "", "private key of --tls-cert-file")

@@ -1,8 +1,10 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"os"
 	"strings"
@@ -16,6 +18,13 @@ import (
 
 // RunAgent joins a cluster and runs pods until ctx ends.
 func RunAgent(ctx context.Context, ui *terminal.Printer, o AgentOptions) (err error) {
+	if o.PublishAddress.IsValid() {
+		// Not a usage error: systemd retries, and the interface may still come up.
+		if err := nodeagent.CheckPublishAddress(o.PublishAddress); err != nil {
+			return fmt.Errorf("--publish-address %w", err)
+		}
+	}
+
 	if r := sandbox.FindRestriction(); r != nil && o.Runtime.Name != RuntimeContainerd {
 		return newNoPodsError("no pod can run", r)
 	}
@@ -43,10 +52,12 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 		return err
 	}
 	opened()
+
+	publish := cmp.Or(o.PublishAddress, id.Address)
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, HistoryDir: o.historyDir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
 		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),
-		TrustedProxies: o.TrustedProxies, ProxyProtocolFrom: o.ProxyProtocolFrom,
+		Publish: publish.String(), TrustedProxies: o.TrustedProxies, ProxyProtocolFrom: o.ProxyProtocolFrom,
 		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(), LogMaxBytes: o.LogMaxBytes,
 		ShutdownTimeout: o.ShutdownTimeout, ReservedMemory: o.ReservedMemory,
 	})

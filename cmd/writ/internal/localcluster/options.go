@@ -46,6 +46,8 @@ type AgentOptions struct {
 	Join, Token, TokenFile string
 	Servers                []string
 	Address                netip.Addr
+	// PublishAddress is nodeagent.Options.Publish, or zero.
+	PublishAddress netip.Addr
 	// embedded and waiting are those of identity.Options.
 	embedded bool
 	waiting  func(error)
