@@ -28,7 +28,7 @@ type machines struct {
 }
 
 func (m *machines) startServerOn(name, binary string, flags ...string) {
-	if binary == "writ" {
+	if binary == "writ" && m.authority != nil {
 		flags = slices.Concat(flags, m.authority.flags)
 	}
 
