@@ -72,9 +72,10 @@ windows: ## Run the client's tests under Wine (needs root, Debian and mmdebstrap
 $(BIN)/vm/disk.img: .ci/vm/disk.sh
 	$< $(@D)
 
+VM_SUITES ?= machine wireguard
 .PHONY: vm
-vm: build kubectl $(BIN)/vm/disk.img ## Test limits, firewalls, a reboot and a reset under systemd (needs root, Debian on amd64, mmdebstrap, BusyBox and qemu-system-x86).
-	.ci/vm/run.sh $(BIN)/vm $(BIN)/writ "$$(cat $(BIN)/kubectl.path)"
+vm: build kubectl $(BIN)/vm/disk.img ## Test limits, firewalls, WireGuard, a reboot and a reset under systemd (needs root, Debian on amd64, mmdebstrap, BusyBox and qemu-system-x86).
+	for suite in $(VM_SUITES); do .ci/vm/run.sh $(BIN)/vm $(BIN)/writ "$$(cat $(BIN)/kubectl.path)" $$suite || exit; done
 
 # client-go's clientset takes minutes to compile, so the files that need it have a build tag.
 CLIENTSET_FILES = $(shell git grep -lE --untracked '^//go:build clientset' -- '*_test.go')

@@ -16,6 +16,7 @@ root=$work/root
 packages=(
 	linux-image-amd64 initramfs-tools zstd systemd-sysv udev dbus apparmor
 	containerd runc ufw firewalld iproute2 procps busybox
+	wireguard-tools tcpdump
 )
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
 

@@ -1,26 +1,37 @@
 #!/usr/bin/env bash
 # Tests Writ in a Debian guest with systemd, cgroup v2 and AppArmor.
 #
-#	.ci/vm/run.sh DISK_DIRECTORY WRIT KUBECTL
+#	.ci/vm/run.sh DISK_DIRECTORY WRIT KUBECTL SUITE
 #
-# The steps are scripts in guest/. The logs stay in DISK_DIRECTORY/run.
+# The steps are scripts in guest/. The logs stay in DISK_DIRECTORY/run/SUITE.
 set -euo pipefail
 command -v qemu-system-x86_64 >/dev/null || { echo "install QEMU with 'apt-get install qemu-system-x86'" >&2; exit 1; }
 
 here=$(dirname "$(realpath "$0")")
 disk=$(realpath "$1")
-work=$disk/run
+work=$disk/run/$4
 source "$here/machine.sh"
 
 # Each step builds on the ones before it.
-steps=(
-	boot setup agent-restart limits
-	reboot after-reboot
-	clock
-	before-reset reset after-reset
-	second-node ufw firewalld
-	reserved-memory
-)
+case $4 in
+machine)
+	steps=(
+		boot setup agent-restart limits
+		reboot after-reboot
+		clock
+		before-reset reset after-reset
+		second-node ufw firewalld
+		reserved-memory
+	)
+	;;
+wireguard)
+	steps=(boot wireguard-setup wireguard-traffic wireguard-restart wireguard-mistake)
+	;;
+*)
+	echo "unknown suite '$4'; use machine or wireguard" >&2
+	exit 2
+	;;
+esac
 
 # packImage writes BusyBox in the format of 'docker save'.
 packImage() {
@@ -54,7 +65,7 @@ reportFailure() {
 
 rm -rf "$work"
 mkdir -p "$work/share"
-cp -r "$here/guest" "$here/../../docs/servers.md" "$work/share"
+cp -r "$here/guest" "$here"/../../docs/{servers,wireguard}.md "$work/share"
 cp "$2" "$work/share/writ"
 cp "$3" "$work/share/kubectl"
 packImage "$work/share/busybox.tar"

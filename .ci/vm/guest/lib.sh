@@ -31,15 +31,15 @@ expectOutput() {
 	expect "${*:2}" "$("${@:2}" 2>&1)" "$1"
 }
 
-# runManual runs the first code block of docs/servers.md that contains a text.
+# runManual TEXT [PAGE] runs the first code block of docs/servers.md, or another page, that contains a text.
 runManual() {
-	local block
+	local block page=${2:-servers.md}
 	block=$(awk -v text="$1" '
 		/^```/ && inside && index(block, text) { printf "%s", block; exit }
 		/^```/ { inside = !inside; block = ""; next }
-		{ block = block $0 "\n" }' /share/servers.md)
+		{ block = block $0 "\n" }' "/share/$page")
 	if [ -z "$block" ]; then
-		echo "docs/servers.md has no code block with '$1'" >&2
+		echo "docs/$page has no code block with '$1'" >&2
 		return 1
 	fi
 	sh -ec "$block"
