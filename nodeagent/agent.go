@@ -72,7 +72,8 @@ type Options struct {
 	// Listen is where logs are served; Address and any port when empty.
 	Listen string
 	// Publish is the address on which node ports, LoadBalancer Services and
-	// Ingresses are published; Address when empty.
+	// Ingresses are published; Address when empty. For 0.0.0.0, or a public address that
+	// no interface has, the ports listen on all addresses. See [CheckPublishAddress].
 	Publish string
 	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
 	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
