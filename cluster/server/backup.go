@@ -30,7 +30,7 @@ type BackupInfo struct {
 	*BackupContents
 }
 
-func (b BackupFile) newInfo(found *backup.Backup) BackupInfo {
+func (b BackupSource) newInfo(found *backup.Backup) BackupInfo {
 	return BackupInfo{
 		File: b.Path, Created: found.Created, Version: found.Version, Revision: found.Revision, Encrypted: b.KeyFile != "",
 		BackupContents: listContents(found),
@@ -38,7 +38,10 @@ func (b BackupFile) newInfo(found *backup.Backup) BackupInfo {
 }
 
 // Verify reads the whole backup, checks its integrity, and describes it.
-func (b BackupFile) Verify() (BackupInfo, error) {
+func (b BackupFile) Verify() (BackupInfo, error) { return b.Source().Verify() }
+
+// Verify is like [BackupFile.Verify].
+func (b BackupSource) Verify() (BackupInfo, error) {
 	found, err := b.load()
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("read %s: %w", b.Path, err)
@@ -46,32 +49,19 @@ func (b BackupFile) Verify() (BackupInfo, error) {
 	return b.newInfo(found), nil
 }
 
-func (b BackupFile) load() (found *backup.Backup, err error) {
-	err = b.read(func(f *os.File, keys *seal.Ring) (err error) {
-		found, err = backup.Read(f, keys)
+func (b BackupSource) load() (found *backup.Backup, err error) {
+	err = b.read(func(r *sourceReader, keys *seal.Ring) (err error) {
+		found, err = backup.Read(r, keys)
 		return err
 	})
 	return found, err
 }
 
-func (b BackupFile) read(use func(*os.File, *seal.Ring) error) error {
-	keys, err := b.openKeys()
-	if err != nil {
-		return err
-	}
-	f, err := os.Open(b.Path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return use(f, keys)
-}
-
-func (b BackupFile) openKeys() (*seal.Ring, error) {
-	if b.KeyFile == "" {
+func openBackupKeys(keyFile string) (*seal.Ring, error) {
+	if keyFile == "" {
 		return nil, nil
 	}
-	return seal.OpenFile(b.KeyFile)
+	return seal.OpenFile(keyFile)
 }
 
 // Save writes stream, a response from [api.PathBackup], to b.Path, and encrypts it if
@@ -81,7 +71,7 @@ func (b BackupFile) Save(stream io.Reader) (BackupInfo, error) {
 	if err := b.CheckReplaceable(); err != nil {
 		return BackupInfo{}, err
 	}
-	keys, err := b.openKeys()
+	keys, err := openBackupKeys(b.KeyFile)
 	if err != nil {
 		return BackupInfo{}, err
 	}
@@ -99,7 +89,7 @@ func (b BackupFile) Save(stream io.Reader) (BackupInfo, error) {
 	if err != nil {
 		return BackupInfo{}, err
 	}
-	return b.newInfo(found), nil
+	return b.Source().newInfo(found), nil
 }
 
 // CheckReplaceable returns an error if b.Path exists and is neither a backup nor an

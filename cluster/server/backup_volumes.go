@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -136,10 +135,15 @@ func (v *BackupVolume) applySection(position int, s backup.Section) {
 // write function produces the body of a PUT to [api.PathVolumes]. It may be called
 // once, and only until use returns.
 func (b BackupFile) ReadVolumes(volumes []BackupVolume, use func(v BackupVolume, write func(io.Writer) error) error) error {
+	return b.Source().ReadVolumes(volumes, use)
+}
+
+// ReadVolumes is like [BackupFile.ReadVolumes].
+func (b BackupSource) ReadVolumes(volumes []BackupVolume, use func(v BackupVolume, write func(io.Writer) error) error) error {
 	volumes = slices.DeleteFunc(slices.Clone(volumes), func(v BackupVolume) bool { return !v.HasData() })
 	slices.SortFunc(volumes, func(a, b BackupVolume) int { return a.position - b.position })
-	return b.read(func(f *os.File, keys *seal.Ring) error {
-		in, err := backup.OpenSections(f, keys)
+	return b.read(func(r *sourceReader, keys *seal.Ring) error {
+		in, err := backup.OpenSections(r, keys)
 		for position := 0; err == nil && len(volumes) > 0; position++ {
 			var h section.Header
 			if h, err = in.Next(); err != nil || position < volumes[0].position {
@@ -148,7 +152,7 @@ func (b BackupFile) ReadVolumes(volumes []BackupVolume, use func(v BackupVolume,
 			if h.Name != volumes[0].Name {
 				return fmt.Errorf("%s has changed since it was verified; try again", b.Path)
 			}
-			err = use(volumes[0], func(w io.Writer) error { return copySection(w, h, in) })
+			err = use(volumes[0], func(w io.Writer) error { return r.explain(copySection(w, h, in)) })
 			volumes = volumes[1:]
 		}
 		return err

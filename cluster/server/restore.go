@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -35,6 +36,11 @@ type RestoreOptions struct {
 
 // RestoreWith is like [BackupFile.Restore], with options.
 func (b BackupFile) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error) {
+	return b.Source().RestoreWith(o, r)
+}
+
+// RestoreWith is like [BackupFile.RestoreWith].
+func (b BackupSource) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error) {
 	s := &Server{o: o}
 	if err := s.checkRestoreFinished(); err != nil {
 		return BackupInfo{}, err
@@ -68,7 +74,7 @@ func (b BackupFile) RestoreWith(o Options, r RestoreOptions) (BackupInfo, error)
 }
 
 // importState fills an empty data directory, and empties it again on failure.
-func (s *Server) importState(b BackupFile, found *backup.Backup) error {
+func (s *Server) importState(b BackupSource, found *backup.Backup) error {
 	dir := atomicfile.Options{Mode: 0o700, InheritOwner: true}
 	if err := atomicfile.MkdirAll(s.o.Data, dir); err != nil {
 		return err
@@ -89,7 +95,7 @@ func (s *Server) importState(b BackupFile, found *backup.Backup) error {
 		err = consensus.Import(consensus.Options{Dir: s.raftDir(), Store: found.State, Keys: keys})
 	}
 	if err == nil && found.HasVolumes {
-		err = b.read(func(f *os.File, keys *seal.Ring) error { return s.importImages(f, keys, found.Sections) })
+		err = b.read(func(r *sourceReader, keys *seal.Ring) error { return s.importImages(r, keys, found.Sections) })
 	}
 	if err == nil {
 		err = atomicfile.SyncTree(s.o.Data)
@@ -103,8 +109,8 @@ func (s *Server) importState(b BackupFile, found *backup.Backup) error {
 	return errors.Join(err, atomicfile.Remove(marker))
 }
 
-func (s *Server) importImages(f *os.File, keys *seal.Ring, sections []backup.Section) error {
-	in, err := backup.OpenSections(f, keys)
+func (s *Server) importImages(r io.Reader, keys *seal.Ring, sections []backup.Section) error {
+	in, err := backup.OpenSections(r, keys)
 	images := imagestore.New(s.o.Data, nil)
 	for _, saved := range sections {
 		if err != nil || saved.Kind != section.Image {

@@ -61,3 +61,45 @@ func BenchmarkVolumeBackup(b *testing.B) {
 		b.ReportMetric(before, name+"-idle-MB")
 	}
 }
+
+// BenchmarkVolumeBackupToS3 reports the peak memory of each process while a volume with
+// 1 GB of random data is backed up to SeaweedFS, and checks that it can be restored.
+func BenchmarkVolumeBackupToS3(b *testing.B) {
+	weed := findSeaweedFS(b)
+	if !enterContainerdLab(b) {
+		return
+	}
+	c := newLabCluster(b)
+	c.startSeaweedFS(weed)
+	server := c.startServer(labAddress)
+	c.joinNodes("n1")
+
+	runScript := func(script string) (peakMB float64) {
+		cmd := c.newCommand(b.Context(), machine{}, []string{"sh", "-ec", script})
+		if out, err := cmd.CombinedOutput(); err != nil {
+			b.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1024 / 1e6
+	}
+	reportDaemons := func(field, unit string) {
+		for name, process := range map[string]*exec.Cmd{"agent": c.agents["n1"], "server": server} {
+			kib, err := strconv.ParseFloat(c.await(field+`:\s+(\d+)`, fmt.Sprintf("cat /proc/%d/status", process.Process.Pid)), 64)
+			must(b, err)
+			b.ReportMetric(kib*1024/1e6, name+unit)
+		}
+	}
+
+	const dir = "n1/persistent-volumes/data"
+	runScript(`writ key new key; echo '` + benchVolume + `' | kubectl create -f -; mkdir -p ` + dir)
+	runScript("head -c 1000000000 /dev/urandom | tee " + dir + "/random | cksum >sum")
+	reportDaemons("VmRSS", "-idle-MB")
+
+	start := time.Now()
+	b.ReportMetric(runScript("exec writ backup s3://backups/prod/ --volumes --key-file key"), "client-peak-MB")
+	b.ReportMetric(time.Since(start).Seconds(), "backup-s")
+	reportDaemons("VmHWM", "-peak-MB")
+
+	runScript("rm -r " + dir)
+	b.ReportMetric(runScript("exec writ restore s3://backups/prod/ --volumes --key-file key"), "restore-client-peak-MB")
+	runScript("cksum <" + dir + "/random | cmp - sum")
+}

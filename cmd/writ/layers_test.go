@@ -254,8 +254,9 @@ cmd/writ/internal/approval: cluster/api cluster/object
 cmd/writ/internal/members: cluster/health cluster/api cluster/client cmd/writ/internal/terminal
 cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/podstate cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
-cmd/writ/internal/backups: cluster/health cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal cluster/object cmd/writ/internal/logins cmd/writ/internal/objectplan
+cmd/writ/internal/backups: cluster/health cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal cluster/object cmd/writ/internal/logins cmd/writ/internal/objectplan cmd/writ/internal/s3
 cmd/writ/internal/objectplan: apply cluster/admission cluster/api cluster/diff cluster/object
+cmd/writ/internal/s3: cmd/writ/internal/terminal
 cmd/writ/internal/status: cluster/health apply/kube cluster/access cluster/object cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/liveaccess apply cluster/api cluster/client cluster/controller cmd/writ/internal/members cmd/writ/internal/terminal
 cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host lang/shellword
 cmd/writ: cmd/writ/internal/cli nodeagent/runtime/sandbox cmd/writ/internal/quickstart nodeagent/runtime/containerd nodeagent
@@ -269,6 +270,7 @@ examples/shop/api:
 // only names the packages that may import each heavy dependency.
 var only = map[string]string{
 	"cuelang.org/go":                          "lang/cue",
+	"github.com/aws/smithy-go":                "cmd/writ/internal/s3",
 	"github.com/containerd/containerd":        "nodeagent/image nodeagent/runtime/containerd nodeagent/runtime/containerd/containerdtest",
 	"github.com/gomodule/redigo":              "examples/shop/api",
 	"github.com/lib/pq":                       "examples/shop/api",

@@ -75,6 +75,7 @@ func (m *machines) expectRows(want []string, after string) {
 // an outage of its database, the loss of nodes, a move of its databases and the loss of all machines.
 func TestShopOnThreeMachines(t *testing.T) {
 	parts := findShopParts(t)
+	weed := findSeaweedFS(t)
 	if !enterContainerdLab(t) {
 		return
 	}
@@ -126,9 +127,10 @@ func TestShopOnThreeMachines(t *testing.T) {
 
 	curl := "curl -sSk -m 5 --connect-to ::" + addresses[0] + ": https://shop.localhost/api/orders"
 	views, _ := strconv.Atoi(m.await(`"views":(\d+)`, curl))
+	m.startSeaweedFS(weed)
 	m.run("writ key new backup.key")
 	saved, start := append(earlier, load.listAcknowledged()...), time.Now()
-	if out := m.run("writ backup backups/ --volumes --key-file backup.key"); len(regexp.MustCompile(`(?m)^dumped claim default/api-(db|cache):`).FindAllString(out, -1)) != 2 {
+	if out := m.run("writ backup s3://backups/shop/ --volumes --key-file backup.key"); len(regexp.MustCompile(`(?m)^dumped claim default/api-(db|cache):`).FindAllString(out, -1)) != 2 {
 		t.Fatalf("the databases were not dumped:\n%s", out)
 	}
 	load.expectNoFailure(start, "during the backup")
@@ -244,11 +246,11 @@ func (m *machines) wipeAndRestore() {
 		must(m.t, errors.Join(os.RemoveAll(filepath.Join(m.dir, name)), os.RemoveAll(filepath.Join(m.dir, name+"-data"))))
 	}
 	m.wiped = true
-	m.run("writ restore backups --key-file backup.key --data n1-data --new-nodes")
+	m.run("writ restore s3://backups/shop/ --key-file backup.key --data n1-data --new-nodes")
 	m.startServerOn("n1", "writ")
 	for _, name := range machineNames {
 		m.join(name, "writ")
 	}
-	m.run("writ restore backups --key-file backup.key --volumes")
+	m.run("writ restore s3://backups/shop/ --key-file backup.key --volumes")
 	m.await("accepting", "kubectl exec api-db-0 -- pg_isready -h /tmp")
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -49,7 +48,7 @@ type job struct {
 	ui     *terminal.Printer
 	client *client.Client
 	report func(server.BackupInfo) error
-	isDir  bool
+	target location
 	// schedule is nil for a single backup.
 	schedule *schedule.Schedule
 }
@@ -103,16 +102,20 @@ func awaitTime(ctx context.Context, t time.Time) bool {
 }
 
 func (j *job) prepare() (err error) {
-	info, _ := os.Stat(j.Path)
-	j.isDir = info != nil && info.IsDir() || j.Path != "" && os.IsPathSeparator(j.Path[len(j.Path)-1])
+	if j.target, err = parseLocation(j.Path); err != nil {
+		return err
+	}
+
 	switch {
 	case j.Path == "-" || j.Path == "":
 		return terminal.UsageError("FILE must name a file, because the backup is read back to verify it")
 	case j.Volumes && j.KeyFile == "":
 		return terminal.UsageError("--volumes needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
+	case j.target.bucket != "" && j.KeyFile == "":
+		return terminal.UsageError("a backup to S3 needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
 	case j.Keep < 0:
 		return terminal.UsageError("--keep must not be negative")
-	case !j.isDir && (j.Keep > 0 || j.Schedule != ""):
+	case !j.target.isDir && (j.Keep > 0 || j.Schedule != ""):
 		return terminal.Usagef("--keep and --schedule need a directory; write %s/ to create one", j.Path)
 	}
 	if j.Schedule != "" {
@@ -127,7 +130,10 @@ func (j *job) prepare() (err error) {
 			return err
 		}
 	}
-	if j.isDir {
+	if j.target.bucket != "" {
+		return nil // Each backup checks the bucket, so that a failure is recorded and repeated.
+	}
+	if j.target.isDir {
 		return atomicfile.MkdirAll(j.Path, atomicfile.Options{Mode: 0o700})
 	}
 	return server.BackupFile{Path: j.Path}.CheckReplaceable()
@@ -152,30 +158,37 @@ func (j *job) runOnce(ctx context.Context) error {
 
 // save returns both results for an incomplete backup, which replaces no complete one.
 func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
-	file := j.Path
-	if target, err := filepath.EvalSymlinks(file); err == nil && j.Volumes { // The rename must keep a link.
-		file = target
+	store, err := j.target.openStorage(j.ui)
+	if err != nil {
+		return info, err
 	}
-	paths := targetPaths{complete: file, incomplete: file + "." + kindIncomplete}
+
+	request := saveRequest{open: j.client.OpenBackup, keyFile: j.KeyFile, withVolumes: j.Volumes}
+	if j.Volumes {
+		request.open = j.client.OpenBackupWithVolumes
+	}
+
 	var dir directory
-	if j.isDir {
+	if j.target.isDir {
 		system, err := j.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
 		if err != nil {
 			return info, err
 		}
-		dir = directory{j.Path, fmt.Sprintf("%.8s", system.Meta().UID)}
-		if paths, err = dir.chooseNames(j.Volumes, time.Now()); err != nil {
+		dir = directory{store, j.target.path, fmt.Sprintf("%.8s", system.Meta().UID)}
+		if request.paths, err = dir.chooseNames(ctx, j.Volumes, time.Now()); err != nil {
 			return info, err
 		}
-	}
-	atomicfile.RemoveLeftovers(filepath.Dir(paths.complete))
-	if j.Volumes {
-		info, err = j.saveWithVolumes(ctx, paths)
 	} else {
-		info, err = j.saveStream(ctx, j.client.OpenBackup, paths.complete)
+		request.paths = j.chooseFileNames()
 	}
+
+	info, err = store.save(ctx, request)
+	if err == nil && j.Volumes {
+		err = checkVolumes(info)
+	}
+
 	if info.File != "" && j.Keep > 0 {
-		deleted, pruneErr := dir.prune(info.File, j.Keep)
+		deleted, pruneErr := dir.prune(ctx, info.File, j.Keep)
 		for _, path := range deleted {
 			j.ui.Step("deleted", "%s", path)
 		}
@@ -184,37 +197,32 @@ func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
 	return info, err
 }
 
-func (j *job) saveWithVolumes(ctx context.Context, paths targetPaths) (server.BackupInfo, error) {
-	info, err := j.saveStream(ctx, j.client.OpenBackupWithVolumes, paths.incomplete)
-	if err != nil {
-		return info, err
+func (j *job) chooseFileNames() targetPaths {
+	file := j.target.path
+	if j.target.bucket == "" && j.Volumes {
+		if target, err := filepath.EvalSymlinks(file); err == nil { // The rename must keep a link.
+			file = target
+		}
 	}
+	return targetPaths{complete: file, incomplete: file + "." + kindIncomplete}
+}
+
+// checkVolumes returns an error if a backup lacks any volume.
+func checkVolumes(info server.BackupInfo) error {
 	if !info.HasVolumes {
-		return info, errors.New("the server is too old to save volumes; upgrade it")
+		return errors.New("the server is too old to save volumes; upgrade it")
 	}
+
 	var failures []string
 	for _, v := range info.Volumes {
-		if v.Method == server.MethodOmitted {
+		if isOmitted(v) {
 			failures = append(failures, describe(v)+": "+terminal.Sanitize(v.Error))
 		}
 	}
 	if len(failures) > 0 {
-		return info, fmt.Errorf("the backup is incomplete:\n  %s", strings.Join(failures, "\n  "))
+		return fmt.Errorf("the backup is incomplete:\n  %s", strings.Join(failures, "\n  "))
 	}
-	if err := atomicfile.Rename(paths.incomplete, paths.complete); err != nil {
-		return info, err
-	}
-	info.File = paths.complete
-	return info, nil
-}
-
-func (j *job) saveStream(ctx context.Context, open func(context.Context) (io.ReadCloser, error), path string) (server.BackupInfo, error) {
-	stream, err := open(ctx)
-	if err != nil {
-		return server.BackupInfo{}, err
-	}
-	defer stream.Close()
-	return server.BackupFile{Path: path, KeyFile: j.KeyFile}.Save(explainingReader{stream})
+	return nil
 }
 
 // explainingReader tells a failure of the server from one of the file.

@@ -1,9 +1,8 @@
 package backups
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,12 +14,17 @@ import (
 // one never displaces a better one.
 const kindFull, kindObjects, kindIncomplete = "full", "objects", "incomplete"
 
+const timeLayout = "20060102T150405Z"
+
 // A name has the cluster, a number, the time and the kind. The number gives the
 // order, since a clock can jump.
 var fileName = regexp.MustCompile(`^writ-([0-9a-f]{8})-(\d{6,9})-\d{8}T\d{6}Z\.(full|objects|incomplete)\.backup$`)
 
 // directory holds the backups of a cluster, which is named by a prefix of kube-system's UID.
-type directory struct{ path, cluster string }
+type directory struct {
+	store         storage
+	path, cluster string
+}
 
 type entry struct {
 	path, cluster, kind string
@@ -30,21 +34,26 @@ type entry struct {
 type targetPaths struct{ complete, incomplete string }
 
 // list returns the cluster's backups, or all without a cluster, the newest first.
-func (d directory) list() (entries []entry, _ error) {
-	files, err := os.ReadDir(d.path)
-	for _, f := range files {
-		if m := fileName.FindStringSubmatch(f.Name()); m != nil && f.Type().IsRegular() && (d.cluster == "" || m[1] == d.cluster) {
+func (d directory) list(ctx context.Context) (entries []entry, _ error) {
+	names, err := d.store.list(ctx, d.path)
+	if err != nil {
+		return nil, err
+	}
+
+	slices.Sort(names)
+	for _, name := range names {
+		if m := fileName.FindStringSubmatch(name); m != nil && (d.cluster == "" || m[1] == d.cluster) {
 			number, _ := strconv.Atoi(m[2])
-			entries = append(entries, entry{filepath.Join(d.path, f.Name()), m[1], m[3], number})
+			entries = append(entries, entry{d.store.join(d.path, name), m[1], m[3], number})
 		}
 	}
 	slices.Reverse(entries)
 	slices.SortStableFunc(entries, func(a, b entry) int { return b.number - a.number })
-	return entries, err
+	return entries, nil
 }
 
-func (d directory) chooseNames(withVolumes bool, now time.Time) (targetPaths, error) {
-	entries, err := d.list()
+func (d directory) chooseNames(ctx context.Context, withVolumes bool, now time.Time) (targetPaths, error) {
+	entries, err := d.list(ctx)
 	number, kind := 1, kindObjects
 	if len(entries) > 0 {
 		number += entries[0].number
@@ -53,33 +62,65 @@ func (d directory) chooseNames(withVolumes bool, now time.Time) (targetPaths, er
 		kind = kindFull
 	}
 	name := func(kind string) string {
-		return filepath.Join(d.path, fmt.Sprintf("writ-%s-%06d-%s.%s.backup", d.cluster, number, now.UTC().Format("20060102T150405Z"), kind))
+		return d.store.join(d.path, fmt.Sprintf("writ-%s-%06d-%s.%s.backup", d.cluster, number, now.UTC().Format(timeLayout), kind))
 	}
 	return targetPaths{name(kind), name(kindIncomplete)}, err
 }
 
 // prune deletes all but the newest backups of the same kind as saved, and the
 // incomplete ones that are older than every full one that stays.
-func (d directory) prune(saved string, keep int) (deleted []string, _ error) {
-	entries, err := d.list()
-	kind, kept := fileName.FindStringSubmatch(filepath.Base(saved))[3], 0
+func (d directory) prune(ctx context.Context, saved string, keep int) (deleted []string, _ error) {
+	expired, err := d.listExpired(ctx, saved, keep)
+	if err != nil {
+		return nil, fmt.Errorf("no older backup was deleted: %w", err)
+	}
+
+	for _, path := range expired {
+		if err := d.store.remove(ctx, path); err != nil {
+			return deleted, err
+		}
+		deleted = append(deleted, path)
+	}
+	return deleted, nil
+}
+
+// listExpired neither counts nor returns a file that has only the name of a backup.
+func (d directory) listExpired(ctx context.Context, saved string, keep int) (expired []string, _ error) {
+	entries, err := d.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	kind := fileName.FindStringSubmatch(filepath.Base(saved))[3]
+	kept := 0
 	for _, e := range entries {
-		if e.kind == kind && (kept < keep || e.path == saved) {
+		isSuperseded := kind == kindFull && e.kind == kindIncomplete && kept >= keep
+		if e.kind != kind && !isSuperseded {
+			continue
+		}
+
+		isBackup, err := d.store.isBackup(ctx, e.path)
+		switch {
+		case err != nil:
+			return nil, err
+		case !isBackup:
+		case e.kind == kind && (kept < keep || e.path == saved):
 			kept++
-		} else if e.kind == kind || kind == kindFull && e.kind == kindIncomplete && kept >= keep {
-			if err := os.Remove(e.path); err != nil {
-				return deleted, err
-			}
-			deleted = append(deleted, e.path)
+		default:
+			expired = append(expired, e.path)
 		}
 	}
-	return deleted, err
+	return expired, nil
 }
 
 // findLatest returns the newest full backup, or without one the newest of the objects.
 // newer counts the backups that it passed over.
-func (d directory) findLatest() (path string, newer int, _ error) {
-	entries, err := d.list()
+func (d directory) findLatest(ctx context.Context) (path string, newer int, _ error) {
+	entries, err := d.list(ctx)
+	if err != nil {
+		return "", 0, err
+	}
+
 	if slices.ContainsFunc(entries, func(e entry) bool { return e.cluster != entries[0].cluster }) {
 		return "", 0, fmt.Errorf("%s has backups of several clusters; name a file", d.path)
 	}
@@ -88,5 +129,5 @@ func (d directory) findLatest() (path string, newer int, _ error) {
 			return entries[i].path, i, nil
 		}
 	}
-	return "", 0, errors.Join(err, fmt.Errorf("%s has no complete backup; name a file", d.path))
+	return "", 0, fmt.Errorf("%s has no complete backup; name a file", d.path)
 }

@@ -10,10 +10,10 @@ import (
 
 func TestRetention(t *testing.T) {
 	path, now := t.TempDir(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	ours, theirs := directory{path, "0000000a"}, directory{path, "0000000b"}
+	ours, theirs := directory{disk{}, path, "0000000a"}, directory{disk{}, path, "0000000b"}
 	save := func(d directory, kind string) {
 		now = now.Add(-time.Hour) // The clock runs backwards.
-		paths, err := d.chooseNames(kind != kindObjects, now)
+		paths, err := d.chooseNames(t.Context(), kind != kindObjects, now)
 		if kind == kindIncomplete {
 			paths.complete = paths.incomplete
 		}
@@ -21,7 +21,7 @@ func TestRetention(t *testing.T) {
 			err = os.WriteFile(paths.complete, nil, 0o600)
 		}
 		if err == nil {
-			_, err = d.prune(paths.complete, 2)
+			_, err = d.prune(t.Context(), paths.complete, 2)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -29,7 +29,7 @@ func TestRetention(t *testing.T) {
 	}
 	expect := func(d directory, want string) {
 		t.Helper()
-		entries, _ := d.list()
+		entries, _ := d.list(t.Context())
 		var got []string
 		for _, e := range entries {
 			got = append(got, filepath.Base(e.path)[19:20]+e.kind[:1])
@@ -42,7 +42,7 @@ func TestRetention(t *testing.T) {
 		save(ours, kind)
 	}
 	expect(ours, "7o 6i 5i 3f 2f")
-	if latest, newer, err := ours.findLatest(); !strings.Contains(latest, "-000003-") || newer != 3 {
+	if latest, newer, err := ours.findLatest(t.Context()); !strings.Contains(latest, "-000003-") || newer != 3 {
 		t.Errorf("the latest is %s, after %d: %v", latest, newer, err)
 	}
 	save(theirs, kindFull)
@@ -50,7 +50,7 @@ func TestRetention(t *testing.T) {
 	save(ours, kindFull)
 	expect(ours, "9f 8f 7o")
 	expect(theirs, "1f")
-	if _, _, err := (directory{path: path}).findLatest(); err == nil {
+	if _, _, err := (directory{store: disk{}, path: path}).findLatest(t.Context()); err == nil {
 		t.Error("a directory of two clusters has a latest backup")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -90,15 +89,9 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	if err := o.validate(); err != nil {
 		return result, err
 	}
-	file := server.BackupFile{Path: o.Path, KeyFile: o.KeyFile}
-	if info, _ := os.Stat(o.Path); info != nil && info.IsDir() {
-		var newer int
-		if file.Path, newer, err = (directory{path: o.Path}).findLatest(); err != nil {
-			return result, err
-		}
-		if ui.Step("using", "%s", file.Path); newer > 0 {
-			ui.Warnf("%d newer backups lack some or all volumes; name one to use it instead", newer)
-		}
+	file, err := findSource(ctx, ui, o)
+	if err != nil {
+		return result, err
 	}
 	if o.Server.Data != "" {
 		result.BackupInfo, err = file.RestoreWith(o.Server, server.RestoreOptions{NewNodes: o.NewNodes})
@@ -141,7 +134,7 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 }
 
 // preferNodes uses the data that nodes have, and the backup only for the other volumes.
-func (r *restorer) preferNodes(ctx context.Context, file server.BackupFile) error {
+func (r *restorer) preferNodes(ctx context.Context, file server.BackupSource) error {
 	if r.o.Claim != "" {
 		return r.adoptClaim(ctx)
 	}
@@ -170,7 +163,7 @@ func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume,
 }
 
 // restoreVolumes goes on after a volume has failed.
-func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupFile, volumes []server.BackupVolume) error {
+func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupSource, volumes []server.BackupVolume) error {
 	var failures []string
 	note := func(what string, err error) error {
 		if err != nil {

@@ -26,9 +26,15 @@ been verified. In a directory, each backup is a new file.
 keep serving; the pods of other volumes are paused during the copy. If a volume cannot be
 copied, the rest is saved under a name with "incomplete", and the exit code is 1.
 
-The file gives full control of the cluster. Encrypt it with a key from 'writ key new'.`,
+The file gives full control of the cluster. Encrypt it with a key from 'writ key new'.
+
+FILE may be s3://BUCKET/KEY, and DIR s3://BUCKET/PREFIX/; both need --key-file. Set
+AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, and for storage other than Amazon's
+AWS_ENDPOINT_URL. Any other URL or HOST:PATH is rejected.`,
 		Example: `  writ backup cluster.backup --volumes --key-file backup.key
-  writ backup backups/ --volumes --key-file backup.key --schedule @daily --keep 7`, Args: cobra.ExactArgs(1),
+  writ backup backups/ --volumes --key-file backup.key --schedule @daily --keep 7
+  writ backup s3://acme-backups/prod/ --volumes --key-file backup.key --keep 7`, Args: cobra.ExactArgs(1),
+		PreRunE: func(_ *cobra.Command, args []string) error { return backups.CheckLocation(args[0]) },
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, args []string) error {
 			o.Path = args[0]
 			return backups.Run(ctx, a.ui, c, o, func(info server.BackupInfo) error {
@@ -54,6 +60,7 @@ func (a *app) restoreCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE|DIR", Short: "Restore a server's data directory, volumes or objects from a backup",
 		Long: `Verify a backup, or the latest complete one in a directory, and restore a part of it.
+FILE may be s3://BUCKET/KEY, and DIR s3://BUCKET/PREFIX/, as for 'writ backup'.
 
 --data creates the data directory of a cluster of one server. Stop all servers of the old
 cluster, run 'writ server --data DIR', and join the others with empty directories. The CA
