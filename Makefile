@@ -57,7 +57,7 @@ test: kubectl $(if $(filter ./...,$(PACKAGES)),image-packages) ## Run the tests 
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
 	WRIT_FULL=1 .ci/run --no-limit
 	apt-get -qq install -y --no-install-recommends qemu-system-x86
-	CI=true WRIT_FULL=1 $(MAKE) classes shop
+	CI=true WRIT_FULL=1 $(MAKE) classes s3 shop
 	CI=true $(MAKE) applications health faults race test-install fuzz conformance vm
 	env -u CI $(MAKE) restricted windows
 
@@ -148,12 +148,18 @@ SHOP_IMAGES := cmd/writ/testdata/shop/images
 $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
 	$(SHOP_IMAGES)/build.sh $(BIN)/shop
 
+CLASSES := $(BIN)/classes
+WEED    := $(CLASSES)/bin/weed
+
+.PHONY: s3
+s3: $(WEED) ## Back up to SeaweedFS and restore from it (needs Linux, micromamba and curl).
+	WRIT_WEED=$(WEED) $(GO) test -vet=off -count=1 -timeout 5m -run TestBackupToSeaweedFS ./cmd/writ
+
 .PHONY: shop
-shop: kubectl $(BIN)/shop/docker-registry released ## Test examples/shop on one and on several machines (needs root, Debian, uidmap, containerd and Alertmanager).
-	WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -run TestShop ./cmd/writ
+shop: kubectl $(BIN)/shop/docker-registry released $(WEED) ## Test examples/shop on one and on several machines (needs root, Debian, micromamba, uidmap, containerd and Alertmanager).
+	WRIT_WEED=$(WEED) WRIT_SHOP=$(BIN)/shop WRIT_BASELINE=$(RELEASED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout 20m -run TestShop ./cmd/writ
 
 # The versions follow the default images in stdlib/classes.
-CLASSES := $(BIN)/classes
 $(CLASSES)/bin/weed:
 	micromamba create -y -q -p $(CLASSES) -c conda-forge 'rabbitmq-server=4.2' 'seaweedfs=4.18'
 
@@ -405,10 +411,10 @@ bench-idle: build $(BIN)/writ-$(RELEASE) ## Measure an idle server beside that o
 	.ci/bench-idle.sh $(BIN)/writ-$(RELEASE) $(BIN)/writ
 
 .PHONY: bench-nodes
-bench-nodes: kubectl ## Measure containerd and the pod network (needs root and containerd).
+bench-nodes: kubectl $(WEED) ## Measure containerd and the pod network (needs root, micromamba and containerd).
 	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network
 	$(GO) test -run '^$$' -bench Reclaim -benchtime 1x ./nodeagent
-	WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory|VolumeBackup|Ingress' ./cmd/writ
+	WRIT_WEED=$(WEED) WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -run '^$$' -bench 'Revocation|AgentMemory|VolumeBackup|Ingress' ./cmd/writ
 
 .PHONY: clean
 clean: ## Remove what the other targets built.

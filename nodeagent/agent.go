@@ -78,11 +78,8 @@ type Options struct {
 	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
 	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
 	HTTPPort, HTTPSPort uint16
-	// TrustedProxies are the peers whose X-Forwarded headers Ingresses believe.
-	TrustedProxies []netip.Prefix
-	// ProxyProtocolFrom are the peers that must start each connection to an Ingress with
-	// the PROXY protocol.
-	ProxyProtocolFrom []netip.Prefix
+	// Proxies are those in front of Ingresses. It may be nil.
+	Proxies *Proxies
 	// APIAddress is the API server's host:port, for pods that depend on the API.
 	APIAddress string
 	// DNSServer resolves external names; the default is the host's resolver.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,14 @@ import (
 
 // secretRefresh is how often the Secrets of Ingresses are read: nodes cannot watch Secrets.
 const secretRefresh = 10 * time.Second
+
+// Proxies lists the load balancers and proxies that tell Ingresses who the client is.
+type Proxies struct {
+	// Headers are the peers whose X-Forwarded headers are believed.
+	Headers []netip.Prefix
+	// ProxyProtocol are the peers that must start each connection with the PROXY protocol.
+	ProxyProtocol []netip.Prefix
+}
 
 type cachedSecret struct {
 	secret *corev1.Secret
@@ -54,7 +63,9 @@ func (p *publisher) listIngressPorts(list ...*networkingv1.Ingress) []dataplane.
 // returns nil while an adopted proxy may have a Secret that cannot be read now.
 func (p *publisher) buildRoutes(ctx context.Context, served []*networkingv1.Ingress, cordoned bool) *dataplane.Routes {
 	routes := &dataplane.Routes{Ingresses: served, KeyPairs: map[string]dataplane.KeyPair{}, Passwords: map[string]map[string][]byte{}, Cordoned: cordoned}
-	routes.Trust = ingress.Trust{Headers: p.a.o.TrustedProxies, ProxyProtocol: p.a.o.ProxyProtocolFrom}
+	if proxies := p.a.o.Proxies; proxies != nil {
+		routes.Trust = ingress.Trust(*proxies)
+	}
 
 	getSecret, complete := p.newSecretGetter(ctx), true
 	warnings := ingress.Check(served, func(namespace, name string) (*corev1.Secret, error) {

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
@@ -36,11 +35,11 @@ func listImages(sections []backup.Section) (images []BackupImage) {
 }
 
 // ReadImages calls use with the archive of each image, in file order, and stops at the first
-// error. The images must come from [BackupFile.Verify]. The archive is valid until use returns.
-func (b BackupFile) ReadImages(images []BackupImage, use func(image BackupImage, archive io.Reader) error) error {
+// error. The images must come from [BackupSource.Verify]. The archive is valid until use returns.
+func (b BackupSource) ReadImages(images []BackupImage, use func(image BackupImage, archive io.Reader) error) error {
 	images = slices.SortedFunc(slices.Values(images), func(a, b BackupImage) int { return a.position - b.position })
-	return b.read(func(f *os.File, keys *seal.Ring) error {
-		in, err := backup.OpenSections(f, keys)
+	return b.read(func(r *sourceReader, keys *seal.Ring) error {
+		in, err := backup.OpenSections(r, keys)
 		for position := 0; err == nil && len(images) > 0; position++ {
 			var h section.Header
 			if h, err = in.Next(); err != nil || position < images[0].position {

@@ -35,7 +35,7 @@ func (r *restorer) listMissingImages(ctx context.Context, items []objectplan.Ite
 }
 
 // uploadImages may run before their namespace exists.
-func (r *restorer) uploadImages(ctx context.Context, file server.BackupFile, images []server.BackupImage) error {
+func (r *restorer) uploadImages(ctx context.Context, file server.BackupSource, images []server.BackupImage) error {
 	if len(images) == 0 {
 		return nil
 	}

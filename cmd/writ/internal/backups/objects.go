@@ -34,7 +34,7 @@ type ObjectOptions struct {
 func (o ObjectOptions) isSet() bool { return o.Namespace != "" || len(o.Objects) > 0 }
 
 // restoreObjects commits the objects, and then sends the data for which their pods wait.
-func (r *restorer) restoreObjects(ctx context.Context, file server.BackupFile) error {
+func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource) error {
 	items, err := objectplan.Select(r.result.Objects, r.o.Namespace, r.o.Objects)
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.result.File, err)
@@ -173,7 +173,7 @@ func planRebinding(v *corev1.PersistentVolume, old *corev1.PersistentVolumeClaim
 }
 
 // fillClaims sends the data of the claims that this command, or an interrupted one, has created.
-func (r *restorer) fillClaims(ctx context.Context, file server.BackupFile, items []objectplan.Item) error {
+func (r *restorer) fillClaims(ctx context.Context, file server.BackupSource, items []objectplan.Item) error {
 	var pending []server.BackupVolume
 	var errs error
 	for _, item := range items {

@@ -86,8 +86,8 @@ const observeUsage = "allow and record undeclared connections, except in namespa
 func registerNetworkFlags(f *pflag.FlagSet, n *localcluster.AgentOptions) {
 	f.Uint16Var(&n.HTTPPort, "http-port", 0, "HTTP `port` of Ingresses (default: 80, else 8080, else any)")
 	f.Uint16Var(&n.HTTPSPort, "https-port", 0, "HTTPS `port` of Ingresses (default: 443, else 8443, else any)")
-	f.Func("trusted-proxies", "`ranges` of the HTTP proxies whose X-Forwarded headers Ingresses believe", newRangesParser(&n.TrustedProxies))
-	f.Func("proxy-protocol-from", "`ranges` of the TCP load balancers that reach Ingresses with the PROXY protocol", newRangesParser(&n.ProxyProtocolFrom))
+	f.Func("trusted-proxies", "`ranges` of the HTTP proxies whose X-Forwarded headers Ingresses believe", newRangesParser(&n.Proxies.Headers))
+	f.Func("proxy-protocol-from", "`ranges` of the TCP load balancers that reach Ingresses with the PROXY protocol", newRangesParser(&n.Proxies.ProxyProtocol))
 	f.Func("dns", "DNS server for external host names, as `IP[:PORT]` (default: the host's resolver)", func(text string) error {
 		if ip, err := netip.ParseAddr(text); err == nil {
 			n.DNSServer = netip.AddrPortFrom(ip, 53)

@@ -36,8 +36,7 @@ type AgentOptions struct {
 	Runtime                         RuntimeOptions
 	Logger                          *slog.Logger
 
-	// TrustedProxies and ProxyProtocolFrom are those of nodeagent.Options.
-	TrustedProxies, ProxyProtocolFrom []netip.Prefix
+	Proxies nodeagent.Proxies
 
 	// ShutdownTimeout and ReservedMemory are those of nodeagent.Options.
 	ShutdownTimeout time.Duration
