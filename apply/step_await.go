@@ -88,6 +88,10 @@ func (r *Run) await(goal Goal, timeout time.Duration) *awaitStep {
 			p := Progress(s)
 			unblock.observe(ctx, p)
 
+			if !p.isUnverified() {
+				r.Unverified = slices.DeleteFunc(r.Unverified, func(known Progress) bool { return known.Key == p.Key })
+			}
+
 			switch {
 			case p.isUnverified() && !slices.ContainsFunc(r.Unverified, func(known Progress) bool { return known.Key == p.Key }):
 				r.Unverified = append(r.Unverified, p)

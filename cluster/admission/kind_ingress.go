@@ -75,11 +75,20 @@ func (p *problems) validateIngress(ingress *networkingv1.Ingress) {
 	}
 }
 
-// restrictIngress rejects the protections that Writ's cluster would not enforce as written.
+// restrictIngress rejects the protections that Writ's cluster would not enforce as written,
+// and warns of certificates that it cannot issue.
 func (p *problems) restrictIngress(ingress *networkingv1.Ingress) {
 	_, found := protection.Read(ingress)
 	for _, problem := range found {
 		p.add(problem.Code, problem.Path, problem.Hint, "%s", problem.Message)
+	}
+
+	for _, entry := range api.ListRequestedTLS(ingress) {
+		for _, host := range entry.Hosts {
+			if failure := api.ExplainUnissuable(entry.SecretName, host); failure.Cause != "" {
+				p.warn(CodeIneffectiveAnnotation, ".spec.tls", failure.Remedy, "%s", failure.Cause)
+			}
+		}
 	}
 }
 

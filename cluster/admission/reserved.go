@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,8 +27,14 @@ func Reserved(k api.Kind, new, old object.Object) []Problem {
 	}
 	m, before := new.Meta(), metaOrEmpty(old)
 	p.reservedKeys(".metadata.labels", m.Labels, before.Labels)
+	annotations := m.Annotations
+	if api.RevisionKind.Is(new) && old.IsZero() {
+		// A restore keeps the author. The registry replaces it unless the writer has all rights.
+		annotations = maps.Clone(annotations)
+		delete(annotations, api.AnnotationAuthor)
+	}
 	if k.Kind != api.EventKind.Kind { // node agents tell of refused access in annotations
-		p.reservedKeys(".metadata.annotations", m.Annotations, before.Annotations)
+		p.reservedKeys(".metadata.annotations", annotations, before.Annotations)
 	}
 	if s := findStrategy(k); s.reserved != nil {
 		s.reserved(p, new, old)
@@ -52,7 +59,7 @@ func IsReservedKey(key string) bool {
 	if !ok || prefix != api.Group && !strings.HasSuffix(prefix, "."+api.Group) {
 		return false
 	}
-	if slices.Contains([]string{api.AnnotationRetryCertificate, api.LabelIssued, api.AnnotationAuthority, protection.AnnotationIgnore}, key) {
+	if slices.Contains([]string{api.AnnotationOrigin, api.AnnotationRetryCertificate, api.LabelIssued, api.AnnotationAuthority, protection.AnnotationIgnore}, key) {
 		return false
 	}
 	// These are for everybody to say.

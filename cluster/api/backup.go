@@ -58,3 +58,18 @@ type BackupRecord struct {
 	// Next is when the next scheduled backup is due, if the latest was scheduled.
 	Next time.Time `json:"next,omitzero"`
 }
+
+// AnnotationOrigin on a restored Namespace is the UID that it first had, so that its
+// provisioned instances keep their generated values. Only an administrator may set it.
+const AnnotationOrigin = "writ.dev/origin-uid"
+
+// ManagerProvisioner is the field manager of the objects of provisioned instances.
+const ManagerProvisioner = "writ-provisioner"
+
+// RecordSuccess notes a backup that was created at a time.
+func (r *BackupRecord) RecordSuccess(created time.Time, hasAllVolumes bool) {
+	r.Objects = created
+	if hasAllVolumes {
+		r.Volumes = created
+	}
+}

@@ -2,6 +2,8 @@ package api
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
 	networkingv1 "k8s.io/api/networking/v1"
@@ -11,8 +13,8 @@ const (
 	// AnnotationCertificates on an Ingress holds its [CertificateStatus] as JSON. Only the
 	// control plane can set it.
 	AnnotationCertificates = "writ.dev/certificates"
-	// AnnotationRetryCertificate on an Ingress repeats a failed order at once when its
-	// value changes.
+	// AnnotationRetryCertificate on an Ingress repeats its failed orders at once. The
+	// control plane then removes it.
 	AnnotationRetryCertificate = "writ.dev/retry-certificate"
 	// LabelIssued, set to "true", marks a TLS Secret that the control plane may replace.
 	LabelIssued = "writ.dev/issued"
@@ -28,8 +30,8 @@ type CertificateStatus struct {
 	Thumbprint string `json:"thumbprint,omitempty"`
 	// Hosts are those whose challenges the nodes answer with Thumbprint.
 	Hosts []string `json:"hosts,omitempty"`
-	// Issued are the hosts for which its Secrets have a certificate that has not expired.
-	Issued []string `json:"issued,omitempty"`
+	// Issued has the hosts that a certificate serves which has not expired, by Secret name.
+	Issued map[string][]string `json:"issued,omitempty"`
 	// Failures has the certificates that could not be issued or renewed, by Secret name.
 	Failures map[string]CertificateFailure `json:"failures,omitempty"`
 }
@@ -53,6 +55,40 @@ type CertificateFailure struct {
 func RequestsCertificates(in *networkingv1.Ingress) bool {
 	namesIssuer := in.Annotations["cert-manager.io/cluster-issuer"] != "" || in.Annotations["cert-manager.io/issuer"] != ""
 	return namesIssuer || in.Annotations["kubernetes.io/tls-acme"] == "true"
+}
+
+// ExplainUnissuable says why no authority can issue a host's certificate into a Secret. It
+// returns the zero value if one may. Either name is empty if the Ingress lacks it.
+func ExplainUnissuable(secret, host string) CertificateFailure {
+	switch {
+	case secret == "" || host == "":
+		return CertificateFailure{Cause: "it asks for a certificate, but spec.tls lacks the hosts or the secretName", Remedy: "add both"}
+	case strings.HasPrefix(host, "*."):
+		return CertificateFailure{
+			Cause:  "the wildcard " + host + " cannot be proven over HTTP",
+			Remedy: "list each host, or store a wildcard certificate in a Secret of your own",
+		}
+	}
+	return CertificateFailure{}
+}
+
+// ListRequestedTLS returns the TLS entries of an Ingress that [RequestsCertificates]. It
+// represents a missing entry or host by an empty one.
+func ListRequestedTLS(in *networkingv1.Ingress) []networkingv1.IngressTLS {
+	if !RequestsCertificates(in) {
+		return nil
+	}
+
+	entries := slices.Clone(in.Spec.TLS)
+	if len(entries) == 0 {
+		entries = []networkingv1.IngressTLS{{}}
+	}
+	for i := range entries {
+		if len(entries[i].Hosts) == 0 {
+			entries[i].Hosts = []string{""}
+		}
+	}
+	return entries
 }
 
 // ReadCertificateStatus returns the [AnnotationCertificates] of an Ingress, or the zero value.

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -143,6 +144,10 @@ func (s *Server) sendValue(w http.ResponseWriter, r *http.Request, code int, v a
 
 // fail writes an error as a Status.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
+	if rejection, ok := errors.AsType[rejectionError](context.Cause(r.Context())); ok {
+		err = rejection // it has cancelled the request
+	}
+
 	st := statusOf(err)
 	if a, ok := w.(*record); ok {
 		a.failed(st)

@@ -92,7 +92,7 @@ func (s *Server) isAdministrator(u auth.User) bool {
 // cancelOnRejection ends a request when its credential is revoked or expires. Most
 // requests end before the first check, so it uses a timer instead of a goroutine.
 func (s *Server) cancelOnRejection(r *http.Request) (_ *http.Request, stop func()) {
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancelCause(r.Context())
 
 	// Handlers change the headers, so the checks use a copy of the credential.
 	credential := &http.Request{URL: &url.URL{Path: r.URL.Path}, TLS: r.TLS, Header: http.Header{"Authorization": {r.Header.Get("Authorization")}}}
@@ -103,7 +103,7 @@ func (s *Server) cancelOnRejection(r *http.Request) (_ *http.Request, stop func(
 			return
 		}
 		if _, err := s.authenticate(credential); err != nil {
-			cancel()
+			cancel(err)
 			return
 		}
 		time.AfterFunc(recheckInterval, recheck)
@@ -112,6 +112,6 @@ func (s *Server) cancelOnRejection(r *http.Request) (_ *http.Request, stop func(
 	first := time.AfterFunc(recheckInterval, recheck)
 	return r.WithContext(ctx), func() {
 		first.Stop()
-		cancel()
+		cancel(nil)
 	}
 }

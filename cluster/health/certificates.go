@@ -75,7 +75,7 @@ func checkCertificates(r *Report, f Facts) {
 		about := nameObject("Secret", s.Namespace, s.Name)
 		remedy := "store a current certificate and its key in it, as tls.crt and tls.key"
 		if isRequested(f, s) {
-			remedy = "wait for it to be issued, or see the problem CertificateNotIssued of its Ingress"
+			remedy = "it is issued automatically, unless its Ingress has the problem CertificateNotIssued"
 		}
 		if s.Missing {
 			r.report("CertificateInvalid", about, "an Ingress names it for TLS, but it does not exist", remedy)

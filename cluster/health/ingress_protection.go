@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -39,34 +37,13 @@ func readServedIngresses(ctx context.Context, c api.Client, f *Facts) error {
 			continue
 		}
 
-		passwordError, err := findPasswordError(ctx, c, in)
+		passwordError, err := protection.CheckPasswords(ctx, c, in)
 		if err != nil {
 			lastErr = err
 		}
 		f.ServedIngresses = append(f.ServedIngresses, ServedIngress{Ingress: in, PasswordError: passwordError})
 	}
 	return lastErr
-}
-
-func findPasswordError(ctx context.Context, c api.Client, in *networkingv1.Ingress) (string, error) {
-	rules, _ := protection.Read(in)
-	auth := rules.BasicAuth
-	if auth == nil || auth.Secret == "" {
-		return "", nil
-	}
-
-	secret, err := controller.Get[corev1.Secret](ctx, c, api.Secret.Key(in.Namespace, auth.Secret))
-	if apierrors.IsNotFound(err) {
-		return "Secret " + auth.Secret + " does not exist", nil
-	}
-	if err != nil {
-		return "", err
-	}
-
-	if _, err := auth.ParseUsers(secret.Data); err != nil {
-		return "Secret " + auth.Secret + " is invalid: " + err.Error(), nil
-	}
-	return "", nil
 }
 
 // isRequested reports whether an Ingress asks for a Secret to be issued.
@@ -85,7 +62,7 @@ func checkServedIngresses(r *Report, f Facts) {
 			r.report("IngressUnprotected", about, problems[0].Path+": "+problems[0].Message, problems[0].Hint)
 		}
 		if in.PasswordError != "" {
-			r.report("IngressPasswordsInvalid", about, "users cannot log in, because "+in.PasswordError, protection.HintPasswords)
+			r.report("IngressPasswordsInvalid", about, in.PasswordError, protection.HintPasswords)
 		}
 
 		failures := api.ReadCertificateStatus(in.Ingress).Failures

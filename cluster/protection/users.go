@@ -1,6 +1,7 @@
 package protection
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,6 +10,11 @@ import (
 	"strings"
 
 	"github.com/tg123/go-htpasswd"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // maxPasswordBytes bounds the work for one attempt.
@@ -73,6 +79,37 @@ func (a BasicAuth) ParseUsers(data map[string][]byte) (Users, error) {
 		return nil, errors.New("it has no user")
 	}
 	return users, nil
+}
+
+// CheckPasswords says what is wrong with the Secret of an Ingress's basic authentication, or
+// returns "". The error is a failure to read it.
+func CheckPasswords(ctx context.Context, c api.Client, in *networkingv1.Ingress) (problem string, _ error) {
+	rules, _ := Read(in)
+	auth := rules.BasicAuth
+	if auth == nil || auth.Secret == "" {
+		return "", nil
+	}
+
+	o, err := c.Get(ctx, api.Secret.Key(in.Namespace, auth.Secret))
+	if apierrors.IsNotFound(err) {
+		return "requests get 503, because Secret " + auth.Secret + " does not exist", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	secret, err := api.Decode[corev1.Secret](o)
+	if err != nil {
+		return "", err
+	}
+
+	switch users, err := auth.ParseUsers(secret.Data); {
+	case err == nil:
+		return "", nil
+	case len(users) == 0:
+		return fmt.Sprintf("requests get 503, because Secret %s is invalid: %v", auth.Secret, err), nil
+	default:
+		return fmt.Sprintf("some users of Secret %s cannot log in: %v", auth.Secret, err), nil
+	}
 }
 
 // HintPasswords is the remedy for an error of ParseUsers.

@@ -39,7 +39,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.Node):
 		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).retireNode}
 	case is(&api.Namespace):
-		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, held: (*tx).isNamespaceInUse, status: (*tx).remains}
+		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, validate: (*tx).authorizeOrigin, held: (*tx).isNamespaceInUse, status: (*tx).remains}
 	case is(&api.StatefulSet):
 		return hooks{prepare: (*tx).keepReplacedClaims}
 	case is(&api.ControllerRevision):

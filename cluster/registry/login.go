@@ -83,7 +83,7 @@ func (t *tx) authorizeLogin(o, old object.Object) error {
 			inherited[0].source, login.Username())
 	}
 
-	if t.u.isAdmin() || len(rbac.Missing(t.held(""), rbac.Everything)) == 0 {
+	if t.hasAllRights() {
 		return nil
 	}
 	for _, binding := range append(listOwnBindings(login), inherited...) {

@@ -127,6 +127,7 @@ func (t *tx) prepareNamespace(tree map[string]any) error {
 }
 
 func (t *tx) carryNamespace(tree, was map[string]any) {
+	carryAnnotation(api.AnnotationOrigin)(t, tree, was)
 	child(metadata(tree), "labels")[corev1.LabelMetadataName] = treeName(was)
 	if !t.u.system() {
 		copyField(child(tree, "spec"), child(was, "spec"), "finalizers")

@@ -22,7 +22,7 @@ import (
 
 // provisioner writes the objects of instances. It has no rights, so it consents to
 // nothing, and admission treats it like any user.
-var provisioner = User{Name: "system:writ:provisioner", Manager: "writ-provisioner"}
+var provisioner = User{Name: "system:writ:provisioner", Manager: api.ManagerProvisioner}
 
 // labelInstance lets a later instance of the same name and class find retained data.
 const labelInstance, labelClass = "app.kubernetes.io/instance", "app.kubernetes.io/component"
@@ -116,7 +116,7 @@ func (t *tx) provisionClosure(d *api.Dependency) error {
 	namespace, _ := t.get(api.Namespace.Key("", d.Namespace))
 	seed := t.ensureSeed()
 	provisions, problems := access.ExpandClosure(view{t}, d, func(instance, label string) string {
-		return access.DeriveSecret(seed, "generate", namespace.Meta().UID, instance, label)
+		return access.DeriveSecret(seed, "generate", cmp.Or(namespace.Meta().Annotations[api.AnnotationOrigin], namespace.Meta().UID), instance, label)
 	})
 	if len(problems) > 0 {
 		return invalid(api.DependencyKind, d.Name, problems)

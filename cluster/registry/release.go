@@ -84,9 +84,12 @@ func (t *tx) mayChange(key object.Key) bool {
 
 // recordRevisionAuthor annotates a new ReleaseRevision, unless its writer has all rights.
 func (t *tx) recordRevisionAuthor(_ api.Kind, _, live object.Object, tree map[string]any) error {
-	if !live.IsZero() || !t.u.isRestricted() {
+	annotations, _ := metadata(tree)["annotations"].(map[string]any)
+	isRestored := annotations[api.AnnotationAuthor] != nil && t.hasAllRights()
+	if !live.IsZero() || !t.u.isRestricted() || isRestored {
 		return nil
 	}
+
 	author, err := json.Marshal(api.SourceUser{Username: t.u.Name, Groups: t.u.Groups})
 	child(metadata(tree), "annotations")[api.AnnotationAuthor] = string(author)
 	return err

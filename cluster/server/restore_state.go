@@ -2,14 +2,17 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/hold"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
@@ -33,7 +36,41 @@ func prepareBackup(found *backup.Backup, r RestoreOptions) (hold.Result, error) 
 			return hold.Result{}, err
 		}
 	}
-	return prepareState(ctx, system, view, listContents(found).Volumes)
+
+	volumes := listContents(found).Volumes
+	hasAllVolumes := found.HasVolumes && !slices.ContainsFunc(volumes, func(v BackupVolume) bool { return v.Method == MethodOmitted })
+	if err := recordBackup(ctx, system.WithoutPolicies(), found.Created, hasAllVolumes); err != nil {
+		return hold.Result{}, fmt.Errorf("record the restored backup: %w", err)
+	}
+	return prepareState(ctx, system, view, volumes)
+}
+
+// recordBackup enters a backup into its own copy of the record, which was written before it.
+func recordBackup(ctx context.Context, c api.Client, created time.Time, hasAllVolumes bool) error {
+	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: api.BackupRecordName}}
+	write := c.Create
+	if live, err := controller.Get[corev1.ConfigMap](ctx, c, api.ConfigMap.Key(m.Namespace, m.Name)); err == nil {
+		m = live.DeepCopy()
+		write = c.Update
+	}
+
+	var record api.BackupRecord
+	_ = json.Unmarshal([]byte(m.Data[api.BackupRecordKey]), &record) // A damaged record starts again.
+	record.RecordSuccess(created, hasAllVolumes)
+	record.Failure = ""
+
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	m.Data = map[string]string{api.BackupRecordKey: string(text)}
+
+	o, err := api.Encode(api.ConfigMap, m)
+	if err != nil {
+		return err
+	}
+	_, err = write(ctx, o)
+	return err
 }
 
 // prepareCopiedData does for Options.FromBackup what a restore does, in the first term only.

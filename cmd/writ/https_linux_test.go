@@ -35,7 +35,7 @@ func TestAutomaticHTTPS(t *testing.T) {
 
 	const (
 		curl  = "curl -sSki --resolve site.example:80:127.0.0.1 --resolve site.example:443:127.0.0.1 -H X-Forwarded-For:192.0.2.7 "
-		retry = "kubectl annotate ingress site --overwrite writ.dev/retry-certificate="
+		retry = "kubectl annotate ingress site --overwrite writ.dev/retry-certificate=now"
 	)
 	nodes := []string{"127.0.0.1"}
 
@@ -51,7 +51,7 @@ func TestAutomaticHTTPS(t *testing.T) {
 
 	authority.dueIn.Store(int64(15 * time.Second))
 	authority.zone.Store("site.example", nodes[0])
-	l.run(retry + "1")
+	l.run(retry)
 	l.await("CertificateIssued", "kubectl get events")
 	authority.failure.Store(http.StatusServiceUnavailable)
 	first := authority.awaitSerial(nodes, "site.example", "")
@@ -65,7 +65,7 @@ func TestAutomaticHTTPS(t *testing.T) {
 	// The renewal fails, and the old certificate keeps serving.
 	l.await("is down: closed for maintenance", "writ status")
 	authority.failure.Store(http.StatusTooManyRequests)
-	l.run(retry + "2")
+	l.run(retry)
 	retryAt, err := time.Parse(time.RFC3339, l.await(`too many orders; the next attempt is at (\S+Z)`, "writ status"))
 	must(t, err)
 	if time.Until(retryAt) < time.Hour {
@@ -77,8 +77,8 @@ func TestAutomaticHTTPS(t *testing.T) {
 
 	authority.dueIn.Store(int64(time.Hour))
 	authority.failure.Store(0)
-	l.run(retry + "3")
-	authority.awaitSerial(nodes, "site.example", first)
+	l.run(retry)
+	second := authority.awaitSerial(nodes, "site.example", first)
 	if out, _ := l.try(machine{}, "writ", "status"); strings.Contains(out, "Secret site-tls") {
 		t.Errorf("a problem remains:\n%s", out)
 	}
@@ -87,8 +87,23 @@ func TestAutomaticHTTPS(t *testing.T) {
 		t.Errorf("the apply does not see the certificate:\n%s", out)
 	}
 
-	// Nothing is ordered for another's host, over a Secret of the user's, or past a quota.
+	// A new name for the Secret needs no order, and interrupts nothing.
 	before := authority.requests.Load()
+	l.run("sed -i s/site-tls/renamed/ site.yaml")
+	l.run("writ apply site.yaml --yes")
+	l.await("kubernetes.io/tls", "kubectl get secret renamed")
+	if serial, err := authority.readSerial(nodes[0], "site.example"); serial != second {
+		t.Errorf("after the rename, the certificate is %s, want %s: %v", serial, second, err)
+	}
+
+	l.run("sed -i s/auth-secret:.admins/&2/ site.yaml")
+	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "Secret admins2 does not exist") {
+		t.Errorf("the apply does not say that the passwords are missing:\n%s", out)
+	}
+	l.run("sed -i s/admins2/admins/ site.yaml")
+	l.run("writ apply site.yaml --yes")
+
+	// Nothing is ordered for another's host, over a Secret of the user's, or past a quota.
 	const create = "kubectl -n guest create ingress --annotation cert-manager.io/cluster-issuer=public "
 	l.run("kubectl create namespace guest")
 	l.run("kubectl -n guest create secret generic own --from-literal=a=b")

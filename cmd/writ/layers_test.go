@@ -166,7 +166,7 @@ apply/gitsync: cluster/alerting apply/internal/canary apply/internal/request app
 apply/internal/display: cluster/api cluster/diff cluster/object
 apply/internal/protect: cluster/api cluster/object
 apply/internal/request: cluster/api cluster/object
-apply/internal/wait: apply/converge apply/internal/request cluster/api cluster/object render/annotation
+apply/internal/wait: apply/converge apply/internal/request cluster/api cluster/object render/annotation cluster/protection
 apply/internal/record: apply/internal/request apply/secret cluster/api cluster/object cluster/ownership cluster/rbac
 apply/internal/risk: cluster/admission cluster/api cluster/object cluster/rbac cluster/structural cluster/protection
 apply/internal/cutoff: apply/internal/lower cluster/access cluster/api cluster/object cluster/reference
@@ -255,7 +255,7 @@ cmd/writ/internal/members: cluster/health cluster/api cluster/client cmd/writ/in
 cmd/writ/internal/runner: cluster/api cluster/client cluster/controller cluster/object cluster/podstate cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/terminal
 cmd/writ/internal/rotation: cluster/api cluster/controller
 cmd/writ/internal/backups: cluster/health cluster/api cluster/atomicfile cluster/client cluster/controller cluster/schedule cluster/seal cluster/server cluster/volume cmd/writ/internal/terminal cluster/object cmd/writ/internal/logins cmd/writ/internal/objectplan cmd/writ/internal/s3
-cmd/writ/internal/objectplan: apply cluster/admission cluster/api cluster/diff cluster/object
+cmd/writ/internal/objectplan: apply cluster/admission cluster/api cluster/diff cluster/object cluster/reference
 cmd/writ/internal/s3: cmd/writ/internal/terminal
 cmd/writ/internal/status: cluster/health apply/kube cluster/access cluster/object cluster/workflow cmd/writ/internal/inspect cmd/writ/internal/liveaccess apply cluster/api cluster/client cluster/controller cmd/writ/internal/members cmd/writ/internal/terminal
 cmd/writ/internal/fetch: cluster/atomicfile cmd/writ/internal/terminal lang lang/cue lang/diag lang/jsonnet/bundler lang/lockfile lang/tool render render/locate render/project render/check cmd/writ/internal/host lang/shellword

@@ -151,9 +151,11 @@ func (m *machines) issueCertificate(addresses []string) string {
 	m.authority.zone.Store("shop.localhost", addresses[0])
 	m.authority.dueIn.Store(int64(20 * time.Second))
 
-	project := filepath.Join(m.dir, "shop")
+	project := filepath.Join(m.dir, "module/examples/shop")
 	must(m.t, os.CopyFS(project, os.DirFS("../../examples/shop")))
-	must(m.t, os.WriteFile(filepath.Join(project, "tls.cue"), []byte("package shop\nweb: ingress: tls: issuer: \"public\"\n"), 0o644))
+	m.runOnPath("../../go.mod", "cp", "--target-directory=module")
+	m.runOnPath("../../go.sum", "cp", "--target-directory=module")
+	m.run(`sed -i $aweb:ingress:tls:issuer:"public" module/examples/shop/shop.cue`)
 	m.runOnPath(project, "writ", "apply", "-y", "--timeout=7m")
 
 	m.await("CertificateIssued", "kubectl get events")

@@ -17,6 +17,8 @@ import (
 // evaluator turns what was read into statuses.
 type evaluator struct {
 	goal Goal
+	// secrets reads the passwords of Ingresses.
+	secrets api.Client
 	// started has, by the local clock, when each run of a container began.
 	started map[containerRun]time.Time
 	// hiddenPods has the namespaces whose pods may not be listed.
@@ -24,8 +26,8 @@ type evaluator struct {
 	recheck    time.Time
 }
 
-func newEvaluator(goal Goal) evaluator {
-	return evaluator{goal: goal, started: map[containerRun]time.Time{}, hiddenPods: map[string]bool{}}
+func newEvaluator(goal Goal, c api.Client) evaluator {
+	return evaluator{goal: goal, secrets: c, started: map[containerRun]time.Time{}, hiddenPods: map[string]bool{}}
 }
 
 // evaluateGone returns the status of an object that must be gone. o is zero if it is.
@@ -61,7 +63,7 @@ func (e *evaluator) evaluate(ctx context.Context, k object.Key, o object.Object,
 		kind, _, err := e.goal.FindKind(ctx, k)
 		return evaluateMissingStatus(kind), err
 	case api.Ingress.Is(o):
-		return e.evaluateCertificates(ctx, o, s)
+		return e.evaluateIngress(ctx, o, s)
 	case e.goal.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && api.DependencyKind.Is(o):
 		s.State = converge.Stuck
 		return s, nil

@@ -16,7 +16,7 @@ import (
 
 // Look reads the objects of a goal once.
 func Look(ctx context.Context, c api.Client, goal Goal) (Result, error) {
-	l := &looker{evaluator: newEvaluator(goal), client: c, lists: map[object.Key][]object.Object{}, classes: classCache{}}
+	l := &looker{evaluator: newEvaluator(goal, c), client: c, lists: map[object.Key][]object.Object{}, classes: classCache{}}
 	var result Result
 
 	for _, k := range goal.Gone {

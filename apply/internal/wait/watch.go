@@ -51,7 +51,7 @@ func Watch(ctx context.Context, c api.Client, goal Goal, progress func(Progress)
 
 	ctx, stop := context.WithCancel(ctx)
 	return &Watcher{
-		evaluator: newEvaluator(goal), client: c, feed: newFeed(ctx, c, scopes), stop: stop, progress: progress,
+		evaluator: newEvaluator(goal, c), client: c, feed: newFeed(ctx, c, scopes), stop: stop, progress: progress,
 		objects: slices.Concat(goal.Done, goal.Gone), unlisted: len(scopes), began: time.Now(),
 		seen: map[object.Key]object.Object{}, classes: classCache{}, failures: map[*watchScope]error{},
 		last: map[object.Key]converge.Status{}, ready: map[object.Key]bool{},

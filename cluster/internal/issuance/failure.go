@@ -42,7 +42,7 @@ func explainFailure(err error, authority Authority) explanation {
 }
 
 func classifyFailure(err error, authority string) explanation {
-	const retry = ", then change the annotation " + api.AnnotationRetryCertificate + " to retry at once"
+	const retry = ", then annotate the Ingress with " + api.AnnotationRetryCertificate + "=now"
 
 	if challenge, ok := errors.AsType[*challengeError](err); ok {
 		remedy := "point the host's DNS records at the nodes and open port 80"

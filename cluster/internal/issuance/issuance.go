@@ -187,6 +187,7 @@ func (i *issuer) writeStatuses(ctx context.Context, ingresses []*networkingv1.In
 }
 
 func (i *issuer) buildStatus(ctx context.Context, in *networkingv1.Ingress, requests []*request) (status api.CertificateStatus, err error) {
+	status.Issued = map[string][]string{}
 	status.Failures = map[string]api.CertificateFailure{}
 	for _, r := range requests {
 		if !slices.Contains(r.ingresses, in) {
@@ -199,7 +200,9 @@ func (i *issuer) buildStatus(ctx context.Context, in *networkingv1.Ingress, requ
 		if r.isManaged {
 			status.Hosts = append(status.Hosts, r.hosts...)
 		}
-		status.Issued = append(status.Issued, r.listIssued(in, i.Now())...)
+		if issued := r.listIssued(in, i.Now()); len(issued) > 0 {
+			status.Issued[r.secret.Name] = issued
+		}
 	}
 
 	if len(status.Hosts) > 0 {
@@ -215,7 +218,7 @@ func (i *issuer) writeStatus(ctx context.Context, listed *networkingv1.Ingress, 
 	}
 
 	live, err := controller.Get[networkingv1.Ingress](ctx, i.Client, api.Ingress.Key(listed.Namespace, listed.Name))
-	if err != nil || live.UID != listed.UID || live.Annotations[api.AnnotationCertificates] == string(text) {
+	if err != nil || live.UID != listed.UID {
 		return err
 	}
 
@@ -225,6 +228,12 @@ func (i *issuer) writeStatus(ctx context.Context, listed *networkingv1.Ingress, 
 	next.Annotations[api.AnnotationCertificates] = string(text)
 	if text == nil {
 		delete(next.Annotations, api.AnnotationCertificates)
+	}
+	if asksForRetry(listed) {
+		delete(next.Annotations, api.AnnotationRetryCertificate)
+	}
+	if maps.Equal(next.Annotations, live.Annotations) {
+		return nil
 	}
 
 	op, err := controller.UpdateOperation(api.Ingress, next)

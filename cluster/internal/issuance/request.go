@@ -54,15 +54,11 @@ func (i *issuer) listRequests(ctx context.Context, ingresses []*networkingv1.Ing
 	var requests []*request
 	bySecret := map[string]*request{}
 	for _, in := range ingresses {
-		if !api.RequestsCertificates(in) || !api.IsIngressServed(in, classes) || in.DeletionTimestamp != nil {
+		if !api.IsIngressServed(in, classes) || in.DeletionTimestamp != nil {
 			continue
 		}
 
-		entries := in.Spec.TLS
-		if len(entries) == 0 {
-			entries = []networkingv1.IngressTLS{{}} // to report it
-		}
-		for _, entry := range entries {
+		for _, entry := range api.ListRequestedTLS(in) {
 			r := bySecret[entry.SecretName]
 			if r == nil {
 				r = &request{secret: api.Secret.Key(in.Namespace, entry.SecretName), rejections: map[*networkingv1.Ingress]api.CertificateFailure{}}
@@ -86,16 +82,12 @@ func (i *issuer) addHosts(r *request, in *networkingv1.Ingress, hosts []string) 
 	reject := func(cause, remedy string) {
 		r.rejections[in] = api.CertificateFailure{Cause: cause, Remedy: remedy}
 	}
-	if r.secret.Name == "" || len(hosts) == 0 {
-		reject("it asks for a certificate, but spec.tls lacks the hosts or the secretName", "add both")
-		return
-	}
 
 	for _, host := range hosts {
-		switch {
+		switch unissuable := api.ExplainUnissuable(r.secret.Name, host); {
 		case slices.Contains(r.hosts, host):
-		case strings.HasPrefix(host, "*."):
-			reject("the wildcard "+host+" cannot be proven over HTTP", "list each host, or store a wildcard certificate in a Secret of your own")
+		case unissuable.Cause != "":
+			r.rejections[in] = unissuable
 		case len(r.hosts) == maxHosts:
 			reject(fmt.Sprintf("Secret %s would have more than %d hosts", r.secret.Name, maxHosts), "spread them over several Secrets")
 		case i.FindHostOwner(host) != in.Namespace:
@@ -117,6 +109,9 @@ func (i *issuer) schedule(ctx context.Context, r *request) error {
 			return err
 		}
 	}
+	if secret == nil && len(r.hosts) > 0 {
+		secret = i.copyRenamedSecret(ctx, r)
+	}
 
 	r.leaf = parseLeaf(secret)
 	isForeign := secret != nil && !isIssued(secret)
@@ -130,7 +125,7 @@ func (i *issuer) schedule(ctx context.Context, r *request) error {
 	case !hasAuthority:
 		clear(r.rejections)
 		r.failure.Cause = "Secret " + r.secret.Name + " is not issued or renewed, because the leader has no ACME authority"
-		r.failure.Remedy = "start all servers with --acme-directory"
+		r.failure.Remedy = "have an administrator start all servers with --acme-directory; under writ up, use HTTP"
 	case isForeign:
 		r.failure.Cause = "Secret " + r.secret.Name + " is not renewed, because Writ did not issue it"
 		r.failure.Remedy = fmt.Sprintf("remove the issuer, or hand the Secret over with 'kubectl -n %s label secret %s %s=true'", r.secret.Namespace, r.secret.Name, api.LabelIssued)
@@ -150,12 +145,11 @@ func (r *request) scheduleOrder(secret *corev1.Secret, directory string, now tim
 		return
 	}
 
-	parts := append([]string{directory}, r.hosts...)
-	for _, in := range r.ingresses {
-		parts = append(parts, in.Annotations[api.AnnotationRetryCertificate])
-	}
-	digest := sha256.Sum256([]byte(strings.Join(parts, "\n")))
+	digest := sha256.Sum256([]byte(directory + "\n" + strings.Join(r.hosts, "\n")))
 	r.order = hex.EncodeToString(digest[:8])
+	if slices.ContainsFunc(r.ingresses, asksForRetry) {
+		return
+	}
 
 	for _, in := range r.ingresses {
 		if earlier := api.ReadCertificateStatus(in).Failures[r.secret.Name]; earlier.Order == r.order {
@@ -163,6 +157,11 @@ func (r *request) scheduleOrder(secret *corev1.Secret, directory string, now tim
 			r.dueAt = earlier.RetryAt
 		}
 	}
+}
+
+func asksForRetry(in *networkingv1.Ingress) bool {
+	_, isSet := in.Annotations[api.AnnotationRetryCertificate]
+	return isSet
 }
 
 // isIssuedFor reports whether the stored certificate serves a host, which may be a wildcard.

@@ -6,10 +6,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -94,6 +96,28 @@ func (i *issuer) tryWriteSecret(ctx context.Context, r *request, pair *keyPair) 
 	}
 	_, err = i.Client.Transact(ctx, api.Transaction{Operations: []api.Operation{op}, DryRun: isDryRun})
 	return err
+}
+
+// copyRenamedSecret creates the Secret of a request from one that its Ingress has just stopped
+// naming, so that a new name interrupts nothing. It returns nil if there is none, or if the
+// write fails, which the order then reports.
+func (i *issuer) copyRenamedSecret(ctx context.Context, r *request) *corev1.Secret {
+	in := r.ingresses[0]
+	for name, hosts := range api.ReadCertificateStatus(in).Issued {
+		isStillNamed := slices.ContainsFunc(in.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == name })
+		if isStillNamed || !slices.ContainsFunc(r.hosts, func(host string) bool { return slices.Contains(hosts, host) }) {
+			continue
+		}
+
+		old, err := controller.Get[corev1.Secret](ctx, i.Client, api.Secret.Key(in.Namespace, name))
+		if err != nil || !isIssued(old) || old.Annotations[api.AnnotationAuthority] != i.Authority.Directory {
+			continue
+		}
+		if i.writeSecret(ctx, r, &keyPair{chain: old.Data[corev1.TLSCertKey], key: old.Data[corev1.TLSPrivateKeyKey]}) == nil {
+			return old
+		}
+	}
+	return nil
 }
 
 func describeIssued(r *request, pair *keyPair) string {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -32,7 +33,7 @@ func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[strin
 				continue
 			}
 			var pair tls.Certificate
-			secret, err := get(in.Namespace, t.SecretName)
+			secret, err := getTLSSecret(in, t, get)
 			if err == nil {
 				pair, err = tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
 			}
@@ -57,6 +58,25 @@ func loadCertificates(list []*networkingv1.Ingress, get SecretGetter) (map[strin
 		}
 	}
 	return byHost, warnings
+}
+
+// getTLSSecret falls back on the Secret that had an entry's automatic certificate before a
+// change of its name, which the server has yet to follow.
+func getTLSSecret(in *networkingv1.Ingress, t networkingv1.IngressTLS, get SecretGetter) (*corev1.Secret, error) {
+	secret, err := get(in.Namespace, t.SecretName)
+	if err == nil {
+		return secret, nil
+	}
+
+	for name, hosts := range api.ReadCertificateStatus(in).Issued {
+		if name == t.SecretName || !slices.ContainsFunc(t.Hosts, func(host string) bool { return slices.Contains(hosts, host) }) {
+			continue
+		}
+		if former, formerErr := get(in.Namespace, name); formerErr == nil {
+			return former, nil
+		}
+	}
+	return nil, err
 }
 
 func generateFallbackCertificate() (*tls.Certificate, error) {

@@ -93,9 +93,9 @@ func expectResponses(t *testing.T, p *Proxy, cases [][2]string) {
 func TestProtections(t *testing.T) {
 	const basic, users, office = "auth-type=basic", "auth-secret=users", "whitelist-source-range=192.0.2.0/24, 2001:db8::/32"
 	p := newEchoProxy(t,
-		newIngress("public", "a|Prefix|/|app", "a|Prefix|/twin|app"),
+		newIngress("public", "a|Prefix|/|app", "a|Prefix|/twin|app", "a|Prefix|/rival|app"),
 		annotate(newIngress("admin", "a|Prefix|/admin|app"), basic, users),
-		annotate(newIngress("twin", "a|Prefix|/twin|app"), office),
+		annotate(newIngress("twin", "a|Prefix|/twin|app", "a|Prefix|/rival|other"), office),
 		annotate(newIngress("both", "both|Prefix|/|app"), basic, users, office, "denylist-source-range=192.0.2.66"),
 		annotate(newIngress("any", "any|Prefix|/|app"), basic, users, office, "satisfy=any", "denylist-source-range=198.51.100.66"),
 		annotate(newIngress("only-password", "password|Prefix|/|app"), basic, users, "satisfy=any"),
@@ -117,6 +117,7 @@ func TestProtections(t *testing.T) {
 		{"198.51.100.1 http://a/admin;x/users", "401"},
 		{"198.51.100.1 http://a/x/..;/admin", "401"},
 		{"198.51.100.1 http://a/twin", "403"},
+		{"198.51.100.1 http://a/rival", "403"},
 		{"192.0.2.1 http://a/twin", "200"},
 		{"2001:db8::1 http://a/twin", "200"},
 		{"::ffff:192.0.2.1 http://a/twin", "200"},

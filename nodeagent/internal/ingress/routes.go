@@ -36,7 +36,7 @@ type route struct {
 	fallback bool
 	backend  Backend
 	owner    *networkingv1.Ingress
-	// twins are the other Ingresses of its namespace with the same host, path and backend.
+	// twins are the other Ingresses of its namespace with the same host and path.
 	// Their protections apply too.
 	twins []*networkingv1.Ingress
 }
@@ -60,10 +60,16 @@ func buildRoutes(list []*networkingv1.Ingress) (routeTable, []Warning) {
 			i := slices.IndexFunc(table[host], func(o route) bool { return o.path == r.path && o.exact == r.exact && o.fallback == r.fallback })
 			if i < 0 {
 				table[host] = append(table[host], r)
-			} else if other := table[host][i]; other.backend != r.backend {
-				warnings = append(warnings, Warning{in, "RouteConflict", describeConflict(host, r, other)})
-			} else if other.owner != in {
-				table[host][i].twins = append(other.twins, in)
+				return
+			}
+
+			winner := &table[host][i]
+			if winner.backend != r.backend {
+				warnings = append(warnings, Warning{in, "RouteConflict", describeConflict(host, r, *winner)})
+			}
+			isTwin := winner.backend == r.backend || winner.owner.Namespace == in.Namespace && !r.fallback
+			if isTwin && winner.owner != in {
+				winner.twins = append(winner.twins, in)
 			}
 		}
 		if len(in.Spec.Rules) == 0 {

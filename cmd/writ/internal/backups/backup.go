@@ -144,7 +144,10 @@ func (j *job) runOnce(ctx context.Context) error {
 	if errors.Is(err, syscall.ENOSPC) {
 		err = fmt.Errorf("%w; free space there, or choose another place. Earlier backups are untouched", err)
 	}
-	if ctx.Err() != nil || apierrors.IsForbidden(err) {
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w; a backup needs admin.kubeconfig, or a login with cluster-admin in all namespaces", err)
+	}
+	if ctx.Err() != nil {
 		return err
 	}
 	if recordErr := j.record(ctx, info, err); recordErr != nil && info.File != "" {
@@ -248,10 +251,7 @@ func (j *job) record(ctx context.Context, info server.BackupInfo, failure error)
 	var r api.BackupRecord
 	_ = json.Unmarshal([]byte(m.Data[api.BackupRecordKey]), &r) // A damaged record starts again.
 	if info.File != "" {
-		r.Objects = info.Created
-		if info.HasVolumes && !slices.ContainsFunc(info.Volumes, isOmitted) {
-			r.Volumes = info.Created
-		}
+		r.RecordSuccess(info.Created, info.HasVolumes && !slices.ContainsFunc(info.Volumes, isOmitted))
 	}
 	if r.Failure = ""; failure != nil {
 		r.Failure = fmt.Sprintf("%.2000s", failure)

@@ -77,7 +77,7 @@ func (b *bucket) checkReplaceable(ctx context.Context, path string) error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("%s exists and is not a backup; choose another name", path)
+	return fmt.Errorf("%s exists and is not a backup; choose another name, or end it with / for a directory", path)
 }
 
 func (b *bucket) remove(ctx context.Context, path string) error {

@@ -40,6 +40,12 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 		return fmt.Errorf("%s: %w", r.result.File, err)
 	}
 
+	if slices.ContainsFunc(items, func(item objectplan.Item) bool { return api.PersistentVolumeClaim.Is(item.Saved) }) {
+		if err := r.compareNodes(ctx); err != nil {
+			return fmt.Errorf("%w; restoring claims needs an administrator, so name other objects with --object", err)
+		}
+	}
+
 	planClaim := func(key object.Key) ([]api.Operation, string, error) { return r.planClaim(ctx, key) }
 	plan, err := objectplan.Compute(ctx, r.client, items, planClaim)
 	if err != nil {
@@ -49,6 +55,10 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 	images, err := r.listMissingImages(ctx, items)
 	if err != nil {
 		return err
+	}
+
+	if r.isOtherCluster(ctx) && slices.ContainsFunc(items, func(item objectplan.Item) bool { return api.BindingKind.Is(item.Saved) }) {
+		plan.Warnings = append(plan.Warnings, "the backup is of another cluster, so the values that Blueprints generate are new, and may not open restored data")
 	}
 
 	r.result.Plan = plan
@@ -63,7 +73,19 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 	}
 	r.result.Committed = true
 
-	return r.fillClaims(ctx, file, items)
+	err = r.fillClaims(ctx, file, items)
+	if ctx.Err() != nil {
+		r.ui.Warnf("pods wait for the volumes that are not restored yet; run the command again")
+	}
+	return err
+}
+
+// isOtherCluster reports whether the backup is known to be of another cluster.
+func (r *restorer) isOtherCluster(ctx context.Context) bool {
+	live, err := r.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
+	return err == nil && !slices.ContainsFunc(r.result.Objects, func(o object.Object) bool {
+		return o.Key() == live.Key() && o.Meta().UID == live.Meta().UID
+	})
 }
 
 func (r *restorer) confirmPlan(plan *objectplan.Plan, images []server.BackupImage) error {
@@ -189,7 +211,7 @@ func (r *restorer) fillClaims(ctx context.Context, file server.BackupSource, ite
 		case isWaiting && saved.HasData():
 			pending = append(pending, saved)
 		case isWaiting:
-			errs = errors.Join(errs, fmt.Errorf("the backup lacks the data of %s, so its pods wait; delete the claim, and restore it from a full backup with --claim or let it start empty", describe(saved)))
+			errs = errors.Join(errs, fmt.Errorf("the backup lacks the data of %s, so its pods wait; restore it from a full backup with --claim %s, or delete the claim and its pods to start empty", describe(saved), saved.Claim))
 		}
 	}
 	if len(pending) == 0 {
@@ -197,9 +219,6 @@ func (r *restorer) fillClaims(ctx context.Context, file server.BackupSource, ite
 	}
 
 	err := file.ReadVolumes(pending, func(saved server.BackupVolume, write func(io.Writer) error) error {
-		r.o.Claim = saved.Claim
-		defer func() { r.o.Claim = "" }()
-
 		if err := r.restoreVolume(ctx, saved, write); err != nil {
 			errs = errors.Join(errs, fmt.Errorf("%s: %w", describe(saved), err))
 		}
@@ -222,8 +241,7 @@ func (r *restorer) isAwaitingData(ctx context.Context, saved server.BackupVolume
 	if err != nil {
 		return false, err
 	}
-	isOfBackup := v.UID == saved.Volume.UID || v.Annotations[volume.SourceAnnotation] == r.formatSource(saved)
-	if !isOfBackup || v.Annotations[volume.StateAnnotation] == "" {
+	if !r.isCopyOf(v, saved) || v.Annotations[volume.StateAnnotation] == "" {
 		return false, nil
 	}
 

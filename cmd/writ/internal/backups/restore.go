@@ -111,14 +111,14 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	}
 
 	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
-	if err := r.compareNodes(ctx); err != nil {
-		return result, err
-	}
 	defer r.warnOfNodes()
 
 	if o.isSet() {
 		err = r.restoreObjects(ctx, file)
 		return r.result, err
+	}
+	if err := r.compareNodes(ctx); err != nil {
+		return result, err
 	}
 	if o.Prefer == preferNode {
 		err = r.preferNodes(ctx, file)

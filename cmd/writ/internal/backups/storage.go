@@ -65,6 +65,11 @@ func findSource(ctx context.Context, ui *terminal.Printer, o RestoreOptions) (so
 	if err != nil {
 		return source, err
 	}
+	if !from.isDir && from.bucket != "" {
+		if names, _ := store.list(ctx, from.path+"/"); len(names) > 0 { // Reading it reports any failure.
+			ui.Warnf("%[1]s is read as one file; write %[1]s/ for the directory of that name", from.path)
+		}
+	}
 	if !from.isDir {
 		return store.newSource(ctx, from.path, o.KeyFile), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +25,9 @@ import (
 
 // instanceLabel names the provisioned instance that may use a claim.
 const instanceLabel = "app.kubernetes.io/instance"
+
+// restoredPrefix begins the name of a volume that a restore creates.
+const restoredPrefix = "restored-"
 
 // restorer puts volumes into a running cluster. A volume that is marked as created
 // starts no pod while its directory is missing, and that appears only when complete.
@@ -87,6 +91,8 @@ func (r *restorer) findVolume(ctx context.Context, saved server.BackupVolume) (*
 			return nil, err
 		}
 		name = claim.Spec.VolumeName
+	} else if recreated := r.findRecreatedVolume(ctx, saved); recreated != "" {
+		name = recreated
 	}
 	var v *corev1.PersistentVolume
 	var err error
@@ -119,9 +125,26 @@ func (r *restorer) checkUnsaved(ctx context.Context, v *corev1.PersistentVolume)
 	return nil
 }
 
-// isCopyOf reports whether v is the saved volume, or was created to hold its data.
+// findRecreatedVolume returns the name of a volume that an earlier restore has given a saved
+// claim, or "".
+func (r *restorer) findRecreatedVolume(ctx context.Context, saved server.BackupVolume) string {
+	if saved.ClaimObject == nil {
+		return ""
+	}
+
+	claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, r.client, api.PersistentVolumeClaim.Key(saved.ClaimObject.Namespace, saved.ClaimObject.Name))
+	if err != nil || !strings.HasPrefix(claim.Spec.VolumeName, restoredPrefix) {
+		return ""
+	}
+	return claim.Spec.VolumeName
+}
+
+// isCopyOf reports whether v is the saved volume, or was created to hold its claim's data, of
+// this backup or another.
 func (r *restorer) isCopyOf(v *corev1.PersistentVolume, saved server.BackupVolume) bool {
-	return v.UID == saved.Volume.UID || r.o.Claim != "" && v.Annotations[volume.SourceAnnotation] == r.formatSource(saved)
+	source, _, _ := strings.Cut(v.Annotations[volume.SourceAnnotation], " at ")
+	hasSameClaim := v.Spec.ClaimRef != nil && v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name == saved.Claim
+	return v.UID == saved.Volume.UID || source != "" && source == saved.Claim && (hasSameClaim || r.o.As != "")
 }
 
 func (r *restorer) formatSource(saved server.BackupVolume) string {
@@ -171,7 +194,7 @@ func (r *restorer) buildClaim(ctx context.Context, saved server.BackupVolume, na
 	}
 
 	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-		Name:        "restored-" + string(uuid.NewUUID()),
+		Name:        restoredPrefix + string(uuid.NewUUID()),
 		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)},
 	}}
 	return v, linkClaim(v, node, name, saved.ClaimObject), nil

@@ -76,7 +76,7 @@ read. The file is the only copy of the credential. You must hold the rights that
 	flags.StringVar(&ttl, "ttl", "90d", "how long the login is valid, such as 8h or 30d")
 	flags.StringVar(&request.File, "file", "", "the kubeconfig to write (default: NAME.kubeconfig)")
 	flags.StringVar(&request.Server, "server", "", "the URL in the kubeconfig, such as a load balancer's (default: the server's advertised address)")
-	flags.BoolVar(&request.Replace, "replace", false, "revoke the person's present kubeconfig, and overwrite the file")
+	flags.BoolVar(&request.Replace, "replace", false, "revoke the present kubeconfig of this login, and overwrite it")
 	flags.BoolVar(&request.KeepBindings, "keep-bindings", false, "accept the role bindings that already name the user login:NAME")
 	a.outputFlag(cmd, &output)
 	return cmd

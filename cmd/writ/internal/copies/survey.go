@@ -33,9 +33,6 @@ var recordKinds = []string{"Event", "Lease", "ControllerRevision", "PodTemplate"
 // injectors are the managers of objects that a cluster adds to namespaces, besides controllers.
 var injectors = []string{"pilot-discovery", "cert-manager", "trust-manager", "cilium", "kyverno", "openshift", "rancher", "k3s"}
 
-// provisionerManager is the field manager of the instances on Writ's cluster.
-const provisionerManager = "writ-provisioner"
-
 func surveyNamespace(ctx context.Context, c *deploy.Cluster, namespace string) (s survey, _ error) {
 	kinds, err := c.Direct.Kinds(ctx)
 	if incomplete, ok := errors.AsType[*api.IncompleteDiscoveryError](err); ok {
@@ -113,14 +110,18 @@ func isLabeled(o object.Object) bool {
 	return o.Meta().Labels[isolate.Label] != "" && isByWrit
 }
 
-// isGenerated reports whether Writ has made an object for an instance, a policy or a workflow.
+// isGenerated reports whether Writ has made an object for an instance, a policy, a workflow or a certificate.
 func isGenerated(o object.Object) bool {
 	managers := listManagers(o)
-	if slices.Contains(managers, provisionerManager) {
+	if slices.Contains(managers, api.ManagerProvisioner) {
 		return true
 	}
 
 	meta := o.Meta()
+	if api.Secret.Is(o) && meta.Labels[api.LabelIssued] == "true" {
+		return true
+	}
+
 	isMarked := meta.Annotations[api.AnnotationInstance] != "" || meta.Labels[api.LabelWorkflow] != "" || strings.HasPrefix(meta.Name, "writ-")
 	return isMarked && slices.Contains(managers, api.ManagerApply)
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -45,8 +47,8 @@ type Issued struct {
 
 // Issue stores a Login and writes its kubeconfig, which only the owner can read.
 func Issue(ctx context.Context, c *client.Client, r Request) (Issued, error) {
-	if _, err := os.Lstat(r.File); err == nil && !r.Replace {
-		return Issued{}, fmt.Errorf("%s exists; choose another path with --file, or pass --replace to overwrite it", r.File)
+	if err := checkFile(r); err != nil {
+		return Issued{}, err
 	}
 	if err := checkNamespaces(ctx, c, r.Namespaces); err != nil {
 		return Issued{}, err
@@ -86,6 +88,26 @@ func Issue(ctx context.Context, c *client.Client, r Request) (Issued, error) {
 
 	info, err := describeLogin(stored)
 	return Issued{Info: info, File: r.File, Server: kubeconfig.Server}, err
+}
+
+// checkFile lets a new kubeconfig replace only an earlier one of the same login.
+func checkFile(r Request) error {
+	if _, err := os.Lstat(r.File); err != nil {
+		return nil // Writing it reports any other obstacle.
+	}
+
+	text, _ := os.ReadFile(r.File)
+	isOfLogin := slices.ContainsFunc(strings.Fields(string(text)), func(word string) bool {
+		token, isToken := auth.ParseLoginToken(strings.Trim(word, `"',`))
+		return isToken && token.Name == r.Name
+	})
+	switch {
+	case !isOfLogin:
+		return fmt.Errorf("%s exists, and is not the kubeconfig of login %q; choose another path with --file", r.File, r.Name)
+	case !r.Replace:
+		return fmt.Errorf("%s exists; pass --replace to revoke login %q and overwrite it, or choose another name", r.File, r.Name)
+	}
+	return nil
 }
 
 func writeKubeconfig(f *os.File, kubeconfig client.TokenKubeconfig, token auth.LoginToken) error {

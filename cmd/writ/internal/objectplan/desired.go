@@ -1,8 +1,10 @@
 package objectplan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // serverFields are the metadata that identify one incarnation of an object.
@@ -19,7 +22,7 @@ var serverFields = []string{"uid", "resourceVersion", "generation", "creationTim
 // old value would repeat the action.
 var currentKeys = []string{
 	api.AnnotationRun, api.AnnotationRotate, api.AnnotationSync, api.AnnotationApprove, api.AnnotationHeld, api.AnnotationRestarted,
-	api.AnnotationRetryCertificate, "deployment.kubernetes.io/revision", batchv1.ControllerUidLabel, "controller-uid",
+	api.AnnotationOrigin, api.AnnotationRetryCertificate, "deployment.kubernetes.io/revision", batchv1.ControllerUidLabel, "controller-uid",
 }
 
 // buildDesired returns a saved object as it is to be written, and what that changes about it.
@@ -44,6 +47,19 @@ func buildDesired(item Item, live object.Object) (tree map[string]any, note stri
 	case api.Service.Is(o) && spec["clusterIP"] != corev1.ClusterIPNone:
 		delete(spec, "clusterIP")
 		delete(spec, "clusterIPs")
+	case api.Namespace.Is(o):
+		if origin := findOrigin(o); live.IsZero() || findOrigin(live) != origin {
+			annotate(meta, api.AnnotationOrigin, origin)
+		}
+	case api.RevisionKind.Is(o) && o.Meta().Annotations[api.AnnotationAuthor] != "":
+		annotate(meta, api.AnnotationAuthor, o.Meta().Annotations[api.AnnotationAuthor])
+	case api.StatefulSet.Is(o) && !live.IsZero():
+		copyMember(spec, getMap(current, "spec"), "volumeClaimTemplates") // volumes cannot shrink
+	case isKind(o, api.RoleBinding, api.ClusterRoleBinding):
+		root := reference.Node{Value: tree}
+		note = "gives the role " + root.Text("roleRef.name") + " to " + strings.Join(root.Texts("subjects.name"), ", ")
+	case item.Kind.Custom && item.Kind.Status && o.Tree()["status"] != nil:
+		note = "without its status, which its controller has to report again"
 	case api.Pod.Is(o):
 		delete(spec, "nodeName")
 	case api.Job.Is(o) && spec["manualSelector"] != true:
@@ -54,12 +70,21 @@ func buildDesired(item Item, live object.Object) (tree map[string]any, note stri
 	}
 
 	if runsOnce(item.Saved) {
-		annotations := map[string]any{api.AnnotationHeld: "restore"}
-		maps.Copy(annotations, getMap(meta, "annotations"))
-		meta["annotations"] = annotations
+		annotate(meta, api.AnnotationHeld, "restore")
 		note = "held; 'writ status' says how to start it"
 	}
 	return tree, note
+}
+
+func findOrigin(namespace object.Object) string {
+	return cmp.Or(namespace.Meta().Annotations[api.AnnotationOrigin], namespace.Meta().UID)
+}
+
+func annotate(meta map[string]any, key, value string) {
+	annotations := map[string]any{}
+	maps.Copy(annotations, getMap(meta, "annotations"))
+	annotations[key] = value
+	meta["annotations"] = annotations
 }
 
 func dropServerFields(kind api.Kind, tree map[string]any) {

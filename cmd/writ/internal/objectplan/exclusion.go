@@ -4,9 +4,11 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // isDerived reports whether the cluster creates an object by itself, or needs no old copy of it.
@@ -15,14 +17,20 @@ func isDerived(item Item, all []Item) bool {
 	if item.Kind.System || isKind(o, api.EventKind, api.Lease) {
 		return true
 	}
-	if api.ConfigMap.Is(o) && o.Name() == "kube-root-ca.crt" {
+	if api.PersistentVolumeClaim.Is(o) || api.RevisionKind.Is(o) {
+		return false
+	}
+
+	isRootCA := api.ConfigMap.Is(o) && o.Name() == "kube-root-ca.crt"
+	isBackupRecord := o.Key() == api.ConfigMap.Key(metav1.NamespaceSystem, api.BackupRecordName)
+	if isRootCA || isBackupRecord || isProvisioned(o) {
 		return true
 	}
 
 	// An operator may not be able to create its objects again, as with a random password.
-	if owner := o.Controller(); owner != nil && !api.PersistentVolumeClaim.Is(o) {
+	if owner := o.Controller(); owner != nil {
 		isOwner := func(k api.Kind) bool { return k.Kind == owner.Kind && k.APIVersion() == owner.APIVersion }
-		return !api.RevisionKind.Is(o) && slices.ContainsFunc(api.Kinds, isOwner)
+		return slices.ContainsFunc(api.Kinds, isOwner)
 	}
 
 	return api.Endpoints.Is(o) && slices.ContainsFunc(all, func(other Item) bool {
@@ -32,6 +40,11 @@ func isDerived(item Item, all []Item) bool {
 		service, err := api.Decode[corev1.Service](other.Saved)
 		return err == nil && len(service.Spec.Selector) > 0
 	})
+}
+
+func isProvisioned(o object.Object) bool {
+	managers := reference.Node{Value: o.Tree()}.Texts("metadata.managedFields.manager")
+	return slices.Contains(managers, api.ManagerProvisioner) && !slices.Contains(managers, api.ManagerApply)
 }
 
 // explainExclusion says why an object is not restored, or returns "". live may be zero.
@@ -44,8 +57,6 @@ func explainExclusion(item Item, live object.Object) string {
 		return "it describes a machine; join the node, or restore the claim"
 	case api.LoginKind.Is(o):
 		return "its credential cannot be revived; use 'writ login create'"
-	case api.RevisionKind.Is(o):
-		return "history is not restored, so the release cannot be rolled back to it"
 	case runsOnce(o) && !item.IsNamed:
 		return "it may have run already; name it with --object to restore it as held work"
 	case o.Meta().Annotations[api.AnnotationCanaryState] != "":
@@ -77,7 +88,7 @@ func isKind(o object.Object, kinds ...api.Kind) bool {
 }
 
 // rank orders the writes: what others need first, and last the quotas, which were not
-// necessarily met, and the releases, which list the others.
+// necessarily met, and the releases, which list the others, with their history.
 func rank(o object.Object) int {
 	switch {
 	case isKind(o, api.Namespace, api.Definition):
@@ -90,6 +101,8 @@ func rank(o object.Object) int {
 		return 4
 	case api.ReleaseKind.Is(o):
 		return 5
+	case api.RevisionKind.Is(o):
+		return 6
 	}
 	return 2
 }

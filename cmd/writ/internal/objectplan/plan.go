@@ -24,6 +24,10 @@ type Plan struct {
 	Warnings []string    `json:"warnings,omitempty"`
 
 	operations []api.Operation
+	// repeated has the objects that are written twice. A write makes the restore the owner of the
+	// fields that it changes. The second gives them back, so that the next apply still removes a
+	// field that its project has dropped.
+	repeated map[object.Key]bool
 }
 
 // Exclusion is an object that is not restored.
@@ -55,6 +59,7 @@ type planner struct {
 // Compute compares items with the cluster, and validates the writes with a dry run.
 func Compute(ctx context.Context, c api.Client, items []Item, planClaim ClaimPlanner) (*Plan, error) {
 	p := &planner{client: c, planClaim: planClaim, created: map[object.Key]bool{}}
+	p.repeated = map[object.Key]bool{}
 
 	items = slices.Clone(items)
 	slices.SortStableFunc(items, func(a, b Item) int { return rank(a.Saved) - rank(b.Saved) })
@@ -70,6 +75,9 @@ func Compute(ctx context.Context, c api.Client, items []Item, planClaim ClaimPla
 	if err := p.dryRun(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.warnOfConsumers(ctx); err != nil {
+		return nil, err
+	}
 	return &p.Plan, nil
 }
 
@@ -83,8 +91,17 @@ func (p *planner) addItem(ctx context.Context, item Item, all []Item) error {
 		return nil
 	}
 
+	if api.RevisionKind.Is(item.Saved) && !item.IsNamed && !p.isOfCreatedRelease(item.Saved) {
+		p.Derived++ // The live release has its own history.
+		return nil
+	}
+
 	live, err := p.client.Get(ctx, key)
-	if err != nil && !apierrors.IsNotFound(err) {
+	switch {
+	case err == nil, apierrors.IsNotFound(err):
+	case item.Kind.Custom && !apierrors.IsForbidden(err):
+		return fmt.Errorf("%w; if its CRD is gone, restore that first with --object crd/%s.%s", err, item.Kind.Resource, item.Kind.Group)
+	default:
 		return err
 	}
 	if !live.IsZero() && live.Meta().DeletionTimestamp == "" && isLeftAlone(live) {
@@ -93,6 +110,10 @@ func (p *planner) addItem(ctx context.Context, item Item, all []Item) error {
 	}
 
 	reason := explainExclusion(item, live)
+	if reason == "" && live.IsZero() {
+		reason = p.explainMissingConsumer(ctx, item.Saved)
+	}
+
 	switch {
 	case reason != "" && (item.IsNamed || api.Namespace.Is(item.Saved)):
 		return fmt.Errorf("cannot be restored: %s", reason)
@@ -103,6 +124,33 @@ func (p *planner) addItem(ctx context.Context, item Item, all []Item) error {
 		return p.addCreation(item)
 	}
 	return p.addUpdate(item, live)
+}
+
+// explainMissingConsumer says why the server would refuse a Dependency, or returns "".
+func (p *planner) explainMissingConsumer(ctx context.Context, o object.Object) string {
+	if !api.DependencyKind.Is(o) || o.Meta().Annotations[api.AnnotationTransient] == "true" {
+		return ""
+	}
+	d, err := api.Decode[api.Dependency](o)
+	if err != nil {
+		return "" // The dry run reports it.
+	}
+
+	for _, kind := range api.Kinds {
+		consumer := kind.Key(d.Namespace, d.Spec.Consumer.Name)
+		if kind.Kind != d.Spec.Consumer.Kind || p.created[consumer] {
+			continue
+		}
+		if _, err := p.client.Get(ctx, consumer); apierrors.IsNotFound(err) {
+			return "its consumer " + consumer.String() + " is neither in the cluster nor restored"
+		}
+	}
+	return ""
+}
+
+func (p *planner) isOfCreatedRelease(o object.Object) bool {
+	revision, err := api.Decode[api.ReleaseRevision](o)
+	return err == nil && p.created[api.ReleaseKind.Key(o.Namespace(), revision.Spec.Release)]
 }
 
 func (p *planner) addCreation(item Item) error {
@@ -123,12 +171,8 @@ func (p *planner) addCreation(item Item) error {
 		return err
 	}
 
-	// A creation makes the restore the owner of all fields. The update gives them back, so that
-	// the next apply still removes a field that its project has dropped.
 	p.operations = append(p.operations, api.Operation{Action: api.ActionCreate, Object: desired})
-	if getMap(tree, "metadata")["managedFields"] != nil && !isLeftAlone(desired) {
-		p.operations = append(p.operations, api.Operation{Action: api.ActionUpdate, Object: desired})
-	}
+	p.repeated[key] = !isLeftAlone(desired)
 	p.Objects = append(p.Objects, apply.ObjectPlan{Key: key, Action: apply.Create, Why: note})
 	return nil
 }
@@ -142,9 +186,8 @@ func (p *planner) addUpdate(item Item, live object.Object) error {
 
 	p.updates = append(p.updates, update{kind: item.Kind, live: live, entry: len(p.Objects), operation: len(p.operations)})
 	p.Objects = append(p.Objects, apply.ObjectPlan{Key: live.Key(), Action: apply.Update})
-	p.operations = append(p.operations,
-		api.Operation{Action: api.ActionUpdate, Object: desired, UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion},
-		api.Operation{Action: api.ActionUpdate, Object: desired}) // for the owners of its fields
+	p.operations = append(p.operations, api.Operation{Action: api.ActionUpdate, Object: desired, UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion})
+	p.repeated[live.Key()] = true
 	return nil
 }
 
@@ -175,12 +218,12 @@ func (p *planner) relistInReleases(ctx context.Context) error {
 	if len(p.created) == 0 {
 		return nil
 	}
-	releases, err := p.client.List(ctx, api.ReleaseKind, api.ListOptions{})
+	releases, err := p.listVisible(ctx, api.ReleaseKind)
 	if err != nil {
 		return fmt.Errorf("find the releases of the restored objects: %w", err)
 	}
 
-	for _, o := range releases.Items {
+	for _, o := range releases {
 		tree := o.Tree()
 		if !p.forgetOldUIDs(o, tree) {
 			continue
@@ -195,6 +238,56 @@ func (p *planner) relistInReleases(ctx context.Context) error {
 	return nil
 }
 
+// listVisible lists a kind in all namespaces or, for a tenant, in those of the created objects.
+func (p *planner) listVisible(ctx context.Context, kind api.Kind) (objects []object.Object, _ error) {
+	all, err := p.client.List(ctx, kind, api.ListOptions{})
+	if err == nil {
+		return all.Items, nil
+	}
+	if !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+
+	isListed := map[string]bool{"": true}
+	for key := range p.created {
+		if isListed[key.Namespace] {
+			continue
+		}
+		isListed[key.Namespace] = true
+
+		list, err := p.client.List(ctx, kind, api.ListOptions{Namespace: key.Namespace})
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, list.Items...)
+	}
+	return objects, nil
+}
+
+// warnOfConsumers names the consumers in other namespaces whose consent a recreated Offer lacks.
+func (p *planner) warnOfConsumers(ctx context.Context) error {
+	if !slices.ContainsFunc(p.operations, func(op api.Operation) bool { return api.OfferKind.Is(op.Object) }) {
+		return nil
+	}
+	dependencies, err := p.listVisible(ctx, api.DependencyKind)
+	if err != nil {
+		return fmt.Errorf("find the consumers of the restored Offers: %w", err)
+	}
+
+	for _, o := range dependencies {
+		d, err := api.Decode[api.Dependency](o)
+		if err != nil {
+			return err
+		}
+
+		target := d.TargetService()
+		if offer := api.OfferKind.Key(target.Namespace, target.Name); p.created[offer] && d.Namespace != target.Namespace {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s stays denied, because its consent was for the earlier %s; delete it, and apply its project again", o.Key(), offer))
+		}
+	}
+	return nil
+}
+
 // dryRun finds the changes of each update, and drops those without any.
 func (p *planner) dryRun(ctx context.Context) error {
 	if len(p.operations) == 0 {
@@ -202,16 +295,19 @@ func (p *planner) dryRun(ctx context.Context) error {
 	}
 	result, err := p.client.Transact(ctx, api.Transaction{Operations: p.operations, DryRun: true})
 	if err != nil {
-		return fmt.Errorf("%w; remove the obstacle, or restore the other objects with --object", err)
+		return fmt.Errorf("%w\nnothing was restored; with --object, restore what is missing first, such as a ServiceClass and its Blueprint, or only the other objects", err)
 	}
-	p.Warnings = slices.Compact(result.Warnings)
+	p.Warnings = result.Warnings
+	for _, m := range result.MissingApprovals {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s needs a new approval; afterwards, run '%s'", m.Consumer, m.FormatCommand()))
+	}
 
 	for _, u := range slices.Backward(p.updates) {
 		entry := &p.Objects[u.entry]
 		entry.Changes = listChanges(u.kind, u.live, result.Objects[u.operation])
 		if len(entry.Changes) == 0 {
 			entry.Action = apply.Unchanged
-			p.operations = slices.Delete(p.operations, u.operation, u.operation+2)
+			p.operations = slices.Delete(p.operations, u.operation, u.operation+1)
 		}
 	}
 	return nil
@@ -245,7 +341,15 @@ func (p *Plan) Commit(ctx context.Context, c api.Client) error {
 		return nil
 	}
 
-	_, err := c.Transact(ctx, api.Transaction{Operations: p.operations})
+	var operations []api.Operation
+	for _, op := range p.operations {
+		operations = append(operations, op)
+		if p.repeated[op.Object.Key()] {
+			operations = append(operations, api.Operation{Action: api.ActionUpdate, Object: op.Object})
+		}
+	}
+
+	_, err := c.Transact(ctx, api.Transaction{Operations: operations})
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("the cluster has changed since the plan, so nothing was restored (%w); run the command again", err)
 	}

@@ -10,10 +10,12 @@ package objectplan
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // Item is an object of a backup.
@@ -24,7 +26,8 @@ type Item struct {
 	IsNamed bool
 }
 
-// Select returns the objects that have one of the names, as KIND/NAME. Without names, it
+// Select returns the objects that have one of the names, as KIND/NAME, and their claims.
+// Without names, it
 // returns the namespace and all that is in it. With names, an empty namespace means any.
 func Select(saved []object.Object, namespace string, names []string) ([]Item, error) {
 	all := listItems(saved)
@@ -39,16 +42,49 @@ func Select(saved []object.Object, namespace string, names []string) ([]Item, er
 			return nil, err
 		}
 
-		if !slices.ContainsFunc(items, func(other Item) bool { return other.Saved.Key() == item.Saved.Key() }) {
-			items = append(items, item)
+		items = appendNew(items, item)
+	}
+
+	// Without its claims, a workload would start on empty volumes.
+	named := items
+	for _, claim := range all {
+		if slices.ContainsFunc(named, func(item Item) bool { return usesClaim(item.Saved, claim.Saved) }) {
+			items = appendNew(items, claim)
 		}
 	}
 	return items, nil
 }
 
+func appendNew(items []Item, item Item) []Item {
+	if slices.ContainsFunc(items, func(other Item) bool { return other.Saved.Key() == item.Saved.Key() }) {
+		return items
+	}
+	return append(items, item)
+}
+
+// usesClaim reports whether a workload or a provisioned instance mounts an object.
+func usesClaim(user, claim object.Object) bool {
+	if !api.PersistentVolumeClaim.Is(claim) || claim.Namespace() != user.Namespace() {
+		return false
+	}
+
+	root := reference.Node{Value: user.Tree()}
+	isOfTemplate := func(template string) bool {
+		ordinal, hasPrefix := strings.CutPrefix(claim.Name(), template+"-"+user.Name()+"-")
+		_, err := strconv.Atoi(ordinal)
+		return hasPrefix && err == nil
+	}
+	isProvisioned := func(n reference.Node) bool { return n.Text("kind") == claim.Kind() && n.Text("name") == claim.Name() }
+	isMounted := func(r reference.Reference) bool { return r.Target == claim.Key() }
+
+	return slices.ContainsFunc(root.Texts("spec.volumeClaimTemplates.metadata.name"), isOfTemplate) ||
+		slices.ContainsFunc(root.Find("status.provisioned"), isProvisioned) ||
+		slices.ContainsFunc(reference.List(user, reference.Pod), isMounted)
+}
+
 // listItems leaves out the server's own records, which have no served kind.
 func listItems(saved []object.Object) (items []Item) {
-	custom := map[[2]string]api.Kind{}
+	custom := map[[2]string]api.Kind{{api.Definition.Group, api.Definition.Kind}: api.Definition}
 	for _, o := range saved {
 		if !api.Definition.Is(o) {
 			continue
