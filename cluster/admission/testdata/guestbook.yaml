@@ -545,7 +545,7 @@ apiVersion: writ.dev/v1alpha1
 kind: Login
 metadata: {name: ann}
 spec:
-  role: edit
+  role: "example:probe"
   namespaces: [default]
   expires: "2100-01-01T00:00:00Z"
   tokenHash: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
