@@ -69,7 +69,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.LoginKind):
 		return hooks{validate: (*tx).authorizeLogin}
 	case is(&api.Ingress):
-		return hooks{prepare: (*tx).setDefaultIngressClass, carry: (*tx).carryIngress}
+		return hooks{prepare: (*tx).setDefaultIngressClass, carry: (*tx).carryIngress, validate: (*tx).warnOfMissingPasswords}
 	case is(&api.RevisionKind):
 		return hooks{allocate: (*tx).recordRevisionAuthor, carry: carryAnnotation(api.AnnotationAuthor)}
 	}

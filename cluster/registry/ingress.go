@@ -1,6 +1,14 @@
 package registry
 
-import "github.com/writ-dev/writ/cluster/api"
+import (
+	"fmt"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/protection"
+)
 
 func (t *tx) carryIngress(tree, was map[string]any) {
 	carryAnnotation(api.AnnotationDeniedHosts)(t, tree, was)
@@ -9,6 +17,23 @@ func (t *tx) carryIngress(tree, was map[string]any) {
 	if !t.u.system() {
 		carryAnnotation(api.AnnotationCertificates)(t, tree, was)
 	}
+}
+
+// warnOfMissingPasswords lets a plan say that an Ingress would admit nobody.
+func (t *tx) warnOfMissingPasswords(o, _ object.Object) error {
+	in, err := api.Decode[networkingv1.Ingress](o)
+	if err != nil {
+		return nil // admission reports it
+	}
+
+	rules, _ := protection.Read(in)
+	if rules.BasicAuth == nil || rules.BasicAuth.Secret == "" {
+		return nil
+	}
+	if _, exists := t.get(api.Secret.Key(in.Namespace, rules.BasicAuth.Secret)); !exists {
+		t.warnings = append(t.warnings, fmt.Sprintf("its auth-secret %s does not exist, so requests get 503; %s", rules.BasicAuth.Secret, protection.HintPasswords))
+	}
+	return nil
 }
 
 // FindHostOwner returns the namespace that owns an Ingress host, or "" if it is free.

@@ -29,8 +29,8 @@ func TestAutomaticHTTPS(t *testing.T) {
 	project, err := os.ReadFile("testdata/nodes/https.yaml")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(l.dir, "site.yaml"), project, 0o644))
-	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "1 not verified") {
-		t.Errorf("the apply does not say that the certificate is missing:\n%s", out)
+	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "1 not verified") || strings.Contains(out, "auth-secret") {
+		t.Errorf("the apply must miss the certificate, and nothing else:\n%s", out)
 	}
 
 	const (
@@ -97,6 +97,7 @@ func TestAutomaticHTTPS(t *testing.T) {
 	}
 
 	l.run("sed -i s/auth-secret:.admins/&2/ site.yaml")
+	l.await("warning: .*auth-secret admins2 does not exist", "writ plan site.yaml")
 	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "Secret admins2 does not exist") {
 		t.Errorf("the apply does not say that the passwords are missing:\n%s", out)
 	}

@@ -72,7 +72,7 @@ cluster/consensus: cluster/store cluster/seal cluster/object cluster/atomicfile
 cluster/auth: cluster/internal/validity cluster/rbac cluster/api cluster/atomicfile
 cluster/client: cluster/internal/validity cluster/api cluster/object cluster/internal/watchstream cluster/atomicfile
 cluster/custom: cluster/structural cluster/ownership cluster/api cluster/object
-cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index
+cluster/registry: cluster/podstate cluster/disruption cluster/custom cluster/policy cluster/ownership cluster/store cluster/admission cluster/access cluster/rbac cluster/quota cluster/api cluster/object cluster/volume cluster/internal/index cluster/protection
 cluster/internal/validity:
 cluster/agents: cluster/volume cluster/internal/validity cluster/api cluster/object cluster/auth
 cluster/apiserver: cluster/access cluster/podstate cluster/builtin cluster/agents cluster/custom cluster/registry cluster/auth cluster/audit cluster/fair cluster/rbac cluster/quota cluster/api cluster/object cluster/metrics cluster/admission cluster/volume cluster/jointoken cluster/internal/watchstream cluster/internal/imagestore nodeagent/image cluster/internal/monitoring cluster/protection
