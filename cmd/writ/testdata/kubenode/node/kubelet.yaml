@@ -16,7 +16,10 @@ authorization: {mode: AlwaysAllow}
 
 # Leave the machine's settings alone, and tolerate those that cannot be read.
 protectKernelDefaults: true
-featureGates: {KubeletInUserNamespace: true}
+featureGates:
+  KubeletInUserNamespace: true
+  # No test resizes a pod, but kubelet 1.34 sometimes starts a resize by itself, and crashes in it.
+  InPlacePodVerticalScaling: false
 oomScoreAdj: 0
 failSwapOn: false
 cgroupsPerQOS: false
