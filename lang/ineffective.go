@@ -9,8 +9,8 @@ import (
 )
 
 // This file finds the options of a value of the standard library that have no effect.
-// In the options, null stands for an unknown value, and a field without a position is a
-// default of the library.
+// In the options, a null without Text stands for an unknown value, and a field without a
+// position is a default of the library.
 
 // probeFields maps the options of a probe to the fields of Kubernetes' Probe.
 var probeFields = map[string]string{
@@ -108,7 +108,8 @@ func findReplacedSecurity(workload Value, auxiliaries []Value) (found diag.List)
 		option := "securityContext." + f.Name
 		override := "container." + option
 		reachesAuxiliary := slices.ContainsFunc(auxiliaries, func(container Value) bool {
-			return !isReplaced(f, findOption(container, override))
+			replacement, _ := findOverride(container, override)
+			return !isReplaced(f, replacement)
 		})
 		if f.Name != "fsGroup" && !reachesAuxiliary {
 			found = append(found, checkReplacement(workload, option, override)...)
@@ -120,14 +121,15 @@ func findReplacedSecurity(workload Value, auxiliaries []Value) (found diag.List)
 // checkReplacement takes the dotted paths of an option and of the field that overrides it.
 func checkReplacement(options Value, option, override string) diag.List {
 	original := findOption(options, option)
-	if !isReplaced(original, findOption(options, override)) {
+	replacement, path := findOverride(options, override)
+	if !isReplaced(original, replacement) {
 		return nil
 	}
 
 	return diag.List{{
 		Code:    CodeDropped,
 		Pos:     original.Pos,
-		Message: fmt.Sprintf("%s is dropped, because %s replaces it", option, override),
+		Message: fmt.Sprintf("%s is dropped, because %s replaces it", option, path),
 		Hint:    "set the whole value in one of the two places",
 	}}
 }
@@ -144,6 +146,20 @@ func findOption(options Value, path string) Field {
 	}
 	return found
 }
+
+// findOverride returns the field of pod or container at a dotted path, or the null that
+// removes it together with its parent, and the path of what it returns.
+func findOverride(options Value, path string) (Field, string) {
+	if names := strings.Split(path, "."); len(names) > 2 {
+		parentPath := strings.Join(names[:2], ".")
+		if parent := findOption(options, parentPath); isKnownNull(parent.Value) {
+			return parent, parentPath
+		}
+	}
+	return findOption(options, path), path
+}
+
+func isKnownNull(v Value) bool { return v.Kind == Null && v.Text != "" }
 
 func isReplaced(original, override Field) bool {
 	return original.Pos.IsValid() && override.Pos.IsValid() && !repeatsValue(override.Value, original.Value)

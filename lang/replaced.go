@@ -13,13 +13,17 @@ import (
 // container, which is merged only one level deep, replaces all limits or requests.
 func FindReplacedResources(options Value, path string) (found diag.List) {
 	for _, section := range []string{".resources.limits", ".resources.requests"} {
-		replacement, _ := options.At(".container" + section)
+		replacement, override := findOverride(options, "container"+section)
+		if replacement.Value.Kind != Object && !isKnownNull(replacement.Value) {
+			continue
+		}
+
 		original, _ := options.At(section)
 		for _, f := range original.Fields {
-			if _, isKept := replacement.Field(f.Name); !isKept && replacement.Kind == Object {
+			if _, isKept := replacement.Value.Field(f.Name); !isKept {
 				found = append(found, diag.Diagnostic{
 					Code: CodeDropped, Pos: f.Pos, Path: path,
-					Message: fmt.Sprintf("%s is dropped, because container%s replaces all of %s", JoinField(section, f.Name)[1:], section, section[1:]),
+					Message: fmt.Sprintf("%s is dropped, because %s replaces all of %s", JoinField(section, f.Name)[1:], override, section[1:]),
 					Hint:    "set all of them under resources, or repeat this one under container",
 				})
 			}

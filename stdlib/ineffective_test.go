@@ -34,6 +34,11 @@ func TestIneffectiveOptions(t *testing.T) {
 		{"App", `image: "a", securityContext: {^fsGroup: 1, HERE}, pod: {securityContext: {fsGroup: 2}}`, "fsGroup is dropped"},
 		{"App", `image: "a", securityContext: {^capabilities: {drop: ["ALL"]}, HERE}, container: {securityContext: {capabilities: {add: ["CHOWN"]}}}`, "capabilities is dropped"},
 		{"App", `image: "a", probes: {live: {^http: {port: 1, path: "/a"}, HERE}}, container: {livenessProbe: {httpGet: {port: 1}}}`, "probes.live.http is dropped"},
+		{"App", `image: "a", securityContext: {^runAsNonRoot: true, HERE}, container: {securityContext: null}`, "runAsNonRoot is dropped, because container.securityContext replaces"},
+		{"App", `image: "a", securityContext: {^fsGroup: 1, HERE}, pod: {securityContext: null}`, "fsGroup is dropped"},
+		{"App", `image: "a", probes: {^http: {port: 1}, HERE}, container: {readinessProbe: null}`, "probes.http is dropped"},
+		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: null}`, "limits.memory is dropped"},
+		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: {limits: null}}`, "limits.memory is dropped"},
 		{"App", `image: "a", sidecars: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
 		{"App", `image: "a", initContainers: [{image: "a",^name: "a", HERE container: {name: "b"}}]`, "name is dropped"},
 		{"Workflow", `steps: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
@@ -61,6 +66,8 @@ func TestIneffectiveOptions(t *testing.T) {
 func TestEffectiveOptions(t *testing.T) {
 	for _, options := range []string{
 		`container: {image: "a"}`,
+		`container: {resources: null, securityContext: null}`,
+		`resources: {requests: {cpu: "1"}}, container: {resources: {limits: null}}`,
 		`rbac: {rules: [{verbs: ["get"], resources: ["pods"]}]}, pod: {serviceAccountName: "web"}`,
 		`pod: {restartPolicy: "OnFailure"}, container: {name: "main"}`,
 		`args: ["a"], container: {args: ["b"]}`,
@@ -82,6 +89,8 @@ func TestEffectiveOptions(t *testing.T) {
 		{jsonnetFile, `local base = {configDir: '/a'}; writ.app('a', base {image: 'a'})`},
 		{jsonnetFile, `local ours(s) = writ.app('a', {configDir: '/a'} + s); ours({image: 'a'})`},
 		{jsonnetFile, `writ.app('a', {image: 'a', configDir: '/a', config: std.parseJson('{"a": "b"}')})`},
+		{jsonnetFile, `writ.app('a', {image: 'a', resources: {limits: {cpu: '1'}}, container: {resources: if true then std.parseJson('{}')}})`},
+		{jsonnetFile, `writ.app('a', {image: 'a', resources: {limits: {cpu: '1'}}, container: if false then {resources: null} else {}})`},
 		{jsonnetFile, `writ.app('a', {image: 'a', container: if false then {image: 'b'} else {}})`},
 	} {
 		expectNoWarning(t, c.file, expandProgram(c.program))

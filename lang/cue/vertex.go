@@ -189,7 +189,7 @@ func (v vertex) findUserPosition() diag.Position {
 	return diag.Position{}
 }
 
-// sketch returns v with the positions of its fields. What is not concrete is null.
+// sketch returns v with the positions of its fields. What is not concrete is a null without text.
 func (v vertex) sketch(depth int) (out lang.Value) {
 	if depth == 0 {
 		return out
@@ -201,6 +201,8 @@ func (v vertex) sketch(depth int) (out lang.Value) {
 		out.Kind = lang.List
 	case cue.StringKind, cue.IntKind, cue.BoolKind, cue.StringKind | cue.IntKind:
 		return sketchScalar(v.toValue())
+	case cue.NullKind:
+		return lang.Value{Kind: lang.Null, Text: "null"}
 	}
 
 	for child := range v.children() {

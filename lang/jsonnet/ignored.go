@@ -199,7 +199,7 @@ func selectsField(node ast.Node, name string) bool {
 }
 
 // sketch returns the literals, objects and lists in values, as far as all their members are
-// written out. Everything else is null.
+// written out. Everything else is a null without text.
 func (r *resolver) sketch(values []thunk, depth int) (v lang.Value) {
 	if depth == 0 || len(values) == 0 {
 		return v
@@ -212,6 +212,8 @@ func (r *resolver) sketch(values []thunk, depth int) (v lang.Value) {
 			return lang.Value{Kind: lang.Number, Text: n.OriginalString}
 		case *ast.LiteralBoolean:
 			return lang.Value{Kind: lang.Bool, Text: fmt.Sprint(n.Value)}
+		case *ast.LiteralNull:
+			return lang.Value{Kind: lang.Null, Text: "null"}
 		}
 	}
 	if items, _ := r.elements(values[0], 0); items != nil {

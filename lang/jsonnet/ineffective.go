@@ -49,6 +49,8 @@ func (c *optionChecker) checkSpec(spec []thunk) diag.List {
 	}
 
 	options := c.sketch(spec, maxOptionDepth)
+	c.clearConditionalNulls(options)
+
 	found := lang.FindReplacedResources(options, "")
 	for _, f := range options.Fields {
 		if c.lacksPrerequisite(options, f) {
@@ -120,15 +122,31 @@ func (c *optionChecker) lacksPrerequisite(options lang.Value, option lang.Field)
 // clearConditionalPositions excludes the fields in the branches of an if from warnings,
 // since a sketch has those of both branches.
 func (c *optionChecker) clearConditionalPositions(v lang.Value) {
+	visitFields(v, func(f *lang.Field) {
+		if c.findPlacement(f.Pos).isInBranch {
+			f.Pos = diag.Position{}
+		}
+	})
+}
+
+// clearConditionalNulls turns the nulls in the branches of an if into unknown values.
+func (c *optionChecker) clearConditionalNulls(v lang.Value) {
+	visitFields(v, func(f *lang.Field) {
+		isLiteralNull := f.Value.Kind == lang.Null && f.Value.Text != ""
+		if isLiteralNull && c.findPlacement(f.Pos).isInBranch {
+			f.Value = lang.Value{}
+		}
+	})
+}
+
+func visitFields(v lang.Value, visit func(*lang.Field)) {
 	for _, item := range v.Items {
-		c.clearConditionalPositions(item)
+		visitFields(item, visit)
 	}
 
-	for i, f := range v.Fields {
-		if c.findPlacement(f.Pos).isInBranch {
-			v.Fields[i].Pos = diag.Position{}
-		}
-		c.clearConditionalPositions(f.Value)
+	for i := range v.Fields {
+		visit(&v.Fields[i])
+		visitFields(v.Fields[i].Value, visit)
 	}
 }
 
