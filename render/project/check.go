@@ -133,6 +133,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 	neighbors := groupNeighbors(salvages)
 	seen := map[check.Document]bool{}
 	definitions := r.listDefinitions()
+	compiler := p.newDependencyCompiler(ctx, o.Compile)
 	for _, e := range r.Environments {
 		if o.InferTarget && r.IsForController(e) {
 			e.Spec.Target = string(check.Kubernetes)
@@ -150,7 +151,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, e
 
 			mayCompile := o.Compile != nil && !o.Quick && target == check.Kubernetes && len(l.files) == 0
 			if mayCompile && len(failures.Findings) == 0 && !found.Failed(false) {
-				found.Fail(p.compileDependencies(ctx, e, o.Compile), strings.Fields(e.Spec.Name)...)
+				found.Fail(compiler.findErrors(e), strings.Fields(e.Spec.Name)...)
 			}
 
 			found.Fail(diag.From(e.CheckDecryptable(p.newDecryptOptions(l.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
