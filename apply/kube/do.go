@@ -173,8 +173,13 @@ func (w *work) waitUntilServed(ctx context.Context, list []int, errs []error) er
 		if d, err := w.cluster.Discover(ctx); err == nil {
 			pending = slices.DeleteFunc(pending, func(i int) bool { return isServed(w.ops[i].Object, d) })
 		}
-		if len(pending) > 0 && (time.Now().After(deadline) || !sleep.For(ctx, 50*time.Millisecond)) {
-			i, why := pending[0], "it is missing from API discovery"
+		if len(pending) == 0 {
+			break
+		}
+
+		if time.Now().After(deadline) || !sleep.For(ctx, 50*time.Millisecond) {
+			i := pending[0]
+			why := "it is missing from API discovery"
 			if o, err := w.cluster.Client.Get(ctx, w.ops[i].Object.Key()); err == nil {
 				why = cmp.Or(converge.Of(o, converge.View{}).Message, why)
 			}

@@ -187,7 +187,12 @@ func retry(ctx context.Context, do func(ctx context.Context, again bool) error) 
 	deadline := time.Now().Add(patience)
 	for attempt := 0; ; attempt++ {
 		err := do(ctx, attempt > 0)
-		if err == nil || !temporary(err) || time.Now().After(deadline) || !sleep.For(ctx, min(100*time.Millisecond<<min(attempt, 5), 2*time.Second)) {
+		if err == nil || !temporary(err) || time.Now().After(deadline) {
+			return err
+		}
+
+		delay := min(100*time.Millisecond<<min(attempt, 5), 2*time.Second)
+		if !sleep.For(ctx, delay) {
 			return err
 		}
 	}

@@ -162,7 +162,12 @@ func (w *work) retryWrite(ctx context.Context, o object.Object, write func(ctx c
 	_, crdChanged := w.definitions[schema.GroupKind{Group: o.Group(), Kind: o.Kind()}]
 	for attempt := 0; ; attempt++ {
 		err := retry(ctx, write)
-		if err == nil || !crdChanged || apierrors.IsConflict(err) || temporary(err) || attempt == 5 || !sleep.For(ctx, 100*time.Millisecond<<attempt) {
+		isRejected := err != nil && !apierrors.IsConflict(err) && !temporary(err)
+		if !isRejected || !crdChanged || attempt == 5 {
+			return err
+		}
+
+		if !sleep.For(ctx, 100*time.Millisecond<<attempt) {
 			return err
 		}
 	}

@@ -98,8 +98,9 @@ func New(env controller.Env) (*controller.Controller, error) {
 // isSamePod is false for every change of a pod that can make it or another pod
 // schedulable.
 func isSamePod(a, b *corev1.Pod) bool {
-	return a.UID == b.UID && a.Generation == b.Generation && a.Spec.NodeName == b.Spec.NodeName && podstate.Ended(a) == podstate.Ended(b) && a.DeletionTimestamp.Equal(b.DeletionTimestamp) &&
-		maps.Equal(a.Labels, b.Labels)
+	hasSameSpec := a.UID == b.UID && a.Generation == b.Generation && a.Spec.NodeName == b.Spec.NodeName
+	hasSameState := podstate.Ended(a) == podstate.Ended(b) && a.DeletionTimestamp.Equal(b.DeletionTimestamp)
+	return hasSameSpec && hasSameState && maps.Equal(a.Labels, b.Labels)
 }
 
 // waits reports whether a pod is to be placed.

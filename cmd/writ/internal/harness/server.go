@@ -61,11 +61,15 @@ func StartProgram(t testing.TB, dir, program string, args ...string) (pid int, e
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
+	cmd.Dir = dir
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	done := make(chan struct{})
 	go func() {
 		_ = cmd.Wait()
