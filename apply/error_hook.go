@@ -67,9 +67,14 @@ func (e *HookError) buildDiagnostics() diag.List {
 	if errors.Is(e.Err, context.Canceled) {
 		cause = "interrupted, and the hook may still be running"
 	}
+
+	adjective := string(e.Phase)
+	if errors.As(e.Err, new(*hookStopError)) {
+		adjective = "abandoned" // it may be of any phase
+	}
 	return diag.List{{
 		Code: "HOOK", Pos: e.Pos, Object: e.Key.String(),
-		Message: fmt.Sprintf("%s hook: %s; %s", e.Phase, cause, state), Hint: hint,
+		Message: fmt.Sprintf("%s hook: %s; %s", adjective, cause, state), Hint: hint,
 	}}
 }
 
@@ -84,3 +89,12 @@ func (e *hookTimeoutError) Error() string {
 }
 
 func (e *hookTimeoutError) Unwrap() error { return context.DeadlineExceeded }
+
+// hookStopError is the cause of a HookError whose hook an earlier apply has left running.
+type hookStopError struct{ pod string }
+
+func (e *hookStopError) Error() string {
+	return "it was deleted, but its pod " + e.pod + " has not stopped yet"
+}
+
+func (e *hookStopError) Unwrap() error { return context.DeadlineExceeded }

@@ -101,7 +101,7 @@ type Plan struct {
 	// DeleteHooks lists the delete hooks that the plan adds, changes or removes. This
 	// plan does not run them.
 	DeleteHooks []object.Key `json:"deleteHooks,omitempty"`
-	// StoppedHooks lists the running hooks that a rollback or a deletion deletes first.
+	// StoppedHooks lists the running hooks of earlier applies, which are deleted first.
 	StoppedHooks []RunningHook `json:"stoppedHooks,omitempty"`
 	// Opened lists the connections that the plan newly allows.
 	Opened []Access `json:"opened,omitempty"`

@@ -3,13 +3,12 @@ package apply
 import (
 	"context"
 	"slices"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
-	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -20,14 +19,18 @@ type RunningHook struct {
 	Key object.Key `json:"key"`
 	// UID distinguishes it from later runs.
 	UID string `json:"uid"`
+	// MustStop makes the apply fail, instead of warning, if the hook's pods do not end in time.
+	MustStop bool `json:"mustStop,omitempty"`
 }
 
-// planHookStops sets plan.StoppedHooks for a rollback or a deletion.
+// planHookStops sets plan.StoppedHooks to the running hooks that the plan does not resume.
 func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 	o := p.options
 	isRollback := o.Rollback > 0 && !o.completes && o.repairs == 0
 	isDeletion := o.Forget && !o.Orphan
-	if !isRollback && !isDeletion {
+	isApply := o.Rollback == 0 && o.repairs == 0 && !o.Forget
+	followsUnfinishedApply := isApply && (p.release.Spec.PendingHooks != "" || p.release.IsIncomplete())
+	if !isRollback && !isDeletion && !followsUnfinishedApply {
 		return nil
 	}
 
@@ -41,11 +44,36 @@ func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 			p.warnOnce("you may not read hook " + k.String() + ", so it is unknown whether it is still running")
 		case err != nil:
 			return err
-		case isOrdinary, !isHookOf(live, o.Namespace, o.Release), hasHookEnded(live), plan.resumesHook(live):
+		case live.IsZero() && isApply:
+			if err := p.planDeletedHookStop(ctx, plan, k); err != nil {
+				return err
+			}
+		case isOrdinary, !isHookOf(live, o.Namespace, o.Release), hasHookEnded(live), p.resumesHook(plan, live):
 		case isOrphaned:
 			p.warnOnce("hook " + k.String() + " is orphaned and keeps running; delete it with kubectl to stop it")
 		default:
-			plan.StoppedHooks = append(plan.StoppedHooks, RunningHook{Key: k, UID: live.Meta().UID})
+			plan.StoppedHooks = append(plan.StoppedHooks, RunningHook{Key: k, UID: live.Meta().UID, MustStop: isApply})
+		}
+	}
+	return nil
+}
+
+// planDeletedHookStop makes the plan wait for the pods that outlive a hook's Job.
+func (p *planner) planDeletedHookStop(ctx context.Context, plan *Plan, job object.Key) error {
+	pods, err := request.ListVisible(ctx, p.client, api.Pod, job.Namespace)
+	if err != nil {
+		return err
+	}
+
+	for _, pod := range pods {
+		owner := pod.Controller()
+		isOfJob := owner != nil && owner.Kind == job.Kind && owner.Name == job.Name
+		if !isOfJob || pod.Meta().DeletionTimestamp == "" {
+			continue
+		}
+
+		if h := (RunningHook{Key: job, UID: owner.UID, MustStop: true}); !slices.Contains(plan.StoppedHooks, h) {
+			plan.StoppedHooks = append(plan.StoppedHooks, h)
 		}
 	}
 	return nil
@@ -75,13 +103,15 @@ func hasHookEnded(live object.Object) bool {
 	return state == converge.Done || state == converge.Failed
 }
 
-// resumesHook reports whether the plan runs a hook that was started for the same documents.
-func (p *Plan) resumesHook(live object.Object) bool {
-	run := live.Meta().Annotations[api.AnnotationHookRun] // see formatRun
-	if !strings.HasSuffix(run, "/"+record.ShortDigest([]byte(p.Digest))) {
-		return false
+// resumesHook reports whether the plan waits for a live hook instead of starting it again.
+func (p *planner) resumesHook(plan *Plan, live object.Object) bool {
+	revision := p.release.Spec.Revision
+	if !p.repeatsRevision() {
+		revision++
 	}
 
-	pre, post := p.findHookPhases()
-	return slices.ContainsFunc(append(p.ListHooks(pre), p.ListHooks(post)...), func(h Hook) bool { return h.Key == live.Key() })
+	return slices.ContainsFunc(plan.Stages, func(s Stage) bool {
+		isSameRun := live.Meta().Annotations[api.AnnotationHookRun] == plan.formatHookRun(revision, s.Phase)
+		return isSameRun && slices.ContainsFunc(s.Hooks, func(h Hook) bool { return h.Key == live.Key() })
+	})
 }

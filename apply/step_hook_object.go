@@ -20,8 +20,11 @@ import (
 
 // formatRun returns the value of api.AnnotationHookRun.
 func (h *hookStep) formatRun() string {
-	p := h.Plan
-	return fmt.Sprintf("%s/%s/%d/%s/%s", p.Namespace, p.Release, h.journal.next.Revision, h.phase, record.ShortDigest([]byte(p.Digest)))
+	return h.Plan.formatHookRun(h.journal.next.Revision, h.phase)
+}
+
+func (p *Plan) formatHookRun(revision int64, phase Phase) string {
+	return fmt.Sprintf("%s/%s/%d/%s/%s", p.Namespace, p.Release, revision, phase, record.ShortDigest([]byte(p.Digest)))
 }
 
 func (h *hookStep) isCurrent(live object.Object) bool {

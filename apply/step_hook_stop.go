@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -37,7 +38,12 @@ func (s *stopHookStep) advance(ctx context.Context) (status, error) {
 		if err := s.deleteHook(ctx); err != nil {
 			return status{}, err
 		}
-		s.deadline = time.Now().Add(min(s.options.Timeout, maxHookStopWait))
+
+		timeout := s.options.Timeout
+		if !s.MustStop {
+			timeout = min(timeout, maxHookStopWait)
+		}
+		s.deadline = time.Now().Add(timeout)
 		s.options.Progress(Progress{Key: s.Key, Status: converge.Status{State: converge.Moving, Message: "waiting for its pods to stop"}})
 	}
 
@@ -45,16 +51,27 @@ func (s *stopHookStep) advance(ctx context.Context) (status, error) {
 	switch {
 	case ctx.Err() != nil:
 		return status{}, ctx.Err()
+	case err != nil && s.MustStop && !apierrors.IsForbidden(err):
+		return status{}, fmt.Errorf("read the pods of hook %s: %w", s.Key, err)
 	case err != nil:
 		s.warnOnce(fmt.Sprintf("hook %s was deleted, but it is unknown whether its pods have stopped: %v", s.Key, err))
 	case pod == "":
 		s.options.Progress(Progress{Key: s.Key, Status: converge.Status{State: converge.Done, Message: "stopped"}})
 	case time.Now().Before(s.deadline):
 		return retryAfter(hookPollInterval, nil), nil
+	case s.MustStop:
+		return status{}, s.buildError(pod)
 	default:
 		s.warnOnce(fmt.Sprintf("hook %s was deleted, but its pod %s may still be running", s.Key, pod))
 	}
 	return passed, nil
+}
+
+func (s *stopHookStep) buildError(pod string) error {
+	return &HookError{
+		Phase: PhasePre, Key: s.Key, Err: &hookStopError{pod: pod}, hasRolloutPolicies: s.addsRolloutPolicies(),
+		resumeHint: fmt.Sprintf("apply again to keep waiting; if its node is down, run 'kubectl delete pod %s -n %s --force'", pod, s.Key.Namespace),
+	}
 }
 
 func (s *stopHookStep) deleteHook(ctx context.Context) error {
