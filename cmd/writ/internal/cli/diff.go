@@ -115,13 +115,18 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 		if o.base != "" || len(args) > 0 {
 			return nil, terminal.UsageError("--since cannot be combined with --base or a release")
 		}
+		a.cluster.Environments = o.src.Environments
 		return a.diffCluster(ctx, o)
 	}
 	if o.base == "" {
+		a.cluster.Environments = o.src.Environments
+		if args, err = a.prependRelease(args, 3); err != nil {
+			return nil, err
+		}
+
 		if o.head != "" || len(args) < 2 {
 			return nil, terminal.UsageError("expected --base REF, --since TIME, or a release and one or two revisions; to compare a project with the cluster, as kubectl diff does, use 'writ plan'")
 		}
-		a.cluster.Environments = o.src.Environments
 		return a.diffRelease(ctx, o.namespace, args)
 	}
 	if len(args) > 1 {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,10 +25,15 @@ as 'writ apply' does. The rollback creates a new revision. History contains no S
 values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.
 With --env, RELEASE defaults to that environment's.`,
 		Example: `  writ rollback shop
+  writ rollback -e prod 41
   writ rollback shop 41 -n shop --out plan.json`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args:              cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if args, err = a.prependRelease(args, 2); err != nil {
+				return err
+			}
+
 			var revision int64
 			if len(args) == 2 {
 				if revision, err = parseRevision(args[1]); err != nil {
@@ -63,6 +69,18 @@ With --env, RELEASE defaults to that environment's.`,
 	f.BoolVar(&o.TrustHistory, "trust-history", false, "allow changes that the revision's writer is not known to have had the right to make")
 	registerCommitFlags(cmd, &o)
 	return cmd
+}
+
+// prependRelease adds the selected environment's release to arguments that start with a
+// revision, unless there are maxArgs already.
+func (a *app) prependRelease(args []string, maxArgs int) ([]string, error) {
+	startsWithNumber := len(args) > 0 && strings.Trim(args[0], "0123456789") == ""
+	if !startsWithNumber || len(args) == maxArgs || len(a.cluster.Environments) == 0 {
+		return args, nil
+	}
+
+	release, err := a.cluster.ResolveRelease(nil)
+	return append([]string{release}, args...), err
 }
 
 func parseRevision(text string) (int64, error) {
