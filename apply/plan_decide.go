@@ -101,7 +101,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 	case !p.options.Adopt && p.release.FindHiddenAdopter(it.live) != "":
 		return "APPLY002", "belongs to release " + p.release.FindHiddenAdopter(it.live), "remove it from this release; --adopt takes it back"
 	case it.live.Meta().DeletionTimestamp != "":
-		return "APPLY003", "is being deleted", "plan again when it is gone"
+		return codeBeingDeleted, "is being deleted", "plan again when it is gone"
 	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !isHookOf(it.live, p.options.Namespace, p.options.Release):
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint

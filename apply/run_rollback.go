@@ -71,7 +71,8 @@ func (p *Plan) findPreviousRevision() (revision int64, why string) {
 func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error) {
 	o := r.options.Rollback.Options
 	o.Release, o.Namespace, o.Target, o.Undoes = r.Plan.Release, r.Plan.Namespace, r.Plan.Target, cmp.Or(o.Undoes, r.Plan)
-	back, err := ComputeRollback(ctx, r.client, e.Revision, o)
+	timeout := cmp.Or(r.options.Rollback.Timeout, r.options.Timeout)
+	back, err := ComputeRollbackAfterDeletions(ctx, r.client, e.Revision, o, timeout, nil)
 	if err != nil {
 		return nil, err
 	}

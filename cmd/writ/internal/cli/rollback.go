@@ -48,7 +48,7 @@ With --env, RELEASE defaults to that environment's.`,
 				return err
 			}
 			defer c.Close()
-			change, err := c.PlanRollback(cmd.Context(), revision, o.Options)
+			change, err := c.PlanRollback(cmd.Context(), revision, o)
 			if err != nil {
 				return err
 			}

@@ -194,11 +194,14 @@ func IsPlanFile(path string) bool {
 }
 
 // PlanRollback plans an earlier revision of o.Release; 0 is the previous one.
-func (c *Cluster) PlanRollback(ctx context.Context, number int64, o apply.Options) (*Change, error) {
+func (c *Cluster) PlanRollback(ctx context.Context, number int64, o Options) (*Change, error) {
 	if _, err := GetRelease(ctx, c, o.Namespace, o.Release); err != nil {
 		return nil, err
 	}
-	plan, err := apply.ComputeRollback(ctx, c, number, c.completeOptions(o))
+
+	plan, err := apply.ComputeRollbackAfterDeletions(ctx, c, number, c.completeOptions(o.Options), o.Timeout, func(d diag.Diagnostic) {
+		c.ui.Step("waiting", "up to %s: %s: %s", o.Timeout, d.Object, d.Message)
+	})
 	change, err := c.newChange(ctx, nil, nil, plan, err)
 	if err == nil {
 		err = change.planRestoredImages(ctx)
