@@ -68,12 +68,11 @@ does not say whether the pods are still healthy.`,
 			if o.prometheus != "" && args[0] != "alerts" && args[0] != "alert" {
 				return terminal.UsageError("--prometheus is only for 'writ get alerts'")
 			}
-			c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.namespace)
+			c, home, err := a.connectForGet(cmd, args, &o)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			home := o.namespace
 			if o.allNamespaces {
 				o.namespace = ""
 			}
@@ -113,6 +112,20 @@ does not say whether the pods are still healthy.`,
 	cmd.Flags().StringVar(&o.prometheus, "prometheus", "", "for alerts on Kubernetes, the URL of Prometheus, or its Service as NAMESPACE/[https:]NAME:PORT[/PREFIX] (default: from ./writ.yaml)")
 	cmd.Flags().BoolVar(&o.wide, "wide", false, "show additional columns, as -o wide does")
 	return cmd
+}
+
+// connectForGet sets o.namespace. Release records stay in home, wherever their objects are.
+func (a *app) connectForGet(cmd *cobra.Command, args []string, o *getOptions) (_ *client.Client, home string, _ error) {
+	kinds, _, _ := inspect.ParseResources(args) // a report has none, and parseQuery reports errors
+	readsOnlyRecords := len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k api.Kind) bool {
+		return k.Namespaced && k.GVK() != api.ReleaseKind.GVK() && k.GVK() != api.RevisionKind.GVK()
+	})
+	if !o.allNamespaces && !readsOnlyRecords {
+		return a.cluster.ConnectToObjects(cmd.Context(), &o.namespace)
+	}
+
+	c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.namespace)
+	return c, o.namespace, err
 }
 
 func (a *app) namespaceFlag(cmd *cobra.Command, namespace *string) {

@@ -39,7 +39,7 @@ it has a case-sensitive literal part. Control characters are filtered only on a 
 			if since > 0 {
 				o.Since = time.Now().Add(-since)
 			}
-			c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.Namespace)
+			c, _, err := a.cluster.ConnectToObjects(cmd.Context(), &o.Namespace)
 			if err != nil {
 				return err
 			}
