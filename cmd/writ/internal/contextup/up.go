@@ -215,9 +215,10 @@ func (s *session) run(ctx context.Context) error {
 	defer stopProbe()
 	probe.Go(func() { s.reportEnforcement(probeCtx) })
 
-	finish, err := s.commit(ctx, s.copy, s.buildOptions(true))
-	if err != nil {
-		return err
+	s.page.SetProject(s.copy.Project, s.copy.Rendered)
+	finish, commitErr := s.commit(ctx, s.copy, s.buildOptions(true))
+	if commitErr != nil && (!s.options.Watch || ctx.Err() != nil) {
+		return commitErr
 	}
 	if s.options.UntilReady {
 		if err := finish(ctx); err != nil {
@@ -236,7 +237,7 @@ func (s *session) run(ctx context.Context) error {
 
 	if s.options.Watch {
 		s.printUsage()
-		s.Run(ctx, finish)
+		s.Run(ctx, finish, commitErr)
 		return nil
 	}
 	if err := finish(ctx); err != nil {
@@ -294,6 +295,11 @@ func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *
 		return err
 	}
 
+	if len(change.Plan.Stages) > 0 {
+		var stop func()
+		ctx, stop = s.InterruptOnSave(ctx)
+		defer stop()
+	}
 	_, err := change.Commit(ctx, o, o.Consent())
 	return err
 }

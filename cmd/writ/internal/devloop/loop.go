@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/terminal"
@@ -53,6 +54,10 @@ type Loop struct {
 	watched  watch.Options
 	reads    []string
 	snapshot *watch.Snapshot
+	// saved are the files whose change has interrupted a commit.
+	saved []string
+	// endCommit releases the context of the last commit.
+	endCommit context.CancelFunc
 }
 
 // TakeSnapshot records the project's sources. Call it before they are built.
@@ -104,10 +109,42 @@ func (l *Loop) TrackReads(b *render.Bundle) {
 	l.snapshot.Track(l.reads)
 }
 
-// Run follows a committed change, then each later one, until ctx ends.
-func (l *Loop) Run(ctx context.Context, finish Finish) {
+// InterruptOnSave returns the context for a commit that waits for hooks or waves. Until stop is
+// called, a save cancels it, since that may be the fix for what never finishes. Before
+// TakeSnapshot, it does nothing.
+func (l *Loop) InterruptOnSave(ctx context.Context) (_ context.Context, stop func()) {
+	if l.snapshot == nil {
+		return ctx, func() {}
+	}
+	if l.endCommit != nil {
+		l.endCommit()
+	}
+
+	ctx, l.endCommit = context.WithCancel(ctx) // the change's Finish still reads logs with it
+	watching, stopWatching := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		l.saved = l.snapshot.Wait(watching)
+		if l.saved != nil {
+			l.endCommit()
+		}
+	})
+
+	return ctx, func() {
+		stopWatching()
+		watcher.Wait()
+	}
+}
+
+// Run takes the results of the first apply, and then applies each save until ctx ends.
+func (l *Loop) Run(ctx context.Context, finish Finish, err error) {
 	for {
-		changed := l.waitForSave(ctx, finish)
+		changed := l.saved
+		l.saved = nil
+		if changed == nil {
+			l.reportFailure(ctx, err)
+			changed = l.waitForSave(ctx, finish)
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -119,12 +156,14 @@ func (l *Loop) Run(ctx context.Context, finish Finish) {
 		l.UI.Step("changed", "%s", terminal.Sanitize(name))
 		l.reads = append(l.reads, changed...) // a failed render does not say what it read
 
-		var err error
 		finish, err = l.applySave(ctx)
-		if err != nil && ctx.Err() == nil {
-			diag.Print(l.UI.Err, err)
-			l.UI.Step("failed", "the %s keeps running; fix the error and save again", l.Survivor)
-		}
+	}
+}
+
+func (l *Loop) reportFailure(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		diag.Print(l.UI.Err, err)
+		l.UI.Step("failed", "the %s keeps running; fix the error and save again", l.Survivor)
 	}
 }
 

@@ -78,6 +78,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if err != nil {
 		return err
 	}
+	w.TrackReads(e.Bundle)
 	_, run.namespace = p.Release(e.Spec)
 	begin := time.Now()
 	quickstart.Stay()
@@ -95,29 +96,30 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 		defer suggestAtExit(ctx, ui, cluster.client)
 	}
 
-	change, err := commitEnvironment(ctx, ui, cluster.client, p, e, o, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
-	if err == nil && !o.UntilReady { // before the wait, which the page can explain
-		w.page.SetProject(p, e)
-		var stop func()
-		if stop, err = w.startPage(ctx); err == nil {
-			defer stop()
-		}
+	change, err := w.commitEnvironment(ctx, p, e, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
+	if err != nil && (!o.Watch || ctx.Err() != nil) {
+		return cmp.Or(findFailure(ctx), err)
 	}
-	if err == nil && o.Watch {
-		w.TrackReads(e.Bundle)
+
+	if !o.UntilReady { // before the wait, which the page can explain
+		w.page.SetProject(p, e)
+		stop, err := w.startPage(ctx)
+		if err != nil {
+			return cmp.Or(findFailure(ctx), err)
+		}
+		defer stop()
+	}
+	if o.Watch {
 		printUsage(ui, run)
-		w.Run(ctx, w.awaitChange(change, e.Bundle))
+		w.Run(ctx, w.awaitChange(change, e.Bundle), err)
 		return findFailure(ctx)
 	}
-	if err == nil && o.restriction != nil {
+	if o.restriction != nil {
 		printUsage(ui, run)
 		<-ctx.Done()
 		return findFailure(ctx)
 	}
-	if err == nil {
-		err = change.Finish(ctx)
-	}
-	if err != nil {
+	if err := change.Finish(ctx); err != nil {
 		return cmp.Or(findFailure(ctx), err)
 	}
 	ui.Step("ready", "%s after the cluster was started", time.Since(begin).Round(10*time.Millisecond))
@@ -211,12 +213,15 @@ func createNamespace(ctx context.Context, c *client.Client, b *render.Bundle, na
 
 // commitEnvironment plans an environment, prints the plan and commits it. It returns the
 // change to wait for, which is nil where pods cannot run.
-func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Client, p *project.Project, e project.Environment, o Options, consent apply.Consent) (*deploy.Change, error) {
+func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e project.Environment, consent apply.Consent) (*deploy.Change, error) {
+	ui := w.UI
+	o := w.options
+
 	_, namespace := p.Release(e.Spec)
-	if err := createNamespace(ctx, c, e.Bundle, namespace); err != nil {
+	if err := createNamespace(ctx, w.client, e.Bundle, namespace); err != nil {
 		return nil, err
 	}
-	change, err := deploy.NewLocalCluster(ui, c).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe, SkipCanaries: true})
+	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe, SkipCanaries: true})
 	if err != nil {
 		return nil, err
 	}
@@ -230,6 +235,12 @@ func commitEnvironment(ctx context.Context, ui *terminal.Printer, c *client.Clie
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
 		return nil, commitWithoutPods(ctx, ui, change, consent)
+	}
+
+	if len(change.Plan.Stages) > 0 {
+		var stop func()
+		ctx, stop = w.InterruptOnSave(ctx)
+		defer stop()
 	}
 	revision, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent)
 	if err != nil {

@@ -75,7 +75,7 @@ func (w *watcher) applySave(ctx context.Context, p *project.Project) (devloop.Fi
 	}
 
 	w.TrackReads(e.Bundle)
-	change, err := commitEnvironment(ctx, w.UI, w.client, p, e, w.options, apply.Consent{MaxDeletes: w.options.MaxDeletes})
+	change, err := w.commitEnvironment(ctx, p, e, apply.Consent{MaxDeletes: w.options.MaxDeletes})
 	if err != nil {
 		return nil, err
 	}
