@@ -69,11 +69,15 @@ func Build(ctx context.Context, store *image.Store, o Options) (image.Result, er
 
 // build copies the files, runs the builder on the copy, and stores the image.
 func (b builder) build(ctx context.Context, store *image.Store, files *fileSet, o Options) (image.Result, error) {
-	dir, err := os.MkdirTemp("", "writ-build-")
+	removeAbandonedStages()
+	dir, err := os.MkdirTemp("", stagePrefix)
 	if err != nil {
 		return image.Result{}, err
 	}
+	unlock := lockStage(dir)
+	defer unlock()
 	defer os.RemoveAll(dir)
+
 	staged, err := newStage(dir, filepath.Base(files.dockerfile))
 	if err != nil {
 		return image.Result{}, err

@@ -180,7 +180,7 @@ func (b builder) run(ctx context.Context, dir string, args ...string) error {
 		return nil
 	}
 
-	err := cmd.Run()
+	err := runAttached(cmd)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)

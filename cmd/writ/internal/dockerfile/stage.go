@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 )
 
+const stagePrefix = "writ-build-"
+
 // stage is the temporary copy of a build's files. All paths are absolute.
 type stage struct {
 	dir        string
