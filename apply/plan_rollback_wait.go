@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -37,5 +36,11 @@ func ComputeRollbackAfterDeletions(ctx context.Context, c api.Client, number int
 }
 
 func isBlockedByDeletions(err error) bool {
-	return err != nil && !slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code != codeBeingDeleted })
+	for _, d := range diag.From(err) {
+		isInstance := d.Code == api.CodeClosure && d.Hint == api.HintBeingDeleted
+		if !isInstance && d.Code != codeBeingDeleted {
+			return false
+		}
+	}
+	return err != nil
 }

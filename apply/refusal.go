@@ -29,9 +29,6 @@ var unknownField = regexp.MustCompile(`unknown field "([^"]+)"(?: \((did you mea
 
 var noNamespace = regexp.MustCompile(`^namespaces "([^"]*)" not found$`)
 
-// instanceBeingDeleted is how the server refuses an instance whose teardown has not ended.
-var instanceBeingDeleted = regexp.MustCompile(`provision \S+: .* is still being deleted`)
-
 // causesOf reads the causes in a refusal's Status.
 func causesOf(err error) []cause {
 	var status apierrors.APIStatus
@@ -102,9 +99,6 @@ func (c cause) diagnostic(it *item) diag.Diagnostic {
 	if m := noNamespace.FindStringSubmatch(c.message); m != nil {
 		d.Message = fmt.Sprintf("namespace %s does not exist", m[1])
 		d.Hint = "add a Namespace named " + m[1] + " to the documents"
-	}
-	if instanceBeingDeleted.MatchString(c.message) {
-		d.Code = codeBeingDeleted
 	}
 	return d
 }

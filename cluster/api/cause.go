@@ -15,6 +15,10 @@ const (
 	CauseRevoked metav1.CauseType = "CertificateRevoked"
 )
 
+// HintBeingDeleted ends the message of a [CodeClosure] cause if the teardown of an earlier
+// instance is in the way. Clients wait on it, so its text is part of the protocol.
+const HintBeingDeleted = "try again when it is gone"
+
 // IsLeaderLost reports whether err has [CauseLeaderLost], or the message that older
 // servers send without it.
 func IsLeaderLost(err error) bool {

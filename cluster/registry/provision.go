@@ -218,7 +218,7 @@ func (t *tx) applyProvisioned(o object.Object, offer object.Key, class string) (
 	if live, exists := t.get(o.Key()); exists && !marks.AsSelector().Matches(labels.Set(live.Meta().Labels)) {
 		return outcome{}, fmt.Errorf("%s exists and is not part of this instance; delete it, or use another name or key", o.Key())
 	} else if exists && live.Meta().DeletionTimestamp != "" {
-		return outcome{}, fmt.Errorf("%s is still being deleted; try again when it is gone", o.Key())
+		return outcome{}, fmt.Errorf("%s is still being deleted; %s", o.Key(), api.HintBeingDeleted)
 	}
 	tree := o.Tree()
 	t.keepGrownSize(o, tree)
