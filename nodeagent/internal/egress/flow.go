@@ -22,7 +22,8 @@ type flow struct {
 	net.Conn
 	// candidates are the ways in which the connection could be granted.
 	candidates []connection
-	traffic    *traffic
+	// traffic has the counters of each grant that allows the connection.
+	traffic []*traffic
 	// cancel ends the flow, even while it is being dialed.
 	cancel context.CancelFunc
 }
@@ -37,14 +38,20 @@ type traffic struct {
 
 func (f *flow) Read(b []byte) (int, error) {
 	n, err := f.Conn.Read(b)
-	f.traffic.bytes.Add(uint64(n))
+	f.countBytes(n)
 	return n, err
 }
 
 func (f *flow) Write(b []byte) (int, error) {
 	n, err := f.Conn.Write(b)
-	f.traffic.bytes.Add(uint64(n))
+	f.countBytes(n)
 	return n, err
+}
+
+func (f *flow) countBytes(n int) {
+	for _, t := range f.traffic {
+		t.bytes.Add(uint64(n))
+	}
 }
 
 func (f *flow) CloseWrite() error {
@@ -163,7 +170,10 @@ func (g *Gateway) connect(ctx context.Context, from netip.Addr, to netip.AddrPor
 		cancel()
 		return nil, err
 	}
-	f.traffic.connections.Add(1)
+
+	for _, t := range f.traffic {
+		t.connections.Add(1)
+	}
 	context.AfterFunc(ctx, func() { f.Conn.Close() })
 	return f, nil
 }
@@ -215,13 +225,13 @@ func (g *Gateway) admitFlow(ctx context.Context, from netip.Addr, c connection, 
 		if a != nil {
 			a.used = true
 		}
-		if !ok {
-			f.traffic, ok = g.findTraffic(r, c.to.Port()), true
-		}
+		ok = true
 	}
 	if !ok {
 		return []Report{report(f.candidates[0], api.ReasonUndeclared, "")}, false
 	}
+
+	f.traffic = g.listTraffic(p, f.candidates)
 	p.flows[f] = true
 	context.AfterFunc(ctx, func() {
 		g.mu.Lock()
@@ -229,6 +239,26 @@ func (g *Gateway) admitFlow(ctx context.Context, from netip.Addr, c connection, 
 		delete(p.flows, f)
 	})
 	return reports, true
+}
+
+// listTraffic returns one counter of each grant that allows a connection. The pod may
+// rely on any of them, so none may appear unused. g.mu is held.
+func (g *Gateway) listTraffic(p *podState, candidates []connection) (list []*traffic) {
+	counted := map[*api.GrantSpec]bool{}
+	for _, c := range candidates {
+		for r := range p.rules() {
+			isAllowed := p.matchesRule(r, c) && r.closedBy(p.UID, c) == ""
+			if !isAllowed || counted[r.grant] {
+				continue
+			}
+			counted[r.grant] = true
+
+			if t := g.findTraffic(r, c.to.Port()); !slices.Contains(list, t) {
+				list = append(list, t)
+			}
+		}
+	}
+	return list
 }
 
 // findTraffic returns the counters of a rule's port. g.mu is held.

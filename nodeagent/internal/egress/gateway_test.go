@@ -175,3 +175,28 @@ func TestTrafficOutlivesItsPod(t *testing.T) {
 		t.Errorf("collected %v and kept %d counters, want 1 connection and none", got, len(g.traffic))
 	}
 }
+
+func TestOverlappingDependenciesAreAllCounted(t *testing.T) {
+	declare := func(uid string, targets ...api.ExternalTarget) *api.GrantSpec {
+		return &api.GrantSpec{DependencyUID: uid, External: targets}
+	}
+	g := newTestGateway(t,
+		declare("wildcard", api.ExternalTarget{Host: "*.example"}),
+		declare("host", api.ExternalTarget{Host: "a.example"}),
+		declare("same address", api.ExternalTarget{Host: "b.example"}),
+		declare("ranges", api.ExternalTarget{CIDR: "192.0.2.0/24"}, api.ExternalTarget{CIDR: "192.0.2.1/32"}),
+		declare("other host", api.ExternalTarget{Host: "c.example"}),
+		declare("other port", api.ExternalTarget{Host: "a.example", Ports: []int32{80}}),
+	)
+	g.resolves("a.example")
+	g.resolves("b.example")
+	g.dial("192.0.2.1")
+	g.dial("192.0.2.1")
+
+	got := g.CollectTraffic()
+	for uid, want := range map[string]uint64{"wildcard": 2, "host": 2, "same address": 2, "ranges": 2, "other host": 0, "other port": 0} {
+		if got[uid].Connections != want {
+			t.Errorf("%s has %d connections, want %d", uid, got[uid].Connections, want)
+		}
+	}
+}

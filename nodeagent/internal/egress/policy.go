@@ -86,14 +86,23 @@ type connection struct {
 // findRule returns the rule that allows a connection.
 func (p Pod) findRule(c connection) (rule, bool) {
 	for r := range p.rules() {
-		if cmp.Or(r.Protocol, "TCP") != c.proto.String() || len(r.Ports) > 0 && !slices.Contains(r.Ports, int32(c.to.Port())) {
-			continue
-		}
-		if c.name.Host == "" && r.coversAddress(c.to.Addr(), c.local) || r.coversName(c.name) && p.acceptsAnswer(c.to.Addr(), c.local) {
+		if p.matchesRule(r, c) {
 			return r, true
 		}
 	}
 	return rule{}, false
+}
+
+func (p Pod) matchesRule(r rule, c connection) bool {
+	coversPort := len(r.Ports) == 0 || slices.Contains(r.Ports, int32(c.to.Port()))
+	if !coversPort || cmp.Or(r.Protocol, "TCP") != c.proto.String() {
+		return false
+	}
+
+	if c.name.Host == "" && r.coversAddress(c.to.Addr(), c.local) {
+		return true
+	}
+	return r.coversName(c.name) && p.acceptsAnswer(c.to.Addr(), c.local)
 }
 
 // acceptsAnswer reports whether a DNS answer may lead the pod to an address. It
