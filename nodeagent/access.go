@@ -3,6 +3,7 @@ package nodeagent
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -21,7 +22,10 @@ func (a *agent) accessReport(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	report := api.AccessReport{Node: a.o.Name, Access: []api.AccessCount{}}
-	if report.Dependencies, report.Since, err = a.ledger.collect(time.Now()); err != nil {
+	report.Dependencies, report.Since, err = a.ledger.collect(time.Now())
+	if errors.Is(err, network.ErrCountersFull) {
+		report.Incomplete = err.Error()
+	} else if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}

@@ -2,6 +2,7 @@ package nodeagent
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -132,6 +133,11 @@ func (l *ledger) collect(now time.Time) (map[string]api.Traffic, time.Time, erro
 		l.accounts[uid] = l.accounts[uid].Add(traffic)
 	}
 	l.evictAccounts()
+
+	if errors.Is(err, network.ErrCountersFull) {
+		l.since = now
+		l.saved = nil // the file has the earlier time
+	}
 	if err := l.save(); err != nil { // a full disk must not hide the counts
 		l.log.Warn("save traffic counts", "error", err.Error())
 	}
@@ -165,7 +171,9 @@ func (l *ledger) evictAccounts() {
 	}
 	uids := slices.SortedFunc(maps.Keys(l.accounts), func(a, b string) int { return l.accounts[a].LastUsed.Compare(l.accounts[b].LastUsed) })
 	for _, uid := range uids[:excess] {
-		l.since = l.accounts[uid].LastUsed
+		if used := l.accounts[uid].LastUsed; used.After(l.since) {
+			l.since = used
+		}
 		delete(l.accounts, uid)
 	}
 }

@@ -3,6 +3,7 @@ package nodeagent
 import (
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -54,5 +55,24 @@ func TestLedgerEvictionShortensThePeriod(t *testing.T) {
 	}
 	if l.evictAccounts(); len(l.accounts) != maxAccounts || l.since.Unix() != 1 {
 		t.Errorf("%d accounts since %d, want %d since 1", len(l.accounts), l.since.Unix(), maxAccounts)
+	}
+}
+
+func TestLedgerRestartsThePeriodAfterUncountedTraffic(t *testing.T) {
+	l := &ledger{
+		path:         filepath.Join(t.TempDir(), "traffic"),
+		since:        time.Unix(1, 0),
+		accounts:     map[string]api.Traffic{},
+		readExternal: func() map[string]api.Traffic { return nil },
+		readEdges: func() (map[network.Edge]network.Count, error) {
+			return map[network.Edge]network.Count{}, network.ErrCountersFull
+		},
+	}
+	_, _, _ = l.collect(time.Unix(2, 0))
+	_, _, _ = l.collect(time.Unix(3, 0))
+
+	restarted := &ledger{path: l.path}
+	if err := restarted.load(); err != nil || restarted.since.Unix() != 3 {
+		t.Errorf("complete since %d, %v; want 3", restarted.since.Unix(), err)
 	}
 }

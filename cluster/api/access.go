@@ -15,6 +15,8 @@ type AccessReport struct {
 	Dependencies map[string]Traffic `json:"dependencies,omitempty"`
 	// Since is the time from which Dependencies is complete.
 	Since time.Time `json:"since,omitzero"`
+	// Incomplete is why the node cannot count all traffic now, if it cannot.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // Traffic is the traffic of a Dependency, in both directions together.

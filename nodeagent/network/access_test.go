@@ -6,9 +6,12 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
 )
 
@@ -60,6 +63,39 @@ func TestTrafficOutlivesItsEdge(t *testing.T) {
 		if left, err := f.rules.readCounters(f.rules.sets.traffic); err != nil || len(left) > 0 {
 			t.Errorf("left in the kernel: %v, %v", left, err)
 		}
+	}
+}
+
+func TestFullTrafficSetIsReported(t *testing.T) {
+	f := newFabric(t)
+	web, store := pod(t, f, 1), pod(t, f, 2)
+	store.echo(6379)
+	e := edge(web, store, UDP, 6379)
+	program(t, f, State{Edges: []Edge{e}})
+
+	var stale []nftables.SetElement
+	for port := range uint16(maxTraffic) {
+		key := edgeKey(edge(store, web, TCP, port))
+		stale = append(stale, nftables.SetElement{Key: key[:keyLen]})
+	}
+	for part := range slices.Chunk(stale, chunk) {
+		if err := f.rules.update(func() error { return f.rules.queueElements(f.rules.sets.traffic, nil, part) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	web.works("udp", store.addr(6379))
+	got, err := f.CollectTraffic()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Skip("the machine is too busy to read a full set")
+	}
+	if !errors.Is(err, ErrCountersFull) || got[e].Packets != 0 {
+		t.Errorf("with a full set: %v, %v", got[e], err)
+	}
+
+	web.works("udp", store.addr(6379))
+	if got, err := f.CollectTraffic(); err != nil || got[e].Packets == 0 {
+		t.Errorf("after pruning: %v, %v", got[e], err)
 	}
 }
 

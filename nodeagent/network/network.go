@@ -37,6 +37,9 @@ var ErrUnsupported = errors.New("pod networking needs Linux")
 // ErrNotAttached is returned by Detach for an unknown pod.
 var ErrNotAttached = errors.New("pod is not attached")
 
+// ErrCountersFull is returned by CollectTraffic if traffic may not have been counted.
+var ErrCountersFull = errors.New("the node is at its limit of 65,535 counted combinations of client pod, server pod and port; spread the pods over more nodes")
+
 // Protocol is an IP protocol number.
 type Protocol uint8
 

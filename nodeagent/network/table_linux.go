@@ -19,6 +19,8 @@ const (
 	// how long after the last attempt.
 	maxRefused = 8192
 	refusedAge = 10 * time.Minute
+	// maxTraffic is the size that the kernel gives the traffic set.
+	maxTraffic = 65535
 	// ruleSize is more than the kernel's echo of a rule takes in the socket's buffer.
 	ruleSize = 12 << 10
 	// sendBuffer is what we ask for; an ordinary user gets less.
@@ -56,7 +58,7 @@ type sets struct {
 	hairpin *nftables.Set
 	// edges holds what is allowed: ip saddr . ip daddr . proto . port.
 	edges *nftables.Set
-	// traffic is filled by the rules with the edges that were used, up to 65,535.
+	// traffic is filled by the rules with the edges that were used, up to maxTraffic.
 	traffic *nftables.Set
 	// services maps ip daddr . proto . port . size . index to an endpoint.
 	services *nftables.Set

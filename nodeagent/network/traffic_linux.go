@@ -1,6 +1,7 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -40,12 +41,18 @@ func (f *Fabric) CollectTraffic() (map[Edge]Count, error) {
 		}
 		r.collected[e] = total
 	}
+
+	var full error
+	if len(totals) >= maxTraffic {
+		full = ErrCountersFull
+	}
+
 	for edges := range slices.Chunk(idle, chunk) {
 		if err := r.pruneTraffic(edges); err != nil {
-			return added, fmt.Errorf("delete traffic counters: %w", err)
+			return added, errors.Join(full, fmt.Errorf("delete traffic counters: %w", err))
 		}
 	}
-	return added, nil
+	return added, full
 }
 
 // pruneTraffic deletes the counters of those edges that are no longer programmed.

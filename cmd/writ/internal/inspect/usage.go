@@ -29,8 +29,8 @@ const (
 type Usage struct {
 	// Since is when the last of the nodes that answered began to count.
 	Since time.Time `json:"since,omitzero"`
-	// Unanswered has the error of each node without a report. The name is "*" if the
-	// user may not list nodes.
+	// Unanswered has the error of each node without a complete report. The name is "*" if
+	// the user may not list nodes.
 	Unanswered   map[string]string `json:"unanswered"`
 	Dependencies []DependencyUsage `json:"dependencies"`
 	Consumers    []ConsumerUsage   `json:"consumers"`
@@ -116,6 +116,9 @@ func readReports(ctx context.Context, c *client.Client) (reports []api.AccessRep
 func buildUsage(s access.State, reports []api.AccessReport, unanswered map[string]string) Usage {
 	u := Usage{Unanswered: unanswered, Dependencies: []DependencyUsage{}, Consumers: []ConsumerUsage{}}
 	for _, r := range reports {
+		if r.Incomplete != "" {
+			u.Unanswered[r.Node] = r.Incomplete
+		}
 		if r.Since.IsZero() {
 			u.Unanswered[r.Node] = "its agent does not count by Dependency; upgrade it"
 		} else if r.Since.After(u.Since) {
