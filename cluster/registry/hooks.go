@@ -37,7 +37,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.Service):
 		return hooks{carry: (*tx).carryService, allocate: (*tx).allocateService, release: (*tx).releaseService}
 	case is(&api.Node):
-		return hooks{carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).retireNode}
+		return hooks{prepare: (*tx).prepareNode, carry: (*tx).carryNode, allocate: (*tx).allocateNode, release: (*tx).retireNode}
 	case is(&api.Namespace):
 		return hooks{initialPhase: "Active", prepare: (*tx).prepareNamespace, carry: (*tx).carryNamespace, validate: (*tx).authorizeOrigin, held: (*tx).isNamespaceInUse, status: (*tx).remains}
 	case is(&api.StatefulSet):
@@ -101,6 +101,8 @@ func (t *tx) carryPod(tree, was map[string]any) {
 	carrySpecFields(tree, was, "priority", "preemptionPolicy", "priorityClassName")
 	carryTokenVolume(child(tree, "spec"), child(was, "spec"))
 }
+
+func (t *tx) prepareNode(tree map[string]any) error { return t.recordJoinedNode(treeName(tree)) }
 
 func (t *tx) carryNode(tree, was map[string]any) { carrySpecFields(tree, was, "podCIDR", "podCIDRs") }
 

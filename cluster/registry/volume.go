@@ -46,6 +46,12 @@ func ensureFinalizer(tree map[string]any, name string) {
 
 func (t *tx) prepareClaim(tree map[string]any) error {
 	ensureFinalizer(tree, volume.ClaimFinalizer)
+
+	unverified, _ := listUnverifiedNodes(t.get)
+	volumeName, _ := child(tree, "spec")["volumeName"].(string)
+	if len(unverified) > 0 && volumeName == "" {
+		child(metadata(tree), "annotations")[api.AnnotationHeld] = HoldNotCompared
+	}
 	return t.setDefaultStorageClass(tree)
 }
 

@@ -74,7 +74,7 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 	if err != nil {
 		return err
 	}
-	releaser, err := hold.NewClaimReleaser(env, nodes.ReadHealth)
+	releaser, err := hold.NewClaimReleaser(env, system, nodes.ReadHealth)
 	if err != nil {
 		return err
 	}

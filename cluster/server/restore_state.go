@@ -110,6 +110,9 @@ func prepareState(ctx context.Context, system *registry.Client, view store.Snaps
 	if err := prepareVolumes(ctx, system, view, saved); err != nil {
 		return hold.Result{}, err
 	}
+	if err := system.RecordRestore(ctx); err != nil {
+		return hold.Result{}, err
+	}
 	return hold.Place(ctx, system, time.Now())
 }
 

@@ -111,7 +111,7 @@ cluster/internal/membership: cluster/internal/validity cluster/api cluster/apise
 cluster/internal/watchstream:
 cluster/internal/issuance: cluster/api cluster/controller cluster/object
 cluster/internal/index: cluster/api cluster/object
-cluster/internal/hold: cluster/api cluster/controller cluster/health cluster/object cluster/podstate cluster/schedule cluster/workflow
+cluster/internal/hold: cluster/registry cluster/api cluster/controller cluster/health cluster/object cluster/podstate cluster/schedule cluster/workflow
 cluster/internal/transfer: cluster/scheduler cluster/affinity cluster/agents cluster/api cluster/apiserver cluster/controller cluster/object cluster/podstate cluster/registry cluster/section cluster/store cluster/volume
 cluster/internal/imagestore: cluster/diskspace cluster/api cluster/atomicfile cluster/object cluster/imagearchive
 cluster/internal/monitoring: cluster/health cluster/access cluster/alerting cluster/api cluster/atomicfile cluster/controller cluster/fair cluster/internal/series cluster/object cluster/podstate cluster/rbac cluster/store

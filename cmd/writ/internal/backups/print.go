@@ -99,6 +99,7 @@ func (r RestoreResult) Print(out io.Writer, ui *terminal.Printer, o RestoreOptio
 		if len(r.Volumes) > 0 {
 			ui.Step("note", "pods with claims wait until every node has listed its volumes; delete the Node of a machine that is gone")
 		}
+		ui.Step("note", "nodes that were added after the backup are unknown, and until they join, their claims can get empty volumes on other nodes; join them first")
 		if omitted := listNames(r.Volumes, isOmitted); omitted != "" {
 			ui.Warnf("the backup lacks the data of %s", omitted)
 		}
