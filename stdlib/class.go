@@ -43,6 +43,9 @@ type class struct {
 	Binding binding `json:"binding"`
 	// DumpPath is where a restored volume has the output of DumpScript.
 	DumpPath string `json:"dumpPath"`
+	// NeedsSyncAttribute adds the parameter durability, which StartScript gets as
+	// WRIT_DURABILITY. It is for a server whose writes are durable only with chattr +S.
+	NeedsSyncAttribute bool `json:"needsSyncAttribute"`
 }
 
 type userIDs struct {

@@ -1,6 +1,7 @@
 package stdlib_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"testing"
@@ -46,7 +47,8 @@ func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
 				}
 			}
 		}
-		must(t, json.Unmarshal(d.Object.JSON(), &blueprint))
+		text := bytes.ReplaceAll(d.Object.JSON(), []byte(`{"$param":"durability"}`), []byte(`"required"`))
+		must(t, json.Unmarshal(text, &blueprint))
 		for _, o := range blueprint.Spec.Objects {
 			if pod := o.Spec.Template.Spec; o.Kind == "StatefulSet" {
 				container := corev1.Container{Command: pod.Containers[0].Command, Env: pod.Containers[0].Env}

@@ -39,6 +39,8 @@ type server struct {
 	env []corev1.EnvVar
 	// extraEnv has the NAME=VALUE pairs that keep parallel servers apart.
 	extraEnv []string
+	// durability is the parameter of that name.
+	durability string
 	// user is nil unless the test runs as root, which PostgreSQL refuses.
 	user *syscall.Credential
 	cmd  *exec.Cmd
@@ -61,6 +63,8 @@ func newServer(t *testing.T, class string) *server {
 		host:   fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()/256%250, os.Getpid()%256, 1+serverCount.Add(1)%250),
 		script: container.Command[2],
 		env:    container.Env,
+		// The tests run on any file system.
+		durability: "best-effort",
 	}
 	if os.Geteuid() == 0 {
 		s.user = &syscall.Credential{Uid: nobody, Gid: nobody}
@@ -170,7 +174,7 @@ func (s *server) localize(script string) string {
 func (s *server) buildCommand(script string) *exec.Cmd {
 	cmd := exec.Command(s.findProgram("sh"), "-ec", s.localize(script))
 	cmd.Dir = s.dir
-	cmd.Env = append([]string{"PATH=" + s.path, "PGPORT=" + serverPort}, s.extraEnv...)
+	cmd.Env = append([]string{"PATH=" + s.path, "PGPORT=" + serverPort, "WRIT_DURABILITY=" + s.durability}, s.extraEnv...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
 	return cmd
 }

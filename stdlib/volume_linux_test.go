@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"testing"
 )
 
 // copyPaused backs up the volume as Writ does without a dump: it copies the files
@@ -86,4 +87,42 @@ func (s *server) checkSynchronousWrites(suffix string) error {
 		}
 	}
 	return err
+}
+
+func TestClassNeedsConsentToUnsyncedWrites(t *testing.T) {
+	t.Parallel()
+	t.Run("amqp", func(t *testing.T) { testUnsyncedWrites(t, newAMQPServer(t)) })
+	t.Run("s3", func(t *testing.T) {
+		s, _ := newS3Server(t)
+		testUnsyncedWrites(t, s)
+	})
+}
+
+func testUnsyncedWrites(t *testing.T, s *server) {
+	s.script = "chattr() { echo 'Operation not supported' >&2; }\n" + s.script
+
+	// A restart must not take the refused volume for an existing instance.
+	s.durability = "required"
+	for range 2 {
+		s.writeFile("log", "")
+		s.launch()
+		s.await("the refusal", func() error {
+			if _, err := os.Stat(s.locate("tmp/ready")); err == nil {
+				t.Fatal("a new instance is ready without durable writes")
+			}
+			if !strings.Contains(s.readFile("log"), "best-effort") || len(s.listProcesses()) > 0 {
+				return os.ErrNotExist
+			}
+			return nil
+		})
+		s.stop(syscall.SIGKILL)
+	}
+
+	s.durability = "best-effort"
+	s.start()
+	s.stop(syscall.SIGTERM)
+
+	// Existing data always opens.
+	s.durability = "required"
+	s.start()
 }

@@ -6,6 +6,7 @@ ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 100, gid: 101}
 port: 5672
 memory: 256Mi
+needsSyncAttribute: true
 binding:
   type: amqp
   uriSuffix: /app

@@ -27,6 +27,12 @@ fi
 # write synchronous, and new files inherit it. BusyBox reports a failure only in text.
 if [ -n "$(chattr -R +S /data/rabbitmq 2>&1)" ]; then
   echo 'the volume does not support chattr +S: a power cut can lose confirmed messages of classic queues' >&2
+
+  # Existing data must stay available.
+  if [ -e /data/initializing ] && [ "$WRIT_DURABILITY" != best-effort ]; then
+    echo 'chattr +S failed, so writes would not be durable: use a volume on ext4 or XFS, or set params: {durability: "best-effort"} on the dependency' >&2
+    exit 1
+  fi
 fi
 
 # Celery needs both deprecated features.

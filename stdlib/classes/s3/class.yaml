@@ -5,6 +5,7 @@ image: chrislusf/seaweedfs:4.18
 ids: {uid: 1000, gid: 1000}
 port: 8333
 memory: 256Mi
+needsSyncAttribute: true
 binding:
   type: s3
   uriSuffix: /app

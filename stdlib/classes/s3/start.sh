@@ -98,6 +98,12 @@ fi
 # write synchronous, and new files inherit it. BusyBox reports a failure only in text.
 if [ -n "$(chattr -R +S /data/seaweedfs 2>&1)" ]; then
   echo 'the volume does not support chattr +S: a power cut can lose acknowledged writes' >&2
+
+  # Existing data must stay available.
+  if [ -e /data/initializing ] && [ "$WRIT_DURABILITY" != best-effort ]; then
+    echo 'chattr +S failed, so writes would not be durable: use a volume on ext4 or XFS, or set params: {durability: "best-effort"} on the dependency' >&2
+    exit 1
+  fi
 fi
 
 # Without an identity, the server would allow anonymous access. Those that it starts
