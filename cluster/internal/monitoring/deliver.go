@@ -109,11 +109,13 @@ func (s *Service) sendAlerts(ctx context.Context, r *receiver) {
 	case r.isHeartbeat:
 		err = s.sendHeartbeat(ctx, r)
 	case s.o.IsLeader():
-		err = r.send(ctx, s.alerts.list(s.alerts.listTenants(), api.AlertPending))
+		alerts := s.alerts.list(s.alerts.listTenants(), api.AlertPending)
+		err = r.send(ctx, s.dropOutdatedNoQuorum(ctx, alerts))
 	default:
 		// This also forgets what else was sent, as another leader may send other states.
 		alerts := s.alerts.list([]string{clusterTenant}, api.AlertPending)
-		err = r.send(ctx, slices.DeleteFunc(alerts, func(a api.Alert) bool { return !isAboutOwnQuorum(a) }))
+		alerts = slices.DeleteFunc(alerts, func(a api.Alert) bool { return !isAboutOwnQuorum(a) })
+		err = r.send(ctx, s.dropOutdatedNoQuorum(ctx, alerts))
 	}
 
 	if err == nil || ctx.Err() != nil {

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,8 @@ const (
 	maxCheckAlerts = 100
 	// labelServer is on the alerts that a server sends even if it is not the leader.
 	labelServer = "server"
+	// reconnectRounds is how long a server that reaches most voters may take to find the leader.
+	reconnectRounds = 2
 )
 
 // collectChecks gives each problem to its namespace, and records the series of the checks.
@@ -115,3 +118,25 @@ func (r *round) newCheckAlerts(check health.Check, problems []health.Problem) (a
 
 // isAboutOwnQuorum reports whether an alert says that this server has no leader.
 func isAboutOwnQuorum(a api.Alert) bool { return a.Namespace == "" && a.Name == health.NoQuorum }
+
+func (r *round) countMajorityRounds() {
+	if r.health.CountSpareVoters() < 0 {
+		r.majorityRounds.Store(0)
+	} else {
+		r.majorityRounds.Add(1)
+	}
+}
+
+// dropOutdatedNoQuorum drops a firing NoQuorum if this server has reconnected. One that
+// was also cut off from the receivers would otherwise announce an outage as it ends.
+func (s *Service) dropOutdatedNoQuorum(ctx context.Context, alerts []api.Alert) []api.Alert {
+	return slices.DeleteFunc(alerts, func(a api.Alert) bool {
+		if !isAboutOwnQuorum(a) || a.State != api.AlertFiring || s.o.Health == nil {
+			return false
+		}
+
+		servers := s.o.Health.ReadServers(ctx)
+		isReconnecting := servers.CountSpareVoters() >= 0 && s.majorityRounds.Load() <= reconnectRounds
+		return servers.Quorum || isReconnecting
+	})
+}

@@ -186,3 +186,35 @@ func TestHeartbeatAndQuorum(t *testing.T) {
 	isHookDown = false
 	expectSent("DeliveryFailed firing", "NoQuorum resolved", "beat")
 }
+
+func TestReconnectedServerSendsNoOutdatedNoQuorum(t *testing.T) {
+	isSent := false
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { isSent = true }))
+	defer hook.Close()
+
+	f := newHealthFixture(t, hook.URL)
+	f.isLeader = false
+	servers := health.ServerStatus{Server: "s", Voters: 3, ReachableVoters: 1}
+	f.o.Health.ReadServers = func(context.Context) health.ServerStatus { return servers }
+	expectSent := func(when string, want bool) {
+		t.Helper()
+		isSent = false
+		f.sendAlerts(t.Context(), f.receivers[0])
+		if isSent != want {
+			t.Errorf("%s: sent is %t, want %t", when, isSent, want)
+		}
+	}
+
+	// The alert fires while the server is cut off, also from the receiver.
+	f.runRounds(3)
+	servers.ReachableVoters = 3
+	servers.Quorum = true
+	expectSent("reconnected since the round", false)
+
+	servers.Quorum = false
+	f.runRounds(1)
+	expectSent("reconnected, before the leader's first message", false)
+
+	f.runRounds(2)
+	expectSent("the majority elects no leader", true)
+}

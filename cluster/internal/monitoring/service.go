@@ -69,6 +69,8 @@ type Service struct {
 	evaluations *semaphore.Weighted
 	queries     *fair.Limiter
 	events      eventLog
+	// majorityRounds counts the consecutive rounds in which this server reached most voters.
+	majorityRounds atomic.Int64
 	// rules has the declared rules of the last round, by tenant.
 	rules atomic.Pointer[map[string][]alerting.RuleStatus]
 	// expressions has those of the declared rules of the last round, by tenant and rule key.
@@ -176,6 +178,7 @@ func (s *Service) runRound(ctx context.Context, at time.Time) {
 		return
 	}
 
+	r.countMajorityRounds()
 	r.collectChecks()
 	for _, t := range r.tenants {
 		r.record(t, false, t.builtin)
