@@ -61,13 +61,20 @@ func (s *Server) authenticateLogin(ctx context.Context, token auth.LoginToken) (
 // checkAdminGeneration validates the client certificate of an administrator's request.
 func (s *Server) checkAdminGeneration(r *http.Request) error {
 	cert := r.TLS.PeerCertificates[0]
-	if auth.CertificateGeneration(cert) == s.o.Registry.As(registry.System).AdminGeneration() {
-		return nil
+	generation := auth.CertificateGeneration(cert)
+
+	// A server that starts without a leader has not replayed its log, so its store may be
+	// from before a rotation. Root must still be able to read its status.
+	if s.o.HasLeader != nil && !s.o.HasLeader() {
+		if s.o.Credentials.IsOwnAdmin(cert) {
+			return nil
+		}
+		if generation != s.o.Credentials.AdminGeneration() {
+			return newRejection("this administrator's kubeconfig was revoked, or this server has no leader and has missed a rotation; use the admin.kubeconfig in its data directory")
+		}
 	}
 
-	// A server that starts without a leader has not replayed its log, and root must
-	// still be able to read its status.
-	if s.o.HasLeader != nil && !s.o.HasLeader() && s.o.Credentials.IsOwnAdmin(cert) {
+	if generation == s.o.Registry.As(registry.System).AdminGeneration() {
 		return nil
 	}
 	return newRejection("this administrator's kubeconfig was revoked, or the cluster was restored from an earlier backup; copy admin.kubeconfig or remote.kubeconfig from a server's data directory again")

@@ -195,6 +195,7 @@ func TestRevokedLoginFailsOnEveryServer(t *testing.T) {
 
 func TestServerWithoutLeaderAcceptsNoLogin(t *testing.T) {
 	members, options := startMembers(t, 2)
+	revoked := loadKubeconfig(t, members[1].AdminKubeconfig())
 	expectMessage(t, members[0].admin(t).RotateAdmin(t.Context()), "<nil>")
 	ann := members[1].connect(t, issueLogin(t, members[0].admin(t), "ann", "cluster-admin"))
 	awaitMessage(t, "<nil>", func() error { return readStatus(t, ann) })
@@ -215,6 +216,7 @@ func TestServerWithoutLeaderAcceptsNoLogin(t *testing.T) {
 	go func() { restarted.done <- alone.Run(ctx) }()
 	defer restarted.stop(t)
 	awaitMessage(t, "<nil>", func() error { return readStatus(t, members[1].admin(t)) })
+	expectMessage(t, readStatus(t, members[1].connect(t, revoked)), "revoked")
 }
 
 func TestRotateAdminOnEveryServer(t *testing.T) {

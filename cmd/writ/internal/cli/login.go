@@ -182,14 +182,19 @@ stay valid.`,
 		Example: "  writ login rotate-admin",
 		Args:    cobra.NoArgs,
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
-			if err := logins.RotateAdmin(ctx, c); err != nil {
+			warnings, err := logins.RotateAdmin(ctx, c)
+			if err != nil {
 				return err
+			}
+
+			for _, warning := range warnings {
+				a.ui.Warnf("%s", warning)
 			}
 			if output != "" {
 				return a.ui.Encode(output, map[string]string{"status": "revoked"})
 			}
 
-			_, err := fmt.Fprintln(a.out, "the administrator's kubeconfigs are revoked; each server writes new ones to its data directory")
+			_, err = fmt.Fprintln(a.out, "the administrator's kubeconfigs are revoked; each server writes new ones to its data directory")
 			return err
 		}),
 	}

@@ -92,12 +92,24 @@ func Revoke(ctx context.Context, c *client.Client, name string) error {
 	return nil
 }
 
-// RotateAdmin revokes all administrator's kubeconfigs.
-func RotateAdmin(ctx context.Context, c *client.Client) error {
-	if err := c.RotateAdmin(ctx); err != nil {
-		return fmt.Errorf("rotate the administrator's kubeconfigs: %w", explainOldServer(err))
+// RotateAdmin revokes all administrator's kubeconfigs, and warns of servers that miss it.
+func RotateAdmin(ctx context.Context, c *client.Client) (warnings []string, _ error) {
+	// Afterwards, the client's own credential may be revoked.
+	status, err := c.ClusterStatus(ctx, false)
+	if err != nil {
+		warnings = append(warnings, fmt.Sprintf("it is unknown whether all servers have the rotation: %v; run 'writ status'", err))
 	}
-	return nil
+
+	if err := c.RotateAdmin(ctx); err != nil {
+		return nil, fmt.Errorf("rotate the administrator's kubeconfigs: %w", explainOldServer(err))
+	}
+
+	for _, m := range status.Members {
+		if m.Error != "" {
+			warnings = append(warnings, fmt.Sprintf("server %s is unreachable; until it reaches the leader, it accepts the revoked kubeconfigs for its status and metrics, so reconnect or stop it", m.Address))
+		}
+	}
+	return warnings, nil
 }
 
 // explainOldServer adds the remedy to the error of a request that names no object.
