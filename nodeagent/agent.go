@@ -262,6 +262,7 @@ func (a *agent) createParts(served net.Addr) {
 		readEdges: a.fabric.CollectTraffic, readExternal: a.plane.CollectTraffic,
 		owners: edgeOwners{}, since: time.Now(), accounts: map[string]api.Traffic{},
 		path: filepath.Join(a.o.HistoryDir, "traffic.json"), log: a.log,
+		inherited: a.fabric.ListInheritedTraffic(),
 	}
 	if err := a.ledger.load(); err != nil {
 		a.log.Warn("reset traffic counts", "error", err.Error())

@@ -45,6 +45,8 @@ type ledger struct {
 	saved map[string]api.Traffic
 	// previous has the owners at the last collection, whose edges may be gone by now.
 	previous edgeOwners
+	// inherited is the traffic from before this agent started, until its owners are known.
+	inherited map[network.Edge]network.Count
 }
 
 // edgeOwners has both ends of each Dependency's edges, by its UID.
@@ -125,6 +127,7 @@ func (l *ledger) collect(now time.Time) (map[string]api.Traffic, time.Time, erro
 		return nil, l.since, err
 	}
 	owners := l.takeOwners()
+	l.chargeInherited(owners, now)
 	l.chargeEdges(owners, counts, now)
 	l.chargeEdges(l.previous, counts, now)
 	l.previous = owners
@@ -142,6 +145,24 @@ func (l *ledger) collect(now time.Time) (map[string]api.Traffic, time.Time, erro
 		l.log.Warn("save traffic counts", "error", err.Error())
 	}
 	return maps.Clone(l.accounts), l.since, err
+}
+
+// chargeInherited counts the Dependencies whose only traffic came while no agent ran. For
+// the others, it is unknown which part of a counter their accounts have already.
+func (l *ledger) chargeInherited(owners edgeOwners, now time.Time) {
+	if len(l.inherited) == 0 || len(owners) == 0 {
+		return
+	}
+
+	uncounted := edgeOwners{}
+	for uid, ends := range owners {
+		if l.accounts[uid].LastUsed.IsZero() {
+			uncounted[uid] = ends
+		}
+	}
+
+	l.chargeEdges(uncounted, l.inherited, now)
+	l.inherited = nil
 }
 
 // chargeEdges moves the counts that have owners to their accounts.

@@ -76,3 +76,39 @@ func TestLedgerRestartsThePeriodAfterUncountedTraffic(t *testing.T) {
 		t.Errorf("complete since %d, %v; want 3", restarted.since.Unix(), err)
 	}
 }
+
+func TestLedgerCountsFirstUseWhileNoAgentRan(t *testing.T) {
+	client := netip.MustParseAddr("10.64.0.2")
+	server := netip.MustParseAddr("10.64.0.3")
+	l := &ledger{
+		owners:       edgeOwners{},
+		accounts:     map[string]api.Traffic{"counted": {Bytes: 10, LastUsed: time.Unix(1, 0)}},
+		readExternal: func() map[string]api.Traffic { return nil },
+		readEdges:    func() (map[network.Edge]network.Count, error) { return nil, nil },
+		inherited: map[network.Edge]network.Count{
+			{From: client, To: server, Proto: network.TCP, Port: 80}: {Bytes: 10},
+			{From: client, To: server, Proto: network.TCP, Port: 81}: {Bytes: 20},
+		},
+	}
+
+	var grants []*api.Grant
+	for uid, port := range map[string]int32{"counted": 80, "missed": 81, "idle": 82} {
+		grants = append(grants, &api.Grant{Spec: api.GrantSpec{
+			Dependency:    "default/" + uid,
+			DependencyUID: uid,
+			From:          []api.GrantSource{{IP: client.String(), PodUID: "web"}},
+			Ports:         []api.GrantPort{{Endpoints: []api.GrantEndpoint{{IP: server.String(), Port: port}}}},
+		}})
+	}
+
+	_, _, _ = l.collect(time.Unix(2, 0)) // before the agent has its Grants
+	l.beginProgram(grants, tenants{client: {uid: "web"}})
+	l.finishProgram()
+
+	got, _, err := l.collect(time.Unix(3, 0))
+	for uid, want := range map[string]uint64{"counted": 10, "missed": 20, "idle": 0} {
+		if err != nil || got[uid].Bytes != want {
+			t.Errorf("%s: got %d bytes, %v; want %d", uid, got[uid].Bytes, err, want)
+		}
+	}
+}

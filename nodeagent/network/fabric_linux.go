@@ -28,6 +28,8 @@ type Fabric struct {
 	tunnel       tunnel
 	pin          string
 	adopted      bool
+	// inherited has the counters of an adopted network at its adoption.
+	inherited map[Edge]Count
 
 	mu     sync.Mutex // guards what follows
 	closed bool
@@ -100,7 +102,8 @@ func (f *Fabric) setUp() error {
 	// The earlier process has reported these.
 	_, _ = f.Refusals()
 	_, _ = f.Observations()
-	_, _ = f.CollectTraffic()
+
+	f.inherited, _ = f.CollectTraffic() // after an error, the next call returns these counts
 	return f.adoptLinks()
 }
 

@@ -37,6 +37,9 @@ func (f *Fabric) AwaitAnswers(context.Context, netip.Addr, time.Duration) error 
 // Counters returns ErrUnsupported.
 func (f *Fabric) Counters() (map[Edge]Count, error) { return nil, ErrUnsupported }
 
+// ListInheritedTraffic returns nil.
+func (f *Fabric) ListInheritedTraffic() map[Edge]Count { return nil }
+
 // CollectTraffic returns ErrUnsupported.
 func (f *Fabric) CollectTraffic() (map[Edge]Count, error) { return nil, ErrUnsupported }
 

@@ -3,6 +3,7 @@ package network
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/google/nftables"
@@ -54,6 +55,10 @@ func (f *Fabric) CollectTraffic() (map[Edge]Count, error) {
 	}
 	return added, full
 }
+
+// ListInheritedTraffic returns the traffic from before the network was adopted, which
+// CollectTraffic leaves out. An earlier process may have collected any part of it.
+func (f *Fabric) ListInheritedTraffic() map[Edge]Count { return maps.Clone(f.inherited) }
 
 // pruneTraffic deletes the counters of those edges that are no longer programmed.
 func (r *rules) pruneTraffic(edges []Edge) error {

@@ -235,6 +235,11 @@ func TestPinnedNetworkIsAdopted(t *testing.T) {
 		client.works("tcp", echoService)
 		stranger.refused("tcp", server.addr(80), nil)
 	}
+
+	if got := a.ListInheritedTraffic(); got[edge(client, server, TCP, 80)].Packets == 0 {
+		t.Errorf("the traffic before the adoption is lost: %v", got)
+	}
+
 	must(t, a.Program(State{}), a.Prune(func(uid string) bool { return uid == client.uid }))
 	client.refused("tcp", server.addr(80), nil)
 	if _, err := stranger.link.LinkByName(podLink); err == nil {
