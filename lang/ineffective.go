@@ -82,6 +82,13 @@ func FindReplacedOptions(workload Value) diag.List {
 func findReplacedInContainer(options Value) diag.List {
 	found := checkReplacement(options, "image", "container.image")
 
+	// An override extends these lists, unless it is null.
+	for _, name := range []string{"command", "args", "env", "envFrom"} {
+		if override := "container." + name; isKnownNull(findOption(options, override).Value) {
+			found = append(found, checkReplacement(options, name, override)...)
+		}
+	}
+
 	for _, probe := range []struct{ option, override string }{
 		{"probes", "container.readinessProbe"},
 		{"probes.live", "container.livenessProbe"},

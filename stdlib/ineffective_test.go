@@ -39,6 +39,7 @@ func TestIneffectiveOptions(t *testing.T) {
 		{"App", `image: "a", probes: {^http: {port: 1}, HERE}, container: {readinessProbe: null}`, "probes.http is dropped"},
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: null}`, "limits.memory is dropped"},
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: {limits: null}}`, "limits.memory is dropped"},
+		{"App", `image: "a",^env: {A: "a"}, HERE container: {env: null}`, "env is dropped"},
 		{"App", `image: "a", sidecars: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
 		{"App", `image: "a", initContainers: [{image: "a",^name: "a", HERE container: {name: "b"}}]`, "name is dropped"},
 		{"Workflow", `steps: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
@@ -66,7 +67,7 @@ func TestIneffectiveOptions(t *testing.T) {
 func TestEffectiveOptions(t *testing.T) {
 	for _, options := range []string{
 		`container: {image: "a"}`,
-		`container: {resources: null, securityContext: null}`,
+		`container: {resources: null, securityContext: null, env: null}`,
 		`resources: {requests: {cpu: "1"}}, container: {resources: {limits: null}}`,
 		`rbac: {rules: [{verbs: ["get"], resources: ["pods"]}]}, pod: {serviceAccountName: "web"}`,
 		`pod: {restartPolicy: "OnFailure"}, container: {name: "main"}`,
