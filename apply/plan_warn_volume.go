@@ -92,6 +92,11 @@ type claimCheck struct {
 
 // explain returns what a claim will not get, or "".
 func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
+	if c.Annotations[api.AnnotationHeld] == api.HoldNotCompared {
+		c = c.DeepCopy()
+		delete(c.Annotations, api.AnnotationHeld)
+	}
+
 	provisioned, err := k.forecast.Bind(c)
 	if err == nil {
 		for _, mode := range c.Spec.AccessModes {

@@ -20,6 +20,10 @@ import (
 // resumed Job.
 const AnnotationHeld = "writ.dev/held"
 
+// HoldNotCompared is the first reason for which a claim has AnnotationHeld. The server
+// replaces or removes it within seconds.
+const HoldNotCompared = "the nodes have not been checked for newer data yet"
+
 // HeldAbandon is a suffix for a Workflow's AnnotationHeld that fails the held attempt.
 const HeldAbandon = "/abandon"
 
@@ -82,6 +86,6 @@ func CheckClaimHold(claim *metav1.ObjectMeta) error {
 	if !IsHeld(claim.Annotations) {
 		return nil
 	}
-	return fmt.Errorf("the claim is held after a restore: %s; to use the claim as it is, run 'kubectl annotate pvc %s -n %s %s-'",
+	return fmt.Errorf("the claim is held after a restore: %s; to use the claim without any newer data, run 'kubectl annotate pvc %s -n %s %s-'",
 		claim.Annotations[AnnotationHeld], claim.Name, claim.Namespace, AnnotationHeld)
 }

@@ -42,6 +42,7 @@ type Facts struct {
 	InspectCanary   CanaryInspector
 	RouteErrors     []RouteErrors
 	Volumes         []*corev1.PersistentVolume
+	Claims          []*corev1.PersistentVolumeClaim
 	Backup          *api.BackupRecord
 	Alerts          []api.Alert
 	Unread          []Unchecked

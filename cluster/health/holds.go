@@ -124,6 +124,14 @@ func formatRelease(resource string, m *metav1.ObjectMeta) string {
 }
 
 func checkHolds(r *Report, f Facts) {
+	for _, c := range f.Claims {
+		if reason := c.Annotations[api.AnnotationHeld]; reason != "" && reason != api.HoldNotCompared {
+			r.report("HeldAfterRestore", nameObject(api.PersistentVolumeClaim.Kind, c.Namespace, c.Name),
+				"no pod starts with it, because "+reason,
+				"resolve that; or, to use the claim without any newer data, run "+formatRelease("pvc", &c.ObjectMeta))
+		}
+	}
+
 	if f.Workloads == nil {
 		return
 	}

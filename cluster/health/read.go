@@ -50,6 +50,7 @@ func (r Reader) listSources(ctx context.Context, f *Facts) []source {
 		{Workloads, "workloads", func() error { return readWorkloads(ctx, c, f) }},
 		{Workloads, "errors of Ingresses", func() error { return readInto(ctx, r.ReadRouteErrors, &f.RouteErrors) }},
 		{Volumes, "volumes", func() error { return readList(ctx, c, api.PersistentVolume, &f.Volumes) }},
+		{Workloads, "claims", func() error { return readList(ctx, c, api.PersistentVolumeClaim, &f.Claims) }},
 		{Backups, "backups", func() error { return readBackup(ctx, c, f) }},
 	}
 	if r.ReadAlerts != nil {

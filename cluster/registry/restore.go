@@ -20,9 +20,6 @@ import (
 // restoreRecord names the unverified nodes. It exists only in a restored cluster.
 var restoreRecord = object.Key{Group: recordGroup, Kind: "Restore", Name: "last"}
 
-// HoldNotCompared is the first reason for which a claim has api.AnnotationHeld.
-const HoldNotCompared = "the nodes have not been checked for newer data yet"
-
 // RecordRestore marks all present and future nodes as unverified.
 func (c *Client) RecordRestore(ctx context.Context) error {
 	return c.commitUnverifiedNodes(ctx, func(t *tx) (nodes []string) {
@@ -109,7 +106,7 @@ func (t *tx) holdUnboundClaim(o object.Object) error {
 
 	tree := o.Tree()
 	delete(metadata(tree), "resourceVersion")
-	child(metadata(tree), "annotations")[api.AnnotationHeld] = HoldNotCompared
+	child(metadata(tree), "annotations")[api.AnnotationHeld] = api.HoldNotCompared
 
 	held, err := object.FromTree(tree)
 	if err == nil {

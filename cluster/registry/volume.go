@@ -50,7 +50,7 @@ func (t *tx) prepareClaim(tree map[string]any) error {
 	unverified, _ := listUnverifiedNodes(t.get)
 	volumeName, _ := child(tree, "spec")["volumeName"].(string)
 	if len(unverified) > 0 && volumeName == "" {
-		child(metadata(tree), "annotations")[api.AnnotationHeld] = HoldNotCompared
+		child(metadata(tree), "annotations")[api.AnnotationHeld] = api.HoldNotCompared
 	}
 	return t.setDefaultStorageClass(tree)
 }

@@ -33,7 +33,7 @@ func holdClaims(ctx context.Context, c api.Client) error {
 	}
 
 	for _, o := range claims.Items {
-		if err := controller.Annotate(ctx, c, o.Key(), api.AnnotationHeld, registry.HoldNotCompared); err != nil {
+		if err := controller.Annotate(ctx, c, o.Key(), api.AnnotationHeld, api.HoldNotCompared); err != nil {
 			return fmt.Errorf("hold %s: %w", o.Key(), err)
 		}
 	}
@@ -139,7 +139,7 @@ func (r claimReleaser) setReason(ctx context.Context, c *corev1.PersistentVolume
 func explainHold(c *corev1.PersistentVolumeClaim, unexpected []health.UnexpectedData, awaited []string) string {
 	for _, d := range unexpected {
 		if d.Claim == c.Namespace+"/"+c.Name {
-			return "node " + d.Node + " has data that may be newer; 'writ status' shows how to use it"
+			return "node " + d.Node + " has data that may be newer; 'writ status' shows an administrator how to use it"
 		}
 	}
 

@@ -34,7 +34,7 @@ func newReleaser(env controller.Env) (*controller.Controller, error) {
 
 func TestLaterClaimsWaitForUnverifiedNodes(t *testing.T) {
 	const (
-		hasData = "node n1 has data that may be newer; 'writ status' shows how to use it"
+		hasData = "node n1 has data that may be newer; 'writ status' shows an administrator how to use it"
 		isDown  = "node n1 has not listed its volumes; start or upgrade its agent, or delete the Node"
 	)
 	label := func(agent string) string { return "metadata: {labels: {agent: " + agent + "}}" }
