@@ -193,7 +193,10 @@ func writeReview(path string, text []byte) error {
 }
 
 func (a *app) diffCluster(ctx context.Context, o *diffOptions) (*review.Review, error) {
-	c, err := a.cluster.ConnectToNamespace(ctx, &o.namespace)
+	if o.allNamespaces {
+		o.namespace = "default" // do not search for it
+	}
+	c, _, err := a.cluster.ConnectToObjects(ctx, &o.namespace)
 	if err != nil {
 		return nil, err
 	}
