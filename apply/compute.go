@@ -458,6 +458,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err := p.planProvisioned(ctx, plan); err != nil {
 		return nil, err
 	}
+	if err := p.planReusedClaims(ctx, plan); err != nil {
+		return nil, err
+	}
 	if err := p.planAccess(ctx, plan); err != nil {
 		return nil, err
 	}

@@ -103,6 +103,8 @@ type Plan struct {
 	DeleteHooks []object.Key `json:"deleteHooks,omitempty"`
 	// StoppedHooks lists the running hooks of earlier applies, which are deleted first.
 	StoppedHooks []RunningHook `json:"stoppedHooks,omitempty"`
+	// ReusedClaims lists the claims of earlier instances that new ones take over, with their data.
+	ReusedClaims []object.Key `json:"reusedClaims,omitempty"`
 	// Opened lists the connections that the plan newly allows.
 	Opened []Access `json:"opened,omitempty"`
 	// Closed lists the connections that the plan no longer allows.

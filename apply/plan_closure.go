@@ -2,6 +2,7 @@ package apply
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -74,8 +75,13 @@ func (p *Plan) listReleasedClaims(dependency object.Key) (claims []object.Key) {
 func (p *Plan) printClosures(out *printer) {
 	for _, c := range p.Closures {
 		out.line("", "provisioned for %s:", c.Dependency)
+		namespace, _, _ := strings.Cut(c.Dependency, "/")
 		for _, o := range c.Added {
-			out.line(green, "  + %s %s", o.Kind, o.Name)
+			if p.reusesClaim(o.Key(namespace)) {
+				out.line("", "    %s %s was retained from an earlier instance, and is used again", o.Kind, o.Name)
+			} else {
+				out.line(green, "  + %s %s", o.Kind, o.Name)
+			}
 		}
 		for _, o := range c.Released {
 			switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
@@ -85,12 +86,15 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 	for _, x := range back.Objects {
 		before := undone[x.Key]
 		holdsData := x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && len(back.listReleasedClaims(x.Key)) > 0
+		holdsEarlierData := hasKind(x.Key, api.DependencyKind) && slices.ContainsFunc(back.listReleasedClaims(x.Key), o.Undoes.reusesClaim)
+		keepsData := r.options.Rollback.KeepData && (before.Base != nil || holdsData)
 		switch {
 		case x.Action != Delete:
 		case before.Action == Delete || before.Action == Keep: // an earlier apply left it for later
 			o.keep = append(o.keep, x.Key)
-		case r.options.Rollback.KeepData && (before.Base != nil || holdsData), protectsData && len(back.ListLostData(x)) > 0:
-			o.keep, e.Kept = append(o.keep, x.Key), append(e.Kept, x.Key)
+		case holdsEarlierData, keepsData, protectsData && len(back.ListLostData(x)) > 0:
+			o.keep = append(o.keep, x.Key)
+			e.Kept = append(e.Kept, x.Key)
 		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance
 			o.orphan = append(o.orphan, x.Key)
 		case before.Adopted || before.Action == Replace: // older plans do not mark a replacement as adopted
