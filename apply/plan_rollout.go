@@ -100,7 +100,12 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 		}
 		addRequests(before, was, had)
 		addRequests(after, is, has)
-		if r := it.planRollout(); it.Action != Unchanged && r.changesPods() {
+
+		r := it.planRollout()
+		if r.Stops > 0 && hasRunToEnd(it.live) {
+			r.Stops = 0
+		}
+		if it.Action != Unchanged && r.changesPods() {
 			out = append(out, r)
 		}
 	}
@@ -120,6 +125,11 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	}
 	slices.SortFunc(capacity, func(a, b Capacity) int { return cmp.Compare(a.Resource, b.Resource) })
 	return out, capacity
+}
+
+// hasRunToEnd reports whether a live object is a Job or Pod that has completed or failed.
+func hasRunToEnd(live object.Object) bool {
+	return (api.Job.Is(live) || api.Pod.Is(live)) && hasHookEnded(live)
 }
 
 // planRollout counts the pods of a workload that start and stop.

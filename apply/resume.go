@@ -20,7 +20,7 @@ func (p *planner) warnIfIncomplete() {
 	case p.hasHeldDeployment():
 		p.warnings = append(p.warnings, "the last apply of this release is held at a canary; this one takes over")
 	default:
-		p.warnings = append(p.warnings, text+"this one resumes it")
+		p.warnings = append(p.warnings, text+"this one takes over")
 	}
 }
 
