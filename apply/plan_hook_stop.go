@@ -2,15 +2,17 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
-	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // RunningHook is a hook's Job or Pod that an earlier apply has left running.
@@ -21,6 +23,9 @@ type RunningHook struct {
 	UID string `json:"uid"`
 	// MustStop makes the apply fail, instead of warning, if the hook's pods do not end in time.
 	MustStop bool `json:"mustStop,omitempty"`
+	// KeptUID identifies a live Job of that name which is not deleted, because it has ended
+	// or is a later run.
+	KeptUID string `json:"keptUID,omitempty"`
 }
 
 // planHookStops sets plan.StoppedHooks to the running hooks that the plan does not resume.
@@ -30,53 +35,142 @@ func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 	isDeletion := o.Forget && !o.Orphan
 	isApply := o.Rollback == 0 && o.repairs == 0 && !o.Forget
 	followsUnfinishedApply := isApply && (p.release.Spec.PendingHooks != "" || p.release.IsIncomplete())
-	if !isRollback && !isDeletion && !followsUnfinishedApply {
-		return nil
+
+	var recorded []object.Key
+	if isRollback || isDeletion || followsUnfinishedApply {
+		recorded = p.listRecordedHooks()
+	}
+	if err := p.planLiveHookStops(ctx, plan, recorded); err != nil {
+		return err
 	}
 
-	for _, k := range p.listRecordedHooks() {
+	due := plan.listHooksWithPods()
+	if isRollback || isDeletion || len(recorded)+len(due) > 0 {
+		if err := p.planHookPodWaits(ctx, plan, slices.Concat(recorded, due)); err != nil {
+			return err
+		}
+	}
+
+	for i := range plan.StoppedHooks {
+		plan.StoppedHooks[i].MustStop = isApply || len(due) > 0
+	}
+	return nil
+}
+
+// listHooksWithPods returns the Jobs and Pods that the plan runs as hooks.
+func (p *Plan) listHooksWithPods() (keys []object.Key) {
+	for _, s := range p.Stages {
+		for _, h := range s.Hooks {
+			if hasKind(h.Key, api.Job) || hasKind(h.Key, api.Pod) {
+				keys = append(keys, h.Key)
+			}
+		}
+	}
+	return keys
+}
+
+// planLiveHookStops stops those of the hooks whose objects exist and have not ended.
+func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []object.Key) error {
+	o := p.options
+	for _, k := range hooks {
 		live, err := p.live.get(ctx, k)
 		isOrphaned := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == k && it.Action == Orphan })
 		isOrdinary := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == k && !it.doc.IsZero() })
 
 		switch {
 		case apierrors.IsForbidden(err):
-			p.warnOnce("you may not read hook " + k.String() + ", so it is unknown whether it is still running")
+			p.warnOfUnreadableHook(k)
 		case err != nil:
 			return err
-		case live.IsZero() && isApply:
-			if err := p.planDeletedHookStop(ctx, plan, k); err != nil {
-				return err
-			}
 		case isOrdinary, !isHookOf(live, o.Namespace, o.Release), hasHookEnded(live), p.resumesHook(plan, live):
 		case isOrphaned:
 			p.warnOnce("hook " + k.String() + " is orphaned and keeps running; delete it with kubectl to stop it")
 		default:
-			plan.StoppedHooks = append(plan.StoppedHooks, RunningHook{Key: k, UID: live.Meta().UID, MustStop: isApply})
+			plan.StoppedHooks = append(plan.StoppedHooks, RunningHook{Key: k, UID: live.Meta().UID})
 		}
 	}
 	return nil
 }
 
-// planDeletedHookStop makes the plan wait for the pods that outlive a hook's Job.
-func (p *planner) planDeletedHookStop(ctx context.Context, plan *Plan, job object.Key) error {
-	pods, err := request.ListVisible(ctx, p.client, api.Pod, job.Namespace)
-	if err != nil {
-		return err
+// planHookPodWaits makes the plan wait for the pods of deleted hooks. They can outlive the
+// release's record, so it searches the namespaces of the release and of the known hooks.
+func (p *planner) planHookPodWaits(ctx context.Context, plan *Plan, known []object.Key) error {
+	namespaces := []string{p.options.Namespace}
+	for _, k := range known {
+		if !slices.Contains(namespaces, k.Namespace) {
+			namespaces = append(namespaces, k.Namespace)
+		}
 	}
 
-	for _, pod := range pods {
-		owner := pod.Controller()
-		isOfJob := owner != nil && owner.Kind == job.Kind && owner.Name == job.Name
-		if !isOfJob || pod.Meta().DeletionTimestamp == "" {
+	for _, namespace := range namespaces {
+		pods, err := p.client.List(ctx, api.Pod, api.ListOptions{Namespace: namespace})
+		hasHooks := slices.ContainsFunc(known, func(k object.Key) bool { return k.Namespace == namespace })
+		switch {
+		case apierrors.IsForbidden(err) && hasHooks:
+			p.warnOnce("you may not list the pods of namespace " + namespace + ", so it is unknown whether a deleted hook is still running")
 			continue
+		case apierrors.IsForbidden(err), apierrors.IsNotFound(err):
+			continue
+		case err != nil:
+			return fmt.Errorf("read the pods of hooks: %w", err)
 		}
 
-		if h := (RunningHook{Key: job, UID: owner.UID, MustStop: true}); !slices.Contains(plan.StoppedHooks, h) {
-			plan.StoppedHooks = append(plan.StoppedHooks, h)
+		for _, pod := range pods.Items {
+			if err := p.planHookPodWait(ctx, plan, pod, known); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// planHookPodWait makes the plan wait for a pod, if a hook has left it running.
+func (p *planner) planHookPodWait(ctx context.Context, plan *Plan, pod object.Object, known []object.Key) error {
+	h := RunningHook{Key: pod.Key(), UID: pod.Meta().UID}
+	if isJobPod(pod) {
+		h = RunningHook{Key: api.Job.Key(pod.Namespace(), pod.Controller().Name), UID: pod.Controller().UID}
+	}
+
+	// Earlier versions of Writ did not annotate the pods of a Job.
+	isOfRelease := hasHookRunOf(pod, p.options.Namespace, p.options.Release) || isJobPod(pod) && slices.Contains(known, h.Key)
+	isPlanned := slices.ContainsFunc(plan.StoppedHooks, func(other RunningHook) bool { return other.UID == h.UID })
+	if !isOfRelease || isPlanned {
+		return nil
+	}
+	if decoded, err := api.Decode[corev1.Pod](pod); err != nil || podstate.Ended(decoded) {
+		return err
+	}
+
+	isAbandoned := pod.Meta().DeletionTimestamp != ""
+	if isJobPod(pod) {
+		job, err := p.live.get(ctx, h.Key)
+		if apierrors.IsForbidden(err) {
+			p.warnOfUnreadableHook(h.Key)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		if !job.IsZero() {
+			h.KeptUID = job.Meta().UID
+		}
+		isAbandoned = h.KeptUID != h.UID || isAbandoned && hasHookEnded(job)
+	}
+
+	if isAbandoned {
+		plan.StoppedHooks = append(plan.StoppedHooks, h)
+	}
+	return nil
+}
+
+func (p *planner) warnOfUnreadableHook(k object.Key) {
+	p.warnOnce("you may not read hook " + k.String() + ", so it is unknown whether it is still running")
+}
+
+func isJobPod(o object.Object) bool {
+	owner := o.Controller()
+	return api.Pod.Is(o) && owner != nil && owner.Kind == api.Job.Kind
 }
 
 // listRecordedHooks returns the Jobs and Pods that are hooks of the current revision or of

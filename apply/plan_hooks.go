@@ -247,6 +247,11 @@ func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
 
 // isHookOf reports whether a release created a live object as a hook.
 func isHookOf(live object.Object, namespace, release string) bool {
+	return hasHookRunOf(live, namespace, release) && !isJobPod(live)
+}
+
+// hasHookRunOf is like isHookOf, but also holds for the pods of a hook's Job.
+func hasHookRunOf(live object.Object, namespace, release string) bool {
 	return !live.IsZero() && strings.HasPrefix(live.Meta().Annotations[api.AnnotationHookRun], namespace+"/"+release+"/")
 }
 

@@ -47,12 +47,25 @@ func (h *hookStep) buildObject() (o object.Object, err error) {
 			return o, err
 		}
 	}
+	if api.Job.Is(o) { // its pods can outlive both the Job and the release's record
+		if o, err = annotateRun(o, h.formatRun(), "spec", "template"); err != nil {
+			return o, err
+		}
+	}
 	return annotateRun(o, h.formatRun())
 }
 
-func annotateRun(o object.Object, run string) (object.Object, error) {
+// annotateRun sets api.AnnotationHookRun on o, or on its template at path.
+func annotateRun(o object.Object, run string, path ...string) (object.Object, error) {
 	tree := o.Tree()
-	if err := unstructured.SetNestedField(tree, run, "metadata", "annotations", api.AnnotationHookRun); err != nil {
+	for _, field := range []string{"metadata", "annotations"} {
+		path = append(path, field)
+		if value, _, _ := unstructured.NestedFieldNoCopy(tree, path...); value == nil {
+			unstructured.RemoveNestedField(tree, path...) // charts often leave it null
+		}
+	}
+
+	if err := unstructured.SetNestedField(tree, run, append(path, api.AnnotationHookRun)...); err != nil {
 		return o, err
 	}
 	return object.FromTree(tree)

@@ -27,10 +27,25 @@ type stopHookStep struct {
 }
 
 func (r *Run) listStopHookSteps() (steps []step) {
+	if r.Plan.Rollback > 0 && len(r.Plan.StoppedHooks) > 0 {
+		steps = append(steps, step{phase: PhasePrepare, action: once(r.recordRollbackStart)})
+	}
 	for _, h := range r.Plan.StoppedHooks {
 		steps = append(steps, step{phase: PhasePrepare, action: &stopHookStep{Run: r, RunningHook: h}, timeout: noTimeout})
 	}
 	return steps
+}
+
+// recordRollbackStart keeps a Source from restarting a hook while the rollback waits for its pods.
+func (r *Run) recordRollbackStart(ctx context.Context) error {
+	if r.Plan.Record == nil {
+		return nil
+	}
+
+	return r.journal.edit(ctx, func(spec *api.ReleaseSpec) {
+		spec.Journal.Rollback = r.Plan.Rollback
+		spec.Journal.By = r.journal.next.AppliedBy
+	})
 }
 
 func (s *stopHookStep) advance(ctx context.Context) (status, error) {
@@ -68,9 +83,10 @@ func (s *stopHookStep) advance(ctx context.Context) (status, error) {
 }
 
 func (s *stopHookStep) buildError(pod string) error {
+	pre, _ := s.Plan.findHookPhases()
 	return &HookError{
-		Phase: PhasePre, Key: s.Key, Err: &hookStopError{pod: pod}, hasRolloutPolicies: s.addsRolloutPolicies(),
-		resumeHint: fmt.Sprintf("apply again to keep waiting; if its node is down, run 'kubectl delete pod %s -n %s --force'", pod, s.Key.Namespace),
+		Phase: pre, Key: s.Key, Err: &hookStopError{pod: pod}, hasRolloutPolicies: s.addsRolloutPolicies(),
+		resumeHint: fmt.Sprintf("%s; if its node is down, run 'kubectl delete pod %s -n %s --force'", s.Plan.formatResumeHint(), pod, s.Key.Namespace),
 	}
 }
 
@@ -78,6 +94,9 @@ func (s *stopHookStep) deleteHook(ctx context.Context) error {
 	live, err := request.Get(ctx, s.client, s.Key)
 	if err != nil {
 		return err
+	}
+	if !live.IsZero() && live.Meta().UID == s.KeptUID {
+		return nil
 	}
 
 	// The plan may also prune it.

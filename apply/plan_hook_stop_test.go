@@ -1,0 +1,162 @@
+package apply_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+var migrationPod = api.Pod.Key("default", "migrate-1")
+
+func buildHookJob(name, event string) string {
+	return strings.Replace(job(name, ""), `"},`, `","annotations":{"helm.sh/hook":"`+event+`"}},`, 1)
+}
+
+func (w *world) check(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// runBriefly runs a plan with timeouts that end at once.
+func (w *world) runBriefly(p *apply.Plan) (*apply.Run, error) {
+	o := apply.RunOptions{Timeout: time.Millisecond, NoWait: true}
+	o.Consent = &apply.Consent{MaxDeletes: new(-1)}
+	o.Hooks = &apply.HookOptions{Timeout: time.Millisecond}
+
+	run := apply.NewRun(w.user, p, o)
+	return run, run.Execute(w.t.Context())
+}
+
+// startMigration leaves an apply at a hook, whose pod outlives its Job.
+func (w *world) startMigration() object.Object {
+	w.t.Helper()
+	_, err := w.runBriefly(w.plan(bundle(w.t, configMap("a", "v", "2"), buildHookJob("migrate", "pre-upgrade"))))
+	if !errors.Is(err, context.DeadlineExceeded) {
+		w.t.Fatalf("got %v, want a running hook", err)
+	}
+
+	live := w.get(api.Job.Key("default", "migrate"))
+	template, _ := api.PodTemplate(live)
+	annotations, err := json.Marshal(template.Annotations)
+	w.check(err)
+
+	pod, err := object.Parse(fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Pod","metadata":{"namespace":"default","name":%q,"annotations":%s,
+		"finalizers":["example.com/slow"],"ownerReferences":[{"apiVersion":"batch/v1","kind":"Job","name":"migrate","uid":%q,"controller":true}]},
+		"spec":{"restartPolicy":"Never","containers":[{"name":"main","image":"job:1"}]}}`, migrationPod.Name, annotations, live.Meta().UID))
+	w.check(err)
+	_, err = w.system.Create(w.t.Context(), pod)
+	w.check(err)
+	return live
+}
+
+func (w *world) replaceStatus(k object.Key, status string) {
+	w.t.Helper()
+	parsed, err := object.Parse([]byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"status":` + status + `}`))
+	w.check(err)
+
+	tree := w.get(k).Tree()
+	tree["status"] = parsed.Tree()["status"]
+	o, err := object.FromTree(tree)
+	w.check(err)
+	_, err = w.system.UpdateStatus(w.t.Context(), o)
+	w.check(err)
+}
+
+func (w *world) planUndo(verb string) *apply.Plan {
+	w.t.Helper()
+	if verb == "rollback" {
+		p, err := apply.ComputeRollback(w.t.Context(), w.user, 1, apply.Options{Release: "app"})
+		w.check(err)
+		return p
+	}
+
+	p, err := apply.Compute(w.t.Context(), w.user, render.FromObjects(nil), apply.Options{Release: "app", Forget: true})
+	w.check(err)
+	return p
+}
+
+// wantHookAfterPod checks that the hook "next" starts only once the migration's pod has ended.
+func (w *world) wantHookAfterPod(plan func() *apply.Plan) {
+	w.t.Helper()
+	next := api.Job.Key("default", "next")
+	if _, err := w.runBriefly(plan()); !strings.Contains(fmt.Sprint(err), migrationPod.Name) {
+		w.t.Errorf("got %v, want to wait for the pod", err)
+	}
+	if _, err := w.user.Get(w.t.Context(), next); err == nil {
+		w.t.Fatal("a hook has started beside the abandoned one")
+	}
+
+	w.replaceStatus(migrationPod, `{"phase":"Failed"}`)
+	if _, err := w.runBriefly(plan()); !errors.Is(err, context.DeadlineExceeded) {
+		w.t.Errorf("got %v, want a running hook", err)
+	}
+	w.get(next)
+}
+
+func TestAbandonedHookOutlivesRecord(t *testing.T) {
+	t.Parallel()
+	for _, verb := range []string{"rollback", "delete"} {
+		t.Run(verb, func(t *testing.T) {
+			w := newWorld(t)
+			w.apply(bundle(t, configMap("a", "v", "1")))
+			w.check(w.user.Delete(t.Context(), w.startMigration().Key(), "")) // as an interrupted attempt does
+
+			run, err := w.runBriefly(w.planUndo(verb))
+			w.check(err)
+			if !strings.Contains(fmt.Sprint(run.Warnings), migrationPod.Name) {
+				t.Errorf("the warnings lack the pod: %q", run.Warnings)
+			}
+			if verb == "delete" {
+				w.check(apply.Forget(t.Context(), w.user, "default", "app"))
+			}
+
+			next := bundle(t, buildHookJob("next", "pre-install,pre-upgrade"))
+			other, err := apply.Compute(t.Context(), w.user, next, apply.Options{Release: "other"})
+			w.check(err)
+			if len(other.StoppedHooks) > 0 {
+				t.Errorf("another release waits for %v", other.StoppedHooks)
+			}
+			w.wantHookAfterPod(func() *apply.Plan { return w.plan(next) })
+		})
+	}
+}
+
+func TestAbandonedHookDelaysUndoHooks(t *testing.T) {
+	t.Parallel()
+	for _, verb := range []string{"rollback", "delete"} {
+		t.Run(verb, func(t *testing.T) {
+			w := newWorld(t)
+			w.apply(bundle(t, configMap("a", "v", "1"), buildHookJob("next", "pre-"+verb)))
+			w.startMigration()
+			w.wantHookAfterPod(func() *apply.Plan { return w.planUndo(verb) })
+		})
+	}
+}
+
+func TestAbandonedHookThatHasCompleted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, configMap("a", "v", "1")))
+	w.replaceStatus(w.startMigration().Key(), `{"startTime":"2026-01-01T00:00:00Z","completionTime":"2026-01-01T00:00:01Z","succeeded":1,
+		"conditions":[{"type":"SuccessCriteriaMet","status":"True"},{"type":"Complete","status":"True"}]}`)
+	w.replaceStatus(migrationPod, `{"phase":"Succeeded"}`)
+
+	p := w.plan(bundle(t, configMap("a", "v", "3")))
+	if len(p.Rollouts)+len(p.StoppedHooks) > 0 {
+		t.Errorf("the plan stops %v and %v", p.Rollouts, p.StoppedHooks)
+	}
+	if strings.Contains(fmt.Sprint(p.Warnings), "resumes") {
+		t.Errorf("other documents are said to resume the apply: %q", p.Warnings)
+	}
+}
