@@ -62,7 +62,7 @@ func (p *pass) describeManualChange() string {
 	switch r := p.release.Spec; {
 	case p.isRollingBackByHand():
 		return fmt.Sprintf("the unfinished rollback to revision %d by %s", r.Journal.Rollback, r.Journal.By)
-	case p.plan.Empty(), p.before.Release != p.made.release, p.repeatsRelease(), strings.HasPrefix(r.AppliedBy, appliedByPrefix):
+	case p.plan.Empty(), !p.hasSyncedRelease(), p.repeatsRelease(), strings.HasPrefix(r.AppliedBy, appliedByPrefix):
 		return ""
 	case p.release.ResourceVersion == "":
 		return "the deletion of release " + p.made.release
@@ -76,7 +76,43 @@ func (p *pass) describeManualChange() string {
 // isRollingBackByHand reports whether a user's rollback is at a hook or a wave, and so has no revision yet.
 func (p *pass) isRollingBackByHand() bool {
 	j := p.release.Spec.Journal
-	return j.Rollback > 0 && !strings.HasPrefix(j.By, appliedByPrefix) && p.before.Release == p.made.release
+	return j.Rollback > 0 && !strings.HasPrefix(j.By, appliedByPrefix) && p.hasSyncedRelease()
+}
+
+// hasSyncedRelease reports whether the Source has applied the release, or has begun to.
+func (p *pass) hasSyncedRelease() bool {
+	s := p.before
+	return s.Release == p.made.release || s.Rollout != nil && s.Rollout.Release == p.made.release
+}
+
+// isManualRollback reports whether the release's revision is a user's rollback.
+func isManualRollback(r *api.Release) bool {
+	return r.Spec.Rollback > 0 && !strings.HasPrefix(r.Spec.AppliedBy, appliedByPrefix)
+}
+
+// isUndoneByHand reports whether a user has rolled the release back since a rollout began.
+func isUndoneByHand(rollout *api.SourceRollout, r *api.Release) bool {
+	return isManualRollback(r) && r.Spec.Revision > rollout.ReadyRevision
+}
+
+// isInterruptedByRollback reports whether a user's rollback has come during this pass.
+func (p *pass) isInterruptedByRollback(ctx context.Context) bool {
+	r, err := getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release)
+	if err != nil {
+		return false
+	}
+
+	hasBegun := r.Spec.Journal.Rollback > 0 && p.release.Spec.Journal.Rollback == 0
+	return hasBegun || isUndoneByHand(p.source.Status.Rollout, r)
+}
+
+// continuesRollout reports whether the plan has the commit or the documents of an unfinished rollout.
+func (p *pass) continuesRollout() bool {
+	r := p.before.Rollout
+	if !isRollingOut(p.before) || r.Release != p.made.release {
+		return false
+	}
+	return r.Revision == p.commit.String() || p.candidate.matchesRollout(r)
 }
 
 // repeatsRelease reports whether the plan has the documents of the release's revision. A
@@ -99,7 +135,9 @@ func (p *pass) revertsRollback() bool {
 	case meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended):
 		return false
 	case p.isRollingBackByHand():
-		return isSame || isPartial
+		return isSame || isPartial || p.continuesRollout()
+	case p.continuesRollout() && isUndoneByHand(p.before.Rollout, p.release):
+		return p.describeManualChange() != ""
 	}
 
 	// A rollback also ends a partial apply, and then leaves the release complete.

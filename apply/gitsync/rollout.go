@@ -56,10 +56,12 @@ func (p *pass) omitCorrections() bool {
 func (p *pass) beginRollout() {
 	s := &p.source.Status
 	next := api.SourceRollout{}
-	if s.Rollout != nil && s.Rollout.Failure == "" {
+	if s.Rollout != nil && s.Rollout.Failure == "" && !isUndoneByHand(s.Rollout, p.release) {
 		next = *s.Rollout
 	} else if p.before.Release == p.made.release {
 		next.ReadyRevision, next.ReadyCommit = p.release.Spec.Revision, s.AppliedRevision
+	} else if isManualRollback(p.release) {
+		next.ReadyRevision = p.release.Spec.Revision // so that it does not count as undoing this rollout
 	}
 	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && !p.candidate.matchesRollout(&next) {
 		next.SettingsDigest = p.made.settings
@@ -85,7 +87,8 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 		CommitOptions: apply.CommitOptions{Bundle: p.rendering.Bundle, Consent: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true}},
 	}
 	limit, _ := time.ParseDuration(p.source.Spec.RollbackAfter) // admission has validated it
-	if limit > 0 && p.candidate.matchesRollout(rollout) && rollout.ReadyRevision > 0 {
+	hasReadyCommit := rollout.ReadyRevision > 0 && rollout.ReadyCommit != ""
+	if limit > 0 && p.candidate.matchesRollout(rollout) && hasReadyCommit {
 		o.Rollback = &apply.RollbackOptions{
 			Options: p.buildPlanOptions(), Revision: rollout.ReadyRevision, KeepData: true,
 			NotBefore: rollout.StartedAt.Add(limit), Timeout: min(limit, maxRollbackWait),

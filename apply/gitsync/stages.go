@@ -82,6 +82,8 @@ func (p *pass) runStages(ctx context.Context) {
 	case run.Result != nil || p.plan.Empty():
 		p.recordRevision(&p.source.Status)
 		p.fail(api.SourceApplied, reasonCluster, true, p.rendering.Locate(err))
+	case p.isInterruptedByRollback(ctx): // the next pass needs the rollout to hold it
+		p.fail(api.SourceApplied, reasonCluster, true, p.rendering.Locate(err))
 	default:
 		p.source.Status.Rollout = earlier
 		p.memory.begun = begun
