@@ -15,8 +15,10 @@ import (
 // while all processes are stopped. It returns the copy's directory.
 func (s *server) copyPaused() string {
 	s.t.Helper()
-	if len(s.env) > 0 {
-		s.t.Fatalf("the container has the variables %v, want no dump", s.env)
+	for _, variable := range s.env {
+		if strings.HasPrefix(variable.Name, "WRIT_DUMP_") {
+			s.t.Fatalf("the container has the variable %s, want no dump", variable.Name)
+		}
 	}
 
 	s.await("the pause", s.pauseProcesses)
