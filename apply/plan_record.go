@@ -71,6 +71,12 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	spec.Awaiting = p.awaited
 	spec.MissingApprovals = plan.MissingApprovals
 	spec.Journal.Results = slices.Clone(p.results)
+
+	// After a rollback, sync must still know not to retry a failed canary.
+	if last := r.Spec.Canary; p.options.Rollback > 0 && last != nil && last.Failure != "" {
+		spec.Canary = last
+	}
+
 	isCorrection := !plan.Empty() || p.dropsLeftovers || r.IsIncomplete()
 	if isCorrection && p.repeatsRevision() {
 		spec.Application = r.Spec.Application

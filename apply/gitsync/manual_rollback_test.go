@@ -105,6 +105,23 @@ func TestRollbackDuringCanaryIsKept(t *testing.T) {
 	})
 }
 
+func TestRollbackAfterFailedCanaryIsKept(t *testing.T) {
+	runOnTargets(t, func(t *testing.T, w *serverWorld) {
+		w.commit(canaryWith("one", "2s") + configMap("a", "red") + tokenSecret)
+		w.source("shop", asDeployer)
+		w.awaitReplicaSet()
+		w.commit(canaryWith("one", "2s") + configMap("a", "blue") + tokenSecret)
+		w.sync("shop", unchanged)
+
+		w.commit(canaryWith("two", "2s") + configMap("a", "blue") + tokenSecret)
+		w.sync("shop", unchanged)
+		w.awaitReason("ApprovalNeeded")
+
+		w.rollBackThrough(1, apply.PhaseApply)
+		wantReady(t, w.sync("shop", unchanged), false, "ApprovalNeeded", "")
+	})
+}
+
 func TestRollbackDuringFirstSyncIsKept(t *testing.T) {
 	runOnTargets(t, func(t *testing.T, w *serverWorld) {
 		w.commit(configMap("a", "red"))
