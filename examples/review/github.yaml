@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 92a13568e481f25fb18017137d6293926198f8c6
+  WRIT_VERSION: f8afa3c2a92a901258368cc0348d8661ecbd2184
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.
