@@ -23,7 +23,11 @@ func (r *rules) meterEdges(c *nftables.Chain) {
 // CollectTraffic returns the traffic since the last call, including that of edges
 // which have been removed since. The result is valid even with an error.
 func (f *Fabric) CollectTraffic() (map[Edge]Count, error) {
-	r := f.rules
+	return f.rules.collectTraffic(maxTraffic)
+}
+
+// collectTraffic takes the number of counters at which the set is full.
+func (r *rules) collectTraffic(capacity int) (map[Edge]Count, error) {
 	r.collect.Lock()
 	defer r.collect.Unlock()
 	totals, err := r.readCounters(r.sets.traffic)
@@ -44,7 +48,7 @@ func (f *Fabric) CollectTraffic() (map[Edge]Count, error) {
 	}
 
 	var full error
-	if len(totals) >= maxTraffic {
+	if len(totals) >= capacity {
 		full = ErrCountersFull
 	}
 
