@@ -50,6 +50,52 @@ func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
 	}
 }
 
+// recreatingClient creates a ConfigMap again as soon as a transaction has deleted it.
+type recreatingClient struct {
+	api.Client
+	world *world
+}
+
+func (c recreatingClient) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	result, err := c.Client.Transact(ctx, t)
+	if err != nil || t.DryRun {
+		return result, err
+	}
+
+	for _, op := range t.Operations {
+		if op.Action == api.ActionDelete && api.ConfigMap.Is(op.Object) {
+			c.world.create(configMap(op.Object.Name(), "k", "default"))
+		}
+	}
+	return result, nil
+}
+
+func TestRecreatedObjectEndsWaitForDeletion(t *testing.T) {
+	for name, isDeferred := range map[string]bool{"immediate": false, "deferred": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				w.apply(bundle(t, configMap("kept", "k", "1"), configMap("removed", "k", "1")))
+
+				plan := w.plan(bundle(t, configMap("kept", "k", "1")))
+				for i, o := range plan.Objects {
+					plan.Objects[i].Deferred = isDeferred && o.Action == apply.Delete
+				}
+
+				messages := map[string]string{}
+				options := apply.RunOptions{
+					Timeout:  time.Minute,
+					Progress: func(p apply.Progress) { messages[p.Key.Name] = p.Status.Message },
+				}
+				err := apply.NewRun(recreatingClient{w.user, w}, plan, options).Execute(t.Context())
+				if err != nil || !strings.Contains(messages["removed"], "recreated") {
+					t.Errorf("got %v, with the statuses %v", err, messages)
+				}
+			})
+		})
+	}
+}
+
 // severable stops answering reads once isSevered is set, and leaves its watches silent.
 type severable struct {
 	api.Client

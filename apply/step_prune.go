@@ -70,6 +70,8 @@ func (r *Run) listPruneSteps() []step {
 	}
 
 	gone := r.await(r.Plan.buildGoal(nil), r.options.Timeout)
+	gone.goal.GoneUIDs = r.Plan.indexDeletedUIDs()
+
 	return []step{
 		{phase: PhasePrune, action: oldPodsStep{r}, timeout: r.chooseTimeouts().wave},
 		r.pauseBeforePrune(),

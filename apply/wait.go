@@ -95,6 +95,9 @@ type Goal struct {
 	// Done lists the objects that must be ready or complete, and Gone those that must
 	// no longer exist.
 	Done, Gone []object.Key
+	// GoneUIDs identifies objects in Gone. Such an object is also gone if a new one has
+	// taken its name.
+	GoneUIDs map[object.Key]string
 	// Since is the cluster revision up to which Events belong to earlier runs. Such an
 	// Event is reported if its message is still in its object's status. Otherwise it is
 	// dropped if it is about a pod, whose status has the current cause, and is reported
@@ -134,7 +137,18 @@ func (p *Plan) Goal() Goal {
 	}
 	g.Done = append(g.Done, p.Provisioned...)
 	g.Approvals = p.MissingApprovals
+	g.GoneUIDs = p.indexDeletedUIDs()
 	return g
+}
+
+func (p *Plan) indexDeletedUIDs() map[object.Key]string {
+	uids := map[object.Key]string{}
+	for _, o := range p.Objects {
+		if o.Base != nil && (o.Action == Delete || o.Finalizing) {
+			uids[o.Key] = o.Base.UID
+		}
+	}
+	return uids
 }
 
 func (p *Plan) buildGoal(done []object.Key) Goal {
@@ -172,7 +186,7 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 
 func (g Goal) convert(c api.Client) wait.Goal {
 	return wait.Goal{
-		Done: g.Done, Gone: g.Gone, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore, Approvals: g.Approvals,
+		Done: g.Done, Gone: g.Gone, GoneUIDs: g.GoneUIDs, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore, Approvals: g.Approvals,
 		NeedsCurrentInstances: g.NeedsCurrentInstances, Settle: g.Settle, FindKind: newKinds(c, nil).live,
 	}
 }

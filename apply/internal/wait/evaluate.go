@@ -31,9 +31,15 @@ func newEvaluator(goal Goal, c api.Client) evaluator {
 }
 
 // evaluateGone returns the status of an object that must be gone. o is zero if it is.
-func evaluateGone(o object.Object) converge.Status {
+func (e *evaluator) evaluateGone(o object.Object) converge.Status {
 	if o.IsZero() {
 		return converge.Status{State: converge.Done, Message: "gone"}
+	}
+
+	uid := e.goal.GoneUIDs[o.Key()]
+	isRecreated := uid != "" && uid != o.Meta().UID && o.Meta().DeletionTimestamp == ""
+	if isRecreated {
+		return converge.Status{State: converge.Done, Reason: "Recreated", Message: "deleted, and then recreated outside this release"}
 	}
 	return converge.Status{State: converge.Moving, Reason: ReasonDeleting, Message: converge.DescribeDeletion(o)}
 }

@@ -24,7 +24,7 @@ func Look(ctx context.Context, c api.Client, goal Goal) (Result, error) {
 		if err != nil {
 			return Result{}, err
 		}
-		result.Statuses = append(result.Statuses, Progress{Key: k, Status: evaluateGone(o)})
+		result.Statuses = append(result.Statuses, Progress{Key: k, Status: l.evaluateGone(o)})
 	}
 
 	for _, k := range goal.Done {

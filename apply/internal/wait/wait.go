@@ -17,6 +17,7 @@ import (
 // Goal is the state that is waited for. apply.Goal documents the fields that they share.
 type Goal struct {
 	Done, Gone, Expiring  []object.Key
+	GoneUIDs              map[object.Key]string
 	Since                 uint64
 	NotBefore             time.Time
 	NeedsCurrentInstances bool

@@ -182,7 +182,7 @@ func (w *Watcher) evaluateAll(ctx context.Context) error {
 	}
 
 	for _, k := range w.goal.Gone {
-		w.report(k, evaluateGone(w.seen[k]))
+		w.report(k, w.evaluateGone(w.seen[k]))
 	}
 	return nil
 }
