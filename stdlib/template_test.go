@@ -42,8 +42,9 @@ func TestTemplateLeavesEveryOptionOpen(t *testing.T) {
 		program := write("#Ours: app.#DEFINITION & {OTHERS LABEL: VALUE}", bareType) +
 			write("web: #Ours & {LABEL: VALUE}", o.sample)
 		if os.Getenv("WRIT_FULL") != "" {
+			top := write("#Top: app.#DEFINITION & {OTHERS LABEL: VALUE}", "_")
 			program += write("#Unnamed: app.#DEFINITION & {LABEL: VALUE}", bareType) +
-				write("#Top: app.#DEFINITION & {OTHERS LABEL: VALUE}", "_") +
+				strings.Replace(top, `"name": "a", `, "", 1) + // with a name, it must be a complete app
 				write("#Computed: app.#DEFINITION & {_in: {...}, OTHERS LABEL: VALUE}", "_in.value")
 		}
 
@@ -86,6 +87,9 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 		{`env: A: *{field: "metadata.name"} | app.#EnvSource`, `env: A: secret: {name: "s", key: "k"}`},
 		{`env: A: {field: string} | {secret: _}`, `env: A: secret: {name: "s", key: "k"}`},
 		{`sidecars: s: {env: A: string, probes: period: int}`, `sidecars: s: {image: "a", env: A: "a", probes: {period: 1, tcp: port: 1}}`},
+		{`sidecars: s: {image: "a", probes: period: 1}`, `sidecars: s: {image: "a", probes: {period: 1, tcp: port: 1}}`},
+		{`initContainers: [{name: "i", image: "a", envFrom: [{}]}]`, `initContainers: [{name: "i", image: "a", envFrom: [{secret: "a"}]}]`},
+		{`image: "x:1", envFrom: [{prefix: "A"}]`, `envFrom: [{prefix: "A", secret: "a"}]`},
 		{`envFrom: [app.#EnvFrom]`, `envFrom: [{secret: "a"}]`},
 		{`mounts: a: app.#Mount`, `mounts: a: {path: "/a", claim: "a"}`},
 		{`dependencies: a: app.#Dependency`, `dependencies: a: service: "a:1"`},
@@ -98,4 +102,14 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 
 	const settings = `#S: app.#Environment & {name: string, all: n: int, of: a: n: 2}, _s: #S & {name: "a", all: n: 1}^`
 	expectNoWarning(t, cueFile, expandProgram(settings+`web: app.#App & {BASE, replicas: _s.value.n}`))
+}
+
+func TestAppsShareSidecars(t *testing.T) {
+	const sidecars = `sidecars: s: {image: "a", probes: tcp: port: 1, envFrom: [{secret: "a"}]}`
+	plain := expandProgram(`web: app.#App & {BASE, ` + sidecars + `}`)
+
+	for _, name := range []string{``, `name: "other",`} {
+		other := `_other: app.#App & {` + name + ` image: "a", ` + sidecars + `}`
+		expectSameDocuments(t, plain, expandProgram(other+`, web: app.#App & {BASE, sidecars: _other.sidecars}`))
+	}
 }

@@ -15,6 +15,8 @@
 //
 //	#Ours: app.#App & {replicas: *2 | int}
 //
+// Such a template may leave options incomplete, as long as it sets no name.
+//
 // The Jsonnet equivalent is writ.libsonnet, which renders the same documents.
 package app
 
@@ -150,7 +152,7 @@ package app
 			}, ...]
 		}
 		if probes != _|_ {
-			(_#Checks & {#probes: probes, #ports: _ports, #name: name}).out
+			(_#Checks & {#probes: probes, #ports: _ports, #isNamed: name != ""}).out
 		}
 	}
 	documents: {

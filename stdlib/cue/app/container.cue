@@ -22,6 +22,8 @@ package app
 	container?: {...}
 
 	_compat: {...}
+	// _isNamed is true in a workload with a name, and undecided elsewhere.
+	_isNamed: bool
 
 	_container: {
 		...
@@ -36,7 +38,7 @@ package app
 			}, ...]
 		}
 		if len(envFrom) > 0 {
-			"envFrom": [for i, s in envFrom {(_#EnvFromSource & {source: s, owner: image, at: "envFrom[\(i)]"}).out}, ...]
+			"envFrom": [for i, s in envFrom {(_#EnvFromSource & {source: s, isNamed: _isNamed, at: "envFrom[\(i)]"}).out}, ...]
 		}
 		if resources != _|_ {"resources": resources}
 	}
@@ -46,7 +48,7 @@ package app
 // from completing.
 #Sidecar: {
 	#Container
-	image!: _
+	_isNamed: _
 
 	// mounts has volumes of the pod by name: the workload's mounts and volumes,
 	// "config", or those in pod.volumes.
@@ -56,7 +58,7 @@ package app
 
 	_container: {
 		...
-		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}, #name: image}).out}
+		if probes != _|_ {(_#Checks & {#probes: probes, #ports: {}, #isNamed: _isNamed}).out}
 	}
 }
 
@@ -131,9 +133,9 @@ _#ValueFrom: {
 
 // _#EnvFromSource makes the API's form of an #EnvFrom, which is written at.
 _#EnvFromSource: {
-	source: _
-	owner:  _
-	at:     string
+	source:  _
+	isNamed: _
+	at:      string
 	let Ref = {
 		ref: string
 		out: {
@@ -142,7 +144,7 @@ _#EnvFromSource: {
 		}
 	}
 	out: {
-		if len([for k, _ in source if k == "secret" || k == "configMap" {k}]) != 1 if owner != "" {error("\(at) needs exactly one of secret and configMap")}
+		if len([for k, _ in source if k == "secret" || k == "configMap" {k}]) != 1 if isNamed {error("\(at) needs exactly one of secret and configMap")}
 		for k, _ in source if k == "secret" {secretRef: (Ref & {ref: source.secret}).out}
 		for k, _ in source if k == "configMap" {configMapRef: (Ref & {ref: source.configMap}).out}
 		if source.prefix != _|_ {prefix: source.prefix}

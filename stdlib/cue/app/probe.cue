@@ -44,9 +44,9 @@ import (
 
 // _#Checks converts #Probes to the fields of a container that has the ports.
 _#Checks: {
-	#probes: _
-	#ports:  _
-	#name:   _
+	#probes:  _
+	#ports:   _
+	#isNamed: _
 	out: {
 		for c in [
 			if len([for k, _ in #probes if k != "start" && k != "live" {k}]) > 0 {field: "readinessProbe", at: "probes", probe: #probes},
@@ -55,10 +55,10 @@ _#Checks: {
 		] {
 			(c.field): {
 				...
-				if len([for k, _ in c.probe if k =~ "^(http|tcp|grpc|exec)$" {k}]) != 1 if #name != "" {error("\(c.at) needs exactly one of http, tcp, grpc and exec")}
+				if len([for k, _ in c.probe if k =~ "^(http|tcp|grpc|exec)$" {k}]) != 1 if #isNamed {error("\(c.at) needs exactly one of http, tcp, grpc and exec")}
 				for k, v in c.probe if k != "start" && k != "live" {
 					(_probeFields[k]): v
-					if k == "http" || k == "tcp" if "\(v.port)" =~ "[a-z]" if len([for n, _ in #ports if n == v.port {n}]) == 0 if #name != "" {
+					if k == "http" || k == "tcp" if "\(v.port)" =~ "[a-z]" if len([for n, _ in #ports if n == v.port {n}]) == 0 if #isNamed {
 						let Names = [if len(#ports) == 0 {"there are none"}, for n, _ in #ports {n}]
 						error("\(c.at).\(k).port: no port is named \("\(v.port)"); use a number, or one of ports: \(strings.Join(list.SortStrings(Names), ", "))")
 					}

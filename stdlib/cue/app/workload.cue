@@ -88,6 +88,12 @@ import (
 		}
 	}
 	_canary: {...}
+
+	_isNamed: name != ""
+	let Named = {_isNamed: name != ""}
+	sidecars?: [#Name]: Named
+	initContainers?: [...Named]
+
 	// _claims are a StatefulSet's volume claim templates.
 	_claims: {...}
 	_container: {
