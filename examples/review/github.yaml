@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 0284b755d3af7e82b7b5350758949e01a6211d91
+  WRIT_VERSION: aaa231b59a630beadc1eff8a263644d37db0b4e6
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.
