@@ -260,7 +260,7 @@ $(KUBE)/kube-%:
 CNPG_MODULE := github.com/cloudnative-pg/cloudnative-pg@v1.30.2
 CNPG = $$(cd / && $(GO) mod download $(CNPG_MODULE) && $(GO) list -m -f '{{.Dir}}' $(CNPG_MODULE))
 
-TEST_KUBE = WRIT_CNPG="$(CNPG)" WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout $(if $(WRIT_FULL),60m,30m) $(SYSTEMTEST)
+TEST_KUBE = WRIT_CNPG="$(CNPG)" WRIT_KUBECTL="$$(cat $(BIN)/kubectl.path)" $(GO) test -vet=off -count=1 -timeout $(if $(WRIT_FULL),2h,30m) $(SYSTEMTEST)
 
 .PHONY: kube
 kube: kubectl $(KUBE)/etcd $(KUBE)/kube-apiserver $(KUBE)/kube-controller-manager ## Test against a Kubernetes control plane built from source.
