@@ -34,7 +34,7 @@ func (w *work) step(ctx context.Context, i int) (done int, err error) {
 		if err := remove(ctx, op); err != nil || !w.replaces(i) && !w.deletesFirst(i) {
 			return steps(err), err
 		}
-		if err := w.gone(ctx, op.Object.Key()); err != nil || !w.replaces(i) {
+		if err := w.awaitDeletion(ctx, op); err != nil || !w.replaces(i) {
 			return 1, err
 		}
 		w.results[i+1], err = w.create(ctx, w.ops[i+1].Object)
@@ -66,12 +66,16 @@ func (w *work) remove(ctx context.Context, op api.Operation) error {
 	})
 }
 
-// gone waits until an object is.
-func (w *work) gone(ctx context.Context, k object.Key) error {
+// awaitDeletion waits until the name of a deleted object is free.
+func (w *work) awaitDeletion(ctx context.Context, op api.Operation) error {
+	k := op.Object.Key()
 	state := "is being deleted"
 	for deadline := time.Now().Add(2 * patience); time.Now().Before(deadline); {
 		o, err := w.cluster.Client.Get(ctx, k)
 		if err == nil {
+			if op.UID != "" && o.Meta().UID != op.UID {
+				return buildCreationConflict(o)
+			}
 			state = converge.DescribeDeletion(o)
 		}
 		if absent(err) {
@@ -89,11 +93,15 @@ func (w *work) create(ctx context.Context, o object.Object) (out object.Object, 
 	err = w.retryWrite(ctx, o, func(ctx context.Context, again bool) error {
 		created := false
 		if out, created, err = w.cluster.Apply(ctx, o, client.ApplyOptions{}); err == nil && !created && !again {
-			err = apierrors.NewConflict(schema.GroupResource{Group: o.Group(), Resource: o.Kind()}, o.Name(), fmt.Errorf("it was created concurrently"))
+			err = buildCreationConflict(o)
 		}
 		return err
 	})
 	return out, err
+}
+
+func buildCreationConflict(o object.Object) error {
+	return apierrors.NewConflict(schema.GroupResource{Group: o.Group(), Resource: o.Kind()}, o.Name(), fmt.Errorf("it was created concurrently"))
 }
 
 // update applies a document. It takes fields from other managers only while the
@@ -192,7 +200,7 @@ func (w *work) removeKeepingClaims(ctx context.Context, op api.Operation) error 
 	if err := w.remove(ctx, op); err != nil {
 		return err
 	}
-	if err := w.gone(ctx, live.Key()); err != nil {
+	if err := w.awaitDeletion(ctx, op); err != nil {
 		return err
 	}
 	for _, pod := range pods.Items {
