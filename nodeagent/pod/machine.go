@@ -108,6 +108,8 @@ type termination struct {
 	killAt                    time.Time
 	signalled, slain          bool
 	preStopBegun, preStopDone bool
+	// startedLate means that the pod was already stopping when this run started.
+	startedLate bool
 	// overtime postpones the kill of a container whose stop signal was delayed.
 	overtime time.Time
 }
@@ -311,6 +313,8 @@ func (m *machine) sandboxDown() { m.stage = removed }
 func (m *machine) up(c *container, info runtime.ImageInfo, now time.Time) {
 	c.phase, c.startedAt, c.image, c.failures = running, now, info, 0
 	c.reason, c.message = "", ""
+	c.startedLate = m.isStopping()
+
 	// Without a probe there is nothing to wait for.
 	c.started = c.spec.StartupProbe == nil
 	c.ready = c.started && c.spec.ReadinessProbe == nil

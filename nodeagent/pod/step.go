@@ -138,6 +138,10 @@ func (c *container) showPullBackOff(now time.Time, at func(time.Time)) {
 // or other containers used up the grace period.
 const minStopTime = 2 * time.Second
 
+// signalSetupTime is what a container that started late gets to install its signal
+// handlers. The kernel discards a signal that PID 1 does not handle yet.
+const signalSetupTime = time.Second
+
 // stopping takes containers through preStop hook, stop signal and kill.
 func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 	var todo []action
@@ -147,6 +151,9 @@ func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 		}
 		inGrace, hooked := now.Before(c.killAt), c.lifecycle().PreStop != nil
 		delayed := (hooked || c.sidecar) && !m.forced
+		setUpAt := c.startedAt.Add(signalSetupTime)
+		isSettingUp := c.startedLate && now.Before(setUpAt) && setUpAt.Before(c.killAt)
+
 		switch {
 		case c.signalled:
 		case inGrace && now.Before(m.held):
@@ -158,6 +165,8 @@ func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 			}
 		case inGrace && c.sidecar && m.isStopping() && slices.ContainsFunc(m.containers[i+1:], (*container).alive):
 			// A sidecar outlives the containers that started after it.
+		case isSettingUp:
+			at(setUpAt)
 		case inGrace || delayed:
 			c.signalled, c.overtime = true, now.Add(minStopTime)
 			todo = append(todo, action{termContainer, c})

@@ -23,6 +23,10 @@ func TestLastStep(t *testing.T) {
 		{"hook", "up hook; delete 5s; wait 5s", "term hook (wake in 2s)"},
 		{"hook", "up hook; delete 5s; wait 5s; wait 2s", "kill hook"},
 		{"hook", "up hook; delete 0s", "kill hook"},
+		{"web", "delete 30s; up web", "(wake in 1s)"},
+		{"web", "delete 30s; up web; wait 1s", "term web (wake in 29s)"},
+		{"web", "delete 1s; up web", "term web (wake in 1s)"},
+		{"web", "delete 0s; up web", "kill web"},
 		{"web", "pullerror web", "(wake in 2s) Pending web=ErrImagePull/0"},
 		{"web", "pullerror web; wait 5s; pullerror web; wait 2s", "(wake in 8s) Pending web=ImagePullBackOff/0"},
 	} {
