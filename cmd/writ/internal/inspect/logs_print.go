@@ -80,6 +80,7 @@ func PrintLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, r Lo
 	}
 	sources, err := findLogSources(ctx, c, q)
 	if canSearch && (apierrors.IsNotFound(err) || errors.Is(err, errNoPods)) {
+		p.hasNoPods = kind.Kind != api.Pod.Kind
 		return p.search(ctx, q)
 	} else if err != nil {
 		return err
@@ -95,6 +96,8 @@ type logPrinter struct {
 	pattern      api.LogPattern
 	dependencies []api.LogQuery
 	notes        []api.LogNote
+	// hasNoPods is set if a search replaces the current logs of a workload.
+	hasNoPods bool
 	// sanitize is set for a terminal, and prefix if there are several containers.
 	sanitize, prefix bool
 }
@@ -106,6 +109,10 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	}
 	found := api.LogCollector{Query: api.LogQuery{Since: q.Since}}
 	found.Merge(result)
+	if p.hasNoPods && result.Containers > 0 {
+		found.Note(api.LogNote{Message: q.Target() + " has no pods now, so the logs of deleted pods were searched"})
+	}
+
 	for _, dependency := range p.dependencies {
 		result, err := SearchLogs(ctx, p.client, dependency)
 		if found.Merge(result); err != nil {
