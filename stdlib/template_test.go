@@ -90,6 +90,7 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 		{`sidecars: s: {image: "a", probes: period: 1}`, `sidecars: s: {image: "a", probes: {period: 1, tcp: port: 1}}`},
 		{`initContainers: [{name: "i", image: "a", envFrom: [{}]}]`, `initContainers: [{name: "i", image: "a", envFrom: [{secret: "a"}]}]`},
 		{`image: "x:1", envFrom: [{prefix: "A"}]`, `envFrom: [{prefix: "A", secret: "a"}]`},
+		{`container: image: string`, `container: image: "x:1"`},
 		{`envFrom: [app.#EnvFrom]`, `envFrom: [{secret: "a"}]`},
 		{`mounts: a: app.#Mount`, `mounts: a: {path: "/a", claim: "a"}`},
 		{`dependencies: a: app.#Dependency`, `dependencies: a: service: "a:1"`},
@@ -102,6 +103,11 @@ func TestTemplateLeavesEntriesOpen(t *testing.T) {
 
 	const settings = `#S: app.#Environment & {name: string, all: n: int, of: a: n: 2}, _s: #S & {name: "a", all: n: 1}^`
 	expectNoWarning(t, cueFile, expandProgram(settings+`web: app.#App & {BASE, replicas: _s.value.n}`))
+}
+
+func TestOverrideDefaultsToNull(t *testing.T) {
+	const start = `web: app.#App & {BASE, ports: http: port: 1, container: ports: `
+	expectSameDocuments(t, expandProgram(start+`null}`), expandProgram(start+`*null | [...]}`))
 }
 
 func TestAppsShareSidecars(t *testing.T) {

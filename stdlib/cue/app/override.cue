@@ -18,6 +18,7 @@ _#Extend: {
 			if !list.Contains(Generated, k) {(k): v}
 			if list.Contains(Generated, k) {
 				(k): [
+					if (v == null) != _|_ if v == null {null},
 					if (v & [...]) != _|_ {[for x in #base[k] {x}, for x in v {x}, ...]},
 					if (v & {...}) != _|_ {
 						...
