@@ -40,6 +40,8 @@ func TestIneffectiveOptions(t *testing.T) {
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: null}`, "limits.memory is dropped"},
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: {limits: null}}`, "limits.memory is dropped"},
 		{"App", `image: "a",^env: {A: "a"}, HERE container: {env: null}`, "env is dropped"},
+		{"App", `image: "a", container: {^readynessProbe: null, HERE}`, "container.readynessProbe is null, but removes nothing"},
+		{"App", `image: "a", pod: {^securityContxt: null, HERE}`, "pod.securityContxt is null, but removes nothing"},
 		{"App", `image: "a", sidecars: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
 		{"App", `image: "a", initContainers: [{image: "a",^name: "a", HERE container: {name: "b"}}]`, "name is dropped"},
 		{"Workflow", `steps: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
@@ -67,6 +69,7 @@ func TestIneffectiveOptions(t *testing.T) {
 func TestEffectiveOptions(t *testing.T) {
 	for _, options := range []string{
 		`container: {image: "a"}`,
+		`container: {volumeDevices: null, tty: null}, pod: {serviceAccount: null}`,
 		`container: {resources: null, securityContext: null, env: null}`,
 		`resources: {requests: {cpu: "1"}}, container: {resources: {limits: null}}`,
 		`rbac: {rules: [{verbs: ["get"], resources: ["pods"]}]}, pod: {serviceAccountName: "web"}`,
