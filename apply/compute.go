@@ -192,6 +192,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p.warnIfIncomplete()
+	p.warnIfCanaryIsUndone()
 	if r.Damage != nil {
 		p.warnings = append(p.warnings, fmt.Sprintf("revision %d cannot be rolled back to: %v", r.Spec.Revision, r.Damage))
 	}

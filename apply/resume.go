@@ -24,6 +24,17 @@ func (p *planner) warnIfIncomplete() {
 	}
 }
 
+// warnIfCanaryIsUndone is for a user who rolls back to get rid of a failed canary.
+func (p *planner) warnIfCanaryIsUndone() {
+	spec := p.release.Spec
+	hasFailed := spec.Canary != nil && spec.Canary.Failure != ""
+	goesFurtherBack := p.options.Rollback > 0 && p.options.Rollback < spec.Revision && !p.options.completes
+
+	if hasFailed && goesFurtherBack {
+		p.warnOnce(fmt.Sprintf("the failed canary added no revision, so this rollback undoes revision %d", spec.Revision))
+	}
+}
+
 // formatResumeHint says how to continue the plan after it has stopped. A rollback has to
 // name its revision, because by default it would undo the one that stopped.
 func (p *Plan) formatResumeHint() string {

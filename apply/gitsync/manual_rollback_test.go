@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,6 +117,12 @@ func TestRollbackAfterFailedCanaryIsKept(t *testing.T) {
 		w.commit(canaryWith("two", "2s") + configMap("a", "blue") + tokenSecret)
 		w.sync("shop", unchanged)
 		w.awaitReason("ApprovalNeeded")
+
+		plan, err := apply.ComputeRollback(t.Context(), w.applier, 1, apply.Options{Release: "shop", Target: w.options.Target})
+		check(t, err)
+		if !strings.Contains(strings.Join(plan.Warnings, "\n"), "this rollback undoes revision 2") {
+			t.Errorf("the warnings are %q, want one that the canary is already undone", plan.Warnings)
+		}
 
 		w.rollBackThrough(1, apply.PhaseApply)
 		wantReady(t, w.sync("shop", unchanged), false, "ApprovalNeeded", "")
