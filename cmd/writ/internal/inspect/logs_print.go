@@ -110,7 +110,7 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	found := api.LogCollector{Query: api.LogQuery{Since: q.Since}}
 	found.Merge(result)
 	if p.hasNoPods && result.Containers > 0 {
-		found.Note(api.LogNote{Message: q.Target() + " has no pods now, so the logs of deleted pods were searched"})
+		found.Note(api.LogNote{Message: q.Target() + " has no current pods, so these logs are from earlier ones"})
 	}
 
 	for _, dependency := range p.dependencies {
