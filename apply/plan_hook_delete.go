@@ -29,6 +29,15 @@ func isDeleteHook(doc object.Object) bool {
 	return slices.Contains(spec.Before, annotation.Delete) || slices.Contains(spec.After, annotation.Delete)
 }
 
+func (p *planner) hasRecordedDeleteHooks() bool {
+	for _, doc := range p.release.Previous {
+		if isDeleteHook(doc) {
+			return true
+		}
+	}
+	return false
+}
+
 // listChangedDeleteHooks returns the delete hooks that an apply adds, changes or removes.
 func (p *planner) listChangedDeleteHooks() (keys []object.Key) {
 	if p.options.Forget || p.release.Spec.Digest == p.recorded.Digest {
@@ -58,14 +67,11 @@ func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
 	if r.Damage != nil && !skips {
 		p.warnings = append(p.warnings, "no delete hook runs, because the release's documents cannot be read")
 	}
-	resumes, declares := r.Spec.PendingHooks == string(PhasePostDelete), false
-	for _, doc := range r.Previous {
-		declares = declares || isDeleteHook(doc)
-	}
-	if !resumes && (!declares || skips) {
+	resumes := r.Spec.PendingHooks == string(PhasePostDelete)
+	if !resumes && (!p.hasRecordedDeleteHooks() || skips) {
 		return nil
 	}
-	if p.hookRevision, p.hookBundle, err = p.readHookRevision(ctx); err != nil {
+	if p.hookRevision, p.hookBundle, err = p.readHookRevision(ctx, p.bundle.Digest); err != nil {
 		if skips {
 			return nil
 		}
@@ -90,14 +96,15 @@ func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
 	return nil
 }
 
-// readHookRevision returns the revision from before the deletion began.
-func (p *planner) readHookRevision(ctx context.Context) (Revision, *render.Bundle, error) {
+// readHookRevision returns the revision from before the deletion began. emptyDigest is that of
+// the revisions that a deletion adds.
+func (p *planner) readHookRevision(ctx context.Context, emptyDigest string) (Revision, *render.Bundle, error) {
 	history, err := History(ctx, p.client, p.options.Namespace, p.options.Release)
 	if err != nil {
 		return Revision{}, nil, err
 	}
 	for _, r := range history {
-		if r.Spec.Revision <= p.release.Spec.Revision && r.Spec.Digest != p.bundle.Digest {
+		if r.Spec.Revision <= p.release.Spec.Revision && r.Spec.Digest != emptyDigest {
 			b, err := r.LoadBundle(ctx)
 			return r, b, err
 		}

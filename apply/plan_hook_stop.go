@@ -3,8 +3,10 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -35,18 +37,36 @@ func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 	isDeletion := o.Forget && !o.Orphan
 	isApply := o.Rollback == 0 && o.repairs == 0 && !o.Forget
 	followsUnfinishedApply := isApply && (p.release.Spec.PendingHooks != "" || p.release.IsIncomplete())
+	mayHaveAbandonedHooks := isRollback || isDeletion || followsUnfinishedApply
 
-	var recorded []object.Key
-	if isRollback || isDeletion || followsUnfinishedApply {
-		recorded = p.listRecordedHooks()
+	due := plan.listHooksWithPods()
+	known := slices.Clone(due)
+	if mayHaveAbandonedHooks {
+		known = append(known, p.listRecordedHooks()...)
 	}
-	if err := p.planLiveHookStops(ctx, plan, recorded); err != nil {
+
+	deleteHooks, err := p.listRunningDeleteHooks(ctx)
+	if err != nil {
+		return err
+	}
+	for _, k := range deleteHooks {
+		if !p.repeatsRevision() {
+			known = append(known, k)
+		} else if !slices.Contains(known, k) {
+			p.warnOnce("hook " + k.String() + " of an unfinished deletion is still running; delete it with kubectl to stop it")
+		}
+	}
+
+	slices.SortFunc(known, compareKeys)
+	known = slices.Compact(known)
+	if err := p.planLiveHookStops(ctx, plan, known); err != nil {
 		return err
 	}
 
-	due := plan.listHooksWithPods()
-	if isRollback || isDeletion || len(recorded)+len(due) > 0 {
-		if err := p.planHookPodWaits(ctx, plan, slices.Concat(recorded, due)); err != nil {
+	// A deletion that stops at a pre-delete hook leaves no trace in the record.
+	mayFollowDeletion := !o.Forget && !p.repeatsRevision() && p.hasRecordedDeleteHooks()
+	if mayHaveAbandonedHooks || mayFollowDeletion || len(known) > 0 {
+		if err := p.planHookPodWaits(ctx, plan, known); err != nil {
 			return err
 		}
 	}
@@ -71,7 +91,6 @@ func (p *Plan) listHooksWithPods() (keys []object.Key) {
 
 // planLiveHookStops stops those of the hooks whose objects exist and have not ended.
 func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []object.Key) error {
-	o := p.options
 	for _, k := range hooks {
 		live, err := p.live.get(ctx, k)
 		isOrphaned := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == k && it.Action == Orphan })
@@ -82,7 +101,7 @@ func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []obj
 			p.warnOfUnreadableHook(k)
 		case err != nil:
 			return err
-		case isOrdinary, !isHookOf(live, o.Namespace, o.Release), hasHookEnded(live), p.resumesHook(plan, live):
+		case isOrdinary, !plan.mayStop(live), hasHookEnded(live), p.resumesHook(plan, live):
 		case isOrphaned:
 			p.warnOnce("hook " + k.String() + " is orphaned and keeps running; delete it with kubectl to stop it")
 		default:
@@ -90,6 +109,54 @@ func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []obj
 		}
 	}
 	return nil
+}
+
+// listRunningDeleteHooks returns the hooks that an unfinished deletion has left running.
+func (p *planner) listRunningDeleteHooks(ctx context.Context) (keys []object.Key, _ error) {
+	if p.options.Forget {
+		return nil, nil // its hooks are among the recorded ones
+	}
+
+	documents := maps.Values(p.release.Previous)
+	if p.release.Spec.PendingHooks == string(PhasePostDelete) {
+		_, deleted, err := p.readHookRevision(ctx, p.release.Spec.Digest)
+		if err != nil {
+			p.warnOnce("it is unknown whether a post-delete hook is still running: " + err.Error())
+			return nil, nil
+		}
+		documents = documentsOf(deleted)
+	}
+
+	for doc := range documents {
+		hasPods := api.Job.Is(doc) || api.Pod.Is(doc)
+		if !hasPods || !isDeleteHook(doc) {
+			continue
+		}
+
+		live, err := p.live.get(ctx, doc.Key())
+		switch {
+		case apierrors.IsForbidden(err):
+			p.warnOfUnreadableHook(doc.Key())
+		case err != nil:
+			return nil, err
+		case isHookOf(live, p.options.Namespace, p.options.Release) && !hasHookEnded(live):
+			keys = append(keys, doc.Key())
+		}
+	}
+
+	slices.SortFunc(keys, compareKeys)
+	return keys, nil
+}
+
+// mayStop reports whether a live object is a hook of the release, or is replaced by one.
+func (p *Plan) mayStop(live object.Object) bool {
+	if isHookOf(live, p.Namespace, p.Release) {
+		return true
+	}
+
+	return !live.IsZero() && slices.ContainsFunc(p.Stages, func(s Stage) bool {
+		return slices.ContainsFunc(s.Hooks, func(h Hook) bool { return h.Key == live.Key() && h.Replaces == live.Meta().UID })
+	})
 }
 
 // planHookPodWaits makes the plan wait for the pods of deleted hooks. They can outlive the
@@ -141,7 +208,8 @@ func (p *planner) planHookPodWait(ctx context.Context, plan *Plan, pod object.Ob
 		return err
 	}
 
-	isAbandoned := pod.Meta().DeletionTimestamp != ""
+	hasLostJob := pod.Controller() == nil && pod.Meta().Labels[batchv1.JobNameLabel] != ""
+	isAbandoned := pod.Meta().DeletionTimestamp != "" || hasLostJob
 	if isJobPod(pod) {
 		job, err := p.live.get(ctx, h.Key)
 		if apierrors.IsForbidden(err) {
@@ -187,9 +255,7 @@ func (p *planner) listRecordedHooks() (keys []object.Key) {
 		}
 	}
 
-	keys = slices.DeleteFunc(keys, func(k object.Key) bool { return !hasKind(k, api.Job) && !hasKind(k, api.Pod) })
-	slices.SortFunc(keys, compareKeys)
-	return slices.Compact(keys)
+	return slices.DeleteFunc(keys, func(k object.Key) bool { return !hasKind(k, api.Job) && !hasKind(k, api.Pod) })
 }
 
 func hasHookEnded(live object.Object) bool {

@@ -46,12 +46,19 @@ func (w *world) startMigration() object.Object {
 		w.t.Fatalf("got %v, want a running hook", err)
 	}
 
+	return w.createMigrationPod()
+}
+
+// createMigrationPod gives the Job "migrate" a pod that outlives it, and returns the Job.
+func (w *world) createMigrationPod() object.Object {
+	w.t.Helper()
 	live := w.get(api.Job.Key("default", "migrate"))
 	template, _ := api.PodTemplate(live)
 	annotations, err := json.Marshal(template.Annotations)
 	w.check(err)
 
 	pod, err := object.Parse(fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Pod","metadata":{"namespace":"default","name":%q,"annotations":%s,
+		"labels":{"batch.kubernetes.io/job-name":"migrate"},
 		"finalizers":["example.com/slow"],"ownerReferences":[{"apiVersion":"batch/v1","kind":"Job","name":"migrate","uid":%q,"controller":true}]},
 		"spec":{"restartPolicy":"Never","containers":[{"name":"main","image":"job:1"}]}}`, migrationPod.Name, annotations, live.Meta().UID))
 	w.check(err)
@@ -117,6 +124,9 @@ func TestAbandonedHookOutlivesRecord(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(run.Warnings), migrationPod.Name) {
 				t.Errorf("the warnings lack the pod: %q", run.Warnings)
 			}
+			if !strings.Contains(fmt.Sprint(run.Warnings), "is not undone") {
+				t.Errorf("the warnings lack the hook's partial work: %q", run.Warnings)
+			}
 			if verb == "delete" {
 				w.check(apply.Forget(t.Context(), w.user, "default", "app"))
 			}
@@ -158,5 +168,83 @@ func TestAbandonedHookThatHasCompleted(t *testing.T) {
 	}
 	if strings.Contains(fmt.Sprint(p.Warnings), "resumes") {
 		t.Errorf("other documents are said to resume the apply: %q", p.Warnings)
+	}
+}
+
+func TestApplyStopsDeleteHook(t *testing.T) {
+	t.Parallel()
+	for _, event := range []string{"pre-delete", "post-delete"} {
+		t.Run(event, func(t *testing.T) {
+			w := newWorld(t)
+			hook := buildHookJob("migrate", event)
+			installed := bundle(t, configMap("a", "v", "1"), hook)
+			w.apply(installed)
+			if _, err := w.runBriefly(w.planUndo("delete")); !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("got %v, want a running hook", err)
+			}
+			w.createMigrationPod()
+
+			if event == "pre-delete" {
+				wantWarning(t, w.plan(installed), "default/migrate of an unfinished deletion is still running")
+			}
+
+			// Even without hooks to run, and on a retry.
+			for range 2 {
+				_, err := w.runBriefly(w.plan(bundle(t, configMap("a", "v", "2"), hook)))
+				if !strings.Contains(fmt.Sprint(err), migrationPod.Name) {
+					t.Errorf("got %v, want to wait for the pod", err)
+				}
+			}
+			w.wantHookAfterPod(func() *apply.Plan { return w.plan(bundle(t, buildHookJob("next", "pre-install,pre-upgrade"))) })
+		})
+	}
+}
+
+func TestHookWaitsForJobThatItReplaces(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, job("migrate", "")))
+	old := w.createMigrationPod()
+
+	next := bundle(t, buildHookJob("migrate", "pre-upgrade"))
+	for range 2 {
+		if _, err := w.runBriefly(w.plan(next)); !strings.Contains(fmt.Sprint(err), migrationPod.Name) {
+			t.Fatalf("got %v, want to wait for the pod", err)
+		}
+	}
+
+	w.replaceStatus(migrationPod, `{"phase":"Failed"}`)
+	_, err := w.runBriefly(w.plan(next))
+	if w.get(old.Key()).Meta().UID == old.Meta().UID {
+		t.Errorf("the hook has not started: %v", err)
+	}
+}
+
+func TestHookWaitsForOrphanedPod(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, configMap("a", "v", "1")))
+	orphan := api.Operation{Action: api.ActionDelete, Object: w.startMigration(), Propagation: "Orphan"}
+	_, err := w.system.Transact(t.Context(), api.Transaction{Operations: []api.Operation{orphan}})
+	w.check(err)
+
+	w.wantHookAfterPod(func() *apply.Plan { return w.plan(bundle(t, buildHookJob("next", "pre-upgrade"))) })
+}
+
+func TestHookWaitsForRunOfForgottenRelease(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, configMap("a", "v", "1")))
+	w.startMigration()
+
+	orphaning, err := apply.Compute(t.Context(), w.user, render.FromObjects(nil), apply.Options{Release: "app", Forget: true, Orphan: true})
+	w.check(err)
+	_, err = w.runBriefly(orphaning)
+	w.check(err)
+	w.check(apply.Forget(t.Context(), w.user, "default", "app"))
+
+	_, err = w.runBriefly(w.plan(bundle(t, buildHookJob("migrate", "pre-install"))))
+	if !strings.Contains(fmt.Sprint(err), migrationPod.Name) {
+		t.Errorf("got %v, want to wait for the pod", err)
 	}
 }

@@ -53,6 +53,7 @@ func (s *stopHookStep) advance(ctx context.Context) (status, error) {
 		if err := s.deleteHook(ctx); err != nil {
 			return status{}, err
 		}
+		s.warnOnce(fmt.Sprintf("hook %s was stopped, but what it did until then is not undone", s.Key))
 
 		timeout := s.options.Timeout
 		if !s.MustStop {
@@ -101,14 +102,13 @@ func (s *stopHookStep) deleteHook(ctx context.Context) error {
 
 	// The plan may also prune it.
 	s.rest.Objects = slices.DeleteFunc(s.rest.Objects, func(o ObjectPlan) bool { return o.Key == s.Key && o.Action == Delete })
-	if !isHookOf(live, s.Plan.Namespace, s.Plan.Release) {
+	if !s.Plan.mayStop(live) {
 		return nil
 	}
 	if live.Meta().UID != s.UID {
 		return &StaleError{Moved: []Moved{{Key: s.Key, What: "was started again by another apply"}}}
 	}
 
-	s.warnOnce(fmt.Sprintf("hook %s was stopped, but what it did until then is not undone", s.Key))
 	return (&hookStep{Run: s.Run, phase: PhasePrepare}).deleteObject(ctx, live)
 }
 

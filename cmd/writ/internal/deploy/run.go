@@ -287,7 +287,9 @@ func (c *Change) explainRunError(err error) error {
 		return pending.Diagnostic(fmt.Sprintf("not ready after %s%s", c.options.Timeout, remainsApplied))
 	case errors.As(err, new(*apply.WaveError)), errors.As(err, new(*apply.CanaryError)), errors.As(err, new(*apply.LoginError)):
 		return c.project.Locate(diag.From(err))
-	case err == nil || errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)):
+	case errors.Is(err, context.Canceled) && errors.As(err, new(*apply.HookError)):
+		return c.project.Locate(diag.From(err)) // a plain cancellation is printed without details
+	case err == nil || errors.Is(err, context.Canceled):
 		return err
 	}
 	return c.project.Locate(err)
