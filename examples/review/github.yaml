@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: aaa231b59a630beadc1eff8a263644d37db0b4e6
+  WRIT_VERSION: 7aadc6d0ebd43c15428306e4984fed69f0358ef2
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

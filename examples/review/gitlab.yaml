@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.26
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: aaa231b59a630beadc1eff8a263644d37db0b4e6 # a tag or commit
+    WRIT_VERSION: 7aadc6d0ebd43c15428306e4984fed69f0358ef2 # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project.
