@@ -18,7 +18,7 @@ lang/pathexpr:
 lang/shellword:
 lang/spelling:
 lang/diag:
-lang: lang/diag lang/internal/command lang/pathexpr
+lang: lang/diag lang/internal/command lang/pathexpr lang/spelling
 lang/cue: lang/recent lang/spelling lang lang/diag lang/lockfile lang/shellword lang/split lang/cue/internal/fieldgraph
 lang/cue/internal/fieldgraph:
 lang/split: lang lang/diag lang/worker
