@@ -40,18 +40,25 @@ func runOnTargets(t *testing.T, test func(*testing.T, *serverWorld)) {
 }
 
 func newServerWorld(t *testing.T, target apply.Target) *serverWorld {
+	repo := gittest.New(t, "shop") // first, because it skips the test without git
 	s, err := server.New(server.Options{Data: t.TempDir(), Listen: "127.0.0.1:0"})
 	check(t, err)
+
+	ended := make(chan error, 1)
 	var running sync.WaitGroup
-	running.Go(func() { _ = s.Run(t.Context()) })
+	running.Go(func() { ended <- s.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	<-s.Ready()
+	select {
+	case <-s.Ready():
+	case err := <-ended:
+		t.Fatalf("start the server: %v", err)
+	}
 
 	c, err := client.FromKubeconfig(s.AdminKubeconfig())
 	check(t, err)
 	t.Cleanup(c.Close)
 
-	w := &serverWorld{world: &world{t: t, client: c, repo: gittest.New(t, "shop"), env: controller.Env{Client: c}, endTerm: func() {}}, applier: c}
+	w := &serverWorld{world: &world{t: t, client: c, repo: repo, env: controller.Env{Client: c}, endTerm: func() {}}, applier: c}
 	if target == apply.Kube {
 		w.applier = renamingClient{&kube.Cluster{Client: c}}
 	}
