@@ -22,16 +22,20 @@ import (
 
 const benchImage = "writ/bench:1"
 
+// buildWrit builds the real binary. Each container start re-executes it, so the test binary will not do.
+func buildWrit(b *testing.B) string {
+	binary := filepath.Join(b.TempDir(), "writ")
+	if out, err := exec.Command("go", "build", "-o", binary, harness.FindSource("cmd/writ")).CombinedOutput(); err != nil {
+		b.Fatalf("build writ: %v\n%s", err, out)
+	}
+	return binary
+}
+
 // BenchmarkPodStart reports the median time from creating a default pod with a
 // local image to seeing it Running. If WRIT_BASELINE is the absolute path of
 // another writ binary, it alternates between the two and reports the ratio.
 func BenchmarkPodStart(b *testing.B) {
-	// Each container start re-executes the binary, so the test binary will not do.
-	current := filepath.Join(b.TempDir(), "writ")
-	if out, err := exec.Command("go", "build", "-o", current, ".").CombinedOutput(); err != nil {
-		b.Fatalf("build writ: %v\n%s", err, out)
-	}
-	clusters := []*benchCluster{startBenchCluster(b, current)}
+	clusters := []*benchCluster{startBenchCluster(b, buildWrit(b))}
 	if baseline := os.Getenv("WRIT_BASELINE"); baseline != "" {
 		clusters = append(clusters, startBenchCluster(b, baseline))
 	}

@@ -3,7 +3,6 @@ package systemtest
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -20,11 +19,7 @@ import (
 // of the next.
 func BenchmarkWorkflowStep(b *testing.B) {
 	const steps = 11
-	binary := filepath.Join(b.TempDir(), "writ")
-	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
-		b.Fatalf("build writ: %v\n%s", err, out)
-	}
-	c := startBenchCluster(b, binary)
+	c := startBenchCluster(b, buildWrit(b))
 	runWrit := func(args ...string) {
 		if out, err := c.command(append(args, "--kubeconfig", "data/admin.kubeconfig")...).CombinedOutput(); err != nil {
 			b.Fatalf("writ %v: %v\n%s", args, err, out)
