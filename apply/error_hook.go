@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/internal/record"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -31,6 +30,10 @@ type HookError struct {
 	resumeHint string
 	// hasRolloutPolicies says that those were committed before the hook.
 	hasRolloutPolicies bool
+	// isAbandoned says that a rollback has started, which stops the hook.
+	isAbandoned bool
+	// isReverted says that the rollback was committed.
+	isReverted bool
 }
 
 // Error names the hook and says what was applied.
@@ -57,8 +60,12 @@ func (e *HookError) buildDiagnostics() diag.List {
 		state, hint = "the release's record and what the hooks need are not deleted yet", "delete again to retry; "+skipHooksHint
 	}
 
-	hasLogs := hasKind(e.Key, api.Job) || hasKind(e.Key, api.Pod)
-	if hasLogs && errors.As(e.Err, new(*hookTimeoutError)) {
+	if e.isReverted {
+		state, hint = "a rollback followed", "fix the cause and apply again"
+	}
+
+	keepsRunning := isJobOrPod(e.Key) && !e.isAbandoned && errors.As(e.Err, new(*hookTimeoutError))
+	if keepsRunning {
 		logs := fmt.Sprintf("writ logs %s/%s -n %s%s", strings.ToLower(e.Key.Kind), e.Key.Name, e.Key.Namespace, e.target.FormatFlag())
 		hint = fmt.Sprintf("the hook keeps running: see '%s'; %s", logs, hint)
 	}

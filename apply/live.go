@@ -157,6 +157,9 @@ func (r *reader) readByList(ctx context.Context, kind api.Kind, keys []object.Ke
 
 func hasKind(key object.Key, k api.Kind) bool { return key.Kind == k.Kind && key.Group == k.Group }
 
+// isJobOrPod reports whether an object is of a kind that can run to an end.
+func isJobOrPod(key object.Key) bool { return hasKind(key, api.Job) || hasKind(key, api.Pod) }
+
 func compareKeys(a, b object.Key) int {
 	return cmp.Or(
 		strings.Compare(a.Group, b.Group), strings.Compare(a.Kind, b.Kind),

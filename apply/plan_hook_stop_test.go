@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -246,5 +247,33 @@ func TestHookWaitsForRunOfForgottenRelease(t *testing.T) {
 	_, err = w.runBriefly(w.plan(bundle(t, buildHookJob("migrate", "pre-install"))))
 	if !strings.Contains(fmt.Sprint(err), migrationPod.Name) {
 		t.Errorf("got %v, want to wait for the pod", err)
+	}
+}
+
+func TestRollbackDoesNotCallStoppedHookRunning(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, configMap("a", "v", "1")))
+
+	plan := w.plan(bundle(t, configMap("a", "v", "2"), buildHookJob("migrate", "post-upgrade")))
+	options := apply.RunOptions{Timeout: time.Minute, Rollback: &apply.RollbackOptions{}}
+	options.Hooks = &apply.HookOptions{Timeout: time.Millisecond}
+
+	err := apply.NewRun(w.user, plan, options).Execute(t.Context())
+	if !errors.As(err, new(*apply.RollbackError)) || !errors.As(err, new(*apply.HookError)) {
+		t.Fatalf("got %v, want the rollback of a hook's timeout", err)
+	}
+
+	job, getErr := w.user.Get(t.Context(), api.Job.Key("default", "migrate"))
+	if getErr == nil && job.Meta().DeletionTimestamp == "" {
+		t.Fatalf("the rollback left the hook: %v", err)
+	}
+
+	report := diag.From(err)[0]
+	text := report.Message + "\n" + report.Hint
+	for _, claim := range []string{"keeps running", "remain applied"} {
+		if strings.Contains(text, claim) {
+			t.Errorf("the error says %q: %s", claim, text)
+		}
 	}
 }

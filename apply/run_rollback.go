@@ -57,6 +57,11 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	r.options.Report(ctx, back, PhaseRollback, nil)
 	e.Err = back.Execute(ctx)
 	e.Committed = back.Result != nil
+
+	if hook, ok := errors.AsType[*HookError](cause); ok {
+		hook.isAbandoned = true
+		hook.isReverted = e.Committed
+	}
 	return e
 }
 

@@ -273,9 +273,6 @@ func (c *Change) explainRunError(err error) error {
 			causes = slices.DeleteFunc(causes, func(d diag.Diagnostic) bool { return d.Code == "PARTIAL" })
 			for i := range causes {
 				causes[i].Message = strings.TrimSuffix(causes[i].Message, remainsApplied)
-				if causes[i].Code == "HOOK" {
-					causes[i].Hint = "fix the cause and apply again"
-				}
 			}
 		}
 		return slices.Concat(causes, diag.List{{Code: "ROLLBACK", Message: back.Describe()}}, diag.From(c.explainRunError(back.Err)))
