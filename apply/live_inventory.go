@@ -50,7 +50,7 @@ func ListMissing(ctx context.Context, c api.Client, r *api.Release) (missing, fo
 // isTemporaryItem reports whether a release is complete without an object of its inventory.
 func isTemporaryItem(item api.InventoryItem) bool {
 	k := record.ItemKey(item)
-	mayEnd := hasKind(k, api.Job) || hasKind(k, api.Pod)
+	mayEnd := isJobOrPod(k)
 	isCopy := lower.IsRolloutPolicyKey(k) || strings.HasPrefix(k.Name, accessCopyPrefix)
 	return mayEnd || isCopy || item.RetainedFor > 0
 }

@@ -45,16 +45,9 @@ func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 		known = append(known, p.listRecordedHooks()...)
 	}
 
-	deleteHooks, err := p.listRunningDeleteHooks(ctx)
+	known, err := p.addRunningDeleteHooks(ctx, known)
 	if err != nil {
 		return err
-	}
-	for _, k := range deleteHooks {
-		if !p.repeatsRevision() {
-			known = append(known, k)
-		} else if !slices.Contains(known, k) {
-			p.warnOnce("hook " + k.String() + " of an unfinished deletion is still running; delete it with kubectl to stop it")
-		}
 	}
 
 	slices.SortFunc(known, compareKeys)
@@ -77,11 +70,29 @@ func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
 	return nil
 }
 
+// addRunningDeleteHooks adds the hooks of an unfinished deletion to known. A plan that
+// repeats the current revision only warns of them.
+func (p *planner) addRunningDeleteHooks(ctx context.Context, known []object.Key) ([]object.Key, error) {
+	deleteHooks, err := p.listRunningDeleteHooks(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, k := range deleteHooks {
+		if !p.repeatsRevision() {
+			known = append(known, k)
+		} else if !slices.Contains(known, k) {
+			p.warnOnce("hook " + k.String() + " of an unfinished deletion is still running; delete it with kubectl to stop it")
+		}
+	}
+	return known, nil
+}
+
 // listHooksWithPods returns the Jobs and Pods that the plan runs as hooks.
 func (p *Plan) listHooksWithPods() (keys []object.Key) {
 	for _, s := range p.Stages {
 		for _, h := range s.Hooks {
-			if hasKind(h.Key, api.Job) || hasKind(h.Key, api.Pod) {
+			if isJobOrPod(h.Key) {
 				keys = append(keys, h.Key)
 			}
 		}
@@ -128,8 +139,7 @@ func (p *planner) listRunningDeleteHooks(ctx context.Context) (keys []object.Key
 	}
 
 	for doc := range documents {
-		hasPods := api.Job.Is(doc) || api.Pod.Is(doc)
-		if !hasPods || !isDeleteHook(doc) {
+		if !isJobOrPod(doc.Key()) || !isDeleteHook(doc) {
 			continue
 		}
 
@@ -255,7 +265,7 @@ func (p *planner) listRecordedHooks() (keys []object.Key) {
 		}
 	}
 
-	return slices.DeleteFunc(keys, func(k object.Key) bool { return !hasKind(k, api.Job) && !hasKind(k, api.Pod) })
+	return slices.DeleteFunc(keys, func(k object.Key) bool { return !isJobOrPod(k) })
 }
 
 func hasHookEnded(live object.Object) bool {

@@ -77,7 +77,7 @@ func sortHooks(hooks []hookDocument) {
 // rankHook orders hooks of one weight so that each finds what it refers to.
 func rankHook(o object.Object) int {
 	switch {
-	case api.Job.Is(o) || api.Pod.Is(o):
+	case isJobOrPod(o.Key()):
 		return 2
 	case strings.HasSuffix(o.Kind(), "RoleBinding"):
 		return 1

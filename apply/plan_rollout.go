@@ -129,7 +129,7 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 
 // hasRunToEnd reports whether a live object is a Job or Pod that has completed or failed.
 func hasRunToEnd(live object.Object) bool {
-	return (api.Job.Is(live) || api.Pod.Is(live)) && hasHookEnded(live)
+	return isJobOrPod(live.Key()) && hasHookEnded(live)
 }
 
 // planRollout counts the pods of a workload that start and stop.

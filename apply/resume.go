@@ -7,7 +7,6 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/wait"
-	"github.com/writ-dev/writ/cluster/api"
 )
 
 // warnIfIncomplete says what the plan does about an apply that stopped halfway.
@@ -65,7 +64,7 @@ func (p *Plan) formatWaveHint(err error) string {
 		return p.formatResumeHint()
 	}
 	for _, x := range waiting.Pending {
-		if k := x.Key; x.hasFailed() && x.Status.Reason != wait.ReasonVanished && (hasKind(k, api.Job) || hasKind(k, api.Pod)) {
+		if k := x.Key; x.hasFailed() && x.Status.Reason != wait.ReasonVanished && isJobOrPod(k) {
 			return fmt.Sprintf("a failed %s runs again only if you change it or delete it with 'kubectl delete %s %s -n %s --ignore-not-found'; then %s",
 				k.Kind, strings.ToLower(k.Kind), k.Name, k.Namespace, p.formatResumeHint())
 		}

@@ -213,7 +213,7 @@ func (h *hookStep) observe(ctx context.Context) (_ converge.Status, err error) {
 // isRecorded reports whether the journal gets the hook's result. That of a pre-delete
 // hook, such as a backup, does not count later.
 func (h *hookStep) isRecorded() bool {
-	return h.phase != PhasePreDelete && (hasKind(h.Key, api.Job) || hasKind(h.Key, api.Pod))
+	return h.phase != PhasePreDelete && isJobOrPod(h.Key)
 }
 
 // hasPassed also holds for a temporary object, such as a Role, whose Jobs have all passed.

@@ -124,7 +124,7 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 // mustRunAgain reports whether the result of an interrupted run cannot be used. That of a
 // pre-delete hook, such as a backup, may be of any age.
 func mustRunAgain(phase Phase, live object.Object, state converge.State) bool {
-	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && (api.Job.Is(live) || api.Pod.Is(live))
+	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && isJobOrPod(live.Key())
 }
 
 func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
@@ -152,7 +152,7 @@ func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
 // evaluateHook is converge.Of, except that a Job or Pod must run to completion
 // and other kinds only have to exist.
 func evaluateHook(live object.Object) converge.Status {
-	if !api.Job.Is(live) && !api.Pod.Is(live) {
+	if !isJobOrPod(live.Key()) {
 		return converge.Status{State: converge.Done}
 	}
 	s := converge.Of(live, converge.View{})
