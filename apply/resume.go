@@ -28,8 +28,9 @@ func (p *planner) warnIfCanaryIsUndone() {
 	spec := p.release.Spec
 	hasFailed := spec.Canary != nil && spec.Canary.Failure != ""
 	goesFurtherBack := p.options.Rollback > 0 && p.options.Rollback < spec.Revision && !p.options.completes
+	followsRollback := hasFailed && spec.Rollback > 0 && !spec.AppliedAt.Before(&spec.Canary.FailedAt)
 
-	if hasFailed && goesFurtherBack {
+	if hasFailed && goesFurtherBack && !followsRollback {
 		p.warnOnce(fmt.Sprintf("the failed canary added no revision, so this rollback undoes revision %d", spec.Revision))
 	}
 }

@@ -126,6 +126,12 @@ func TestRollbackAfterFailedCanaryIsKept(t *testing.T) {
 
 		w.rollBackThrough(1, apply.PhaseApply)
 		wantReady(t, w.sync("shop", unchanged), false, "ApprovalNeeded", "")
+
+		plan, err = apply.ComputeRollback(t.Context(), w.applier, 2, apply.Options{Release: "shop", Target: w.options.Target})
+		check(t, err)
+		if strings.Contains(strings.Join(plan.Warnings, "\n"), "failed canary") {
+			t.Errorf("a second rollback warns of the canary: %q", plan.Warnings)
+		}
 	})
 }
 
