@@ -101,7 +101,7 @@ func (p *planner) skipDocuments(explain func(object.Object) string) {
 }
 
 // chooseHookPhases returns the phases whose hooks are due, and for which event.
-func (p *planner) chooseHookPhases() ([]Phase, annotation.Event) {
+func (p *planner) chooseHookPhases(ctx context.Context) ([]Phase, annotation.Event, error) {
 	r := p.release
 	phases, revision, rollback := []Phase{PhasePre, PhasePost}, r.Spec.Revision+1, p.options.Rollback
 	changed := slices.ContainsFunc(p.items, func(it *item) bool { return it.Action != Unchanged && it.Action != Keep }) ||
@@ -110,15 +110,41 @@ func (p *planner) chooseHookPhases() ([]Phase, annotation.Event) {
 	case same && r.Spec.PendingHooks == string(PhasePost):
 		phases, revision, rollback = phases[1:], r.Spec.Revision, r.Spec.Rollback
 	case same, !changed && r.Spec.PendingHooks == "" && !r.IsIncomplete():
-		return nil, ""
+		return nil, "", nil
 	}
+	if rollback > 0 {
+		return phases, annotation.Rollback, nil
+	}
+
+	isFirst, err := p.startsFromNothing(ctx, revision)
+	if isFirst && !slices.ContainsFunc(p.items, isFromHelm) {
+		return phases, annotation.Install, nil
+	}
+	return phases, annotation.Upgrade, err
+}
+
+// startsFromNothing reports whether the current or the next revision is the first one,
+// or follows one without documents, as an unfinished deletion leaves it.
+func (p *planner) startsFromNothing(ctx context.Context, revision int64) (bool, error) {
+	current := p.release.Spec
+	emptyDigest := render.FromObjects(nil).Digest
+
 	switch {
-	case rollback > 0:
-		return phases, annotation.Rollback
-	case revision == 1 && !slices.ContainsFunc(p.items, isFromHelm):
-		return phases, annotation.Install
+	case revision == 1:
+		return true, nil
+	case revision > current.Revision:
+		return current.Digest == emptyDigest, nil
+	case !current.Installing:
+		return false, nil
 	}
-	return phases, annotation.Upgrade
+
+	history, err := History(ctx, p.client, p.options.Namespace, p.options.Release)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(history, func(r Revision) bool {
+		return r.Spec.Revision == revision-1 && r.Spec.Digest == emptyDigest
+	}), nil
 }
 
 // isFromHelm reports whether Helm installed an object, and so ran the install hooks.
@@ -134,7 +160,11 @@ func (p *planner) planStages(ctx context.Context) error {
 	if p.options.Forget {
 		return p.planDeleteStages(ctx)
 	}
-	phases, event := p.chooseHookPhases()
+	phases, event, err := p.chooseHookPhases(ctx)
+	if err != nil {
+		return err
+	}
+
 	p.installing = event == annotation.Install || p.release.Spec.Installing
 	stages := map[Phase][]Stage{}
 	var trials []*item
