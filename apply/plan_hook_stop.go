@@ -105,14 +105,16 @@ func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []obj
 	for _, k := range hooks {
 		live, err := p.live.get(ctx, k)
 		isOrphaned := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == k && it.Action == Orphan })
-		isOrdinary := slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == k && !it.doc.IsZero() })
+		continuesAsOrdinary := slices.ContainsFunc(p.items, func(it *item) bool {
+			return it.Key == k && !it.doc.IsZero() && it.Action != Replace
+		})
 
 		switch {
 		case apierrors.IsForbidden(err):
 			p.warnOfUnreadableHook(k)
 		case err != nil:
 			return err
-		case isOrdinary, !plan.mayStop(live), hasHookEnded(live), p.resumesHook(plan, live):
+		case continuesAsOrdinary, !plan.mayStop(live), hasHookEnded(live), p.resumesHook(plan, live):
 		case isOrphaned:
 			p.warnOnce("hook " + k.String() + " is orphaned and keeps running; delete it with kubectl to stop it")
 		default:

@@ -277,3 +277,12 @@ func TestRollbackDoesNotCallStoppedHookRunning(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainJobWaitsForHookThatItReplaces(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(bundle(t, job("migrate", ""), buildHookJob("next", "pre-rollback")))
+	w.startMigration()
+
+	w.wantHookAfterPod(func() *apply.Plan { return w.planUndo("rollback") })
+}

@@ -100,8 +100,13 @@ func (s *stopHookStep) deleteHook(ctx context.Context) error {
 		return nil
 	}
 
-	// The plan may also prune it.
+	// The plan may also prune it, or replace it with an ordinary object.
 	s.rest.Objects = slices.DeleteFunc(s.rest.Objects, func(o ObjectPlan) bool { return o.Key == s.Key && o.Action == Delete })
+	if o := s.findPending(s.Key); o != nil && o.Action == Replace {
+		o.Action = Create
+		o.Base = nil
+	}
+
 	if !s.Plan.mayStop(live) {
 		return nil
 	}
