@@ -94,22 +94,27 @@ func TestDeafWatcher(t *testing.T) {
 	if _, err := maps.Create(t.Context(), cm, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
+
 	const turns = 100 // 20 MB each, more than any buffer on the way
+	last := ""
 	for i := range turns {
 		cm.Data["i"] = strconv.Itoa(i)
 		if _, err := maps.Update(t.Context(), cm, metav1.UpdateOptions{}); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for last := ""; last != strconv.Itoa(turns-1); {
-		select {
-		case e, ok := <-w.ResultChan():
-			if !ok {
-				t.Fatalf("the other watch ended at %q", last)
+
+		// The other watch must keep reading, or the server would end it too.
+		for last != cm.Data["i"] {
+			select {
+			case e := <-w.ResultChan():
+				seen, ok := e.Object.(*corev1.ConfigMap)
+				if !ok {
+					t.Fatalf("the other watch ended at %q: %v", last, e.Object)
+				}
+				last = seen.Data["i"]
+			case <-time.After(30 * time.Second):
+				t.Fatalf("the other watch stands still at %q", last)
 			}
-			last = e.Object.(*corev1.ConfigMap).Data["i"]
-		case <-time.After(30 * time.Second):
-			t.Fatalf("the other watch stands still at %q", last)
 		}
 	}
 	h.stop()

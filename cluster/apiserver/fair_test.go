@@ -3,8 +3,10 @@ package apiserver_test
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -67,7 +69,15 @@ func TestFloodProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &http.Client{Transport: &http.Transport{TLSClientConfig: tc, MaxIdleConnsPerHost: 1000}}
+
+	// Hundreds of handshakes at once exceed the server's deadline on a slow machine.
+	handshakes := make(chan struct{}, 16)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		handshakes <- struct{}{}
+		defer func() { <-handshakes }()
+		return (&tls.Dialer{Config: tc}).DialContext(ctx, network, address)
+	}
+
 	requests, err := strconv.Atoi(os.Getenv(floodRequests))
 	if err != nil {
 		t.Fatal(err)
@@ -76,12 +86,15 @@ func TestFloodProgram(t *testing.T) {
 	connected.Add(requests)
 	for range requests {
 		go func() {
+			c := &http.Client{Transport: &http.Transport{DialTLSContext: dial}}
 			for first := true; ; first = false {
 				if _, _, err := get(context.Background(), c, os.Getenv(floodURL)); err != nil {
+					fmt.Fprintln(os.Stderr, "flood:", err)
 					os.Exit(1)
 				}
 				if first {
 					connected.Done()
+					connected.Wait()
 				}
 			}
 		}()
