@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // This file finds the options of a value of the standard library that have no effect.
@@ -32,19 +31,6 @@ var prerequisites = map[string]string{
 	"configUpdate": "config",
 	"selector":     "ports",
 	"headless":     "ports",
-}
-
-// removableFields has the generated fields that a null in pod or container is likely to mean.
-// serviceAccount is there because it is valid, and resembles another.
-var removableFields = map[string][]string{
-	"pod": {
-		"affinity", "automountServiceAccountToken", "securityContext", "serviceAccount", "serviceAccountName",
-		"terminationGracePeriodSeconds", "topologySpreadConstraints", "volumes",
-	},
-	"container": {
-		"args", "command", "env", "envFrom", "livenessProbe", "ports", "readinessProbe",
-		"resources", "securityContext", "startupProbe", "volumeMounts",
-	},
 }
 
 // FindPrerequisite returns the option of the standard library that must have entries for
@@ -79,7 +65,6 @@ func FindReplacedOptions(workload Value) diag.List {
 		checkReplacement(workload, "gracePeriod", "pod.terminationGracePeriodSeconds"),
 		checkReplacement(workload, "restart", "pod.restartPolicy"),
 		checkReplacement(workload, "securityContext.fsGroup", "pod.securityContext.fsGroup"),
-		findMisspeltNulls(workload, "pod"),
 		findReplacedInContainer(workload))
 
 	auxiliaries := slices.Clone(workload.Get("initContainers").Items)
@@ -96,7 +81,6 @@ func FindReplacedOptions(workload Value) diag.List {
 
 func findReplacedInContainer(options Value) diag.List {
 	found := checkReplacement(options, "image", "container.image")
-	found = append(found, findMisspeltNulls(options, "container")...)
 
 	// An override extends these lists, unless it is null.
 	for _, name := range []string{"command", "args", "env", "envFrom"} {
@@ -114,25 +98,6 @@ func findReplacedInContainer(options Value) diag.List {
 			if name, ok := probeFields[f.Name]; ok {
 				found = append(found, checkReplacement(options, probe.option+"."+f.Name, probe.override+"."+name)...)
 			}
-		}
-	}
-	return found
-}
-
-// findMisspeltNulls checks the option pod or container. Validation never sees a null field.
-func findMisspeltNulls(options Value, option string) (found diag.List) {
-	for _, f := range options.Get(option).Fields {
-		if !isKnownNull(f.Value) || !f.Pos.IsValid() {
-			continue
-		}
-
-		if meant := spelling.Nearest(f.Name, removableFields[option]); meant != "" && meant != f.Name {
-			found = append(found, diag.Diagnostic{
-				Code:    CodeDropped,
-				Pos:     f.Pos,
-				Message: JoinField(option, f.Name) + " is null, but removes nothing",
-				Hint:    "did you mean " + meant + "?",
-			})
 		}
 	}
 	return found

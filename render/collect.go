@@ -299,6 +299,8 @@ func (c *collector) warnOfDropped(o object.Object, origin Origin, keepsNulls boo
 	found := slices.DeleteFunc(lang.FindNullEntries(written), func(d diag.Diagnostic) bool {
 		return keepsNulls && !strings.HasPrefix(d.Path, ".metadata.")
 	})
+	found = append(found, findMisspeltNulls(written)...)
+
 	data, _ := written.Field("data")
 	stringData, _ := written.Field("stringData")
 	for _, f := range stringData.Fields {

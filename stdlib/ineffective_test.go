@@ -40,8 +40,6 @@ func TestIneffectiveOptions(t *testing.T) {
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: null}`, "limits.memory is dropped"},
 		{"App", `image: "a", resources: {limits: {^memory: "1Gi", HERE}}, container: {resources: {limits: null}}`, "limits.memory is dropped"},
 		{"App", `image: "a",^env: {A: "a"}, HERE container: {env: null}`, "env is dropped"},
-		{"App", `image: "a", container: {^readynessProbe: null, HERE}`, "container.readynessProbe is null, but removes nothing"},
-		{"App", `image: "a", pod: {^securityContxt: null, HERE}`, "pod.securityContxt is null, but removes nothing"},
 		{"App", `image: "a", sidecars: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},
 		{"App", `image: "a", initContainers: [{image: "a",^name: "a", HERE container: {name: "b"}}]`, "name is dropped"},
 		{"Workflow", `steps: {s: {^image: "a", HERE container: {image: "b"}}}`, "image is dropped"},

@@ -18,7 +18,7 @@ lang/pathexpr:
 lang/shellword:
 lang/spelling:
 lang/diag:
-lang: lang/diag lang/internal/command lang/pathexpr lang/spelling
+lang: lang/diag lang/internal/command lang/pathexpr
 lang/cue: lang/recent lang/spelling lang lang/diag lang/lockfile lang/shellword lang/split lang/cue/internal/fieldgraph
 lang/cue/internal/fieldgraph:
 lang/split: lang lang/diag lang/worker
@@ -118,7 +118,7 @@ cluster/internal/monitoring: cluster/health cluster/access cluster/alerting clus
 cluster/internal/series: cluster/atomicfile cluster/alerting
 cluster/jointoken: cluster/api cluster/client cluster/object
 cluster/section:
-render: cluster/access render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr lang/split lang/recent
+render: render/schema cluster/structural cluster/access render/annotation lang lang/cue lang/jsonnet lang/yaml lang/diag stdlib cluster/builtin cluster/object cluster/api lang/tanka lang/tool render/internal/sops cluster/atomicfile render/internal/typo render/internal/lifecycle lang/lockfile render/internal/editorcopy lang/shellword lang/pathexpr lang/split lang/recent
 lang/recent:
 render/schema: cluster/builtin cluster/structural cluster/api cluster/object cluster/admission
 render/cache: lang cluster/atomicfile
