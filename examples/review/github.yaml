@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: bb055398336fb179c68bc54b186ce69597d5e4c7
+  WRIT_VERSION: 7da51fe9d11a71ac634f002d81dc134006bec308
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.26
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: bb055398336fb179c68bc54b186ce69597d5e4c7 # a tag or commit
+    WRIT_VERSION: 7da51fe9d11a71ac634f002d81dc134006bec308 # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project.
