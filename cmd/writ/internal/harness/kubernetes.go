@@ -69,7 +69,7 @@ const EtcdURLFile = "etcd.url"
 // StartBareKubernetes starts a real control plane, without controllers and nodes, and
 // returns a kubeconfig for it.
 func StartBareKubernetes(t testing.TB, bin string, flags ...string) string {
-	return StartAPIServer(t, bin, "127.0.0.1", append([]string{"--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none",
+	return StartAPIServer(t, bin, "127.0.0.1", append([]string{"--service-cluster-ip-range", "10.0.0.0/16", "--endpoint-reconciler-type", "none",
 		// An APIService then has no address to dial, as there are no pods.
 		"--enable-aggregator-routing",
 		// No controller gives accounts to namespaces.
