@@ -238,7 +238,7 @@ PINNED = $(if $(RELEASED),$(BIN)/writ-$(shell sed -n 's/^ *WRIT_VERSION: //p' ex
 
 .PHONY: templates
 templates: $(PINNED) $(TOOLS)/helm ## Run the CI templates on a new project, with the version that they install.
-	WRIT_TEMPLATES=1 WRIT_TOOLS=$(TOOLS) $(GO) test -vet=off -count=1 -timeout 20m -run TestTemplate ./cmd/writ
+	WRIT_TEMPLATES=1 WRIT_TOOLS=$(TOOLS) $(GO) test -vet=off -count=1 -timeout $(if $(WRIT_FULL),2h,20m) -run TestTemplate ./cmd/writ
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
 # else one built from its module.
