@@ -17,7 +17,7 @@ web: app.#App & {
 	disruptionBudget: maxUnavailable: 1
 	ports: http: port: 80
 	ingress: {name: "shop", host: "shop.localhost"}
-	probes: {http: path: "/", period: 2}
+	probes: {http: path: "/", period: 2, timeout: 5}
 	dependencies: api: service: "api:8080"
 
 	configDir: "/etc/nginx/conf.d"
@@ -50,7 +50,7 @@ api: app.#App & {
 	replicas: 2
 	disruptionBudget: maxUnavailable: 1
 	ports: http: port: 8080
-	probes: {http: path: "/healthz", period: 2}
+	probes: {http: path: "/healthz", period: 2, timeout: 5}
 	// Kubernetes still sends requests for a moment after it has begun to stop a pod.
 	container: lifecycle: preStop: sleep: seconds: 2
 	env: {
