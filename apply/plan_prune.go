@@ -61,7 +61,7 @@ func (p *planner) prune(ctx context.Context) error {
 		case !p.mayPrune(live):
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: the release's record lists it, but its annotation %s does not name the release", k, api.AnnotationRelease))
 			continue
-		case i.UID != live.Meta().UID:
+		case i.UID != live.Meta().UID && !isHookOf(live, p.options.Namespace, p.options.Release):
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: it was recreated outside this release (UID %s, not %s)", k, live.Meta().UID, i.UID))
 			continue
 		}
