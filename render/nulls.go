@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/render/schema"
 )
 
-// findMisspeltNulls returns a warning for each null whose name resembles a field of the
+// findMisspeltNulls returns a warning for each null whose name is not a field of the
 // document's built-in kind. Validation never sees a null field.
 func findMisspeltNulls(document lang.Value) diag.List {
 	if _, hasNulls := dropNulls(document); !hasNulls {
@@ -41,14 +41,20 @@ func checkNullNames(v lang.Value, s *structural.Schema, path []lang.Element) (fo
 			continue
 		}
 
-		if meant := api.Nearest(f.Name, slices.Sorted(maps.Keys(s.Properties))); meant != "" {
-			found = append(found, diag.Diagnostic{
-				Code:    lang.CodeDropped,
-				Path:    lang.JoinPath(at),
-				Message: "is null, but removes nothing",
-				Hint:    api.DidYouMean(meant),
-			})
+		if s.PreserveUnknown || len(s.Properties) == 0 {
+			continue
 		}
+
+		hint := "there is no such field here; correct its name or place, or delete it"
+		if meant := api.Nearest(f.Name, slices.Sorted(maps.Keys(s.Properties))); meant != "" {
+			hint = api.DidYouMean(meant)
+		}
+		found = append(found, diag.Diagnostic{
+			Code:    lang.CodeDropped,
+			Path:    lang.JoinPath(at),
+			Message: "is null, but removes nothing",
+			Hint:    hint,
+		})
 	}
 	return found
 }
