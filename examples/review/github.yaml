@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 7da51fe9d11a71ac634f002d81dc134006bec308
+  WRIT_VERSION: 516b4fde0be60fff4b2ac721a9369fabd6ca7691
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.
