@@ -64,7 +64,7 @@ full: ## Run CI with all repeats and long tests, then the suites that it leaves 
 
 .PHONY: restricted
 restricted: ## Run 'make test' as on a machine that forbids user namespaces.
-	.ci/restricted.sh $(MAKE) test
+	GOFLAGS='$(GOFLAGS) -count=1' .ci/restricted.sh $(MAKE) test
 
 .PHONY: windows
 windows: ## Run the client's tests under Wine (needs root, Debian and mmdebstrap).

@@ -317,7 +317,9 @@ func TestLayers(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if name := d.Name(); d.IsDir() && path != root && (name == "testdata" || strings.HasPrefix(name, ".")) {
+
+		holdsNoPackages := d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".") || path == filepath.Join(root, "bin")
+		if d.IsDir() && path != root && holdsNoPackages {
 			return filepath.SkipDir
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
