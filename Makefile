@@ -144,7 +144,7 @@ apidiff: ## Check that the exported Go API of the last release still exists.
 
 .PHONY: operator
 operator: build ## Run an operator made with controller-runtime against a server.
-	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -vet=off -timeout 5m ./...
+	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -vet=off -count=1 -timeout 5m ./...
 
 SHOP_IMAGES := $(SYSTEMTEST)/testdata/shop/images
 $(BIN)/shop/docker-registry: $(shell find $(SHOP_IMAGES) -type f)
