@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
@@ -16,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
 // verify finds out whether a plan that was read from a file does what it says,
@@ -80,10 +83,8 @@ func (cm *commit) verifyAccess(ctx context.Context) error {
 		return rejectPlan("", "", "the plan's access changes differ from those that it lists")
 	}
 
-	for _, policy := range cm.plan.RolloutPolicies {
-		if !slices.ContainsFunc(change.rolloutPolicies, func(o object.Object) bool { return sameJSON(o.Tree(), policy.Tree()) }) {
-			return rejectPlan(policy.Key().String(), "", "the plan has a rollout policy that its changes do not need")
-		}
+	if err := cm.verifyRolloutPolicies(ctx, change.rolloutPolicies); err != nil {
+		return err
 	}
 
 	isCorrection := cm.plan.Record == nil || cm.plan.Record.Amends
@@ -93,6 +94,34 @@ func (cm *commit) verifyAccess(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// verifyRolloutPolicies requires that each policy which lifts an isolation is among open. The
+// others follow from the pods that run now, so they are computed again instead of believed.
+func (cm *commit) verifyRolloutPolicies(ctx context.Context, open []object.Object) error {
+	var verified []object.Object
+	for _, policy := range cm.plan.RolloutPolicies {
+		isOpen := slices.ContainsFunc(open, func(o object.Object) bool { return sameJSON(o.Tree(), policy.Tree()) })
+		if isOpen {
+			verified = append(verified, policy)
+		} else if lower.IsOpenPolicy(policy) || !lower.IsRolloutPolicy(policy) {
+			return rejectPlan(policy.Key().String(), "", "the plan has a rollout policy that its changes do not need")
+		}
+	}
+	if len(verified) == len(cm.plan.RolloutPolicies) {
+		return nil
+	}
+
+	p := newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{Target: cm.plan.Target})
+	p.release, p.items = cm.release, cm.proof
+	in, err := p.buildOrderInput(ctx, cm.proof, false)
+	if err != nil {
+		return err
+	}
+
+	result, err := order.Compute(in)
+	cm.plan.RolloutPolicies = sortPolicies(append(verified, result.RolloutPolicies...))
+	return err
 }
 
 func rejectPlan(object, path, message string) error {

@@ -14,9 +14,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
-	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -73,6 +73,9 @@ type Options struct {
 	SkipHooks bool
 	// SkipCanaries rolls out Deployments without running their canaries.
 	SkipCanaries bool
+	// RevokeNow ends the access of a removed Dependency with the commit, even if the apply
+	// replaces its consumer's pods. Without it, the old pods keep that access until they end.
+	RevokeNow bool
 	// Defaulted includes defaulted fields in [Plan.Drift]. Otherwise they are only
 	// counted.
 	Defaulted bool
@@ -242,16 +245,12 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.planClaimGrowth(ctx); err != nil {
 		return err
 	}
-	if err := p.planDisruptions(ctx); err != nil {
-		return err
-	}
-	if err := p.planAccessCopies(ctx); err != nil {
-		return err
-	}
-	p.warnOfLostTargets()
 	p.planJobResults()
 
 	if err := p.planStages(ctx); err != nil {
+		return err
+	}
+	if err := p.planOrder(ctx); err != nil {
 		return err
 	}
 	if err := p.planLogins(ctx); err != nil {
@@ -334,10 +333,10 @@ type planner struct {
 	provisioned []object.Object
 	// missingApprovals are those of the dry run.
 	missingApprovals []api.MissingApproval
-	// oldTargets are the pruned Services that old pods still call.
-	oldTargets map[object.Key]*item
-	logins     []Login
-	newLogins  []NewLogins
+	// order is the result of planOrder.
+	order     order.Result
+	logins    []Login
+	newLogins []NewLogins
 	// listed caches listVisible.
 	listed map[object.Key][]object.Object
 	hookPlan
@@ -369,22 +368,16 @@ type item struct {
 	endsCanary bool
 	// changeSinceHold is otherwise a field in which its template differs from theirs.
 	changeSinceHold string
-	// unreachable says why a workload's new pods get no requests during a canary.
-	unreachable string
-	// precedesSwitch marks a policy that admits the new pods early, while a copy admits the old ones.
-	precedesSwitch bool
-	// bridge widens its selectors until it is switched.
-	bridge *serving.Bridge
+	// checkedBy is the Service of the webhook that did not answer the dry run.
+	checkedBy object.Key
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.
 	added []fieldpath.Path
 	// mark is the api.AnnotationRelease to apply, if the object needs one.
 	mark string
-	// retires says that a pruned workload serves until the release is ready, and services
-	// are those that select its pods.
-	retires  bool
-	services []object.Key
+	// retires says that a pruned workload serves until the release is ready.
+	retires bool
 	// recreation is set if an interrupted apply has deleted the workload but not its pods.
 	recreation *api.Recreation
 	// successor is the item that a deletion makes way for.
@@ -424,7 +417,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
-		Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
+		Interruptions: p.listInterruptions(), Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
 		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
 	}
 	if p.options.Forget {

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -78,7 +79,7 @@ func (p *Plan) ExceedsDeletes(limit *int) bool {
 	// Ending enforcement deletes all generated policies, and nothing that a user wrote.
 	generated := 0
 	for _, o := range p.Objects {
-		if o.Action == Delete && lower.IsPolicy(o.baseObject()) && !isAccessCopy(o.baseObject()) {
+		if o.Action == Delete && lower.IsPolicy(o.baseObject()) && !order.IsCopy(o.baseObject()) {
 			generated++
 		}
 	}
@@ -88,7 +89,7 @@ func (p *Plan) ExceedsDeletes(limit *int) bool {
 // countDestroyed counts deletions and replacements. A Deployment counts for its ReplicaSets.
 func (p *Plan) countDestroyed() (n int) {
 	for _, o := range p.Objects {
-		isLeftBehind := o.LeftBy != "" && hasKind(o.Key, api.ReplicaSet) || isAccessCopy(o.baseObject())
+		isLeftBehind := o.LeftBy != "" && hasKind(o.Key, api.ReplicaSet) || order.IsCopy(o.baseObject())
 		if o.Action == Delete && !isLeftBehind || o.Action == Replace && !o.onlyGrows() {
 			n++
 		}

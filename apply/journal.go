@@ -28,7 +28,7 @@ type journal struct {
 	isAhead bool
 	// known has the objects whose changes ahead of the revision the plan accounts for.
 	known map[object.Key]bool
-	// copies are the deferred deletions of what commitAccessCopies has created.
+	// copies are the deferred deletions of what widenAccess has created.
 	copies []ObjectPlan
 }
 

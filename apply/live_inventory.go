@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -51,7 +52,7 @@ func ListMissing(ctx context.Context, c api.Client, r *api.Release) (missing, fo
 func isTemporaryItem(item api.InventoryItem) bool {
 	k := record.ItemKey(item)
 	mayEnd := isJobOrPod(k)
-	isCopy := lower.IsRolloutPolicyKey(k) || strings.HasPrefix(k.Name, accessCopyPrefix)
+	isCopy := lower.IsRolloutPolicyKey(k) || strings.HasPrefix(k.Name, access.RetiringPrefix)
 	return mayEnd || isCopy || item.RetainedFor > 0
 }
 

@@ -64,6 +64,9 @@ func (o *ObjectPlan) deletion() api.Operation {
 	if o.KeepsPods {
 		op.Propagation = "Orphan"
 	}
+	if o.outlastsPods {
+		op.Propagation = "Foreground"
+	}
 	if o.LeftBy != "" {
 		op.ResourceVersion = "" // orphaning it changes that
 	}

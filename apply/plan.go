@@ -105,6 +105,9 @@ type Plan struct {
 	StoppedHooks []RunningHook `json:"stoppedHooks,omitempty"`
 	// ReusedClaims lists the claims of earlier instances that new ones take over, with their data.
 	ReusedClaims []object.Key `json:"reusedClaims,omitempty"`
+	// Interruptions lists what will be unavailable during the apply. No other request fails
+	// because of the order of its changes.
+	Interruptions []Interruption `json:"interruptions,omitempty"`
 	// Opened lists the connections that the plan newly allows.
 	Opened []Access `json:"opened,omitempty"`
 	// Closed lists the connections that the plan no longer allows.
@@ -193,6 +196,12 @@ type ObjectPlan struct {
 	// KeepsAccess reports whether a [Run] keeps a copy of a Dependency or its policy until
 	// the deferred deletions, for the old pods that still need it.
 	KeepsAccess bool `json:"keepsAccess,omitempty"`
+	// KeptPorts lists the ports that a Service loses only once the old pods that call them have ended.
+	KeptPorts []int32 `json:"keptPorts,omitempty"`
+	// NeededBy is set on a pruned workload that serves until the old pods of these workloads have ended.
+	NeededBy []object.Key `json:"neededBy,omitempty"`
+	// Unbinds is set on a pruned Dependency that old pods keep. New pods do not get its variables.
+	Unbinds bool `json:"unbinds,omitempty"`
 	// LeftBy is set on a pruned ReplicaSet. It names the Deployment whose new selector
 	// leaves it behind.
 	LeftBy string `json:"leftBy,omitempty"`
@@ -229,6 +238,9 @@ type ObjectPlan struct {
 	// Sealed reports whether Object is a Secret whose values were replaced by digests,
 	// as they are in JSON.
 	Sealed bool `json:"sealed,omitempty"`
+
+	// outlastsPods makes a deleted workload stay until its pods have ended.
+	outlastsPods bool
 }
 
 // FieldChange is a changed field with the position of its new value.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/alerting"
@@ -135,7 +136,7 @@ func (p *planner) planCanaries(ctx context.Context) error {
 			if err := p.planCanaryNeeds(ctx, &s, committed, created); err != nil {
 				return err
 			}
-			s.extend(next.Extended...) // bridges, without which the new pods get no requests
+			s.extend(next.Extended...) // widenings, without which the new pods get no requests
 			next.Extended = nil
 			p.stages = append(p.stages, s)
 		}
@@ -196,9 +197,9 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		hint := "pass --skip-canaries, or rotate without " + api.RotateNow
 		return fail(errors.New("its old pods would lose their login while its canary runs"), hint)
 	}
-	if it.unreachable != "" {
+	if why := p.order.Unreachable[it.Key]; why != "" {
 		hint := "keep a targetPort name that both versions have, or let the new pods serve the old port too; --skip-canaries replaces the pods without a check"
-		return fail(errors.New("the pods of its canary cannot get requests, because "+it.unreachable), hint)
+		return fail(errors.New("the pods of its canary cannot get requests, because "+why), hint)
 	}
 
 	c := &Canary{Key: it.Key, Pos: it.Pos, Canary: *spec}
@@ -249,7 +250,7 @@ func (p *planner) evadesCanary(it *item) bool {
 
 func (p *planner) warnAboutRename(it *item) {
 	for _, old := range p.items {
-		if old.retires && old.LeftBy == "" && p.maySucceed(it, old) {
+		if old.retires && old.LeftBy == "" && order.MaySucceed(p.buildChange(it), p.buildChange(old)) {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because it is new; if it succeeds %s, rename it and change its pods in separate applies", it.Key, old.Key))
 			return
 		}
@@ -305,7 +306,7 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 		case lower.IsBinding(cmp.Or(it.doc, it.live)): // the old login stays valid, and a new one has its own Secret
 		case !hasCanary && isRead && !isLiveConfig(it.doc):
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
-		case !hasCanary, isRead && it.onlyAddsKeys(p.listAddedKeys(it)):
+		case !hasCanary, isRead && p.buildChange(it).OnlyAddsKeys():
 		case isRead && isLiveConfig(it.doc):
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"
 		case isRead, it.Action == Update && givesAccessTo(it.doc, deployment.Key) && changesSpec(it.ObjectPlan):

@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
@@ -28,7 +29,7 @@ func (p *planner) planCanaryNeeds(ctx context.Context, s *Stage, committed, crea
 	for _, it := range p.items {
 		isTested := slices.ContainsFunc(s.Canaries, func(c Canary) bool { return c.Key == it.Key })
 		if isTested || slices.Contains(created, it) {
-			s.extend(p.listKeyExtensions(it.doc)...)
+			s.extend(p.listKeyExtensions(func(k object.Key) bool { return order.Reads(it.doc, k) })...)
 		}
 
 		for i := range s.Canaries {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -72,8 +73,8 @@ func (p *planner) checkLostPassword(it *item) diag.List {
 	if it.Action != Create || !lower.IsVariableLogin(it.doc) {
 		return nil
 	}
-	consumer := p.findRunningConsumer(it.doc)
-	if consumer.IsZero() || !readsConfig(consumer, it.Key) {
+	consumer := p.live.objects[order.FindConsumer(it.doc)]
+	if !order.HasPods(consumer) || !order.Reads(consumer, it.Key) {
 		return nil
 	}
 

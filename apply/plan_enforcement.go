@@ -31,7 +31,7 @@ func (p *planner) planAccess(ctx context.Context, plan *Plan) error {
 	plan.Opened = change.opened
 	plan.Closed = change.closed
 	plan.CutOffs = change.cutOffs
-	plan.RolloutPolicies = change.rolloutPolicies
+	plan.RolloutPolicies = sortPolicies(slices.Concat(change.rolloutPolicies, p.order.RolloutPolicies))
 	p.warnings = append(p.warnings, change.warnings...)
 	p.warnOfUnlabeledPods()
 	return nil
@@ -56,7 +56,7 @@ func (p *planner) compareCompiledAccess(ctx context.Context) (change accessChang
 	change.closed = sortAccesses(append(change.closed, p.listLateClosures()...))
 	change.warnings = r.describeUnreadEnds(change.opened)
 
-	if change.rolloutPolicies, err = p.planRolloutPolicies(c, r); err != nil {
+	if change.rolloutPolicies, err = p.planOpenPolicies(c, r); err != nil {
 		return change, err
 	}
 

@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
-	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -199,7 +199,7 @@ func (p *planner) mustGrow(set *item) bool {
 
 // growClaim plans the update of a StatefulSet's claim, or reports that it keeps its size.
 func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) error {
-	template := serving.FindClaimTemplate(set.result, live.Name())
+	template := order.FindClaimTemplate(set.result, live.Name())
 	sizes := listSizes(live)
 	if template == nil || len(sizes) == 0 || live.Meta().DeletionTimestamp != "" || slices.Contains(set.listScaledAwayClaims(), live.Key()) {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
@@ -160,7 +161,7 @@ func (p *planner) deferNeeded(h Hook, isPost bool) {
 		if it.Action != Delete || it.Deferred || it.Finalizing {
 			continue
 		}
-		if api.Namespace.Is(it.live) || isPost && (isNamedBy(it.live, h) || givesAccessTo(it.live, h.Key) ||
+		if api.Namespace.Is(it.live) || isPost && (order.Reads(h.Object, it.Key) || givesAccessTo(it.live, h.Key) ||
 			api.NetworkPolicy.Is(it.live) || lower.IsPolicy(it.live) || isRBAC(it.Key)) {
 			it.Deferred, it.Why = true, it.Why+"; deleted after the hooks"
 		}

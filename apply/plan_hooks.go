@@ -191,7 +191,7 @@ func (p *planner) planStages(ctx context.Context) error {
 	if len(trials) == 0 {
 		return nil
 	}
-	p.stages = slices.Concat(p.planPreparation(stages[PhasePre]), stages[PhasePre], []Stage{{Phase: PhaseApply}}, stages[PhasePost])
+	p.stages = slices.Concat(stages[PhasePre], []Stage{{Phase: PhaseApply}}, stages[PhasePost])
 	p.hookTrials = trials
 	return p.dryRunItems(ctx, slices.Concat(p.items, trials))
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/converge"
-	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -14,28 +13,13 @@ import (
 // it restarts, and those that it waits for. On Kubernetes they are documents.
 func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 	own := p.listOwnInstances()
-	live, listed := map[object.Key]object.Object{}, map[object.Key]bool{}
-	read := func(k object.Key) (object.Object, error) {
-		kind, known := api.Lookup(k.Group, k.Kind)
-		if scope := kind.Key(k.Namespace, ""); known && !listed[scope] {
-			listed[scope] = true
-			objects, err := request.ListVisible(ctx, p.client, kind, k.Namespace)
-			if err != nil {
-				return object.Object{}, err
-			}
-			for _, o := range objects {
-				live[o.Key()] = o
-			}
-		}
-		return live[k], nil
-	}
 	// A retry and a rollback still answer for the instances that the last apply updated.
 	var pending []object.Key
 	if p.options.Rollback > 0 || p.recorded.Digest == p.release.Spec.Digest {
 		pending = p.release.Spec.Awaiting
 	}
 	for _, k := range slices.Concat(own, pending) {
-		o, err := read(k)
+		o, err := p.readListed(ctx, k)
 		if err != nil {
 			return err
 		}
@@ -44,14 +28,9 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 		}
 	}
 	for _, result := range p.provisioned {
-		it := &item{result: result, ObjectPlan: ObjectPlan{Key: result.Key(), Action: Create}}
-		it.kind, _ = api.Lookup(it.Key.Group, it.Key.Kind)
-		var err error
-		if it.live, err = read(it.Key); err != nil {
+		it, err := p.buildProvisionedItem(ctx, result)
+		if err != nil {
 			return err
-		}
-		if !it.live.IsZero() {
-			it.Action, it.Changes = Update, p.changes(it, it.becomes())
 		}
 		if r := it.planRollout(); r.changesPods() {
 			r.Provisioned = true
@@ -68,6 +47,34 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 	plan.Provisioned = slices.Compact(plan.Provisioned)
 	p.awaited = slices.DeleteFunc(slices.Clone(plan.Provisioned), func(k object.Key) bool { return slices.Contains(own, k) })
 	return nil
+}
+
+// buildProvisionedItem compares a workload that the dry run wrote for an instance with the live one.
+func (p *planner) buildProvisionedItem(ctx context.Context, result object.Object) (it *item, err error) {
+	it = &item{result: result, ObjectPlan: ObjectPlan{Key: result.Key(), Action: Create}}
+	it.kind, _ = api.Lookup(it.Key.Group, it.Key.Kind)
+	if it.live, err = p.readListed(ctx, it.Key); err != nil {
+		return nil, err
+	}
+
+	if !it.live.IsZero() {
+		it.Action, it.Changes = Update, p.changes(it, it.becomes())
+	}
+	return it, nil
+}
+
+// readListed finds an object of a built-in kind with listVisible. It returns the zero Object if there is none.
+func (p *planner) readListed(ctx context.Context, k object.Key) (object.Object, error) {
+	kind, isKnown := api.Lookup(k.Group, k.Kind)
+	if !isKnown {
+		return object.Object{}, nil
+	}
+
+	objects, err := p.listVisible(ctx, kind, k.Namespace)
+	if i := slices.IndexFunc(objects, func(o object.Object) bool { return o.Key() == k }); i >= 0 {
+		return objects[i], nil
+	}
+	return object.Object{}, err
 }
 
 // listOwnInstances returns the workloads that the release's Dependencies provision.

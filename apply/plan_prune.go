@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
@@ -82,7 +83,7 @@ func (p *planner) prune(ctx context.Context) error {
 		gone = append(gone, it)
 	}
 	slices.Reverse(gone)
-	if err := p.planRetirements(ctx, gone); err != nil {
+	if err := p.planFates(ctx, gone); err != nil {
 		return err
 	}
 	if err := p.deferUsed(ctx, gone); err != nil {
@@ -96,6 +97,17 @@ func (p *planner) prune(ctx context.Context) error {
 	return nil
 }
 
+// addPruned adds items to the plan: last, or before the object that they make way for.
+func (p *planner) addPruned(pruned []*item) {
+	for _, it := range pruned {
+		at := len(p.items)
+		if it.successor != nil {
+			at = slices.Index(p.items, it.successor)
+		}
+		p.items = slices.Insert(p.items, at, it)
+	}
+}
+
 // exemptFromDeletion changes the action of a pruned object that has to stay.
 func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.InventoryItem) (err error) {
 	marker, retainedFor, successor := protect.FindKeepMarker(it.live), p.findRetention(entry, it.live), ""
@@ -105,7 +117,7 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		}
 	}
 	switch {
-	case isAccessCopy(it.live):
+	case order.IsCopy(it.live):
 		it.Why = "keeps the access of old pods"
 	case p.skipped[it.Key]:
 		it.Action, it.Why = Keep, "stays as it is, because its document is skipped"

@@ -95,7 +95,7 @@ func (p *planner) planNewLogins(logins *item, handedOut, urgent []string) {
 	p.newLogins = append(p.newLogins, NewLogins{Secret: logins.Key, Users: users})
 
 	isUrgent := slices.ContainsFunc(users, func(user string) bool { return slices.Contains(urgent, user) })
-	switch added := p.listAddedKeys(logins); {
+	switch added := p.buildChange(logins).ListAddedKeys(); {
 	case !logins.Action.isWrite(), (&Plan{Stages: p.stages}).isPrepared(logins.Key):
 	case isUrgent, logins.live.IsZero(), lower.OnlyAddsLogins(lower.DropOldLogins(logins.live), logins.doc):
 		p.prepareEarly(logins)

@@ -35,6 +35,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	if p.ClusterName != "" {
 		out.line("", "cluster: %s", p.ClusterName)
 	}
+	p.printInterruptions(out)
 	p.printProviders(out)
 	for _, h := range p.StoppedHooks {
 		out.line(red, "  - %s: this hook is still running; it is deleted first", h.Key)

@@ -23,6 +23,9 @@ const defaultTimeout = 5 * time.Minute
 // DefaultSettle is the default of [RunOptions.Settle].
 const DefaultSettle = 5 * time.Second
 
+// DefaultNetworkDelay is the default of [RunOptions.NetworkDelay].
+const DefaultNetworkDelay = 5 * time.Second
+
 // RunOptions configure a [Run]. The zero value uses the defaults.
 type RunOptions struct {
 	// CommitOptions apply to every commit of the run.
@@ -32,6 +35,9 @@ type RunOptions struct {
 	// Settle is the [Goal.Settle] of each wait. Zero means [DefaultSettle], and a
 	// negative value means none.
 	Settle time.Duration
+	// NetworkDelay is how long a Kubernetes cluster may take to enforce a policy or to move a
+	// Service. Zero means [DefaultNetworkDelay], and a negative value means none.
+	NetworkDelay time.Duration
 	// NoWait skips the wait for readiness in [PhaseWait]. It also skips [PhasePrune]
 	// unless the release is ready immediately; a later apply prunes what is left.
 	NoWait bool
@@ -84,7 +90,7 @@ type Run struct {
 	audience audience
 	// jobs has the last status of each Job that was waited for.
 	jobs map[object.Key]converge.Status
-	// draining is the pod for which the last prune has kept policies, or zero.
+	// draining is the pod for which the last prune has kept objects, or zero.
 	draining object.Key
 	// pruneAtOnce commits deferred deletions with the rest.
 	pruneAtOnce bool
@@ -101,6 +107,7 @@ func NewRun(c api.Client, p *Plan, o RunOptions) *Run {
 		o.Report = func(context.Context, *Run, Phase, error) {}
 	}
 	o.Settle = cmp.Or(o.Settle, DefaultSettle)
+	o.NetworkDelay = cmp.Or(o.NetworkDelay, DefaultNetworkDelay)
 
 	j := &journal{client: c, plan: p, options: o.CommitOptions}
 	return &Run{Plan: p, client: c, options: o, journal: j, phases: phases, jobs: map[object.Key]converge.Status{}}

@@ -58,7 +58,10 @@ type Stage struct {
 	// Members lists the objects of wave number Weight. In [PhaseApply], it lists those
 	// of the remaining waves, and is empty if that stage only deletes.
 	Members []object.Key `json:"members,omitempty"`
-	// Providers lists the new workloads that must be ready before the hooks start.
+	// Awaited lists what must be ready before the stage after this wave. If it is empty, that
+	// is all Members.
+	Awaited []object.Key `json:"awaited,omitempty"`
+	// Providers lists the workloads that must be ready before the hooks start.
 	Providers []object.Key `json:"providers,omitempty"`
 	// Hooks lists the hooks, which run one at a time.
 	Hooks []Hook `json:"hooks,omitempty"`
@@ -135,12 +138,32 @@ func (p *Plan) precedesCanary(k object.Key) bool {
 	return slices.ContainsFunc(p.Stages, func(s Stage) bool { return slices.Contains(s.Created, k) })
 }
 
+// maxNamedAwaited is how many objects the title of a wave names.
+const maxNamedAwaited = 3
+
+func formatKeys(keys []object.Key) (names []string) {
+	for _, k := range keys {
+		names = append(names, k.String())
+	}
+	return names
+}
+
+// listAwaited returns what a wave waits for.
+func (s Stage) listAwaited() []object.Key {
+	if len(s.Awaited) > 0 {
+		return s.Awaited
+	}
+	return s.Members
+}
+
 func (p *Plan) describeStage(s Stage) string {
 	switch pre, _ := p.findHookPhases(); {
 	case s.Phase == PhasePrepare && len(p.ListHooks(PhasePre)) == 0:
 		return "prepare the logins, and wait until they can be used"
 	case s.Phase == PhasePrepare:
 		return "apply what the hooks need"
+	case s.Phase == PhaseWave && len(s.Awaited) > 0 && len(s.Awaited) <= maxNamedAwaited:
+		return fmt.Sprintf("wave %d, then wait for %s", s.Weight, some(formatKeys(s.Awaited)))
 	case s.Phase == PhaseWave:
 		return fmt.Sprintf("wave %d, then wait until it is ready", s.Weight)
 	case s.Phase == PhaseCanary:

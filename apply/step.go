@@ -117,7 +117,6 @@ func (r *Run) listSteps() (steps []step) {
 		steps = append(steps, r.listLearnSteps()...)
 		steps = append(steps, r.listHookSteps(PhasePre, pre)...)
 		steps = append(steps, r.listWaveSteps(limits)...)
-		steps = append(steps, r.listAdmitSteps(Stage{Phase: PhaseApply})...)
 		steps = append(steps, step{phase: PhaseApply, action: once(r.commitRevision)})
 	}
 
@@ -146,11 +145,10 @@ func (r *Run) listWaveSteps(limits timeouts) (steps []step) {
 		case PhaseCanary:
 			steps = append(steps, step{phase: PhaseWave, action: &canaryStep{Run: r, stage: s}, timeout: limits.canary})
 		case PhaseWave:
-			steps = append(steps, r.listAdmitSteps(s)...)
 			steps = append(steps,
 				step{phase: PhaseWave, wave: s.Weight, action: r.commitWave(s)},
 				step{phase: PhaseWave, wave: s.Weight, action: r.awaitWave(s, limits.wave), timeout: limits.wave},
-				step{phase: PhaseWave, wave: s.Weight, action: r.recordJobs(s.Members), followsFailure: true},
+				step{phase: PhaseWave, wave: s.Weight, action: r.recordJobs(s.listAwaited()), followsFailure: true},
 			)
 		}
 	}

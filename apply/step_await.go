@@ -121,10 +121,9 @@ func (r *Run) awaitRelease(timeout time.Duration) *awaitStep {
 	s.goal.Gone = slices.DeleteFunc(s.goal.Gone, func(k object.Key) bool { return skipped[k] })
 
 	// The Jobs of earlier waves have passed, and may be gone.
-	waves := r.Plan.indexWaves()
 	s.goal.Done = slices.DeleteFunc(s.goal.Done, func(k object.Key) bool {
-		_, isInWave := waves[k]
-		return isInWave && slices.Contains(s.goal.Expiring, k)
+		hasAwaited := func(wave Stage) bool { return wave.Phase == PhaseWave && slices.Contains(wave.listAwaited(), k) }
+		return slices.Contains(s.goal.Expiring, k) && slices.ContainsFunc(r.Plan.Stages, hasAwaited)
 	})
 	return s
 }
@@ -134,7 +133,7 @@ func (r *Run) awaitWave(wave Stage, timeout time.Duration) *awaitStep {
 	part.Provisioned = nil      // a Dependency is ready only if its instance is
 	part.MissingApprovals = nil // they must not hold back the later waves
 	part.Objects = slices.DeleteFunc(slices.Clone(part.Objects), func(o ObjectPlan) bool {
-		return !slices.Contains(wave.Members, o.Key) || targetsService(o)
+		return !slices.Contains(wave.listAwaited(), o.Key) || o.Deferred || targetsService(o)
 	})
 	return r.await(part.Goal(), timeout)
 }

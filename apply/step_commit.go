@@ -18,6 +18,8 @@ type batches struct {
 	waves                map[int][]ObjectPlan
 	// rest is what PhaseApply commits.
 	rest *Plan
+	// narrowings are the final forms of the Services that keep ports until PhasePrune.
+	narrowings []ObjectPlan
 
 	appliedWaves []int
 	// committed has the objects that are written so far.
@@ -40,7 +42,8 @@ func (r *Run) prepare(ctx context.Context) error {
 	}
 
 	r.audience = r.findAudience(ctx, p)
-	isOneCommit := !p.startsAhead() && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions() && len(p.StoppedHooks) == 0
+	extends := slices.ContainsFunc(p.Stages, func(s Stage) bool { return len(s.Extended) > 0 })
+	isOneCommit := !extends && !p.startsAhead() && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions() && len(p.StoppedHooks) == 0
 	inheritsHolds := len(p.Stages) > 0 && slices.ContainsFunc(p.Objects, func(o ObjectPlan) bool { return o.readHold() != nil })
 	if isOneCommit && !inheritsHolds && len(r.journal.next.Journal.Results) == 0 {
 		return nil
@@ -50,25 +53,16 @@ func (r *Run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.addsRolloutPolicies() {
-		if err := r.commitRolloutPolicies(ctx); err != nil {
-			return err
-		}
-		if current, err = r.journal.read(ctx); err != nil {
-			return err
-		}
-	}
-	if err := r.endInheritedHolds(ctx, current); err != nil || !p.startsAhead() {
-		return err
-	}
-
-	if err := r.commitAccessCopies(ctx, r.early); err != nil {
+	if err := r.widenAccess(ctx); err != nil {
 		return err
 	}
 	if len(r.journal.copies) > 0 {
 		if current, err = r.journal.read(ctx); err != nil {
 			return err
 		}
+	}
+	if err := r.endInheritedHolds(ctx, current); err != nil || !p.startsAhead() {
+		return err
 	}
 
 	spec := r.journal.buildAhead(current, string(PhasePrepare), r.early)
@@ -110,14 +104,20 @@ func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
 
 		// A plan that resumes this one must wait for a finalizer too.
 		retained[o.Key] = defers && o.Action == Delete && (o.Deferred || o.Finalizing)
+		if defers {
+			if o, err = r.widenObject(o, it.live); err != nil {
+				return nil, err
+			}
+		}
+
 		switch {
 		case r.Plan.isPrepared(o.Key):
 			r.early = append(r.early, o)
 		case o.Action == Create && r.Plan.precedesCanary(o.Key):
 			r.canaryObjects = append(r.canaryObjects, o)
-		case isInWave && o.Action.isWrite():
+		case isInWave && o.Action.isWrite() && !o.Deferred:
 			r.waves[wave] = append(r.waves[wave], o)
-			retained[o.Key] = false
+			retained[o.Key] = o.Unbinds
 		case retained[o.Key] && o.Deferred:
 		case o.Action == Unchanged && o.isExpiring(): // it may be gone by then
 		default:
@@ -152,12 +152,8 @@ func forgetRunningCanary(spec *api.ReleaseSpec) {
 	}
 }
 
-// commitBatch commits objects, after their access copies, as the step of that name.
+// commitBatch commits objects as the step of that name.
 func (r *Run) commitBatch(ctx context.Context, name string, objects []ObjectPlan) error {
-	if err := r.commitAccessCopies(ctx, objects); err != nil {
-		return err
-	}
-
 	current, err := r.journal.read(ctx)
 	if err != nil || len(objects) == 0 {
 		return err
@@ -180,8 +176,16 @@ func (r *Run) commitWave(s Stage) once {
 }
 
 func (r *Run) commitRevision(ctx context.Context) error {
-	if err := r.settleAccessCopies(ctx); err != nil {
-		return err
+	for _, s := range r.Plan.Stages {
+		if s.Phase != PhaseApply {
+			continue
+		}
+		if err := r.commitExtensions(ctx, s); err != nil {
+			return err
+		}
+	}
+	if r.pruneAtOnce {
+		r.deleteCopiesWithRevision()
 	}
 
 	result, err := r.journal.commitRevision(ctx, *r.rest)

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,18 +10,18 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/converge"
-	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// A pod that stops still finishes its requests. The generated policies that were deferred
-// for old pods are therefore deleted only after those have ended.
+// A pod that stops still finishes its requests. What it calls, and the rules that let it, are
+// therefore removed only after it has ended.
 
-// pruneStep commits the deferred deletions, and repeats that while policies wait for a pod.
+// pruneStep commits the deferred deletions, and repeats that while some wait for a pod.
 // What remains after RunOptions.Timeout is left to a later apply.
 type pruneStep struct {
 	*Run
@@ -49,7 +50,7 @@ func (s *pruneStep) advance(ctx context.Context) (status, error) {
 		return passed, err
 	}
 
-	const message = "it is stopping, and keeps its NetworkPolicies until it has ended"
+	const message = "it is stopping, and keeps what it calls until it has ended"
 	pending := Progress{Key: s.draining, Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}}
 	if s.draining != reported {
 		s.options.Progress(pending)
@@ -57,50 +58,144 @@ func (s *pruneStep) advance(ctx context.Context) (status, error) {
 	return retryAfter(oldPodsInterval, &WaitError{Pending: []Progress{pending}, Cause: context.DeadlineExceeded}), nil
 }
 
-// keepDrainingPolicies takes the generated policies out of some deletions while an old pod
-// runs. They stay together, because any one of them alone would isolate its pods.
-func (r *Run) keepDrainingPolicies(ctx context.Context, deletions []ObjectPlan) (rest []ObjectPlan, err error) {
-	r.draining, err = r.findDrainingPod(ctx, deletions)
-	if err != nil || r.draining.Name == "" {
-		return deletions, err
+// keepForOldPods takes the changes that an old pod would notice out of those of PhasePrune.
+func (r *Run) keepForOldPods(ctx context.Context, changes []ObjectPlan) (due []ObjectPlan, err error) {
+	hasCallers := func(o ObjectPlan) bool { return carriesRequests(o) || len(o.NeededBy) > 0 }
+	if len(r.Plan.Keys()) == 0 || !slices.ContainsFunc(changes, hasCallers) {
+		return changes, nil // the release is being deleted, or no pod can notice
 	}
 
-	for _, o := range deletions {
-		if lower.IsPolicy(o.baseObject()) {
-			r.keep(o.Key, r.draining.String()+" is still stopping")
-		} else {
-			rest = append(rest, o)
-		}
+	old, err := r.findOldPods(ctx, changes)
+	if err != nil {
+		return nil, err
 	}
-	return rest, nil
+
+	// A workload goes after the workloads that call it. The members of a cycle go together.
+	isCalled := func(o ObjectPlan) bool {
+		return slices.ContainsFunc(o.NeededBy, func(k object.Key) bool { return old.retiring[k].Name != "" })
+	}
+	isCycle := !slices.ContainsFunc(changes, func(o ObjectPlan) bool { return old.retiring[findOwnerKey(o)].Name != "" && !isCalled(o) })
+	isHeld := func(o ObjectPlan) bool {
+		return len(o.NeededBy) > 0 && (old.stopping.Name != "" || isCalled(o) && !isCycle)
+	}
+
+	holdsWorkload := slices.ContainsFunc(changes, isHeld)
+	for _, o := range changes {
+		waits := isHeld(o)
+		if !order.IsLongRunning(o.baseObject()) {
+			waits = holdsWorkload || old.last.Name != "" && (carriesRequests(o) || containsOthers(o.Key))
+		}
+
+		if waits {
+			r.draining = old.last
+			r.keep(o.Key, old.last.String()+" is still stopping")
+			continue
+		}
+
+		// On Writ's cluster, a pod has its access through its owner.
+		o.outlastsPods = r.Plan.Target.backend().servesWritKinds() && old.retiring[findOwnerKey(o)].Name != ""
+		due = append(due, o)
+	}
+	return due, nil
 }
 
-// findDrainingPod returns a pod that may need a policy among some deletions, or the zero Key.
-func (r *Run) findDrainingPod(ctx context.Context, deletions []ObjectPlan) (object.Key, error) {
-	if len(r.Plan.Keys()) == 0 {
-		return object.Key{}, nil // the release is being deleted
-	}
+// carriesRequests reports whether an object is a Service, or a rule about connections.
+func carriesRequests(o ObjectPlan) bool {
+	return order.IsRule(o.baseObject()) || hasKind(o.Key, api.Service) || hasKind(o.Key, api.OfferKind) || hasKind(o.Key, api.NetworkPolicy)
+}
 
-	releases := map[string][]string{} // by namespace
-	for _, o := range deletions {
-		if policy := o.baseObject(); lower.IsPolicy(policy) && !lower.IsRolloutPolicy(policy) {
-			releases[o.Key.Namespace] = append(releases[o.Key.Namespace], lower.FindPolicyRelease(policy))
+// containsOthers reports whether other objects must be deleted before k.
+func containsOthers(k object.Key) bool {
+	return hasKind(k, api.Namespace) || hasKind(k, api.Definition) || hasKind(k, api.ServiceClassKind) || hasKind(k, api.BlueprintKind)
+}
+
+// findOwnerKey returns the key under which a workload's pods have their Dependencies.
+func findOwnerKey(o ObjectPlan) object.Key {
+	if o.LeftBy != "" {
+		return api.Deployment.Key(o.Key.Namespace, o.LeftBy)
+	}
+	return o.Key
+}
+
+// oldPods are the pods of a release that are to end.
+type oldPods struct {
+	// stopping is one that is stopping, or whose workload is deleted.
+	stopping object.Key
+	// retiring has a pod of each workload that is yet to be deleted.
+	retiring map[object.Key]object.Key
+	// last is any of them, or zero.
+	last object.Key
+}
+
+// findOldPods reads the pods of the release. pending are the changes that PhasePrune has yet to commit.
+func (r *Run) findOldPods(ctx context.Context, pending []ObjectPlan) (old oldPods, _ error) {
+	old.retiring = map[object.Key]object.Key{}
+	workloads := map[string][]ObjectPlan{} // by namespace
+	for _, o := range r.Plan.Objects {
+		if o.Base != nil && access.IsWorkload(o.baseObject()) || o.LeftBy != "" || order.IsRule(o.baseObject()) {
+			workloads[o.Key.Namespace] = append(workloads[o.Key.Namespace], o)
 		}
 	}
 
-	for _, namespace := range slices.Sorted(maps.Keys(releases)) {
+	for _, namespace := range slices.Sorted(maps.Keys(workloads)) {
 		pods, err := r.listForDrain(ctx, api.Pod, namespace)
 		if err != nil {
-			return object.Key{}, err
+			return old, err
+		}
+		sets, err := r.listForDrain(ctx, api.ReplicaSet, namespace)
+		if err != nil {
+			return old, err
 		}
 
-		for _, pod := range pods {
-			if slices.Contains(releases[namespace], lower.FindRelease(pod)) && r.isDraining(pod) {
-				return pod.Key(), nil
+		for _, o := range pods {
+			pod, err := api.Decode[corev1.Pod](o)
+			if err != nil || pod.Status.Phase != corev1.PodRunning || pod.DeletionTimestamp != nil && !isInGracePeriod(pod) {
+				continue
+			}
+
+			switch workload := findPodWorkload(o, sets, workloads[namespace]); {
+			case workload == nil && !isAbandoned(o, sets):
+			case workload == nil, pod.DeletionTimestamp != nil:
+				old.stopping = o.Key()
+			case slices.ContainsFunc(pending, func(x ObjectPlan) bool { return x.Key == workload.Key }):
+				old.retiring[findOwnerKey(*workload)] = o.Key()
+				old.last = o.Key()
+			case workload.Action == Delete && !slices.ContainsFunc(r.Unpruned, func(p Progress) bool { return p.Key == workload.Key }):
+				old.stopping = o.Key()
 			}
 		}
 	}
-	return object.Key{}, nil
+
+	old.last = cmp.Or(old.stopping, old.last)
+	return old, nil
+}
+
+// findPodWorkload returns the entry of workloads that owns a pod, directly or through one of sets, or nil.
+func findPodWorkload(pod object.Object, sets []object.Object, workloads []ObjectPlan) *ObjectPlan {
+	for o := pod; !o.IsZero() && o.Controller() != nil; o = findSet(sets, o.Controller().UID) {
+		if i := slices.IndexFunc(workloads, func(w ObjectPlan) bool { return w.Base.UID == o.Controller().UID }); i >= 0 {
+			return &workloads[i]
+		}
+	}
+	return nil
+}
+
+func findSet(sets []object.Object, uid string) object.Object {
+	if i := slices.IndexFunc(sets, func(o object.Object) bool { return o.Meta().UID == uid }); i >= 0 {
+		return sets[i]
+	}
+	return object.Object{}
+}
+
+// isAbandoned reports whether the owner of a stopping pod may be one that an earlier pass has deleted.
+func isAbandoned(pod object.Object, sets []object.Object) bool {
+	owner := pod.Controller()
+	if owner == nil || pod.Meta().DeletionTimestamp == "" {
+		return false
+	}
+
+	set := findSet(sets, owner.UID)
+	return owner.Kind != api.ReplicaSet.Kind || set.IsZero() || set.Meta().DeletionTimestamp != ""
 }
 
 // listForDrain lists pods or their owners. If the user may not, it warns and returns none.
@@ -115,30 +210,6 @@ func (r *Run) listForDrain(ctx context.Context, kind api.Kind, namespace string)
 
 	r.warnOnce(fmt.Sprintf("old pods may lose their connections before they end: waiting for them needs the right to list %s in namespace %s", kind.Resource, namespace))
 	return nil, nil
-}
-
-// isDraining reports whether a running pod is stopping, or will be because its workload is deleted.
-func (r *Run) isDraining(o object.Object) bool {
-	pod, err := api.Decode[corev1.Pod](o)
-	if err != nil || pod.Status.Phase != corev1.PodRunning {
-		return false
-	}
-	if pod.DeletionTimestamp != nil {
-		return isInGracePeriod(pod)
-	}
-
-	for _, workload := range r.Plan.Objects {
-		isDeleted := workload.Action == Delete && !slices.ContainsFunc(r.Unpruned, func(p Progress) bool { return p.Key == workload.Key })
-		if !isDeleted || workload.Key.Namespace != pod.Namespace || lower.FindRelease(workload.baseObject()) == "" {
-			continue
-		}
-
-		template, _ := api.PodTemplate(workload.baseObject())
-		if labels.SelectorFromSet(template.Labels).Matches(labels.Set(pod.Labels)) {
-			return true
-		}
-	}
-	return false
 }
 
 // isInGracePeriod bounds the wait for a deleted pod, since that of a lost node is never removed.

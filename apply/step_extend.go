@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
@@ -18,14 +19,18 @@ func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
 
 	var changes []ObjectPlan
 	for _, e := range s.Extended {
-		planned := r.findPending(e.Key)
-		if planned == nil || planned.Action != Update {
-			return rejectPlan(e.Key.String(), "", "the plan extends an object that it does not update")
-		}
 		live, err := r.client.Get(ctx, e.Key) // a saved plan has no Secret values
 		if err != nil {
 			return err
 		}
+
+		planned := r.findPending(e.Key)
+		if api.Service.Is(live) && slices.Contains(r.Plan.ListDeferred(), e.Key) {
+			planned = &ObjectPlan{Base: newBase(live), Object: live}
+		} else if planned == nil || planned.Action != Update {
+			return rejectPlan(e.Key.String(), "", "the plan extends an object that it does not update")
+		}
+
 		doc, err := e.buildDocument(live, planned.Object)
 		if err != nil {
 			return err
@@ -62,10 +67,10 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	spec, _ := live.Tree()["spec"].(map[string]any)
 
 	switch {
-	case e.Bridge != nil && api.Service.Is(live):
-		return e.widenSelectors(api.Service, live)
-	case e.Bridge != nil && api.NetworkPolicy.Is(live):
-		return e.widenSelectors(api.NetworkPolicy, live)
+	case api.Service.Is(live):
+		return e.widen(api.Service, live, planned)
+	case e.Bridge != nil && api.NetworkPolicy.Is(live): // the saved plans of 558b6727 have this
+		return e.widen(api.NetworkPolicy, live, planned)
 	case api.ConfigMap.Is(live):
 		return e.addKeys(api.ConfigMap, live, planned)
 	case api.Secret.Is(live):
@@ -81,7 +86,7 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	return object.FromTree(doc)
 }
 
-func (e Extension) widenSelectors(kind api.Kind, live object.Object) (object.Object, error) {
+func (e Extension) widen(kind api.Kind, live, planned object.Object) (object.Object, error) {
 	doc, err := ownership.ExtractApplied(kind, live, api.ManagerApply)
 	if err != nil {
 		return live, err
@@ -93,7 +98,14 @@ func (e Extension) widenSelectors(kind api.Kind, live object.Object) (object.Obj
 		doc["spec"] = with(owned, "selector", spec["selector"])
 	}
 
-	e.Bridge.Apply(doc)
+	if e.Bridge != nil {
+		e.Bridge.Apply(doc)
+	}
+	if e.AddsPorts {
+		if err := order.AddPorts(doc, live, planned); err != nil {
+			return live, err
+		}
+	}
 	return object.FromTree(doc)
 }
 
@@ -104,7 +116,7 @@ func (e Extension) addKeys(kind api.Kind, live, planned object.Object) (object.O
 	}
 
 	tree := planned.Tree()
-	for _, field := range dataFields {
+	for _, field := range order.DataFields {
 		wanted, _ := tree[field].(map[string]any)
 		for _, key := range e.DataKeys {
 			if value, ok := wanted[key]; ok {

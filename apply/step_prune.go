@@ -30,7 +30,7 @@ func (p *Plan) ListDeferred() (keys []object.Key) {
 // defersDeletions reports whether some deleted objects stay in the inventory until PhasePrune.
 func (r *Run) defersDeletions() bool {
 	return r.addsRolloutPolicies() || !r.pruneAtOnce && slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool {
-		return o.KeepsAccess || o.Action == Delete && (o.Deferred || o.Finalizing)
+		return o.KeepsAccess || len(o.KeptPorts) > 0 || o.Action == Delete && (o.Deferred || o.Finalizing)
 	})
 }
 
@@ -72,13 +72,17 @@ func (r *Run) listPruneSteps() []step {
 	gone := r.await(r.Plan.buildGoal(nil), r.options.Timeout)
 	gone.goal.GoneUIDs = r.Plan.indexDeletedUIDs()
 
-	return []step{
-		{phase: PhasePrune, action: oldPodsStep{r}, timeout: r.chooseTimeouts().wave},
-		r.pauseBeforePrune(),
-		r.buildPruneStep(&gone.goal.Gone),
-		{phase: PhasePrune, action: gone, timeout: r.options.Timeout},
-		{phase: PhasePrune, action: &nodesStep{Run: r}, timeout: noTimeout},
+	timeout := r.chooseTimeouts().wave
+	steps := []step{{phase: PhasePrune, action: oldPodsStep{r}, timeout: timeout}, r.pauseBeforePrune()}
+	if r.restartsUnawaited() {
+		steps = append(steps, step{phase: PhasePrune, action: r.awaitRelease(timeout), timeout: timeout})
 	}
+
+	return append(steps,
+		r.buildPruneStep(&gone.goal.Gone),
+		step{phase: PhasePrune, action: gone, timeout: r.options.Timeout},
+		step{phase: PhasePrune, action: &nodesStep{Run: r}, timeout: noTimeout},
+	)
 }
 
 func (r *Run) pruneIfReady(ctx context.Context) error {
@@ -89,8 +93,11 @@ func (r *Run) pruneIfReady(ctx context.Context) error {
 		for _, k := range r.Plan.ListDeferred() {
 			r.keep(k, "the release is not ready")
 		}
+		for _, o := range r.narrowings {
+			r.keep(o.Key, "it keeps its old ports, because the release is not ready")
+		}
 		for _, o := range r.journal.copies {
-			if lower.IsRolloutPolicy(o.baseObject()) {
+			if lower.IsOpenPolicy(o.baseObject()) {
 				r.keep(o.Key, "the release is not ready; apply again to enforce its policies")
 			}
 		}
@@ -132,6 +139,7 @@ func (r *Run) prune(ctx context.Context) (deleted []object.Key, err error) {
 
 		r.audience.revision = result.Revision
 		deleted = p.Goal().Gone
+		r.narrowings = slices.DeleteFunc(r.narrowings, func(o ObjectPlan) bool { return slices.Contains(p.Keys(), o.Key) })
 		return nil
 	})
 	return deleted, err
@@ -160,7 +168,12 @@ func (r *Run) planPrune(ctx context.Context, current *record.Release) (*Plan, er
 		}
 	}
 
-	p.Objects, err = r.keepDrainingPolicies(ctx, p.Objects)
+	narrowings, err := r.readNarrowings(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	p.Objects, err = r.keepForOldPods(ctx, append(narrowings, p.Objects...))
 	return p, err
 }
 

@@ -97,7 +97,9 @@ func findAddress(s Getter, d *api.Dependency) (_ binding.Address, unknown string
 // listKnownPorts returns the wanted ports of a Service, which may be nil, that have a number.
 func listKnownPorts(service *corev1.Service, want []api.PortName) (ports []corev1.ServicePort) {
 	if service != nil {
-		ports = slices.DeleteFunc(SelectPorts(service, want), func(p corev1.ServicePort) bool { return p.Port == 0 })
+		ports = slices.DeleteFunc(SelectPorts(service, want), func(p corev1.ServicePort) bool {
+			return p.Port == 0 || len(want) == 0 && IsRetiringPort(p)
+		})
 	}
 	if len(ports) > 0 || len(want) == 0 {
 		return ports

@@ -51,6 +51,13 @@ func IsExposed(service *corev1.Service) bool {
 	return t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer || len(service.Spec.ExternalIPs) > 0
 }
 
+// RetiringPrefix starts the names of the Dependencies, policies and Service ports that an apply
+// keeps until the old pods have ended.
+const RetiringPrefix = "writ-retiring-"
+
+// IsRetiringPort reports whether an apply keeps a port only for old pods.
+func IsRetiringPort(p corev1.ServicePort) bool { return strings.HasPrefix(p.Name, RetiringPrefix) }
+
 // SelectPorts returns the wanted ports of a Service; none means all.
 func SelectPorts(service *corev1.Service, want []api.PortName) []corev1.ServicePort {
 	return slices.DeleteFunc(slices.Clone(service.Spec.Ports), func(p corev1.ServicePort) bool { return !isWanted(p, want) })

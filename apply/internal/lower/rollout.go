@@ -3,6 +3,7 @@ package lower
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,44 +58,112 @@ func BuildOpenPolicy(workload object.Object, incoming, outgoing bool) (object.Ob
 	return buildRolloutPolicy(workload.Namespace(), strings.ToLower(workload.Kind())+"-"+workload.Name(), release, spec)
 }
 
-// PortChange is a target port whose number an apply changes.
-type PortChange struct {
-	Protocol corev1.Protocol
-	Old, New int32
+// Backends are the pods that a Service leads to at some time of an apply.
+type Backends struct {
+	Namespace string
+	// Selectors are the forms of the Service's selector.
+	Selectors []labels.Set
+	// Pods has a selector for each version, which also names its workload.
+	Pods  []labels.Set
+	Ports []PortGroup
+	// IsSettled says that the apply changes none of this.
+	IsSettled bool
 }
 
-// BuildPortPolicy returns the rollout policy that allows both numbers wherever a generated
-// policy allows the new one. It returns the zero Object if that allows it nowhere.
-func BuildPortPolicy(generated object.Object, change PortChange) (object.Object, error) {
+// PortGroup has the numbers that one port of a Service leads to.
+type PortGroup struct {
+	Protocol corev1.Protocol
+	Numbers  []int32
+}
+
+// AddSelector adds a form of the Service's selector.
+func (b *Backends) AddSelector(selector labels.Set) { b.Selectors = appendSet(b.Selectors, selector) }
+
+// AddPods adds the pods with some labels, which a selector of the Service matches.
+func (b *Backends) AddPods(selector, podLabels labels.Set) {
+	identity := maps.Clone(podLabels)
+	maps.DeleteFunc(identity, func(name, _ string) bool { return name != labelWorkload && name != labelKind })
+	b.Pods = appendSet(b.Pods, labels.Merge(selector, identity))
+}
+
+func appendSet(sets []labels.Set, set labels.Set) []labels.Set {
+	if slices.ContainsFunc(sets, func(other labels.Set) bool { return labels.Equals(other, set) }) {
+		return sets
+	}
+	return append(sets, set)
+}
+
+// AreMixed reports whether the policies of one version may not cover all backends.
+func (b Backends) AreMixed() bool {
+	hasSeveralNumbers := slices.ContainsFunc(b.Ports, func(g PortGroup) bool { return len(g.Numbers) > 1 })
+	return !b.IsSettled && (len(b.Selectors) > 1 || len(b.Pods) > 1 || hasSeveralNumbers)
+}
+
+// widenPorts returns the ports of a rule with the other numbers of their groups, or nil if it has none of them.
+func (b Backends) widenPorts(ports []port) (widened []port) {
+	for _, group := range b.Ports {
+		hasNumber := func(ports []port, number int32) bool {
+			return slices.ContainsFunc(ports, func(p port) bool {
+				return p.Port != nil && p.Port.IntVal == number && p.Protocol != nil && *p.Protocol == group.Protocol
+			})
+		}
+		if !slices.ContainsFunc(group.Numbers, func(number int32) bool { return hasNumber(ports, number) }) {
+			continue
+		}
+
+		for _, number := range group.Numbers {
+			if !hasNumber(widened, number) {
+				widened = append(widened, port{Protocol: &group.Protocol, Port: new(intstr.FromInt32(number))})
+			}
+		}
+	}
+	return widened
+}
+
+// BuildRolloutPolicies returns the rollout policies that allow the callers of a generated policy
+// to reach all backends of its Service.
+func BuildRolloutPolicies(generated object.Object, b Backends) (policies []object.Object, _ error) {
 	p, err := api.Decode[networkingv1.NetworkPolicy](generated)
 	if err != nil {
-		return object.Object{}, err
+		return nil, err
 	}
 
-	both := []port{
-		{Protocol: &change.Protocol, Port: new(intstr.FromInt32(change.Old))},
-		{Protocol: &change.Protocol, Port: new(intstr.FromInt32(change.New))},
-	}
-	isNew := func(x port) bool {
-		return x.Port != nil && x.Port.IntVal == change.New && x.Protocol != nil && *x.Protocol == change.Protocol
+	var peers []peer
+	for _, selector := range b.Selectors {
+		peers = append(peers, selectPods(b.Namespace, selector))
 	}
 
-	spec := networkingv1.NetworkPolicySpec{PodSelector: p.Spec.PodSelector, PolicyTypes: p.Spec.PolicyTypes}
+	spec := networkingv1.NetworkPolicySpec{PolicyTypes: p.Spec.PolicyTypes}
 	for _, rule := range p.Spec.Ingress {
-		if slices.ContainsFunc(rule.Ports, isNew) {
-			spec.Ingress = append(spec.Ingress, ingressRule{From: rule.From, Ports: both})
+		if ports := b.widenPorts(rule.Ports); len(ports) > 0 {
+			spec.Ingress = append(spec.Ingress, ingressRule{From: rule.From, Ports: ports})
 		}
 	}
 	for _, rule := range p.Spec.Egress {
-		if slices.ContainsFunc(rule.Ports, isNew) {
-			spec.Egress = append(spec.Egress, egressRule{To: rule.To, Ports: both})
+		if ports := b.widenPorts(rule.Ports); len(ports) > 0 && len(peers) > 0 {
+			spec.Egress = append(spec.Egress, egressRule{To: peers, Ports: ports})
 		}
 	}
-
 	if len(spec.Ingress)+len(spec.Egress) == 0 {
-		return object.Object{}, nil
+		return nil, nil
 	}
-	return buildRolloutPolicy(p.Namespace, strings.TrimPrefix(p.Name, "writ-"), labels.Set{labelRelease: p.Labels[labelRelease]}, spec)
+
+	// Only a policy without egress is about the backends themselves.
+	subjects := b.Pods
+	if len(p.Spec.Egress) > 0 {
+		subjects = []labels.Set{p.Spec.PodSelector.MatchLabels}
+	}
+
+	release := labels.Set{labelRelease: p.Labels[labelRelease]}
+	for _, pods := range subjects {
+		spec.PodSelector.MatchLabels = labels.Merge(pods, release)
+		policy, err := buildRolloutPolicy(p.Namespace, strings.TrimPrefix(p.Name, "writ-"), release, spec)
+		if err != nil {
+			return nil, err
+		}
+		policies = append(policies, policy)
+	}
+	return policies, nil
 }
 
 // buildRolloutPolicy names a policy after its content, so that one of an earlier attempt is never changed.

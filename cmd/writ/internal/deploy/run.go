@@ -122,14 +122,18 @@ func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
 // Commit runs the stages up to the commit without asking, and returns the cluster's
 // new revision. Finish runs the others.
 func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
-	settle, err := readSettle()
+	settle, err := readPause("WRIT_SETTLE")
+	if err != nil {
+		return 0, err
+	}
+	networkDelay, err := readPause("WRIT_NETWORK_DELAY")
 	if err != nil {
 		return 0, err
 	}
 
 	c.options, c.shown = o, newProgress(c.ui)
 	options := apply.RunOptions{
-		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle,
+		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle, NetworkDelay: networkDelay,
 		Progress: func(p apply.Progress) {
 			if c.shown.update(p); p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Failed {
 				printCanaryLogs(ctx, c.ui, c.Direct, p.Key)
@@ -159,18 +163,18 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	return c.run.Result.Revision, err
 }
 
-// readSettle returns apply.RunOptions.Settle.
-func readSettle() (time.Duration, error) {
-	text := os.Getenv("WRIT_SETTLE")
+// readPause returns the duration in an environment variable, as apply.RunOptions spells it.
+func readPause(variable string) (time.Duration, error) {
+	text := os.Getenv(variable)
 	if text == "" {
-		return apply.DefaultSettle, nil
+		return 0, nil
 	}
 
-	settle, err := time.ParseDuration(text)
-	if err != nil || settle < 0 {
-		return 0, terminal.UsageError(fmt.Sprintf("WRIT_SETTLE is %q; set it to a duration such as 10s, or to 0", text))
+	pause, err := time.ParseDuration(text)
+	if err != nil || pause < 0 {
+		return 0, terminal.UsageError(fmt.Sprintf("%s is %q; set it to a duration such as 10s, or to 0", variable, text))
 	}
-	return cmp.Or(settle, -1), nil
+	return cmp.Or(pause, -1), nil
 }
 
 // IsBlocked reports whether Commit timed out on a hook or a wave that may still succeed.

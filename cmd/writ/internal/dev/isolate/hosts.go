@@ -13,20 +13,6 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// hostFields says where routes and Gateways have their hosts. Each entry is the path of some maps, and a
-// member of those. The first entry of a route decides which requests it gets.
-var hostFields = map[string][][2]string{
-	"Ingress.networking.k8s.io":           {{"spec.rules", "host"}, {"spec.tls", "hosts"}},
-	"HTTPRoute.gateway.networking.k8s.io": {{"spec", "hostnames"}},
-	"GRPCRoute.gateway.networking.k8s.io": {{"spec", "hostnames"}},
-	"TLSRoute.gateway.networking.k8s.io":  {{"spec", "hostnames"}},
-	"Gateway.gateway.networking.k8s.io":   {{"spec.listeners", "hostname"}},
-	"Route.route.openshift.io":            {{"spec", "host"}},
-	"HTTPProxy.projectcontour.io":         {{"spec.virtualhost", "fqdn"}},
-	"VirtualServer.k8s.nginx.org":         {{"spec", "host"}},
-	"Certificate.cert-manager.io":         {{"spec", "dnsNames"}, {"spec", "commonName"}},
-}
-
 // hasReplaceableHosts reports whether a route of the copy can be kept from getting the
 // environment's requests.
 func hasReplaceableHosts(it *item) bool {
@@ -35,18 +21,11 @@ func hasReplaceableHosts(it *item) bool {
 
 // HasKnownHosts reports whether k is of a kind of route whose hosts Writ knows.
 func HasKnownHosts(k object.Key) bool {
-	return reference.IsRoute(k) && hostFields[reference.FormatKind(k)] != nil
+	return reference.IsRoute(k) && len(reference.ListHostFields(k)) > 0
 }
 
 // ListHosts returns the hosts whose requests a route gets, if Writ knows them.
-func ListHosts(d render.Document) []string {
-	if !HasKnownHosts(d.Object.Key()) {
-		return nil
-	}
-
-	field := hostFields[reference.FormatKind(d.Object.Key())][0]
-	return reference.Node{Value: d.Object.Tree()}.Texts(field[0] + "." + field[1])
-}
+func ListHosts(d render.Document) []string { return reference.ListRouteHosts(d.Object) }
 
 // replaceHosts gives a route, or what serves routes, the copy's hosts.
 func (x *deriver) replaceHosts(it *item) {
@@ -54,7 +33,7 @@ func (x *deriver) replaceHosts(it *item) {
 		nameAllRules(it)
 	}
 
-	for _, field := range hostFields[reference.FormatKind(it.key)] {
+	for _, field := range reference.ListHostFields(it.key) {
 		for _, holder := range it.root.Find(field[0]) {
 			holder.ReplaceTexts(field[1], func(_, host string) string { return x.replaceHost(it, holder.Path, host) })
 		}

@@ -55,6 +55,7 @@ func runTests(m *testing.M) int {
 
 	// Most pods of the tests have no probe. Only the scripts about that pay for the wait.
 	os.Setenv("WRIT_SETTLE", "0")
+	os.Setenv("WRIT_NETWORK_DELAY", "0")
 	return m.Run()
 }
 

@@ -41,6 +41,7 @@ func ConfigureScripts(t *testing.T, dir string, more map[string]string) testscri
 			e.Setenv("KUBECTL", filepath.Join(BinDir, "kubectl"))
 			e.Setenv("NO_COLOR", "1")
 			e.Setenv("WRIT_SETTLE", "0")
+			e.Setenv("WRIT_NETWORK_DELAY", "0")
 			// No script may contact a public registry: nothing listens on this port.
 			e.Setenv("WRIT_REGISTRY_MIRRORS", "*=127.0.0.1:1")
 			for name, v := range more {

@@ -14,30 +14,10 @@ import (
 	"github.com/writ-dev/writ/cluster/podstate"
 )
 
-// addsRolloutPolicies is false for a single commit, which has no later one to delete them.
-func (r *Run) addsRolloutPolicies() bool { return len(r.Plan.RolloutPolicies) > 0 && !r.pruneAtOnce }
-
-// commitRolloutPolicies precedes every other write of a Run, by RunOptions.Settle.
-func (r *Run) commitRolloutPolicies(ctx context.Context) error {
-	var missing []ObjectPlan
-	for _, policy := range r.Plan.RolloutPolicies {
-		isLeftOver := slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return o.Key == policy.Key() })
-		if !isLeftOver {
-			missing = append(missing, ObjectPlan{Key: policy.Key(), Action: Create, Object: policy})
-		}
-	}
-	if err := r.commitCopies(ctx, missing); err != nil {
-		return err
-	}
-
-	settle := func(context.Context) (time.Duration, error) { return r.options.Settle, nil }
-	_, err := drive(ctx, &pauseStep{begin: settle}, noTimeout)
-	return err
-}
-
-// hasRolloutPolicies reports whether PhasePrune deletes any.
-func (r *Run) hasRolloutPolicies() bool {
-	return r.addsRolloutPolicies() || slices.ContainsFunc(r.Plan.Objects, func(o ObjectPlan) bool { return lower.IsRolloutPolicy(o.baseObject()) })
+// hasOpenPolicies reports whether PhasePrune deletes a policy that lifts an isolation.
+func (r *Run) hasOpenPolicies() bool {
+	isLeftOver := func(o ObjectPlan) bool { return lower.IsOpenPolicy(o.baseObject()) }
+	return r.addsRolloutPolicies() && slices.ContainsFunc(r.Plan.RolloutPolicies, lower.IsOpenPolicy) || slices.ContainsFunc(r.Plan.Objects, isLeftOver)
 }
 
 // oldPodsStep passes once no pod runs that the release's policies would shut out.
@@ -57,10 +37,10 @@ func (s oldPodsStep) advance(ctx context.Context) (status, error) {
 	return retryAfter(oldPodsInterval, &WaitError{Pending: pending, Cause: context.DeadlineExceeded}), nil
 }
 
-// listOldPods returns the pods that still need the rollout policies: those that lack Writ's
+// listOldPods returns the pods that still need the open policies: those that lack Writ's
 // labels, as a CronJob's may, and those that are stopping.
 func (r *Run) listOldPods(ctx context.Context) (pending []Progress, _ error) {
-	if !r.hasRolloutPolicies() {
+	if !r.hasOpenPolicies() {
 		return nil, nil
 	}
 

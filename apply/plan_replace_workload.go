@@ -9,9 +9,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
-	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -59,17 +59,20 @@ func (p *planner) planSelectorChange(ctx context.Context, it *item) (sets []obje
 
 	// A ReplicaSet has its Deployment's annotations, which may forbid pruning it.
 	isUnprunable := func(set object.Object) bool { return protect.FindKeepMarker(set) != "" || !p.mayPrune(set) }
-	if !slices.ContainsFunc(sets, hasReadyPods) || slices.ContainsFunc(sets, isUnprunable) {
+	if !slices.ContainsFunc(sets, order.HasReadyPods) || slices.ContainsFunc(sets, isUnprunable) {
 		return nil, nil
 	}
 
-	_, why, err := p.findBlocked(ctx, it)
-	if why != "" {
+	in, err := p.buildOrderInput(ctx, p.items, true)
+	if err != nil {
+		return nil, err
+	}
+	if why := order.ExplainReplacement(in, it.Key); why != "" {
 		it.Disruption = podsStopFirst + ", because " + why
 		return nil, nil
 	}
 	it.KeepsPods = true
-	return sets, err
+	return sets, nil
 }
 
 const podsStopFirst = "its pods stop before the new ones are ready"
@@ -91,23 +94,19 @@ func (p *planner) findFormerOwner(live object.Object) string {
 func (p *planner) isTakenBack(live object.Object) bool {
 	owner := api.Deployment.Key(live.Namespace(), p.findFormerOwner(live))
 	return owner.Name != "" && slices.ContainsFunc(p.items, func(it *item) bool {
-		return it.Key == owner && serving.Matches(api.WorkloadSelector(it.doc), live)
+		return it.Key == owner && order.Matches(api.WorkloadSelector(it.doc), live)
 	})
 }
 
 // planDisruptions marks the replacements that interrupt a service or skip a canary.
-func (p *planner) planDisruptions(ctx context.Context) error {
+func (p *planner) planDisruptions() {
 	for _, it := range p.items {
-		if it.Action != Replace || !serving.IsLongRunning(it.live) {
+		if it.Action != Replace || !order.IsLongRunning(it.live) {
 			continue
-		}
-		services, err := p.findServices(ctx, it.live)
-		if err != nil {
-			return err
 		}
 
 		_, running := pods(it.live)
-		serves := hasReadyPods(it.live) && len(services)+len(serving.ListHostPorts(it.live)) > 0
+		serves := slices.ContainsFunc(p.order.Interruptions, func(i order.Interruption) bool { return i.Key == it.Key && i.Reason == order.ReasonReplaced })
 		skipsCanary := running > 0 && it.declaresCanary() && !p.options.SkipCanaries && p.options.Rollback == 0
 		switch {
 		case serves && !it.KeepsPods && p.options.Undoes == nil:
@@ -118,7 +117,6 @@ func (p *planner) planDisruptions(ctx context.Context) error {
 			it.Disruption = ""
 		}
 	}
-	return nil
 }
 
 // recordLeftBehind adds to an inventory the ReplicaSets that are left behind, where

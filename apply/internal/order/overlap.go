@@ -1,4 +1,4 @@
-package serving
+package order
 
 import (
 	"cmp"
@@ -10,14 +10,15 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/quota"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
-// ExplainConflict says why the pods of next may not start while those of old run, or
+// explainConflict says why the pods of next may not start while those of old run, or
 // returns "". claims are those of their namespace; a missing one counts as exclusive.
-func ExplainConflict(old, next object.Object, claims []object.Object) string {
-	for _, port := range ListHostPorts(next) {
-		if slices.Contains(ListHostPorts(old), port) {
+func explainConflict(old, next object.Object, claims []object.Object) string {
+	for _, port := range listHostPorts(next) {
+		if slices.Contains(listHostPorts(old), port) {
 			return "both need host port " + port
 		}
 	}
@@ -38,8 +39,8 @@ func ExplainConflict(old, next object.Object, claims []object.Object) string {
 	return ""
 }
 
-// ListHostPorts returns the ports that a workload's pods take on their node, as PORT/PROTOCOL.
-func ListHostPorts(workload object.Object) (ports []string) {
+// listHostPorts returns the ports that a workload's pods take on their node, as PORT/PROTOCOL.
+func listHostPorts(workload object.Object) (ports []string) {
 	template := findTemplate(workload)
 	if template == nil {
 		return nil
@@ -55,8 +56,8 @@ func ListHostPorts(workload object.Object) (ports []string) {
 	return ports
 }
 
-// IsRecreated reports whether o is a Deployment whose versions must not overlap.
-func IsRecreated(o object.Object) bool {
+// isRecreated reports whether o is a Deployment whose versions must not overlap.
+func isRecreated(o object.Object) bool {
 	d := decode[appsv1.Deployment](api.Deployment, o)
 	return d != nil && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
 }
@@ -98,4 +99,56 @@ func repels(workload, other object.Object) bool {
 
 	terms := template.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 	return slices.ContainsFunc(terms, func(term corev1.PodAffinityTerm) bool { return Matches(term.LabelSelector, other) })
+}
+
+// findOverQuota returns a workload whose pods exceed a quota that the pods of old count for, or nil.
+func (g *graph) findOverQuota(q *corev1.ResourceQuota, old *node) *node {
+	if q == nil {
+		return nil
+	}
+	if n := g.byKey[api.ResourceQuota.Key(q.Namespace, q.Name)]; n != nil {
+		planned := decode[corev1.ResourceQuota](api.ResourceQuota, n.Desired)
+		if planned == nil {
+			return nil
+		}
+		q = &corev1.ResourceQuota{ObjectMeta: q.ObjectMeta, Spec: planned.Spec, Status: q.Status}
+	}
+	if len(g.measurePods(q, old.Live)) == 0 {
+		return nil
+	}
+
+	account := quota.Open(q, q.Status.Used)
+	for _, n := range g.workloads {
+		if n.Key.Namespace != q.Namespace || !IsLongRunning(n.Desired) || !n.IsWritten {
+			continue
+		}
+
+		var freed corev1.ResourceList
+		if n != old && !n.KeepsPods {
+			freed = g.measurePods(q, n.Live)
+		}
+		if account.Charge(freed, g.measurePods(q, n.Desired)) != nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// measurePods returns what a workload's pods take of a quota.
+func (g *graph) measurePods(q *corev1.ResourceQuota, workload object.Object) corev1.ResourceList {
+	count := countPods(workload).wanted
+	if count == 0 {
+		return nil
+	}
+
+	var ranges []*corev1.LimitRange
+	for _, o := range g.listSurroundings(api.LimitRange, q.Namespace) {
+		if limits := decode[corev1.LimitRange](api.LimitRange, o); limits != nil {
+			ranges = append(ranges, limits)
+		}
+	}
+
+	spec := findTemplate(workload).Spec.DeepCopy()
+	quota.Complete(spec, ranges)
+	return quota.TakePods(q, spec, int64(count))
 }

@@ -16,6 +16,13 @@ import (
 // The order of deletions. Most go with the commit, some before it, and some only
 // once the release is ready.
 
+func (it *item) deferDeletion() {
+	if it.Action == Delete && !it.Deferred {
+		it.Deferred, it.Finalizing = true, false
+		it.Why += "; deleted once the release is ready"
+	}
+}
+
 // deferUsed defers the deletion of what the previous version needs until the new one is
 // ready, and keeps the objects that other pods still need.
 func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {

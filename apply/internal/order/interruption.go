@@ -1,0 +1,226 @@
+package order
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/builtin"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+// Interruption is a need that no order can keep met. Package apply documents the fields.
+type Interruption struct {
+	Key       object.Key
+	Reason    string
+	Why, Hint string
+	Workloads []object.Key
+	Hosts     []string
+}
+
+// The reasons of an Interruption.
+const (
+	ReasonRestart     = "Restart"
+	ReasonNoOverlap   = "NoOverlap"
+	ReasonTargetPort  = "TargetPort"
+	ReasonReplaced    = "Replaced"
+	ReasonRemoved     = "Removed"
+	ReasonRevoked     = "Revoked"
+	ReasonNoReadiness = "NoReadinessCheck"
+	ReasonNoDrain     = "NoDrain"
+	ReasonUnordered   = "Unordered"
+	ReasonUnknown     = "Unknown"
+)
+
+// interrupt reports a workload, with all that depends on it.
+func (g *graph) interrupt(workload *node, reason, why, hint string) {
+	g.addInterruption(Interruption{Key: workload.Key, Reason: reason, Why: why, Hint: hint}, g.listCallersOf(workload))
+}
+
+// interruptService reports a Service that answers now, with all that depends on it.
+func (g *graph) interruptService(s *service, reason, why, hint string) {
+	if len(g.listReady(s.live)) > 0 {
+		g.addInterruption(Interruption{Key: s.Key, Reason: reason, Why: why, Hint: hint}, g.callers[s.Key])
+	}
+}
+
+func (g *graph) interruptRevoked(c call) {
+	target := "the target of " + c.rule.Key.String()
+	if c.service.Name != "" {
+		target = c.service.String()
+	}
+
+	if c.caller.hasReadyPods() || !IsLongRunning(c.caller.Live) {
+		g.interrupt(c.caller, ReasonRevoked, "its running pods lose access to "+target+" at once",
+			"if they still use it, change their template in the same apply, or remove the Dependency in a later one")
+	}
+}
+
+func (g *graph) addInterruption(i Interruption, calls []call) {
+	isListed := func(other Interruption) bool { return other.Key == i.Key && other.Why == i.Why }
+	if slices.ContainsFunc(g.result.Interruptions, isListed) {
+		return
+	}
+
+	seen := map[object.Key]bool{i.Key: true}
+	for calls = slices.Clone(calls); len(calls) > 0; calls = calls[1:] {
+		caller := calls[0].caller
+		if seen[caller.Key] || !calls[0].isRunning() {
+			continue
+		}
+
+		seen[caller.Key] = true
+		i.Hosts = append(i.Hosts, reference.ListRouteHosts(caller.Live)...)
+		if len(caller.running) > 0 {
+			i.Workloads = append(i.Workloads, caller.Key)
+			calls = append(calls, g.listCallersOf(caller)...)
+		}
+	}
+
+	slices.Sort(i.Hosts)
+	i.Hosts = slices.Compact(i.Hosts)
+	g.result.Interruptions = append(g.result.Interruptions, i)
+}
+
+// listCallersOf returns the live calls that lead to a workload.
+func (g *graph) listCallersOf(workload *node) (calls []call) {
+	for _, s := range g.listServicesOf(workload) {
+		calls = append(calls, g.callers[s]...)
+	}
+	if !workload.IsProvisioned {
+		return calls
+	}
+
+	for _, n := range g.workloads {
+		for _, c := range n.liveCalls {
+			if c.rule != nil && provisions(c.rule.Live, workload.Key) {
+				calls = append(calls, c)
+			}
+		}
+	}
+	return calls
+}
+
+// provisions reports whether an object is a Dependency whose instance has a workload.
+func provisions(rule object.Object, workload object.Key) bool {
+	d := decode[api.Dependency](api.DependencyKind, rule)
+	return d != nil && slices.ContainsFunc(d.Status.Provisioned, func(o api.ProvisionedObject) bool { return o.Key(d.Namespace) == workload })
+}
+
+// listServicesOf returns the live Services that lead to the running pods of a workload.
+func (g *graph) listServicesOf(workload *node) []object.Key {
+	if g.servicesOf == nil {
+		g.servicesOf = map[*node][]object.Key{}
+		add := func(k object.Key, f *form) {
+			for _, n := range listWorkloads(g.listReady(f)) {
+				g.servicesOf[n] = append(g.servicesOf[n], k)
+			}
+		}
+
+		for _, s := range g.serviceList {
+			add(s.Key, s.live)
+		}
+		for _, o := range g.Surroundings {
+			if api.Service.Is(o) && g.services[o.Key()] == nil {
+				add(o.Key(), buildForm(o, object.Object{}))
+			}
+		}
+	}
+	return g.servicesOf[workload]
+}
+
+// findStops reports the serving workloads whose pods cannot be replaced without a gap.
+func (g *graph) findStops() {
+	for _, n := range g.workloads {
+		stops := n.IsWritten && n.ReplacesPods || n.isRebound || n.MakesWayFor.Name != ""
+		if stops && n.hasReadyPods() && (n.IsProvisioned || len(g.listServicesOf(n))+len(listHostPorts(n.Live)) > 0) {
+			g.findStop(n)
+		}
+	}
+
+	for _, s := range g.serviceList {
+		if s.IsReplaced {
+			g.interruptService(s, ReasonReplaced, "it is deleted and created again, with a new address", "give the new Service another name")
+		}
+		if s.isDeleted() || s.isDelayed || len(g.result.KeptPorts[s.Key]) > 0 {
+			g.findUnknownCallers(s)
+		}
+	}
+}
+
+func (g *graph) findStop(n *node) {
+	const replicate = "run two replicas or more, or apply in a maintenance window"
+	switch counts := countPods(n.Live); {
+	case n.MakesWayFor.Name != "":
+		g.interrupt(n, ReasonNoOverlap, "its pods stop before those of "+n.MakesWayFor.String()+" can start", "apply in a maintenance window")
+	case !n.wantsPods():
+	case n.IsReplaced && !n.KeepsPods:
+		g.interrupt(n, ReasonReplaced, "it is deleted and created again, so its pods stop before the new ones are ready", "give the workload a new name")
+	case n.KeepsPods && n.is(api.Deployment) && g.needsIdentity(n):
+		g.interrupt(n, ReasonReplaced, "its old pods lose their Dependencies and Offers, because its new selector leaves them without a Deployment", "give the workload a new name")
+	case n.IsProvisioned && counts.wanted == 1, lower.IsOfInstance(n.Live) && counts.wanted == 1:
+		g.interrupt(n, ReasonRestart, "the only server of this instance restarts", "apply in a maintenance window")
+	case isRecreated(n.Desired):
+		g.interrupt(n, ReasonNoOverlap, "its pods stop before the new ones start, because the strategy is Recreate", "use the strategy RollingUpdate if two versions can run together")
+	case !n.is(api.Deployment) && counts.wanted == 1:
+		g.interrupt(n, ReasonRestart, "its only pod stops before the new one starts", replicate)
+	case stopsAllPods(n.Desired):
+		g.interrupt(n, ReasonNoOverlap, "its maxUnavailable lets all pods stop before a new one is ready", "set maxUnavailable to 0")
+	default:
+		g.findLostRequests(n)
+	}
+}
+
+// needsIdentity reports whether Writ's cluster gives the pods of a workload access because of their owner.
+func (g *graph) needsIdentity(n *node) bool {
+	isOffered := func(k object.Key) bool { return g.services[k] != nil && g.services[k].live.only != nil }
+	return !g.IsKubernetes && (len(n.liveCalls) > 0 || slices.ContainsFunc(g.listServicesOf(n), isOffered))
+}
+
+func stopsAllPods(workload object.Object) bool {
+	d := decode[appsv1.Deployment](api.Deployment, workload)
+	if d == nil || d.Spec.Strategy.RollingUpdate == nil {
+		return false
+	}
+
+	replicas := int(countPods(workload).wanted)
+	unavailable, err := intstr.GetScaledValueFromIntOrPercent(d.Spec.Strategy.RollingUpdate.MaxUnavailable, replicas, false)
+	return err == nil && unavailable >= replicas
+}
+
+// findLostRequests reports pods that get requests before they listen, or after they have stopped.
+func (g *graph) findLostRequests(n *node) {
+	isChecked := func(c corev1.Container) bool { return c.ReadinessProbe != nil || c.StartupProbe != nil }
+	if !slices.ContainsFunc(slices.Concat(n.next.spec.Containers, n.next.spec.InitContainers), isChecked) && len(n.next.spec.ReadinessGates) == 0 {
+		g.interrupt(n, ReasonNoReadiness, "its new pods may get requests before they listen, because they have no readiness check", "add a readiness probe")
+	}
+
+	delaysStop := func(c corev1.Container) bool { return c.Lifecycle != nil && c.Lifecycle.PreStop != nil }
+	stopsAtOnce := func(v *version) bool { return v.isReady && !slices.ContainsFunc(v.spec.Containers, delaysStop) }
+	if g.IsKubernetes && slices.ContainsFunc(n.running, stopsAtOnce) {
+		g.interrupt(n, ReasonNoDrain, "its old pods may get requests after they have stopped, because they have no preStop hook", "add a preStop sleep, which helps from the next rollout on")
+	}
+}
+
+// findUnknownCallers reports the objects of unknown kinds that name a changing Service.
+func (g *graph) findUnknownCallers(s *service) {
+	quoted := []byte(":" + strconv.Quote(s.Key.Name))
+	for _, n := range g.nodes {
+		_, isBuiltIn := builtin.Namespaced(n.Key.Group, n.Key.Kind)
+		_, hasSelector := reference.FindSelector(n.Key)
+		isKnown := isBuiltIn || hasSelector || n.Key.Group == api.Group || reference.IsRoute(n.Key) || lower.IsPolicy(n.Live) || lower.IsForPrometheus(n.Live)
+		if n.Live.IsZero() || isKnown || n.Key.Namespace != s.Key.Namespace || !bytes.Contains(n.Live.MemberJSON("spec"), quoted) {
+			continue
+		}
+
+		g.interruptService(s, ReasonUnknown, fmt.Sprintf("%s names it, and Writ does not know what that kind needs", n.Key), "change the two in separate applies")
+	}
+}

@@ -1,0 +1,290 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Deferral is a pruned object that stays until the pods that need it have ended.
+type Deferral struct {
+	Key object.Key
+	// NeededBy lists, for a workload, the workloads whose old pods call it.
+	NeededBy []object.Key
+	// IsUnbound says that a Dependency loses its variables when its consumer changes, so that
+	// its deletion restarts nothing.
+	IsUnbound bool
+}
+
+// keepNeeds keeps what the callers that end still need, and finds the callers that stay and lose it.
+func (g *graph) keepNeeds() {
+	for _, n := range g.nodes {
+		for _, c := range n.liveCalls {
+			if c.isRunning() {
+				g.keepAccess(c)
+				g.keepService(c)
+			}
+		}
+	}
+
+	for _, n := range g.nodes {
+		switch {
+		case IsCopy(n.Live) && n.isDeleted():
+			n.IsDeferred = n.IsDeferred || !g.RevokesAtOnce
+		case n.retires():
+			g.keepServicesOf(n)
+		}
+	}
+	g.keepPolicies()
+	g.collectDeferrals()
+}
+
+// keepAccess keeps the rule of a live call if the apply changes what that allows.
+func (g *graph) keepAccess(c call) {
+	if c.rule == nil || g.staysAllowed(c) {
+		return
+	}
+
+	isDeclared := slices.ContainsFunc(c.caller.nextCalls, func(next call) bool { return c.service.Name != "" && next.service == c.service })
+	switch isRevoked := !isDeclared && !c.caller.retires(); {
+	case !c.isEnding(), g.RevokesAtOnce && isRevoked:
+		if isRevoked && !g.movesExternally(c) {
+			g.interruptRevoked(c)
+		}
+	case c.rule.isDeleted():
+		g.deferRule(c)
+	case isCopyable(c.rule.Live):
+		for _, half := range g.listHalves(c.rule) {
+			g.keepRule(half)
+		}
+	case FindConsumer(c.rule.Desired) != c.caller.Key:
+		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
+			"change the consumer in a maintenance window; a new name for the Dependency would mean a new instance")
+	}
+}
+
+// movesExternally reports whether a rule for a target outside the cluster is only edited.
+func (g *graph) movesExternally(c call) bool { return c.service.Name == "" && !c.rule.isDeleted() }
+
+// staysAllowed reports whether the desired form of a call's rule allows all that the live form does.
+func (g *graph) staysAllowed(c call) bool {
+	s := g.findService(c)
+	if !c.rule.IsWritten && (s.node == nil || !s.IsWritten) {
+		return true
+	}
+
+	next, exists := g.readRule(c.rule, c.rule.Desired)
+	switch {
+	case !exists || next.caller != c.caller || next.service != c.service || c.caller.changesRelease():
+		return false
+	case c.service.Name == "":
+		return string(c.rule.Live.MemberJSON("spec")) == string(c.rule.Desired.MemberJSON("spec"))
+	case len(next.ports) == 0:
+		return true
+	case s.live == nil:
+		return slices.Equal(c.ports, next.ports)
+	}
+
+	return !slices.ContainsFunc(s.live.selectPorts(c.ports), func(port corev1.ServicePort) bool {
+		return !slices.ContainsFunc(s.final.selectPorts(next.ports), func(p corev1.ServicePort) bool { return isSamePort(p, port) })
+	})
+}
+
+// listHalves returns a rule and, on Kubernetes, the provider's policies that belong to it.
+func (g *graph) listHalves(rule *node) []*node {
+	halves := []*node{rule}
+	if !lower.IsPolicy(rule.Live) {
+		return halves
+	}
+
+	for _, n := range g.nodes {
+		if n.is(api.NetworkPolicy) && lower.IsIngressFor(n.Live, rule.Live) {
+			halves = append(halves, n)
+		}
+	}
+	return halves
+}
+
+// keepRule keeps the live form of a rule in force.
+func (g *graph) keepRule(rule *node) {
+	switch {
+	case rule.isDeleted():
+		rule.IsDeferred = true
+	case rule.isCopied, !rule.IsWritten && !rule.is(api.DependencyKind):
+	default:
+		rule.isCopied = true
+		g.result.Copied = append(g.result.Copied, rule.Key)
+	}
+}
+
+// deferRule keeps a pruned rule, with the credentials that go with it.
+func (g *graph) deferRule(c call) {
+	d := decode[api.Dependency](api.DependencyKind, c.rule.Live)
+	if d != nil && g.takesBindingName(c.caller, d) {
+		g.interruptRevoked(c)
+		return
+	}
+
+	for _, half := range g.listHalves(c.rule) {
+		g.keepRule(half)
+	}
+	c.rule.isUnbound = d != nil && c.caller.next != nil && (d.Spec.HasVariables() || d.Spec.Start == "ready")
+}
+
+// takesBindingName reports whether another Dependency of a workload is to have the files of d.
+func (g *graph) takesBindingName(workload *node, d *api.Dependency) bool {
+	return d.Spec.HasBindingFiles() && slices.ContainsFunc(workload.attached, func(n *node) bool {
+		next := decode[api.Dependency](api.DependencyKind, n.Desired)
+		return next != nil && next.Spec.HasBindingFiles() && access.NameBinding(next) == access.NameBinding(d)
+	})
+}
+
+// keepService keeps the Service and the ports that a live call goes to.
+func (g *graph) keepService(c call) {
+	s := g.services[c.service]
+	if s == nil || s.live == nil || !s.IsWritten {
+		return
+	}
+
+	if s.isDeleted() {
+		if c.isEnding() {
+			s.deferDeletion()
+		} else if c.rule == nil || !c.rule.IsWritten {
+			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "remove its callers in the same apply")
+		}
+		return
+	}
+
+	needed := s.live.selectPorts(c.ports)
+	for _, port := range s.live.Spec.Ports {
+		isNeeded := slices.Contains(needed, port) && !c.isByName()
+		_, stays := s.final.findPort(port)
+
+		switch {
+		case stays:
+		case access.IsRetiringPort(port), isNeeded && c.isEnding():
+			g.keepPort(s, port)
+		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
+			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
+				"keep the old port until its callers have changed, or give them the address through their Dependency's env")
+		}
+	}
+}
+
+func (g *graph) keepPort(s *service, port corev1.ServicePort) {
+	takesNodePort := func(p corev1.ServicePort) bool { return p.NodePort != 0 && p.NodePort == port.NodePort }
+	switch kept := g.result.KeptPorts[s.Key]; {
+	case s.IsReplaced, slices.Contains(kept, port.Port):
+	case slices.ContainsFunc(s.final.Spec.Ports, takesNodePort) && s.final.Spec.Type == corev1.ServiceTypeLoadBalancer:
+		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("its port %d cannot stay beside the new one, which takes its node port", port.Port), "give the new port another name and node port")
+	default:
+		g.result.KeptPorts[s.Key] = append(kept, port.Port)
+	}
+}
+
+// deferDeletion keeps a pruned Service with its Offer.
+func (s *service) deferDeletion() {
+	for _, n := range []*node{s.node, s.offer} {
+		if n != nil && n.isDeleted() && n.MakesWayFor.Name == "" {
+			n.IsDeferred = true
+		}
+	}
+}
+
+// keepServicesOf keeps the pruned Services of a retiring workload, whose callers may be unknown.
+func (g *graph) keepServicesOf(workload *node) {
+	for _, s := range g.serviceList {
+		if s.isDeleted() && slices.ContainsFunc(workload.running, s.live.selects) {
+			s.deferDeletion()
+		}
+	}
+	for _, n := range workload.attached {
+		n.IsDeferred = n.IsDeferred || n.isDeleted() && n.MakesWayFor.Name == "" && !n.is(api.Secret)
+	}
+}
+
+// keepPolicies keeps the policies that are about a Service or about pods which stay for now.
+func (g *graph) keepPolicies() {
+	for _, n := range g.nodes {
+		policy := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, n.Live)
+		if policy == nil || !n.IsWritten || FindConsumer(n.Live).Name != "" || IsCopy(n.Live) {
+			continue
+		}
+
+		for _, workload := range g.workloads {
+			if workload.Key.Namespace == n.Key.Namespace && slices.ContainsFunc(workload.running, func(v *version) bool { return matches(&policy.Spec.PodSelector, v.labels) }) {
+				g.keepPolicy(n, workload)
+			}
+		}
+	}
+}
+
+func (g *graph) keepPolicy(policy, workload *node) {
+	isGenerated := lower.IsPolicy(policy.Live)
+	switch next := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, policy.Desired); {
+	case isGenerated && next == nil:
+		s := g.findPolicyService(policy.Live, func(s *service) *form { return s.live })
+		policy.IsDeferred = policy.IsDeferred || workload.retires() || s != nil && s.IsDeferred
+	case isGenerated:
+		if workload.changesRelease() && workload.hasReadyPods() {
+			g.keepRule(policy)
+		}
+	case next == nil:
+		// The generated policies that replace it admit only pods with Writ's labels.
+		gainsLabels := lower.FindRelease(workload.Live) == "" && lower.FindRelease(workload.Desired) != "" && workload.hasReadyPods()
+		policy.IsDeferred = policy.IsDeferred || workload.retires() || gainsLabels && g.isolates(policy.Key.Namespace)
+	case workload.retires() || workload.rolls():
+		isLeft := func(v *version) bool { return v.isReady && !matches(&next.Spec.PodSelector, v.labels) }
+		if slices.ContainsFunc(workload.running, isLeft) {
+			g.warn("%s stops applying to the old pods of %s while they still serve; to avoid this, give it a new name", policy.Key, workload.Key)
+		}
+	}
+}
+
+// isolates reports whether the release is to enforce its Dependencies in a namespace.
+func (g *graph) isolates(namespace string) bool {
+	return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.Key.Namespace == namespace && lower.IsDefaultPolicy(n.Desired) })
+}
+
+func (g *graph) collectDeferrals() {
+	for _, n := range g.nodes {
+		if !n.isDeleted() || !n.IsDeferred {
+			continue
+		}
+
+		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound}
+		if IsLongRunning(n.Live) {
+			d.NeededBy = g.listLastCallers(g.findOwner(n))
+		}
+		g.result.Deferred = append(g.result.Deferred, d)
+	}
+}
+
+// listLastCallers returns the workloads whose old pods reach a retiring one through a pruned Service.
+func (g *graph) listLastCallers(workload *node) (keys []object.Key) {
+	for _, s := range g.serviceList {
+		if !s.isDeleted() || !slices.ContainsFunc(workload.running, s.live.selects) {
+			continue
+		}
+
+		for _, rule := range g.nodes { // a caller that an earlier attempt has deleted is known only by its rule
+			c, _ := g.readRule(rule, rule.Live)
+			if consumer := FindConsumer(rule.Live); c.service == s.Key && consumer != workload.Key && !slices.Contains(keys, consumer) {
+				keys = append(keys, consumer)
+			}
+		}
+		for _, c := range g.callers[s.Key] {
+			if c.caller != workload && !slices.Contains(keys, c.caller.Key) {
+				keys = append(keys, c.caller.Key)
+			}
+		}
+	}
+	return keys
+}

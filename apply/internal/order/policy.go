@@ -1,0 +1,216 @@
+package order
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// A generated policy names the labels and the port numbers of one version of a Service's
+// backends. While the Service leads to several, a rollout policy allows the same callers to
+// reach them all.
+
+// widenPolicies sets Result.RolloutPolicies.
+func (g *graph) widenPolicies() error {
+	if !g.IsKubernetes || !g.isEnforced {
+		return nil
+	}
+
+	moving := map[*service]lower.Backends{}
+	for _, s := range g.serviceList {
+		if backends := g.describeBackends(s); backends.AreMixed() {
+			moving[s] = backends
+		}
+	}
+
+	policies := map[object.Key]object.Object{}
+	for _, n := range g.nodes {
+		if !n.is(api.NetworkPolicy) || len(moving) == 0 && !n.isCopied || lower.IsRolloutPolicy(n.Live) {
+			continue
+		}
+
+		var forms []policyForm
+		if lower.IsPolicy(n.Desired) {
+			forms = append(forms, policyForm{n.Desired, g.findPolicyService(n.Desired, func(s *service) *form { return s.final })})
+		}
+		if lower.IsPolicy(n.Live) && (n.isCopied || n.IsDeferred) {
+			forms = append(forms, policyForm{n.Live, g.findPolicyService(n.Live, func(s *service) *form { return s.live })})
+		}
+
+		for i, f := range forms {
+			backends, isMoving := moving[f.service]
+
+			// A canary starts before its changed policies are written.
+			if isEarly := i == 0 && n.isCopied && f.service != nil && g.precedesItsStage(n); !isMoving && isEarly {
+				backends = g.describeBackends(f.service)
+			} else if !isMoving {
+				continue
+			}
+
+			widened, err := lower.BuildRolloutPolicies(f.policy, backends)
+			if err != nil {
+				return err
+			}
+			for _, policy := range widened {
+				g.addRolloutPolicy(policies, policy, f.service)
+			}
+		}
+	}
+
+	g.result.RolloutPolicies = slices.Collect(maps.Values(policies))
+	return nil
+}
+
+// policyForm is a generated policy, and the Service that it is about or nil.
+type policyForm struct {
+	policy  object.Object
+	service *service
+}
+
+func (g *graph) precedesItsStage(policy *node) bool {
+	consumer := g.byKey[FindConsumer(policy.Desired)]
+	return consumer != nil && !consumer.Desired.IsZero() && consumer.Desired.Meta().Annotations[api.AnnotationCanary] != ""
+}
+
+func (g *graph) addRolloutPolicy(policies map[object.Key]object.Object, policy object.Object, s *service) {
+	if namespace := g.byKey[api.Namespace.Key("", policy.Namespace())]; namespace != nil && namespace.isCreated() {
+		g.warn("the pods of the new namespace %s reach %s only once its pods have been replaced", policy.Namespace(), s.Key)
+		return
+	}
+	policies[policy.Key()] = policy
+}
+
+// describeBackends returns all pods that a Service leads to at some time of the apply.
+func (g *graph) describeBackends(s *service) lower.Backends {
+	b := lower.Backends{Namespace: s.Key.Namespace}
+	var versions []*version
+	for _, f := range []*form{s.live, s.final, s.widen()} {
+		selected := slices.DeleteFunc(g.listSelected(f), func(v *version) bool { return !v.isNext() && !v.mayAnswer() })
+		if len(selected) == 0 {
+			continue
+		}
+
+		b.AddSelector(f.Spec.Selector)
+		for _, v := range selected {
+			if !slices.Contains(versions, v) {
+				versions = append(versions, v)
+				b.AddPods(f.Spec.Selector, v.labels)
+			}
+		}
+	}
+
+	isChanging := func(v *version) bool { return v.workload.IsWritten || v.workload.rolls() || IsRolling(v.workload.Live) }
+	isRunning := func(v *version) bool { return !v.isNext() }
+	if !slices.ContainsFunc(versions, isRunning) || !s.IsWritten && !slices.ContainsFunc(versions, isChanging) {
+		return lower.Backends{Namespace: b.Namespace, Selectors: b.Selectors[:min(1, len(b.Selectors))], Pods: b.Pods, Ports: s.groupPorts(versions), IsSettled: true}
+	}
+
+	b.Ports = s.groupPorts(versions)
+	return b
+}
+
+// mayAnswer reports whether a running version gets requests now or later.
+func (v *version) mayAnswer() bool {
+	return v.isReady || v.workload.is(api.CronJob) || v.workload.hasReadyPods()
+}
+
+// groupPorts returns, for each port of a Service, the numbers that it leads to on any of the versions.
+func (s *service) groupPorts(versions []*version) (groups []lower.PortGroup) {
+	var ports []corev1.ServicePort
+	for _, f := range []*form{s.live, s.final} {
+		if f != nil {
+			ports = append(ports, f.Spec.Ports...)
+		}
+	}
+
+	for _, port := range ports {
+		group := lower.PortGroup{Protocol: cmp.Or(port.Protocol, corev1.ProtocolTCP)}
+		for _, other := range ports {
+			if !isSamePort(other, port) && other.Name != port.Name {
+				continue
+			}
+			for _, v := range versions {
+				if number, exists := access.FindTargetPort(other, v.spec); exists && !slices.Contains(group.Numbers, number) {
+					group.Numbers = append(group.Numbers, number)
+				}
+			}
+		}
+
+		slices.Sort(group.Numbers)
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+// findPolicyService returns the Service of the release that a generated policy opens, or nil.
+// choose returns the form of a Service that belongs to the same version as the policy.
+func (g *graph) findPolicyService(policy object.Object, choose func(*service) *form) *service {
+	if target := lower.FindTarget(policy); target.Name != "" {
+		return g.services[target]
+	}
+
+	if consumer := g.byKey[FindConsumer(policy)]; consumer != nil {
+		for _, c := range slices.Concat(consumer.nextCalls, consumer.liveCalls) {
+			s := g.services[c.service]
+			isHalf := c.rule != nil && (lower.IsIngressFor(policy, c.rule.Desired) || lower.IsIngressFor(policy, c.rule.Live))
+			if isHalf && s != nil && choose(s) != nil {
+				return s
+			}
+		}
+		return nil
+	}
+
+	for _, s := range g.serviceList {
+		if f := choose(s); f != nil && lower.IsAboutService(policy, s.Key, labels.Set(f.Spec.Selector)) {
+			return s
+		}
+	}
+	return nil
+}
+
+// ListOpenPolicies returns the rollout policies for a release whose enforcement begins or ends.
+// Kubernetes applies policies one by one, the first that selects a pod isolates it, and old pods
+// lack the labels by which the others admit them. So each of workloads stays as open as it is
+// without enforcement, and deleting that one policy is the whole switch.
+func ListOpenPolicies(changes, workloads []Change, before, after *access.AdditivePolicies) (policies []object.Object, _ error) {
+	for _, workload := range workloads {
+		wasClosedIn, wasClosedOut := before.IsIsolated(workload.Key)
+		isClosedIn, isClosedOut := after.IsIsolated(workload.Key)
+		if wasClosedIn == isClosedIn && wasClosedOut == isClosedOut {
+			continue
+		}
+
+		labeled := findIsolatedForm(changes, workload)
+		if labeled.IsZero() {
+			continue
+		}
+
+		policy, err := lower.BuildOpenPolicy(labeled, wasClosedIn != isClosedIn, wasClosedOut != isClosedOut)
+		if err != nil {
+			return nil, err
+		}
+		policies = append(policies, policy)
+	}
+	return policies, nil
+}
+
+// findIsolatedForm returns the form of a workload that a default policy applies to, or the zero Object.
+func findIsolatedForm(changes []Change, workload Change) object.Object {
+	for _, c := range changes {
+		switch {
+		case lower.IsDefaultPolicy(c.Desired) && lower.Isolates(c.Desired, workload.Desired):
+			return workload.Desired
+		case c.Desired.IsZero() && lower.IsDefaultPolicy(c.Live) && lower.Isolates(c.Live, workload.Live):
+			return workload.Live
+		}
+	}
+	return object.Object{}
+}

@@ -1,0 +1,208 @@
+package order
+
+import (
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+// orderRollouts lets each node that takes over from a serving one wait until its needs are met.
+func (g *graph) orderRollouts() {
+	for _, n := range g.nodes {
+		g.attachToWorkload(n)
+		if s := g.services[n.CheckedBy]; s != nil {
+			g.awaitService(n, s)
+		}
+
+		for _, c := range n.nextCalls {
+			if s := g.services[c.service]; s != nil && s.live != nil && s.lacksPort(c) {
+				s.widensPorts = true
+			}
+		}
+		if !g.takesOver(n) {
+			continue
+		}
+
+		for _, c := range n.nextCalls {
+			if !g.isMet(c) && !g.isBrokenAlready(c) {
+				g.awaitCall(n, c)
+			}
+		}
+	}
+}
+
+// takesOver reports whether the desired version of a node gets requests that succeed now.
+func (g *graph) takesOver(n *node) bool {
+	switch {
+	case len(n.nextCalls) == 0:
+		return false
+	case n.next == nil:
+		return n.IsWritten && g.replacesRoute(n)
+	case !n.wantsPods() || !n.IsWritten && !n.rolls() && !slices.ContainsFunc(n.attached, func(a *node) bool { return a.IsWritten }):
+		return false
+	case n.hasReadyPods():
+		return true
+	}
+
+	isServing := func(s *service) bool { return s.widen().selects(n.next) && len(g.listReady(s.live)) > 0 }
+	succeeds := func(old *node) bool { return old.retires() && old.hasReadyPods() && maySucceed(n, old) }
+	return slices.ContainsFunc(g.workloads, succeeds) || g.hasReadyPods() && slices.ContainsFunc(g.serviceList, isServing)
+}
+
+func (g *graph) hasReadyPods() bool { return slices.ContainsFunc(g.workloads, (*node).hasReadyPods) }
+
+// replacesRoute reports whether a route serves now, or is new beside a pruned route that does.
+// The two then change together, because a controller may refuse two routes for one host.
+func (g *graph) replacesRoute(n *node) (isServing bool) {
+	serves := func(c call) bool { return len(g.listReady(g.findService(c).live)) > 0 }
+	if !n.isCreated() {
+		return slices.ContainsFunc(n.liveCalls, serves)
+	}
+
+	for _, old := range g.nodes {
+		isPredecessor := old.isDeleted() && reference.IsRoute(old.Key) && reference.IsRoute(n.Key) && old.Key.Namespace == n.Key.Namespace
+		if isPredecessor && slices.ContainsFunc(old.liveCalls, serves) {
+			n.goWith(old)
+			isServing = true
+		}
+	}
+	return isServing
+}
+
+// isMet reports whether a desired call gets an answer from the start of the apply. Only a
+// Service of the release can be known not to.
+func (g *graph) isMet(c call) bool {
+	s := g.services[c.service]
+	if s == nil || s.final == nil {
+		return !g.createsInstance(c)
+	}
+
+	during := s.final
+	if s.isDelayed {
+		during = s.live
+	}
+	ready := g.listReady(during)
+
+	for _, port := range s.final.selectPorts(c.ports) {
+		if s.isDelayed {
+			port, _ = s.live.findPort(port)
+		}
+		if slices.ContainsFunc(ready, func(v *version) bool { return !s.isServedBy(v, port) }) {
+			return false
+		}
+	}
+
+	// Pods that the Service is not to keep may be the unready rest of an earlier attempt.
+	return len(ready) > 0 && (s.live != nil || !slices.ContainsFunc(g.listStarting(s.final), func(n *node) bool { return !slices.Contains(listWorkloads(ready), n) && !n.isCreated() }))
+}
+
+// createsInstance reports whether Writ's server provisions the target of a call in this apply.
+func (g *graph) createsInstance(c call) bool {
+	if c.rule == nil || !c.rule.isNew() || c.caller.isCreated() {
+		return false
+	}
+
+	d := decode[api.Dependency](api.DependencyKind, c.rule.Desired)
+	return d != nil && d.Spec.Target.Provisions() && len(g.callers[c.service]) == 0
+}
+
+// isBrokenAlready reports whether the running version makes the same call, and gets no answer either.
+func (g *graph) isBrokenAlready(c call) bool {
+	s := g.services[c.service]
+	isSame := func(live call) bool { return live.service == c.service && (live.rule == nil || !live.rule.isNew()) }
+	return s != nil && !s.isNew() && len(g.listReady(s.live)) == 0 && slices.ContainsFunc(c.caller.liveCalls, isSame) && c.caller.hasReadyPods()
+}
+
+// lacksPort reports whether a call needs a port that the live Service does not have.
+func (s *service) lacksPort(c call) bool {
+	for _, port := range s.final.selectPorts(c.ports) {
+		if _, exists := s.live.findPort(port); !exists {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitCall lets n wait until a call, its own or that of a provider, gets an answer.
+func (g *graph) awaitCall(n *node, c call) {
+	s := g.services[c.service]
+	if s == nil {
+		n.follow(c.rule, edge{isStrict: true, isOptional: true})
+		return
+	}
+	g.awaitService(n, s)
+}
+
+func (g *graph) awaitService(n *node, s *service) {
+	if s.isDelayed && !s.final.selects(n.next) {
+		n.follow(s.node, edge{isStrict: g.IsKubernetes && n.next == nil, isOptional: true})
+	}
+	for _, provider := range g.listStarting(s.final) {
+		g.awaitProvider(n, provider)
+	}
+}
+
+// awaitProvider lets n wait for a workload, and for all that the workload needs to answer.
+func (g *graph) awaitProvider(n, provider *node) {
+	if n == provider || slices.ContainsFunc(n.edges, func(e edge) bool { return e.to == provider && e.isStrict }) {
+		return
+	}
+	n.follow(provider, edge{isStrict: true, isOptional: !n.is(api.Service)})
+
+	for _, c := range provider.nextCalls {
+		if !g.isMet(c) && !g.isBrokenAlready(c) && c.service != n.Key {
+			g.awaitCall(n, c)
+		}
+	}
+}
+
+// attachToWorkload gives an object that is about one workload the stage of that workload.
+// Policies only add access, so they go first.
+func (g *graph) attachToWorkload(n *node) {
+	if consumer := g.byKey[FindConsumer(n.Desired)]; consumer != nil && !consumer.isDeleted() && !slices.Contains(g.hooks, consumer) {
+		n.Wave = consumer.Wave
+	}
+	if !n.IsWritten || lower.IsPolicy(n.Desired) || n.IsDeferred && !n.isUnbound {
+		return
+	}
+
+	if successor := g.byKey[n.MakesWayFor]; successor != nil {
+		n.goWith(successor)
+	}
+	if workload := g.byKey[findSubject(n.Desired)]; workload != nil && workload.isCreated() {
+		n.follow(workload, edge{})
+	}
+
+	consumer := g.byKey[FindConsumer(n.Desired)]
+	if n.Desired.IsZero() {
+		consumer = g.byKey[FindConsumer(n.Live)]
+	}
+	if consumer == nil || consumer.isDeleted() || slices.Contains(g.hooks, consumer) {
+		return
+	}
+
+	if !slices.ContainsFunc(consumer.nextCalls, func(c call) bool { return c.rule == n && g.createsInstance(c) }) {
+		n.goWith(consumer)
+	}
+}
+
+// findSubject returns the workload that an Offer or a Monitor names, or the zero Key.
+func findSubject(o object.Object) object.Key {
+	var named *api.WorkloadReference
+	if offer := decode[api.Offer](api.OfferKind, o); offer != nil {
+		named = offer.Spec.Backend.Workload
+	}
+	if monitor := decode[api.Monitor](api.MonitorKind, o); monitor != nil {
+		named = &monitor.Spec.Workload
+	}
+
+	for _, kind := range api.Workloads {
+		if named != nil && named.Kind == kind.Kind {
+			return kind.Key(o.Namespace(), named.Name)
+		}
+	}
+	return object.Key{}
+}

@@ -1,0 +1,252 @@
+package order
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+// Stage is one commit.
+type Stage struct {
+	// Wave is the number of the declared wave, or the next free number after it.
+	Wave int
+	// Members are the objects of the stage, including those that it leaves as they are. The
+	// last stage also has the deletions that no stage lists.
+	Members []object.Key
+	// Awaited must be ready before the next stage. It is nil if that is all members.
+	Awaited []object.Key
+}
+
+// edge says that a node is not written before another.
+type edge struct {
+	to *node
+	// isStrict makes the node wait until the other is ready, in a later stage.
+	isStrict bool
+	// isOptional lets a cycle or a declared wave overrule the edge.
+	isOptional bool
+}
+
+func (n *node) follow(other *node, e edge) {
+	e.to = other
+	if other != n && !slices.Contains(n.edges, e) {
+		n.edges = append(n.edges, e)
+	}
+}
+
+// goWith puts two nodes into one stage.
+func (n *node) goWith(other *node) {
+	n.follow(other, edge{})
+	other.follow(n, edge{})
+}
+
+// afterWaves is the wave of the deletions, if waves are declared.
+const afterWaves = math.MaxInt
+
+// schedule gives each node the earliest stage that its edges and its wave allow.
+func (g *graph) schedule() {
+	nodes := slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool {
+		return n.IsProvisioned || n.Desired.IsZero() && (!n.IsWritten || len(n.edges) == 0)
+	})
+	g.assignWaves(nodes)
+	g.breakCycles(nodes)
+	relax(nodes, func(n *node, e edge) bool { return raise(&n.Wave, e.to.Wave) })
+
+	byWave := map[int][]*node{}
+	for _, n := range nodes {
+		byWave[n.Wave] = append(byWave[n.Wave], n)
+	}
+
+	var stages []Stage
+	for _, wave := range slices.Sorted(maps.Keys(byWave)) {
+		stages = g.appendStages(stages, wave, byWave[wave])
+	}
+	g.delayConfig(nodes)
+	g.result.Stages = g.fillStages(stages, nodes, len(byWave) > 1)
+}
+
+// assignWaves moves the rules about pods into the first wave, so that no pod starts before them.
+func (g *graph) assignWaves(nodes []*node) {
+	first := math.MaxInt
+	for _, n := range nodes {
+		if !n.Desired.IsZero() {
+			first = min(first, n.Wave)
+		}
+	}
+
+	for _, n := range nodes {
+		isRule := n.is(api.NetworkPolicy) || lower.IsPolicy(n.Desired) || n.is(api.Namespace)
+		if isRule || n.Desired.IsZero() {
+			n.Wave = first // the edges of a deletion give it its wave
+		}
+	}
+}
+
+// breakCycles removes the edges that cannot be kept. The members of a cycle then go together.
+func (g *graph) breakCycles(nodes []*node) {
+	type overruled struct {
+		from *node
+		edge
+	}
+
+	for _, isBroken := range []func(*node, edge) bool{
+		func(n *node, e edge) bool {
+			return n.isPrepared || g.IsUnordered && e.isStrict || e.isOptional && e.to.Wave > n.Wave
+		},
+		func(n *node, e edge) bool { return e.isOptional && e.to.reaches(n, map[*node]bool{}) },
+		func(n *node, e edge) bool { return e.isStrict && e.to.reaches(n, map[*node]bool{}) },
+	} {
+		var broken []overruled
+		for _, n := range nodes {
+			for _, e := range n.edges {
+				if isBroken(n, e) {
+					broken = append(broken, overruled{n, e})
+				}
+			}
+		}
+
+		for _, b := range broken {
+			b.from.edges = slices.DeleteFunc(b.from.edges, func(e edge) bool { return e == b.edge })
+			if b.isStrict && b.from.hasReadyPods() && !b.from.isPrepared {
+				g.interrupt(b.from, ReasonUnordered, fmt.Sprintf("it changes before %s is ready, because a wave or a cycle of dependencies forbids waiting", b.to.Key),
+					"apply the two changes one after the other")
+			}
+		}
+	}
+}
+
+func (n *node) reaches(other *node, seen map[*node]bool) bool {
+	if n == other || seen[n] {
+		return n == other
+	}
+
+	seen[n] = true
+	return slices.ContainsFunc(n.edges, func(e edge) bool { return e.to.reaches(other, seen) })
+}
+
+// relax applies a rule to all edges until it changes nothing.
+func relax(nodes []*node, rule func(*node, edge) (isChanged bool)) {
+	for isChanged := true; isChanged; {
+		isChanged = false
+		for _, n := range nodes {
+			for _, e := range n.edges {
+				isChanged = rule(n, e) || isChanged
+			}
+		}
+	}
+}
+
+func raise(value *int, least int) (isChanged bool) {
+	isChanged = *value < least
+	*value = max(*value, least)
+	return isChanged
+}
+
+// appendStages adds as many stages as the nodes of one wave need.
+func (g *graph) appendStages(stages []Stage, wave int, nodes []*node) []Stage {
+	last := len(stages)
+	for _, n := range nodes {
+		n.stage = last
+	}
+
+	relax(nodes, func(n *node, e edge) bool {
+		if e.isStrict {
+			return raise(&n.stage, e.to.stage+1)
+		}
+		return raise(&n.stage, e.to.stage)
+	})
+	for _, n := range nodes {
+		last = max(last, n.stage)
+	}
+
+	for len(stages) <= last {
+		if count := len(stages); count > 0 {
+			wave = max(wave, stages[count-1].Wave+1)
+		}
+		stages = append(stages, Stage{Wave: wave})
+	}
+	return stages
+}
+
+// delayConfig lets a changed ConfigMap or Secret wait for the first workload that reads it.
+func (g *graph) delayConfig(nodes []*node) {
+	if !slices.ContainsFunc(g.workloads, func(n *node) bool { return n.stage > 0 && len(n.edges) > 0 }) {
+		return
+	}
+
+	first := map[object.Key]*node{}
+	for _, n := range g.workloads {
+		for _, r := range reference.List(n.Desired, reference.Pod) {
+			if reader := first[r.Target]; reader == nil || n.stage < reader.stage {
+				first[r.Target] = n
+			}
+		}
+	}
+
+	for _, n := range nodes {
+		if reader := first[n.Key]; reader != nil && isConfig(n) && !n.Live.IsZero() && len(n.edges) == 0 && n.Wave == reader.Wave {
+			n.stage = max(n.stage, reader.stage)
+		}
+	}
+}
+
+// fillStages lists the members of the stages, and leaves out the stages after the last write.
+func (g *graph) fillStages(stages []Stage, nodes []*node, hasWaves bool) []Stage {
+	last := 0
+	for _, n := range nodes {
+		stages[n.stage].Members = append(stages[n.stage].Members, n.Key)
+		if n.IsWritten && !n.isPrepared {
+			last = max(last, n.stage)
+		}
+	}
+
+	isLate := func(n *node) bool { return n.IsWritten && n.Desired.IsZero() && len(n.edges) == 0 }
+	if hasWaves && slices.ContainsFunc(g.nodes, isLate) {
+		last = len(stages)
+		stages = append(stages, Stage{Wave: afterWaves})
+	}
+	if last == 0 {
+		return nil
+	}
+
+	for i := range last {
+		stages[i].Awaited = listAwaited(nodes, i, stages[i].Members)
+	}
+	for _, later := range stages[last+1:] {
+		stages[last].Members = append(stages[last].Members, later.Members...)
+	}
+	return stages[:last+1]
+}
+
+// listAwaited returns what the stage after number i waits for, or nil if that is just the members.
+func listAwaited(nodes []*node, i int, members []object.Key) (awaited []object.Key) {
+	wave := math.MinInt
+	for _, n := range nodes {
+		if n.stage <= i {
+			wave = max(wave, n.Wave)
+		}
+	}
+	endsWave := !slices.ContainsFunc(nodes, func(n *node) bool { return n.stage > i && n.Wave <= wave })
+
+	isAwaited := map[*node]bool{}
+	for _, n := range nodes {
+		for _, e := range n.edges {
+			isAwaited[e.to] = isAwaited[e.to] || e.isStrict && n.stage == i+1
+		}
+	}
+
+	for _, n := range nodes {
+		if isAwaited[n] || endsWave && n.Wave == wave {
+			awaited = append(awaited, n.Key)
+		}
+	}
+	if endsWave && slices.Equal(awaited, members) {
+		return nil
+	}
+	return awaited
+}

@@ -1,0 +1,164 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/render/annotation"
+)
+
+// orderSwitches keeps a ready backend behind each Service that has one.
+func (g *graph) orderSwitches() {
+	for _, s := range g.serviceList {
+		if s.offer != nil && s.offer.IsWritten && s.live != nil && !s.isDeleted() {
+			s.goWith(s.offer)
+		}
+
+		served := g.listReady(s.live)
+		if len(served) == 0 || s.isDeleted() && !s.IsDeferred {
+			continue
+		}
+
+		g.delaySwitch(s, served)
+		for _, workload := range listWorkloads(served) {
+			g.keepBackend(s, workload, served)
+		}
+		g.findPortConflicts(s, served)
+	}
+}
+
+func listWorkloads(versions []*version) (workloads []*node) {
+	for _, v := range versions {
+		if !slices.Contains(workloads, v.workload) {
+			workloads = append(workloads, v.workload)
+		}
+	}
+	return workloads
+}
+
+// delaySwitch lets a Service that leaves ready pods wait for its new backends.
+func (g *graph) delaySwitch(s *service, served []*version) {
+	if !s.isChanged() || s.isDeleted() || !slices.ContainsFunc(served, s.leaves) {
+		return
+	}
+
+	starting := g.listStarting(s.final)
+	if g.IsUnordered && len(starting) > 0 {
+		g.interruptService(s, ReasonUnordered, "it leaves its ready pods before the new ones are ready", "apply the other changes first")
+		return
+	}
+	if len(g.listProviders(s.final)) == 0 {
+		g.findEmptied(s)
+	}
+	if slices.ContainsFunc(starting, s.final.isForDiscovery) {
+		return
+	}
+
+	for _, provider := range starting {
+		s.isDelayed = true
+		g.awaitProvider(s.node, provider)
+		if annotation.SkipsWait(provider.Desired) {
+			g.warn(`%s leaves its old pods whether or not %s is ready, because of %s: "false"`, s.Key, provider.Key, api.AnnotationWait)
+		}
+	}
+}
+
+// leaves reports whether the final form of a Service no longer gets an answer from a version.
+func (s *service) leaves(v *version) bool {
+	if !s.final.selects(v) {
+		return true
+	}
+
+	for _, port := range s.live.Spec.Ports {
+		if next, stays := s.final.findPort(port); stays && s.isServedBy(v, port) && !s.isServedBy(v, next) {
+			return true
+		}
+	}
+	return false
+}
+
+// keepBackend keeps the rollout of a workload from emptying a Service that leads to it now.
+func (g *graph) keepBackend(s *service, workload *node, served []*version) {
+	isEnding := func(v *version) bool { return v.workload == workload && !v.outlastsRollout }
+	if !slices.ContainsFunc(served, isEnding) || !workload.IsWritten && !workload.rolls() {
+		return
+	}
+
+	staysBehind := s.final.selects(workload.next) || s.isDeleted()
+	switch {
+	case workload.wantsPods() && staysBehind && s.live.selects(workload.next):
+	case workload.wantsPods() && staysBehind && s.bridge == nil:
+		g.buildBridge(s, served)
+	case workload.wantsPods() && staysBehind:
+	case workload.wantsPods() && !workload.rolls():
+	case workload.isDeleted():
+		if !s.isDeleted() && len(g.listProviders(s.final)) == 0 {
+			g.findEmptied(s)
+		}
+	default:
+		g.holdBackend(s, workload)
+	}
+}
+
+// holdBackend lets the change that takes a workload out of a Service wait until nothing needs it there.
+func (g *graph) holdBackend(s *service, workload *node) {
+	if s.isDelayed {
+		workload.follow(s.node, edge{isOptional: true})
+		return
+	}
+
+	for _, provider := range g.listStarting(s.final) {
+		workload.follow(provider, edge{isStrict: true, isOptional: true})
+	}
+	if len(g.listProviders(s.final)) > 0 {
+		return
+	}
+
+	for _, c := range g.callers[s.Key] {
+		if c.isRunning() && c.isEnding() && c.caller != workload && !c.caller.isDeleted() {
+			workload.follow(c.caller, edge{isStrict: len(c.caller.running) > 0, isOptional: true})
+		}
+	}
+	g.findEmptied(s)
+}
+
+// findEmptied reports a Service that keeps its callers and is left without pods.
+func (g *graph) findEmptied(s *service) {
+	isMoved := s.final != nil && s.isChanged() && slices.ContainsFunc(g.listSelected(s.final), (*version).isNext)
+	staysCalled := slices.ContainsFunc(g.callers[s.Key], func(c call) bool {
+		return c.isRunning() && slices.ContainsFunc(c.caller.nextCalls, func(next call) bool { return next.service == s.Key })
+	})
+
+	if isMoved || staysCalled {
+		g.interruptService(s, ReasonRemoved, "it is left without pods, so all requests to it will fail", "give its workload replicas, or remove its callers first")
+	}
+}
+
+// findPortConflicts reports the ports whose target no Service can give to both versions.
+func (g *graph) findPortConflicts(s *service, served []*version) {
+	for _, next := range g.listSelected(s.widen()) {
+		if !next.isNext() || !next.workload.isStarting() || !s.isDeleted() && !s.final.selects(next) {
+			continue
+		}
+
+		for _, port := range s.live.Spec.Ports {
+			final, stays := s.final.findPort(port)
+			isKept := s.isDeleted() || slices.Contains(g.result.KeptPorts[s.Key], port.Port)
+			if s.isServedBy(next, port) || !stays && !isKept {
+				continue
+			}
+
+			from, to := findTarget(port), findTarget(final)
+			if stays {
+				g.result.Unreachable[next.workload.Key] = fmt.Sprintf("%s leads to their port %s only afterwards", s.Key, to.String())
+			}
+
+			isUnserved := func(v *version) bool { return !s.isServedBy(v, final) }
+			if !stays || slices.ContainsFunc(served, isUnserved) || s.isDelayed {
+				g.interruptService(s, ReasonTargetPort, fmt.Sprintf("requests to the new pods of %s fail while it leads to port %s, which only the old pods have", next.workload.Key, from.String()),
+					"use a targetPort name that both versions have")
+			}
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package apply
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Interruption is something that will be unavailable during an apply, in whatever order its
+// changes are made.
+type Interruption struct {
+	// Key identifies the workload or the Service whose requests fail.
+	Key object.Key `json:"key"`
+	// Reason is one of the constants that start with Interruption.
+	Reason string `json:"reason"`
+	// Why explains the cause, and Hint how to avoid it.
+	Why  string `json:"why"`
+	Hint string `json:"hint"`
+	// Workloads lists the workloads of the release that depend on it, directly or not.
+	Workloads []object.Key `json:"workloads,omitempty"`
+	// Hosts lists the public hosts that depend on it.
+	Hosts []string `json:"hosts,omitempty"`
+}
+
+// The values of [Interruption.Reason].
+const (
+	// InterruptionRestart is the restart of an instance or a workload that has a single pod.
+	InterruptionRestart = order.ReasonRestart
+	// InterruptionNoOverlap means that the old and the new version cannot serve together.
+	InterruptionNoOverlap = order.ReasonNoOverlap
+	// InterruptionTargetPort is a change of a targetPort that not both versions have.
+	InterruptionTargetPort = order.ReasonTargetPort
+	// InterruptionReplaced means that an immutable field forces a replacement.
+	InterruptionReplaced = order.ReasonReplaced
+	// InterruptionRemoved is the removal of a Service, a port or all pods that are still called.
+	InterruptionRemoved = order.ReasonRemoved
+	// InterruptionRevoked is the end of an access that running pods have.
+	InterruptionRevoked = order.ReasonRevoked
+	// InterruptionNoReadinessCheck means that new pods get requests before they are known to listen.
+	InterruptionNoReadinessCheck = order.ReasonNoReadiness
+	// InterruptionNoDrain means that old pods stop while they still get requests.
+	InterruptionNoDrain = order.ReasonNoDrain
+	// InterruptionUnordered means that a wave, a cycle or the server forbids the safe order.
+	InterruptionUnordered = order.ReasonUnordered
+	// InterruptionUnknown means that an object of an unknown kind names a changing Service.
+	InterruptionUnknown = order.ReasonUnknown
+)
+
+// String returns what is unavailable, and why.
+func (i Interruption) String() string { return fmt.Sprintf("%s: %s", i.Key, i.Why) }
+
+// DescribeDependents names the hosts and the workloads that depend on it, or returns "".
+func (i Interruption) DescribeDependents() string {
+	var parts []string
+	for _, names := range [][]string{i.Hosts, formatKeys(i.Workloads)} {
+		if len(names) > 0 {
+			parts = append(parts, some(names))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (p *planner) listInterruptions() (interruptions []Interruption) {
+	for _, i := range p.order.Interruptions {
+		interruptions = append(interruptions, Interruption(i))
+	}
+	return interruptions
+}
+
+func (p *Plan) printInterruptions(out *printer) {
+	if len(p.Interruptions) > 0 {
+		out.line(red, "interruptions:")
+	}
+
+	for _, i := range p.Interruptions {
+		out.line(red, "  ! %s", i)
+		if dependents := i.DescribeDependents(); dependents != "" {
+			out.line("", "      this affects %s", dependents)
+		}
+		out.line("", "      to avoid it: %s", i.Hint)
+	}
+}

@@ -1,0 +1,210 @@
+package changes
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/store"
+)
+
+// judge checks the invariants of an apply in each state of the store.
+type judge struct {
+	// writesOneByOne adds the states that Kubernetes would have during a transaction.
+	writesOneByOne bool
+	// isAnnounced says that a plan has listed an interruption since the last success.
+	isAnnounced bool
+	// working has the apps and the hosts whose requests have all succeeded, by ID or by name.
+	working map[string]bool
+	// declared has the calls of all versions since the last success, as pairs of IDs.
+	declared map[[2]string]bool
+	// violation is the first one found.
+	violation string
+}
+
+func (j *judge) report(format string, args ...any) {
+	if j.violation == "" {
+		j.violation = fmt.Sprintf(format, args...)
+	}
+}
+
+// declare adds the calls of a version that is about to be applied.
+func (j *judge) declare(p Project) {
+	for _, app := range p.listCallers() {
+		for _, call := range app.Calls {
+			j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(call.Target)}] = true
+		}
+	}
+}
+
+// expectRemovals stops expecting anything of the apps that a version lacks, except through their callers.
+func (j *judge) expectRemovals(p Project) {
+	for name := range j.working {
+		if id, err := strconv.Atoi(name); err == nil && id != 0 && p.Find(id) == nil {
+			delete(j.working, name)
+		}
+	}
+}
+
+// reset begins anew after an apply of p has succeeded, and its old pods have ended.
+func (j *judge) reset(p Project) {
+	j.isAnnounced = false
+	j.working = map[string]bool{"0": true} // a hook must work from its start
+	j.declared = map[[2]string]bool{}
+	j.declare(p)
+
+	for _, app := range p.Apps {
+		j.working[fmt.Sprint(app.ID)] = true
+		j.working[app.Host()] = app.Route != ""
+	}
+}
+
+func (j *judge) observeWrite(before, after store.Snapshot, random *rand.Rand) {
+	isChanged := func(kind api.Kind) bool {
+		return before.Mark(kind.Group, kind.Kind) != after.Mark(kind.Group, kind.Kind)
+	}
+	if j.violation != "" || !slices.ContainsFunc(stateKinds, isChanged) {
+		return
+	}
+
+	if j.writesOneByOne {
+		for _, objects := range listSteps(listObjects(before), listObjects(after), random) {
+			j.check(buildState(objects))
+		}
+	}
+	j.check(readState(after))
+}
+
+// listSteps returns the states between two, in an order that package kube may write them in.
+func listSteps(before, after []object.Object, random *rand.Rand) (steps [][]object.Object) {
+	current, final := indexObjects(before), indexObjects(after)
+	var changed []object.Key
+	for _, o := range slices.Concat(after, before) {
+		old, next := current[o.Key()], final[o.Key()]
+		isSame := !old.IsZero() && !next.IsZero() && old.Meta().ResourceVersion == next.Meta().ResourceVersion
+		if !isSame && !slices.Contains(changed, o.Key()) {
+			changed = append(changed, o.Key())
+		}
+	}
+
+	rank := func(k object.Key) int {
+		switch {
+		case final[k].IsZero():
+			return 2
+		case k.Kind == api.Ingress.Kind:
+			return 1
+		}
+		return 0
+	}
+	random.Shuffle(len(changed), func(a, b int) { changed[a], changed[b] = changed[b], changed[a] })
+	slices.SortStableFunc(changed, func(a, b object.Key) int { return rank(a) - rank(b) })
+
+	for _, k := range changed[:max(len(changed)-1, 0)] {
+		if current[k] = final[k]; final[k].IsZero() {
+			delete(current, k)
+		}
+		steps = append(steps, slices.Collect(maps.Values(current)))
+	}
+	return steps
+}
+
+func indexObjects(objects []object.Object) map[object.Key]object.Object {
+	index := map[object.Key]object.Object{}
+	for _, o := range objects {
+		index[o.Key()] = o
+	}
+	return index
+}
+
+func (j *judge) check(s *state) {
+	j.checkAccess(s)
+	if j.isAnnounced {
+		return
+	}
+
+	// A new app gets requests only from a pod or a route that has worked before.
+	for _, pod := range s.pods {
+		if !isWorking(pod) || !j.working[readVariable(pod, "ID")] {
+			continue
+		}
+		for _, call := range listCalls(pod) {
+			if why := s.explainFailure(pod, call, map[*corev1.Pod]bool{}); why != "" {
+				j.report("a request of %s fails: %s", pod.Name, why)
+			}
+		}
+	}
+
+	for host, isWorking := range j.working {
+		if isWorking && strings.Contains(host, ".") {
+			j.checkHost(s, host)
+		}
+	}
+}
+
+func (j *judge) checkHost(s *state, host string) {
+	hasRoute := false
+	for _, route := range s.routes {
+		rule := route.Spec.Rules[0]
+		if rule.Host != host {
+			continue
+		}
+
+		hasRoute = true
+		backend := rule.HTTP.Paths[0].Backend.Service
+		if why := s.explainFailure(nil, address{backend.Name, backend.Port.Number}, map[*corev1.Pod]bool{}); why != "" {
+			j.report("a request to %s fails: %s", host, why)
+		}
+	}
+
+	if !hasRoute {
+		j.report("%s has no route", host)
+	}
+}
+
+// checkAccess finds a connection that no version declares.
+func (j *judge) checkAccess(s *state) {
+	for _, from := range s.pods {
+		for _, to := range s.pods {
+			pair := [2]string{readVariable(from, "ID"), readVariable(to, "ID")}
+			if isWorking(from) && pair[0] != pair[1] && !j.declared[pair] && s.mayConnect(from, to) {
+				j.report("%s may connect to %s, which no version declares", from.Name, to.Name)
+			}
+		}
+	}
+}
+
+// checkResult requires that exactly the objects of p remain, and that all requests succeed.
+func (j *judge) checkResult(view store.Snapshot, p Project) {
+	j.reset(p)
+	s := readState(view)
+	j.check(s)
+
+	for _, o := range listObjects(view) {
+		if strings.Contains(o.Name(), "retiring") || strings.Contains(o.Name(), "rollout") {
+			j.report("%s is left over", o.Key())
+		}
+	}
+	for _, pod := range s.pods {
+		isWanted := func(a *App) bool {
+			return a.Name == findWorkload(pod) && (a == p.Hook || a.Selector == pod.Labels["app"])
+		}
+		if pod.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(p.listCallers(), isWanted) {
+			j.report("pod %s is left over", pod.Name)
+		}
+	}
+	for name, service := range s.services {
+		isWanted := func(a App) bool {
+			return a.Service == name && len(service.Spec.Ports) == 1 && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
+		}
+		if name != api.APIServiceName && !slices.ContainsFunc(p.Apps, isWanted) {
+			j.report("Service %s is left over, or has not reached its form: %v", name, service.Spec)
+		}
+	}
+}

@@ -1,0 +1,268 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+var (
+	sequenceCount = flag.Int("sequences", 100, "how many sequences TestModel runs")
+	firstSeed     = flag.Uint64("seed", 1, "the seed of the first sequence")
+	shortens      = flag.Bool("shorten", true, "shorten each sequence that fails")
+)
+
+const commitsPerSequence = 3
+
+// TestModel applies generated sequences with the real planner, store and controllers and a fake
+// clock. Pods become ready in random order. It checks three invariants after every write:
+//
+//  1. Requests that succeeded keep succeeding, unless the plan lists an interruption.
+//  2. No connection is allowed that no version declares.
+//  3. After a success, exactly the desired objects and access remain.
+func TestModel(t *testing.T) {
+	counts := map[string]int{}
+	for seed := *firstSeed; seed < *firstSeed+uint64(*sequenceCount); seed++ {
+		sequence := Generate(seed, commitsPerSequence)
+		sequence.CountEdits(counts)
+
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			violation, log := runSequence(t, seed, sequence)
+			if violation == "" {
+				return
+			}
+
+			if *shortens {
+				sequence = sequence.Shorten(func(shorter Sequence) bool {
+					found, shorterLog := runSequence(t, seed, shorter)
+					if found != "" {
+						violation, log = found, shorterLog
+					}
+					return found != ""
+				})
+			}
+			t.Errorf("-seed %d -sequences 1: %s\n%s\n%s", seed, violation, sequence, log)
+		})
+	}
+
+	for _, kind := range ListEditKinds() {
+		if counts[kind] == 0 && *sequenceCount >= 100 {
+			t.Errorf("the edit %q never occurred", kind)
+		}
+	}
+}
+
+// session is one run of a sequence. The seed also chooses the target and the driver.
+type session struct {
+	*cluster
+	target apply.Target
+	// polls makes it drive an apply as sync does: by planning again until nothing is pending.
+	polls bool
+	// goodRevision is the last revision that succeeded.
+	goodRevision int64
+	// unavoidable has the reasons of the interruptions that a version so far allows.
+	unavoidable map[string]bool
+	log         strings.Builder
+}
+
+func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log string) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
+		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}}
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+
+		var err error
+		if s.cluster, err = startCluster(ctx, j, seed); err != nil {
+			t.Fatal(err)
+		}
+
+		for i := 0; i < len(sequence) && violation == ""; i++ {
+			fmt.Fprintf(&s.log, "=== commit %d, target %q, polling: %t\n", i, s.target, s.polls)
+			s.runCommit(ctx, sequence[i])
+			s.withJudge(func(j *judge) { violation = j.violation })
+		}
+
+		stop()
+		s.tasks.Wait()
+		log = s.log.String()
+	})
+	return violation, log
+}
+
+func (s *session) runCommit(ctx context.Context, commit Commit) {
+	s.withJudge(func(j *judge) {
+		j.declare(commit.Project)
+		j.expectRemovals(commit.Project)
+	})
+	s.noteSettings(commit.Project)
+
+	if commit.KillAfter > 0 {
+		_ = s.deploy(ctx, &mortalClient{Client: s.client, writesLeft: commit.KillAfter}, commit) // it succeeds if it needs fewer writes
+		time.Sleep(s.chooseDelay(20 * time.Second))
+		if commit.IsAbandoned {
+			return
+		}
+	}
+
+	err := s.deploy(ctx, s.client, commit)
+	time.Sleep(20 * time.Second) // the stopping pods end
+	synctest.Wait()
+
+	s.withJudge(func(j *judge) {
+		switch isBroken := commit.Project.IsBroken(); {
+		case err != nil && !isBroken:
+			j.report("the apply fails: %v", err)
+		case err == nil && !isBroken:
+			j.checkResult(s.store.View(), commit.Project)
+		}
+	})
+	if release, exists := s.store.View().Get(api.ReleaseKind.Key(namespace, "app")); exists && err == nil && !commit.Project.IsBroken() {
+		s.goodRevision = decode[api.Release](release).Spec.Revision
+	}
+}
+
+const applyTimeout = 2 * time.Minute
+
+func (s *session) deploy(ctx context.Context, c api.Client, commit Commit) error {
+	polls := s.polls && !commit.IsRollback
+	deadline := time.Now().Add(applyTimeout)
+	for pause := time.Second; ; pause += time.Second {
+		err := s.applyOnce(ctx, c, commit, polls)
+		fmt.Fprintf(&s.log, "--- result: %v\n", err)
+
+		_, isStale := errors.AsType[*apply.StaleError](err)
+		isPending := polls && errors.Is(err, context.DeadlineExceeded)
+		if !isStale && !isPending || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
+func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, polls bool) error {
+	options := apply.Options{Release: "app", Target: s.target, Poll: polls, TrustHistory: true}
+	options.SkipCanaries = polls // sync has a driver of its own for them
+
+	bundle, err := buildBundle(commit.Project)
+	if err != nil {
+		return err
+	}
+
+	var plan *apply.Plan
+	if commit.IsRollback {
+		plan, err = apply.ComputeRollback(ctx, c, s.goodRevision, options)
+	} else {
+		plan, err = apply.Compute(ctx, c, bundle, options)
+	}
+	if err != nil {
+		return err
+	}
+	if err := plan.Print(&s.log, false); err != nil {
+		return err
+	}
+	s.noteInterruptions(plan)
+
+	consent := &apply.Consent{MaxDeletes: new(-1), CutOff: true}
+	for _, o := range plan.Objects {
+		if o.Action == apply.Replace {
+			consent.Replace = append(consent.Replace, apply.FormatSelector(o.Key))
+		}
+	}
+
+	run := apply.NewRun(c, plan, apply.RunOptions{
+		CommitOptions: apply.CommitOptions{Consent: consent}, Timeout: applyTimeout, Poll: polls, Canary: apply.CanaryOptions{Metrics: silentMetrics{}},
+	})
+	return run.Execute(ctx)
+}
+
+// noteInterruptions accepts only those that the settings of an app make unavoidable.
+func (s *session) noteInterruptions(plan *apply.Plan) {
+	s.withJudge(func(j *judge) {
+		for _, i := range plan.Interruptions {
+			j.isAnnounced = true
+			if !s.unavoidable[i.Reason] {
+				j.report("the plan lists an avoidable interruption: %s", i)
+			}
+		}
+	})
+}
+
+// noteSettings adds the interruptions that a version allows.
+func (s *session) noteSettings(p Project) {
+	for _, app := range p.Apps {
+		s.unavoidable[apply.InterruptionNoOverlap] = s.unavoidable[apply.InterruptionNoOverlap] || app.IsRecreated
+		s.unavoidable[apply.InterruptionTargetPort] = s.unavoidable[apply.InterruptionTargetPort] || app.HasNumericTarget
+
+		// On Writ's cluster, the pods that a new selector leaves behind have no Deployment, and so no access.
+		isReplaced := app.Selector != app.Name && (s.target == apply.Writ || app.IsRecreated)
+		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
+	}
+}
+
+// silentMetrics are those of pods that log nothing and fire no alert.
+type silentMetrics struct{}
+
+func (silentMetrics) Logs(context.Context, string, string, client.LogOptions) (io.ReadCloser, error) {
+	return io.NopCloser(strings.NewReader("")), nil
+}
+
+func (silentMetrics) QueryPrometheus(context.Context, string, string, url.Values, any) ([]string, error) {
+	return nil, nil
+}
+
+func (silentMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
+
+func buildBundle(p Project) (*render.Bundle, error) {
+	var objects []object.Object
+	for text := range strings.SplitSeq(p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node"}), "\n---\n") {
+		encoded, err := yaml.YAMLToJSON([]byte(strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)))
+		if err != nil {
+			return nil, err
+		}
+
+		o, err := object.Parse(encoded)
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, o)
+	}
+
+	bundle := render.FromObjects(objects)
+	bundle.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
+	return bundle, nil
+}
+
+var errKilled = errors.New("the client was killed")
+
+// mortalClient refuses all transactions after a number of them.
+type mortalClient struct {
+	api.Client
+	writesLeft int
+}
+
+func (c *mortalClient) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	if c.writesLeft == 0 {
+		return nil, errKilled
+	}
+	if !t.DryRun {
+		c.writesLeft--
+	}
+	return c.Client.Transact(ctx, t)
+}

@@ -1,0 +1,216 @@
+// Package changes generates small projects and sequences of everyday edits, for the tests of
+// the order of an apply. Its model test runs them without pods.
+//
+// The pods of an app call every address in their variables CALL_*, and answer a request only
+// if all those calls succeed. The variable's name ends with the ID of the app that it leads to.
+package changes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Project is one version of a generated project.
+type Project struct {
+	Apps []App
+	// Hook, if set, runs before each apply.
+	Hook *App
+}
+
+// App is a Deployment with its Service, Secret, route and Dependencies.
+type App struct {
+	// ID stays the same through all renames.
+	ID int
+	// Name is the name of the Deployment, and Selector the value of its label app.
+	Name, Selector string
+	// Track, if set, is a pod label that the Service selects and the Deployment does not.
+	Track string
+	// Service and Route are the names of those objects. Route may be empty.
+	Service, Route string
+
+	Image, Variable, Secret int
+	Replicas                int
+	Port, ContainerPort     int
+	Calls                   []Call
+
+	// IsBroken pods never become ready, and IsSlow pods take long.
+	IsBroken, IsSlow    bool
+	HasCanary, HasOffer bool
+	// IsRecreated and HasNumericTarget make some changes interrupt the app.
+	IsRecreated, HasNumericTarget bool
+}
+
+// Call is a Dependency on another app.
+type Call struct {
+	Name   string
+	Target int
+	// IsBound takes the address from the Dependency instead of the pod template.
+	IsBound bool
+	// IsByNumber makes the Dependency give the port's number instead of its name.
+	IsByNumber bool
+}
+
+// Clone returns a copy that shares nothing with p.
+func (p Project) Clone() Project {
+	clone := Project{Apps: slices.Clone(p.Apps)}
+	if p.Hook != nil {
+		clone.Hook = new(*p.Hook)
+	}
+
+	for _, app := range clone.listCallers() {
+		app.Calls = slices.Clone(app.Calls)
+	}
+	return clone
+}
+
+// Find returns the app with an ID, or nil.
+func (p Project) Find(id int) *App {
+	i := slices.IndexFunc(p.Apps, func(a App) bool { return a.ID == id })
+	if i < 0 {
+		return nil
+	}
+	return &p.Apps[i]
+}
+
+// listCallers returns the apps and the hook.
+func (p Project) listCallers() (callers []*App) {
+	for i := range p.Apps {
+		callers = append(callers, &p.Apps[i])
+	}
+	if p.Hook != nil {
+		callers = append(callers, p.Hook)
+	}
+	return callers
+}
+
+// IsBroken reports whether an apply of p must fail.
+func (p Project) IsBroken() bool {
+	return slices.ContainsFunc(p.listCallers(), func(a *App) bool { return a.IsBroken })
+}
+
+// Pods has the parts of a pod spec that depend on where the project runs, as YAML flow members.
+type Pods struct {
+	// Container has at least the image.
+	Container string
+	Spec      string
+}
+
+// Format returns the project's documents as YAML.
+func (p Project) Format(pods Pods) string {
+	var documents []string
+	for _, app := range p.Apps {
+		documents = append(documents, app.formatSecret(), p.formatDeployment(app, pods), app.formatService())
+		documents = append(documents, p.formatDependencies(app, "Deployment")...)
+
+		if app.HasOffer {
+			documents = append(documents, app.formatOffer())
+		}
+		if app.Route != "" {
+			documents = append(documents, app.formatRoute())
+		}
+	}
+
+	if p.Hook != nil {
+		documents = append(documents, p.formatHook(pods))
+		documents = append(documents, p.formatDependencies(*p.Hook, "Job")...)
+	}
+	return strings.Join(documents, "\n---\n") + "\n"
+}
+
+// Host returns the public host of the app's route.
+func (a App) Host() string { return fmt.Sprintf("app-%d.example.com", a.ID) }
+
+func (a App) formatLabels() string {
+	labels := fmt.Sprintf("id: app-%d, app: %s", a.ID, a.Selector)
+	if a.Track != "" {
+		labels += ", track: " + a.Track
+	}
+	return "{" + labels + "}"
+}
+
+func (a App) formatSecret() string {
+	return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: token-%d}, stringData: {token: value-%d}}", a.ID, a.Secret)
+}
+
+func (a App) formatService() string {
+	target := "http"
+	if a.HasNumericTarget {
+		target = fmt.Sprint(a.ContainerPort)
+	}
+	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [{name: http, port: %d, targetPort: %s}]}}",
+		a.Service, a.formatLabels(), a.Port, target)
+}
+
+func (a App) formatOffer() string {
+	return fmt.Sprintf("{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: %s}, spec: {backend: {workload: {kind: Deployment, name: %s}}}}", a.Service, a.Name)
+}
+
+func (a App) formatRoute() string {
+	backend := fmt.Sprintf("{service: {name: %s, port: {number: %d}}}", a.Service, a.Port)
+	return fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %s}, spec: {rules: [{host: %s, http: {paths: [{path: /, pathType: Prefix, backend: %s}]}}]}}",
+		a.Route, a.Host(), backend)
+}
+
+func (p Project) formatDeployment(a App, pods Pods) string {
+	annotations, strategy := "", "RollingUpdate"
+	if a.HasCanary {
+		annotations = `writ.dev/canary: "{duration: 5s}"`
+	}
+	if a.IsRecreated {
+		strategy = "Recreate"
+	}
+
+	variables := append(p.listVariables(a), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
+	container := fmt.Sprintf("{name: main, %s, env: [%s], ports: [{name: http, containerPort: %d}], "+
+		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: 2}}}}",
+		pods.Container, strings.Join(variables, ", "), a.ContainerPort)
+
+	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {replicas: %d, strategy: {type: %s}, "+
+		"selector: {matchLabels: {id: app-%d, app: %s}}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
+		a.Name, annotations, a.Replicas, strategy, a.ID, a.Selector, a.formatLabels(), container, pods.Spec)
+}
+
+func (p Project) formatHook(pods Pods) string {
+	container := fmt.Sprintf("{name: main, %s, env: [%s, {name: ONCE, value: \"true\"}]}", pods.Container, strings.Join(p.listVariables(*p.Hook), ", "))
+	return fmt.Sprintf(`{apiVersion: batch/v1, kind: Job, metadata: {name: %s, annotations: {helm.sh/hook: "pre-install,pre-upgrade"}}, `+
+		"spec: {backoffLimit: 0, template: {spec: {restartPolicy: Never, containers: [%s], %s}}}}", p.Hook.Name, container, pods.Spec)
+}
+
+func (p Project) listVariables(a App) []string {
+	var variables []string
+	add := func(name, value string) {
+		variables = append(variables, fmt.Sprintf("{name: %s, value: %q}", name, value))
+	}
+
+	add("ID", fmt.Sprint(a.ID))
+	add("VERSION", fmt.Sprint(a.Image, ".", a.Variable))
+	add("PORT", fmt.Sprint(a.ContainerPort))
+	add("BROKEN", fmt.Sprint(a.IsBroken))
+	add("SLOW", fmt.Sprint(a.IsSlow))
+
+	for _, call := range a.Calls {
+		if target := p.Find(call.Target); !call.IsBound {
+			add(fmt.Sprint("CALL_", call.Target), fmt.Sprintf("http://%s:%d", target.Service, target.Port))
+		}
+	}
+	return variables
+}
+
+func (p Project) formatDependencies(a App, kind string) (documents []string) {
+	for _, call := range a.Calls {
+		target := p.Find(call.Target)
+		port, variables := "http", ""
+		if call.IsByNumber {
+			port = fmt.Sprint(target.Port)
+		}
+		if call.IsBound {
+			variables = fmt.Sprintf(", env: {CALL_%d: url}", call.Target)
+		}
+
+		documents = append(documents, fmt.Sprintf(
+			"{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: %s}, spec: {consumer: {kind: %s, name: %s}, target: {service: {name: %s, ports: [%q]}}%s}}",
+			call.Name, kind, a.Name, target.Service, port, variables))
+	}
+	return documents
+}

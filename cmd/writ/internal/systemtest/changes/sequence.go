@@ -1,0 +1,170 @@
+package changes
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// Commit is one step of a sequence.
+type Commit struct {
+	// Edits names what has changed since the commit before.
+	Edits   []string
+	Project Project
+	// IsRollback restores Project, the last version that succeeded, from the history.
+	IsRollback bool
+	// KillAfter, if not zero, is the number of writes after which the first client is killed.
+	KillAfter int
+	// IsAbandoned says that nobody resumes the killed apply.
+	IsAbandoned bool
+}
+
+// The entries of Commit.Edits that are not changes of one app.
+const (
+	editFix      = "fix"
+	editRevert   = "revert"
+	editRollback = "rollback"
+	editKill     = "kill"
+)
+
+// ListEditKinds returns every name that Commit.Edits can have.
+func ListEditKinds() []string {
+	names := []string{editFix, editRevert, editRollback, editKill}
+	for _, kind := range editKinds {
+		names = append(names, kind.name)
+	}
+	return names
+}
+
+// Sequence is a first version of a project, and the commits that follow it.
+type Sequence []Commit
+
+// Generate returns the sequence of a seed, with a number of commits after the first.
+func Generate(seed uint64, commits int) Sequence {
+	e := &editor{Project: &Project{}, random: rand.New(rand.NewPCG(seed, 0))}
+	e.buildFirstVersion()
+
+	good := e.Clone()
+	sequence := Sequence{{Project: good}}
+	for range commits {
+		last := sequence[len(sequence)-1]
+		commit := e.buildCommit(good, last.Project.IsBroken() || last.IsAbandoned)
+		sequence = append(sequence, commit)
+
+		if !commit.Project.IsBroken() && !commit.IsAbandoned {
+			good = commit.Project
+		}
+	}
+	return sequence
+}
+
+func (e *editor) buildFirstVersion() {
+	e.addApp().Route = "route"
+	for range 1 + e.random.IntN(2) {
+		caller := e.random.IntN(len(e.Apps))
+		provider := e.addApp()
+		provider.IsRecreated = e.isLikely(20)
+		provider.HasNumericTarget = e.isLikely(10)
+
+		e.Apps[caller].Calls = append(e.Apps[caller].Calls, e.buildCall(provider.ID))
+	}
+}
+
+func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) {
+	switch choice := e.random.IntN(3); {
+	case !followsFailure:
+		commit.Edits = e.makeEdits(1 + e.random.IntN(2))
+	case choice == 0:
+		for _, app := range e.listCallers() {
+			app.IsBroken = false
+		}
+		commit.Edits = append([]string{editFix}, e.makeEdits(e.random.IntN(2))...)
+	case choice == 1:
+		*e.Project = good.Clone()
+		commit.Edits = []string{editRevert}
+	default:
+		*e.Project = good.Clone()
+		commit.Edits = []string{editRollback}
+		commit.IsRollback = true
+	}
+
+	if e.isLikely(4) {
+		commit.Edits = append(commit.Edits, editKill)
+		commit.KillAfter = 1 + e.random.IntN(4)
+		commit.IsAbandoned = e.isLikely(2)
+	}
+	commit.Project = e.Clone()
+	return commit
+}
+
+func (e *editor) makeEdits(count int) (names []string) {
+	for len(names) < count {
+		kind := editKinds[e.random.IntN(len(editKinds))]
+		app := &e.Apps[e.random.IntN(len(e.Apps))]
+		id := app.ID
+
+		e.serial++
+		if kind.run(e, app) {
+			names = append(names, fmt.Sprintf("%s of %d", kind.name, id))
+		}
+	}
+
+	// A change that fails is the hardest test of what the old pods keep.
+	if count > 0 && e.isLikely(6) {
+		app := &e.Apps[e.random.IntN(len(e.Apps))]
+		app.IsBroken = true
+		names = append(names, fmt.Sprint("break app of ", app.ID))
+	}
+	return names
+}
+
+// CountEdits adds the kinds of edits in s to counts.
+func (s Sequence) CountEdits(counts map[string]int) {
+	for _, commit := range s {
+		for _, edit := range commit.Edits {
+			kind, _, _ := strings.Cut(edit, " of ")
+			counts[kind]++
+		}
+	}
+}
+
+// Shorten returns a part of s for which fails is still true, and from which no commit can be removed.
+func (s Sequence) Shorten(fails func(Sequence) bool) Sequence {
+	for i := len(s) - 1; i >= 0 && len(s) > 1; i-- {
+		shorter := slices.Delete(slices.Clone(s), i, i+1)
+		if first := shorter[0]; first.IsRollback || first.IsAbandoned || first.Project.IsBroken() {
+			continue
+		}
+
+		shorter.updateRollbacks()
+		if fails(shorter) {
+			s = shorter
+		}
+	}
+	return s
+}
+
+// updateRollbacks gives each rollback the last version that succeeds before it.
+func (s Sequence) updateRollbacks() {
+	good := s[0].Project
+	for i, commit := range s {
+		if commit.IsRollback {
+			s[i].Project = good
+		} else if !commit.Project.IsBroken() && !commit.IsAbandoned {
+			good = commit.Project
+		}
+	}
+}
+
+// String lists the commits with their apps.
+func (s Sequence) String() string {
+	var text strings.Builder
+	for i, commit := range s {
+		fmt.Fprintf(&text, "%d. %s (killed after %d writes, abandoned: %t)\n", i, strings.Join(commit.Edits, ", "), commit.KillAfter, commit.IsAbandoned)
+		for _, app := range commit.Project.listCallers() {
+			fmt.Fprintf(&text, "     %v\n", *app)
+		}
+	}
+	return text.String()
+}
