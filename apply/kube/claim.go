@@ -239,12 +239,17 @@ func (w *work) writeRecord(ctx context.Context, op api.Operation) error {
 		_, _, err := c.Apply(ctx, op.Object, client.ApplyOptions{Force: true})
 		return err
 	}
-	if api.RevisionKind.Is(op.Object) {
+	if api.RevisionKind.Is(op.Object) && op.Action == api.ActionCreate {
 		// An apply that stopped halfway has left a revision of this number.
 		if left, err := c.Client.Get(ctx, k); err == nil {
 			op.ResourceVersion = left.Meta().ResourceVersion
 		}
 	}
-	_, err := c.keep(ctx, op.Object, nil, op.ResourceVersion)
+
+	marks := map[string]string{}
+	if outcome := op.Object.Meta().Annotations[api.AnnotationOutcome]; outcome != "" {
+		marks[markOutcome] = outcome
+	}
+	_, err := c.keep(ctx, op.Object, marks, op.ResourceVersion)
 	return err
 }

@@ -46,6 +46,16 @@ const (
 	markIncomplete = "incomplete"
 )
 
+// markOutcome in the data of a revision is its api.AnnotationOutcome.
+const markOutcome = "outcome"
+
+// markAnnotations has the annotation that each mark is read as.
+var markAnnotations = map[string]string{
+	markIncomplete: api.AnnotationIncomplete,
+	markApplier:    record.AnnotationApplier,
+	markOutcome:    api.AnnotationOutcome,
+}
+
 const (
 	// maxRecord is what of a ConfigMap's 1 MiB a record may take.
 	maxRecord = 1_000_000
@@ -183,9 +193,17 @@ func decodeRecord(o object.Object) (object.Object, error) {
 	delete(meta, "managedFields")
 	delete(meta, "labels")
 	delete(meta, "annotations")
-	if digest := marks[markIncomplete]; digest != nil {
-		meta["annotations"] = map[string]any{api.AnnotationIncomplete: digest}
+
+	annotations := map[string]string{}
+	for mark, annotation := range markAnnotations {
+		if value, ok := marks[mark].(string); ok {
+			annotations[annotation] = value
+		}
 	}
+	if len(annotations) > 0 {
+		meta["annotations"] = annotations
+	}
+
 	r, err := object.FromTree(map[string]any{"apiVersion": kind.APIVersion(), "kind": kind.Kind, "metadata": meta, "spec": spec})
 	if err == nil && kind.Kind == api.ReleaseKind.Kind {
 		_, err = api.Decode[api.Release](r)

@@ -25,6 +25,9 @@ const (
 // AnnotationDamaged on a listed Release without a spec says why its ConfigMap cannot be read.
 const AnnotationDamaged = "writ.dev/damaged"
 
+// AnnotationApplier on a Release that is read from Kubernetes names the user whose commit is under way.
+const AnnotationApplier = "writ.dev/applier"
+
 // IsChunk reports whether a key is that of a chunk.
 func IsChunk(k object.Key) bool {
 	return k == api.ConfigMap.Key(k.Namespace, k.Name) && strings.HasPrefix(k.Name, ChunkPrefix)
