@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -98,8 +97,7 @@ func (p *Plan) validate(ctx context.Context, c api.Client, o CommitOptions) erro
 }
 
 // commitPlan commits the objects and the record of a plan.
-func commitPlan(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result, error) {
-	transaction := rand.Text()
+func commitPlan(ctx context.Context, c api.Client, p *Plan, o CommitOptions, transaction string) (*Result, error) {
 	var cm *commit
 	var last error
 	for range attempts {

@@ -126,35 +126,35 @@ func Forget(ctx context.Context, c api.Client, namespace, name string) error {
 }
 
 // ComputeRollback returns the plan that restores revision number of o.Release. Number 0
-// selects the previous revision or, if the last apply was incomplete and so added none,
-// the latest revision.
+// selects the newest revision before the last apply whose [api.Outcome] is not failed, and
+// the plan's warnings name the revisions that this skips. An incomplete apply has added no
+// revision, so the latest revision comes before it.
 func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options) (*Plan, error) {
 	o.Namespace = cmp.Or(o.Namespace, "default")
 	revisions, err := History(ctx, c, o.Namespace, o.Release)
 	if err != nil {
 		return nil, err
 	}
+
+	var r Revision
+	var warnings []string
 	if number == 0 {
-		current, err := readRelease(ctx, c, o)
-		if err != nil {
-			return nil, err
-		}
-		if current.IsIncomplete() {
-			number = current.Spec.Revision
-		}
+		r, warnings, err = chooseRollback(ctx, c, revisions, o)
+	} else {
+		r, err = Find(revisions, number)
 	}
-	r, err := Find(revisions, number)
 	if err != nil {
 		return nil, err
 	}
+
 	b, err := r.LoadBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
 	plan, err := Compute(ctx, c, b, o)
-	if newest := revisions[0].Spec; err == nil && number == 0 && newest.Rollback > 0 && newest.Rollback != o.Rollback {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("this restores revision %d, which revision %d rolled back", o.Rollback, newest.Revision))
+	if err == nil {
+		plan.Warnings = append(plan.Warnings, warnings...)
 	}
 	return plan, err
 }

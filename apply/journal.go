@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // journal makes every write of a Run to its release. Each write commits a step's objects
@@ -30,6 +28,11 @@ type journal struct {
 	known map[object.Key]bool
 	// copies are the deferred deletions of what widenAccess has created.
 	copies []ObjectPlan
+	authorship
+}
+
+func newJournal(c api.Client, p *Plan, o CommitOptions) *journal {
+	return &journal{client: c, plan: p, options: o, authorship: authorship{transactions: map[string]bool{}}}
 }
 
 // open reads the plan's record, which a plan with stages must have.
@@ -47,6 +50,7 @@ func (j *journal) open() error {
 		return err
 	}
 	j.next = next.Spec
+	j.uid = rec.UID
 	j.revision = next.Spec.Revision
 	if !rec.Amends {
 		j.revision--
@@ -57,27 +61,23 @@ func (j *journal) open() error {
 // begin notes the release as it is before the first of several commits.
 func (j *journal) begin(current *record.Release) {
 	j.isAhead = current.IsIncomplete()
+	j.transactions[current.Spec.Transaction] = true
 	j.known = map[object.Key]bool{}
 	for _, k := range current.Spec.Journal.Written {
 		j.known[k] = true
 	}
 }
 
-// readLatest reads the release, whoever has applied it last.
-func (j *journal) readLatest(ctx context.Context) (*record.Release, error) {
-	return readRelease(ctx, j.client, Options{Release: j.plan.Release, Namespace: j.plan.Namespace, Target: j.plan.Target})
-}
-
-// read reads the release, which must not have got another apply's revision.
+// read reads the release. It returns a *SupersededError if that no longer belongs to the Run.
 func (j *journal) read(ctx context.Context) (*record.Release, error) {
-	current, err := j.readLatest(ctx)
-	if err == nil && current.Spec.Revision != j.revision {
-		return nil, diag.List{{
-			Code: "STALE", Object: j.plan.Record.Object.Key().String(), Hint: "plan again",
-			Message: fmt.Sprintf("is at revision %d instead of %d, so the remaining stages did not run", current.Spec.Revision, j.revision),
-		}}
+	current, err := readRelease(ctx, j.client, Options{Release: j.plan.Release, Namespace: j.plan.Namespace, Target: j.plan.Target})
+	if err != nil {
+		return nil, err
 	}
-	return current, err
+	if err := j.checkSuperseded(&current.Holder); err != nil {
+		return nil, err
+	}
+	return current, nil
 }
 
 // amend commits objects and a new spec of the current revision.
@@ -91,10 +91,10 @@ func (j *journal) amend(ctx context.Context, current *record.Release, spec api.R
 	}
 
 	p := j.plan
-	result, err := commitPlan(ctx, j.client, &Plan{
+	result, err := j.commit(ctx, &Plan{
 		Release: p.Release, Namespace: p.Namespace, Target: p.Target, ServerSideApply: true, Created: p.Created,
 		Objects: objects, Record: rec, resumeHint: p.formatResumeHint(),
-	}, j.options)
+	})
 	if err == nil {
 		j.isAhead = spec.PendingHooks == record.PendingRevision
 	}
@@ -169,11 +169,11 @@ func (j *journal) commitRevision(ctx context.Context, rest Plan) (result *Result
 		}
 	}
 
-	if result, err = commitPlan(ctx, j.client, &rest, j.options); err != nil {
+	if result, err = j.commit(ctx, &rest); err != nil {
 		return nil, err
 	}
 	j.revision = j.next.Revision
-	j.isAhead = false
+	j.isAhead = j.next.PendingHooks == record.PendingRevision // a repair leaves it so
 	return result, nil
 }
 

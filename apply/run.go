@@ -73,7 +73,8 @@ type Run struct {
 	Unconfirmed []Progress
 	// Unverified lists the objects whose readiness cannot be known, with the reasons.
 	Unverified []Progress
-	// Warnings describe the waits that were skipped because their objects could not be read.
+	// Warnings describe the waits that were skipped because their objects could not be read, and
+	// an outcome that could not be written to the history.
 	Warnings []string
 	// Lag is set if nodes have not confirmed a change of Dependencies or Ingresses.
 	// It is never set with NoWait.
@@ -109,13 +110,16 @@ func NewRun(c api.Client, p *Plan, o RunOptions) *Run {
 	o.Settle = cmp.Or(o.Settle, DefaultSettle)
 	o.NetworkDelay = cmp.Or(o.NetworkDelay, DefaultNetworkDelay)
 
-	j := &journal{client: c, plan: p, options: o.CommitOptions}
+	j := newJournal(c, p, o.CommitOptions)
 	return &Run{Plan: p, client: c, options: o, journal: j, phases: phases, jobs: map[object.Key]converge.Status{}}
 }
 
 // Execute runs all remaining stages, and stops at the first failure. In addition to the
 // errors of [Apply], it returns a [*WaitError] if the release does not become ready. If
-// [RunOptions.Rollback] applies to the failure, the error is a [*RollbackError].
+// [RunOptions.Rollback] applies to the failure, the error is a [*RollbackError]. If
+// another apply takes over the release first, the error is a [*SupersededError].
+//
+// Execute records the revision's outcome in the history: see [api.Outcome].
 func (r *Run) Execute(ctx context.Context) error { return r.ExecuteThrough(ctx, PhasePrune) }
 
 // ExecuteThrough is like [Run.Execute], but returns after the phase last. A later call
@@ -141,14 +145,27 @@ func (r *Run) ExecuteThrough(ctx context.Context, last Phase) error {
 }
 
 func (r *Run) executePhase(ctx context.Context, phase Phase) error {
+	hasSteps := false
 	for len(r.steps) > 0 && r.steps[0].phase == phase {
 		s := r.steps[0]
-		last, err := drive(ctx, s.action, s.timeout)
+		last, err := r.driveStep(ctx, s)
 		if err != nil || last.verdict != api.VerdictPassed {
-			r.abandonCanaries(ctx, s, last)
+			if !isSuperseded(err) { // otherwise the other apply has inherited the holds
+				r.abandonCanaries(ctx, s, last)
+			}
 			return r.stop(ctx, r.buildOutcome(s, last, err))
 		}
 		r.steps = r.steps[1:]
+		hasSteps = true
+	}
+
+	if hasSteps {
+		if err := r.confirmPhase(ctx, phase); err != nil {
+			return r.stop(ctx, outcome{step: step{phase: phase}, cause: err})
+		}
+	}
+	if phase == PhasePrune && !r.options.NoWait && !r.journal.isAhead {
+		r.recordOutcome(ctx, api.OutcomeSucceeded)
 	}
 
 	r.options.Report(ctx, r, phase, nil)
@@ -157,8 +174,15 @@ func (r *Run) executePhase(ctx context.Context, phase Phase) error {
 
 // stop ends a Run at a step that has not passed.
 func (r *Run) stop(ctx context.Context, o outcome) error {
+	if ctx.Err() == nil && r.hasRevisionFailed(o) {
+		r.recordOutcome(ctx, api.OutcomeFailed)
+	}
+
 	err := r.buildError(o)
 	r.options.Report(ctx, r, o.step.phase, err)
+	if isSuperseded(err) {
+		return err
+	}
 
 	if len(r.steps) > 1 && r.steps[1].followsFailure {
 		_, _ = r.steps[1].advance(ctx) // what it cannot record stays unknown

@@ -17,10 +17,15 @@ type outcome struct {
 	cause error
 	// partial says that some of the plan is applied, and permanent that waiting cannot help.
 	partial, permanent bool
+	// verdict is the step's last verdict. hasTimedOut is true if that was still unknown, without an error.
+	verdict     api.Verdict
+	hasTimedOut bool
 }
 
 func (r *Run) buildOutcome(s step, last status, err error) outcome {
 	o := outcome{step: s, cause: cmp.Or(err, last.cause), permanent: last.verdict == api.VerdictFailed}
+	o.verdict = last.verdict
+	o.hasTimedOut = err == nil && last.verdict == api.VerdictUnknown
 	o.partial = r.Result != nil || !slices.Contains(r.phases, PhaseApply)
 
 	switch canary, isCanary := s.action.(*canaryStep); {
@@ -55,6 +60,9 @@ func (o outcome) callsForRollback(options *RollbackOptions) bool {
 
 // buildError returns the exported error of an outcome.
 func (r *Run) buildError(o outcome) error {
+	if isSuperseded(o.cause) {
+		return o.cause
+	}
 	if o.step.hook != nil {
 		return o.step.hook.buildError(o.cause)
 	}
@@ -101,6 +109,9 @@ func (r *Run) buildWaveError(o outcome) error {
 // left some of p's objects applied.
 func (p *Plan) IsPartial(err error) bool {
 	if e, ok := errors.AsType[*CanaryError](err); ok {
+		return e.Partial
+	}
+	if e, ok := errors.AsType[*SupersededError](err); ok {
 		return e.Partial
 	}
 	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool {

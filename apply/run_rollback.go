@@ -114,8 +114,8 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 		}
 	}
 	// The plan is stale if another apply follows this check.
-	if failed := r.Plan.findRevision(); failed > 0 && back.findRevision() > failed+1 {
-		return nil, errors.New("the release has been applied again in the meantime")
+	if err := r.journal.confirmRelease(ctx); err != nil {
+		return nil, err
 	}
 	return back, nil
 }

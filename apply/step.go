@@ -68,6 +68,17 @@ const noTimeout time.Duration = math.MaxInt64
 
 // drive advances an action until it has a verdict, or the timeout is over.
 func drive(ctx context.Context, a action, timeout time.Duration) (status, error) {
+	return driveGuarded(ctx, a, timeout, guard{})
+}
+
+// guard ends a wait early: check runs at each tick, and its error stops the action.
+type guard struct {
+	ticks <-chan time.Time
+	check func(context.Context) error
+}
+
+// driveGuarded is drive with a guard.
+func driveGuarded(ctx context.Context, a action, timeout time.Duration, g guard) (status, error) {
 	if watching, ok := a.(interface{ close() }); ok {
 		defer watching.close()
 	}
@@ -75,17 +86,33 @@ func drive(ctx context.Context, a action, timeout time.Duration) (status, error)
 	s, err := a.advance(ctx)
 	deadline := time.After(timeout)
 	for isOver := timeout == 0; err == nil && s.verdict == api.VerdictUnknown && !isOver; {
-		select {
-		case <-ctx.Done():
-			return s, ctx.Err()
-		case <-deadline:
-			isOver = true
-		case <-s.changed:
-		case <-time.After(cmp.Or(s.pause, noTimeout)):
+		if isOver, err = g.awaitTurn(ctx, s, deadline); err != nil {
+			return s, err
 		}
 		s, err = a.advance(ctx)
 	}
 	return s, err
+}
+
+// awaitTurn blocks until an unknown step should advance again, and reports whether its time is over.
+func (g guard) awaitTurn(ctx context.Context, s status, deadline <-chan time.Time) (isOver bool, _ error) {
+	paused := time.After(cmp.Or(s.pause, noTimeout))
+	for {
+		select {
+		case <-ctx.Done():
+			return false, ctx.Err()
+		case <-deadline:
+			return true, nil
+		case <-s.changed:
+			return false, nil
+		case <-paused:
+			return false, nil
+		case <-g.ticks:
+			if err := g.check(ctx); err != nil {
+				return false, err
+			}
+		}
+	}
 }
 
 // timeouts are those of the steps that a controller comes back for.

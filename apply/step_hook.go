@@ -114,9 +114,6 @@ func (r *Run) endHooks(ctx context.Context) error {
 		for _, h := range r.Plan.ListHooks(PhasePost) {
 			finishHook(spec, h.Key)
 		}
-		if spec.PendingHooks == record.PendingRevision {
-			return // the next apply has begun
-		}
 		spec.PendingHooks = ""
 		spec.Installing = false
 		record.DropResults(&spec.Journal, func(result api.JobResult) bool { return result.Phase != "" })

@@ -59,7 +59,7 @@ func (r *Run) recordJobs(keys []object.Key) once {
 }
 
 func (r *Run) commitResults(ctx context.Context, jobs []ObjectPlan) error {
-	current, err := r.journal.readLatest(ctx)
+	current, err := r.journal.read(ctx)
 	if err != nil {
 		return err
 	}

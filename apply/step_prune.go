@@ -114,17 +114,9 @@ func (r *Run) prune(ctx context.Context) (deleted []object.Key, err error) {
 		r.Unpruned = nil
 		r.draining = object.Key{}
 		r.audience = audience{}
-		current, err := r.journal.readLatest(ctx)
+		current, err := r.journal.read(ctx)
 		if err != nil {
 			return err
-		}
-
-		revision := r.Plan.findRevision()
-		if current.Spec.Digest != r.Plan.Digest || revision != 0 && revision != current.Spec.Revision {
-			for _, k := range r.Plan.ListDeferred() {
-				r.keep(k, "the release has been applied again")
-			}
-			return nil
 		}
 
 		p, err := r.planPrune(ctx, current)

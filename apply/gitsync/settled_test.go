@@ -60,8 +60,14 @@ func (w *serverWorld) wantEmptyPlan(b *render.Bundle) {
 	}
 }
 
+// rollBack names the previous revision, which may be stuck, since there are no nodes.
 func (w *serverWorld) rollBack() {
-	plan, err := apply.ComputeRollback(w.t.Context(), w.applier, 0, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
+	history, err := apply.History(w.t.Context(), w.applier, "default", "shop")
+	check(w.t, err)
+	previous, err := apply.Find(history, 0)
+	check(w.t, err)
+
+	plan, err := apply.ComputeRollback(w.t.Context(), w.applier, previous.Spec.Revision, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 	check(w.t, err)
 	_, err = apply.Apply(w.t.Context(), w.applier, plan, apply.CommitOptions{})
 	check(w.t, err)

@@ -48,6 +48,10 @@ func (p *pass) runStages(ctx context.Context) {
 		p.memory.lags = append(p.memory.lags, run.Lag)
 	}
 
+	if err != nil { // endRollout reports them after a success
+		p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, run.Warnings...))
+	}
+
 	// A pass that only resumes later stages has applied nothing new.
 	if resumes := p.plan.Record != nil && p.plan.Record.Amends && !slices.ContainsFunc(p.changes.Objects, isWrite); !resumes {
 		p.result = run.Result
@@ -58,6 +62,7 @@ func (p *pass) runStages(ctx context.Context) {
 	var login *apply.LoginError
 	var rollback *apply.RollbackError
 	var canary *apply.CanaryError
+	var superseded *apply.SupersededError
 	switch {
 	case err == nil:
 		p.applied = true
@@ -65,6 +70,8 @@ func (p *pass) runStages(ctx context.Context) {
 		p.maySettle = len(p.drift)+len(p.plan.ListDeferred()) == 0 && !slices.ContainsFunc(p.plan.Objects, isKept)
 	case errors.As(err, &rollback):
 		p.reportRollback(rollback)
+	case errors.As(err, &superseded):
+		p.reportSuperseded(run, superseded)
 	case errors.As(err, &canary):
 		p.reportCanary(canary)
 	case errors.As(err, &hook):
@@ -91,6 +98,22 @@ func (p *pass) runStages(ctx context.Context) {
 		// The lock that a killed apply left on the release expires within seconds.
 		p.failure.passing = p.failure.passing || staged
 	}
+}
+
+// reportSuperseded records a Run whose release another apply has taken over. It keeps the
+// rollout, from which the next pass decides whether to apply again or to hold a rollback.
+func (p *pass) reportSuperseded(run *apply.Run, e *apply.SupersededError) {
+	s := &p.source.Status
+	if run.Result != nil || p.plan.Empty() {
+		p.recordRevision(s)
+	} else if p.release.Spec.Rollback > 0 {
+		s.Digest = "" // the next pass must not hold what this one has begun
+	}
+	if e.Partial {
+		s.PartialRevision = p.commit.String()
+	}
+
+	p.fail(api.SourceApplied, reasonCluster, true, e)
 }
 
 func isWrite(o apply.ObjectPlan) bool {
