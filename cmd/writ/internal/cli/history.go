@@ -21,8 +21,8 @@ func (a *app) historyCmd() *cobra.Command {
 		Use:   "history [RELEASE]",
 		Short: "Show the revision history of a release",
 		Long: `List the retained revisions of RELEASE, or of all releases in the namespace, newest first,
-with their time, author and sources. Compare two with 'writ diff RELEASE REV1 REV2', or
-restore one with 'writ rollback RELEASE REV'.`,
+with their outcome (succeeded, failed or unknown), time, author and sources. Compare two
+with 'writ diff RELEASE REV1 REV2', or restore one with 'writ rollback RELEASE REV'.`,
 		Example: `  writ history
   writ history shop-prod -n shop -o json`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
@@ -70,6 +70,7 @@ type entry struct {
 	Rollback  int64             `json:"rollback,omitempty"`
 	Inputs    map[string]string `json:"inputs,omitempty"`
 	Summary   api.PlanSummary   `json:"summary"`
+	Outcome   api.Outcome       `json:"outcome"`
 	// Unpruned counts the removed objects that the release still has.
 	Unpruned int `json:"unpruned,omitempty"`
 }
@@ -92,7 +93,7 @@ func (a *app) history(ctx context.Context, c api.Client, releases []deploy.Relea
 				unpruned = len(keys)
 			}
 
-			entries = append(entries, entry{release.Namespace, release.Name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, r.Author(), s.Source, s.Digest, s.Rollback, r.PublicInputs(), s.Summary, unpruned})
+			entries = append(entries, entry{release.Namespace, release.Name, s.Revision, s.AppliedAt.UTC(), s.AppliedBy, r.Author(), s.Source, s.Digest, s.Rollback, r.PublicInputs(), s.Summary, r.ReadOutcome(), unpruned})
 		}
 	}
 	if output != "" {
@@ -102,12 +103,12 @@ func (a *app) history(ctx context.Context, c api.Client, releases []deploy.Relea
 	if all {
 		fmt.Fprint(w, "NAMESPACE\t")
 	}
-	fmt.Fprintln(w, "RELEASE\tREVISION\tAPPLIED\tBY\tSOURCE\tDIGEST\tDID")
+	fmt.Fprintln(w, "RELEASE\tREVISION\tOUTCOME\tAPPLIED\tBY\tSOURCE\tDIGEST\tDID")
 	for _, e := range entries {
 		if all {
 			fmt.Fprint(w, e.Namespace, "\t")
 		}
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%.19s\t%s\n", e.Release, e.Revision, e.AppliedAt.Format(time.DateTime), e.describeUser(), cmp.Or(e.Source, "-"), e.Digest, e.did())
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%.19s\t%s\n", e.Release, e.Revision, e.Outcome, e.AppliedAt.Format(time.DateTime), e.describeUser(), cmp.Or(e.Source, "-"), e.Digest, e.did())
 	}
 	return w.Flush()
 }

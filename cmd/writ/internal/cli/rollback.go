@@ -19,8 +19,8 @@ func (a *app) rollbackCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE [REVISION]]",
 		Short: "Roll back a release to an earlier revision",
-		Long: `Plan a rollback to REVISION (default: the previous one or, after an apply that stopped
-halfway, the last complete one), ask for confirmation, and apply it
+		Long: `Plan a rollback to REVISION (default: the newest one before the last apply that has
+not failed), ask for confirmation, and apply it
 as 'writ apply' does. The rollback creates a new revision. History contains no Secret
 values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.
 With --env, RELEASE defaults to that environment's.`,

@@ -33,20 +33,22 @@ type Change struct {
 	Plan    *apply.Plan
 	bundle  *render.Bundle
 	project *project.Project // nil if nothing was rendered
+	// began is when planning began, plus the time spent waiting for confirmation.
+	began time.Time
 
 	// The rest is set by Commit.
 	run     *apply.Run
 	options Options
-	// announces says that the commit and readiness are printed.
+	// announces says that the commit and the success are printed.
 	announces bool
 	isBlocked bool
-	committed time.Time
 	shown     *progress
 	rollback  *apply.RollbackError
 }
 
 // Prepare plans a project. With a saved plan it uses that instead, and p may be nil.
 func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply.Plan, o apply.Options) (c *Change, err error) {
+	began := time.Now()
 	c = &Change{Plan: saved, project: p}
 	e := &project.Environment{}
 	if p != nil {
@@ -75,6 +77,7 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 	if err != nil {
 		c.Close()
 	}
+	c.began = began
 	return c, err
 }
 
@@ -114,7 +117,7 @@ func (c *Cluster) newChange(ctx context.Context, p *project.Project, b *render.B
 	if err == nil {
 		gitsync.WarnIfSynced(ctx, c.Direct, c, plan)
 	}
-	return &Change{Cluster: c, Plan: plan, bundle: b, project: p}, p.Locate(c.explainPlanError(err))
+	return &Change{Cluster: c, Plan: plan, bundle: b, project: p, began: time.Now()}, p.Locate(c.explainPlanError(err))
 }
 
 // explainPlanError adds the remedy to a failure to reach or log in to the cluster.
@@ -193,8 +196,9 @@ func IsPlanFile(path string) bool {
 	return err == nil && (apply.IsPlan(text) || filepath.Ext(path) == ".json" && apply.IsBlank(text))
 }
 
-// PlanRollback plans an earlier revision of o.Release; 0 is the previous one.
+// PlanRollback plans an earlier revision of o.Release. For 0, see apply.ComputeRollback.
 func (c *Cluster) PlanRollback(ctx context.Context, number int64, o Options) (*Change, error) {
+	began := time.Now()
 	if _, err := GetRelease(ctx, c, o.Namespace, o.Release); err != nil {
 		return nil, err
 	}
@@ -203,6 +207,7 @@ func (c *Cluster) PlanRollback(ctx context.Context, number int64, o Options) (*C
 		c.ui.Step("waiting", "up to %s: %s: %s", o.Timeout, d.Object, d.Message)
 	})
 	change, err := c.newChange(ctx, nil, nil, plan, err)
+	change.began = began
 	if err == nil {
 		err = change.planRestoredImages(ctx)
 	}
@@ -246,7 +251,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 		return err
 	}
 	if o.Output != "" {
-		return ui.Encode(o.Output, committed{change.Plan, revision})
+		return ui.Encode(o.Output, committed{Plan: change.Plan, Revision: revision})
 	}
 	if !o.HidePlan {
 		fmt.Fprintf(ui.Out, "removed at revision %d%s\n", revision, describeCommit(change.Plan))

@@ -33,10 +33,11 @@ type outcome struct {
 	Cluster     string `json:"cluster,omitempty"`
 	Status      status `json:"status"`
 	Error       string `json:"error,omitempty"`
-	// Revision is the cluster's, and RolledBackTo the release's.
-	Revision     uint64      `json:"revision,omitempty"`
-	RolledBackTo int64       `json:"rolledBackTo,omitempty"`
-	Plan         *apply.Plan `json:"plan,omitempty"`
+	// Revision is the cluster's, and ReleaseRevision and RolledBackTo are the release's.
+	Revision        uint64      `json:"revision,omitempty"`
+	ReleaseRevision int64       `json:"releaseRevision,omitempty"`
+	RolledBackTo    int64       `json:"rolledBackTo,omitempty"`
+	Plan            *apply.Plan `json:"plan,omitempty"`
 }
 
 func (out *outcome) setError(err error) {

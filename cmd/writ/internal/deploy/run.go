@@ -20,6 +20,8 @@ import (
 type committed struct {
 	Plan     *apply.Plan `json:"plan"`
 	Revision uint64      `json:"revision"`
+	// ReleaseRevision is the number in the history, whereas Revision is the cluster's.
+	ReleaseRevision int64 `json:"releaseRevision,omitempty"`
 }
 
 // Apply prints the plan, asks for confirmation, and runs its stages.
@@ -38,7 +40,7 @@ func (c *Change) Apply(ctx context.Context, o Options) error {
 	}
 
 	if o.Output != "" {
-		err = c.ui.Encode(o.Output, committed{c.Plan, out.Revision})
+		err = c.ui.Encode(o.Output, committed{Plan: c.Plan, Revision: out.Revision, ReleaseRevision: out.ReleaseRevision})
 	}
 	if err != nil {
 		return err
@@ -98,14 +100,18 @@ func (c *Change) Confirm(o Options) error {
 
 func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
 	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
+	asked := time.Now()
 	if err := c.Confirm(o); err != nil {
 		return out, err
 	}
+	c.began = c.began.Add(time.Since(asked))
+
 	if err := c.DeliverImages(ctx); err != nil {
 		return out, err
 	}
 	c.announces = true
 	out.Revision, err = c.Commit(ctx, o, o.Consent())
+	out.ReleaseRevision = c.Revision()
 	switch {
 	case c.run == nil || c.run.Result == nil:
 		out.Status = classifyCommitError(c.Plan, err)
@@ -183,10 +189,14 @@ func (c *Change) IsBlocked() bool { return c.isBlocked }
 // Finish waits for readiness, runs the post-apply hooks and prunes. It follows Commit.
 func (c *Change) Finish(ctx context.Context) error {
 	err := c.run.Execute(ctx)
+	if err == nil && c.announces {
+		c.printSuccess()
+	}
+
 	isInterrupted := errors.Is(err, context.Canceled) && !errors.As(err, new(*apply.HookError)) && !isRollback(err)
 	if c.announces && isInterrupted {
 		return diag.List{{
-			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.run.Result.Revision),
+			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.Revision()),
 			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, c.Plan.Target.FormatFlag()),
 		}}
 	}
@@ -210,6 +220,11 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 			printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
 		}
 	}
+	if err != nil || phase == apply.PhasePrune {
+		for _, warning := range r.Warnings {
+			c.ui.Step("warning", "%s", warning)
+		}
+	}
 	switch {
 	case err != nil:
 	case phase == apply.PhaseRollback:
@@ -219,24 +234,10 @@ func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phas
 		}
 		c.deliverRestoredImages(ctx, r.Plan)
 	case phase == apply.PhaseApply:
-		c.committed = time.Now()
-		if hasWritten := r.Result.Revision > 0 && !isUnchanged(r.Plan); prints && hasWritten {
-			fmt.Fprintf(c.ui.Out, "applied at revision %d%s\n", r.Result.Revision, describeCommit(r.Plan))
+		if hasWritten := r.Result.Release > 0; prints && hasWritten {
+			fmt.Fprintf(c.ui.Out, "wrote the changes%s\n", describeCommit(r.Plan))
 		}
-	case phase == apply.PhaseWait && c.announces && !c.options.NoWait:
-		summary := "all ready"
-		if r.Lag != nil {
-			summary = "ready, but not on every node,"
-		} else if len(r.Unconfirmed) > 0 {
-			summary = "ready, but with unconfirmed files,"
-		} else if len(r.Unverified) > 0 {
-			summary = fmt.Sprintf("ready, but %d not verified,", len(r.Unverified))
-		}
-		fmt.Fprintf(c.ui.Err, "%s after %s\n", summary, time.Since(c.committed).Round(time.Millisecond))
 	case phase == apply.PhasePrune:
-		for _, warning := range r.Warnings {
-			c.ui.Step("warning", "%s", warning)
-		}
 		for _, p := range r.Unpruned {
 			c.ui.Step("warning", "%s is not deleted yet: %s; apply again to prune it", p.Key, p.Status.Message)
 		}

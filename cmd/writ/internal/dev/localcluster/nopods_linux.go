@@ -73,7 +73,7 @@ func markPodsStopped(ctx context.Context, c api.Client, node string, r *sandbox.
 // commitWithoutPods applies a change as far as that is possible without pods. Hooks and
 // waves are not skipped: with --data, a later run must still run them in order.
 func commitWithoutPods(ctx context.Context, ui *terminal.Printer, change *deploy.Change, consent apply.Consent) error {
-	revision, err := change.Commit(ctx, deploy.Options{Timeout: timeoutWithoutPods}, consent)
+	_, err := change.Commit(ctx, deploy.Options{Timeout: timeoutWithoutPods}, consent)
 	if change.IsBlocked() && ctx.Err() == nil {
 		ui.Step("blocked", "applied only in part: the rest waits for a hook or a wave, and no pod runs")
 		return nil
@@ -82,7 +82,7 @@ func commitWithoutPods(ctx context.Context, ui *terminal.Printer, change *deploy
 		return err
 	}
 
-	ui.Step("applied", "revision %d, but no pod runs", revision)
+	ui.Step("applied", "revision %d, but no pod runs", change.Revision())
 	defersDeletions := slices.ContainsFunc(change.Plan.Objects, func(o apply.ObjectPlan) bool { return o.Deferred })
 	if defersDeletions || len(change.Plan.ListHooks(apply.PhasePost)) > 0 {
 		ui.Step("blocked", "post-apply hooks and deferred deletions wait for running pods")

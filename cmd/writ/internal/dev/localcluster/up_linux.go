@@ -255,11 +255,10 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		ctx, stop = w.InterruptOnSave(ctx)
 		defer stop()
 	}
-	revision, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent)
-	if err != nil {
+	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent); err != nil {
 		return nil, err
 	}
-	ui.Step("applied", "revision %d, one transaction", revision)
+	ui.Step("applied", "revision %d, one transaction", change.Revision())
 	return change, nil
 }
 
