@@ -33,6 +33,8 @@ const maxProject = 1 << 20
 type Project struct {
 	// Name is the release's name.
 	Name string
+	// Edition selects the defaults. It is zero if the file names none.
+	Edition Edition
 	// Entry is the program, slash-separated and relative to the directory. It
 	// is "." in a project that has Units.
 	Entry string
@@ -263,6 +265,7 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	p.ReferenceJsonnet = above.ReferenceJsonnet
 	p.WholeCUE = above.WholeCUE
 	p.ProtectData = above.ProtectData
+	p.Edition = above.Edition
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
 	}
@@ -332,10 +335,12 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
+		case "edition":
+			r.p.Edition = r.readEdition(v)
 		case "namespace":
 			r.p.Namespace = r.name(v, ".namespace")
 		case "entry":

@@ -343,6 +343,9 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 	if err == nil {
 		e.Bundle, err = e.Bind(r.Project.listProviders(name))
 	}
+	if err == nil {
+		e.Bundle, err = e.WithEdition(r.Project.File.Edition)
+	}
 	if settings := r.Project.File.Kubernetes.Override(e.Spec.Kubernetes); settings != nil && e.Bundle != nil {
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 		e.Kubernetes = settings

@@ -205,6 +205,9 @@ func loadBundle(ctx context.Context, p *project.Project) (b *render.Bundle, err 
 			targets, bundles = append(targets, p.Target), append(bundles, p.Bundle)
 		}
 		b, err = render.Merge(targets, bundles)
+		if err == nil {
+			b, err = b.WithEdition(p.File.Edition)
+		}
 	}
 	return b, err
 }

@@ -32,7 +32,7 @@ func (b *Before) Changes(p Program) []Use {
 	}
 	var all []Use
 	t := b.Targets[i]
-	if t.Entry != p.Entry || t.Namespace != p.Namespace || !reflect.DeepEqual(t.Settings.Helm, p.Settings.Helm) {
+	if t.Entry != p.Entry || t.Namespace != p.Namespace || t.Edition != p.Edition || !reflect.DeepEqual(t.Settings.Helm, p.Settings.Helm) {
 		all = append(all, Use{Unlike, render.ProjectFile})
 	}
 	for _, name := range differing(given(t), given(p.Target)) {

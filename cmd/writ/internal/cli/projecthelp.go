@@ -17,6 +17,8 @@ func projectTopic() *cobra.Command {
 programs and environments. Each environment is a separate release. All fields are optional:
 
   name: shop
+  edition: 2027                            # apps drain and get a readiness check; changed
+                                           # ConfigMaps and Secrets restart their readers
   namespace: shop                          # default namespace
   inputs: {registry: registry.example}     # available to every program
   units:                                   # the programs; for just one, use entry: app
