@@ -40,6 +40,9 @@ func (cm *commit) restoreDocument(ctx context.Context, it *item, doc object.Obje
 	if doc, err = prepareDocument(it.kind, doc); err != nil {
 		return err
 	}
+	if doc, err = setSecretVersions(doc, readVersionsAnnotation(it.Object)); err != nil {
+		return err
+	}
 	if it.Object, err = addMark(doc, it.Object.Meta().Annotations[api.AnnotationRelease]); err != nil || !form.merged {
 		return err
 	}

@@ -441,6 +441,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	}
 	plan.Rollouts, plan.Capacity = p.rollouts()
 	p.readers()
+	p.warnOfEarlyRestarts()
 	p.warnAboutPredecessors()
 	err := p.warnAboutQuotas(ctx, plan.Rollouts)
 	if err != nil {

@@ -189,6 +189,12 @@ func (p *planner) planCanary(ctx context.Context, it *item) (*Canary, error) {
 		p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because %s", it.Key, why))
 		return nil, nil
 	}
+	if why, err := p.explainUntestedValues(it); err != nil {
+		return fail(err, hintUntestedValues)
+	} else if why != "" {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s has no canary, because %s", it.Key, why))
+		return nil, nil
+	}
 	if change := p.findProviderChange(it.Key); change != nil {
 		hint := "change the provider in an apply of its own, with --skip-canaries"
 		return fail(errors.New("its canary and its old pods would use different data, because "+change.Dependency+" moves to "+change.New), hint)
@@ -307,6 +313,7 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 		case !hasCanary && isRead && !isLiveConfig(it.doc):
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
 		case !hasCanary, isRead && p.buildChange(it).OnlyAddsKeys():
+		case isRead && restartsForValues(deployment.doc) && readWave(it) < readWave(deployment): // the canary tests it
 		case isRead && isLiveConfig(it.doc):
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"
 		case isRead, it.Action == Update && givesAccessTo(it.doc, deployment.Key) && changesSpec(it.ObjectPlan):

@@ -50,7 +50,9 @@ func (p *planner) repeatsRevision() bool {
 			return false // an overlap has ended
 		}
 		// No digest covers Secret values. One that only Writ has written is a new value.
-		return secret.Is(it.Key) && slices.ContainsFunc(it.Changes, func(c FieldChange) bool { return c.Old != nil && c.By == nil })
+		return secret.Is(it.Key) && slices.ContainsFunc(it.Changes, func(c FieldChange) bool {
+			return c.Old != nil && c.By == nil && !isVersionChange(c)
+		})
 	})
 }
 

@@ -155,6 +155,9 @@ func (p *planner) decideAction(ctx context.Context, it *item) (err error) {
 	if err := it.restorePodSettings(); err != nil {
 		return err
 	}
+	if err := p.planSecretVersions(it); err != nil {
+		return err
+	}
 	if it.mark = p.buildMark(it); it.live.IsZero() {
 		it.Action = Create
 		it.Object, err = addMark(it.Object, it.mark)

@@ -21,8 +21,14 @@ const minSeed = 32
 //
 // It does not contact a cluster, so generated credentials are derived from seed. If
 // there are any, seed must be at least 32 bytes long, secret, and the same in every
-// call.
+// call. Under an edition, the seed also keys the digests by which pods restart for new
+// Secret values.
 func ExportForKubernetes(b *render.Bundle, release, seed string) (_ *render.Bundle, warnings []string, err error) {
+	b, untracked, err := exportSecretVersions(b, seed)
+	if err != nil {
+		return nil, nil, err
+	}
+
 	documents, warnings, err := compileDocuments(b, lower.Options{Release: release, Exported: true})
 	if err != nil {
 		return nil, nil, err
@@ -35,7 +41,7 @@ func ExportForKubernetes(b *render.Bundle, release, seed string) (_ *render.Bund
 		}}
 	}
 	documents, err = lower.FillSecrets(documents, nil, seed+release)
-	return b.WithDocuments(documents), warnings, err
+	return b.WithDocuments(documents), append(warnings, untracked...), err
 }
 
 func compileDocuments(b *render.Bundle, o lower.Options) ([]render.Document, []string, error) {

@@ -97,7 +97,7 @@ type exportFlags struct{ target, seedFile, namespace string }
 
 func (f *exportFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.target, "target", "writ", "cluster type: writ, or kube to compile Writ's kinds to Kubernetes objects")
-	cmd.Flags().StringVar(&f.seedFile, "seed-file", "", "with --target kube, a secret file that generated credentials are derived from")
+	cmd.Flags().StringVar(&f.seedFile, "seed-file", "", "with --target kube, a secret file that generated credentials and the versions of Secrets are derived from")
 	cmd.Flags().StringVar(&f.namespace, "default-namespace", "", "with --target kube, the namespace for a project that names none")
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
 }

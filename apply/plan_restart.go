@@ -1,0 +1,124 @@
+package apply
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render/annotation"
+)
+
+// restartsForValues reports whether a workload's pod template follows the values of the
+// ConfigMaps and Secrets that it reads. The document says so, because a rollback has
+// no project to ask for its edition.
+func restartsForValues(workload object.Object) bool {
+	return readTemplateAnnotation(workload, api.AnnotationValuesDigest) != ""
+}
+
+func readTemplateAnnotation(workload object.Object, name string) string {
+	if workload.IsZero() || workload.Group() != api.Deployment.Group || !bytes.Contains(workload.JSON(), []byte(name)) {
+		return "" // saves decoding it
+	}
+
+	value, _, _ := unstructured.NestedString(workload.Tree(), "spec", "template", "metadata", "annotations", name)
+	return value
+}
+
+// listChangedSources returns the ConfigMaps and Secrets in which the plan changes or
+// removes a value that a workload restarts for.
+func (p *planner) listChangedSources(workload *item) (sources []*item) {
+	if !restartsForValues(workload.doc) {
+		return nil
+	}
+
+	for _, r := range reference.ListDataSources(workload.doc) {
+		source := p.findDataSource(r.Target)
+		if source == nil || slices.Contains(sources, source) || lower.HasTemplate(source.doc) {
+			continue
+		}
+
+		isReloaded := isLiveConfig(source.doc) && !r.Is(reference.Environment)
+		if !isReloaded && slices.ContainsFunc(p.listChangedKeys(source), r.ReadsKey) {
+			sources = append(sources, source)
+		}
+	}
+	return sources
+}
+
+// listChangedKeys returns the existing keys of a ConfigMap or Secret that the plan
+// changes or removes.
+func (p *planner) listChangedKeys(source *item) (keys []string) {
+	if source.Action != Update && source.Action != Replace {
+		return nil
+	}
+
+	wanted := readDataKeys(source.result)
+	added := p.listAddedKeys(source)
+	for key, old := range readDataKeys(source.live) {
+		value, exists := wanted[key]
+		if (!exists || value != old) && !slices.Contains(added, key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// readWave returns the wave that a document declares.
+func readWave(it *item) int {
+	wave, _ := annotation.ParseWave(it.doc) // planWaves reports an invalid one
+	return wave
+}
+
+// warnOfEarlyRestarts names the workloads whose new pods start before their values change.
+func (p *planner) warnOfEarlyRestarts() {
+	for _, it := range p.items {
+		if it.Action == Unchanged {
+			continue
+		}
+
+		for _, source := range p.listChangedSources(it) {
+			if readWave(source) > readWave(it) {
+				p.warnings = append(p.warnings, fmt.Sprintf(
+					"%s changes in a later wave than %s, whose new pods get the old values; move it into the same wave or an earlier one", source.Key, it.Key))
+			}
+		}
+	}
+}
+
+// hintUntestedValues says how to apply a change that explainUntestedValues refuses.
+const hintUntestedValues = "apply the two changes one after the other, move the values into an earlier wave with " + annotation.Wave + ", or pass --skip-canaries"
+
+// explainUntestedValues returns why a Deployment's canary is skipped, if a value that it
+// reads changes only after the canary. The pods of that canary would start with the old
+// value, and keep it after the promotion. It is an error if skipping the canary would
+// leave another change of the pods untested.
+func (p *planner) explainUntestedValues(deployment *item) (string, error) {
+	sources := p.listChangedSources(deployment)
+	i := slices.IndexFunc(sources, func(source *item) bool { return readWave(source) >= readWave(deployment) })
+	if i < 0 {
+		return "", nil
+	}
+
+	cause := "the pods of a canary would keep the old values of " + sources[i].Key.String()
+	if deployment.changeSinceHold != "" || slices.ContainsFunc(deployment.Changes, changesPodsOtherwise) {
+		return "", errors.New("its pods change together with their values, and " + cause)
+	}
+	return cause + "; to test the new values, move them into an earlier wave with " + annotation.Wave, nil
+}
+
+// changesPodsOtherwise reports whether a change of a pod template is more than a restart
+// for new values.
+func changesPodsOtherwise(c FieldChange) bool {
+	const annotations = api.InTemplate + ".metadata.annotations"
+
+	isRestart := c.Path == api.FieldPath(annotations, api.AnnotationValuesDigest) || c.Path == api.FieldPath(annotations, api.AnnotationSecretVersions)
+	return strings.HasPrefix(c.Path, api.InTemplate) && !isRestart
+}
