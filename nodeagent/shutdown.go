@@ -75,6 +75,10 @@ func (s *shutdown) run(ctx context.Context) {
 	before := orderShutdown(slices.Collect(maps.Keys(pods)), s.a.grants.all())
 	if s.isMachine || s.a.peers.hasPeers() {
 		s.announce(ctx)
+	} else { // the whole cluster stops
+		for _, h := range pods {
+			h.worker.SkipPreStopSleep()
+		}
 	}
 	s.deadline = time.Now().Add(s.timeout)
 

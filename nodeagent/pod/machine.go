@@ -153,6 +153,8 @@ type machine struct {
 	isInterrupted bool
 	// isDraining makes the pod unready, whatever its containers are.
 	isDraining bool
+	// skipsSleep makes containers stop without a preStop hook that only sleeps.
+	skipsSleep bool
 	// forced means that there is no grace period, and so no overtime.
 	forced bool
 	// held is until when the containers of a deleted pod are not asked to end,

@@ -35,6 +35,12 @@ func (w *Worker) LeaveServices(ctx context.Context, grace time.Duration) {
 	w.o.Withdraw(ctx)
 }
 
+// SkipPreStopSleep makes the pod stop without running preStop hooks that only sleep.
+// They wait for traffic to move to other pods, which is pointless if all pods stop.
+func (w *Worker) SkipPreStopSleep() {
+	w.send(func(m *machine) { m.skipsSleep = true })
+}
+
 // ShutDown stops the pod's containers as a deletion does, and waits for that. The next
 // worker starts them again, if the restart policy allows.
 func (w *Worker) ShutDown(ctx context.Context, grace time.Duration) {

@@ -142,6 +142,15 @@ const minStopTime = 2 * time.Second
 // handlers. The kernel discards a signal that PID 1 does not handle yet.
 const signalSetupTime = time.Second
 
+// runsPreStop reports whether a container runs a hook before it gets its stop signal.
+func (m *machine) runsPreStop(c *container) bool {
+	hook := c.lifecycle().PreStop
+	if hook == nil {
+		return false
+	}
+	return hook.Sleep == nil || !m.skipsSleep
+}
+
 // stopping takes containers through preStop hook, stop signal and kill.
 func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 	var todo []action
@@ -149,7 +158,7 @@ func (m *machine) stopping(now time.Time, at func(time.Time)) []action {
 		if !c.stop || c.phase != running || c.slain {
 			continue
 		}
-		inGrace, hooked := now.Before(c.killAt), c.lifecycle().PreStop != nil
+		inGrace, hooked := now.Before(c.killAt), m.runsPreStop(c)
 		delayed := (hooked || c.sidecar) && !m.forced
 		setUpAt := c.startedAt.Add(signalSetupTime)
 		isSettingUp := c.startedLate && now.Before(setUpAt) && setUpAt.Before(c.killAt)

@@ -42,6 +42,26 @@ func TestLastStep(t *testing.T) {
 	}
 }
 
+func TestSkippedPreStopSleep(t *testing.T) {
+	for want, hook := range map[string]corev1.LifecycleHandler{
+		"term web":    {Sleep: &corev1.SleepAction{Seconds: 5}},
+		"prestop web": {Exec: &corev1.ExecAction{Command: []string{"save"}}},
+	} {
+		pod := testPod(corev1.RestartPolicyNever, "web")
+		pod.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &hook}
+		s := newScript(pod)
+		s.m.skipsSleep = true
+
+		for _, line := range []string{"granted", "sandbox", "up web", "delete 30s"} {
+			s.do(line)
+		}
+
+		if got := s.out.String(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestPullRetryKeepsCause(t *testing.T) {
 	now := time.Now()
 	m := newMachine(testPod(corev1.RestartPolicyNever, "web"), now)
