@@ -23,7 +23,6 @@ web: app.#App & {
 	ports: http: port:  8000
 	probes: http: path: "/healthz"
 	ingress: host: "notes.localhost"
-	container: lifecycle: preStop: sleep: seconds: 5 // until no new requests arrive
 	dependencies: {db: _db, queue: _queue, bucket: _bucket}
 }
 

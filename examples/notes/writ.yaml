@@ -1,4 +1,5 @@
 name: notes
+edition: 2027
 images:
   notes: {context: ./app}
 kubernetes: {dependencies: enforce, hosts: any-address}

@@ -51,7 +51,7 @@ api: app.#App & {
 	disruptionBudget: maxUnavailable: 1
 	ports: http: port: 8080
 	probes: {http: path: "/healthz", period: 2, timeout: 5}
-	// Kubernetes still sends requests for a moment after it has begun to stop a pod.
+	// A stopping pod serves for 2 more seconds, instead of the default 5.
 	container: lifecycle: preStop: sleep: seconds: 2
 	env: {
 		SUPPLIER_URL: "http://example.com/"

@@ -122,6 +122,10 @@ spec:
     spec:
       containers:
       - image: guestbook/api:test
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         name: api
         ports:
         - containerPort: 8080
@@ -172,6 +176,10 @@ spec:
     spec:
       containers:
       - image: guestbook/store:test
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         name: store
         ports:
         - containerPort: 6379
@@ -200,6 +208,10 @@ spec:
     spec:
       containers:
       - image: guestbook/web:test
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         name: web
         ports:
         - containerPort: 8080
