@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
 )
 
@@ -21,6 +22,15 @@ import (
 // no project to ask for its edition.
 func restartsForValues(workload object.Object) bool {
 	return readTemplateAnnotation(workload, api.AnnotationValuesDigest) != ""
+}
+
+// handlesNewValues reports whether the edition decides what new values do to a workload,
+// so that a warning would ask for nothing: it is restarted, or it is a Job, which runs once.
+func (p *planner) handlesNewValues(workload *item) bool {
+	if hasKind(workload.Key, api.Job) {
+		return p.given.Edition >= render.Edition2027
+	}
+	return restartsForValues(workload.doc)
 }
 
 func readTemplateAnnotation(workload object.Object, name string) string {

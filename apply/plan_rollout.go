@@ -192,7 +192,7 @@ func (p *planner) readers() {
 		for _, it := range p.items {
 			spec, n := pods(it.result)
 			keepsPods := spec != nil && n > 0 && it.Action != Create && !rolled[it.Key]
-			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) && !restartsForValues(it.doc) {
+			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) && !p.handlesNewValues(it) {
 				names = append(names, it.Key.String())
 			}
 		}
