@@ -1,6 +1,8 @@
 # yaml-language-server: $schema=.writ/writ.schema.json
 # Project settings. For all fields, run: writ help project
 name: NAME
+# Safe defaults for rollouts, such as restarting pods whose configuration changes.
+edition: 2027
 environments:
   dev:
     inputs: {replicas: 1}

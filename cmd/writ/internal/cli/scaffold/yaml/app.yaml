@@ -16,6 +16,10 @@ spec:
         image: writ.local/hello:1 # a placeholder that only writ up provides
         ports:
         - {name: http, containerPort: 8080}
+        readinessProbe:
+          httpGet: {path: /healthz, port: http}
+        lifecycle:
+          preStop: {sleep: {seconds: 5}} # serve until no new requests arrive
 ---
 apiVersion: v1
 kind: Service
