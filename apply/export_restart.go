@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -71,7 +72,7 @@ func indexSecretValues(b *render.Bundle) (secretValues, error) {
 		if err != nil {
 			return nil, err
 		}
-		values[doc.Key()] = readDataKeys(folded)
+		values[doc.Key()] = order.ReadData(folded)
 	}
 	return values, nil
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -70,9 +71,9 @@ func (p *planner) listChangedKeys(source *item) (keys []string) {
 		return nil
 	}
 
-	wanted := readDataKeys(source.result)
-	added := p.listAddedKeys(source)
-	for key, old := range readDataKeys(source.live) {
+	wanted := order.ReadData(source.result)
+	added := p.buildChange(source).ListAddedKeys()
+	for key, old := range order.ReadData(source.live) {
 		value, exists := wanted[key]
 		if (!exists || value != old) && !slices.Contains(added, key) {
 			keys = append(keys, key)

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -80,9 +81,9 @@ func (p *planner) advanceVersions(it *item) secretVersions {
 		uid = it.live.Meta().UID
 	}
 
-	live := readDataKeys(it.live)
+	live := order.ReadData(it.live)
 	next := secretVersions{}
-	for key, wanted := range readDataKeys(it.Object) {
+	for key, wanted := range order.ReadData(it.Object) {
 		old, exists := live[key]
 		isChanged := exists && decodeSecretValue(old) != decodeSecretValue(wanted)
 

@@ -21,8 +21,8 @@ func (c Change) ListAddedKeys() (keys []string) {
 		return nil
 	}
 
-	live, recorded := readData(c.Live), readData(c.Recorded)
-	for key, wanted := range readData(c.Desired) {
+	live, recorded := ReadData(c.Live), ReadData(c.Recorded)
+	for key, wanted := range ReadData(c.Desired) {
 		value, exists := live[key]
 		_, isRecorded := recorded[key]
 		if !exists || c.IsFromAttempt && !isRecorded && value != wanted {
@@ -36,15 +36,15 @@ func (c Change) ListAddedKeys() (keys []string) {
 
 // OnlyAddsKeys reports whether the update of a ConfigMap or Secret leaves all other keys as they are.
 func (c Change) OnlyAddsKeys() bool {
-	live, wanted := readData(c.Live), readData(c.Desired)
+	live, wanted := ReadData(c.Live), ReadData(c.Desired)
 	for _, key := range c.ListAddedKeys() {
 		live[key] = wanted[key]
 	}
 	return maps.Equal(live, wanted)
 }
 
-// readData returns the entries of a ConfigMap or Secret, which may be zero.
-func readData(o object.Object) map[string]string {
+// ReadData returns the entries of a ConfigMap or Secret, which may be zero.
+func ReadData(o object.Object) map[string]string {
 	all := map[string]string{}
 	if o.IsZero() {
 		return all
