@@ -11,6 +11,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -311,8 +312,8 @@ func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool,
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was marked for deletion"})
 		return true, nil
 	}
-	base := dropBookkeeping(own(kind, o.Base.Object.Tree()))
-	now := dropBookkeeping(own(kind, live.Tree()))
+	base := dropRestart(dropBookkeeping(own(kind, o.Base.Object.Tree())))
+	now := dropRestart(dropBookkeeping(own(kind, live.Tree())))
 	changes := slices.DeleteFunc(diff.Compare(kind, base, now), func(c diff.Change) bool { return o.ignores(c.Path) })
 	if len(changes) > 0 {
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was changed", Deltas: deltas(kind, o, changes, by)})
@@ -320,6 +321,17 @@ func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool,
 	}
 	o.Base = &Base{UID: o.Base.UID, ResourceVersion: live.Meta().ResourceVersion, Object: o.Base.Object}
 	return false, nil
+}
+
+// dropRestart removes the annotation by which the server restarts a workload for new variables,
+// since an earlier stage of the same apply can cause that.
+func dropRestart(tree map[string]any) map[string]any {
+	path := []string{"spec", "template", "metadata", "annotations"}
+	unstructured.RemoveNestedField(tree, append(path, api.AnnotationRestarted)...)
+	if rest, _, _ := unstructured.NestedStringMap(tree, path...); len(rest) == 0 {
+		unstructured.RemoveNestedField(tree, path...)
+	}
+	return tree
 }
 
 // dropBookkeeping removes the annotations that the Deployment controller keeps

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,7 +126,7 @@ func (p *planner) planCopy(ctx context.Context, rule, target *item) error {
 	if target != nil && target.Action == Update {
 		service = target.live
 	}
-	doc, err := order.BuildCopy(rule.live, rule.doc, service)
+	doc, err := order.BuildCopy(rule.live, cmp.Or(rule.doc, rule.live), service)
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,9 @@ func (p *planner) planCopy(ctx context.Context, rule, target *item) error {
 	}
 
 	rule.KeepsAccess = true
-	rule.addReason("the old access lasts until the release is ready")
+	if !rule.Deferred {
+		rule.addReason("the old access lasts until the release is ready")
+	}
 	return err
 }
 

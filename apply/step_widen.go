@@ -92,7 +92,7 @@ func (r *Run) buildCopy(ctx context.Context, rule ObjectPlan) (object.Object, er
 		}
 	}
 
-	if rule.Action == Unchanged {
+	if rule.Action == Unchanged || rule.Action == Delete {
 		rule.Object = live
 	}
 	return order.BuildCopy(live, rule.Object, service)

@@ -86,15 +86,19 @@ func (g *graph) staysAllowed(c call) bool {
 		return false
 	case c.service.Name == "":
 		return string(c.rule.Live.MemberJSON("spec")) == string(c.rule.Desired.MemberJSON("spec"))
-	case len(next.ports) == 0:
-		return true
 	case s.live == nil:
-		return slices.Equal(c.ports, next.ports)
+		return len(next.ports) == 0 || slices.Equal(c.ports, next.ports)
 	}
+	return s.keepsNumbers(c.ports, next.ports)
+}
 
-	return !slices.ContainsFunc(s.live.selectPorts(c.ports), func(port corev1.ServicePort) bool {
-		return !slices.ContainsFunc(s.final.selectPorts(next.ports), func(p corev1.ServicePort) bool { return isSamePort(p, port) })
-	})
+// keepsNumbers reports whether some names cover the ports of the final form that others cover now.
+func (s *service) keepsNumbers(before, after []api.PortName) bool {
+	isLost := func(port corev1.ServicePort) bool {
+		isNumber := slices.Contains(after, api.PortName(fmt.Sprint(port.Port)))
+		return !isNumber && !slices.ContainsFunc(s.final.selectPorts(after), func(p corev1.ServicePort) bool { return isSamePort(p, port) })
+	}
+	return len(after) == 0 || !slices.ContainsFunc(s.live.selectPorts(before), isLost)
 }
 
 // listHalves returns a rule and, on Kubernetes, the provider's policies that belong to it.
@@ -117,8 +121,13 @@ func (g *graph) keepRule(rule *node) {
 	switch {
 	case rule.isDeleted():
 		rule.IsDeferred = true
-	case rule.isCopied, !rule.IsWritten && !rule.is(api.DependencyKind):
-	default:
+	case rule.IsWritten, rule.is(api.DependencyKind):
+		g.copyRule(rule)
+	}
+}
+
+func (g *graph) copyRule(rule *node) {
+	if !rule.isCopied {
 		rule.isCopied = true
 		g.result.Copied = append(g.result.Copied, rule.Key)
 	}
@@ -134,6 +143,11 @@ func (g *graph) deferRule(c call) {
 
 	for _, half := range g.listHalves(c.rule) {
 		g.keepRule(half)
+	}
+
+	// The name of a port follows it to its new number, which the old pods do not call.
+	if s := g.findService(c); d != nil && s.final != nil && isCopyable(c.rule.Live) && !s.keepsNumbers(c.ports, c.ports) && !IsCopy(c.rule.Live) {
+		g.copyRule(c.rule)
 	}
 	c.rule.isUnbound = d != nil && c.caller.next != nil && (d.Spec.HasVariables() || d.Spec.Start == "ready")
 }

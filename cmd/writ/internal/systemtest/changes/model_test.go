@@ -18,16 +18,21 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
 var (
-	sequenceCount = flag.Int("sequences", 100, "how many sequences TestModel runs")
+	sequenceCount = flag.Int("sequences", 0, "how many sequences TestModel runs, in any suite")
 	firstSeed     = flag.Uint64("seed", 1, "the seed of the first sequence")
 	shortens      = flag.Bool("shorten", true, "shorten each sequence that fails")
 )
 
-const commitsPerSequence = 3
+const (
+	commitsPerSequence = 3
+	usualSequences     = 64
+	fullSequences      = 1000
+)
 
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
 // clock. Pods become ready in random order. It checks three invariants after every write:
@@ -36,8 +41,17 @@ const commitsPerSequence = 3
 //  2. No connection is allowed that no version declares.
 //  3. After a success, exactly the desired objects and access remain.
 func TestModel(t *testing.T) {
+	count := *sequenceCount
+	if count == 0 {
+		testenv.RequireSuite(t, "slow")
+		count = usualSequences
+		if testenv.IsFull() {
+			count = fullSequences
+		}
+	}
+
 	counts := map[string]int{}
-	for seed := *firstSeed; seed < *firstSeed+uint64(*sequenceCount); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
 		sequence := Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
 
@@ -62,7 +76,7 @@ func TestModel(t *testing.T) {
 	}
 
 	for _, kind := range ListEditKinds() {
-		if counts[kind] == 0 && *sequenceCount >= 100 {
+		if counts[kind] == 0 && count >= usualSequences {
 			t.Errorf("the edit %q never occurred", kind)
 		}
 	}

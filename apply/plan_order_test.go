@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
 )
 
 // newServingWorld applies docs, and gives the Deployment web ready pods.
@@ -26,6 +27,68 @@ func newServingWorld(t *testing.T, docs ...string) *world {
 		t.Fatal(err)
 	}
 	return w
+}
+
+func hasInterruption(p *apply.Plan, reason string) bool {
+	return slices.ContainsFunc(p.Interruptions, func(i apply.Interruption) bool { return i.Reason == reason })
+}
+
+func TestRemovedAccess(t *testing.T) {
+	for name, test := range map[string]struct {
+		image     string
+		revokeNow bool
+		isKept    bool
+	}{
+		"the pods are replaced": {"web:2", false, true},
+		"the pods stay":         {"web:1", false, false},
+		"revoked at once":       {"web:2", true, false},
+	} {
+		for _, next := range [][]string{nil, {dependency("db", "web", "new", "http")}} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				w := newServingWorld(t, deployment("web", "web:1", ""), dependency("db", "web", "old", "http"))
+
+				b := bundle(t, append(next, deployment("web", test.image, ""))...)
+				p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", RevokeNow: test.revokeNow})
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				isKept := slices.ContainsFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.KeepsAccess || o.Deferred })
+				if isKept != test.isKept || hasInterruption(p, apply.InterruptionRevoked) == test.isKept {
+					t.Errorf("the access is kept: %t, and the interruptions are %v", isKept, p.Interruptions)
+				}
+			})
+		}
+	}
+}
+
+func TestLostTargetOfJobIsAnnounced(t *testing.T) {
+	t.Parallel()
+	buildVersion := func(target string) *render.Bundle {
+		return bundle(t, job("work", ""), strings.Replace(dependency("db", "work", target, "http"), "Deployment", "Job", 1))
+	}
+	w := newWorld(t)
+	w.apply(buildVersion("old"))
+	w.status(api.Job.Key("default", "work"), `{"startTime":"2026-01-01T00:00:00Z","active":1}`)
+
+	if p := w.plan(buildVersion("new")); !hasInterruption(p, apply.InterruptionRevoked) {
+		t.Errorf("got the interruptions %v", p.Interruptions)
+	}
+}
+
+func TestImageChangeIsOneCommit(t *testing.T) {
+	t.Parallel()
+	buildVersion := func(image string) []string {
+		return []string{service("web"), deployment("web", image, ""), service("db"), deployment("db", image, ""), dependency("db", "web", "db", "http")}
+	}
+	w := newServingWorld(t, buildVersion("app:1")...)
+
+	p := w.plan(bundle(t, buildVersion("app:2")...))
+	isWidened := func(o apply.ObjectPlan) bool { return o.KeepsAccess || o.Deferred || len(o.KeptPorts) > 0 }
+	if len(p.Stages) > 0 || slices.ContainsFunc(p.Objects, isWidened) {
+		t.Errorf("got the stages %v and the objects %v", p.Stages, p.Objects)
+	}
 }
 
 func TestTargetPortChange(t *testing.T) {
@@ -50,9 +113,9 @@ func TestTargetPortChange(t *testing.T) {
 			web := deployment("web", "web:2", test.after)
 
 			p := w.plan(bundle(t, moved, web))
-			isWarned := strings.Contains(fmt.Sprint(p.Warnings), "requests to the new pods")
+			isWarned := hasInterruption(p, apply.InterruptionTargetPort)
 			if p.HasWaves() != test.isDelayed || isWarned != (test.isDelayed && test.failsRequests) {
-				t.Errorf("got the stages %v and the warnings %q", p.Stages, p.Warnings)
+				t.Errorf("got the stages %v and the interruptions %v", p.Stages, p.Interruptions)
 			}
 
 			tested := strings.Replace(web, `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{}"}`, 1)
@@ -64,15 +127,15 @@ func TestTargetPortChange(t *testing.T) {
 	}
 }
 
-func TestSwitchToNoReplicasWarns(t *testing.T) {
+func TestSwitchToNoReplicasIsAnnounced(t *testing.T) {
 	t.Parallel()
 	web := deployment("web", "web:1", "")
 	green := strings.Replace(deployment("green", "web:2", ""), `"replicas":2`, `"replicas":0`, 1)
 	w := newServingWorld(t, service("web"), web, green)
 
 	p := w.plan(bundle(t, strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1), web, green))
-	if !strings.Contains(fmt.Sprint(p.Warnings), "Deployment.apps default/green has no replicas") {
-		t.Errorf("got the warnings %q", p.Warnings)
+	if !hasInterruption(p, apply.InterruptionRemoved) {
+		t.Errorf("got the interruptions %v", p.Interruptions)
 	}
 }
 
