@@ -129,7 +129,7 @@ func (x *deriver) rewriteAddresses(it *item) {
 
 	pod := findPodSpec(it)
 	switch {
-	case hostFields[reference.FormatKind(it.key)] != nil:
+	case len(reference.ListHostFields(it.key)) > 0:
 		it.root.Get("metadata").ReplaceTexts("annotations", rewrite)
 		x.replaceHosts(it)
 	case pod.Value != nil:
