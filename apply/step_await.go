@@ -132,8 +132,13 @@ func (r *Run) awaitWave(wave Stage, timeout time.Duration) *awaitStep {
 	part := *r.Plan
 	part.Provisioned = nil      // a Dependency is ready only if its instance is
 	part.MissingApprovals = nil // they must not hold back the later waves
+
+	isAwaitedInstance := func(o ObjectPlan) bool {
+		d := findDependency(cmp.Or(o.Object, o.baseObject()))
+		return len(wave.Awaited) > 0 && d.Spec.Target.Provisions()
+	}
 	part.Objects = slices.DeleteFunc(slices.Clone(part.Objects), func(o ObjectPlan) bool {
-		return !slices.Contains(wave.listAwaited(), o.Key) || o.Deferred || targetsService(o)
+		return !slices.Contains(wave.listAwaited(), o.Key) || o.Deferred || targetsService(o) && !isAwaitedInstance(o)
 	})
 	return r.await(part.Goal(), timeout)
 }

@@ -1,6 +1,7 @@
 package order
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 
@@ -129,8 +130,29 @@ func (p *preparer) addAttached(n *node) {
 		return
 	}
 
-	p.add(n)
-	p.addBinding(n.Desired)
+	if !p.onlyChangesReadyInstance(n) {
+		p.add(n)
+		p.addBinding(n.Desired)
+	}
+}
+
+// onlyChangesReadyInstance reports whether the change of a Dependency on Writ's cluster is one of
+// its instance, which answers now.
+func (p *preparer) onlyChangesReadyInstance(n *node) bool {
+	live, next := decode[api.Dependency](api.DependencyKind, n.Live), decode[api.Dependency](api.DependencyKind, n.Desired)
+	if live == nil || next == nil || n.isNew() || !next.Spec.Target.Provisions() || FindTarget(n.Live) != FindTarget(n.Desired) {
+		return false
+	}
+
+	rest := next.Spec
+	rest.Target = live.Spec.Target
+	isSame := reflect.DeepEqual(rest, live.Spec) && maps.Equal(live.Annotations, next.Annotations)
+	return isSame && !p.hasUnreadyInstance(n.Desired)
+}
+
+// hasUnreadyInstance reports whether the apply writes a workload of a Dependency's instance that does not answer.
+func (p *preparer) hasUnreadyInstance(dependency object.Object) bool {
+	return slices.ContainsFunc(p.workloads, func(n *node) bool { return n.IsProvisioned && provisions(dependency, n.Key) && !n.hasReadyPods() })
 }
 
 // addBinding adds the instance or the login that a Dependency or its binding's Secret leads to.
@@ -148,7 +170,7 @@ func (p *preparer) addBinding(o object.Object) {
 	if lower.IsBinding(o) || d != nil && d.Spec.NameClass() != "" {
 		p.addClasses()
 	}
-	if d != nil && d.Spec.Target.Provisions() {
+	if d != nil && d.Spec.Target.Provisions() && !p.IsKubernetes {
 		p.addInstance(o)
 	}
 }
@@ -188,7 +210,7 @@ func (p *preparer) addInstance(dependency object.Object) {
 	}
 
 	class := p.byKey[api.ServiceClassKind.Key("", d.Spec.Target.Class)]
-	if class == nil || p.IsKubernetes {
+	if class == nil || !p.hasUnreadyInstance(dependency) {
 		return
 	}
 
@@ -198,8 +220,8 @@ func (p *preparer) addInstance(dependency object.Object) {
 	}
 }
 
-// addService adds what lets a Service answer a call. An instance is always brought up to date,
-// and any other provider only if the call gets no answer now.
+// addService adds what lets a Service answer a call. Its providers change first only if the call
+// gets no answer now.
 func (p *preparer) addService(s *service, c call) {
 	if s.final == nil {
 		return
@@ -213,7 +235,7 @@ func (p *preparer) addService(s *service, c call) {
 	}
 
 	for _, provider := range p.listProviders(s.final) {
-		if !isMet || lower.IsOfInstance(provider.Desired) {
+		if !isMet {
 			p.addProvider(provider)
 		}
 	}

@@ -247,12 +247,12 @@ func (g *graph) keepPolicy(policy, workload *node) {
 		s := g.findPolicyService(policy.Live, func(s *service) *form { return s.live })
 		policy.IsDeferred = policy.IsDeferred || workload.retires() || s != nil && s.IsDeferred
 	case isGenerated:
-		if workload.changesRelease() && workload.hasReadyPods() {
+		if workload.changesRelease() && workload.mayHaveTraffic() {
 			g.keepRule(policy)
 		}
 	case next == nil:
 		// The generated policies that replace it admit only pods with Writ's labels.
-		gainsLabels := lower.FindRelease(workload.Live) == "" && lower.FindRelease(workload.Desired) != "" && workload.hasReadyPods()
+		gainsLabels := lower.FindRelease(workload.Live) == "" && lower.FindRelease(workload.Desired) != "" && workload.mayHaveTraffic()
 		policy.IsDeferred = policy.IsDeferred || workload.retires() || gainsLabels && g.isolates(policy.Key.Namespace)
 	case workload.retires() || workload.rolls():
 		isLeft := func(v *version) bool { return v.isReady && !matches(&next.Spec.PodSelector, v.labels) }

@@ -93,7 +93,7 @@ func (g *graph) describeBackends(s *service) lower.Backends {
 	b := lower.Backends{Namespace: s.Key.Namespace}
 	var versions []*version
 	for _, f := range []*form{s.live, s.final, s.widen()} {
-		selected := slices.DeleteFunc(g.listSelected(f), func(v *version) bool { return !v.isNext() && !v.mayAnswer() })
+		selected := slices.DeleteFunc(g.listSelected(f), func(v *version) bool { return !v.isNext() && !v.workload.mayHaveTraffic() })
 		if len(selected) == 0 {
 			continue
 		}
@@ -115,11 +115,6 @@ func (g *graph) describeBackends(s *service) lower.Backends {
 
 	b.Ports = s.groupPorts(versions)
 	return b
-}
-
-// mayAnswer reports whether a running version gets requests now or later.
-func (v *version) mayAnswer() bool {
-	return v.isReady || v.workload.is(api.CronJob) || v.workload.hasReadyPods()
 }
 
 // groupPorts returns, for each port of a Service, the numbers that it leads to on any of the versions.

@@ -132,6 +132,11 @@ func (n *node) hasReadyPods() bool {
 	return slices.ContainsFunc(n.running, func(v *version) bool { return v.isReady })
 }
 
+// mayHaveTraffic reports whether a workload has ready pods, or pods that run to their end.
+func (n *node) mayHaveTraffic() bool {
+	return n.hasReadyPods() || len(n.running) > 0 && !IsLongRunning(n.Live)
+}
+
 // wantsPods reports whether a workload is to have long-running pods.
 func (n *node) wantsPods() bool { return IsLongRunning(n.Desired) && countPods(n.Desired).wanted > 0 }
 
