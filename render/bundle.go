@@ -57,6 +57,9 @@ type Bundle struct {
 	Kubernetes *Kubernetes
 	// ProtectData is [Project.ProtectData].
 	ProtectData bool
+	// ProtectAvailability is the result of [Project.ProtectsAvailability] for the bundle's
+	// environment.
+	ProtectAvailability bool
 	// Edition is the edition whose defaults the documents have; see [Bundle.WithEdition].
 	Edition Edition
 	// Split tells how a single CUE program was evaluated, if it could have been in parts.

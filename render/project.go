@@ -80,6 +80,9 @@ type Project struct {
 	Kubernetes *Kubernetes
 	// ProtectData makes deleting claims and volumes need explicit consent.
 	ProtectData bool
+	// ProtectAvailability makes a plan with interruptions need explicit consent. An
+	// environment can override it; see [Project.ProtectsAvailability].
+	ProtectAvailability bool
 	// Copies are the settings for copies of all environments.
 	Copies Copies
 }
@@ -142,11 +145,22 @@ type Environment struct {
 	Platform string
 	// Kubernetes overrides the project's settings.
 	Kubernetes *Kubernetes
+	// ProtectAvailability overrides the project's setting unless it is nil.
+	ProtectAvailability *bool
 	// Providers are the existing services that serve Dependencies on classes.
 	Providers []Provider
 	// Copies are added to the project's settings for copies.
 	Copies Copies
 	Pos    diag.Position
+}
+
+// ProtectsAvailability reports whether a plan with interruptions needs explicit consent in
+// an environment, which is the zero Environment if the project has none.
+func (p *Project) ProtectsAvailability(e Environment) bool {
+	if e.ProtectAvailability != nil {
+		return *e.ProtectAvailability
+	}
+	return p.ProtectAvailability
 }
 
 // Limits bound one evaluation; zero means the default of the evaluator.
@@ -265,6 +279,7 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	p.ReferenceJsonnet = above.ReferenceJsonnet
 	p.WholeCUE = above.WholeCUE
 	p.ProtectData = above.ProtectData
+	p.ProtectAvailability = above.ProtectAvailability
 	p.Edition = above.Edition
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
@@ -335,7 +350,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "copies"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "protectAvailability", "copies"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -375,6 +390,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Kubernetes = r.readKubernetes(v, ".kubernetes")
 		case "protectData":
 			r.p.ProtectData = r.readBool(v, ".protectData")
+		case "protectAvailability":
+			r.p.ProtectAvailability = r.readBool(v, ".protectAvailability")
 		case "copies":
 			r.p.Copies = r.readCopies(v, ".copies")
 		case "lint":

@@ -336,7 +336,8 @@ type SourceRollout struct {
 	ReadyCommit string `json:"readyCommit,omitempty"`
 	// Pruning lists the objects that will be deleted once the release is ready.
 	Pruning []object.Key `json:"pruning,omitempty"`
-	// Approved identifies the approved changes of waves that are not applied yet.
+	// Approved identifies the approved changes of waves that are not applied yet, and
+	// records an approval of the rollout's interruptions.
 	Approved []string `json:"approved,omitempty"`
 	// FailedJobs lists the Jobs that failed and expired under an earlier version of Writ.
 	// The release's journal has the others.

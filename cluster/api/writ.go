@@ -437,6 +437,9 @@ type ReleaseSpec struct {
 	// ProtectData is the project's setting of that name: deleting the release's claims
 	// and volumes needs explicit consent.
 	ProtectData bool `json:"protectData,omitempty"`
+	// ProtectAvailability is the environment's setting of that name: a plan that lists
+	// interruptions needs explicit consent.
+	ProtectAvailability bool `json:"protectAvailability,omitempty"`
 	// Journal is set until every step of the last apply has passed.
 	Journal ReleaseJournal `json:"journal,omitempty,omitzero"`
 }

@@ -354,6 +354,10 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 		e.Bundle = new(*e.Bundle)
 		e.ProtectData = true
 	}
+	if r.Project.File.ProtectsAvailability(e.Spec) && e.Bundle != nil {
+		e.Bundle = new(*e.Bundle)
+		e.ProtectAvailability = true
+	}
 	return e, err
 }
 
