@@ -30,6 +30,9 @@ func (cm *commit) verify(ctx context.Context) error {
 	if err := cm.checkDataLoss(); err != nil {
 		return err
 	}
+	if err := cm.checkListedInterruptions(); err != nil {
+		return err
+	}
 
 	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.tx.ops, DryRun: true})
 	if request.IsWriteConflict(err) || request.IsUnanswered(err) {
@@ -59,6 +62,9 @@ func (cm *commit) verify(ctx context.Context) error {
 		}
 	}
 	if err := cm.verifyAccess(ctx); err != nil {
+		return err
+	}
+	if err := cm.checkUnlistedInterruptions(ctx, res.Provisioned); err != nil {
 		return err
 	}
 	return cm.verifyRecord()
@@ -112,7 +118,7 @@ func (cm *commit) verifyRolloutPolicies(ctx context.Context, open []object.Objec
 		return nil
 	}
 
-	p := newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{Target: cm.plan.Target})
+	p := newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{Target: cm.plan.Target, RevokeNow: cm.plan.RevokesNow})
 	p.release, p.items = cm.release, cm.proof
 	in, err := p.buildOrderInput(ctx, cm.proof, false)
 	if err != nil {

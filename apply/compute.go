@@ -417,8 +417,10 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
-		Interruptions: p.listInterruptions(), Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
-		ProtectsData: p.given.ProtectData || p.release.Spec.ProtectData,
+		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
+		ProtectsData:         p.given.ProtectData || p.release.Spec.ProtectData,
+		ProtectsAvailability: p.given.ProtectAvailability || p.release.Spec.ProtectAvailability,
+		RevokesNow:           p.options.RevokeNow,
 	}
 	if p.options.Forget {
 		plan.resumeHint = "run " + plan.formatCommand("delete") + " to resume"

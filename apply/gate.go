@@ -20,8 +20,8 @@ import (
 	"github.com/writ-dev/writ/lang/shellword"
 )
 
-// Consent limits what a commit may delete or replace. [Apply] and [Run] enforce it with
-// [Plan.CheckConsent] before they write anything.
+// Consent limits what a commit may delete, replace or interrupt. [Apply] and [Run] enforce it
+// with [Plan.CheckConsent] before they write anything.
 type Consent struct {
 	// MaxDeletes limits the number of deletions plus replacements. Zero allows none,
 	// and a negative value allows any number. If it is nil, a plan may neither delete
@@ -35,18 +35,20 @@ type Consent struct {
 	DeleteData bool
 	// CutOff allows cutting off the callers in [Plan.CutOffs].
 	CutOff bool
+	// Interrupt allows the [Plan.Interruptions] in spite of [Plan.ProtectsAvailability].
+	Interrupt bool
 }
 
 // manyDeletes is how many deletions need no consent in a release that survives.
 const manyDeletes = 10
 
-// CheckConsent returns a [diag.List] if p deletes, replaces or cuts off more than c allows,
-// or if an entry of c.Replace is malformed or ambiguous.
+// CheckConsent returns a [diag.List] if p deletes, replaces, cuts off or interrupts more than
+// c allows, or if an entry of c.Replace is malformed or ambiguous.
 func (p *Plan) CheckConsent(c Consent) error {
 	if err := p.checkSelectors(c.Replace); err != nil {
 		return err
 	}
-	errs := append(p.checkDataLoss(c), p.checkCutOffs(c)...)
+	errs := slices.Concat(p.checkDataLoss(c), p.checkCutOffs(c), p.checkInterruptions(c))
 	for _, o := range p.Objects {
 		if o.Base != nil {
 			errs = append(errs, o.checkProtection(o.Base.Object, c)...)

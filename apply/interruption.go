@@ -62,8 +62,17 @@ func (i Interruption) DescribeDependents() string {
 	return strings.Join(parts, "; ")
 }
 
-func (p *planner) listInterruptions() (interruptions []Interruption) {
-	for _, i := range p.order.Interruptions {
+// ListDetails returns the clauses that follow [Interruption.String] in a plan: what depends on
+// it, if anything does, and how to avoid it.
+func (i Interruption) ListDetails() (details []string) {
+	if dependents := i.DescribeDependents(); dependents != "" {
+		details = append(details, "this affects "+dependents)
+	}
+	return append(details, "to avoid it: "+i.Hint)
+}
+
+func convertInterruptions(result order.Result) (interruptions []Interruption) {
+	for _, i := range result.Interruptions {
 		interruptions = append(interruptions, Interruption(i))
 	}
 	return interruptions
@@ -76,9 +85,8 @@ func (p *Plan) printInterruptions(out *printer) {
 
 	for _, i := range p.Interruptions {
 		out.line(red, "  ! %s", i)
-		if dependents := i.DescribeDependents(); dependents != "" {
-			out.line("", "      this affects %s", dependents)
+		for _, detail := range i.ListDetails() {
+			out.line("", "      %s", detail)
 		}
-		out.line("", "      to avoid it: %s", i.Hint)
 	}
 }

@@ -146,6 +146,11 @@ type Plan struct {
 	// ProtectsData reports whether deleting data needs [Consent.DeleteData], because the
 	// project or the release's record has protectData set.
 	ProtectsData bool `json:"protectsData,omitempty"`
+	// ProtectsAvailability reports whether the Interruptions need [Consent.Interrupt], because
+	// the environment or the release's record has protectAvailability set.
+	ProtectsAvailability bool `json:"protectsAvailability,omitempty"`
+	// RevokesNow reports whether the plan was computed with [Options.RevokeNow].
+	RevokesNow bool `json:"revokesNow,omitempty"`
 	// Conflicts lists field ownership conflicts. A plan with any cannot be applied.
 	Conflicts []Conflict `json:"conflicts,omitempty"`
 	// Drift lists the live fields that differ from what the release last applied.

@@ -43,7 +43,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.Spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
-	}, AlertOrigins: p.origins.Alerts, ProtectData: p.recordsProtection()}
+	}, AlertOrigins: p.origins.Alerts, ProtectData: p.recordsProtection(), ProtectAvailability: p.protectsNextAvailability()}
 	origins := p.origins.Objects
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {

@@ -49,7 +49,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	options := r.options
 	options.Bundle, options.Rollback, options.Poll = plan.bundle, nil, false
 	options.Timeout, options.AllowDeletes = cmp.Or(o.Timeout, options.Timeout), -1
-	options.Consent = &Consent{Replace: o.AllowReplace, DeleteData: r.options.mergeConsent().DeleteData, CutOff: true}
+	options.Consent = &Consent{Replace: o.AllowReplace, DeleteData: r.options.mergeConsent().DeleteData, CutOff: true, Interrupt: true}
 	if hooks := options.Hooks; hooks != nil {
 		options.Hooks = &HookOptions{Timeout: cmp.Or(o.Timeout, hooks.Timeout), Progress: hooks.Progress}
 	}
