@@ -22,6 +22,13 @@ func (p *pass) hold() *api.SourcePending {
 	if p.revertsRollback() {
 		reasons = slices.Insert(reasons, 0, "reverts "+p.describeManualChange())
 	}
+
+	scopes := p.listApprovalScopes()
+	mayInterrupt := p.hasApprovedInterruptions(scopes)
+	if mayInterrupt {
+		p.approved = []string{digestInterruptions(scopes[0])}
+	}
+
 	given, status := p.source.Annotations[api.AnnotationApprove], &p.source.Status
 	if len(reasons) == 0 {
 		// The annotation stays, and must not match the same plan after a revert.
@@ -37,14 +44,27 @@ func (p *pass) hold() *api.SourcePending {
 	computeApproval := func(scope string) string {
 		return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s %q%s%s", scope, reasons, strings.Join(uids, ""), status.ApprovalHandled)))
 	}
-	scopes := p.listApprovalScopes()
-	if !slices.ContainsFunc(scopes, func(scope string) bool {
-		return given == computeApproval(scope) || p.isApproved(p.digestReasons(scope, reasons, uids))
-	}) {
-		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: bounded(reasons), Changes: bounded(p.changes.ListChanges())}
+
+	interrupts := slices.ContainsFunc(reasons, isInterruption)
+	others := slices.DeleteFunc(slices.Clone(reasons), isInterruption)
+	isCovered := func(scope string) bool {
+		if given == computeApproval(scope) {
+			return true
+		}
+		if interrupts && !mayInterrupt {
+			return false
+		}
+		return len(others) == 0 || p.isApproved(p.digestReasons(scope, others, uids))
 	}
-	if p.plan.HasWaves() || p.plan.HasCanaries() {
-		digests := p.digestReasons(scopes[0], reasons, uids)
+	if !slices.ContainsFunc(scopes, isCovered) {
+		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: bounded(reasons), Changes: bounded(listPendingChanges(p.changes))}
+	}
+
+	if interrupts {
+		p.approved = []string{digestInterruptions(scopes[0])}
+	}
+	if p.plan.HasWaves() || p.plan.HasCanaries() || interrupts || mayInterrupt {
+		digests := append(p.approved, p.digestReasons(scopes[0], others, uids)...)
 		p.approved = digests[:min(len(digests), maxApproved)]
 	}
 	return nil
@@ -74,7 +94,7 @@ func writesSecret(plan *apply.Plan) bool {
 
 // consentTo allows all that a plan destroys, once hold has let it pass.
 func consentTo(plan *apply.Plan) *apply.Consent {
-	c := &apply.Consent{MaxDeletes: new(-1), DeleteData: true, CutOff: true}
+	c := &apply.Consent{MaxDeletes: new(-1), DeleteData: true, CutOff: true, Interrupt: true}
 	for _, o := range plan.Objects {
 		if o.ExplainProtection() != "" {
 			c.Replace = append(c.Replace, apply.FormatSelector(o.Key))
@@ -86,6 +106,9 @@ func consentTo(plan *apply.Plan) *apply.Consent {
 // reasons lists what a plan does that the gates let nobody do unasked.
 func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 	var destroyed, all []string
+	if plan.ProtectsAvailability {
+		all = describeInterruptions(plan)
+	}
 	for _, o := range plan.Objects {
 		if o.Action == apply.Delete || o.Action == apply.Replace {
 			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))

@@ -58,10 +58,14 @@ const maxApproved = 1000
 func (p *pass) digestReasons(scope string, reasons, uids []string) (digests []string) {
 	for _, text := range slices.Concat(reasons, uids) {
 		if text != describeDeleteCount(p.changes) {
-			digests = append(digests, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s %q", scope, text))))
+			digests = append(digests, digestReason(scope, text))
 		}
 	}
 	return digests
+}
+
+func digestReason(scope, text string) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s %q", scope, text)))
 }
 
 // isApproved reports whether an earlier pass of this rollout had approval for all digests.
