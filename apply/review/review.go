@@ -4,9 +4,9 @@
 // Call [Compare] with one [Pair] of bundles for each environment. Format the result
 // with [Review.Text], [Review.Markdown] or [Review.HTML], or marshal it as JSON.
 //
-// A change that several objects share is shown once. Deletions, replacements, new RBAC
-// permissions and opened network access come first. Secret values are never shown. The
-// package reads no files and contacts no cluster.
+// A change that several objects share is shown once. Interruptions, deletions,
+// replacements, new RBAC permissions and opened network access come first. Secret values
+// are never shown. The package reads no files and contacts no cluster.
 package review
 
 import (
@@ -49,6 +49,9 @@ type Pair struct {
 	Release string
 	// OldDestination and NewDestination say where each side is applied.
 	OldDestination, NewDestination Destination
+	// PredictInterruptions requests [Review.Interruptions]. Set it if New is to be applied
+	// to a cluster that runs Old.
+	PredictInterruptions bool
 }
 
 // Destination holds the settings of writ.yaml that select an environment's release and
@@ -76,6 +79,9 @@ type Review struct {
 	Failures []Failure `json:"failures,omitempty"`
 	// Environments has one summary for each [Pair], in the same order.
 	Environments []Environment `json:"environments"`
+	// Interruptions lists what the documents show to be unavailable during the apply. A plan
+	// can find more, because it reads the cluster.
+	Interruptions []Interruption `json:"interruptions,omitempty"`
 	// Risks lists deletions, orphaned objects, replacements, broken references, new RBAC
 	// permissions and opened access.
 	Risks []Risk `json:"risks,omitempty"`
@@ -317,6 +323,7 @@ func (c *comparison) environment(p Pair) error {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
 		c.recordBrokenReferences(p)
 		c.recordRenamedInstances(p)
+		c.predictInterruptions(p)
 	}
 	return nil
 }

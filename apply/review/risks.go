@@ -188,6 +188,7 @@ func (r *Review) listSections() []section {
 		{titleNotReviewed, formatFiles(r.NotReviewed)},
 		{titleErrors, r.formatFailures(false)},
 		{"The base does not render", failures},
+		{"Interruptions", r.formatInterruptions()},
 		{"Providers", r.formatRisks("! ", NewProvider)},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
