@@ -89,3 +89,30 @@ func TestInterruptionsComeFirst(t *testing.T) {
 		t.Errorf("got %v without asking", got)
 	}
 }
+
+// A review also compares objects that no server would accept.
+func TestInterruptionsOfInvalidDocuments(t *testing.T) {
+	server := formatServer("ledger", "ledger:1", recreate)
+	web := formatServer("web", "web:1", "")
+	valid := []string{ledger, server, web, route, webCallsLedger}
+
+	for i, doc := range valid {
+		head, _, _ := strings.Cut(doc, `"spec":`)
+		for _, spec := range []string{`null`, `{}`, `{"replicas":"two","template":{}}`, `{"template":{"spec":{"containers":[{}]}}}`, `{"ports":[{}],"rules":[{}]}`} {
+			invalid := slices.Clone(valid)
+			invalid[i] = head + `"spec":` + spec + "}"
+
+			for _, sides := range [][2][]string{{valid, invalid}, {invalid, valid}, {invalid, nil}, {nil, invalid}} {
+				for _, target := range []string{"writ", "kube"} {
+					pair := review.Pair{Old: bundle(t, sides[0]...), New: bundle(t, sides[1]...), NewTarget: target, Release: "shop"}
+					_, want := review.Compare("main", "change", []review.Pair{pair})
+
+					pair.PredictInterruptions = true
+					if _, err := review.Compare("main", "change", []review.Pair{pair}); (err == nil) != (want == nil) {
+						t.Errorf("%s on %s: got %v, want %v", invalid[i], target, err, want)
+					}
+				}
+			}
+		}
+	}
+}
