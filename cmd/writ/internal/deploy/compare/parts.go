@@ -194,6 +194,7 @@ func (c *comparison) newPair(key project.Part, p *part, target string) review.Pa
 	pair.OldDestination.Name = readDeclaredName(c.old.result)
 	pair.NewDestination.Name = readDeclaredName(c.next.result)
 	pair.Release = cmp.Or(pair.Release, oldRelease)
+	pair.PredictInterruptions = true
 	return pair
 }
 
