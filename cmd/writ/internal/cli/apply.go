@@ -57,7 +57,10 @@ An object is ready when:
                    (without that condition: Available, Programmed, Healthy or Accepted)
 
 A pod without a probe must also run for $WRIT_SETTLE (default 5s; 0 turns this off). That
-does not slow the rollout; minReadySeconds does.`,
+does not slow the rollout; minReadySeconds does.
+
+$WRIT_NETWORK_DELAY (default 5s; 0 turns this off) is how long Kubernetes may take to enforce
+a policy or to move a Service. An apply waits that long before it relies on either.`,
 		Example: `  writ apply . --env prod
   writ apply . --env staging --env prod --rollback-on-failure
   writ apply . --env staging --copy pr-12 --base origin/main --expires 3d
@@ -124,6 +127,7 @@ does not slow the rollout; minReadySeconds does.`,
 	src.register(cmd)
 	src.registerNamespace(cmd)
 	registerPlanFlags(cmd, &o.Options)
+	registerRevokeFlag(cmd, &o.Options)
 	a.targetFlag(cmd)
 	a.outputFlag(cmd, &o.Output)
 	f := cmd.Flags()
@@ -131,6 +135,7 @@ does not slow the rollout; minReadySeconds does.`,
 	f.StringVar(&checksum, "checksum", "", "expected checksum of the plan")
 	f.BoolVar(&o.RollbackOnFailure, "rollback-on-failure", false, "restore the previous revision of an environment that does not become ready")
 	registerCommitFlags(cmd, &o)
+	registerInterruptionFlag(cmd, &o)
 	registerCopyFlags(cmd, &request)
 	f.Var((*ageValue)(&request.Lifetime), "expires", "how long the copy lasts after this apply, such as 12h or 3d; 0 means for ever")
 	f.Lookup("expires").DefValue = "7d"
@@ -147,6 +152,10 @@ func registerCommitFlags(cmd *cobra.Command, o *deploy.Options) {
 	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.NoWait, "no-wait", false, "do not wait for readiness")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness, and for each hook")
+}
+
+func registerInterruptionFlag(cmd *cobra.Command, o *deploy.Options) {
+	cmd.Flags().BoolVar(&o.AllowInterruptions, "allow-interruptions", false, "allow the interruptions that the plan lists, in spite of protectAvailability in writ.yaml")
 }
 
 // optionalInt is a flag that tells an explicit 0 from its absence.

@@ -104,6 +104,7 @@ apply backend, port, protocol and indirect, which means that no declaration came
 	src.register(cmd)
 	src.registerNamespace(cmd)
 	registerPlanFlags(cmd, &options)
+	registerRevokeFlag(cmd, &options)
 	registerCopyFlags(cmd, &request)
 	a.targetFlag(cmd)
 	a.outputFlag(cmd, &output)
@@ -121,6 +122,10 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
 	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")
+}
+
+func registerRevokeFlag(cmd *cobra.Command, o *apply.Options) {
+	cmd.Flags().BoolVar(&o.RevokeNow, "revoke-now", false, "end the access of a removed Dependency at once, even for old pods that are still being replaced")
 }
 
 const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data or stops its pods (repeatable)"

@@ -52,6 +52,8 @@ programs and environments. Each environment is a separate release. All fields ar
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
   schemas: [crds]                          # CRDs for validating custom resources
   protectData: true                        # deleting claims and volumes needs --delete-claims
+  protectAvailability: true                # a plan with interruptions needs --allow-interruptions,
+                                           # or approval in sync; an environment can override it
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR
   jpath: [jsonnet]                         # Jsonnet import paths, searched before lib and vendor
   jsonnet: writ                            # the Jsonnet evaluator; or go-jsonnet, which is slower

@@ -68,6 +68,7 @@ With --env, RELEASE defaults to that environment's.`,
 	f.StringVar(&out, "out", "", "save the plan to this file without applying it")
 	f.BoolVar(&o.TrustHistory, "trust-history", false, "allow changes that the revision's writer is not known to have had the right to make")
 	registerCommitFlags(cmd, &o)
+	registerInterruptionFlag(cmd, &o)
 	return cmd
 }
 

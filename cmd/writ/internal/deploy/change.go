@@ -48,6 +48,10 @@ type Change struct {
 
 // Prepare plans a project. With a saved plan it uses that instead, and p may be nil.
 func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply.Plan, o apply.Options) (c *Change, err error) {
+	if saved != nil && o.RevokeNow && !saved.RevokesNow {
+		return nil, terminal.UsageError("a saved plan is applied as it was made; plan again with --revoke-now")
+	}
+
 	began := time.Now()
 	c = &Change{Plan: saved, project: p}
 	e := &project.Environment{}
@@ -144,6 +148,8 @@ type Options struct {
 	DeleteClaims bool
 	// AllowCutOffs is apply.Consent.CutOff.
 	AllowCutOffs bool
+	// AllowInterruptions is apply.Consent.Interrupt.
+	AllowInterruptions bool
 	// HidePlan prints neither the plan nor the result of a deletion.
 	HidePlan bool
 }

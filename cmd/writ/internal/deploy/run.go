@@ -74,7 +74,7 @@ func (c *Change) printPlan(o Options) {
 
 // Consent returns what the options allow a plan to do.
 func (o Options) Consent() apply.Consent {
-	return apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace, DeleteData: o.DeleteClaims, CutOff: o.AllowCutOffs}
+	return apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace, DeleteData: o.DeleteClaims, CutOff: o.AllowCutOffs, Interrupt: o.AllowInterruptions}
 }
 
 // CheckClaimsStay fails if the plan deletes claims, unless that is allowed. It is for plans that

@@ -245,6 +245,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		return nil, err
 	}
 	consent.DeleteData = o.DeleteClaims
+	consent.Interrupt = true // protectAvailability is about the environment's cluster, not this local one
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
 		return nil, commitWithoutPods(ctx, ui, change, consent)
