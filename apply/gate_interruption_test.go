@@ -152,6 +152,31 @@ func TestSavedPlanWithoutInterruptionNeedsNoConsent(t *testing.T) {
 	}
 }
 
+func TestSavedPlanForKubernetesNeedsConsentOnlyToInterruption(t *testing.T) {
+	t.Parallel()
+	const drains = hasProbe + `,"lifecycle":{"preStop":{"sleep":{"seconds":5}}}`
+	w := newWorld(t)
+	w.user = w.system // Writ's server reserves the labels of objects that are compiled for Kubernetes
+	w.create(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"dns"},"spec":{"selector":{"app":"dns"},"ports":[{"port":53,"protocol":"UDP"}]}}`)
+
+	save := func(docs ...string) (*apply.Plan, *render.Bundle) {
+		b := bundleProtected(t, append(docs, service("web"), service("db"))...)
+		b.Kubernetes = &render.Kubernetes{Dependencies: "enforce", DNS: "default/dns"}
+		p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", Target: apply.Kube})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return savePlan(t, p, func(p *apply.Plan) { p.Interruptions = nil }), b
+	}
+
+	w.commitPlan(save(deployment("web", "web:1", drains), dependency("web-db", "web", "db", "80")))
+	w.status(api.Deployment.Key("default", "web"), `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2,"readyReplicas":2}`)
+
+	revokes, b := save(deployment("web", "web:1", drains))
+	w.expectInterruptionRefused(revokes, b, "lose access")
+	w.commitPlan(save(deployment("web", "web:2", drains)))
+}
+
 func TestAutomaticRollbackMayInterrupt(t *testing.T) {
 	t.Parallel()
 	w := newServingWorld(t, service("web"), formatRecreated("web:1"))
