@@ -73,6 +73,7 @@ func (cm *commit) verify(ctx context.Context) error {
 // verifyAccess compares the plan's account of connections with the cluster as it is now.
 func (cm *commit) verifyAccess(ctx context.Context) error {
 	p := &planner{client: cm.client, backend: cm.plan.Target.backend(), kinds: newKinds(cm.client, nil), items: cm.proof}
+	p.hooks = cm.plan.listRecordedHooks()
 	change, err := p.backend.compareAccess(ctx, p)
 	if err != nil {
 		return err

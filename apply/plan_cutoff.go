@@ -33,6 +33,7 @@ func (p *planner) findCutOffs(ctx context.Context, r *accessReader) (_ []CutOff,
 	cutOffs, doubts := cutoff.Find(cutoff.Change{
 		Before: buildCallerState(c.before),
 		After:  buildCallerState(c.after),
+		Hooks:  p.buildHookStates(c),
 		IsOwn: func(k object.Key) bool {
 			return k.Name != "" && !c.foreign[k] && !(c.before[k].IsZero() && c.after[k].IsZero())
 		},
@@ -52,7 +53,7 @@ func (p *planner) listCalledNamespaces() []string {
 	return compactNamespaces(namespaces)
 }
 
-// listIsolatedNamespaces returns those in which the release's policies will isolate a workload that exists.
+// listIsolatedNamespaces returns those in which the release's policies will isolate a workload that exists, or a hook.
 func (p *planner) listIsolatedNamespaces() (namespaces []string) {
 	enforced := map[string]bool{}
 	for _, it := range p.items {
@@ -66,6 +67,12 @@ func (p *planner) listIsolatedNamespaces() (namespaces []string) {
 			namespaces = append(namespaces, it.Key.Namespace)
 		}
 	}
+	for _, namespace := range p.listHookNamespaces() {
+		if enforced[namespace] {
+			namespaces = append(namespaces, namespace)
+		}
+	}
+
 	slices.Sort(namespaces)
 	return slices.Compact(namespaces)
 }

@@ -122,6 +122,7 @@ func (f *finder) checkObservation(o object.Object) {
 
 	for _, c := range observation.Outgoing {
 		f.checkOutgoing(o.Namespace(), c)
+		f.checkOutgoingOfHook(o.Namespace(), c)
 	}
 	for _, c := range observation.Incoming {
 		if c.Peer.Node != o.Name() { // a pod's own node is always admitted

@@ -51,6 +51,7 @@ type State struct {
 // Change is what Find examines.
 type Change struct {
 	Before, After State
+	Hooks         Hooks
 	// IsOwn reports whether an object belongs to the release that changes.
 	IsOwn func(object.Key) bool
 	// SeesWorkloads reports whether the states have all workloads of a namespace.
