@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/webhook"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -14,7 +15,7 @@ func (g *graph) orderRollouts() {
 	for _, n := range g.nodes {
 		g.attachToWorkload(n)
 		if s := g.services[n.CheckedBy]; s != nil {
-			g.awaitService(n, s)
+			g.awaitWebhook(n, s)
 		}
 
 		for _, c := range n.nextCalls {
@@ -32,6 +33,48 @@ func (g *graph) orderRollouts() {
 			}
 		}
 	}
+}
+
+// awaitWebhook lets n wait for every change that may repair the webhook behind s, even for
+// that of a workload without pods. What cannot be written without n waits with it.
+func (g *graph) awaitWebhook(n *node, s *service) {
+	g.awaitService(n, s)
+
+	for _, other := range g.nodes {
+		if !other.IsWritten {
+			continue
+		}
+
+		isConfiguration := webhook.CallsService(other.Live, s.Key)
+		isRepair := isConfiguration || other == s.node || s.final.selects(other.next)
+		switch {
+		case isConfiguration && other.isDeleted():
+			other.follow(s.node, edge{}) // a deletion without edges would be last
+			n.follow(other, edge{})
+		case other.isDeleted():
+		case isRepair && other.CheckedBy != s.Key:
+			n.follow(other, edge{isStrict: true})
+		case other.needsObject(n):
+			other.follow(n, edge{isOptional: true})
+		}
+	}
+}
+
+// needsObject reports whether n is in the Namespace or of the CRD that other creates, or has
+// pods that refer to other.
+func (n *node) needsObject(other *node) bool {
+	switch {
+	case !other.IsWritten || other.isDeleted():
+		return false
+	case other.is(api.Namespace):
+		return other.isCreated() && n.Key.Namespace == other.Key.Name
+	case other.is(api.Definition):
+		crd := decode[api.CustomResourceDefinition](api.Definition, other.Desired)
+		return crd != nil && crd.Spec.Group == n.Key.Group && crd.Spec.Names.Kind == n.Key.Kind
+	}
+
+	refers := func(r reference.Reference) bool { return r.Target == other.Key }
+	return n.next != nil && slices.ContainsFunc(reference.List(n.Desired, reference.Pod), refers)
 }
 
 // takesOver reports whether the desired version of a node gets requests that succeed now.
