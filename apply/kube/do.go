@@ -55,6 +55,8 @@ func (w *work) sortPhases() phases {
 // do commits the operations. It claims the release and writes its history before
 // it touches an object, so that a revision is never applied without its documents.
 func (w *work) do(ctx context.Context) (*api.TransactionResult, error) {
+	w.repaired = w.findRepairedServices(ctx)
+
 	p := w.sortPhases()
 	if p.release < 0 {
 		if slices.ContainsFunc(p.objects, func(i int) bool { return needsRecord(w.ops[i]) }) {

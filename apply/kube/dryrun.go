@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,13 +27,18 @@ import (
 // form. The error names every rejected operation.
 func (w *work) dryRun(ctx context.Context) (*api.TransactionResult, error) {
 	errs, warnings := make([]error, len(w.ops)), make([][]string, len(w.ops))
+	webhookDeadline := time.Now().Add(webhookPatience)
 	_ = each(len(w.ops), func(i int) error {
-		errs[i] = retry(ctx, func(ctx context.Context, _ bool) (err error) {
+		_ = retry(ctx, func(ctx context.Context, _ bool) error {
 			t := &trial{work: w, op: w.ops[i]}
 			t.client = w.cluster.CollectWarnings(&t.warnings)
-			w.results[i], err = t.run(ctx)
+			w.results[i], errs[i] = t.run(ctx)
 			warnings[i] = t.warnings
-			return err
+
+			if isWebhookFailure(errs[i]) && time.Now().After(webhookDeadline) {
+				return nil
+			}
+			return errs[i]
 		})
 		return nil // all rejections are wanted, not the first
 	})
@@ -61,11 +67,19 @@ func (t *trial) run(ctx context.Context) (object.Object, error) {
 	case isRecord(k.Group, k.Kind) || record.IsChunk(k):
 		return o, t.tryRecord(ctx)
 	case t.op.Action == api.ActionDelete:
-		return o, t.client.DeleteWith(ctx, k, client.DeleteOptions{UID: t.op.UID, Propagation: t.op.Propagation, DryRun: true})
+		return o, t.tryDeletion(ctx)
 	case crdChanges:
 		return t.tryWithCRD(ctx, crd)
 	}
 	return t.tryOnServer(ctx)
+}
+
+func (t *trial) tryDeletion(ctx context.Context) error {
+	err := t.client.DeleteWith(ctx, t.op.Object.Key(), client.DeleteOptions{UID: t.op.UID, Propagation: t.op.Propagation, DryRun: true})
+	if t.isExcused(err) {
+		return nil
+	}
+	return err
 }
 
 func (t *trial) tryOnServer(ctx context.Context) (out object.Object, err error) {
@@ -80,6 +94,9 @@ func (t *trial) tryOnServer(ctx context.Context) (out object.Object, err error) 
 		})
 	default:
 		out, _, err = t.client.Apply(ctx, o, client.ApplyOptions{Force: true, DryRun: true})
+	}
+	if t.isExcused(err) {
+		return t.predictResult(ctx)
 	}
 	if t.op.Action == api.ActionCreate && (apierrors.IsForbidden(err) || apierrors.IsNotFound(err)) && w.needsNewObject(o, err) {
 		return t.skipValidation("it refers to an object that this plan creates")

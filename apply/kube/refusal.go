@@ -19,7 +19,7 @@ func (w *work) refusal(errs []error) error {
 		if err == nil {
 			continue
 		}
-		if temporary(err) {
+		if temporary(err) && !isWebhookFailure(err) {
 			return err // that is not about the object
 		}
 		refused = true

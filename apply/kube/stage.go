@@ -27,6 +27,8 @@ type work struct {
 	deleted, created map[object.Key]bool
 	// definitions are the CRDs that they write, by the kind defined.
 	definitions map[schema.GroupKind]crdChange
+	// repaired is the result of findRepairedServices.
+	repaired map[object.Key]bool
 
 	mu    sync.Mutex // guards kinds
 	kinds []api.Kind
@@ -61,7 +63,9 @@ func (w *work) createsNamespace(name string) bool { return w.created[api.Namespa
 
 // The stages in which a transaction is done.
 const (
-	defineStage = iota
+	// A webhook that is down is changed or removed before the objects that it checks.
+	unblockStage = iota
+	defineStage
 	namespaceStage
 	classStage
 	// Objects that are in the way of others go before those.
@@ -69,6 +73,8 @@ const (
 	baseStage
 	workStage
 	gateStage
+	// Objects that a webhook checks go after its workload, if the transaction writes both.
+	checkedStage
 	deleteStage
 	// Namespaces and CRDs go after their contents.
 	containerStage
@@ -87,6 +93,10 @@ func (w *work) stage(i int) int {
 	o := w.ops[i].Object
 	group := o.Group()
 	switch {
+	case w.unblocksWrites(i):
+		return unblockStage
+	case w.repaired[w.ops[i].CheckedBy] && (w.ops[i].Action != api.ActionDelete || w.replaces(i)):
+		return checkedStage
 	case w.deletesFirst(i):
 		return clearStage
 	case w.ops[i].Action == api.ActionDelete && !w.replaces(i):

@@ -106,6 +106,9 @@ type Operation struct {
 	// Planned is the live object at ResourceVersion. It is not sent: a client that
 	// applies in stages uses it to tell a status update from an edit.
 	Planned object.Object `json:"-"`
+	// CheckedBy is the Service of an admission webhook that may be down. It is not sent:
+	// while a webhook does not answer, a dry run on Kubernetes predicts the result.
+	CheckedBy object.Key `json:"-"`
 }
 
 // Transaction is a list of operations that are committed atomically, at one revision.
