@@ -112,6 +112,9 @@ func commitPlan(ctx context.Context, c api.Client, p *Plan, o CommitOptions, tra
 		if err := cm.verify(ctx); err != nil {
 			return nil, err
 		}
+		if err := cm.dryRunDeferredChecks(ctx); err != nil {
+			return nil, err
+		}
 		if err := cm.checkBystanders(ctx); err != nil {
 			return nil, err
 		}

@@ -34,12 +34,9 @@ func (cm *commit) verify(ctx context.Context) error {
 		return err
 	}
 
-	res, err := cm.client.Transact(ctx, api.Transaction{Operations: cm.tx.ops, DryRun: true})
-	if request.IsWriteConflict(err) || request.IsUnanswered(err) {
-		return nil // the commit finds the same, and says it
-	}
-	if err != nil {
-		return refusal(err, cm.tx.items)
+	res, err := cm.dryRun(ctx)
+	if err != nil || res == nil {
+		return err
 	}
 	if len(res.Objects) != len(cm.tx.items) {
 		return fmt.Errorf("apply: the server answered %d operations with %d objects", len(cm.tx.items), len(res.Objects))
@@ -68,6 +65,19 @@ func (cm *commit) verify(ctx context.Context) error {
 		return err
 	}
 	return cm.verifyRecord()
+}
+
+// dryRun validates the operations of the commit. After a write conflict or a lost response it
+// returns neither a result nor an error, because the commit finds the same and reports it.
+func (cm *commit) dryRun(ctx context.Context) (*api.TransactionResult, error) {
+	res, err := runDryRun(ctx, cm.client, &cm.tx, cm.proof)
+	if request.IsWriteConflict(err) || request.IsUnanswered(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, refusal(err, cm.tx.items)
+	}
+	return res, nil
 }
 
 // verifyAccess compares the plan's account of connections with the cluster as it is now.

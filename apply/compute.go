@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/webhook"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -370,6 +371,8 @@ type item struct {
 	changeSinceHold string
 	// checkedBy is the Service of the webhook that did not answer the dry run.
 	checkedBy object.Key
+	// webhookFailure is what the server said of that webhook.
+	webhookFailure webhook.Failure
 	// isRecord marks a part of the release's history.
 	isRecord bool
 	// added are the hand-added fields to remove.

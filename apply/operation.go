@@ -82,6 +82,7 @@ type transaction struct {
 func (t *transaction) addItem(it *item) {
 	for _, op := range it.operations() {
 		op.Planned = it.live
+		op.CheckedBy = it.CheckedBy
 		t.ops, t.items = append(t.ops, op), append(t.items, it)
 	}
 }

@@ -210,6 +210,9 @@ type ObjectPlan struct {
 	// LeftBy is set on a pruned ReplicaSet. It names the Deployment whose new selector
 	// leaves it behind.
 	LeftBy string `json:"leftBy,omitempty"`
+	// CheckedBy is the Service of a webhook of the release that did not answer the dry run.
+	// The object was validated offline, and is written after the webhook's repair.
+	CheckedBy object.Key `json:"checkedBy,omitzero"`
 	// Unlisted reports whether an updated object stays outside the release, as the claims
 	// of a StatefulSet do.
 	Unlisted bool `json:"unlisted,omitempty"`

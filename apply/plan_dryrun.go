@@ -30,7 +30,7 @@ func (p *planner) dryRun(ctx context.Context) error {
 		if err != nil || len(t.ops) == 0 {
 			return err
 		}
-		res, err := p.client.Transact(ctx, api.Transaction{Operations: t.ops, DryRun: true})
+		res, err := runDryRun(ctx, p.client, t, p.items)
 		switch {
 		case err == nil:
 			p.revision, p.warnings, p.provisioned = res.Revision, append(p.warnings, res.Warnings...), res.Provisioned
@@ -38,7 +38,13 @@ func (p *planner) dryRun(ctx context.Context) error {
 			if err := p.checkTransitionRules(true); err != nil {
 				return err
 			}
-			return p.readResults(res.Objects, t.items)
+			if err := p.readResults(res.Objects, t.items); err != nil {
+				return err
+			}
+
+			p.markDeferredChecks()
+			return p.checkWebhookRepairs(p.items)
+		case p.deferWebhookChecks(err, t.items):
 		case p.moveDeletionsFirst(err, t.items):
 		case p.planReplacements(err, t.items):
 			if err := checkStorageUnused(ctx, p.client, p.items); err != nil {

@@ -234,6 +234,8 @@ func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) 
 	}
 	result, err := p.client.Transact(ctx, api.Transaction{Operations: it.operations(), DryRun: true})
 	switch {
+	case hasWebhookFailure(err):
+		return refusal(err, []*item{it})
 	case isMoved(err):
 		return fmt.Errorf("%w: %w", errMoved, err)
 	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):

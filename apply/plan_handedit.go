@@ -18,6 +18,10 @@ import (
 // removeBlockingEdits reports whether it has made a refused item valid by removing fields
 // that were added by hand.
 func (p *planner) removeBlockingEdits(ctx context.Context, refused error, items []*item) (bool, error) {
+	if hasWebhookFailure(refused) {
+		return false, nil // no removal makes a webhook answer
+	}
+
 	for _, it := range listRefusedItems(refused, items) {
 		if it.isRecord || it.Action != Update || len(it.added) > 0 {
 			continue

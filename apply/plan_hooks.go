@@ -193,7 +193,10 @@ func (p *planner) planStages(ctx context.Context) error {
 	}
 	p.stages = slices.Concat(stages[PhasePre], []Stage{{Phase: PhaseApply}}, stages[PhasePost])
 	p.hookTrials = trials
-	return p.dryRunItems(ctx, slices.Concat(p.items, trials))
+	if err := p.dryRunItems(ctx, slices.Concat(p.items, trials)); err != nil {
+		return err
+	}
+	return p.checkWebhookRepairs(trials)
 }
 
 // appendHook adds a hook to the last stage, or to a new one if that has another weight.
@@ -265,10 +268,12 @@ func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
 	if len(t.ops) == 0 {
 		return nil
 	}
-	_, err := p.client.Transact(ctx, api.Transaction{Operations: t.ops, DryRun: true})
+	_, err := runDryRun(ctx, p.client, &t, p.items)
 	switch {
 	case err == nil:
 		return nil
+	case p.deferWebhookChecks(err, t.items):
+		return p.dryRunItems(ctx, items)
 	case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
 		return fmt.Errorf("%w: %w", errMoved, err)
 	}

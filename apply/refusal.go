@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/webhook"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/lang/diag"
@@ -85,10 +86,17 @@ func refusal(err error, items []*item) error {
 	if len(list) == 0 {
 		return fmt.Errorf("transaction refused: %w", err)
 	}
+	if hasWebhookFailure(err) {
+		return &webhookError{diag.From(list.Err())}
+	}
 	return list.Err()
 }
 
 func (c cause) diagnostic(it *item) diag.Diagnostic {
+	if f, ok := webhook.ParseFailure(c.message); ok {
+		return describeWebhookFailure(it, f)
+	}
+
 	d := diag.Diagnostic{Code: c.code, Pos: it.Pos, Object: it.Key.String(), Path: c.path, Message: c.message}
 	if c.path != "" && !it.Object.IsZero() {
 		d.Pos = it.origin.Field(diff.Keyed(it.kind, it.Object.Tree(), c.path))
