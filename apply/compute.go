@@ -369,8 +369,6 @@ type item struct {
 	endsCanary bool
 	// changeSinceHold is otherwise a field in which its template differs from theirs.
 	changeSinceHold string
-	// checkedBy is the Service of the webhook that did not answer the dry run.
-	checkedBy object.Key
 	// webhookFailure is what the server said of that webhook.
 	webhookFailure webhook.Failure
 	// isRecord marks a part of the release's history.

@@ -67,7 +67,7 @@ func (p *planner) buildChange(it *item) order.Change {
 	c := order.Change{
 		Key: it.Key, Live: it.live, Desired: it.live, Recorded: cmp.Or(it.previous, r.Previous[it.Key]),
 		IsWritten: it.Action.isWrite(), IsReplaced: it.Action == Replace && !it.onlyGrows(),
-		KeepsPods: it.KeepsPods && !it.onlyGrows(), LeftBy: it.LeftBy, IsDeferred: it.Deferred, CheckedBy: it.checkedBy,
+		KeepsPods: it.KeepsPods && !it.onlyGrows(), LeftBy: it.LeftBy, IsDeferred: it.Deferred, CheckedBy: it.CheckedBy,
 	}
 	c.IsFromAttempt = r.IsIncomplete() && c.Recorded.IsZero() || slices.Contains(r.Spec.Journal.Written, it.Key)
 

@@ -86,7 +86,6 @@ func (p *planner) canFollowRepair(it *item) bool {
 func (it *item) setWebhookFailure(f webhook.Failure) {
 	it.webhookFailure = f
 	it.CheckedBy = f.Service
-	it.checkedBy = f.Service
 }
 
 // markDeferredChecks says in the plan which results are predictions.
