@@ -1,0 +1,189 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+func parse(t *testing.T, text string) object.Object {
+	t.Helper()
+	if text == "" {
+		return object.Object{}
+	}
+
+	encoded, err := yaml.YAMLToJSON([]byte(strings.Replace(text, "metadata: {", "metadata: {namespace: shop, ", 1)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := object.Parse(encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+// buildInput pairs documents by their keys. A pruned Deployment retires.
+func buildInput(t *testing.T, live, desired []string) (in Input) {
+	t.Helper()
+	find := func(k object.Key) *Change {
+		i := slices.IndexFunc(in.Changes, func(c Change) bool { return c.Key == k })
+		if i < 0 {
+			i = len(in.Changes)
+			in.Changes = append(in.Changes, Change{Key: k})
+		}
+		return &in.Changes[i]
+	}
+
+	for _, text := range desired {
+		o := parse(t, text)
+		find(o.Key()).Desired = o
+	}
+	for _, text := range live {
+		o := parse(t, text)
+		c := find(o.Key())
+		c.Live, c.Recorded = o, o
+	}
+
+	for i := range in.Changes {
+		c := &in.Changes[i]
+		c.IsWritten = c.Live.IsZero() || c.Desired.IsZero() || string(c.Live.MemberJSON("spec")) != string(c.Desired.MemberJSON("spec"))
+		c.ReplacesPods = c.IsWritten && IsLongRunning(c.Live) && IsLongRunning(c.Desired)
+		c.IsDeferred = c.Desired.IsZero() && IsLongRunning(c.Live)
+	}
+	return in
+}
+
+func formatWorkload(kind, name, image string, ready int) string {
+	return fmt.Sprintf("{apiVersion: apps/v1, kind: %s, metadata: {name: %s}, status: {replicas: 1, updatedReplicas: 1, readyReplicas: %d}, "+
+		"spec: {selector: {matchLabels: {app: %[2]s}}, template: {metadata: {labels: {app: %[2]s}}, spec: {containers: [{name: main, image: %[4]s, "+
+		"ports: [{name: http, containerPort: 8080}], readinessProbe: {tcpSocket: {port: http}}}]}}}}", kind, name, ready, image)
+}
+
+func formatDeployment(name, image string) string { return formatWorkload("Deployment", name, image, 1) }
+
+func formatService(name string, port int) string {
+	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: {app: %[1]s}, ports: [{name: http, port: %d, targetPort: http}]}}", name, port)
+}
+
+func formatDependency(kind, consumer, service string) string {
+	return fmt.Sprintf("{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: %s-%s}, "+
+		"spec: {consumer: {kind: %s, name: %[1]s}, target: {service: {name: %[2]s, ports: [http]}}}}", consumer, service, kind)
+}
+
+func compute(t *testing.T, in Input) Result {
+	t.Helper()
+	result, err := Compute(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return result
+}
+
+// listStages returns the members of each stage that have a kind, by name.
+func listStages(result Result, kind string) (stages [][]string) {
+	for _, s := range result.Stages {
+		names := []string{}
+		for _, k := range s.Members {
+			if k.Kind == kind {
+				names = append(names, k.Name)
+			}
+		}
+		stages = append(stages, names)
+	}
+	return stages
+}
+
+func TestConsumerWaitsForNewProviders(t *testing.T) {
+	live := []string{formatDeployment("web", "v1")}
+	desired := []string{
+		formatDeployment("web", "v2"), formatDependency("Deployment", "web", "orders"),
+		formatDeployment("orders", "v1"), formatService("orders", 80), formatDependency("Deployment", "orders", "stock"),
+		formatDeployment("stock", "v1"), formatService("stock", 80),
+	}
+
+	result := compute(t, buildInput(t, live, desired))
+	if diff := cmp.Diff([][]string{{"orders", "stock"}, {"web"}}, listStages(result, "Deployment")); diff != "" {
+		t.Fatalf("the stages differ (-want +got):\n%s", diff)
+	}
+	if awaited := result.Stages[0].Awaited; len(awaited) != 2 {
+		t.Errorf("web waits for %v, want both providers", awaited)
+	}
+}
+
+func TestEveryKindOfRouteWaitsForItsBackend(t *testing.T) {
+	for kind, route := range map[string]string{
+		"Ingress":        "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: entry}, spec: {defaultBackend: {service: {name: NAME, port: {number: 80}}}}}",
+		"HTTPRoute":      "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: entry}, spec: {rules: [{backendRefs: [{name: NAME, port: 80}]}]}}",
+		"HTTPProxy":      "{apiVersion: projectcontour.io/v1, kind: HTTPProxy, metadata: {name: entry}, spec: {routes: [{services: [{name: NAME, port: 80}]}]}}",
+		"VirtualServer":  "{apiVersion: k8s.nginx.org/v1, kind: VirtualServer, metadata: {name: entry}, spec: {upstreams: [{name: main, service: NAME, port: 80}]}}",
+		"VirtualService": "{apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {name: entry}, spec: {hosts: [a.example.com], gateways: [edge], http: [{route: [{destination: {host: NAME}}]}]}}",
+	} {
+		t.Run(kind, func(t *testing.T) {
+			buildVersion := func(name string) []string {
+				return []string{formatDeployment(name, "v1"), formatService(name, 80), strings.ReplaceAll(route, "NAME", name)}
+			}
+
+			result := compute(t, buildInput(t, buildVersion("web"), buildVersion("front")))
+			if diff := cmp.Diff([][]string{{}, {"entry"}}, listStages(result, kind)); diff != "" {
+				t.Errorf("the stages differ (-want +got):\n%s", diff)
+			}
+			if len(result.Deferred) != 2 || len(result.Interruptions) > 0 {
+				t.Errorf("it keeps %v, and interrupts %v", result.Deferred, result.Interruptions)
+			}
+		})
+	}
+}
+
+func TestPortOfService(t *testing.T) {
+	for image, isKept := range map[string]bool{"v2": true, "v1": false} {
+		buildVersion := func(image string, port int) []string {
+			return []string{formatDeployment("web", image), formatDependency("Deployment", "web", "api"), formatDeployment("api", "v1"), formatService("api", port)}
+		}
+
+		result := compute(t, buildInput(t, buildVersion("v1", 80), buildVersion(image, 81)))
+		if (len(result.KeptPorts) == 1) != isKept || (len(result.Interruptions) == 0) != isKept || len(result.Stages) > 0 {
+			t.Errorf("with the consumer's image %s: got %+v", image, result)
+		}
+	}
+}
+
+func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
+	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
+		buildVersion := func(image string) []string {
+			return []string{formatWorkload("StatefulSet", "db", image, ready), formatService("db", 80), formatDependency("Job", "migrate", "db")}
+		}
+		in := buildInput(t, buildVersion("v1"), buildVersion("v2"))
+		in.Hooks = []object.Object{parse(t, "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {restartPolicy: Never}}}}")}
+
+		got := compute(t, in).Preparation
+		if (len(got.Objects) == 1) != isRepaired || (len(got.Providers) == 1) != isRepaired {
+			t.Errorf("with %d ready pods: got %+v", ready, got)
+		}
+	}
+}
+
+func TestInterruptionNamesItsDependents(t *testing.T) {
+	buildVersion := func(image string) []string {
+		return []string{
+			"{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: entry}, spec: {hostnames: [shop.example.com], rules: [{backendRefs: [{name: web, port: 80}]}]}}",
+			formatDeployment("web", "v1"), formatService("web", 80), formatDependency("Deployment", "web", "api"),
+			formatDeployment("api", "v1"), formatService("api", 80), formatDependency("Deployment", "api", "db"),
+			formatWorkload("StatefulSet", "db", image, 1), formatService("db", 80), formatDeployment("unrelated", "v1"),
+		}
+	}
+
+	var got []string
+	for _, i := range compute(t, buildInput(t, buildVersion("v1"), buildVersion("v2"))).Interruptions {
+		got = append(got, fmt.Sprint(i.Reason, " ", i.Key.Name, i.Workloads, i.Hosts))
+	}
+	if diff := cmp.Diff([]string{"Restart db[Deployment.apps shop/api Deployment.apps shop/web] [shop.example.com]"}, got); diff != "" {
+		t.Errorf("the interruptions differ (-want +got):\n%s", diff)
+	}
+}
