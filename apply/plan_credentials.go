@@ -74,7 +74,7 @@ func (p *planner) checkLostPassword(it *item) diag.List {
 		return nil
 	}
 	consumer := p.live.objects[order.FindConsumer(it.doc)]
-	if !order.HasPods(consumer) || !order.Reads(consumer, it.Key) {
+	if !order.IsLongRunning(consumer) || !order.HasPods(consumer) || !order.Reads(consumer, it.Key) {
 		return nil
 	}
 

@@ -145,6 +145,12 @@ func (c call) isRunning() bool {
 	return c.caller.retires() || !c.caller.isDeleted() && (HasPods(c.caller.Live) || c.caller.hasReadyPods())
 }
 
+// isRevoked reports whether a workload that stays no longer declares the target of a live call.
+func (c call) isRevoked() bool {
+	isDeclared := slices.ContainsFunc(c.caller.nextCalls, func(next call) bool { return c.service.Name != "" && next.service == c.service })
+	return c.rule != nil && !isDeclared && !c.caller.retires()
+}
+
 // isEnding reports whether the apply replaces what makes a live call.
 func (c call) isEnding() bool {
 	n := c.caller

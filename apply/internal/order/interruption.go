@@ -214,10 +214,14 @@ func (g *graph) findLostRequests(n *node) {
 func (g *graph) findUnknownCallers(s *service) {
 	quoted := []byte(":" + strconv.Quote(s.Key.Name))
 	for _, n := range g.nodes {
+		if n.Live.IsZero() || n.Key.Namespace != s.Key.Namespace {
+			continue
+		}
+
 		_, isBuiltIn := builtin.Namespaced(n.Key.Group, n.Key.Kind)
 		_, hasSelector := reference.FindSelector(n.Key)
 		isKnown := isBuiltIn || hasSelector || n.Key.Group == api.Group || reference.IsRoute(n.Key) || lower.IsPolicy(n.Live) || lower.IsForPrometheus(n.Live)
-		if n.Live.IsZero() || isKnown || n.Key.Namespace != s.Key.Namespace || !bytes.Contains(n.Live.MemberJSON("spec"), quoted) {
+		if isKnown || !bytes.Contains(n.Live.MemberJSON("spec"), quoted) {
 			continue
 		}
 

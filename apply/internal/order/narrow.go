@@ -27,8 +27,12 @@ type Deferral struct {
 func (g *graph) keepNeeds() {
 	for _, n := range g.nodes {
 		for _, c := range n.liveCalls {
-			if c.isRunning() {
-				g.keepAccess(c)
+			if !c.isRunning() {
+				continue
+			}
+
+			g.keepAccess(c)
+			if !g.RevokesAtOnce || !c.isRevoked() {
 				g.keepService(c)
 			}
 		}
@@ -52,8 +56,7 @@ func (g *graph) keepAccess(c call) {
 		return
 	}
 
-	isDeclared := slices.ContainsFunc(c.caller.nextCalls, func(next call) bool { return c.service.Name != "" && next.service == c.service })
-	switch isRevoked := !isDeclared && !c.caller.retires(); {
+	switch isRevoked := c.isRevoked(); {
 	case !c.isEnding(), g.RevokesAtOnce && isRevoked:
 		if isRevoked && !g.movesExternally(c) {
 			g.interruptRevoked(c)

@@ -169,6 +169,21 @@ func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	}
 }
 
+func TestUnknownKindMakesTheAnswerUnknown(t *testing.T) {
+	buildVersion := func(name string) []string {
+		return []string{
+			formatDeployment(name, "v1"), formatService(name, 80),
+			"{apiVersion: example.com/v1, kind: Tunnel, metadata: {name: entry}, spec: {to: " + name + "}}",
+			"{apiVersion: example.com/v1, kind: Tunnel, metadata: {name: " + name + "}, spec: {to: elsewhere}}",
+		}
+	}
+
+	got := compute(t, buildInput(t, buildVersion("web"), buildVersion("front"))).Interruptions
+	if len(got) != 1 || got[0].Reason != ReasonUnknown {
+		t.Errorf("got the interruptions %v", got)
+	}
+}
+
 func TestInterruptionNamesItsDependents(t *testing.T) {
 	buildVersion := func(image string) []string {
 		return []string{

@@ -64,7 +64,7 @@ func (g *graph) isStillNeeded(old *node) bool {
 		if !slices.ContainsFunc(old.running, buildForm(o, object.Object{}).selects) {
 			continue
 		}
-		if s == nil || !s.isDeleted() || slices.ContainsFunc(g.callers[s.Key], call.mayEnd) {
+		if s == nil || !s.isDeleted() || slices.ContainsFunc(g.callers[s.Key], g.mayEnd) {
 			return true
 		}
 
@@ -81,9 +81,11 @@ func (n *node) isFailedAttempt() bool {
 	return n.IsFromAttempt && n.Recorded.IsZero() && n.LeftBy == "" && !n.hasReadyPods()
 }
 
-// mayEnd is isEnding before the dry run, which tells what replaces pods.
-func (c call) mayEnd() bool {
-	return c.isRunning() && (c.isEnding() || c.caller.IsWritten)
+// mayEnd reports whether something makes a call until the apply replaces it. Only the dry run
+// tells which updates replace pods.
+func (g *graph) mayEnd(c call) bool {
+	isActive := len(c.caller.running) == 0 || c.caller.mayHaveTraffic()
+	return c.isRunning() && isActive && (c.isEnding() || c.caller.IsWritten) && !(g.RevokesAtOnce && c.isRevoked())
 }
 
 // maySucceed reports whether a workload may be the new form of a pruned one. Documents do not
