@@ -52,12 +52,6 @@ func keepsOldData(before, after object.Object) bool {
 	return access.KeepsOldData(findDependency(before), findDependency(after))
 }
 
-// standsIn reports whether o is a Dependency with an existing service for its class.
-func standsIn(o object.Object) bool {
-	d := findDependency(o)
-	return d != nil && d.Spec.Binding != nil
-}
-
 // describeProvider returns "" for an object without a provider.
 func describeProvider(o object.Object) string {
 	if o.IsZero() {

@@ -122,29 +122,30 @@ func (l *resumeLab) checkSelectsBothVersions() {
 		l.t.Errorf("the Service selects %v, want %v", got, want)
 	}
 
-	relabeled := 0
+	if l.target != "kube" {
+		return
+	}
+
+	// EKS opens a Service's address only to an egress rule with the Service's own selector.
+	admitted := map[string]bool{}
 	for _, o := range l.list(api.NetworkPolicy) {
 		policy, err := api.Decode[networkingv1.NetworkPolicy](o)
 		l.must(err)
 
-		selectors := []labels.Set{policy.Spec.PodSelector.MatchLabels}
+		if subject := policy.Spec.PodSelector.MatchLabels; subject["app"] == "relabeled" && len(policy.Spec.Ingress) > 0 {
+			admitted["ingress to "+subject["version"]] = true
+		}
 		for _, rule := range policy.Spec.Egress {
 			for _, peer := range rule.To {
-				if peer.PodSelector != nil {
-					selectors = append(selectors, peer.PodSelector.MatchLabels)
+				if peer.PodSelector != nil && labels.Equals(peer.PodSelector.MatchLabels, l.readSelector("relabeled")) {
+					admitted["egress"] = true
 				}
 			}
 		}
-		for _, selector := range selectors {
-			if selector.Has("version") {
-				l.t.Errorf("%s selects only %v", o.Key(), selector)
-			}
-			if selector["app"] == "relabeled" {
-				relabeled++
-			}
-		}
 	}
-	if l.target == "kube" && relabeled < 2 {
-		l.t.Errorf("%d policies select the pods, want one for each direction", relabeled)
+
+	admitsBoth := admitted["ingress to "] || admitted["ingress to v1"] && admitted["ingress to v2"]
+	if !admitted["egress"] || !admitsBoth {
+		l.t.Errorf("the policies allow only %v, want both directions for both versions", admitted)
 	}
 }
