@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 558b67279d0f79e30c4e19a6a493bc298a275c51
+  WRIT_VERSION: 51f09170df24ff60e2181185e43c25cd43ac2ed4
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.
