@@ -18,6 +18,8 @@ type batches struct {
 	waves                map[int][]ObjectPlan
 	// rest is what PhaseApply commits.
 	rest *Plan
+	// missingAccess is what widenAccess creates.
+	missingAccess []ObjectPlan
 	// narrowings are the final forms of the Services that keep ports until PhasePrune.
 	narrowings []ObjectPlan
 
@@ -125,8 +127,8 @@ func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
 		}
 	}
 
-	if defers {
-		err = retainInInventory(r.rest, cm.release, retained)
+	if r.missingAccess, err = r.listMissingAccess(ctx); err == nil && defers {
+		err = retainInInventory(r.rest, cm.release, retained, len(r.missingAccess) > 0)
 	}
 	return cm.release, err
 }

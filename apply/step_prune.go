@@ -35,8 +35,8 @@ func (r *Run) defersDeletions() bool {
 }
 
 // retainInInventory makes a plan's record keep objects of the current inventory.
-// It removes a record that then has no news.
-func retainInInventory(p *Plan, current *record.Release, retained map[object.Key]bool) error {
+// It removes a record that then has no news, unless that must end the writes ahead of it.
+func retainInInventory(p *Plan, current *record.Release, retained map[object.Key]bool, followsWrites bool) error {
 	if p.Record == nil {
 		return rejectPlan("", "", "the plan has deletions but no record")
 	}
@@ -51,7 +51,7 @@ func retainInInventory(p *Plan, current *record.Release, retained map[object.Key
 			spec.Inventory = append(spec.Inventory, entry)
 		}
 	}
-	if p.Record.Amends && !p.Asks() && !current.IsIncomplete() && current.Matches(spec, p.Finished) {
+	if p.Record.Amends && !followsWrites && !p.Asks() && !current.IsIncomplete() && current.Matches(spec, p.Finished) {
 		p.Record = nil
 		return nil
 	}

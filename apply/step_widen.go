@@ -21,9 +21,9 @@ func (r *Run) addsRolloutPolicies() bool { return len(r.Plan.RolloutPolicies) > 
 // widenAccess creates the rollout policies and the copies of rules, before every other write.
 // They are in the inventory and in no revision.
 func (r *Run) widenAccess(ctx context.Context) error {
-	created, err := r.listMissingAccess(ctx)
-	if err != nil || len(created) == 0 {
-		return err
+	created := r.missingAccess
+	if len(created) == 0 {
+		return nil
 	}
 	current, err := r.journal.read(ctx)
 	if err != nil {

@@ -132,7 +132,7 @@ func (l *resumeLab) checkSelectsBothVersions() {
 		policy, err := api.Decode[networkingv1.NetworkPolicy](o)
 		l.must(err)
 
-		if subject := policy.Spec.PodSelector.MatchLabels; subject["app"] == "relabeled" && len(policy.Spec.Ingress) > 0 {
+		if subject := policy.Spec.PodSelector.MatchLabels; len(policy.Spec.Ingress) > 0 && len(policy.Spec.Egress) == 0 {
 			admitted["ingress to "+subject["version"]] = true
 		}
 		for _, rule := range policy.Spec.Egress {
@@ -144,7 +144,7 @@ func (l *resumeLab) checkSelectsBothVersions() {
 		}
 	}
 
-	admitsBoth := admitted["ingress to "] || admitted["ingress to v1"] && admitted["ingress to v2"]
+	admitsBoth := admitted["ingress to v1"] && admitted["ingress to v2"]
 	if !admitted["egress"] || !admitsBoth {
 		l.t.Errorf("the policies allow only %v, want both directions for both versions", admitted)
 	}

@@ -68,10 +68,10 @@ func buildGraph(in Input) *graph {
 		g.byKey[n.Key] = n
 	}
 
-	hasDefault := func(choose func(*node) object.Object) bool {
-		return slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsDefaultPolicy(choose(n)) })
-	}
-	g.isEnforced = !in.IsKubernetes || hasDefault(func(n *node) object.Object { return n.Live }) && hasDefault(func(n *node) object.Object { return n.Desired })
+	// An adopted policy counts too, although the default policy of its pods is another release's.
+	wasEnforced := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsPolicy(n.Live) && !lower.IsRolloutPolicy(n.Live) })
+	staysEnforced := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsDefaultPolicy(n.Desired) })
+	g.isEnforced = !in.IsKubernetes || wasEnforced && staysEnforced
 
 	g.addVersions()
 	g.addServices()

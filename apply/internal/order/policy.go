@@ -20,7 +20,8 @@ import (
 
 // widenPolicies sets Result.RolloutPolicies.
 func (g *graph) widenPolicies() error {
-	if !g.IsKubernetes || !g.isEnforced {
+	isStillOpen := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsOpenPolicy(n.Live) })
+	if !g.IsKubernetes || !g.isEnforced || isStillOpen {
 		return nil
 	}
 
