@@ -3,13 +3,11 @@ package order
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -18,7 +16,7 @@ import (
 type Widening struct {
 	Key object.Key
 	// Bridge, if set, makes it select the new pods too.
-	Bridge *Bridge
+	Bridge *serving.Bridge
 	// AddsPorts gives it its new ports. See [AddPorts].
 	AddsPorts bool
 	// IsForHooks says that it must precede the hooks.
@@ -42,17 +40,8 @@ func (s *service) widen() *form {
 	}
 
 	widened := &form{Service: &corev1.Service{ObjectMeta: s.live.ObjectMeta, Spec: s.live.Spec}, only: s.live.only}
-	widened.Spec.Selector = s.bridge.widen(s.live.Spec.Selector)
+	widened.Spec.Selector = serving.Widen(*s.bridge, s.live.Spec.Selector)
 	return widened
-}
-
-// Bridge changes a selector so that it matches both the old and the new pods of a workload
-// whose pod labels change.
-type Bridge struct {
-	// Removed are the terms that the new pods do not match.
-	Removed map[string]string `json:"removed"`
-	// Added are terms that all its pods match, and that keep out those of other workloads.
-	Added map[string]string `json:"added,omitempty"`
 }
 
 // buildBridge gives a Service a selector for just the pods that it selects now and their successors.
@@ -67,7 +56,7 @@ func (g *graph) buildBridge(s *service, served []*version) {
 		return !slices.ContainsFunc(wanted, func(v *version) bool { return !v.labels.Has(name) || v.labels[name] != value })
 	}
 
-	s.bridge = &Bridge{Removed: maps.Clone(s.live.Spec.Selector), Added: map[string]string{}}
+	s.bridge = &serving.Bridge{Removed: maps.Clone(s.live.Spec.Selector), Added: map[string]string{}}
 	maps.DeleteFunc(s.bridge.Removed, isCommon)
 	for _, workload := range listWorkloads(wanted) {
 		if selector := api.WorkloadSelector(workload.Live); selector != nil {
@@ -84,52 +73,4 @@ func (g *graph) buildBridge(s *service, served []*version) {
 		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("it leaves the old pods of %s before the new ones are ready, because no selector matches only those", served[0].workload.Key),
 			"give the pods a label that stays")
 	}
-}
-
-// widen changes only a selector that has all the removed terms.
-func (b Bridge) widen(selector labels.Set) labels.Set {
-	if !labels.SelectorFromSet(b.Removed).Matches(selector) {
-		return selector
-	}
-
-	widened := labels.Merge(selector, b.Added)
-	maps.DeleteFunc(widened, func(key, _ string) bool { return labels.Set(b.Removed).Has(key) })
-	return widened
-}
-
-// Apply widens the selector in the document of a Service, or those in that of a NetworkPolicy.
-func (b Bridge) Apply(doc map[string]any) {
-	b.widenField(doc, "spec", "selector")
-	b.widenField(doc, "spec", "podSelector", "matchLabels")
-
-	for _, rule := range listMembers(doc, "spec", "egress") {
-		for _, peer := range listMembers(rule, "to") {
-			b.widenField(peer, "podSelector", "matchLabels")
-		}
-	}
-}
-
-// Changes reports whether Apply has an effect on an object.
-func (b Bridge) Changes(o object.Object) bool {
-	doc := o.Tree()
-	b.Apply(doc)
-	return !reflect.DeepEqual(doc, o.Tree())
-}
-
-func (b Bridge) widenField(tree map[string]any, path ...string) {
-	if selector, found, _ := unstructured.NestedStringMap(tree, path...); found {
-		_ = unstructured.SetNestedStringMap(tree, b.widen(selector), path...) // the path exists
-	}
-}
-
-// listMembers returns the objects in a list, without copying them.
-func listMembers(tree map[string]any, path ...string) (members []map[string]any) {
-	field, _, _ := unstructured.NestedFieldNoCopy(tree, path...)
-	list, _ := field.([]any)
-	for _, element := range list {
-		if member, ok := element.(map[string]any); ok {
-			members = append(members, member)
-		}
-	}
-	return members
 }

@@ -1,0 +1,70 @@
+// Package serving has the selector bridge of a plan. Package order decides when a Service needs
+// one. The type stays here, because package apply has released it under this name.
+package serving
+
+import (
+	"maps"
+	"reflect"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Bridge changes a selector so that it matches both the old and the new pods of a workload
+// whose pod labels change.
+type Bridge struct {
+	// Removed are the terms that the new pods do not match.
+	Removed map[string]string `json:"removed"`
+	// Added are terms that all its pods match, and that keep out those of other workloads.
+	Added map[string]string `json:"added,omitempty"`
+}
+
+// Widen applies a Bridge to a selector, if that has all the removed terms.
+func Widen(b Bridge, selector labels.Set) labels.Set {
+	if !labels.SelectorFromSet(b.Removed).Matches(selector) {
+		return selector
+	}
+
+	widened := labels.Merge(selector, b.Added)
+	maps.DeleteFunc(widened, func(key, _ string) bool { return labels.Set(b.Removed).Has(key) })
+	return widened
+}
+
+// Apply widens the selector in the document of a Service, or those in that of a NetworkPolicy.
+func (b Bridge) Apply(doc map[string]any) {
+	b.widenField(doc, "spec", "selector")
+	b.widenField(doc, "spec", "podSelector", "matchLabels")
+
+	for _, rule := range listMembers(doc, "spec", "egress") {
+		for _, peer := range listMembers(rule, "to") {
+			b.widenField(peer, "podSelector", "matchLabels")
+		}
+	}
+}
+
+// Changes reports whether Apply has an effect on an object.
+func (b Bridge) Changes(o object.Object) bool {
+	doc := o.Tree()
+	b.Apply(doc)
+	return !reflect.DeepEqual(doc, o.Tree())
+}
+
+func (b Bridge) widenField(tree map[string]any, path ...string) {
+	if selector, found, _ := unstructured.NestedStringMap(tree, path...); found {
+		_ = unstructured.SetNestedStringMap(tree, Widen(b, selector), path...) // the path exists
+	}
+}
+
+// listMembers returns the objects in a list, without copying them.
+func listMembers(tree map[string]any, path ...string) (members []map[string]any) {
+	field, _, _ := unstructured.NestedFieldNoCopy(tree, path...)
+	list, _ := field.([]any)
+	for _, element := range list {
+		if member, ok := element.(map[string]any); ok {
+			members = append(members, member)
+		}
+	}
+	return members
+}
