@@ -123,7 +123,8 @@ func (t *tx) listProvisionedWorkloads(outs []outcome) (workloads []object.Object
 			continue
 		}
 		kind, _ := api.Lookup(key.Group, key.Kind)
-		if (s.live.IsZero() || !slices.Equal(bare(s.live), bare(s.next))) && t.may("list", kind, key.Namespace, "") {
+		isChanged := s.live.IsZero() || !slices.Equal(bare(s.live), bare(s.next))
+		if isChanged && (t.u.isAdmin() || t.may("list", kind, key.Namespace, "")) {
 			workloads = append(workloads, s.next)
 		}
 	}

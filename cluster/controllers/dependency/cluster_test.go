@@ -58,18 +58,25 @@ func (c *cluster) run() {
 	})
 }
 
+func parseDocument(t testing.TB, doc string) object.Object {
+	t.Helper()
+	b, err := yaml.YAMLToJSONStrict([]byte(doc))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	o, err := object.Parse(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
 // make creates the object that doc describes.
 func (c *cluster) make(doc string) object.Object {
 	c.t.Helper()
-	b, err := yaml.YAMLToJSONStrict([]byte(doc))
+	o, err := c.Create(c.t.Context(), parseDocument(c.t, doc))
 	if err != nil {
-		c.t.Fatal(err)
-	}
-	o, err := object.Parse(b)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if o, err = c.Create(c.t.Context(), o); err != nil {
 		c.t.Fatal(err)
 	}
 	return o

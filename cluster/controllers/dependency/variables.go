@@ -9,10 +9,13 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // A container reads its variables once. So each pod's condition api.ConditionGranted
@@ -79,7 +82,24 @@ func resolveVariables(v *view, u unit, p access.Policy, pods []object.Object, no
 			state.stale = append(state.stale, pod)
 		}
 	}
+
+	if slices.ContainsFunc(state.stale, podstate.IsReady) {
+		awaitInstances(p)
+	}
 	return state
+}
+
+// awaitInstances makes new pods wait for the instances that their variables name. Otherwise they
+// would replace serving pods before a new instance answers.
+func awaitInstances(p access.Policy) {
+	for i, e := range p.Edges {
+		if e.Dependency.IsZero() {
+			continue
+		}
+		if d, err := api.Decode[api.Dependency](e.Dependency); err == nil && d.Spec.HasVariables() && d.Spec.Target.Provisions() {
+			p.Edges[i].Start = "ready"
+		}
+	}
 }
 
 // isRotating reports whether a rotation is requested, and its login is not active yet.
@@ -158,11 +178,17 @@ func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operat
 		return nil, nil
 	}
 
+	selector, err := metav1.LabelSelectorAsSelector(api.WorkloadSelector(workload))
+	if err != nil {
+		return nil, err
+	}
+
 	template, _ := api.PodTemplate(workload)
 	isDue := false
 	for _, pod := range state.stale {
 		isFromTemplate := func(annotation string) bool { return pod.Annotations[annotation] == template.Annotations[annotation] }
-		if pod.DeletionTimestamp == nil && isFromTemplate(api.AnnotationVariables) {
+		isReplaceable := selector.Matches(labels.Set(pod.Labels)) // an apply removes the pods of an earlier selector
+		if pod.DeletionTimestamp == nil && isReplaceable && isFromTemplate(api.AnnotationVariables) {
 			state.restarting++
 			isDue = isDue || isFromTemplate(api.AnnotationRestarted)
 		}
