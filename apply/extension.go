@@ -23,6 +23,9 @@ type Extension struct {
 	Bridge *SelectorBridge `json:"bridge,omitempty"`
 	// AddsPorts is set for a Service that gains its new ports.
 	AddsPorts bool `json:"addsPorts,omitempty"`
+	// AddsAccess is set for a Dependency or a generated policy that is written whole. If it loses
+	// access that old pods need, a copy keeps that. See [ObjectPlan.KeepsAccess].
+	AddsAccess bool `json:"addsAccess,omitempty"`
 }
 
 // SelectorBridge makes a selector match both the old and the new pods of a workload.
@@ -36,6 +39,8 @@ func (e Extension) describe() string {
 		return "selects both the old and the new pods, by leaving out " + labels.Set(e.Bridge.Removed).String()
 	case e.AddsPorts:
 		return "only its new ports"
+	case e.AddsAccess:
+		return "the access of the new pods"
 	case hasKind(e.Key, api.MonitorKind):
 		return "only its metrics"
 	}

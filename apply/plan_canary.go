@@ -312,7 +312,7 @@ func (p *planner) warnAboutUntested(deployment *item, hasCanary bool) {
 		case lower.IsBinding(cmp.Or(it.doc, it.live)): // the old login stays valid, and a new one has its own Secret
 		case !hasCanary && isRead && !isLiveConfig(it.doc):
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
-		case !hasCanary, isRead && p.buildChange(it).OnlyAddsKeys():
+		case !hasCanary, isRead && p.buildChange(it).OnlyAddsKeys(), it.mayWidenAccessOf(deployment.Key):
 		case isRead && restartsForValues(deployment.doc) && readWave(it) < readWave(deployment): // the canary tests it
 		case isRead && isLiveConfig(it.doc):
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"

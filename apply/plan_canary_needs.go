@@ -33,6 +33,9 @@ func (p *planner) planCanaryNeeds(ctx context.Context, s *Stage, committed, crea
 		}
 
 		for i := range s.Canaries {
+			if it.mayWidenAccessOf(s.Canaries[i].Key) {
+				s.extend(Extension{Key: it.Key, AddsAccess: true})
+			}
 			if p.planMonitoring(&s.Canaries[i], it, written[it]) {
 				s.extend(Extension{Key: it.Key})
 			}
@@ -49,6 +52,12 @@ func (p *planner) planCanaryNeeds(ctx context.Context, s *Stage, committed, crea
 		p.planDeferredMetrics(&s.Canaries[i])
 	}
 	return nil
+}
+
+// mayWidenAccessOf reports whether an item is the update of a rule that a workload's new pods may
+// need, and that can precede them.
+func (it *item) mayWidenAccessOf(workload object.Key) bool {
+	return it.isExtensible() && givesAccessTo(it.doc, workload) && order.OnlyGivesAccess(it.live) && order.OnlyGivesAccess(it.doc)
 }
 
 // planDeferredMetrics handles a scrape that changes after the canary. If the workload has

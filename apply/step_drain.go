@@ -60,8 +60,8 @@ func (s *pruneStep) advance(ctx context.Context) (status, error) {
 
 // keepForOldPods takes the changes that an old pod would notice out of those of PhasePrune.
 func (r *Run) keepForOldPods(ctx context.Context, changes []ObjectPlan) (due []ObjectPlan, err error) {
-	hasCallers := func(o ObjectPlan) bool { return carriesRequests(o) || len(o.NeededBy) > 0 }
-	if len(r.Plan.Keys()) == 0 || !slices.ContainsFunc(changes, hasCallers) {
+	isNoticed := func(o ObjectPlan) bool { return carriesRequests(o) || len(o.NeededBy) > 0 || o.LeftBy != "" }
+	if len(r.Plan.Keys()) == 0 || !slices.ContainsFunc(changes, isNoticed) {
 		return changes, nil // the release is being deleted, or no pod can notice
 	}
 

@@ -67,6 +67,8 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	spec, _ := live.Tree()["spec"].(map[string]any)
 
 	switch {
+	case e.AddsAccess && order.OnlyGivesAccess(live):
+		return planned, nil
 	case api.Service.Is(live):
 		return e.widen(api.Service, live, planned)
 	case e.Bridge != nil && api.NetworkPolicy.Is(live): // the saved plans of 558b6727 have this

@@ -27,10 +27,17 @@ func IsCopy(o object.Object) bool {
 	return IsRule(o) && strings.HasPrefix(o.Name(), access.RetiringPrefix) || lower.IsRolloutPolicy(o)
 }
 
-// isCopyable excludes a Dependency on a class, whose copy would be provisioned anew.
+// isCopyable excludes a Dependency on a class, whose copy would get an instance of its own.
 func isCopyable(rule object.Object) bool {
 	d := decode[api.Dependency](api.DependencyKind, rule)
 	return IsRule(rule) && (d == nil || d.Spec.Target.Class == "")
+}
+
+// OnlyGivesAccess reports whether o, which may be zero, is a rule whose write neither restarts
+// pods nor changes an instance.
+func OnlyGivesAccess(o object.Object) bool {
+	d := decode[api.Dependency](api.DependencyKind, o)
+	return isCopyable(o) && (d == nil || (!d.Spec.HasVariables() && d.Spec.Binding == nil))
 }
 
 // FindTarget returns the Service of a Dependency or of its egress policy, or the zero Key.

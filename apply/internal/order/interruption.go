@@ -164,8 +164,6 @@ func (g *graph) findStop(n *node) {
 	case !n.wantsPods():
 	case n.IsReplaced && !n.KeepsPods:
 		g.interrupt(n, ReasonReplaced, "it is deleted and created again, so its pods stop before the new ones are ready", "give the workload a new name")
-	case n.KeepsPods && n.is(api.Deployment) && g.needsIdentity(n):
-		g.interrupt(n, ReasonReplaced, "its old pods lose their Dependencies and Offers, because its new selector leaves them without a Deployment", "give the workload a new name")
 	case n.IsProvisioned && counts.wanted == 1, lower.IsOfInstance(n.Live) && counts.wanted == 1:
 		g.interrupt(n, ReasonRestart, "the only server of this instance restarts", "apply in a maintenance window")
 	case isRecreated(n.Desired):
@@ -177,12 +175,6 @@ func (g *graph) findStop(n *node) {
 	default:
 		g.findLostRequests(n)
 	}
-}
-
-// needsIdentity reports whether Writ's cluster gives the pods of a workload access because of their owner.
-func (g *graph) needsIdentity(n *node) bool {
-	isOffered := func(k object.Key) bool { return g.services[k] != nil && g.services[k].live.only != nil }
-	return !g.IsKubernetes && (len(n.liveCalls) > 0 || slices.ContainsFunc(g.listServicesOf(n), isOffered))
 }
 
 func stopsAllPods(workload object.Object) bool {

@@ -47,6 +47,7 @@ func (g *graph) keepNeeds() {
 		}
 	}
 	g.keepPolicies()
+	g.keepClasses()
 	g.collectDeferrals()
 }
 
@@ -268,6 +269,24 @@ func (g *graph) keepPolicy(policy, workload *node) {
 // isolates reports whether the release is to enforce its Dependencies in a namespace.
 func (g *graph) isolates(namespace string) bool {
 	return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.Key.Namespace == namespace && lower.IsDefaultPolicy(n.Desired) })
+}
+
+// keepClasses keeps the pruned classes and Blueprints while a Dependency on a class stays. One
+// instance may depend on any other class.
+func (g *graph) keepClasses() {
+	usesClass := func(n *node) bool {
+		d := decode[api.Dependency](api.DependencyKind, n.Live)
+		return n.isDeleted() && n.IsDeferred && d != nil && d.Spec.NameClass() != ""
+	}
+	if !slices.ContainsFunc(g.nodes, usesClass) {
+		return
+	}
+
+	for _, n := range g.nodes {
+		if n.isDeleted() && (n.is(api.ServiceClassKind) || n.is(api.BlueprintKind)) {
+			n.IsDeferred = true
+		}
+	}
 }
 
 func (g *graph) collectDeferrals() {

@@ -117,6 +117,46 @@ func TestConsumerWaitsForNewProviders(t *testing.T) {
 	}
 }
 
+func TestResumedConsumerWaitsForWhatItsNewProviderCalls(t *testing.T) {
+	started := []string{
+		formatDeployment("orders", "v1"), formatService("orders", 80), formatDependency("Deployment", "orders", "stock"),
+		formatWorkload("Deployment", "stock", "v1", 0), formatService("stock", 80),
+	}
+	live := append([]string{formatDeployment("web", "v1")}, started...)
+	desired := append([]string{formatDeployment("web", "v2"), formatDependency("Deployment", "web", "orders")}, started...)
+
+	in := buildInput(t, live, desired)
+	for i := range in.Changes[2:] {
+		in.Changes[2+i].Recorded = object.Object{}
+		in.Changes[2+i].IsFromAttempt = true
+	}
+
+	stages := compute(t, in).Stages
+	if len(stages) != 2 || len(stages[0].Awaited) != 1 || stages[0].Awaited[0].Name != "stock" {
+		t.Errorf("web does not wait for stock: %+v", stages)
+	}
+}
+
+func formatClassDependency(variables string) string {
+	return "{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: db}, spec: {consumer: {kind: Deployment, name: web}, target: {class: sql}, env: {" + variables + "}}}"
+}
+
+func TestInstancePrecedesConsumerUnlessItRestartsIt(t *testing.T) {
+	for variables, stages := range map[string]int{"": 2, "HOST: host": 0} {
+		in := buildInput(t, []string{formatDeployment("web", "v1")}, []string{formatDeployment("web", "v2"), formatClassDependency(variables)})
+		if got := compute(t, in).Stages; len(got) != stages {
+			t.Errorf("with the variables {%s}: got the stages %+v, want %d", variables, got, stages)
+		}
+	}
+}
+
+func TestClassOutlastsItsLastDependency(t *testing.T) {
+	live := []string{formatDeployment("web", "v1"), formatClassDependency(""), "{apiVersion: writ.dev/v1alpha1, kind: ServiceClass, metadata: {name: sql}}"}
+	if got := compute(t, buildInput(t, live, []string{formatDeployment("web", "v2")})).Deferred; len(got) != 2 {
+		t.Errorf("it keeps %v, want the Dependency and its class", got)
+	}
+}
+
 func TestEveryKindOfRouteWaitsForItsBackend(t *testing.T) {
 	for kind, route := range map[string]string{
 		"Ingress":        "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: entry}, spec: {defaultBackend: {service: {name: NAME, port: {number: 80}}}}}",

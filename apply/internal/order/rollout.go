@@ -5,6 +5,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/webhook"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -28,8 +29,30 @@ func (g *graph) orderRollouts() {
 		}
 
 		for _, c := range n.nextCalls {
-			if !g.isMet(c) && !g.isBrokenAlready(c) {
-				g.awaitCall(n, c)
+			g.awaitAnswer(n, c, map[*node]bool{n: true})
+		}
+	}
+}
+
+// isLacking reports whether a desired call gets no answer yet, unlike the calls that it replaces.
+func (g *graph) isLacking(c call) bool { return !g.isMet(c) && !g.isBrokenAlready(c) }
+
+// awaitAnswer lets n wait until a call gets an answer. A new provider, which an earlier attempt
+// may have made ready, gives none while its own calls get none.
+func (g *graph) awaitAnswer(n *node, c call, isVisited map[*node]bool) {
+	if g.isLacking(c) {
+		g.awaitCall(n, c)
+	}
+
+	for _, provider := range g.listProviders(g.findService(c).final) {
+		if isVisited[provider] || !provider.isNew() {
+			continue
+		}
+
+		isVisited[provider] = true
+		for _, next := range provider.nextCalls {
+			if next.service != n.Key {
+				g.awaitAnswer(n, next, isVisited)
 			}
 		}
 	}
@@ -120,7 +143,7 @@ func (g *graph) replacesRoute(n *node) (isServing bool) {
 func (g *graph) isMet(c call) bool {
 	s := g.services[c.service]
 	if s == nil || s.final == nil {
-		return !g.createsInstance(c)
+		return !g.lacksInstance(c)
 	}
 
 	during := s.final
@@ -139,23 +162,40 @@ func (g *graph) isMet(c call) bool {
 	}
 
 	// Pods that the Service is not to keep may be the unready rest of an earlier attempt.
-	return len(ready) > 0 && (s.live != nil || !slices.ContainsFunc(g.listStarting(s.final), func(n *node) bool { return !slices.Contains(listWorkloads(ready), n) && !n.isCreated() }))
+	isUnreadyRest := func(n *node) bool { return !slices.Contains(listWorkloads(ready), n) && !n.isCreated() }
+	return len(ready) > 0 && (s.live != nil || !slices.ContainsFunc(g.listStarting(s.final), isUnreadyRest))
 }
 
-// createsInstance reports whether Writ's server provisions the target of a call in this apply.
-func (g *graph) createsInstance(c call) bool {
-	if c.rule == nil || !c.rule.isNew() || c.caller.isCreated() {
+// lacksInstance reports whether Writ's server provisions the target of a call for this revision,
+// and has not found it ready yet.
+func (g *graph) lacksInstance(c call) bool {
+	if c.rule == nil || !c.rule.isNew() {
+		return false
+	}
+	if d := decode[api.Dependency](api.DependencyKind, c.rule.Desired); d == nil || !d.Spec.Target.Provisions() {
 		return false
 	}
 
-	d := decode[api.Dependency](api.DependencyKind, c.rule.Desired)
-	return d != nil && d.Spec.Target.Provisions() && len(g.callers[c.service]) == 0
+	isAnswered := func(live call) bool {
+		d := decode[api.Dependency](api.DependencyKind, live.rule.Live)
+		return !live.rule.isNew() || (d != nil && d.Status.Phase == access.Ready)
+	}
+	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isAnswered(live) })
+}
+
+// precedesConsumer reports whether the Dependency of a call is written first, so that its instance
+// is ready for the consumer's new pods. A Dependency with variables would restart the old pods.
+// It goes with its consumer instead, and the server holds the new pods back.
+func (g *graph) precedesConsumer(c call) bool {
+	return g.lacksInstance(c) && !c.caller.isCreated() && !decode[api.Dependency](api.DependencyKind, c.rule.Desired).Spec.HasVariables()
 }
 
 // isBrokenAlready reports whether the running version makes the same call, and gets no answer either.
 func (g *graph) isBrokenAlready(c call) bool {
 	s := g.services[c.service]
-	isSame := func(live call) bool { return live.service == c.service && (live.rule == nil || !live.rule.isNew()) }
+	isSame := func(live call) bool {
+		return live.service == c.service && (live.rule == nil || !live.rule.Recorded.IsZero())
+	}
 	return s != nil && !s.isNew() && len(g.listReady(s.live)) == 0 && slices.ContainsFunc(c.caller.liveCalls, isSame) && c.caller.hasReadyPods()
 }
 
@@ -171,12 +211,11 @@ func (s *service) lacksPort(c call) bool {
 
 // awaitCall lets n wait until a call, its own or that of a provider, gets an answer.
 func (g *graph) awaitCall(n *node, c call) {
-	s := g.services[c.service]
-	if s == nil {
+	if s := g.services[c.service]; s != nil {
+		g.awaitService(n, s)
+	} else if n != c.caller || g.precedesConsumer(c) {
 		n.follow(c.rule, edge{isStrict: true, isOptional: true})
-		return
 	}
-	g.awaitService(n, s)
 }
 
 func (g *graph) awaitService(n *node, s *service) {
@@ -196,8 +235,8 @@ func (g *graph) awaitProvider(n, provider *node) {
 	n.follow(provider, edge{isStrict: true, isOptional: !n.is(api.Service)})
 
 	for _, c := range provider.nextCalls {
-		if !g.isMet(c) && !g.isBrokenAlready(c) && c.service != n.Key {
-			g.awaitCall(n, c)
+		if c.service != n.Key {
+			g.awaitAnswer(n, c, map[*node]bool{n: true, provider: true})
 		}
 	}
 }
@@ -227,7 +266,7 @@ func (g *graph) attachToWorkload(n *node) {
 		return
 	}
 
-	if !slices.ContainsFunc(consumer.nextCalls, func(c call) bool { return c.rule == n && g.createsInstance(c) }) {
+	if !slices.ContainsFunc(consumer.nextCalls, func(c call) bool { return c.rule == n && g.precedesConsumer(c) }) {
 		n.goWith(consumer)
 	}
 }

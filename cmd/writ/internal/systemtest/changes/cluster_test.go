@@ -177,12 +177,15 @@ func (c *cluster) startPod(ctx context.Context, o object.Object) {
 // readVariables returns NAME=VALUE for the pod's own variables and for its Dependencies' variables.
 func (c *cluster) readVariables(pod *corev1.Pod) (variables []string) {
 	for _, v := range pod.Spec.Containers[0].Env {
+		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
+			v.Value = c.readSecret(v.ValueFrom.SecretKeyRef)
+		}
 		variables = append(variables, v.Name+"="+v.Value)
 	}
 
 	state := readState(c.store.View())
 	for _, d := range state.dependencies {
-		service := state.services[d.Spec.Target.Service.Name]
+		service := state.services[d.TargetService().Name]
 		if d.Spec.Consumer.Name != findWorkload(pod) || service == nil {
 			continue
 		}
@@ -196,6 +199,15 @@ func (c *cluster) readVariables(pod *corev1.Pod) (variables []string) {
 		}
 	}
 	return variables
+}
+
+// readSecret returns "" for a missing Secret, with which a real pod would not start.
+func (c *cluster) readSecret(key *corev1.SecretKeySelector) string {
+	secret, exists := c.store.View().Get(api.Secret.Key(namespace, key.Name))
+	if !exists {
+		return ""
+	}
+	return string(decode[corev1.Secret](secret).Data[key.Key])
 }
 
 func (c *cluster) changeStatus(ctx context.Context, o object.Object, change func(*corev1.PodStatus)) {

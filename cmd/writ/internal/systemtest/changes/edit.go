@@ -8,6 +8,7 @@ import (
 
 // editor changes a project. Its names never repeat.
 type editor struct {
+	Generator
 	*Project
 	random *rand.Rand
 	// serial is the last number that a name or a version has taken.
@@ -31,7 +32,7 @@ var editKinds = []editKind{
 	{"selector", (*editor).changeSelector},
 	{"service port", always(func(e *editor, a *App) { a.Port = 1000 + e.serial })},
 	{"container port", always(func(e *editor, a *App) { a.ContainerPort = 8000 + e.serial })},
-	{"rename workload", always((*editor).renameWorkload)},
+	{"rename workload", (*editor).renameWorkload},
 	{"rename service", always(func(e *editor, a *App) { a.Service = e.name("service") })},
 	{"rename route", (*editor).renameRoute},
 	{"rename dependency", (*editor).renameDependency},
@@ -93,7 +94,12 @@ func (e *editor) changeSelector(a *App) bool {
 	return true
 }
 
-func (e *editor) renameWorkload(a *App) {
+// renameWorkload leaves out the apps with an instance, which cannot have two consumers.
+func (e *editor) renameWorkload(a *App) bool {
+	if a.Instance.ID != 0 {
+		return false
+	}
+
 	a.Name = e.name("app")
 	if !e.isLikely(3) {
 		a.Selector = a.Name
@@ -104,6 +110,7 @@ func (e *editor) renameWorkload(a *App) {
 			a.Calls[i].Name = e.name("call")
 		}
 	}
+	return true
 }
 
 func (e *editor) renameRoute(a *App) bool {
@@ -157,6 +164,9 @@ func (e *editor) splitService(a *App) bool {
 	id := a.ID
 	part := e.addApp()
 	part.IsSlow = true
+	if e.isLikely(3) {
+		part.IsSlow = !e.addInstance(part) // the instance is the slow part
+	}
 
 	a = e.Find(id)
 	if len(a.Calls) > 0 && e.isLikely(2) {

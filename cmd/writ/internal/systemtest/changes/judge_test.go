@@ -41,6 +41,9 @@ func (j *judge) declare(p Project) {
 		for _, call := range app.Calls {
 			j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(call.Target)}] = true
 		}
+		if app.Instance.ID != 0 {
+			j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(app.Instance.ID)}] = true
+		}
 	}
 }
 
@@ -53,7 +56,7 @@ func (j *judge) expectRemovals(p Project) {
 	}
 }
 
-// reset begins anew after an apply of p has succeeded, and its old pods have ended.
+// reset forgets the earlier versions after an apply of p has succeeded, and its old pods have ended.
 func (j *judge) reset(p Project) {
 	j.isAnnounced = false
 	j.working = map[string]bool{"0": true} // a hook must work from its start
@@ -180,6 +183,19 @@ func (j *judge) checkAccess(s *state) {
 	}
 }
 
+// checkSuccess requires that an apply which reports success has its own version ready.
+func (j *judge) checkSuccess(view store.Snapshot, p Project) {
+	pods := readState(view).pods
+	for _, app := range p.Apps {
+		isOwn := func(pod *corev1.Pod) bool {
+			return findWorkload(pod) == app.Name && isWorking(pod) && readVariable(pod, "VERSION") == app.FormatVersion()
+		}
+		if app.IsBroken || !slices.ContainsFunc(pods, isOwn) {
+			j.report("an overtaken apply succeeds without a ready pod of %s", app.Name)
+		}
+	}
+}
+
 // checkResult requires that exactly the objects of p remain, and that all requests succeed.
 func (j *judge) checkResult(view store.Snapshot, p Project) {
 	j.reset(p)
@@ -193,7 +209,8 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	}
 	for _, pod := range s.pods {
 		isWanted := func(a *App) bool {
-			return a.Name == findWorkload(pod) && (a == p.Hook || a.Selector == pod.Labels["app"])
+			isOwn := a.Name == findWorkload(pod) && (a == p.Hook || a.Selector == pod.Labels["app"])
+			return isOwn || a.Instance.Name() == findWorkload(pod)
 		}
 		if pod.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(p.listCallers(), isWanted) {
 			j.report("pod %s is left over", pod.Name)
@@ -201,7 +218,8 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	}
 	for name, service := range s.services {
 		isWanted := func(a App) bool {
-			return a.Service == name && len(service.Spec.Ports) == 1 && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
+			hasForm := len(service.Spec.Ports) == 1 && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
+			return a.Instance.Name() == name || (a.Service == name && hasForm)
 		}
 		if name != api.APIServiceName && !slices.ContainsFunc(p.Apps, isWanted) {
 			j.report("Service %s is left over, or has not reached its form: %v", name, service.Spec)

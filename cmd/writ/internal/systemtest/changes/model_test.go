@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,9 +51,10 @@ func TestModel(t *testing.T) {
 		}
 	}
 
+	generator := Generator{HasInstances: true, HasRivals: true}
 	counts := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
-		sequence := Generate(seed, commitsPerSequence)
+		sequence := generator.Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -75,8 +77,8 @@ func TestModel(t *testing.T) {
 		})
 	}
 
-	for _, kind := range ListEditKinds() {
-		if counts[kind] == 0 && count >= usualSequences {
+	for _, kind := range generator.ListEditKinds() {
+		if counts[kind] == 0 && count >= fullSequences {
 			t.Errorf("the edit %q never occurred", kind)
 		}
 	}
@@ -92,12 +94,16 @@ type session struct {
 	goodRevision int64
 	// unavoidable has the reasons of the interruptions that a version so far allows.
 	unavoidable map[string]bool
-	log         strings.Builder
+	// versions has the first parameter of each instance, by ID.
+	versions map[int]int
+	// rivals are the applies that a later commit overtakes.
+	rivals sync.WaitGroup
+	log    safeLog
 }
 
 func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log string) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
+		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}, versions: map[int]int{}}
 		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -113,9 +119,10 @@ func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log s
 			s.withJudge(func(j *judge) { violation = j.violation })
 		}
 
+		s.rivals.Wait()
 		stop()
 		s.tasks.Wait()
-		log = s.log.String()
+		violation, log = j.violation, s.log.text.String()
 	})
 	return violation, log
 }
@@ -124,8 +131,13 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 	s.withJudge(func(j *judge) {
 		j.declare(commit.Project)
 		j.expectRemovals(commit.Project)
+		s.noteSettings(commit.Project)
 	})
-	s.noteSettings(commit.Project)
+
+	if commit.IsOvertaken {
+		s.startRival(ctx, commit)
+		return
+	}
 
 	if commit.KillAfter > 0 {
 		_ = s.deploy(ctx, &mortalClient{Client: s.client, writesLeft: commit.KillAfter}, commit) // it succeeds if it needs fewer writes
@@ -136,6 +148,7 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 	}
 
 	err := s.deploy(ctx, s.client, commit)
+	s.rivals.Wait()
 	time.Sleep(20 * time.Second) // the stopping pods end
 	synctest.Wait()
 
@@ -152,25 +165,41 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 	}
 }
 
+// startRival returns some time after an apply has begun, and leaves it running.
+func (s *session) startRival(ctx context.Context, commit Commit) {
+	goodRevision := s.goodRevision
+	s.rivals.Go(func() {
+		err := s.applyOnce(ctx, s.client, commit, goodRevision, false)
+		fmt.Fprintf(&s.log, "--- result of the overtaken apply: %v\n", err)
+		if err != nil {
+			return
+		}
+
+		s.withJudge(func(j *judge) { j.checkSuccess(s.store.View(), commit.Project) })
+	})
+	time.Sleep(time.Millisecond + s.chooseDelay(20*time.Second))
+}
+
 const applyTimeout = 2 * time.Minute
 
 func (s *session) deploy(ctx context.Context, c api.Client, commit Commit) error {
 	polls := s.polls && !commit.IsRollback
 	deadline := time.Now().Add(applyTimeout)
 	for pause := time.Second; ; pause += time.Second {
-		err := s.applyOnce(ctx, c, commit, polls)
+		err := s.applyOnce(ctx, c, commit, s.goodRevision, polls)
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
 
 		_, isStale := errors.AsType[*apply.StaleError](err)
 		isPending := polls && errors.Is(err, context.DeadlineExceeded)
-		if !isStale && !isPending || time.Now().After(deadline) {
+		isEarly := err != nil && strings.HasSuffix(err.Error(), "is being deleted") // the user is told to plan again
+		if !(isStale || isPending || isEarly) || time.Now().After(deadline) {
 			return err
 		}
 		time.Sleep(pause)
 	}
 }
 
-func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, polls bool) error {
+func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {
 	options := apply.Options{Release: "app", Target: s.target, Poll: polls, TrustHistory: true}
 	options.SkipCanaries = polls // sync has a driver of its own for them
 
@@ -181,7 +210,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, po
 
 	var plan *apply.Plan
 	if commit.IsRollback {
-		plan, err = apply.ComputeRollback(ctx, c, s.goodRevision, options)
+		plan, err = apply.ComputeRollback(ctx, c, goodRevision, options)
 	} else {
 		plan, err = apply.Compute(ctx, c, bundle, options)
 	}
@@ -224,13 +253,18 @@ func (s *session) noteSettings(p Project) {
 		s.unavoidable[apply.InterruptionNoOverlap] = s.unavoidable[apply.InterruptionNoOverlap] || app.IsRecreated
 		s.unavoidable[apply.InterruptionTargetPort] = s.unavoidable[apply.InterruptionTargetPort] || app.HasNumericTarget
 
-		// On Writ's cluster, the pods that a new selector leaves behind have no Deployment, and so no access.
-		isReplaced := app.Selector != app.Name && (s.target == apply.Writ || app.IsRecreated)
+		isReplaced := app.Selector != app.Name && app.IsRecreated
 		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
+
+		if first, isKnown := s.versions[app.Instance.ID]; !isKnown {
+			s.versions[app.Instance.ID] = app.Instance.Version
+		} else if first != app.Instance.Version {
+			s.unavoidable[apply.InterruptionRestart] = true
+		}
 	}
 }
 
-// silentMetrics are those of pods that log nothing and fire no alert.
+// silentMetrics are the metrics of pods that log nothing and fire no alert.
 type silentMetrics struct{}
 
 func (silentMetrics) Logs(context.Context, string, string, client.LogOptions) (io.ReadCloser, error) {
@@ -246,7 +280,11 @@ func (silentMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { 
 func buildBundle(p Project) (*render.Bundle, error) {
 	var objects []object.Object
 	for text := range strings.SplitSeq(p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node"}), "\n---\n") {
-		encoded, err := yaml.YAMLToJSON([]byte(strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)))
+		if !strings.Contains(text, "kind: ServiceClass") && !strings.Contains(text, "kind: Blueprint") {
+			text = strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)
+		}
+
+		encoded, err := yaml.YAMLToJSON([]byte(text))
 		if err != nil {
 			return nil, err
 		}
@@ -260,7 +298,19 @@ func buildBundle(p Project) (*render.Bundle, error) {
 
 	bundle := render.FromObjects(objects)
 	bundle.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
-	return bundle, nil
+	return bundle.Bind(nil)
+}
+
+// safeLog collects the output of applies that run at the same time.
+type safeLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *safeLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
 }
 
 var errKilled = errors.New("the client was killed")

@@ -33,6 +33,7 @@ type App struct {
 	Replicas                int
 	Port, ContainerPort     int
 	Calls                   []Call
+	Instance                Instance
 
 	// IsBroken pods never become ready, and IsSlow pods take long.
 	IsBroken, IsSlow    bool
@@ -103,6 +104,9 @@ func (p Project) Format(pods Pods) string {
 		documents = append(documents, app.formatSecret(), p.formatDeployment(app, pods), app.formatService())
 		documents = append(documents, p.formatDependencies(app, "Deployment")...)
 
+		if app.Instance.ID != 0 {
+			documents = append(documents, app.Instance.formatDependency(app.Name))
+		}
 		if app.HasOffer {
 			documents = append(documents, app.formatOffer())
 		}
@@ -111,6 +115,9 @@ func (p Project) Format(pods Pods) string {
 		}
 	}
 
+	if slices.ContainsFunc(p.Apps, func(a App) bool { return a.Instance.ID != 0 }) {
+		documents = append(documents, classDocument, formatBlueprint(pods))
+	}
 	if p.Hook != nil {
 		documents = append(documents, p.formatHook(pods))
 		documents = append(documents, p.formatDependencies(*p.Hook, "Job")...)
@@ -120,6 +127,9 @@ func (p Project) Format(pods Pods) string {
 
 // Host returns the public host of the app's route.
 func (a App) Host() string { return fmt.Sprintf("app-%d.example.com", a.ID) }
+
+// FormatVersion returns the value of the pods' variable VERSION.
+func (a App) FormatVersion() string { return fmt.Sprint(a.Image, ".", a.Variable) }
 
 func (a App) formatLabels() string {
 	labels := fmt.Sprintf("id: app-%d, app: %s", a.ID, a.Selector)
@@ -162,13 +172,18 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 	}
 
 	variables := append(p.listVariables(a), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
-	container := fmt.Sprintf("{name: main, %s, env: [%s], ports: [{name: http, containerPort: %d}], "+
-		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: 2}}}}",
-		pods.Container, strings.Join(variables, ", "), a.ContainerPort)
+	container := formatServer(pods, strings.Join(variables, ", "), a.ContainerPort)
 
 	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {replicas: %d, strategy: {type: %s}, "+
 		"selector: {matchLabels: {id: app-%d, app: %s}}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
 		a.Name, annotations, a.Replicas, strategy, a.ID, a.Selector, a.formatLabels(), container, pods.Spec)
+}
+
+// formatServer returns a container that has a readiness check and drains.
+func formatServer(pods Pods, variables string, port int) string {
+	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [{name: http, containerPort: %d}], "+
+		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: 2}}}}",
+		pods.Container, variables, port)
 }
 
 func (p Project) formatHook(pods Pods) string {
@@ -184,7 +199,7 @@ func (p Project) listVariables(a App) []string {
 	}
 
 	add("ID", fmt.Sprint(a.ID))
-	add("VERSION", fmt.Sprint(a.Image, ".", a.Variable))
+	add("VERSION", a.FormatVersion())
 	add("PORT", fmt.Sprint(a.ContainerPort))
 	add("BROKEN", fmt.Sprint(a.IsBroken))
 	add("SLOW", fmt.Sprint(a.IsSlow))
@@ -193,6 +208,9 @@ func (p Project) listVariables(a App) []string {
 		if target := p.Find(call.Target); !call.IsBound {
 			add(fmt.Sprint("CALL_", call.Target), fmt.Sprintf("http://%s:%d", target.Service, target.Port))
 		}
+	}
+	if i := a.Instance; i.ID != 0 && !i.IsBound {
+		add(fmt.Sprint("CALL_", i.ID), fmt.Sprintf("http://%s:%d", i.Name(), instancePort))
 	}
 	return variables
 }

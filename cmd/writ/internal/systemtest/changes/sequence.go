@@ -18,6 +18,9 @@ type Commit struct {
 	KillAfter int
 	// IsAbandoned says that nobody resumes the killed apply.
 	IsAbandoned bool
+	// IsOvertaken says that the next commit is applied while this apply may still run. Such a
+	// commit also counts as abandoned.
+	IsOvertaken bool
 }
 
 // The entries of Commit.Edits that are not changes of one app.
@@ -26,23 +29,43 @@ const (
 	editRevert   = "revert"
 	editRollback = "rollback"
 	editKill     = "kill"
+	editOvertake = "overtake"
 )
 
+// Generator makes sequences. The zero value leaves out the edits that not every test can run.
+type Generator struct {
+	// HasInstances adds a class, and the edits of its instances.
+	HasInstances bool
+	// HasRivals adds the applies that another apply overtakes.
+	HasRivals bool
+}
+
 // ListEditKinds returns every name that Commit.Edits can have.
-func ListEditKinds() []string {
+func (g Generator) ListEditKinds() []string {
 	names := []string{editFix, editRevert, editRollback, editKill}
-	for _, kind := range editKinds {
+	if g.HasRivals {
+		names = append(names, editOvertake)
+	}
+
+	for _, kind := range g.listEdits() {
 		names = append(names, kind.name)
 	}
 	return names
+}
+
+func (g Generator) listEdits() []editKind {
+	if g.HasInstances {
+		return slices.Concat(editKinds, instanceEditKinds)
+	}
+	return editKinds
 }
 
 // Sequence is a first version of a project, and the commits that follow it.
 type Sequence []Commit
 
 // Generate returns the sequence of a seed, with a number of commits after the first.
-func Generate(seed uint64, commits int) Sequence {
-	e := &editor{Project: &Project{}, random: rand.New(rand.NewPCG(seed, 0))}
+func (g Generator) Generate(seed uint64, commits int) Sequence {
+	e := &editor{Generator: g, Project: &Project{}, random: rand.New(rand.NewPCG(seed, 0))}
 	e.buildFirstVersion()
 
 	good := e.Clone()
@@ -69,6 +92,15 @@ func (e *editor) buildFirstVersion() {
 
 		e.Apps[caller].Calls = append(e.Apps[caller].Calls, e.buildCall(provider.ID))
 	}
+
+	for i := range e.Apps {
+		if e.isLikely(6) {
+			e.addInstance(&e.Apps[i])
+		}
+		if e.isLikely(8) {
+			e.addCanary(&e.Apps[i])
+		}
+	}
 }
 
 func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) {
@@ -93,14 +125,18 @@ func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) 
 		commit.Edits = append(commit.Edits, editKill)
 		commit.KillAfter = 1 + e.random.IntN(4)
 		commit.IsAbandoned = e.isLikely(2)
+	} else if e.HasRivals && e.isLikely(8) {
+		commit.Edits = append(commit.Edits, editOvertake)
+		commit.IsOvertaken = true
+		commit.IsAbandoned = true
 	}
 	commit.Project = e.Clone()
 	return commit
 }
 
 func (e *editor) makeEdits(count int) (names []string) {
-	for len(names) < count {
-		kind := editKinds[e.random.IntN(len(editKinds))]
+	for kinds := e.listEdits(); len(names) < count; {
+		kind := kinds[e.random.IntN(len(kinds))]
 		app := &e.Apps[e.random.IntN(len(e.Apps))]
 		id := app.ID
 

@@ -189,13 +189,13 @@ func (s *state) allows(from, to *corev1.Pod, service *corev1.Service, port corev
 	}
 
 	return from == nil || slices.ContainsFunc(s.dependencies, func(d *api.Dependency) bool {
-		return s.actsFor(from, d.Spec.Consumer.Name) && d.Spec.Target.Service.Name == service.Name && declaresPort(d, port)
+		return s.actsFor(from, d.Spec.Consumer.Name) && d.TargetService().Name == service.Name && declaresPort(d, port)
 	})
 }
 
 func declaresPort(d *api.Dependency, port corev1.ServicePort) bool {
-	ports := d.Spec.Target.Service.Ports
-	return slices.Contains(ports, api.PortName(port.Name)) || slices.Contains(ports, api.PortName(fmt.Sprint(port.Port)))
+	ports := d.TargetService().Ports
+	return len(ports) == 0 || slices.Contains(ports, api.PortName(port.Name)) || slices.Contains(ports, api.PortName(fmt.Sprint(port.Port)))
 }
 
 func (s *state) admits(from, to *corev1.Pod) bool {
