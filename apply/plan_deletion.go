@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/holding"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -58,7 +59,7 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 		case u.required:
 			it.Deferred = false
 			it.Action, it.Why = Keep, "is kept while "+u.user.String()+" uses it"
-		case isData && rollsOut, holdsDeferred[it.Key], p.isLeftOver(it.Key) && it.retainedFor == 0 && len(listOperatorFinalizers(it.live)) == 0:
+		case isData && rollsOut, holdsDeferred[it.Key], p.staysDeferred(it):
 			it.deferDeletion()
 		}
 		if it.Deferred {
@@ -140,6 +141,14 @@ func (p *planner) checkEarlyDeletion(it *item, why string) diag.List {
 		Code: "DELETES", Object: it.Key.String(), Message: message + "; a rollback would get an empty instance",
 		Hint: "first apply it with deletionPolicy: retain; then remove it, and delete its claims when you no longer need them",
 	}}
+}
+
+// staysDeferred reports whether a deletion that an earlier apply has deferred must still wait.
+func (p *planner) staysDeferred(it *item) bool {
+	if p.options.RevokeNow && order.IsRule(it.live) && order.FindConsumer(it.live).Name != "" {
+		return false // package order keeps the access that is still declared
+	}
+	return p.isLeftOver(it.Key) && it.retainedFor == 0 && len(listOperatorFinalizers(it.live)) == 0
 }
 
 // isLeftOver reports whether an earlier apply has left an object of the inventory for later.

@@ -19,7 +19,7 @@ const (
 	Volumes      Area = "volumes"
 	Backups      Area = "backups"
 	Alerts       Area = "alerts"
-	// Releases and Addons are only checked on Kubernetes.
+	// Releases and Addons are checked by the client, and raise no alerts.
 	Releases Area = "releases"
 	Addons   Area = "addons"
 )

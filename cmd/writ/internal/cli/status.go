@@ -27,7 +27,9 @@ Other problems change the exit code only with --strict.
 On Kubernetes, check the server, the nodes, the releases and their workloads, the sync
 controller and the observer.
 
-On Writ's cluster, each check is also an alert. Those with a * are critical:
+On both, AccessKept says that a failed rollout keeps removed access open.
+
+On Writ's cluster, each other check is also an alert. Those with a * are critical:
   servers       NoQuorum*, ServerUnreachable*, ServerLagging, ServerDiskLow,
                 ServerDiskFull*, MixedVersions, TwoVoters
   nodes         NodeNotReady, AgentUnreachable, NoNodes, NodeCordoned, AgentOutdated,

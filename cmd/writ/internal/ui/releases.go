@@ -92,7 +92,12 @@ func (s *server) readRevisions(ctx context.Context, r request) (v view, err erro
 	}
 	history, err := apply.History(ctx, s.Client, release.Namespace, release.Name)
 	for _, revision := range history {
-		v.addRow(append([]cell{{Text: release.Name, Link: formatPath(release)}}, describeApplication(revision.Spec.Application)...)...)
+		cells := describeApplication(revision.Spec.Application)
+		if revision.ReadOutcome() == api.OutcomeFailed {
+			cells[0].Class = toneBad
+			cells[0].Detail = string(api.OutcomeFailed)
+		}
+		v.addRow(append([]cell{{Text: release.Name, Link: formatPath(release)}}, cells...)...)
 	}
 	return v, err
 }

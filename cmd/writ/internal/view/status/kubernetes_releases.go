@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -60,7 +61,11 @@ func (r *KubernetesReport) checkReleases(ctx context.Context, c *client.Client) 
 	}
 	_ = group.Wait() // each state says what failed
 
-	for _, release := range r.Releases {
+	for i, release := range r.Releases {
+		if release.State != stateUnknown {
+			checkKeptAccess(ctx, cluster, &r.Findings, records[i], time.Now())
+		}
+
 		subject := "release " + release.Namespace + "/" + release.Name
 		switch release.State {
 		case stateUnknown:

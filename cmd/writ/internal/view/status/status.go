@@ -66,6 +66,7 @@ func CheckWrit(ctx context.Context, c *client.Client) (Report, error) {
 		// The leader knows neither this machine nor the view of the server that answered.
 		report.ServerStatus = servers
 		report.Merge(health.Evaluate(facts).Findings)
+		checkWritReleases(ctx, c, &report.Findings, facts.Now)
 	} else {
 		newReader(c, err).Complete(ctx, &facts)
 		report = health.Evaluate(facts)
