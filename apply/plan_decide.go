@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -102,7 +103,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return "APPLY002", "belongs to release " + p.release.FindHiddenAdopter(it.live), "remove it from this release; --adopt takes it back"
 	case it.live.Meta().DeletionTimestamp != "":
 		return codeBeingDeleted, "is being deleted", "plan again when it is gone"
-	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !isHookOf(it.live, p.options.Namespace, p.options.Release):
+	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !hook.BelongsTo(it.live, p.options.Namespace, p.options.Release):
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint
 	}

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -114,7 +113,7 @@ func (p *planner) planLiveHookStops(ctx context.Context, plan *Plan, hooks []obj
 			p.warnOfUnreadableHook(k)
 		case err != nil:
 			return err
-		case continuesAsOrdinary, !plan.mayStop(live), hasHookEnded(live), p.resumesHook(plan, live):
+		case continuesAsOrdinary, !plan.mayStop(live), hook.HasEnded(live), p.resumesHook(plan, live):
 		case isOrphaned:
 			p.warnOnce("hook " + k.String() + " is orphaned and keeps running; delete it with kubectl to stop it")
 		default:
@@ -151,7 +150,7 @@ func (p *planner) listRunningDeleteHooks(ctx context.Context) (keys []object.Key
 			p.warnOfUnreadableHook(doc.Key())
 		case err != nil:
 			return nil, err
-		case isHookOf(live, p.options.Namespace, p.options.Release) && !hasHookEnded(live):
+		case hook.BelongsTo(live, p.options.Namespace, p.options.Release) && !hook.HasEnded(live):
 			keys = append(keys, doc.Key())
 		}
 	}
@@ -162,7 +161,7 @@ func (p *planner) listRunningDeleteHooks(ctx context.Context) (keys []object.Key
 
 // mayStop reports whether a live object is a hook of the release, or is replaced by one.
 func (p *Plan) mayStop(live object.Object) bool {
-	if isHookOf(live, p.Namespace, p.Release) {
+	if hook.BelongsTo(live, p.Namespace, p.Release) {
 		return true
 	}
 
@@ -235,7 +234,7 @@ func (p *planner) planHookPodWait(ctx context.Context, plan *Plan, pod object.Ob
 		if !job.IsZero() {
 			h.KeptUID = job.Meta().UID
 		}
-		isAbandoned = h.KeptUID != h.UID || isAbandoned && hasHookEnded(job)
+		isAbandoned = h.KeptUID != h.UID || isAbandoned && hook.HasEnded(job)
 	}
 
 	if isAbandoned {
@@ -270,11 +269,6 @@ func (p *planner) listRecordedHooks() (keys []object.Key) {
 	return slices.DeleteFunc(keys, func(k object.Key) bool { return !isJobOrPod(k) })
 }
 
-func hasHookEnded(live object.Object) bool {
-	state := evaluateHook(live).State
-	return state == converge.Done || state == converge.Failed
-}
-
 // resumesHook reports whether the plan waits for a live hook instead of starting it again.
 func (p *planner) resumesHook(plan *Plan, live object.Object) bool {
 	revision := p.release.Spec.Revision
@@ -283,7 +277,7 @@ func (p *planner) resumesHook(plan *Plan, live object.Object) bool {
 	}
 
 	return slices.ContainsFunc(plan.Stages, func(s Stage) bool {
-		isSameRun := live.Meta().Annotations[api.AnnotationHookRun] == plan.formatHookRun(revision, s.Phase)
+		isSameRun := plan.identifyHookRun(revision, s.Phase).HasCreated(live)
 		return isSameRun && slices.ContainsFunc(s.Hooks, func(h Hook) bool { return h.Key == live.Key() })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -39,7 +40,7 @@ func (p *planner) listStrayHooks(ctx context.Context) (keys []object.Key, err er
 				return nil, err
 			}
 			for _, live := range objects {
-				if isHookOf(live, p.options.Namespace, p.options.Release) && isStray(r, live, history) {
+				if hook.BelongsTo(live, p.options.Namespace, p.options.Release) && isStray(r, live, history) {
 					keys = append(keys, live.Key())
 				}
 			}

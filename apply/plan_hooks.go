@@ -213,7 +213,7 @@ func appendHook(stages []Stage, phase Phase, weight int, h Hook) []Stage {
 // object that has become the hook, and its earlier runs under other names.
 func (p *planner) dropReplacedItems(h Hook) {
 	p.items = slices.DeleteFunc(p.items, func(it *item) bool {
-		return it.Key == h.Key || it.Action == Delete && h.sharesPrefix(it.live, p.options.Namespace, p.options.Release)
+		return it.Key == h.Key || it.Action == Delete && hook.IsVersionOf(it.live, h.Object, p.options.Namespace, p.options.Release)
 	})
 }
 
@@ -230,7 +230,7 @@ func (p *planner) planHook(ctx context.Context, d hookDocument) (h Hook, it *ite
 	h = Hook{Key: it.Key, Pos: it.Pos, DeleteOnSuccess: d.DeleteOnSuccess, DeleteOnFailure: d.DeleteOnFailure, fromPlanner: true}
 	if !live.IsZero() {
 		it.Action, it.Base = Replace, &Base{UID: live.Meta().UID, Object: live}
-		if !isHookOf(live, p.options.Namespace, p.options.Release) {
+		if !hook.BelongsTo(live, p.options.Namespace, p.options.Release) {
 			it.live, h.Replaces = live, live.Meta().UID
 		}
 		if api.Pod.Is(live) || len(live.Meta().Finalizers) > 0 {
@@ -280,11 +280,6 @@ func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
 	return refusal(err, t.items)
 }
 
-// isHookOf reports whether a release created a live object as a hook.
-func isHookOf(live object.Object, namespace, release string) bool {
-	return hasHookRunOf(live, namespace, release) && !isJobPod(live)
-}
-
 // hasHookRunOf is like isHookOf, but also holds for the pods of a hook's Job.
 func hasHookRunOf(live object.Object, namespace, release string) bool {
 	return !live.IsZero() && strings.HasPrefix(live.Meta().Annotations[api.AnnotationHookRun], namespace+"/"+release+"/")
@@ -309,7 +304,7 @@ func (p *planner) listRemovedHooks(ctx context.Context, held map[object.Key]bool
 		if err != nil && !apierrors.IsForbidden(err) { // a skipped document needs no rights
 			return nil, err
 		}
-		if isHookOf(live, p.options.Namespace, p.options.Release) {
+		if hook.BelongsTo(live, p.options.Namespace, p.options.Release) {
 			removed = append(removed, api.InventoryItem{Group: k.Group, Kind: k.Kind, Namespace: k.Namespace, Name: k.Name, UID: live.Meta().UID})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -99,5 +100,5 @@ func (p *planner) findRival(k object.Key, live object.Object) *record.Holder {
 // mayPrune reports whether more than the record says that an object is the release's.
 func (p *planner) mayPrune(live object.Object) bool {
 	return !p.needsMark(live.Key()) || record.IsMarkedBy(live, p.options.Namespace+"/"+p.options.Release) ||
-		isHookOf(live, p.options.Namespace, p.options.Release) || record.PredatesMarks(live)
+		hook.BelongsTo(live, p.options.Namespace, p.options.Release) || record.PredatesMarks(live)
 }

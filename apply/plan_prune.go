@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
@@ -62,7 +63,7 @@ func (p *planner) prune(ctx context.Context) error {
 		case !p.mayPrune(live):
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: the release's record lists it, but its annotation %s does not name the release", k, api.AnnotationRelease))
 			continue
-		case i.UID != live.Meta().UID && !isHookOf(live, p.options.Namespace, p.options.Release):
+		case i.UID != live.Meta().UID && !hook.BelongsTo(live, p.options.Namespace, p.options.Release):
 			p.warnings = append(p.warnings, fmt.Sprintf("%s is not pruned: it was recreated outside this release (UID %s, not %s)", k, live.Meta().UID, i.UID))
 			continue
 		}

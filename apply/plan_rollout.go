@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelpers "k8s.io/component-helpers/resource"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -129,7 +130,7 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 
 // hasRunToEnd reports whether a live object is a Job or Pod that has completed or failed.
 func hasRunToEnd(live object.Object) bool {
-	return isJobOrPod(live.Key()) && hasHookEnded(live)
+	return isJobOrPod(live.Key()) && hook.HasEnded(live)
 }
 
 // planRollout counts the pods of a workload that start and stop.

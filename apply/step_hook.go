@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -207,35 +208,28 @@ func (h *hookStep) observe(ctx context.Context) (_ converge.Status, err error) {
 	return h.readStatus(ctx)
 }
 
-// isRecorded reports whether the journal gets the hook's result. That of a pre-delete
-// hook, such as a backup, does not count later.
-func (h *hookStep) isRecorded() bool {
-	return h.phase != PhasePreDelete && isJobOrPod(h.Key)
-}
-
-// hasPassed also holds for a temporary object, such as a Role, whose Jobs have all passed.
+// hasPassed reports whether the journal shows that the hook need not run again.
 func (h *hookStep) hasPassed(j api.ReleaseJournal) bool {
-	if h.isRecorded() {
-		return h.findVerdict(j) == api.VerdictPassed
+	var peers []hook.Attempt
+	for _, peer := range h.peers {
+		peers = append(peers, hook.Attempt{Key: peer.Key, DeleteOnSuccess: peer.DeleteOnSuccess, Verdict: peer.findVerdict(j)})
 	}
-
-	isDue := func(peer *hookStep) bool { return peer.isRecorded() && !peer.hasPassed(j) }
-	return h.DeleteOnSuccess && slices.ContainsFunc(h.peers, (*hookStep).isRecorded) && !slices.ContainsFunc(h.peers, isDue)
+	return hook.HasPassed(hook.Phase(h.phase), peers[slices.Index(h.peers, h)], peers)
 }
 
 func (h *hookStep) findVerdict(j api.ReleaseJournal) api.Verdict {
-	if result := record.FindResult(j, h.Key, string(h.phase)); result != nil && result.Run == h.formatRun() {
+	if result := record.FindResult(j, h.Key, string(h.phase)); result != nil && result.Run == h.identifyRun().String() {
 		return result.Verdict
 	}
 	return api.VerdictUnknown
 }
 
 func (h *hookStep) setVerdict(j *api.ReleaseJournal, v api.Verdict) {
-	record.SetResult(j, api.JobResult{Key: h.Key, Phase: string(h.phase), Run: h.formatRun(), Verdict: v})
+	record.SetResult(j, api.JobResult{Key: h.Key, Phase: string(h.phase), Run: h.identifyRun().String(), Verdict: v})
 }
 
 func (h *hookStep) recordVerdict(ctx context.Context, v api.Verdict) error {
-	if !h.isRecorded() {
+	if !hook.IsRecorded(hook.Phase(h.phase), h.Key) {
 		return nil
 	}
 

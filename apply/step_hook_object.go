@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -18,17 +16,20 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// formatRun returns the value of api.AnnotationHookRun.
-func (h *hookStep) formatRun() string {
-	return h.Plan.formatHookRun(h.journal.next.Revision, h.phase)
+// identifyHookRun returns the run of the plan's hooks in a phase of a revision.
+func (p *Plan) identifyHookRun(revision int64, phase Phase) hook.Run {
+	return hook.Run{
+		Namespace: p.Namespace, Release: p.Release, Revision: revision,
+		Phase: hook.Phase(phase), ShortDigest: record.ShortDigest([]byte(p.Digest)),
+	}
 }
 
-func (p *Plan) formatHookRun(revision int64, phase Phase) string {
-	return fmt.Sprintf("%s/%s/%d/%s/%s", p.Namespace, p.Release, revision, phase, record.ShortDigest([]byte(p.Digest)))
+func (h *hookStep) identifyRun() hook.Run {
+	return h.Plan.identifyHookRun(h.journal.next.Revision, h.phase)
 }
 
 func (h *hookStep) isCurrent(live object.Object) bool {
-	return !live.IsZero() && live.Meta().Annotations[api.AnnotationHookRun] == h.formatRun()
+	return h.identifyRun().HasCreated(live)
 }
 
 // buildObject returns the hook's object as it is created.
@@ -47,28 +48,7 @@ func (h *hookStep) buildObject() (o object.Object, err error) {
 			return o, err
 		}
 	}
-	if api.Job.Is(o) { // its pods can outlive both the Job and the release's record
-		if o, err = annotateRun(o, h.formatRun(), "spec", "template"); err != nil {
-			return o, err
-		}
-	}
-	return annotateRun(o, h.formatRun())
-}
-
-// annotateRun sets api.AnnotationHookRun on o, or on its template at path.
-func annotateRun(o object.Object, run string, path ...string) (object.Object, error) {
-	tree := o.Tree()
-	for _, field := range []string{"metadata", "annotations"} {
-		path = append(path, field)
-		if value, _, _ := unstructured.NestedFieldNoCopy(tree, path...); value == nil {
-			unstructured.RemoveNestedField(tree, path...) // charts often leave it null
-		}
-	}
-
-	if err := unstructured.SetNestedField(tree, run, append(path, api.AnnotationHookRun)...); err != nil {
-		return o, err
-	}
-	return object.FromTree(tree)
+	return h.identifyRun().AnnotateWithPods(o)
 }
 
 // findHookSecret returns a hook Secret's document: a plan file lacks its values.
@@ -105,11 +85,11 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 		return err == nil, err
 	case h.isCurrent(live):
 		result, err := h.confirmResult(ctx, live)
-		if err != nil || !mustRunAgain(h.phase, live, result.State) {
+		if err != nil || !hook.MustRunAgain(hook.Phase(h.phase), live.Key(), result.State) {
 			return err == nil, err
 		}
 		return false, h.deleteObject(ctx, live)
-	case live.Meta().UID != h.Replaces && !isHookOf(live, h.Plan.Namespace, h.Plan.Release):
+	case live.Meta().UID != h.Replaces && !hook.BelongsTo(live, h.Plan.Namespace, h.Plan.Release):
 		return false, errors.New("an object of that name was created outside this release")
 	default:
 		return false, h.deleteObject(ctx, live)
@@ -121,12 +101,6 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// mustRunAgain reports whether the result of an interrupted run cannot be used. That of a
-// pre-delete hook, such as a backup, may be of any age.
-func mustRunAgain(phase Phase, live object.Object, state converge.State) bool {
-	return state == converge.Failed || state == converge.Done && phase == PhasePreDelete && isJobOrPod(live.Key())
-}
-
 func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
 	live, err := request.Get(ctx, h.client, h.Key)
 	if err != nil {
@@ -136,7 +110,7 @@ func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
 		return converge.Status{}, errors.New("it was deleted before it finished")
 	}
 
-	status := evaluateHook(live)
+	status := hook.Evaluate(live)
 	if status.State == converge.Done {
 		return h.confirmResult(ctx, live)
 	}
@@ -149,20 +123,8 @@ func (h *hookStep) readStatus(ctx context.Context) (converge.Status, error) {
 	return status, nil
 }
 
-// evaluateHook is converge.Of, except that a Job or Pod must run to completion
-// and other kinds only have to exist.
-func evaluateHook(live object.Object) converge.Status {
-	if !isJobOrPod(live.Key()) {
-		return converge.Status{State: converge.Done}
-	}
-	s := converge.Of(live, converge.View{})
-	switch phase, _, _ := unstructured.NestedString(live.Tree(), "status", "phase"); {
-	case phase == "Failed":
-		s.State = converge.Failed
-	case s.State == converge.Done && phase != "Succeeded" && converge.FindVerdict(s) != api.VerdictPassed:
-		s.State = converge.Moving
-	}
-	return s
+func (h *hookStep) confirmResult(ctx context.Context, live object.Object) (converge.Status, error) {
+	return hook.ConfirmResult(ctx, h.client, live, h.Plan.Target.ServesWritKinds())
 }
 
 func (h *hookStep) deleteCurrent(ctx context.Context) error {
@@ -175,7 +137,7 @@ func (h *hookStep) deleteCurrent(ctx context.Context) error {
 
 func (h *hookStep) deleteObject(ctx context.Context, live object.Object) error {
 	// On Kubernetes, the annotation lets a hook be deleted without a write of its release.
-	doc, err := annotateRun(request.Identify(live), h.formatRun())
+	doc, err := h.identifyRun().Annotate(request.Identify(live))
 	if err != nil {
 		return err
 	}
@@ -187,10 +149,10 @@ func (h *hookStep) deleteObject(ctx context.Context, live object.Object) error {
 	return nil
 }
 
-// deleteEarlierRuns deletes the objects of earlier versions of a hook, also those
+// deleteEarlierRuns deletes the objects of earlier versions of a hook, including the versions
 // that failed and so never became part of a revision.
 func (h *hookStep) deleteEarlierRuns(ctx context.Context) error {
-	if readNamePrefix(h.Object) == "" {
+	if hook.ReadNamePrefix(h.Object) == "" {
 		return nil
 	}
 	kind, served, err := newKinds(h.client, h.Plan.documents).of(ctx, h.Key)
@@ -218,7 +180,7 @@ func (h *hookStep) deleteEarlierRuns(ctx context.Context) error {
 		}
 	}
 	for _, live := range list.Items {
-		if h.sharesPrefix(live, h.Plan.Namespace, h.Plan.Release) && !slices.Contains(wanted, live.Key()) {
+		if hook.IsVersionOf(live, h.Object, h.Plan.Namespace, h.Plan.Release) && !slices.Contains(wanted, live.Key()) {
 			if err := h.deleteObject(ctx, live); err != nil {
 				return err
 			}

@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // maxHookStopWait keeps a pod on an unreachable node from blocking a rollback.
@@ -63,7 +62,7 @@ func (s *stopHookStep) advance(ctx context.Context) (status, error) {
 		s.options.Progress(Progress{Key: s.Key, Status: converge.Status{State: converge.Moving, Message: "waiting for its pods to stop"}})
 	}
 
-	pod, err := s.findRunningPod(ctx)
+	pod, err := hook.FindRunningPod(ctx, s.client, s.Key.Namespace, s.UID)
 	switch {
 	case ctx.Err() != nil:
 		return status{}, ctx.Err()
@@ -115,24 +114,4 @@ func (s *stopHookStep) deleteHook(ctx context.Context) error {
 	}
 
 	return (&hookStep{Run: s.Run, phase: PhasePrepare}).deleteObject(ctx, live)
-}
-
-// findRunningPod returns the name of a pod of the hook that has not ended, or "".
-func (s *stopHookStep) findRunningPod(ctx context.Context) (string, error) {
-	pods, err := s.client.List(ctx, api.Pod, api.ListOptions{Namespace: s.Key.Namespace})
-	if err != nil {
-		return "", err
-	}
-
-	for _, o := range pods.Items {
-		owner := o.Controller()
-		isOfHook := o.Meta().UID == s.UID || owner != nil && owner.UID == s.UID
-		if !isOfHook {
-			continue
-		}
-		if pod, err := api.Decode[corev1.Pod](o); err != nil || !podstate.Ended(pod) {
-			return o.Name(), err
-		}
-	}
-	return "", nil
 }

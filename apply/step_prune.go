@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -200,7 +201,7 @@ func (r *Run) readDeferred(ctx context.Context, current *record.Release) (candid
 			return nil, nil, err
 		}
 		// Another release may have adopted it since. A removed hook is in no inventory.
-		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.Holds(live) || isHookOf(live, r.Plan.Namespace, r.Plan.Release))
+		isOwn := !live.IsZero() && live.Meta().UID == o.Base.UID && (current.Holds(live) || hook.BelongsTo(live, r.Plan.Namespace, r.Plan.Release))
 		if isOwn && live.Meta().DeletionTimestamp == "" {
 			candidates = append(candidates, &item{ObjectPlan: o, live: live})
 		}

@@ -1,4 +1,9 @@
-// Package hook decides which hooks can run. It is pure.
+// Package hook decides which hooks an apply runs, stops and prunes, and evaluates their state.
+//
+// A hook is a document that is run instead of being applied: its object is deleted and created
+// again for each run. The package never writes. It reads the cluster only through the
+// interfaces that it is given, and returns its decisions for package apply to carry out.
+// apply/DESIGN.md has the reasons for the rules.
 package hook
 
 import (
@@ -8,6 +13,18 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render/annotation"
+)
+
+// Phase says when a hook runs. Its values are stored in releases and annotations, and equal
+// the values of the corresponding phases of package apply.
+type Phase string
+
+// The phases of hooks.
+const (
+	PreApply   Phase = "pre-apply"
+	PostApply  Phase = "post-apply"
+	PreDelete  Phase = "pre-delete"
+	PostDelete Phase = "post-delete"
 )
 
 // IsDisposable reports whether an object may be deleted and recreated for each run.
@@ -22,4 +39,9 @@ func Parse(doc object.Object) (annotation.Hook, error) {
 		return annotation.Hook{Unsupported: fmt.Sprintf("a hook is recreated for each run, and a %s may hold data (%s)", doc.Kind(), h.Written)}, nil
 	}
 	return h, err
+}
+
+// hasPods reports whether a hook is a Job or a Pod. Only these kinds run to completion.
+func hasPods(k object.Key) bool {
+	return k == api.Job.Key(k.Namespace, k.Name) || k == api.Pod.Key(k.Namespace, k.Name)
 }
