@@ -226,7 +226,7 @@ func (p *planner) planRevision(ctx context.Context) error {
 			return err
 		}
 	}
-	p.deleteHooks = p.listChangedDeleteHooks()
+	p.findChangedDeleteHooks()
 
 	p.skipFinishedJobs()
 	if err := p.planDocuments(ctx); err != nil {
@@ -248,7 +248,7 @@ func (p *planner) planRevision(ctx context.Context) error {
 	}
 	p.planJobResults()
 
-	if err := p.planStages(ctx); err != nil {
+	if err := p.planHookStages(ctx); err != nil {
 		return err
 	}
 	if err := p.planOrder(ctx); err != nil {
@@ -340,6 +340,8 @@ type planner struct {
 	newLogins []NewLogins
 	// listed caches listVisible.
 	listed map[object.Key][]object.Object
+	// stages is Plan.Stages.
+	stages []Stage
 	hookPlan
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -55,9 +56,9 @@ func (e *HookError) buildDiagnostics() diag.List {
 	case PhasePost:
 		state = "the changes remain applied"
 	case PhasePreDelete:
-		state, hint = "nothing was deleted", "delete again to retry; "+skipHooksHint
+		state, hint = "nothing was deleted", "delete again to retry; "+hook.SkipHint
 	case PhasePostDelete:
-		state, hint = "the release's record and what the hooks need are not deleted yet", "delete again to retry; "+skipHooksHint
+		state, hint = "the release's record and what the hooks need are not deleted yet", "delete again to retry; "+hook.SkipHint
 	}
 
 	if e.isReverted {

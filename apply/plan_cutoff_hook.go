@@ -45,7 +45,7 @@ func (p *planner) listHookNamespaces() (namespaces []string) {
 
 // listRecordedHooks returns the hooks among the documents of a plan's record, whether or
 // not the plan runs them. It returns none for a damaged record, which verifyRecord rejects.
-func (p *Plan) listRecordedHooks() (hooks []hookDocument) {
+func (p *Plan) listRecordedHooks() (hooks []hook.Document) {
 	if p.Record == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (p *Plan) listRecordedHooks() (hooks []hookDocument) {
 	documents, _ := record.Unpack(release.Spec.Documents)
 	for _, doc := range documents {
 		if spec, _ := hook.Parse(doc); spec.Runs() {
-			hooks = append(hooks, hookDocument{render.Document{Object: doc}, spec})
+			hooks = append(hooks, hook.Document{Document: render.Document{Object: doc}, Hook: spec})
 		}
 	}
 	return hooks

@@ -196,3 +196,24 @@ func (p *planner) changes(it *item, changes []diff.Change) []FieldChange {
 	}
 	return out
 }
+
+// dryRunItems validates items with a dry run, without predicting their results.
+func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
+	var t transaction
+	for _, it := range items {
+		t.addItem(it)
+	}
+	if len(t.ops) == 0 {
+		return nil
+	}
+	_, err := runDryRun(ctx, p.client, &t, p.items)
+	switch {
+	case err == nil:
+		return nil
+	case p.deferWebhookChecks(err, t.items):
+		return p.dryRunItems(ctx, items)
+	case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
+		return fmt.Errorf("%w: %w", errMoved, err)
+	}
+	return refusal(err, t.items)
+}

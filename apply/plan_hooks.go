@@ -1,17 +1,16 @@
 package apply
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"maps"
+	"errors"
 	"slices"
-	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
-	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -19,206 +18,200 @@ import (
 	"github.com/writ-dev/writ/render/annotation"
 )
 
-// hookDocument is a document that is run instead of being applied.
-type hookDocument struct {
-	render.Document
-	annotation.Hook
-}
-
-// hookPlan is the planner's state for hooks.
+// hookPlan holds the results of package hook that later steps of the planner read.
 type hookPlan struct {
-	hooks  []hookDocument
-	stages []Stage
-	// hookTrials stand for the hooks that are due in a dry run.
+	// hooks are in running order, and include the hooks that are not due.
+	hooks []hook.Document
+	// hookTrials are the items that stand for the due hooks in a dry run.
 	hookTrials []*item
 	// installing says that the post-install hooks have yet to succeed.
 	installing bool
 	// deleteHooks is Plan.DeleteHooks.
 	deleteHooks []object.Key
-	// hookRevision has the delete hooks, and hookBundle is its documents.
+	// hookRevision is the revision that a deletion takes its hooks from, and hookBundle has
+	// its documents.
 	hookRevision Revision
 	hookBundle   *render.Bundle
 }
 
-// separateHooks moves the hooks from the documents to p.hooks, in running order.
+// separateHooks moves the hooks from the documents to p.hooks.
 func (p *planner) separateHooks() error {
-	p.skipDocuments(func(doc object.Object) string {
-		switch spec, _ := hook.Parse(doc); { // errors are reported below
-		case !spec.Runs() && spec.Unsupported != "":
-			return spec.Unsupported + "; remove the annotation to apply it like any other object"
-		case spec.Runs() && p.options.Rollback > 0 && secret.Is(doc.Key()) && secret.Blank(doc):
-			return "history keeps no Secret values [APPLY005]"
-		case spec.Unsupported != "":
-			p.warnings = append(p.warnings, doc.Key().String()+": "+spec.Unsupported)
-		}
-		return ""
-	})
-	var errs diag.List
-	p.bundle.Documents = slices.DeleteFunc(p.bundle.Documents, func(d render.Document) bool {
-		spec, err := hook.Parse(d.Object)
-		if err != nil {
-			errs = append(errs, diag.Diagnostic{Code: "HOOK", Pos: d.Origin.Field(".metadata.annotations"), Object: d.Object.Key().String(), Message: err.Error()})
-		}
-		if spec.Runs() {
-			p.hooks, p.skipped[d.Object.Key()] = append(p.hooks, hookDocument{d, spec}), true
-		}
-		return spec.Runs()
-	})
-	sortHooks(p.hooks)
-	return errs.Err()
-}
-
-func sortHooks(hooks []hookDocument) {
-	slices.SortStableFunc(hooks, func(a, b hookDocument) int {
-		return cmp.Or(cmp.Compare(a.Weight, b.Weight), cmp.Compare(rankHook(a.Object), rankHook(b.Object)), cmp.Compare(a.Object.Name(), b.Object.Name()))
-	})
-}
-
-// rankHook orders hooks of one weight so that each finds what it refers to.
-func rankHook(o object.Object) int {
-	switch {
-	case isJobOrPod(o.Key()):
-		return 2
-	case strings.HasSuffix(o.Kind(), "RoleBinding"):
-		return 1
-	}
-	return 0
-}
-
-// skipDocuments removes the documents for which explain returns a reason. An
-// object that the release already has under such a name stays as it is.
-func (p *planner) skipDocuments(explain func(object.Object) string) {
-	rest := *p.bundle
-	rest.Documents = slices.DeleteFunc(slices.Clone(rest.Documents), func(d render.Document) bool {
-		why := explain(d.Object)
-		if why != "" {
-			p.skipped[d.Object.Key()] = true
-			p.warnings = append(p.warnings, fmt.Sprintf("%s is skipped: %s", d.Object.Key(), why))
-		}
-		return why != ""
-	})
-	p.bundle = &rest
-}
-
-// chooseHookPhases returns the phases whose hooks are due, and for which event.
-func (p *planner) chooseHookPhases(ctx context.Context) ([]Phase, annotation.Event, error) {
-	r := p.release
-	phases, revision, rollback := []Phase{PhasePre, PhasePost}, r.Spec.Revision+1, p.options.Rollback
-	changed := slices.ContainsFunc(p.items, func(it *item) bool { return it.Action != Unchanged && it.Action != Keep }) ||
-		slices.ContainsFunc(p.hooks, func(h hookDocument) bool { return !matchesRecorded(h.Object, r.Previous[h.Object.Key()]) })
-	switch same := p.repeatsRevision(); {
-	case same && r.Spec.PendingHooks == string(PhasePost):
-		phases, revision, rollback = phases[1:], r.Spec.Revision, r.Spec.Rollback
-	case same, !changed && r.Spec.PendingHooks == "" && !r.IsIncomplete():
-		return nil, "", nil
-	}
-	if rollback > 0 {
-		return phases, annotation.Rollback, nil
-	}
-
-	isFirst, err := p.startsFromNothing(ctx, revision)
-	if isFirst && !slices.ContainsFunc(p.items, isFromHelm) {
-		return phases, annotation.Install, nil
-	}
-	return phases, annotation.Upgrade, err
-}
-
-// startsFromNothing reports whether the current or the next revision is the first one,
-// or follows one without documents, as an unfinished deletion leaves it.
-func (p *planner) startsFromNothing(ctx context.Context, revision int64) (bool, error) {
-	current := p.release.Spec
-	emptyDigest := render.FromObjects(nil).Digest
-
-	switch {
-	case revision == 1:
-		return true, nil
-	case revision > current.Revision:
-		return current.Digest == emptyDigest, nil
-	case !current.Installing:
-		return false, nil
-	}
-
-	history, err := History(ctx, p.client, p.options.Namespace, p.options.Release)
+	separation, err := hook.Separate(p.bundle.Documents, p.options.Rollback > 0)
 	if err != nil {
-		return false, err
+		return err
 	}
-	return slices.ContainsFunc(history, func(r Revision) bool {
-		return r.Spec.Revision == revision-1 && r.Spec.Digest == emptyDigest
-	}), nil
+
+	ordinary := *p.bundle
+	ordinary.Documents = separation.Ordinary
+	p.bundle = &ordinary
+
+	p.hooks = separation.Hooks
+	p.warnings = append(p.warnings, separation.Warnings...)
+	for _, k := range separation.Unapplied {
+		p.skipped[k] = true
+	}
+	return nil
 }
 
-// isFromHelm reports whether Helm installed an object, and so ran the install hooks.
-func isFromHelm(it *item) bool {
-	return !it.live.IsZero() && it.live.Meta().Annotations["meta.helm.sh/release-name"] != ""
+// findChangedDeleteHooks sets p.deleteHooks.
+func (p *planner) findChangedDeleteHooks() {
+	if p.options.Forget || p.release.Spec.Digest == p.recorded.Digest {
+		return
+	}
+
+	keys, warnings := hook.ListChangedDeleteHooks(p.buildHookRelease(), p.hooks, matchesRecorded)
+	p.deleteHooks = keys
+	p.warnings = append(p.warnings, warnings...)
 }
 
-// planStages sets p.stages if hooks are due, and validates those by a dry run.
-func (p *planner) planStages(ctx context.Context) error {
+// loadDeleteHooks adds the delete hooks of the release's last revision with documents to p.hooks.
+func (p *planner) loadDeleteHooks(ctx context.Context) (err error) {
+	r := p.release
+	skips := p.options.SkipHooks || p.options.Orphan
+	if r.Damage != nil && !skips {
+		p.warnings = append(p.warnings, "no delete hook runs, because the release's documents cannot be read")
+	}
+
+	resumes := r.Spec.PendingHooks == string(PhasePostDelete)
+	if !resumes && (skips || !p.buildHookRelease().HasDeleteHooks()) {
+		return nil
+	}
+
+	if p.hookRevision, p.hookBundle, err = p.readHookRevision(ctx, p.bundle.Digest); err != nil {
+		if skips {
+			return nil
+		}
+		return append(diag.From(err), diag.Diagnostic{Code: "HOOK", Message: "cannot read the delete hooks", Hint: hook.SkipHint})
+	}
+
+	for doc := range documentsOf(p.hookBundle) {
+		if hook.RunsOnDelete(doc) {
+			r.Previous[doc.Key()] = doc // The object of a failed run must be pruned.
+		}
+	}
+	if skips {
+		return nil
+	}
+
+	hooks, warnings, err := hook.SelectDeleteHooks(p.hookBundle.Documents)
+	p.hooks = append(p.hooks, hooks...)
+	p.warnings = append(p.warnings, warnings...)
+	return err
+}
+
+// planHookStages sets p.stages if hooks are due, and validates these hooks with a dry run.
+func (p *planner) planHookStages(ctx context.Context) error {
 	if len(p.hooks) == 0 {
 		return nil
 	}
 	if p.options.Forget {
-		return p.planDeleteStages(ctx)
+		return p.planDeleteHookStages(ctx)
 	}
-	phases, event, err := p.chooseHookPhases(ctx)
+
+	schedule, err := hook.ScheduleApply(ctx, hookReader{p}, p.buildHookInput())
 	if err != nil {
 		return err
 	}
-
-	p.installing = event == annotation.Install || p.release.Spec.Installing
-	stages := map[Phase][]Stage{}
-	var trials []*item
-	for _, d := range p.hooks {
-		isOwed := p.installing && slices.Contains(d.After, annotation.Install) || p.isUnfinished(d.Object.Key())
-		runs := map[Phase]bool{
-			PhasePre:  slices.Contains(d.Before, event),
-			PhasePost: slices.Contains(d.After, event) || isOwed,
-		}
-		due := slices.DeleteFunc(slices.Clone(phases), func(phase Phase) bool { return !runs[phase] })
-		if len(due) == 0 {
-			continue
-		}
-		h, trial, err := p.planHook(ctx, d)
-		if err != nil {
-			return err
-		}
-		trials = append(trials, trial)
-		for _, phase := range due {
-			stages[phase] = appendHook(stages[phase], phase, d.Weight, h)
-		}
-		p.dropReplacedItems(h)
-	}
-	if len(trials) == 0 {
+	p.installing = schedule.IsInstalling
+	if len(schedule.Due) == 0 {
 		return nil
 	}
-	p.stages = slices.Concat(stages[PhasePre], []Stage{{Phase: PhaseApply}}, stages[PhasePost])
-	p.hookTrials = trials
-	if err := p.dryRunItems(ctx, slices.Concat(p.items, trials)); err != nil {
+
+	if p.hookTrials, err = p.addHookStages(ctx, schedule); err != nil {
 		return err
 	}
-	return p.checkWebhookRepairs(trials)
+	if err := p.dryRunItems(ctx, slices.Concat(p.items, p.hookTrials)); err != nil {
+		return err
+	}
+	return p.checkWebhookRepairs(p.hookTrials)
 }
 
-// appendHook adds a hook to the last stage, or to a new one if that has another weight.
-func appendHook(stages []Stage, phase Phase, weight int, h Hook) []Stage {
-	if n := len(stages); n == 0 || stages[n-1].Weight != weight {
-		stages = append(stages, Stage{Phase: phase, Weight: weight})
+// planDeleteHookStages is planHookStages for a release that is deleted.
+func (p *planner) planDeleteHookStages(ctx context.Context) error {
+	schedule := hook.ScheduleDeletion(p.hooks, p.release.Spec.Digest == p.bundle.Digest)
+	if len(schedule.Due) == 0 {
+		return nil
 	}
-	last := &stages[len(stages)-1]
-	last.Hooks = append(last.Hooks, h)
+
+	trials, err := p.addHookStages(ctx, schedule)
+	if err != nil {
+		return explainDeleteHookError(err)
+	}
+
+	for _, it := range p.items {
+		isDeletedAtOnce := it.Action == Delete && !it.Deferred && !it.Finalizing
+		if isDeletedAtOnce && slices.ContainsFunc(schedule.Due, func(d hook.Document) bool { return isNeededByDeleteHook(it, d) }) {
+			it.Deferred = true
+			it.Why += "; deleted after the hooks"
+		}
+	}
+
+	if err := p.dryRunItems(ctx, trials); err != nil {
+		return explainDeleteHookError(err)
+	}
+	return p.verifyDeleteHooks(ctx, trials)
+}
+
+// isNeededByDeleteHook reports whether a pruned object must stay until a delete hook is gone.
+// Every hook needs the namespaces. A post-delete hook also needs the objects that it reads,
+// its Dependencies, the policies that restrict it and all RBAC objects.
+func isNeededByDeleteHook(it *item, d hook.Document) bool {
+	if api.Namespace.Is(it.live) {
+		return true
+	}
+	if !slices.Contains(d.After, annotation.Delete) {
+		return false
+	}
+
+	isPolicy := api.NetworkPolicy.Is(it.live) || lower.IsPolicy(it.live)
+	isRBAC := it.Key.Group == api.Role.Group
+	return order.Reads(d.Object, it.Key) || givesAccessTo(it.live, d.Object.Key()) || isPolicy || isRBAC
+}
+
+func explainDeleteHookError(err error) error {
+	if errors.Is(err, errMoved) {
+		return err
+	}
+	return append(diag.From(err), diag.Diagnostic{Code: "HOOK", Message: "a delete hook cannot run; nothing was deleted", Hint: hook.SkipHint})
+}
+
+// addHookStages puts a schedule into p.stages, and returns the items that stand for its hooks
+// in a dry run.
+func (p *planner) addHookStages(ctx context.Context, schedule hook.Schedule) (trials []*item, _ error) {
+	var hooks []Hook
+	for _, d := range schedule.Due {
+		h, trial, err := p.planHook(ctx, d)
+		if err != nil {
+			return nil, err
+		}
+		hooks = append(hooks, h)
+		trials = append(trials, trial)
+
+		// Running a hook deletes the ordinary object of its name, and its runs under other names.
+		p.items = slices.DeleteFunc(p.items, func(it *item) bool {
+			isEarlierRun := it.Action == Delete && hook.IsVersionOf(it.live, h.Object, p.options.Namespace, p.options.Release)
+			return it.Key == h.Key || isEarlierRun
+		})
+	}
+
+	p.stages = slices.Concat(convertHookStages(schedule.Before, hooks), []Stage{{Phase: PhaseApply}}, convertHookStages(schedule.After, hooks))
+	return trials, nil
+}
+
+func convertHookStages(scheduled []hook.Stage, due []Hook) (stages []Stage) {
+	for _, s := range scheduled {
+		stage := Stage{Phase: Phase(s.Phase), Weight: s.Weight}
+		for _, i := range s.Hooks {
+			stage.Hooks = append(stage.Hooks, due[i])
+		}
+		stages = append(stages, stage)
+	}
 	return stages
 }
 
-// dropReplacedItems removes from the plan what running a hook deletes: an ordinary
-// object that has become the hook, and its earlier runs under other names.
-func (p *planner) dropReplacedItems(h Hook) {
-	p.items = slices.DeleteFunc(p.items, func(it *item) bool {
-		return it.Key == h.Key || it.Action == Delete && hook.IsVersionOf(it.live, h.Object, p.options.Namespace, p.options.Release)
-	})
-}
-
-// planHook returns a hook, and the item that stands for it in a dry run.
-func (p *planner) planHook(ctx context.Context, d hookDocument) (h Hook, it *item, err error) {
+// planHook validates a hook like an ordinary document. It returns the hook, and the item that
+// stands for it in a dry run.
+func (p *planner) planHook(ctx context.Context, d hook.Document) (h Hook, it *item, err error) {
 	it = &item{origin: d.Origin, doc: d.Object, ObjectPlan: ObjectPlan{Key: d.Object.Key(), Pos: d.Origin.Pos, Action: Create}}
 	if it.kind, _, err = p.kinds.of(ctx, it.Key); err != nil {
 		return h, nil, err
@@ -227,86 +220,100 @@ func (p *planner) planHook(ctx context.Context, d hookDocument) (h Hook, it *ite
 	if err != nil {
 		return h, nil, err
 	}
+
 	h = Hook{Key: it.Key, Pos: it.Pos, DeleteOnSuccess: d.DeleteOnSuccess, DeleteOnFailure: d.DeleteOnFailure, fromPlanner: true}
 	if !live.IsZero() {
-		it.Action, it.Base = Replace, &Base{UID: live.Meta().UID, Object: live}
+		it.Action = Replace
+		it.Base = &Base{UID: live.Meta().UID, Object: live}
 		if !hook.BelongsTo(live, p.options.Namespace, p.options.Release) {
-			it.live, h.Replaces = live, live.Meta().UID
+			it.live = live
+			h.Replaces = live.Meta().UID
 		}
 		if api.Pod.Is(live) || len(live.Meta().Finalizers) > 0 {
-			it.Action = Keep // its deletion takes time, so one transaction cannot recreate it
+			it.Action = Keep // Its deletion takes time, so one transaction cannot recreate it.
 		}
 	}
+
 	if code, message, hint := p.checkDocument(ctx, it); code != "" {
 		return h, nil, diag.List{{Code: code, Pos: it.Pos, Object: it.Key.String(), Message: message, Hint: hint}}
 	}
-	it.Object, err = prepareDocument(it.kind, d.Object)
-	if h.Object = it.Object; err == nil && h.Replaces != "" {
-		err = p.checkHookReplacement(h, live).Err()
+	if it.Object, err = prepareDocument(it.kind, d.Object); err != nil {
+		return h, nil, err
 	}
-	return h, it, err
+
+	h.Object = it.Object
+	return h, it, checkHookReplacement(h, live, Consent{Replace: p.options.AllowReplace})
 }
 
-// checkHookReplacement protects an ordinary object that becomes a hook, as any replacement is.
-func (p *planner) checkHookReplacement(h Hook, live object.Object) diag.List {
-	if spec, _ := hook.Parse(live); spec.Runs() {
-		return nil // another tool ran it
+// checkHookReplacement gives an ordinary object that becomes a hook the same protection as
+// any other replaced object.
+func checkHookReplacement(h Hook, live object.Object, consent Consent) error {
+	if h.Replaces == "" {
+		return nil
 	}
+	if spec, _ := hook.Parse(live); spec.Runs() {
+		return nil // Another tool ran the object as a hook.
+	}
+
 	replacement := ObjectPlan{Key: h.Key, Pos: h.Pos, Action: Replace, Object: h.Object, Why: "it becomes a hook"}
-	problems := replacement.checkProtection(live, Consent{Replace: p.options.AllowReplace})
-	for i := range problems { // sync has no flags
+	problems := replacement.checkProtection(live, consent)
+	for i := range problems { // The hint must also help users of sync, which has no flags.
 		problems[i].Hint = "give the hook another name, or accept the loss: delete the object, or pass " + formatReplaceFlag(h.Key)
 	}
-	return problems
+	return problems.Err()
 }
 
-func (p *planner) dryRunItems(ctx context.Context, items []*item) error {
-	var t transaction
-	for _, it := range items {
-		t.addItem(it)
-	}
-	if len(t.ops) == 0 {
+// verifyDeleteHooks refuses the hooks that their writer is not known to have had the right to
+// run. Other users may be able to write the revision that has the hooks, so the hooks are
+// verified like the changes of a rollback.
+func (p *planner) verifyDeleteHooks(ctx context.Context, trials []*item) (err error) {
+	if p.options.TrustHistory {
 		return nil
 	}
-	_, err := runDryRun(ctx, p.client, &t, p.items)
-	switch {
-	case err == nil:
-		return nil
-	case p.deferWebhookChecks(err, t.items):
-		return p.dryRunItems(ctx, items)
-	case apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err):
-		return fmt.Errorf("%w: %w", errMoved, err)
+
+	for i, it := range trials {
+		if it.Action == Keep {
+			if trials[i], err = buildRenamedTrial(*it); err != nil {
+				return err
+			}
+		}
 	}
-	return refusal(err, t.items)
+
+	rollback := *p
+	rollback.options.Rollback = p.hookRevision.Spec.Revision
+	rollback.options.Restores = p.hookRevision
+	rollback.given = p.hookBundle
+	rollback.recorded = p.hookBundle
+	rollback.hookTrials = trials
+	return p.backend.verifyRollback(ctx, &rollback, trials)
 }
 
-// hasHookRunOf is like isHookOf, but also holds for the pods of a hook's Job.
-func hasHookRunOf(live object.Object, namespace, release string) bool {
-	return !live.IsZero() && strings.HasPrefix(live.Meta().Annotations[api.AnnotationHookRun], namespace+"/"+release+"/")
-}
-
-// listRemovedHooks returns the live objects of hooks that have left the documents.
-func (p *planner) listRemovedHooks(ctx context.Context, held map[object.Key]bool) (removed []api.InventoryItem, err error) {
-	stray, err := p.listStrayHooks(ctx)
-	if err != nil {
+// buildRenamedTrial returns an item that creates a copy of a hook under another name. The copy
+// stands for a hook that one transaction cannot recreate.
+func buildRenamedTrial(it item) (_ *item, err error) {
+	tree := it.Object.Tree()
+	if err := unstructured.SetNestedField(tree, "writ-"+record.ShortDigest([]byte(it.Key.Name)), "metadata", "name"); err != nil {
 		return nil, err
 	}
-	for _, result := range p.release.Spec.Journal.Results {
-		stray = append(stray, result.Key)
+
+	it.Action = Create
+	it.Base = nil
+	it.Object, err = object.FromTree(tree)
+	return &it, err
+}
+
+// planHookStops sets plan.StoppedHooks to the running hooks that the plan does not resume.
+func (p *planner) planHookStops(ctx context.Context, plan *Plan) error {
+	result, err := hook.FindStops(ctx, hookReader{p}, p.buildHookStopInput(ctx, plan))
+	if err != nil {
+		return err
 	}
 
-	keys := slices.DeleteFunc(slices.AppendSeq(stray, maps.Keys(p.release.Previous)), func(k object.Key) bool {
-		return held[k] || p.skipped[k] || p.release.UIDs[k] != ""
-	})
-	slices.SortFunc(keys, compareKeys)
-	for _, k := range slices.Compact(keys) {
-		live, err := p.live.get(ctx, k)
-		if err != nil && !apierrors.IsForbidden(err) { // a skipped document needs no rights
-			return nil, err
-		}
-		if hook.BelongsTo(live, p.options.Namespace, p.options.Release) {
-			removed = append(removed, api.InventoryItem{Group: k.Group, Kind: k.Kind, Namespace: k.Namespace, Name: k.Name, UID: live.Meta().UID})
-		}
+	for _, stop := range result.Stops {
+		plan.StoppedHooks = append(plan.StoppedHooks, RunningHook(stop))
 	}
-	return removed, nil
+	for _, warning := range result.Warnings {
+		p.warnOnce(warning)
+	}
+	return nil
 }

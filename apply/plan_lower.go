@@ -134,3 +134,18 @@ func (p *planner) adoptRetainedData(ctx context.Context) error {
 	}
 	return nil
 }
+
+// skipDocuments removes the documents for which explain returns a reason. An
+// object that the release already has under such a name stays as it is.
+func (p *planner) skipDocuments(explain func(object.Object) string) {
+	rest := *p.bundle
+	rest.Documents = slices.DeleteFunc(slices.Clone(rest.Documents), func(d render.Document) bool {
+		why := explain(d.Object)
+		if why != "" {
+			p.skipped[d.Object.Key()] = true
+			p.warnings = append(p.warnings, fmt.Sprintf("%s is skipped: %s", d.Object.Key(), why))
+		}
+		return why != ""
+	})
+	p.bundle = &rest
+}

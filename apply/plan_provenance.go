@@ -7,6 +7,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -183,7 +184,7 @@ func (p *planner) mixesCredentials(ctx context.Context) (bool, error) {
 func addWitness(ctx context.Context, c api.Client, p *Plan) error {
 	isForeign := func(k object.Key) bool { return !p.Target.backend().trustsRecord(k, p.Namespace) }
 	// The record's documents include hooks, which Keys lacks.
-	hasHooks := len(p.Stages) > 0 || p.bundle == nil || slices.ContainsFunc(slices.Collect(documentsOf(p.bundle)), isDeleteHook)
+	hasHooks := len(p.Stages) > 0 || p.bundle == nil || slices.ContainsFunc(slices.Collect(documentsOf(p.bundle)), hook.RunsOnDelete)
 	if p.Target.ServesWritKinds() || p.Rollback > 0 || p.Record == nil || p.Record.Amends || !hasHooks && !slices.ContainsFunc(p.Keys(), isForeign) {
 		return nil
 	}

@@ -23,7 +23,11 @@ func (p *planner) prune(ctx context.Context) error {
 	for _, d := range p.bundle.Documents {
 		held[d.Object.Key()] = true
 	}
-	hooks, err := p.listRemovedHooks(ctx, held)
+
+	hooks, err := hook.ListRemoved(ctx, hookReader{p}, hook.PruneInput{
+		Release: p.buildHookRelease(), IsDeletion: p.options.Forget,
+		IsPlanned: func(k object.Key) bool { return held[k] || p.skipped[k] || p.release.UIDs[k] != "" },
+	})
 	if err != nil {
 		return err
 	}

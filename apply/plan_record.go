@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -87,7 +88,12 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 			}
 		}
 	}
-	spec.UnfinishedHooks = p.listUnfinishedHooks(plan, spec.Revision)
+
+	var postHooks []object.Key
+	for _, h := range plan.ListHooks(PhasePost) {
+		postHooks = append(postHooks, h.Key)
+	}
+	spec.UnfinishedHooks = hook.AddUnfinished(p.release.Spec.UnfinishedHooks, postHooks, spec.Revision, countKept(p.options.KeepRevisions))
 
 	if spec.Documents, err = p.pack(); err != nil {
 		return nil, err

@@ -137,7 +137,7 @@ func isInstalledByHelm(ctx context.Context, c api.Client, b *render.Bundle, o Op
 		if err != nil {
 			return false, err
 		}
-		if isFromHelm(&item{live: live}) {
+		if isFromHelm(live) {
 			return true, nil
 		}
 	}

@@ -105,6 +105,19 @@ func (h Hook) MarshalJSON() (_ []byte, err error) {
 	return json.Marshal(plain(h))
 }
 
+// RunningHook is a hook's Job or Pod that an earlier apply has left running.
+type RunningHook struct {
+	// Key identifies the hook's object.
+	Key object.Key `json:"key"`
+	// UID distinguishes it from later runs.
+	UID string `json:"uid"`
+	// MustStop makes the apply fail, instead of warning, if the hook's pods do not end in time.
+	MustStop bool `json:"mustStop,omitempty"`
+	// KeptUID identifies a live Job of that name which is not deleted, because it has ended
+	// or is a later run.
+	KeptUID string `json:"keptUID,omitempty"`
+}
+
 // ListHooks returns the hooks of a phase in the order in which they run.
 func (p *Plan) ListHooks(phase Phase) (hooks []Hook) {
 	for _, s := range p.Stages {

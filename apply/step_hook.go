@@ -113,7 +113,7 @@ func (r *Run) registerHooks(j *api.ReleaseJournal) {
 func (r *Run) endHooks(ctx context.Context) error {
 	return r.journal.edit(ctx, func(spec *api.ReleaseSpec) {
 		for _, h := range r.Plan.ListHooks(PhasePost) {
-			finishHook(spec, h.Key)
+			hook.MarkFinished(spec, h.Key)
 		}
 		spec.PendingHooks = ""
 		spec.Installing = false
@@ -236,7 +236,7 @@ func (h *hookStep) recordVerdict(ctx context.Context, v api.Verdict) error {
 	return h.journal.edit(ctx, func(spec *api.ReleaseSpec) {
 		h.setVerdict(&spec.Journal, v)
 		if v == api.VerdictPassed && h.phase == PhasePost && !h.DeleteOnSuccess {
-			finishHook(spec, h.Key)
+			hook.MarkFinished(spec, h.Key)
 		}
 
 		for _, earlier := range h.listEarlier() {

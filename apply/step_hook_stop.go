@@ -106,7 +106,7 @@ func (s *stopHookStep) deleteHook(ctx context.Context) error {
 		o.Base = nil
 	}
 
-	if !s.Plan.mayStop(live) {
+	if !hook.MayStop(live, s.Plan.Namespace, s.Plan.Release, s.Plan.listPlannedHooks(s.journal.next.Revision)) {
 		return nil
 	}
 	if live.Meta().UID != s.UID {
