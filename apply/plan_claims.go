@@ -1,14 +1,13 @@
 package apply
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -53,31 +52,20 @@ func (it *item) listScaledAwayClaims() (claims []object.Key) {
 	if policy := next.Spec.PersistentVolumeClaimRetentionPolicy; policy == nil || policy.WhenScaled != appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
 		return nil
 	}
-	first, end := findOrdinals(was)
-	keptFirst, keptEnd := findOrdinals(next)
+	first, end := workload.FindOrdinals(was)
+	keptFirst, keptEnd := workload.FindOrdinals(next)
 	for n := first; n < min(end, first+maxListedOrdinals); n++ {
 		for _, template := range was.Spec.VolumeClaimTemplates {
 			if n < keptFirst || n >= keptEnd {
-				claims = append(claims, api.PersistentVolumeClaim.Key(was.Namespace, formatClaimName(template.Name, was, n)))
+				claims = append(claims, api.PersistentVolumeClaim.Key(was.Namespace, workload.FormatClaimName(template.Name, was, n)))
 			}
 		}
 	}
 	return claims
 }
 
-func formatClaimName(template string, s *appsv1.StatefulSet, ordinal int) string {
-	return fmt.Sprintf("%s-%s-%d", template, s.Name, ordinal)
-}
-
 // maxListedOrdinals is more than the pods that a cluster can have.
 const maxListedOrdinals = 200_000
-
-func findOrdinals(s *appsv1.StatefulSet) (first, end int) {
-	if s.Spec.Ordinals != nil {
-		first = int(s.Spec.Ordinals.Start)
-	}
-	return first, first + int(*cmp.Or(s.Spec.Replicas, new(int32(1))))
-}
 
 // warnOfTerminatingClaims reports the claims that the current revision may have deleted,
 // and that are not gone. The inventory no longer has them.

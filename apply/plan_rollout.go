@@ -3,7 +3,6 @@ package apply
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -50,41 +50,12 @@ type Capacity struct {
 	After string `json:"after"`
 }
 
-// pods returns what the pods of a workload are to be, and how many of them
-// there are; nil for an object that has none.
-func pods(o object.Object) (*corev1.PodSpec, int64) {
-	if o.IsZero() {
-		return nil, 0
-	}
-	t, _ := api.PodTemplate(o)
-	if t == nil {
-		return nil, 0
-	}
-	switch o.Kind() {
-	case api.Pod.Kind:
-		return &t.Spec, 1
-	case api.Job.Kind:
-		if spec, _ := o.Tree()["spec"].(map[string]any); spec["suspend"] == true {
-			return &t.Spec, 0
-		}
-		return &t.Spec, number(o, "spec", "parallelism", 1)
-	case api.CronJob.Kind:
-		return &t.Spec, 0 // now and then; its Jobs are made of what it then is
-	case api.DaemonSet.Kind:
-		return &t.Spec, number(o, "status", "desiredNumberScheduled", 0) // as many as there are nodes
-	}
-	return &t.Spec, number(o, "spec", "replicas", 1)
-}
+// pods is short for workload.ReadPods.
+func pods(o object.Object) (*corev1.PodSpec, int64) { return workload.ReadPods(o) }
 
-// number reads a field of an object's spec or status.
-func number(o object.Object, part, field string, without int64) int64 {
-	p, _ := o.Tree()[part].(map[string]any)
-	if n, ok := p[field].(json.Number); ok {
-		if i, err := n.Int64(); err == nil {
-			return i
-		}
-	}
-	return without
+// number is short for workload.ReadNumber.
+func number(o object.Object, part, field string, fallback int64) int64 {
+	return workload.ReadNumber(o, part, field, fallback)
 }
 
 // rollouts finds out which pods come and go, and what capacity that takes.

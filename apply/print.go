@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -355,4 +356,32 @@ func cascadeText(keys []object.Key) string {
 		names = append(names, k.String())
 	}
 	return strings.Join(names, ", ")
+}
+
+// objectWarning splits a warning that starts with an object's key.
+var objectWarning = regexp.MustCompile(`(?s)^([A-Z]\S* \S+?)(:? .*)$`)
+
+// groupWarnings merges the warnings that differ only in their object, at the place of the first.
+func groupWarnings(warnings []string) (lines []string) {
+	type group struct {
+		line    int
+		objects []string
+	}
+	groups, seen := map[string]*group{}, map[string]bool{}
+	for _, warning := range warnings {
+		if seen[warning] {
+			continue
+		}
+		seen[warning] = true
+		if m := objectWarning.FindStringSubmatch(warning); m != nil {
+			if g := groups[m[2]]; g != nil {
+				g.objects = append(g.objects, m[1])
+				lines[g.line] = fmt.Sprintf("each of %d objects (%s)%s", len(g.objects), some(g.objects), m[2])
+				continue
+			}
+			groups[m[2]] = &group{len(lines), []string{m[1]}}
+		}
+		lines = append(lines, warning)
+	}
+	return lines
 }

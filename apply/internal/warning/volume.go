@@ -1,4 +1,4 @@
-package apply
+package warning
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -19,55 +20,65 @@ import (
 // maxForecastOrdinals bounds the replicas of a StatefulSet whose claims are predicted.
 const maxForecastOrdinals = 100
 
-// warnAboutVolumes warns of claims and volumeClaimTemplates that nothing can satisfy.
-func (p *planner) warnAboutVolumes(ctx context.Context, written []object.Object) error {
-	var claims []*corev1.PersistentVolumeClaim
-	var sets []*appsv1.StatefulSet
-	for _, o := range written {
-		if api.PersistentVolumeClaim.Is(o) {
-			if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil && c.Status.Phase != corev1.ClaimBound {
-				claims = append(claims, c)
-			}
-		} else if api.StatefulSet.Is(o) {
-			if s, err := api.Decode[appsv1.StatefulSet](o); err == nil && len(s.Spec.VolumeClaimTemplates) > 0 {
-				sets = append(sets, s)
-			}
-		}
-	}
+// checkVolumes warns of the claims and volumeClaimTemplates that nothing can satisfy.
+func checkVolumes(ctx context.Context, in Input) (warnings []string, _ error) {
+	claims, sets := findClaimants(in.listWritten())
 	if len(claims)+len(sets) == 0 {
-		return nil
+		return nil, nil
 	}
-	classes, complete, err := listPlanned[storagev1.StorageClass](ctx, p, api.StorageClass, "")
-	if !complete {
-		return err
+
+	classes, isComplete, err := listPlanned[storagev1.StorageClass](ctx, in, api.StorageClass, "")
+	if !isComplete {
+		return nil, err
 	}
-	volumes, seesVolumes, err := listPlanned[corev1.PersistentVolume](ctx, p, api.PersistentVolume, "")
+	volumes, seesVolumes, err := listPlanned[corev1.PersistentVolume](ctx, in, api.PersistentVolume, "")
 	if err != nil {
-		return err
+		return nil, err
 	}
+
 	check := claimCheck{scheduler.NewVolumeForecast(claims, volumes, classes), seesVolumes}
 	for _, c := range claims {
-		if problem := check.explain(c); problem != "" {
-			p.warnings = append(p.warnings, fmt.Sprintf("%s: %s", api.PersistentVolumeClaim.Key(c.Namespace, c.Name), problem))
+		if problem := check.explainClaim(c); problem != "" {
+			warnings = append(warnings, fmt.Sprintf("%s: %s", api.PersistentVolumeClaim.Key(c.Namespace, c.Name), problem))
 		}
 	}
-	existing, defaultClass := map[string][]*corev1.PersistentVolumeClaim{}, findDefaultClass(classes)
+
+	existing := map[string][]*corev1.PersistentVolumeClaim{}
+	defaultClass := findDefaultClass(classes)
 	for _, s := range sets {
-		if _, listed := existing[s.Namespace]; !listed {
-			if existing[s.Namespace], _, err = listPlanned[corev1.PersistentVolumeClaim](ctx, p, api.PersistentVolumeClaim, s.Namespace); err != nil {
-				return err
+		if _, isListed := existing[s.Namespace]; !isListed {
+			if existing[s.Namespace], _, err = listPlanned[corev1.PersistentVolumeClaim](ctx, in, api.PersistentVolumeClaim, s.Namespace); err != nil {
+				return nil, err
 			}
 		}
+
 		for _, template := range s.Spec.VolumeClaimTemplates {
 			if template.Spec.StorageClassName == nil {
 				template.Spec.StorageClassName = defaultClass
 			}
 			if problem := check.explainTemplate(s, template, existing[s.Namespace]); problem != "" {
-				p.warnings = append(p.warnings, fmt.Sprintf("%s: volumeClaimTemplate %s: %s", api.StatefulSet.Key(s.Namespace, s.Name), template.Name, problem))
+				warnings = append(warnings, fmt.Sprintf("%s: volumeClaimTemplate %s: %s", api.StatefulSet.Key(s.Namespace, s.Name), template.Name, problem))
 			}
 		}
 	}
-	return nil
+	return warnings, nil
+}
+
+// findClaimants returns the unbound claims and the StatefulSets with volumeClaimTemplates.
+func findClaimants(objects []object.Object) (claims []*corev1.PersistentVolumeClaim, sets []*appsv1.StatefulSet) {
+	for _, o := range objects {
+		switch {
+		case api.PersistentVolumeClaim.Is(o):
+			if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil && c.Status.Phase != corev1.ClaimBound {
+				claims = append(claims, c)
+			}
+		case api.StatefulSet.Is(o):
+			if s, err := api.Decode[appsv1.StatefulSet](o); err == nil && len(s.Spec.VolumeClaimTemplates) > 0 {
+				sets = append(sets, s)
+			}
+		}
+	}
+	return claims, sets
 }
 
 // findDefaultClass predicts the class of a claim that names none.
@@ -78,6 +89,7 @@ func findDefaultClass(classes []*storagev1.StorageClass) *string {
 			objects = append(objects, o)
 		}
 	}
+
 	if name := admission.FindDefaultClass(slices.Values(objects), volume.DefaultClassAnnotation); name != "" {
 		return &name
 	}
@@ -90,8 +102,8 @@ type claimCheck struct {
 	seesVolumes bool
 }
 
-// explain returns what a claim will not get, or "".
-func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
+// explainClaim returns why a claim will not get the volume that it requests, or "".
+func (k claimCheck) explainClaim(c *corev1.PersistentVolumeClaim) string {
 	if c.Annotations[api.AnnotationHeld] == api.HoldNotCompared {
 		c = c.DeepCopy()
 		delete(c.Annotations, api.AnnotationHeld)
@@ -106,6 +118,7 @@ func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
 		}
 		return ""
 	}
+
 	problem := "the claim will stay Pending"
 	if !k.seesVolumes {
 		if c.Spec.VolumeName != "" {
@@ -113,6 +126,7 @@ func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
 		}
 		problem += " unless a PersistentVolume that you may not list matches it"
 	}
+
 	if c.Spec.StorageClassName == nil && c.Spec.VolumeName == "" && c.Annotations[corev1.BetaStorageClassAnnotation] == "" {
 		return fmt.Sprintf("%s: there is no default StorageClass, and %v", problem, err)
 	}
@@ -121,14 +135,15 @@ func (k claimCheck) explain(c *corev1.PersistentVolumeClaim) string {
 
 // explainTemplate returns the first problem of the claims that a StatefulSet still has to create.
 func (k claimCheck) explainTemplate(s *appsv1.StatefulSet, template corev1.PersistentVolumeClaim, existing []*corev1.PersistentVolumeClaim) string {
-	first, end := findOrdinals(s)
+	first, end := workload.FindOrdinals(s)
 	for n := first; n < min(end, first+maxForecastOrdinals); n++ {
 		claim := template
-		claim.Namespace, claim.Name = s.Namespace, formatClaimName(template.Name, s, n)
+		claim.Namespace = s.Namespace
+		claim.Name = workload.FormatClaimName(template.Name, s, n)
 		if slices.ContainsFunc(existing, func(c *corev1.PersistentVolumeClaim) bool { return c.Name == claim.Name }) {
 			continue
 		}
-		if problem := k.explain(&claim); problem != "" {
+		if problem := k.explainClaim(&claim); problem != "" {
 			return problem
 		}
 	}

@@ -1,0 +1,93 @@
+package warning
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// checkDependencies warns of an application that was written for an open network: it has a
+// Service and several workloads, but no Dependency at all.
+func checkDependencies(ctx context.Context, in Input) (warnings []string, _ error) {
+	applications := findUndeclaredApplications(in.Changes)
+
+	for _, name := range slices.Sorted(maps.Keys(applications)) {
+		namespace, err := readPlannedNamespace(ctx, in, name)
+		if err != nil {
+			return nil, err
+		}
+		if namespace.IsZero() || (access.Options{Observe: in.Observe}).Observes(namespace) {
+			continue
+		}
+
+		others, _, err := listPlanned[api.Dependency](ctx, in, api.DependencyKind, name)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(others, func(d *api.Dependency) bool { return slices.Contains(applications[name], d.Spec.Consumer) }) {
+			continue
+		}
+
+		unless := ""
+		if namespace.Meta().Labels[api.LabelAccessMode] == "" { // The API does not reveal the server's default.
+			unless = " unless the cluster runs with --observe"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s: the release declares no Dependencies, so all connections of its workloads will be refused%s; "+
+			"run 'writ up --observe', then 'writ suggest' to print the declarations", namespace.Key(), unless))
+	}
+	return warnings, nil
+}
+
+// findUndeclaredApplications returns the workloads of each changed namespace in which the
+// release has a Service and several workloads. It returns nil if the release has a Dependency.
+func findUndeclaredApplications(changes []Change) map[string][]api.WorkloadReference {
+	workloads := map[string][]api.WorkloadReference{}
+	hasService := map[string]bool{}
+	isChanged := map[string]bool{}
+
+	for _, c := range changes {
+		namespace := c.Key.Namespace
+		switch {
+		case c.hasKind(api.DependencyKind) && c.Action == Delete:
+			isChanged[namespace] = true
+		case c.hasKind(api.DependencyKind):
+			return nil
+		case c.Result.IsZero():
+			continue
+		case slices.ContainsFunc(api.Workloads, c.hasKind):
+			workloads[namespace] = append(workloads[namespace], api.WorkloadReference{Kind: c.Key.Kind, Name: c.Key.Name})
+			isChanged[namespace] = isChanged[namespace] || c.isWritten()
+		case c.hasKind(api.Service):
+			hasService[namespace] = true
+			isChanged[namespace] = isChanged[namespace] || c.isWritten()
+		}
+	}
+
+	maps.DeleteFunc(workloads, func(namespace string, members []api.WorkloadReference) bool {
+		return !hasService[namespace] || !isChanged[namespace] || len(members) < 2
+	})
+	return workloads
+}
+
+// readPlannedNamespace returns a Namespace as it will be after the plan, or the zero Object if
+// the user may not read it.
+func readPlannedNamespace(ctx context.Context, in Input, name string) (object.Object, error) {
+	key := api.Namespace.Key("", name)
+	if i := slices.IndexFunc(in.Changes, func(c Change) bool { return c.Key == key }); i >= 0 {
+		return in.Changes[i].Result, nil
+	}
+
+	o, err := request.Get(ctx, in.Client, key)
+	if apierrors.IsForbidden(err) {
+		return object.Object{}, nil
+	}
+	return o, err
+}
