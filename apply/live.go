@@ -58,7 +58,11 @@ func (r *reader) get(ctx context.Context, k object.Key) (object.Object, error) {
 	if o, ok := r.objects[k]; ok {
 		return o, nil
 	}
+
 	err := r.readAll(ctx, []object.Key{k})
+	if err != nil {
+		delete(r.objects, k) // an unreadable object must not count as absent the next time
+	}
 	return r.objects[k], err
 }
 

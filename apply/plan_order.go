@@ -91,11 +91,16 @@ func (p *planner) planOrder(ctx context.Context) (err error) {
 
 func (p *planner) computeOrder(ctx context.Context, isUnordered bool) (order.Result, error) {
 	waves, err := p.readWaves(ctx)
-	hooks := (&Plan{Stages: p.stages}).ListHooks(PhasePre)
-	isWritten := func(it *item) bool { return it.Action.isWrite() }
-	isFirstInstall := !slices.ContainsFunc(p.items, func(it *item) bool { return !it.live.IsZero() })
-	if err != nil || p.options.Forget || len(hooks) == 0 && (!slices.ContainsFunc(p.items, isWritten) || isFirstInstall && waves == nil) {
+	if err != nil || p.options.Forget {
 		return order.Result{}, err
+	}
+
+	hooks := (&Plan{Stages: p.stages}).ListHooks(PhasePre)
+	hasWrites := slices.ContainsFunc(p.items, func(it *item) bool { return it.Action.isWrite() })
+	isFirstInstall := !slices.ContainsFunc(p.items, func(it *item) bool { return !it.live.IsZero() })
+	needsOrder := hasWrites && (!isFirstInstall || waves != nil)
+	if !needsOrder && len(hooks) == 0 {
+		return order.Result{}, nil
 	}
 
 	in, err := p.buildOrderInput(ctx, p.items, false)

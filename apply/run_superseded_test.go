@@ -14,12 +14,8 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-func addAnnotation(doc, key, value string) string {
-	return strings.Replace(doc, `"metadata":{`, `"metadata":{"annotations":{"`+key+`":"`+value+`"},`, 1)
-}
-
 func placeInWave(doc, wave string) string {
-	return addAnnotation(doc, "argocd.argoproj.io/sync-wave", wave)
+	return annotateDocument(doc, "argocd.argoproj.io/sync-wave", wave)
 }
 
 // runAsBob runs another user's apply as far as it gets without waiting.
@@ -74,11 +70,11 @@ func TestSupersededRunFails(t *testing.T) {
 		"write ahead":       {docs: []string{settings, unready}, interfere: writeAhead, want: "revision 2 is being replaced by revision 3, an apply by bob"},
 		"deletion":          {docs: []string{settings, unready}, interfere: forget, want: "was deleted before this apply was complete"},
 		"pre-apply hook": {
-			docs: []string{settings, addAnnotation(job("migrate", ""), "helm.sh/hook", "pre-upgrade")}, interfere: addRevision,
+			docs: []string{settings, annotateDocument(job("migrate", ""), "helm.sh/hook", "pre-upgrade")}, interfere: addRevision,
 			want: "this apply was replaced by revision 2, an apply by bob",
 		},
 		"post-apply hook of a controller": {
-			docs: []string{settings, addAnnotation(job("smoke", ""), "helm.sh/hook", "post-upgrade")}, poll: true, interfere: addRevision,
+			docs: []string{settings, annotateDocument(job("smoke", ""), "helm.sh/hook", "post-upgrade")}, poll: true, interfere: addRevision,
 			want: "revision 2 was replaced by revision 3, an apply by bob",
 		},
 	} {

@@ -44,10 +44,8 @@ func (r *Run) prepare(ctx context.Context) error {
 	}
 
 	r.audience = r.findAudience(ctx, p)
-	extends := slices.ContainsFunc(p.Stages, func(s Stage) bool { return len(s.Extended) > 0 })
-	isOneCommit := !extends && !p.startsAhead() && !p.HasWaves() && !p.HasCanaries() && !r.defersDeletions() && len(p.StoppedHooks) == 0
 	inheritsHolds := len(p.Stages) > 0 && slices.ContainsFunc(p.Objects, func(o ObjectPlan) bool { return o.readHold() != nil })
-	if isOneCommit && !inheritsHolds && len(r.journal.next.Journal.Results) == 0 {
+	if r.isOneCommit() && !inheritsHolds && len(r.journal.next.Journal.Results) == 0 {
 		return nil
 	}
 
@@ -73,6 +71,17 @@ func (r *Run) prepare(ctx context.Context) error {
 		return err
 	}
 	return r.commitExtensions(ctx, p.Stages[0])
+}
+
+// isOneCommit reports whether nothing is written before or after the revision.
+func (r *Run) isOneCommit() bool {
+	p := r.Plan
+	if p.startsAhead() || p.HasWaves() || p.HasCanaries() || len(p.StoppedHooks) > 0 {
+		return false
+	}
+
+	extends := slices.ContainsFunc(p.Stages, func(s Stage) bool { return len(s.Extended) > 0 })
+	return !extends && !r.defersDeletions()
 }
 
 // dividePlan verifies the whole plan against the cluster, and fills r.batches.

@@ -142,7 +142,10 @@ func (c call) isRunning() bool {
 	if findTemplate(c.caller.Live) == nil {
 		return !c.caller.Live.IsZero()
 	}
-	return c.caller.retires() || !c.caller.isDeleted() && (HasPods(c.caller.Live) || c.caller.hasReadyPods())
+	if c.caller.isDeleted() {
+		return c.caller.retires()
+	}
+	return HasPods(c.caller.Live) || c.caller.hasReadyPods()
 }
 
 // isRevoked reports whether a workload that stays no longer declares the target of a live call.
@@ -159,14 +162,15 @@ func (c call) isEnding() bool {
 	}
 
 	isScaledDown := n.IsWritten && IsLongRunning(n.Desired) && !n.wantsPods()
-	return n.retires() || n.rolls() || isScaledDown || c.rule != nil && (c.rule.IsLeftOver || IsCopy(c.rule.Live))
+	isKeptForOldPods := c.rule != nil && (c.rule.IsLeftOver || IsCopy(c.rule.Live))
+	return n.retires() || n.rolls() || isScaledDown || isKeptForOldPods
 }
 
 // changesVariables reports whether the Dependencies of a workload give its pods other variables.
 func (g *graph) changesVariables(n *node) bool {
 	isAffected := func(c call) bool {
 		s := g.services[c.service]
-		return c.rule != nil && c.rule.is(api.DependencyKind) && (c.rule.IsWritten || s != nil && s.IsWritten)
+		return c.rule != nil && c.rule.is(api.DependencyKind) && (c.rule.IsWritten || (s != nil && s.IsWritten))
 	}
 	if !slices.ContainsFunc(n.liveCalls, isAffected) && !slices.ContainsFunc(n.nextCalls, isAffected) {
 		return false

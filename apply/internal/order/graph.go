@@ -37,7 +37,7 @@ type node struct {
 	// running are the versions of a workload's pods, and next is the desired version, or nil.
 	running []*version
 	next    *version
-	// liveCalls are the calls of the running versions, and nextCalls those of the desired version.
+	// liveCalls are the calls of the running versions, and nextCalls the calls of the desired version.
 	liveCalls, nextCalls []call
 	// attached are the objects that exist for a workload alone, such as its Dependencies.
 	attached []*node

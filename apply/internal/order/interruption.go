@@ -210,13 +210,21 @@ func (g *graph) findUnknownCallers(s *service) {
 			continue
 		}
 
-		_, isBuiltIn := builtin.Namespaced(n.Key.Group, n.Key.Kind)
-		_, hasSelector := reference.FindSelector(n.Key)
-		isKnown := isBuiltIn || hasSelector || n.Key.Group == api.Group || reference.IsRoute(n.Key) || lower.IsPolicy(n.Live) || lower.IsForPrometheus(n.Live)
-		if isKnown || !bytes.Contains(n.Live.MemberJSON("spec"), quoted) {
+		if isOfKnownKind(n.Live) || !bytes.Contains(n.Live.MemberJSON("spec"), quoted) {
 			continue
 		}
 
 		g.interruptService(s, ReasonUnknown, fmt.Sprintf("%s names it, and Writ does not know what that kind needs", n.Key), "change the two in separate applies")
 	}
+}
+
+// isOfKnownKind reports whether Writ knows how an object refers to Services.
+func isOfKnownKind(o object.Object) bool {
+	if _, isBuiltIn := builtin.Namespaced(o.Group(), o.Kind()); isBuiltIn || o.Group() == api.Group {
+		return true
+	}
+	if _, hasSelector := reference.FindSelector(o.Key()); hasSelector || reference.IsRoute(o.Key()) {
+		return true
+	}
+	return lower.IsPolicy(o) || lower.IsForPrometheus(o)
 }

@@ -34,7 +34,7 @@ func (g *graph) widenPolicies() error {
 
 	policies := map[object.Key]object.Object{}
 	for _, n := range g.nodes {
-		if !n.is(api.NetworkPolicy) || len(moving) == 0 && !n.isCopied || lower.IsRolloutPolicy(n.Live) {
+		if !n.is(api.NetworkPolicy) || len(moving) == 0 || lower.IsRolloutPolicy(n.Live) {
 			continue
 		}
 
@@ -46,13 +46,9 @@ func (g *graph) widenPolicies() error {
 			forms = append(forms, policyForm{n.Live, g.findPolicyService(n.Live, func(s *service) *form { return s.live })})
 		}
 
-		for i, f := range forms {
+		for _, f := range forms {
 			backends, isMoving := moving[f.service]
-
-			// A canary starts before its changed policies are written.
-			if isEarly := i == 0 && n.isCopied && f.service != nil && g.precedesItsStage(n); !isMoving && isEarly {
-				backends = g.describeBackends(f.service)
-			} else if !isMoving {
+			if !isMoving {
 				continue
 			}
 
@@ -74,11 +70,6 @@ func (g *graph) widenPolicies() error {
 type policyForm struct {
 	policy  object.Object
 	service *service
-}
-
-func (g *graph) precedesItsStage(policy *node) bool {
-	consumer := g.byKey[FindConsumer(policy.Desired)]
-	return consumer != nil && !consumer.Desired.IsZero() && consumer.Desired.Meta().Annotations[api.AnnotationCanary] != ""
 }
 
 func (g *graph) addRolloutPolicy(policies map[object.Key]object.Object, policy object.Object, s *service) {
@@ -110,7 +101,8 @@ func (g *graph) describeBackends(s *service) lower.Backends {
 
 	isChanging := func(v *version) bool { return v.workload.IsWritten || v.workload.rolls() || IsRolling(v.workload.Live) }
 	isRunning := func(v *version) bool { return !v.isNext() }
-	if !slices.ContainsFunc(versions, isRunning) || !s.IsWritten && !slices.ContainsFunc(versions, isChanging) {
+	mayMix := slices.ContainsFunc(versions, isRunning) && (s.IsWritten || slices.ContainsFunc(versions, isChanging))
+	if !mayMix {
 		return lower.Backends{Namespace: b.Namespace, Selectors: b.Selectors[:min(1, len(b.Selectors))], Pods: b.Pods, Ports: s.groupPorts(versions), IsSettled: true}
 	}
 

@@ -84,8 +84,14 @@ func (n *node) isFailedAttempt() bool {
 // mayEnd reports whether something makes a call until the apply replaces it. Only the dry run
 // tells which updates replace pods.
 func (g *graph) mayEnd(c call) bool {
-	isActive := len(c.caller.running) == 0 || c.caller.mayHaveTraffic()
-	return c.isRunning() && isActive && (c.isEnding() || c.caller.IsWritten) && !(g.RevokesAtOnce && c.isRevoked())
+	isIdle := len(c.caller.running) > 0 && !c.caller.mayHaveTraffic()
+	if isIdle || !c.isRunning() {
+		return false
+	}
+	if g.RevokesAtOnce && c.isRevoked() {
+		return false
+	}
+	return c.isEnding() || c.caller.IsWritten
 }
 
 // maySucceed reports whether a workload may be the new form of a pruned one. Documents do not

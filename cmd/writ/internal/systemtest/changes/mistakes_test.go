@@ -1,0 +1,79 @@
+package changes
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
+)
+
+// mistake replaces a piece of a file of package order.
+type mistake struct{ name, file, right, wrong string }
+
+var mistakes = []mistake{
+	{"a consumer does not wait for its provider", "order.go", "g.orderRollouts()", "for _, n := range g.nodes { g.attachToWorkload(n) }"},
+	{"a Service switches before its new pods are ready", "switch.go", "g.delaySwitch(s, served)", ""},
+	{"old pods lose their access with the commit", "narrow.go", "g.keepAccess(c)", ""},
+	{"old pods lose the port that they call", "narrow.go", "g.keepPort(s, port)", ""},
+	{"a hook starts before its needs are met", "hook.go", "p.addNeeds(h)", "_ = h"},
+}
+
+var violationLine = regexp.MustCompile(`-seed \d+ -sequences 1: .*`)
+
+// TestModelFindsMistakes builds TestModel with one wrong rule at a time, and requires that it fails.
+func TestModelFindsMistakes(t *testing.T) {
+	testenv.RequireSuite(t, "slow")
+	if !testenv.IsFull() {
+		t.Skip("it builds the planner once for each mistake; set WRIT_FULL=1")
+	}
+
+	for _, m := range mistakes {
+		t.Run(m.name, func(t *testing.T) {
+			arguments := []string{"test", "-vet=off", "-failfast", "-overlay", m.writeOverlay(t), "-run", "^TestModel$", ".", "-args", "-sequences", "200", "-shorten=false"}
+			output, err := exec.CommandContext(t.Context(), "go", arguments...).CombinedOutput()
+
+			violation := violationLine.Find(output)
+			if err == nil || violation == nil {
+				t.Fatalf("the model test finds no violation: %v\n%s", err, output)
+			}
+			t.Logf("%s", violation)
+		})
+	}
+}
+
+// writeOverlay returns a file for the flag -overlay of the go command.
+func (m mistake) writeOverlay(t *testing.T) string {
+	t.Helper()
+	original, err := filepath.Abs(filepath.Join("../../../../../apply/internal/order", m.file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile(original)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if count := strings.Count(string(source), m.right); count != 1 {
+		t.Fatalf("%s has %q %d times; update the mistake", m.file, m.right, count)
+	}
+
+	dir := t.TempDir()
+	changed := filepath.Join(dir, m.file)
+	if err := os.WriteFile(changed, []byte(strings.Replace(string(source), m.right, m.wrong, 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	encoded, err := json.Marshal(map[string]map[string]string{"Replace": {original: changed}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	if err := os.WriteFile(overlay, encoded, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return overlay
+}
