@@ -189,11 +189,19 @@ func (g *graph) keepService(c call) {
 		case stays:
 		case access.IsRetiringPort(port), isNeeded && c.isEnding():
 			g.keepPort(s, port)
+		case s.isAddedByAttempt(port): // the pods that stay are older than it
 		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
 			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
 				"keep the old port until its callers have changed, or give them the address through their Dependency's env")
 		}
 	}
+}
+
+// isAddedByAttempt reports whether no revision has a live port of a Service.
+func (s *service) isAddedByAttempt(port corev1.ServicePort) bool {
+	recorded := buildForm(s.Recorded, object.Object{})
+	_, isRecorded := recorded.findPort(port)
+	return s.IsFromAttempt && recorded != nil && !isRecorded
 }
 
 func (g *graph) keepPort(s *service, port corev1.ServicePort) {

@@ -194,6 +194,19 @@ func TestPortOfService(t *testing.T) {
 	}
 }
 
+func TestPortOfFailedAttemptHasNoCallers(t *testing.T) {
+	buildVersion := func(port int) []string {
+		return []string{formatService("api", port), formatDeployment("api", "v1"), formatDeployment("web", "v1"), formatDependency("Deployment", "web", "api")}
+	}
+	in := buildInput(t, buildVersion(81), buildVersion(80))
+	in.Changes[0].Recorded = in.Changes[0].Desired
+	in.Changes[0].IsFromAttempt = true
+
+	if got := compute(t, in).Interruptions; len(got) > 0 {
+		t.Errorf("got the interruptions %v", got)
+	}
+}
+
 func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
 		buildVersion := func(image string) []string {
