@@ -53,6 +53,8 @@ func TestKubeNode(t *testing.T) {
 	t.Run("commands", func(t *testing.T) { testKubernetesCommands(t, node.kubeconfig) })
 
 	gitRoot, gitCA := startGitServer(t)
+	t.Run("traffic", func(t *testing.T) { testTraffic(t, prepareKubeTrafficCluster(t, node)) })
+
 	params := harness.ConfigureScripts(t, "testdata/kubenode", map[string]string{
 		"TARGET": "kube", "REGISTRY": mirror, "WRIT_REGISTRY_MIRRORS": "*=" + mirror,
 		"GIT_ROOT": gitRoot, "GIT_URL": "https://example.com", "GIT_CA": gitCA,

@@ -1,0 +1,75 @@
+// Command trafficpod is the program of every pod in the traffic test.
+//
+//	trafficpod app NAMESPACE DELAY              runs an app or a hook of package changes
+//	trafficpod client NAMESPACE DELAY URL HOST  sends numbered requests to the first app
+//	trafficpod store                            appends rows to a file
+//	trafficpod rows                             prints that file
+//
+// DELAY is the time before the work starts.
+//
+// Each call uses a new connection and is never repeated. The process that starts a chain of
+// calls prints a report of it, which the test reads from the node's log files.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+
+	if err := runRole(ctx, os.Args[1], os.Args[2:]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func runRole(ctx context.Context, role string, args []string) error {
+	switch role {
+	case "app":
+		if err := delayStart(ctx, args[1]); err != nil {
+			return err
+		}
+		return runApp(ctx, args[0])
+	case "client":
+		if err := delayStart(ctx, args[1]); err != nil {
+			return err
+		}
+		runClient(ctx, args[0], args[2], args[3])
+		return nil
+	case "store":
+		return runStore(ctx)
+	case "rows":
+		return printRows()
+	}
+	return fmt.Errorf("unknown role %q", role)
+}
+
+func delayStart(ctx context.Context, delayText string) error {
+	delay, err := time.ParseDuration(delayText)
+	if err != nil {
+		return err
+	}
+
+	sleep(ctx, delay)
+	return ctx.Err()
+}
+
+// serveUntilDone runs a server until ctx ends, and then finishes the open requests.
+func serveUntilDone(ctx context.Context, server *http.Server) error {
+	drained := make(chan error, 1)
+	context.AfterFunc(ctx, func() { drained <- server.Shutdown(context.Background()) })
+
+	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return <-drained
+}
