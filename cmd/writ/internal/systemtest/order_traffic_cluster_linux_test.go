@@ -3,10 +3,14 @@ package systemtest
 import (
 	"archive/tar"
 	"bytes"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 )
 
 const (
@@ -34,8 +39,8 @@ type trafficCluster struct {
 	program string
 	// ingress is the address of the ingress controller, or empty if there is none.
 	ingress string
-	// startDelay is how long a new pod waits before it listens or calls.
-	startDelay time.Duration
+	// rulesDir holds a copy of the rules of Kubernetes' policy engine.
+	rulesDir string
 	// namespaces counts the namespaces so far.
 	namespaces atomic.Int64
 }
@@ -43,7 +48,7 @@ type trafficCluster struct {
 func startWritTrafficCluster(t *testing.T) *trafficCluster {
 	c := newLabCluster(t)
 	c.env = removeTestSettings(c.env)
-	c.startServer(labAddress, "--node-grace-period=10m")
+	c.startServer(labAddress, "--node-grace-period=10m", "--sync-files")
 	c.joinNodes("n1")
 	c.runOnPath(trafficPodSource, "writ", "image", "build", "-t="+trafficPodImage)
 
@@ -64,13 +69,54 @@ func prepareKubeTrafficCluster(t *testing.T, node *kubeNode) *trafficCluster {
 	pushTrafficPod(t, program)
 
 	return &trafficCluster{
-		lab:     &l,
-		target:  apply.Kube,
-		reports: startReportReader(t, "/var/log/pods/"+trafficPrefix+"*/*/*.log"),
-		program: program,
-		// The policy engine learns of a pod's address a little late, whatever the order of an apply.
-		startDelay: 2 * time.Second,
+		lab:      &l,
+		target:   apply.Kube,
+		reports:  startReportReader(t, "/var/log/pods/"+trafficPrefix+"*/*/*.log"),
+		program:  program,
+		rulesDir: startCopyingRules(t),
 	}
+}
+
+// startCopyingRules keeps a copy of the policy engine's rules in a directory until the test
+// ends. A new pod waits there for its address, which a busy engine learns seconds late.
+func startCopyingRules(t *testing.T) (dir string) {
+	dir = t.TempDir()
+	path := filepath.Join(dir, "rules")
+	must(t, os.WriteFile(path, nil, 0o644))
+
+	var copier sync.WaitGroup
+	t.Cleanup(copier.Wait)
+	copier.Go(func() {
+		for ; t.Context().Err() == nil; time.Sleep(500 * time.Millisecond) {
+			rules, err := exec.Command("iptables", "--wait", "-S", "KUBE-ROUTER-FORWARD").Output()
+			if err != nil {
+				continue // the engine is replacing its rules
+			}
+
+			if err := errors.Join(os.WriteFile(path+".new", rules, 0o644), os.Rename(path+".new", path)); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	return dir
+}
+
+// formatProject returns the documents of a version, with pods that suit the cluster.
+func (c *trafficCluster) formatProject(p changes.Project, namespace string) string {
+	pods := changes.Pods{
+		Container: fmt.Sprintf("image: %q, args: [app, %s]", trafficPodImage, namespace),
+		Spec:      "terminationGracePeriodSeconds: 20",
+	}
+	if c.target == apply.Writ {
+		return p.Format(pods)
+	}
+
+	pods.Container += ", volumeMounts: [{name: rules, mountPath: /policy-engine, readOnly: true}]"
+	pods.Spec += fmt.Sprintf(", volumes: [{name: rules, hostPath: {path: %q}}]", c.rulesDir)
+
+	// A busy kube-proxy needs more than the generator's two seconds to stop using a pod.
+	return strings.ReplaceAll(p.Format(pods), "sleep: {seconds: 2}", "sleep: {seconds: 5}")
 }
 
 // removeTestSettings returns an environment in which writ waits as long as it does for users.

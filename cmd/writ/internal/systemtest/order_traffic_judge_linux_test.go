@@ -20,9 +20,9 @@ type trafficJudge struct {
 	target apply.Target
 	// unavoidable has the reasons of the interruptions that a version so far allows.
 	unavoidable map[string]bool
-	// isAnnounced says that a plan has listed an interruption since the last success. A failed
+	// isExcused says that a plan has listed an interruption since the last success. A failed
 	// apply can leave that interruption in place for the next commit.
-	isAnnounced bool
+	isExcused bool
 	// excusedUntil is the end of the last announced interruption.
 	excusedUntil time.Time
 	// removed has the apps that a version has lacked since the last success. Their calls count
@@ -71,7 +71,7 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 
 func (j *trafficJudge) checkPlan(plan *apply.Plan) {
 	for _, interruption := range plan.Interruptions {
-		j.isAnnounced = true
+		j.isExcused = true
 		if !j.unavoidable[interruption.Reason] {
 			j.reportf("the plan lists an avoidable interruption: %s", interruption)
 		}
@@ -89,10 +89,10 @@ func (j *trafficJudge) checkResult(p changes.Project, err error) {
 
 // noteSuccess ends all excuses. Call it when the old pods have ended, after checkCalls.
 func (j *trafficJudge) noteSuccess(p changes.Project, now time.Time) {
-	if j.isAnnounced {
+	if j.isExcused {
 		j.excusedUntil = now
 	}
-	j.isAnnounced = false
+	j.isExcused = false
 
 	for _, app := range p.Apps {
 		delete(j.removed, strconv.Itoa(app.ID))
@@ -111,7 +111,7 @@ func (j *trafficJudge) checkCalls(calls []trafficCall) (failures int) {
 		}
 
 		failures++
-		if !j.isAnnounced && !j.removed[call.From] && call.Start.After(j.excusedUntil) {
+		if !j.isExcused && !j.removed[call.From] && call.Start.After(j.excusedUntil) {
 			unexcused = append(unexcused, call)
 		}
 	}

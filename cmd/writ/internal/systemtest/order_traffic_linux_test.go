@@ -2,12 +2,15 @@ package systemtest
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
@@ -22,7 +25,7 @@ const (
 
 // The first seeds are fixed, so that a run takes a known time.
 const (
-	shortTrafficSeed = 18
+	shortTrafficSeed = 40
 	fullTrafficSeed  = 1
 )
 
@@ -44,26 +47,41 @@ func testTraffic(t *testing.T, cluster *trafficCluster) {
 	seed := readNumber(t, "WRIT_SEED", testenv.ChooseRounds(shortTrafficSeed, fullTrafficSeed))
 	edits := int(readNumber(t, "WRIT_EDITS", testenv.ChooseRounds(shortTrafficEdits, fullTrafficEdits)))
 
-	// The sequences mostly wait, so -parallel does not limit them.
-	var sequences errgroup.Group
-	sequences.SetLimit(parallelSequences)
-
-	counts := map[string]int{}
+	sequences := map[uint64]changes.Sequence{}
 	for left := edits; left > 0; left -= editsPerSequence {
-		sequenceSeed := seed
+		sequences[seed] = changes.Generate(seed, min(left, editsPerSequence))
 		seed++
+	}
+	if edits >= fullTrafficEdits {
+		checkEditKinds(t, sequences)
+	}
 
-		sequence := changes.Generate(sequenceSeed, min(left, editsPerSequence))
-		sequence.CountEdits(counts)
-		sequences.Go(func() error {
-			t.Run(fmt.Sprint(sequenceSeed), func(t *testing.T) { testSequence(t, cluster, sequenceSeed, sequence) })
+	seeds := slices.Sorted(maps.Keys(sequences))
+	if cluster.target == apply.Kube && slices.ContainsFunc(seeds, isSynced) {
+		stopSync := startKubeSync(t, cluster)
+		defer stopSync()
+	}
+
+	// The sequences mostly wait, so -parallel does not limit them.
+	var running errgroup.Group
+	running.SetLimit(parallelSequences)
+	for _, seed := range seeds {
+		running.Go(func() error {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { testSequence(t, cluster, seed, sequences[seed]) })
 			return nil
 		})
 	}
-	must(t, sequences.Wait())
+	must(t, running.Wait())
+}
+
+func checkEditKinds(t *testing.T, sequences map[uint64]changes.Sequence) {
+	counts := map[string]int{}
+	for _, sequence := range sequences {
+		sequence.CountEdits(counts)
+	}
 
 	for _, kind := range changes.ListEditKinds() {
-		if counts[kind] == 0 && edits >= fullTrafficEdits {
+		if counts[kind] == 0 {
 			t.Errorf("the edit %q never occurred", kind)
 		}
 	}
@@ -84,7 +102,7 @@ func readNumber(t *testing.T, variable string, fallback uint64) uint64 {
 
 func testSequence(t *testing.T, cluster *trafficCluster, seed uint64, sequence changes.Sequence) {
 	settings := fmt.Sprintf("WRIT_SEED=%d WRIT_EDITS=%d", seed, len(sequence)-1)
-	t.Log(settings)
+	t.Logf("%s, by sync: %t", settings, isSynced(seed))
 
 	failure := runTrafficSequence(t, cluster, seed, sequence)
 	if failure == "" {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +21,10 @@ const (
 	trafficRelease = "app"
 	// silenceLimit is how long the test waits for the next call of a running pod.
 	silenceLimit = 30 * time.Second
+	// recoveryTime is how long a Service may take to reach its ready pods after an interruption.
+	recoveryTime = 2 * time.Second
+	// maxPrintedEvents is the number of events that a failure lists.
+	maxPrintedEvents = 40
 )
 
 // trafficRun is one run of a sequence, in a namespace of its own.
@@ -33,6 +38,8 @@ type trafficRun struct {
 	project string
 	// client is the process that calls the ingress, if there is one.
 	client *exec.Cmd
+	// usesSync selects the driver, and hasSource says that its Source exists.
+	usesSync, hasSource bool
 	// goodRevision is the last revision that succeeded.
 	goodRevision int64
 	// transcript has the plans and the output of the current commit.
@@ -41,13 +48,16 @@ type trafficRun struct {
 
 // runTrafficSequence describes the first commit that fails, or returns "".
 func runTrafficSequence(t *testing.T, cluster *trafficCluster, seed uint64, sequence changes.Sequence) (failure string) {
-	r := &trafficRun{lab: *cluster.lab, cluster: cluster, judge: newTrafficJudge(cluster.target)}
+	r := &trafficRun{lab: *cluster.lab, cluster: cluster, judge: newTrafficJudge(cluster.target), usesSync: isSynced(seed)}
 	r.t = t
 	r.namespace = fmt.Sprint(trafficPrefix, seed, "-", cluster.namespaces.Add(1))
 	r.project = filepath.Join(r.dir, r.namespace)
 
 	r.run("kubectl create namespace " + r.namespace)
 	defer r.removeWorkloads()
+
+	// Nothing serves before the first version, so it cannot interrupt anything.
+	r.judge.isExcused = true
 
 	for i, commit := range sequence {
 		r.runCommit(i, commit)
@@ -61,8 +71,15 @@ func runTrafficSequence(t *testing.T, cluster *trafficCluster, seed uint64, sequ
 }
 
 func (r *trafficRun) describeFailure() string {
-	state, _ := r.try(machine{}, "kubectl", "get", "pods,events", "-o", "wide", "-n", r.namespace)
-	return strings.Join(r.judge.violations, "\n") + "\n" + r.transcript.String() + state
+	state, _ := r.try(machine{}, "kubectl", "get", "pods,services", "-o", "wide", "-n", r.namespace)
+	events, _ := r.try(machine{}, "kubectl", "get", "events", "-n", r.namespace, "--no-headers", "--sort-by=.lastTimestamp",
+		"-o", "custom-columns=TIME:.lastTimestamp,OBJECT:.involvedObject.name,MESSAGE:.message")
+	return strings.Join(r.judge.violations, "\n") + "\n" + r.transcript.String() + state + keepLastLines(events, maxPrintedEvents)
+}
+
+func keepLastLines(text string, count int) string {
+	lines := slices.Collect(strings.Lines(text))
+	return strings.Join(lines[max(0, len(lines)-count):], "")
 }
 
 // removeWorkloads ends the traffic, so that it does not slow the tests that follow.
@@ -79,7 +96,7 @@ func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 	r.judge.noteVersion(commit.Project)
 	r.writeProject(commit.Project)
 
-	err := r.deployByCLI(commit)
+	err := r.deploy(commit)
 	if !commit.IsAbandoned {
 		r.judge.checkResult(commit.Project, err)
 	}
@@ -92,20 +109,31 @@ func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 		r.startClient(commit.Project)
 	}
 
+	isExcused := r.judge.isExcused
 	var calls, failures int
 	if err == nil && !commit.IsAbandoned {
 		calls, failures = r.observeSuccess(commit.Project)
 	} else {
 		calls, failures = r.observeCallers(changes.Project{})
 	}
-	r.t.Logf("commit %d (%s): %d calls, of which %d failed, in %s",
-		index, strings.Join(commit.Edits, ", "), calls, failures, time.Since(start).Round(time.Second))
+	r.t.Logf("commit %d (%s): %d calls, of which %d failed (excused: %t), in %s",
+		index, strings.Join(commit.Edits, ", "), calls, failures, isExcused, time.Since(start).Round(time.Second))
+}
+
+func (r *trafficRun) deploy(commit changes.Commit) error {
+	if r.usesSync {
+		return r.deployBySync(commit)
+	}
+	return r.deployByCLI(commit)
 }
 
 // observeSuccess waits for the end of the old pods. From then on, no call may fail.
 func (r *trafficRun) observeSuccess(p changes.Project) (calls, failures int) {
 	r.await(`^$`, "kubectl get pods -o jsonpath={..deletionTimestamp} -n "+r.namespace)
 	r.goodRevision = r.readRevision()
+	if r.judge.isExcused {
+		time.Sleep(recoveryTime)
+	}
 
 	during := r.cluster.reports.takeCalls(r.namespace)
 	failuresDuring := r.judge.checkCalls(during)
@@ -140,8 +168,11 @@ func (r *trafficRun) writeProject(p changes.Project) {
 	settings := fmt.Sprintf("{name: %s, namespace: %s, kubernetes: {dependencies: enforce}}\n", trafficRelease, r.namespace)
 	harness.WriteFile(t, filepath.Join(r.project, "writ.yaml"), settings)
 
-	container := fmt.Sprintf("image: %q, args: [app, %s, %s]", trafficPodImage, r.namespace, r.cluster.startDelay)
-	documents := p.Format(changes.Pods{Container: container, Spec: "terminationGracePeriodSeconds: 20"})
+	documents := r.cluster.formatProject(p, r.namespace)
+	if p.IsBroken() {
+		// A canary has a timeout of its own, which --timeout does not shorten.
+		documents = strings.ReplaceAll(documents, "{duration: 5s}", "{duration: 5s, timeout: "+brokenTimeout.String()+"}")
+	}
 	harness.WriteFile(t, filepath.Join(r.project, "apps.yaml"), r.qualifyHosts(documents))
 
 	harness.WriteFile(t, filepath.Join(r.project, "store.yaml"), r.readFixedDocuments("store.yaml", p))
@@ -162,7 +193,6 @@ func (r *trafficRun) readFixedDocuments(name string, p changes.Project) string {
 	first := p.Apps[0]
 	return strings.NewReplacer(
 		"$NAMESPACE", r.namespace,
-		"$START_DELAY", r.cluster.startDelay.String(),
 		"$FIRST_APP", first.Name,
 		"$FIRST_ID", strconv.Itoa(first.ID),
 	).Replace(string(text))
@@ -171,5 +201,5 @@ func (r *trafficRun) readFixedDocuments(name string, p changes.Project) string {
 // startClient sends requests through the route of the first app.
 func (r *trafficRun) startClient(p changes.Project) {
 	host := r.qualifyHosts(p.Apps[0].Host())
-	r.client = r.start(r.namespace, machine{}, r.cluster.program, "client", r.namespace, "0s", "http://"+r.cluster.ingress, host)
+	r.client = r.start(r.namespace, machine{}, r.cluster.program, "client", r.namespace, "http://"+r.cluster.ingress, host)
 }

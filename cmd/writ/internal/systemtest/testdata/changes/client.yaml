@@ -18,4 +18,4 @@ spec:
   template:
     metadata: {labels: {app: client}}
     spec:
-      containers: [{name: main, image: "trafficpod:1", args: [client, $NAMESPACE, $START_DELAY, "http://entry", ""]}]
+      containers: [{name: main, image: "trafficpod:1", args: [client, $NAMESPACE, "http://entry", ""]}]

@@ -25,6 +25,9 @@ type app struct {
 }
 
 func runApp(ctx context.Context, namespace string) error {
+	if err := awaitPolicyEngine(ctx); err != nil {
+		return err
+	}
 	if os.Getenv("SLOW") == "true" && !sleep(ctx, slowStart) {
 		return ctx.Err()
 	}

@@ -1,11 +1,9 @@
 // Command trafficpod is the program of every pod in the traffic test.
 //
-//	trafficpod app NAMESPACE DELAY              runs an app or a hook of package changes
-//	trafficpod client NAMESPACE DELAY URL HOST  sends numbered requests to the first app
-//	trafficpod store                            appends rows to a file
-//	trafficpod rows                             prints that file
-//
-// DELAY is the time before the work starts.
+//	trafficpod app NAMESPACE              runs an app or a hook of package changes
+//	trafficpod client NAMESPACE URL HOST  sends numbered requests to the first app
+//	trafficpod store                      appends rows to a file
+//	trafficpod rows                       prints that file
 //
 // Each call uses a new connection and is never repeated. The process that starts a chain of
 // calls prints a report of it, which the test reads from the node's log files.
@@ -20,7 +18,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 )
 
 func main() {
@@ -35,15 +32,9 @@ func main() {
 func runRole(ctx context.Context, role string, args []string) error {
 	switch role {
 	case "app":
-		if err := delayStart(ctx, args[1]); err != nil {
-			return err
-		}
 		return runApp(ctx, args[0])
 	case "client":
-		if err := delayStart(ctx, args[1]); err != nil {
-			return err
-		}
-		runClient(ctx, args[0], args[2], args[3])
+		runClient(ctx, args[0], args[1], args[2])
 		return nil
 	case "store":
 		return runStore(ctx)
@@ -51,16 +42,6 @@ func runRole(ctx context.Context, role string, args []string) error {
 		return printRows()
 	}
 	return fmt.Errorf("unknown role %q", role)
-}
-
-func delayStart(ctx context.Context, delayText string) error {
-	delay, err := time.ParseDuration(delayText)
-	if err != nil {
-		return err
-	}
-
-	sleep(ctx, delay)
-	return ctx.Err()
 }
 
 // serveUntilDone runs a server until ctx ends, and then finishes the open requests.
