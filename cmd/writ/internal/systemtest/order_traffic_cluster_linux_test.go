@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 )
 
@@ -35,6 +36,8 @@ type trafficCluster struct {
 	*lab
 	target  apply.Target
 	reports *reportReader
+	// admin is for polling, which costs too much CPU time with kubectl.
+	admin *client.Client
 	// program is the path of trafficpod on this machine.
 	program string
 	// ingress is the address of the ingress controller, or empty if there is none.
@@ -55,6 +58,7 @@ func startWritTrafficCluster(t *testing.T) *trafficCluster {
 	return &trafficCluster{
 		lab:     c.lab,
 		target:  apply.Writ,
+		admin:   connectAdmin(t, filepath.Join(c.dir, "data/admin.kubeconfig")),
 		reports: startReportReader(t, filepath.Join(c.dir, "n1/logs/*/*/*.log"), filepath.Join(c.dir, trafficPrefix+"*.log")),
 		program: buildTrafficPod(t),
 		ingress: c.nodes["n1"].address,
@@ -71,10 +75,18 @@ func prepareKubeTrafficCluster(t *testing.T, node *kubeNode) *trafficCluster {
 	return &trafficCluster{
 		lab:      &l,
 		target:   apply.Kube,
+		admin:    connectAdmin(t, node.kubeconfig),
 		reports:  startReportReader(t, "/var/log/pods/"+trafficPrefix+"*/*/*.log"),
 		program:  program,
 		rulesDir: startCopyingRules(t),
 	}
+}
+
+func connectAdmin(t *testing.T, kubeconfig string) *client.Client {
+	admin, err := client.FromKubeconfig(kubeconfig)
+	must(t, err)
+	t.Cleanup(admin.Close)
+	return admin
 }
 
 // startCopyingRules keeps a copy of the policy engine's rules in a directory until the test
@@ -88,7 +100,7 @@ func startCopyingRules(t *testing.T) (dir string) {
 	t.Cleanup(copier.Wait)
 	copier.Go(func() {
 		for ; t.Context().Err() == nil; time.Sleep(500 * time.Millisecond) {
-			rules, err := exec.Command("iptables", "--wait", "-S", "KUBE-ROUTER-FORWARD").Output()
+			rules, err := exec.Command("sh", "-c", "ipset save && iptables --wait -S KUBE-ROUTER-FORWARD").Output()
 			if err != nil {
 				continue // the engine is replacing its rules
 			}

@@ -20,8 +20,8 @@ type trafficJudge struct {
 	target apply.Target
 	// unavoidable has the reasons of the interruptions that a version so far allows.
 	unavoidable map[string]bool
-	// isExcused says that a plan has listed an interruption since the last success. A failed
-	// apply can leave that interruption in place for the next commit.
+	// isExcused says that a plan has listed an interruption since the last success, or that
+	// nothing has succeeded yet. A failed apply can leave an interruption to the next commit.
 	isExcused bool
 	// excusedUntil is the end of the last announced interruption.
 	excusedUntil time.Time

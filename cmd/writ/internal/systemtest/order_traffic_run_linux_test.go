@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
 )
@@ -129,7 +133,7 @@ func (r *trafficRun) deploy(commit changes.Commit) error {
 
 // observeSuccess waits for the end of the old pods. From then on, no call may fail.
 func (r *trafficRun) observeSuccess(p changes.Project) (calls, failures int) {
-	r.await(`^$`, "kubectl get pods -o jsonpath={..deletionTimestamp} -n "+r.namespace)
+	r.awaitOldPods()
 	r.goodRevision = r.readRevision()
 	if r.judge.isExcused {
 		time.Sleep(recoveryTime)
@@ -141,6 +145,23 @@ func (r *trafficRun) observeSuccess(p changes.Project) (calls, failures int) {
 
 	calls, failures = r.observeCallers(p)
 	return len(during) + calls, failuresDuring + failures
+}
+
+func (r *trafficRun) awaitOldPods() {
+	isStopping := func(o object.Object) bool {
+		pod, err := api.Decode[corev1.Pod](o)
+		must(r.t, err)
+		return pod.DeletionTimestamp != nil
+	}
+
+	for deadline := time.Now().Add(workingTimeout); time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
+		pods, err := r.cluster.admin.List(r.t.Context(), api.Pod, api.ListOptions{Namespace: r.namespace})
+		must(r.t, err)
+		if !slices.ContainsFunc(pods.Items, isStopping) {
+			return
+		}
+	}
+	r.judge.reportf("the old pods have not ended after %s", workingTimeout)
 }
 
 // observeCallers judges the calls until the client and each calling app of p have made a new one.

@@ -1,7 +1,6 @@
 package systemtest
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"syscall"
@@ -110,7 +109,10 @@ func (r *trafficRun) awaitSync(revision string, timeout time.Duration) error {
 }
 
 func (r *trafficRun) readSource() *api.Source {
-	var source api.Source
-	must(r.t, json.Unmarshal([]byte(r.run("kubectl get sources.writ.dev "+trafficRelease+" -o json -n "+r.namespace)), &source))
-	return &source
+	o, err := r.cluster.admin.Get(r.t.Context(), api.SourceKind.Key(r.namespace, trafficRelease))
+	must(r.t, err)
+
+	source, err := api.Decode[api.Source](o)
+	must(r.t, err)
+	return source
 }

@@ -1,11 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
 	"os"
+	"strings"
 )
 
 // rulesFile is a current copy of the policy engine's rules. Only the Kubernetes node mounts it.
@@ -24,7 +24,7 @@ func awaitPolicyEngine(ctx context.Context) error {
 		if errors.Is(err, os.ErrNotExist) {
 			return nil
 		}
-		if err != nil || bytes.Contains(rules, []byte(" "+address+"/32 ")) {
+		if err != nil || isKnown(string(rules), address) {
 			return err
 		}
 
@@ -32,6 +32,13 @@ func awaitPolicyEngine(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// isKnown reports whether an address is in an IP set and has a firewall chain. One pass of the
+// engine can give a new pod its chain and still leave it out of the sets.
+func isKnown(rules, address string) bool {
+	isInSet := strings.Contains(rules, " "+address+" ") || strings.Contains(rules, " "+address+"\n")
+	return isInSet && strings.Contains(rules, " "+address+"/32 ")
 }
 
 func findOwnAddress() (string, error) {
