@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -117,8 +116,9 @@ func startCopyingRules(t *testing.T) (dir string) {
 // formatProject returns the documents of a version, with pods that suit the cluster.
 func (c *trafficCluster) formatProject(p changes.Project, namespace string) string {
 	pods := changes.Pods{
-		Container: fmt.Sprintf("image: %q, args: [app, %s]", trafficPodImage, namespace),
-		Spec:      "terminationGracePeriodSeconds: 20",
+		Container:    fmt.Sprintf("image: %q, args: [app, %s]", trafficPodImage, namespace),
+		Spec:         "terminationGracePeriodSeconds: 20",
+		DrainSeconds: 2,
 	}
 	if c.target == apply.Writ {
 		return p.Format(pods)
@@ -126,9 +126,8 @@ func (c *trafficCluster) formatProject(p changes.Project, namespace string) stri
 
 	pods.Container += ", volumeMounts: [{name: rules, mountPath: /policy-engine, readOnly: true}]"
 	pods.Spec += fmt.Sprintf(", volumes: [{name: rules, hostPath: {path: %q}}]", c.rulesDir)
-
-	// A busy kube-proxy needs more than the generator's two seconds to stop using a pod.
-	return strings.ReplaceAll(p.Format(pods), "sleep: {seconds: 2}", "sleep: {seconds: 5}")
+	pods.DrainSeconds = 5 // a busy kube-proxy needs that long to stop using a pod
+	return p.Format(pods)
 }
 
 // removeTestSettings returns an environment in which writ waits as long as it does for users.

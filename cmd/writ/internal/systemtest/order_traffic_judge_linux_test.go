@@ -17,7 +17,6 @@ const maxPrintedCalls = 30
 
 // trafficJudge decides whether the commits of one sequence kept their promises.
 type trafficJudge struct {
-	target apply.Target
 	// unavoidable has the reasons of the interruptions that a version so far allows.
 	unavoidable map[string]bool
 	// isExcused says that a plan has listed an interruption since the last success, or that
@@ -36,8 +35,8 @@ type trafficJudge struct {
 	violations []string
 }
 
-func newTrafficJudge(target apply.Target) *trafficJudge {
-	return &trafficJudge{target: target, unavoidable: map[string]bool{}, removed: map[string]bool{}, known: map[int]bool{}}
+func newTrafficJudge() *trafficJudge {
+	return &trafficJudge{unavoidable: map[string]bool{}, removed: map[string]bool{}, known: map[int]bool{}}
 }
 
 func (j *trafficJudge) reportf(format string, args ...any) {
@@ -54,10 +53,7 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 		if app.HasNumericTarget {
 			j.unavoidable[apply.InterruptionTargetPort] = true
 		}
-
-		// On Writ's cluster, the pods that a new selector leaves behind have no Deployment, and so no access.
-		losesOldPods := j.target == apply.Writ || app.IsRecreated
-		if app.Selector != app.Name && losesOldPods {
+		if app.Selector != app.Name && app.IsRecreated {
 			j.unavoidable[apply.InterruptionReplaced] = true
 		}
 	}
@@ -203,7 +199,7 @@ func TestTrafficJudge(t *testing.T) {
 		}, "lacks 1 of 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			j := newTrafficJudge(apply.Writ)
+			j := newTrafficJudge()
 			c.play(j)
 
 			got := strings.Join(j.violations, "\n")

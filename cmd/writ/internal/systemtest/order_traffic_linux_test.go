@@ -49,7 +49,7 @@ func testTraffic(t *testing.T, cluster *trafficCluster) {
 
 	sequences := map[uint64]changes.Sequence{}
 	for left := edits; left > 0; left -= editsPerSequence {
-		sequences[seed] = changes.Generate(seed, min(left, editsPerSequence))
+		sequences[seed] = changes.Generator{}.Generate(seed, min(left, editsPerSequence))
 		seed++
 	}
 	if edits >= fullTrafficEdits {
@@ -80,7 +80,7 @@ func checkEditKinds(t *testing.T, sequences map[uint64]changes.Sequence) {
 		sequence.CountEdits(counts)
 	}
 
-	for _, kind := range changes.ListEditKinds() {
+	for _, kind := range (changes.Generator{}).ListEditKinds() {
 		if counts[kind] == 0 {
 			t.Errorf("the edit %q never occurred", kind)
 		}

@@ -52,7 +52,7 @@ type trafficRun struct {
 
 // runTrafficSequence describes the first commit that fails, or returns "".
 func runTrafficSequence(t *testing.T, cluster *trafficCluster, seed uint64, sequence changes.Sequence) (failure string) {
-	r := &trafficRun{lab: *cluster.lab, cluster: cluster, judge: newTrafficJudge(cluster.target), usesSync: isSynced(seed)}
+	r := &trafficRun{lab: *cluster.lab, cluster: cluster, judge: newTrafficJudge(), usesSync: isSynced(seed)}
 	r.t = t
 	r.namespace = fmt.Sprint(trafficPrefix, seed, "-", cluster.namespaces.Add(1))
 	r.project = filepath.Join(r.dir, r.namespace)
@@ -190,10 +190,6 @@ func (r *trafficRun) writeProject(p changes.Project) {
 	harness.WriteFile(t, filepath.Join(r.project, "writ.yaml"), settings)
 
 	documents := r.cluster.formatProject(p, r.namespace)
-	if p.IsBroken() {
-		// A canary has a timeout of its own, which --timeout does not shorten.
-		documents = strings.ReplaceAll(documents, "{duration: 5s}", "{duration: 5s, timeout: "+brokenTimeout.String()+"}")
-	}
 	harness.WriteFile(t, filepath.Join(r.project, "apps.yaml"), r.qualifyHosts(documents))
 
 	harness.WriteFile(t, filepath.Join(r.project, "store.yaml"), r.readFixedDocuments("store.yaml", p))

@@ -279,7 +279,7 @@ func (silentMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { 
 
 func buildBundle(p Project) (*render.Bundle, error) {
 	var objects []object.Object
-	for text := range strings.SplitSeq(p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node"}), "\n---\n") {
+	for text := range strings.SplitSeq(p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node", DrainSeconds: 2}), "\n---\n") {
 		if !strings.Contains(text, "kind: ServiceClass") && !strings.Contains(text, "kind: Blueprint") {
 			text = strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)
 		}

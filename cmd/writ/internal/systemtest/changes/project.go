@@ -95,6 +95,8 @@ type Pods struct {
 	// Container has at least the image.
 	Container string
 	Spec      string
+	// DrainSeconds is how long a stopping pod keeps serving.
+	DrainSeconds int
 }
 
 // Format returns the project's documents as YAML.
@@ -164,7 +166,9 @@ func (a App) formatRoute() string {
 
 func (p Project) formatDeployment(a App, pods Pods) string {
 	annotations, strategy := "", "RollingUpdate"
-	if a.HasCanary {
+	if a.HasCanary && a.IsBroken {
+		annotations = `writ.dev/canary: "{duration: 5s, timeout: 15s}"` // the apply's timeout does not shorten it
+	} else if a.HasCanary {
 		annotations = `writ.dev/canary: "{duration: 5s}"`
 	}
 	if a.IsRecreated {
@@ -182,8 +186,8 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 // formatServer returns a container that has a readiness check and drains.
 func formatServer(pods Pods, variables string, port int) string {
 	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [{name: http, containerPort: %d}], "+
-		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: 2}}}}",
-		pods.Container, variables, port)
+		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: %d}}}}",
+		pods.Container, variables, port, pods.DrainSeconds)
 }
 
 func (p Project) formatHook(pods Pods) string {
