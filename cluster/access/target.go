@@ -90,6 +90,7 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 		}
 		port := api.GrantPort{Name: p.Name, Protocol: string(cmp.Or(p.Protocol, corev1.ProtocolTCP)), Port: p.Port}
 		r.endpoints(&port, g.ServiceNamespace, g.ServiceName, only)
+		r.bridgeSlices(g, &port, service, p, only)
 		r.addDraining(g, &port, only)
 		g.Ports = append(g.Ports, port)
 	}

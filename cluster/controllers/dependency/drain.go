@@ -25,7 +25,7 @@ type drains struct {
 	deadlines map[unit]map[departure]time.Time
 }
 
-// drainingView is the access.Drainer of one resolution of a unit.
+// drainingView is the access.Drainer and the access.Recaller of one resolution of a unit.
 type drainingView struct {
 	*view
 	now    time.Time
@@ -91,6 +91,11 @@ func (v *drainingView) ListDraining(g *api.GrantSpec, port api.GrantPort, isElig
 		}
 	}
 	return draining
+}
+
+// HadEndpoints implements access.Recaller.
+func (v *drainingView) HadEndpoints(g *api.GrantSpec, port api.GrantPort) bool {
+	return len(v.findLivePort(g, port).Endpoints) > 0
 }
 
 // findLivePort returns a port as the stored Grant has it, or the zero value.

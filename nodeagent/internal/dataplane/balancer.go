@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,6 +31,8 @@ const (
 // balancer chooses the pods for published ports, and avoids those that do not answer.
 type balancer struct {
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// changedAt is when routes last changed, or a pool lost its endpoints.
+	changedAt atomic.Pointer[time.Time]
 
 	mu    sync.Mutex // guards what follows, and all that pools and endpoints hold
 	pools map[poolKey]*pool
@@ -90,6 +93,9 @@ func (b *balancer) setBackends(all Backends) {
 			e.replaceable = e.replaceable || len(port.Endpoints) > 1
 			endpoints[address] = e
 		}
+	}
+	if losesEndpoints(b.pools, pools) {
+		b.noteChange()
 	}
 	b.pools, b.endpoints, b.silent = pools, endpoints, all.Silent
 	b.lost = all.Lost

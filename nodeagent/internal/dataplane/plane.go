@@ -20,8 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/writ-dev/writ/nodeagent/dns"
 	"github.com/writ-dev/writ/nodeagent/internal/egress"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
@@ -82,12 +80,7 @@ func newPlane(o Options) *plane {
 	})
 	p.names = dns.New(dns.Options{Logger: o.Logger, External: p.egress, Resolver: resolver, Resolved: o.Resolved})
 	p.balancer = newBalancer(o.Fabric.Dial)
-	p.ingress = ingress.New(ingress.Options{
-		Endpoints: func(b ingress.Backend) ([]netip.AddrPort, string) {
-			return p.balancer.pickEndpoints(b, corev1.ProtocolTCP)
-		},
-		Dial: p.balancer.dialPod, Logger: o.Logger,
-	})
+	p.ingress = ingress.New(ingress.Options{Endpoints: p.balancer.awaitEndpoints, Dial: p.balancer.dialPod, Logger: o.Logger})
 	return p
 }
 
@@ -207,6 +200,7 @@ func (p *plane) applyState(s state) error {
 		p.balancer.setBackends(*s.Backends)
 	}
 	if s.Routes != nil {
+		p.balancer.noteChange()
 		p.cordoned.Store(s.Routes.Cordoned)
 		p.ingress.SetTrust(s.Routes.Trust)
 		p.ingress.Configure(s.Routes.Ingresses, s.Routes.getSecret)
