@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -152,7 +153,7 @@ func (g *graph) forbidsOverlap(old, next *node) bool {
 	if old == next {
 		return isRecreated(next.Desired)
 	}
-	if !old.isDeleted() || !maySucceed(next, old) {
+	if !old.isDeleted() || !maySucceed(next, old) || lower.IsOfInstance(old.Live) != lower.IsOfInstance(next.Desired) {
 		return false
 	}
 

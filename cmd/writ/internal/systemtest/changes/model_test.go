@@ -189,14 +189,22 @@ func (s *session) deploy(ctx context.Context, c api.Client, commit Commit) error
 		err := s.applyOnce(ctx, c, commit, s.goodRevision, polls)
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
 
-		_, isStale := errors.AsType[*apply.StaleError](err)
 		isPending := polls && errors.Is(err, context.DeadlineExceeded)
-		isEarly := err != nil && strings.HasSuffix(err.Error(), "is being deleted") // the user is told to plan again
-		if !(isStale || isPending || isEarly) || time.Now().After(deadline) {
+		if (!isPending && !asksForNewPlan(err)) || time.Now().After(deadline) {
 			return err
 		}
 		time.Sleep(pause)
 	}
+}
+
+// asksForNewPlan reports whether an apply has stopped because of another one, and tells its user to repeat it.
+func asksForNewPlan(err error) bool {
+	if err == nil {
+		return false
+	}
+
+	_, isStale := errors.AsType[*apply.StaleError](err)
+	return isStale || strings.Contains(err.Error(), "since the plan was made") || strings.HasSuffix(err.Error(), "is being deleted")
 }
 
 func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {
