@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"github.com/writ-dev/writ/apply/internal/canaryplan"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -367,10 +368,8 @@ type item struct {
 	retainedFor int64
 	// moved says that Options.Mover lets the release adopt the object.
 	moved bool
-	// endsCanary says that a held Deployment returns to the template of its old pods.
-	endsCanary bool
-	// changeSinceHold is otherwise a field in which its template differs from theirs.
-	changeSinceHold string
+	// hold is what the plan does to the old pods of a held Deployment.
+	hold canaryplan.Hold
 	// webhookFailure is what the server said of that webhook.
 	webhookFailure webhook.Failure
 	// isRecord marks a part of the release's history.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/canaryplan"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -52,7 +53,7 @@ func (e *CanaryError) Is(target error) bool { return errors.Is(e.Err, target) }
 
 func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	rollback := cmp.Or(e.rollback, "a rollback")
-	d := diag.Diagnostic{Code: codeCanary, Pos: e.Pos, Object: e.Key.String()}
+	d := diag.Diagnostic{Code: canaryplan.Code, Pos: e.Pos, Object: e.Key.String()}
 	if e.Failure == "" && !errors.Is(e.Err, context.Canceled) && e.Err != context.DeadlineExceeded {
 		list = slices.Clone(diag.From(e.Err))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -46,7 +47,7 @@ func (p *planner) mayHaveTraffic(it *item) bool {
 	}
 
 	isProof := p.release == nil
-	return isProof || order.HasReadyPods(it.live) || hasKind(it.Key, api.CronJob) || number(it.live, "status", "ready", 0) > 0
+	return isProof || order.HasReadyPods(it.live) || hasKind(it.Key, api.CronJob) || workload.ReadNumber(it.live, "status", "ready", 0) > 0
 }
 
 // listLateClosures returns the namespaces whose enforcement an earlier apply has left unfinished.

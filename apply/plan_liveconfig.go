@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -73,7 +74,7 @@ func (p *planner) planLiveConfigs(ctx context.Context) error {
 		}
 		source.Why = cmp.Or(source.Why, "running pods get the new files")
 		for _, it := range p.items {
-			spec, n := pods(it.result)
+			spec, n := workload.ReadPods(it.result)
 			if n > 0 && it.Action != Create && restarts(it) == "" && it.Key.Namespace == source.Key.Namespace &&
 				slices.ContainsFunc(listConfigMounts(spec), func(m configMount) bool { return m.configMap == source.Key.Name && m.hasSubPath() }) {
 				p.warnings = append(p.warnings, fmt.Sprintf("%s mounts %s with subPath, which gets no update until its pods restart; mount the directory", it.Key, source.Key))

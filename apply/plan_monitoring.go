@@ -22,20 +22,6 @@ func (p *planner) getPrometheus() *render.Prometheus {
 	return p.given.Kubernetes.Prometheus
 }
 
-// checkPrometheusHost applies Options.CheckPrometheusURL to the project's setting.
-func (p *planner) checkPrometheusHost() error {
-	settings := p.getPrometheus()
-	if settings == nil || p.options.CheckPrometheusURL == nil {
-		return nil
-	}
-
-	address, err := api.ParsePrometheusAddress(settings.GetAddress())
-	if err != nil || address.URL == nil {
-		return err
-	}
-	return p.options.CheckPrometheusURL(address.URL)
-}
-
 // warnAboutMonitoring names the monitors and rules that Kubernetes will accept, but
 // that no server is known to load or to be able to scrape.
 func (p *planner) warnAboutMonitoring(ctx context.Context) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -105,7 +106,7 @@ func (p *planner) planDisruptions() {
 			continue
 		}
 
-		_, running := pods(it.live)
+		_, running := workload.ReadPods(it.live)
 		serves := slices.ContainsFunc(p.order.Interruptions, func(i order.Interruption) bool { return i.Key == it.Key && i.Reason == order.ReasonReplaced })
 		skipsCanary := running > 0 && it.declaresCanary() && !p.options.SkipCanaries && p.options.Rollback == 0
 		switch {

@@ -2,10 +2,8 @@ package apply
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -102,34 +100,4 @@ func (p *planner) warnOfEarlyRestarts() {
 			}
 		}
 	}
-}
-
-// hintUntestedValues says how to apply a change that explainUntestedValues refuses.
-const hintUntestedValues = "apply the two changes one after the other, move the values into an earlier wave with " + annotation.Wave + ", or pass --skip-canaries"
-
-// explainUntestedValues returns why a Deployment's canary is skipped, if a value that it
-// reads changes only after the canary. The pods of that canary would start with the old
-// value, and keep it after the promotion. It is an error if skipping the canary would
-// leave another change of the pods untested.
-func (p *planner) explainUntestedValues(deployment *item) (string, error) {
-	sources := p.listChangedSources(deployment)
-	i := slices.IndexFunc(sources, func(source *item) bool { return readWave(source) >= readWave(deployment) })
-	if i < 0 {
-		return "", nil
-	}
-
-	cause := "the pods of a canary would keep the old values of " + sources[i].Key.String()
-	if deployment.changeSinceHold != "" || slices.ContainsFunc(deployment.Changes, changesPodsOtherwise) {
-		return "", errors.New("its pods change together with their values, and " + cause)
-	}
-	return cause + "; to test the new values, move them into an earlier wave with " + annotation.Wave, nil
-}
-
-// changesPodsOtherwise reports whether a change of a pod template is more than a restart
-// for new values.
-func changesPodsOtherwise(c FieldChange) bool {
-	const annotations = api.InTemplate + ".metadata.annotations"
-
-	isRestart := c.Path == api.FieldPath(annotations, api.AnnotationValuesDigest) || c.Path == api.FieldPath(annotations, api.AnnotationSecretVersions)
-	return strings.HasPrefix(c.Path, api.InTemplate) && !isRestart
 }

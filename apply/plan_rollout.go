@@ -50,14 +50,6 @@ type Capacity struct {
 	After string `json:"after"`
 }
 
-// pods is short for workload.ReadPods.
-func pods(o object.Object) (*corev1.PodSpec, int64) { return workload.ReadPods(o) }
-
-// number is short for workload.ReadNumber.
-func number(o object.Object, part, field string, fallback int64) int64 {
-	return workload.ReadNumber(o, part, field, fallback)
-}
-
 // rollouts finds out which pods come and go, and what capacity that takes.
 func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	if !slices.ContainsFunc(p.items, func(it *item) bool { return it.Action != Unchanged }) {
@@ -65,8 +57,8 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 	}
 	before, after := map[corev1.ResourceName]*resource.Quantity{}, map[corev1.ResourceName]*resource.Quantity{}
 	for _, it := range p.items {
-		was, had := pods(it.live)
-		is, has := pods(it.result)
+		was, had := workload.ReadPods(it.live)
+		is, has := workload.ReadPods(it.result)
 		if it.Action == Orphan || it.Action == Keep || it.LeftBy != "" || was == nil && is == nil {
 			continue
 		}
@@ -106,16 +98,16 @@ func hasRunToEnd(live object.Object) bool {
 
 // planRollout counts the pods of a workload that start and stop.
 func (it *item) planRollout() Rollout {
-	_, had := pods(it.live)
-	_, has := pods(it.result)
+	_, had := workload.ReadPods(it.live)
+	_, has := workload.ReadPods(it.result)
 	if it.Action == Create && hasKind(it.Key, api.DaemonSet) {
 		return Rollout{Key: it.Key, PerNode: true}
 	}
-	if it.endsCanary {
-		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + number(it.live, "status", "updatedReplicas", 0)}
+	if it.hold.EndsCanary {
+		return Rollout{Key: it.Key, Starts: max(0, has-had), Stops: max(0, had-has) + workload.ReadNumber(it.live, "status", "updatedReplicas", 0)}
 	}
-	if it.changeSinceHold != "" {
-		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.changeSinceHold, Pos: it.origin.Field(it.changeSinceHold)}
+	if it.hold.ChangedPath != "" {
+		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.hold.ChangedPath, Pos: it.origin.Field(it.hold.ChangedPath)}
 	}
 	if it.Action == Replace && !it.onlyGrows() {
 		return Rollout{Key: it.Key, Starts: has, Stops: had, Path: it.immutable, Pos: it.Pos}
@@ -162,7 +154,7 @@ func (p *planner) readers() {
 
 		var names []string
 		for _, it := range p.items {
-			spec, n := pods(it.result)
+			spec, n := workload.ReadPods(it.result)
 			keepsPods := spec != nil && n > 0 && it.Action != Create && !rolled[it.Key]
 			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) && !p.handlesNewValues(it) {
 				names = append(names, it.Key.String())

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/podstate"
@@ -64,7 +65,7 @@ func findUses(ctx context.Context, c api.Client, doomed, planned []*item, collec
 	}
 	everywhere := namespaces[""]
 	for _, it := range slices.Concat(planned, doomed) {
-		if spec, n := pods(it.live); spec != nil {
+		if spec, n := workload.ReadPods(it.live); spec != nil {
 			byUID[it.live.Meta().UID], namespaces[it.Key.Namespace] = it, namespaces[it.Key.Namespace] || everywhere
 			if it.retires || n > 0 && it.Action == Update && replacesPods(it.kind) { // this needs no right to list pods
 				users = append(users, it.live)
@@ -125,24 +126,24 @@ func needs(user object.Object, k object.Key) bool {
 	return err != nil || !podstate.Ended(p) || hasKind(k, api.PersistentVolumeClaim) && volume.HoldsClaim(p, k.Name)
 }
 
-// recordUses notes what user refers to. workload is the item that it belongs to, if any.
-func recordUses(uses map[object.Key]use, user object.Object, workload *item) {
-	spec, _ := pods(user)
-	if spec == nil || workload != nil && !workload.retires && (workload.Action == Delete || workload.Action == Replace) {
+// recordUses notes what user refers to. owner is the item that it belongs to, if any.
+func recordUses(uses map[object.Key]use, user object.Object, owner *item) {
+	spec, _ := workload.ReadPods(user)
+	if spec == nil || owner != nil && !owner.retires && (owner.Action == Delete || owner.Action == Replace) {
 		return
 	}
 	var next []reference.Reference
 	u := use{user: user.Key()}
-	if workload != nil {
-		u.user = workload.Key
-		next = reference.List(workload.doc, reference.Pod)
+	if owner != nil {
+		u.user = owner.Key
+		next = reference.List(owner.doc, reference.Pod)
 	}
 	for _, ref := range reference.List(user, reference.Pod) {
 		if !needs(user, ref.Target) {
 			continue
 		}
 		u.required = !ref.Optional
-		u.ending = workload != nil && (workload.retires || !workload.doc.IsZero()) && !slices.ContainsFunc(next, func(r reference.Reference) bool { return r.Target == ref.Target && (!r.Optional || ref.Optional) })
+		u.ending = owner != nil && (owner.retires || !owner.doc.IsZero()) && !slices.ContainsFunc(next, func(r reference.Reference) bool { return r.Target == ref.Target && (!r.Optional || ref.Optional) })
 		if known, doomed := uses[ref.Target]; doomed && u.outranks(known) {
 			uses[ref.Target] = u
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/wait"
 )
@@ -21,6 +22,16 @@ func (p *planner) warnIfIncomplete() {
 	default:
 		p.warnings = append(p.warnings, text+"this one takes over")
 	}
+}
+
+// hasHeldDeployment does not go by the record, which the end of an abandoned canary leaves as it is.
+func (p *planner) hasHeldDeployment() bool {
+	for k := range p.release.UIDs {
+		if canary.ReadState(p.live.objects[k]) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // warnIfCanaryIsUndone is for a user who rolls back to get rid of a failed canary.

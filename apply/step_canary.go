@@ -13,7 +13,9 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/canaryplan"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -25,7 +27,6 @@ import (
 // incomplete, so the next plan resumes it. Package canary has the mechanism.
 
 const (
-	codeCanary = "CANARY"
 	// ReasonCanary is the status reason in a Deployment's [Progress] during its canary.
 	ReasonCanary = "Canary"
 	// A longer time between two observations counts as waiting. A controller plans in between.
@@ -215,7 +216,7 @@ func (r *Run) findFirstState(ctx context.Context, t *trial) (canary.State, error
 
 	if err := r.newObserver(t.Canary).CheckMetrics(ctx); err != nil {
 		return canary.State{}, diag.List{{
-			Code: codeCanary, Pos: t.Pos, Object: t.Key.String(), Message: "its canary did not start, because the metrics cannot be read: " + alerting.CleanText(err.Error()),
+			Code: canaryplan.Code, Pos: t.Pos, Object: t.Key.String(), Message: "its canary did not start, because the metrics cannot be read: " + alerting.CleanText(err.Error()),
 			Hint: "apply again when they can; --skip-canaries replaces the pods without a check",
 		}}
 	}
@@ -396,7 +397,7 @@ func (r *Run) saveState(ctx context.Context, t *trial) error {
 // ignoreScaling keeps what autoscalers did during a canary from making the plan stale.
 func (r *Run) ignoreScaling() {
 	for _, o := range r.listPending() {
-		if o.Key.Group == api.Deployment.Group && (o.Object.IsZero() || number(o.Object, "spec", "replicas", -1) < 0) {
+		if o.Key.Group == api.Deployment.Group && (o.Object.IsZero() || workload.ReadNumber(o.Object, "spec", "replicas", -1) < 0) {
 			o.Ignored = append(slices.Clone(o.Ignored), pathReplicas)
 		}
 	}
