@@ -8,53 +8,73 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// routeTable has the fields by which an ingress controller or a load balancer finds its
-// backends. The targets of table are checked for existence; these are not.
-var routeTable = map[string][]field{
+// routeKind describes a kind that takes part in routing requests from outside the cluster.
+type routeKind struct {
+	// backends are the fields by which an ingress controller or a load balancer finds its
+	// backends. Unlike the targets of table, backends are not checked for existence.
+	backends []field
+	// hosts is the result of ListHostFields. The first entry of a route decides which requests it gets.
+	hosts [][2]string
+}
+
+var routeTable = map[string]routeKind{
 	"Ingress.networking.k8s.io": {
-		{path: "spec.defaultBackend.service", port: "port"},
-		{path: "spec.rules.http.paths.backend.service", port: "port"},
+		backends: []field{
+			{path: "spec.defaultBackend.service", port: "port"},
+			{path: "spec.rules.http.paths.backend.service", port: "port"},
+		},
+		hosts: [][2]string{{"spec.rules", "host"}, {"spec.tls", "hosts"}},
 	},
-	"HTTPRoute.gateway.networking.k8s.io": gatewayBackends,
-	"GRPCRoute.gateway.networking.k8s.io": gatewayBackends,
-	"TCPRoute.gateway.networking.k8s.io":  gatewayBackends,
-	"TLSRoute.gateway.networking.k8s.io":  gatewayBackends,
-	"UDPRoute.gateway.networking.k8s.io":  gatewayBackends,
+	"HTTPRoute.gateway.networking.k8s.io": {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
+	"GRPCRoute.gateway.networking.k8s.io": {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
+	"TCPRoute.gateway.networking.k8s.io":  {backends: gatewayBackends},
+	"TLSRoute.gateway.networking.k8s.io":  {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
+	"UDPRoute.gateway.networking.k8s.io":  {backends: gatewayBackends},
 	openShiftRoute: {
-		{path: "spec.to", use: TargetPort},
-		{path: "spec.alternateBackends", use: TargetPort},
+		backends: []field{
+			{path: "spec.to", use: TargetPort},
+			{path: "spec.alternateBackends", use: TargetPort},
+		},
+		hosts: [][2]string{{"spec", "host"}},
 	},
-	"IngressRoute.traefik.io":              traefikBackends,
-	"IngressRouteTCP.traefik.io":           traefikBackends,
-	"IngressRouteUDP.traefik.io":           traefikBackends,
-	"TraefikService.traefik.io":            traefikBackends,
-	"IngressRoute.traefik.containo.us":     traefikBackends,
-	"IngressRouteTCP.traefik.containo.us":  traefikBackends,
-	"IngressRouteUDP.traefik.containo.us":  traefikBackends,
-	"TraefikService.traefik.containo.us":   traefikBackends,
-	"Middleware.traefik.io":                traefikMiddlewares,
-	"Middleware.traefik.containo.us":       traefikMiddlewares,
-	"TargetGroupBinding.elbv2.k8s.aws":     {{path: "spec.serviceRef", port: "port"}},
-	"TargetGroupBinding.eks.amazonaws.com": {{path: "spec.serviceRef", port: "port"}},
+	"IngressRoute.traefik.io":              {backends: traefikBackends},
+	"IngressRouteTCP.traefik.io":           {backends: traefikBackends},
+	"IngressRouteUDP.traefik.io":           {backends: traefikBackends},
+	"TraefikService.traefik.io":            {backends: traefikBackends},
+	"IngressRoute.traefik.containo.us":     {backends: traefikBackends},
+	"IngressRouteTCP.traefik.containo.us":  {backends: traefikBackends},
+	"IngressRouteUDP.traefik.containo.us":  {backends: traefikBackends},
+	"TraefikService.traefik.containo.us":   {backends: traefikBackends},
+	"Middleware.traefik.io":                {backends: traefikMiddlewares},
+	"Middleware.traefik.containo.us":       {backends: traefikMiddlewares},
+	"TargetGroupBinding.elbv2.k8s.aws":     {backends: []field{{path: "spec.serviceRef", port: "port"}}},
+	"TargetGroupBinding.eks.amazonaws.com": {backends: []field{{path: "spec.serviceRef", port: "port"}}},
 	"HTTPProxy.projectcontour.io": {
-		{path: "spec.routes.services", port: "port"},
-		{path: "spec.tcpproxy.services", port: "port"},
+		backends: []field{
+			{path: "spec.routes.services", port: "port"},
+			{path: "spec.tcpproxy.services", port: "port"},
+		},
+		hosts: [][2]string{{"spec.virtualhost", "fqdn"}},
 	},
-	"VirtualServer.k8s.nginx.org":         nginxBackends,
-	"VirtualServerRoute.k8s.nginx.org":    nginxBackends,
-	"TransportServer.k8s.nginx.org":       nginxBackends,
-	"TCPIngress.configuration.konghq.com": {{path: "spec.rules.backend", name: "serviceName", port: "servicePort"}},
-	"UDPIngress.configuration.konghq.com": {{path: "spec.rules.backend", name: "serviceName", port: "servicePort"}},
-	"ApisixRoute.apisix.apache.org": {
+	"VirtualServer.k8s.nginx.org":         {backends: nginxBackends, hosts: [][2]string{{"spec", "host"}}},
+	"VirtualServerRoute.k8s.nginx.org":    {backends: nginxBackends},
+	"TransportServer.k8s.nginx.org":       {backends: nginxBackends},
+	"TCPIngress.configuration.konghq.com": {backends: []field{{path: "spec.rules.backend", name: "serviceName", port: "servicePort"}}},
+	"UDPIngress.configuration.konghq.com": {backends: []field{{path: "spec.rules.backend", name: "serviceName", port: "servicePort"}}},
+	"ApisixRoute.apisix.apache.org": {backends: []field{
 		{path: "spec.http.backends", name: "serviceName", port: "servicePort"},
 		{path: "spec.stream.backend", name: "serviceName", port: "servicePort"},
-	},
-	istioRoute: {
+	}},
+	istioRoute: {backends: []field{
 		{path: "spec.*.route.destination", name: "host", port: "port"},
 		{path: "spec.http.mirror", name: "host", port: "port"},
-	},
-	"Mapping.getambassador.io":    {{path: "spec", name: "service"}},
-	"TCPMapping.getambassador.io": {{path: "spec", name: "service"}},
+	}},
+	"Mapping.getambassador.io":    {backends: []field{{path: "spec", name: "service"}}},
+	"TCPMapping.getambassador.io": {backends: []field{{path: "spec", name: "service"}}},
+
+	// These kinds serve routes, and have no backends of their own.
+	"Gateway.gateway.networking.k8s.io": {hosts: [][2]string{{"spec.listeners", "hostname"}}},
+	"Certificate.cert-manager.io":       {hosts: [][2]string{{"spec", "dnsNames"}, {"spec", "commonName"}}},
 }
 
 const (
@@ -81,7 +101,20 @@ var (
 )
 
 // IsRoute reports whether ListRouteBackends knows the kind of k.
-func IsRoute(k object.Key) bool { return routeTable[FormatKind(k)] != nil }
+func IsRoute(k object.Key) bool { return routeTable[FormatKind(k)].backends != nil }
+
+// ListHostFields returns where a kind has its hosts: each entry is the path of some maps, and a member of those.
+func ListHostFields(k object.Key) [][2]string { return routeTable[FormatKind(k)].hosts }
+
+// ListRouteHosts returns the hosts whose requests a route gets, if Writ knows them. o may be zero.
+func ListRouteHosts(o object.Object) []string {
+	if o.IsZero() || !IsRoute(o.Key()) || len(ListHostFields(o.Key())) == 0 {
+		return nil
+	}
+
+	field := ListHostFields(o.Key())[0]
+	return Node{Value: o.Tree()}.Texts(field[0] + "." + field[1])
+}
 
 // ListRouteBackends returns the Services to which an ingress controller or a load balancer
 // connects because of o. An empty Port means all ports. With TargetPort, a number is a port
@@ -99,7 +132,7 @@ func ListRouteBackends(o object.Object) (backends []Reference) {
 		return nil // it only steers the connections of the mesh's own pods
 	}
 
-	for _, f := range routeTable[kind] {
+	for _, f := range routeTable[kind].backends {
 		f.target = service
 		for _, r := range appendReferences(nil, o.Namespace(), root, f) {
 			if kind == openShiftRoute {
