@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // A rollout takes several passes. Each runs the stages of a new plan, and the status
@@ -66,6 +67,7 @@ func (p *pass) beginRollout() {
 	if isNew := p.plan.Record != nil && !p.plan.Record.Amends && !p.changes.Empty(); isNew && !p.candidate.matchesRollout(&next) {
 		next.SettingsDigest = p.made.settings
 		next.Digest, next.StartedAt = p.made.digest, metav1.NewTime(p.env.Now().UTC()).Rfc3339Copy()
+		next.Created = p.listCreated()
 		p.memory.undone = p.plan
 	}
 	next.Pruning, next.Approved = p.plan.ListDeferred(), p.approved
@@ -77,6 +79,40 @@ func (p *pass) beginRollout() {
 	s.Rollout = &next
 	s.CanaryLogs = nil
 	p.memory.begun = restoration{revision: next.Revision, candidate: p.candidate}
+}
+
+// maxCreated bounds api.SourceRollout.Created. After a restart, a rollback keeps the other objects.
+const maxCreated = 1000
+
+// listCreated returns the objects that the plan creates, if a rollback may have to delete them.
+func (p *pass) listCreated() (created []object.Key) {
+	if p.source.Spec.RollbackAfter == "" {
+		return nil
+	}
+
+	for _, o := range p.plan.Objects {
+		if o.Action == apply.Create && len(created) < maxCreated {
+			created = append(created, o.Key)
+		}
+	}
+	return created
+}
+
+// findUndonePlan returns the plan that began the rollout. After a restart, it returns the
+// current plan instead, in which the objects that the rollout has created count as new.
+func (p *pass) findUndonePlan() *apply.Plan {
+	if p.memory.undone != nil {
+		return p.memory.undone
+	}
+
+	undone := *p.plan
+	undone.Objects = slices.Clone(undone.Objects)
+	for i, o := range undone.Objects {
+		if slices.Contains(p.source.Status.Rollout.Created, o.Key) {
+			undone.Objects[i] = apply.ObjectPlan{Key: o.Key, Action: apply.Create}
+		}
+	}
+	return &undone
 }
 
 // buildRunOptions returns how this pass runs the stages.
@@ -93,7 +129,7 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 			Options: p.buildPlanOptions(), Revision: rollout.ReadyRevision, KeepData: true,
 			NotBefore: rollout.StartedAt.Add(limit), Timeout: min(limit, maxRollbackWait),
 		}
-		o.Rollback.Undoes = p.memory.undone
+		o.Rollback.Undoes = p.findUndonePlan()
 	}
 	return o
 }
@@ -139,6 +175,7 @@ func (p *pass) reportRollback(e *apply.RollbackError) {
 	}
 	rollout := *s.Rollout
 	rollout.Failure, rollout.Pruning = strings.Join(bounded(strings.Split(cause, "\n")), "; "), nil
+	rollout.Created = nil
 	if len(e.Kept) > 0 {
 		rollout.Failure += "; " + e.Describe()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/nodeagent/testenv"
@@ -155,6 +156,34 @@ func TestRollbackAfter(t *testing.T) {
 	wantReady(t, w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter = "1ns" }), false, "Progressing", "default/web")
 	if got := w.getRevision(); got != 6 {
 		t.Errorf("revision %d, want 6", got)
+	}
+}
+
+// A new controller knows from the status which objects the rollout has created.
+func TestRollbackAfterRestart(t *testing.T) {
+	testenv.RequireSuite(t, "slow")
+	t.Parallel()
+	w := newWorld(t)
+	w.commit(webWith("one"))
+	w.source("shop", func(s *api.SourceSpec) { s.RollbackAfter, s.Adopt = "1h", true })
+	w.completeRollout()
+	w.awaitReason("Succeeded")
+
+	w.create(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"namespace":"default","name":"adopted"},"data":{"color":"red"}}`)
+	w.commit(strings.Replace(webWith("one"), "web:1", "web:2", 1) + configMap("created", "red") + configMap("adopted", "red"))
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "Progressing", "default/web")
+
+	w.endTerm()
+	loop, err := gitsync.New(gitsync.Options{Dir: t.TempDir(), AllowFile: true, Render: renderHere})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.beginTerm(loop)
+
+	w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter = "1s" })
+	s := w.until("shop", "rolled back", isRolledBack)
+	if w.color("created") != "" || w.color("adopted") == "" {
+		t.Errorf("the created ConfigMap has %q and the adopted ConfigMap %q: %s", w.color("created"), w.color("adopted"), s.Status.Rollout.Failure)
 	}
 }
 
