@@ -73,7 +73,7 @@ func (p *Plan) annotateImages() map[string]string {
 	for _, image := range p.Images {
 		refs = append(refs, image.Ref)
 	}
-	if len(refs) == 0 || p.Target == Kube {
+	if len(refs) == 0 || !p.Target.ServesWritKinds() {
 		return nil
 	}
 	return map[string]string{api.AnnotationBuiltImages: strings.Join(refs, " ")}

@@ -19,8 +19,9 @@ const (
 	Kube Target = "kube"
 )
 
-// backend has everything that differs between the targets. No other code in this
-// package compares a Target.
+// backend has the operations that each target implements in its own way. Other code in this
+// package does not compare a Target. Where it skips or adds work for one target, it asks
+// isTransactional or servesWritKinds.
 type backend interface {
 	// isTransactional reports whether a commit succeeds or fails as a whole.
 	isTransactional() bool
