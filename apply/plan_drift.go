@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"slices"
-
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
@@ -73,7 +71,7 @@ func classifyDrift(k object.Key, changes []diff.Change, live map[string]any) (dr
 // unfinished apply has removed.
 func (p *planner) reportDrift(it *item) {
 	for _, d := range it.comparison.drift {
-		isFromAttempt := d.By == nil && d.Class == Edited && slices.Contains(p.release.Spec.Journal.Written, it.Key)
+		isFromAttempt := d.By == nil && d.Class == Edited && p.release.HasWritten(it.Key)
 		if isFromAttempt || it.ignores(d.Path) {
 			continue
 		}

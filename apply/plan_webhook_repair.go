@@ -61,7 +61,7 @@ func (p *planner) findWebhookRepair(service object.Key) *webhookRepair {
 		isChecked := it.CheckedBy == service
 		switch {
 		case !it.Action.isWrite():
-			repair.isAttempted = repair.isAttempted || parts[it.Key] && slices.Contains(p.release.Spec.Journal.Written, it.Key)
+			repair.isAttempted = repair.isAttempted || parts[it.Key] && p.release.HasWritten(it.Key)
 		case webhook.CallsService(it.live, service), it.Key == service && !isChecked && it.Action != Delete:
 			repair.isRerouted = repair.isRerouted || it.changesContent()
 		case it.Action == Delete:

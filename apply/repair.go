@@ -81,9 +81,9 @@ func (p *planner) mayRepair(k object.Key) bool {
 	_, isListed := r.UIDs[k]
 
 	switch {
-	case live.IsZero() && slices.Contains(r.Spec.Journal.Extended, k):
+	case live.IsZero() && r.HasOnlyExtended(k):
 		return true
-	case hasKind(k, api.Job), canary.ReadState(live) != nil, slices.Contains(r.Spec.Journal.Written, k):
+	case hasKind(k, api.Job), canary.ReadState(live) != nil, r.HasWritten(k):
 		return false
 	case !isListed && !r.Previous[k].IsZero(): // another release has adopted it
 		return false

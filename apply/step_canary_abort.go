@@ -59,16 +59,9 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key
 		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == k })
 	}
 	spec := current.CopySpec()
-	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(record.ItemKey(i)) })
-	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
-	spec.Canary = nil
+	record.UndoCanary(&spec, running.PendingHooks, isDeleted)
 	if failure := failed.result.Failure; failure != "" {
 		spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Deployment: &failed.Key, Failure: fmt.Sprintf("%s: %s", failed.Key, failure), FailedAt: timestamp()}
-	}
-	spec.PendingHooks = running.PendingHooks
-	if spec.PendingHooks != record.PendingRevision { // the canary was all that preceded the revision
-		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}
-		spec.Installing = spec.Installing && spec.PendingHooks != ""
 	}
 
 	_, err = r.journal.amend(ctx, current, spec, append(changes, deletions...))

@@ -145,7 +145,7 @@ func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
 // commitAhead commits objects before the revision that has them.
 func (r *Run) commitAhead(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) error {
 	if len(objects) > 0 {
-		forgetRunningCanary(&spec)
+		record.ForgetRunningCanary(&spec)
 	}
 
 	result, err := r.journal.amend(ctx, current, spec, objects)
@@ -153,14 +153,6 @@ func (r *Run) commitAhead(ctx context.Context, current *record.Release, spec api
 		r.committed = append(r.committed, result.Objects...)
 	}
 	return err
-}
-
-// forgetRunningCanary keeps a failure from deleting what was created for an earlier canary,
-// since objects that are written after it may need that.
-func forgetRunningCanary(spec *api.ReleaseSpec) {
-	if spec.Canary != nil && spec.Canary.Failure == "" {
-		spec.Canary = nil
-	}
 }
 
 // commitBatch commits objects as the step of that name.

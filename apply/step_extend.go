@@ -6,6 +6,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
@@ -44,11 +45,9 @@ func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
 	}
 	spec := r.journal.buildAhead(current, string(s.Phase), changes)
 	for _, o := range changes {
-		if before := current.Spec.Journal; !slices.Contains(before.Written, o.Key) || slices.Contains(before.Extended, o.Key) {
-			spec.Journal.Extended = append(spec.Journal.Extended, o.Key)
-		}
+		current.MarkExtended(&spec, o.Key)
 	}
-	forgetRunningCanary(&spec)
+	record.ForgetRunningCanary(&spec)
 
 	result, err := r.journal.amend(ctx, current, spec, changes)
 	if err != nil {

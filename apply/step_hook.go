@@ -115,9 +115,7 @@ func (r *Run) endHooks(ctx context.Context) error {
 		for _, h := range r.Plan.ListHooks(PhasePost) {
 			hook.MarkFinished(spec, h.Key)
 		}
-		spec.PendingHooks = ""
-		spec.Installing = false
-		record.DropResults(&spec.Journal, func(result api.JobResult) bool { return result.Phase != "" })
+		record.EndHooks(spec)
 	})
 }
 

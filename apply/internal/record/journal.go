@@ -25,6 +25,51 @@ func (h *Holder) CopySpec() api.ReleaseSpec {
 	return spec
 }
 
+// HasWritten reports whether the journal lists an object as written ahead of the next revision.
+func (h *Holder) HasWritten(k object.Key) bool { return slices.Contains(h.Spec.Journal.Written, k) }
+
+// HasOnlyExtended reports whether only a part of an object's update has been written ahead.
+func (h *Holder) HasOnlyExtended(k object.Key) bool {
+	return slices.Contains(h.Spec.Journal.Extended, k)
+}
+
+// MarkExtended records in spec that a part of an object's update is written, unless an earlier
+// apply has written the whole object.
+func (h *Holder) MarkExtended(spec *api.ReleaseSpec, k object.Key) {
+	if !h.HasWritten(k) || h.HasOnlyExtended(k) {
+		spec.Journal.Extended = append(spec.Journal.Extended, k)
+	}
+}
+
+// EndHooks records that the hooks of the current revision have passed.
+func EndHooks(spec *api.ReleaseSpec) {
+	spec.PendingHooks = ""
+	spec.Installing = false
+	DropResults(&spec.Journal, func(result api.JobResult) bool { return result.Phase != "" })
+}
+
+// UndoCanary returns the release's progress to its state before a canary, when pendingHooks
+// were pending. isDeleted reports which of the canary's objects are removed.
+func UndoCanary(spec *api.ReleaseSpec, pendingHooks string, isDeleted func(object.Key) bool) {
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(ItemKey(i)) })
+	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
+	spec.Canary = nil
+	spec.PendingHooks = pendingHooks
+
+	if pendingHooks != PendingRevision { // The canary was all that preceded the revision.
+		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}
+		spec.Installing = spec.Installing && pendingHooks != ""
+	}
+}
+
+// ForgetRunningCanary keeps a failure from deleting what was created for an earlier canary,
+// since objects that are written after it may need that.
+func ForgetRunningCanary(spec *api.ReleaseSpec) {
+	if spec.Canary != nil && spec.Canary.Failure == "" {
+		spec.Canary = nil
+	}
+}
+
 // FindResult returns the result of a hook or, without a phase, of a Job. It may be nil.
 func FindResult(j api.ReleaseJournal, k object.Key, phase string) *api.JobResult {
 	for i, r := range j.Results {
