@@ -32,6 +32,8 @@ const (
 	InterruptionNoOverlap = order.ReasonNoOverlap
 	// InterruptionTargetPort is a change of a targetPort that not both versions have.
 	InterruptionTargetPort = order.ReasonTargetPort
+	// InterruptionPortName means that Kubernetes refuses connections while it learns a port's new name.
+	InterruptionPortName = order.ReasonPortName
 	// InterruptionReplaced means that an immutable field forces a replacement.
 	InterruptionReplaced = order.ReasonReplaced
 	// InterruptionRemoved is the removal of a Service, a port or all pods that are still called.

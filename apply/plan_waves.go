@@ -142,7 +142,8 @@ func (p *planner) addWidenings() {
 	for _, w := range p.order.Widenings {
 		isLate := first >= 0 && !slices.Contains(p.stages[first].Members, w.Key)
 		isDone := w.IsForHooks && len(plan.ListHooks(PhasePre)) > 0 || plan.isPrepared(w.Key)
-		if isDone || w.Bridge == nil && !isLate && !hasCanary || p.repeatsRevision() {
+		goesWithCommit := w.Bridge == nil && !isLate && !hasCanary && p.backend.servesWritKinds()
+		if isDone || goesWithCommit || p.repeatsRevision() {
 			continue
 		}
 

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // A Run is a list of steps, derived from its plan. Steps keep nothing that a later Run
@@ -177,6 +179,9 @@ func (r *Run) listWaveSteps(limits timeouts) (steps []step) {
 				step{phase: PhaseWave, wave: s.Weight, action: r.awaitWave(s, limits.wave), timeout: limits.wave},
 				step{phase: PhaseWave, wave: s.Weight, action: r.recordJobs(s.listAwaited()), followsFailure: true},
 			)
+			if slices.ContainsFunc(s.Awaited, func(k object.Key) bool { return hasKind(k, api.Service) }) {
+				steps = append(steps, step{phase: PhaseWave, wave: s.Weight, action: once(r.awaitNetwork)})
+			}
 		}
 	}
 	return steps

@@ -32,7 +32,7 @@ func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
 			return rejectPlan(e.Key.String(), "", "the plan extends an object that it does not update")
 		}
 
-		doc, err := e.buildDocument(live, planned.Object)
+		doc, err := e.buildDocument(live, planned.Object, r.Plan.Target)
 		if err != nil {
 			return err
 		}
@@ -57,11 +57,14 @@ func (r *Run) commitExtensions(ctx context.Context, s Stage) error {
 	for _, o := range result.Objects {
 		r.rebaseObject(o)
 	}
+	if slices.ContainsFunc(s.Extended, func(e Extension) bool { return e.AddsPorts || e.AddsAccess }) {
+		return r.awaitNetwork(ctx)
+	}
 	return nil
 }
 
 // buildDocument returns the document that adds the extension's part of planned to live.
-func (e Extension) buildDocument(live, planned object.Object) (object.Object, error) {
+func (e Extension) buildDocument(live, planned object.Object, target Target) (object.Object, error) {
 	doc := planned.Tree()
 	spec, _ := live.Tree()["spec"].(map[string]any)
 
@@ -69,9 +72,9 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	case e.AddsAccess && order.OnlyGivesAccess(live):
 		return planned, nil
 	case api.Service.Is(live):
-		return e.widen(api.Service, live, planned)
+		return e.widen(api.Service, live, planned, target)
 	case e.Bridge != nil && api.NetworkPolicy.Is(live): // the saved plans of 558b6727 have this
-		return e.widen(api.NetworkPolicy, live, planned)
+		return e.widen(api.NetworkPolicy, live, planned, target)
 	case api.ConfigMap.Is(live):
 		return e.addKeys(api.ConfigMap, live, planned)
 	case api.Secret.Is(live):
@@ -87,7 +90,7 @@ func (e Extension) buildDocument(live, planned object.Object) (object.Object, er
 	return object.FromTree(doc)
 }
 
-func (e Extension) widen(kind api.Kind, live, planned object.Object) (object.Object, error) {
+func (e Extension) widen(kind api.Kind, live, planned object.Object, target Target) (object.Object, error) {
 	doc, err := ownership.ExtractApplied(kind, live, api.ManagerApply)
 	if err != nil {
 		return live, err
@@ -103,7 +106,7 @@ func (e Extension) widen(kind api.Kind, live, planned object.Object) (object.Obj
 		e.Bridge.Apply(doc)
 	}
 	if e.AddsPorts {
-		if err := order.AddPorts(doc, live, planned); err != nil {
+		if err := order.AddPorts(doc, live, planned, !target.ServesWritKinds()); err != nil {
 			return live, err
 		}
 	}

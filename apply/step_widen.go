@@ -43,9 +43,16 @@ func (r *Run) widenAccess(ctx context.Context) error {
 	for _, o := range result.Objects {
 		r.journal.copies = append(r.journal.copies, ObjectPlan{Key: o.Key(), Action: Delete, Deferred: true, Base: newBase(o)})
 	}
-	if !r.Plan.Target.backend().servesWritKinds() {
-		_, err = drive(ctx, &pauseStep{duration: r.options.NetworkDelay}, noTimeout)
+	return r.awaitNetwork(ctx)
+}
+
+// awaitNetwork gives Kubernetes time to act on a new policy, port or Service, since it does not report that.
+func (r *Run) awaitNetwork(ctx context.Context) error {
+	if r.Plan.Target.ServesWritKinds() {
+		return nil
 	}
+
+	_, err := drive(ctx, &pauseStep{duration: r.options.NetworkDelay}, noTimeout)
 	return err
 }
 
@@ -112,7 +119,7 @@ func (r *Run) widenObject(o ObjectPlan, live object.Object) (_ ObjectPlan, err e
 	switch {
 	case len(o.KeptPorts) > 0 && o.Action == Update:
 		r.narrowings = append(r.narrowings, ObjectPlan{Key: o.Key, Action: Update, Base: o.Base, Object: o.Object, Ignored: o.Ignored})
-		o.Object, err = order.KeepPorts(o.Object, live, o.KeptPorts)
+		o.Object, err = order.KeepPorts(o.Object, live, o.KeptPorts, !r.Plan.Target.ServesWritKinds())
 
 	case o.Unbinds && o.Action == Delete && api.DependencyKind.Is(live):
 		doc, err := ownership.ExtractApplied(api.DependencyKind, live, api.ManagerApply)

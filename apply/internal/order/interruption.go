@@ -31,6 +31,7 @@ const (
 	ReasonRestart     = "Restart"
 	ReasonNoOverlap   = "NoOverlap"
 	ReasonTargetPort  = "TargetPort"
+	ReasonPortName    = "PortName"
 	ReasonReplaced    = "Replaced"
 	ReasonRemoved     = "Removed"
 	ReasonRevoked     = "Revoked"
@@ -150,8 +151,25 @@ func (g *graph) findStops() {
 		if s.IsReplaced {
 			g.interruptService(s, ReasonReplaced, "it is deleted and created again, with a new address", "give the new Service another name")
 		}
+		if g.IsKubernetes && s.live != nil && s.final != nil && !s.IsReplaced {
+			g.findRenamedPorts(s)
+		}
 		if s.isDeleted() || s.isDelayed || len(g.result.KeptPorts[s.Key]) > 0 {
 			g.findUnknownCallers(s)
+		}
+	}
+}
+
+// findRenamedPorts reports the ports that serve while they get a name that Kubernetes must first learn.
+func (g *graph) findRenamedPorts(s *service) {
+	for _, port := range s.live.Spec.Ports {
+		next, stays := s.final.findPort(port)
+		isRenamed := stays && findNamesake(s.live.Spec.Ports, next) == nil && next.Name != port.Name
+		needsName := port.Name == "" && (s.widensPorts || len(g.result.KeptPorts[s.Key]) > 0)
+
+		if isRenamed || needsName {
+			why := fmt.Sprintf("its port %d gets another name, so connections are refused until Kubernetes has found its pods again, in about a second", port.Port)
+			g.interruptService(s, ReasonPortName, why, "give each port a name that stays, or move the callers to a new Service")
 		}
 	}
 }

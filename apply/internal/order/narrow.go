@@ -11,6 +11,8 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/ownership"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // Deferral is a pruned object that stays until the pods that need it have ended.
@@ -187,9 +189,8 @@ func (g *graph) keepService(c call) {
 
 		switch {
 		case stays:
-		case access.IsRetiringPort(port), isNeeded && c.isEnding():
+		case access.IsRetiringPort(port), s.isLeftByApply(port), isNeeded && c.isEnding():
 			g.keepPort(s, port)
-		case s.isAddedByAttempt(port): // the pods that stay are older than it
 		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
 			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
 				"keep the old port until its callers have changed, or give them the address through their Dependency's env")
@@ -197,11 +198,23 @@ func (g *graph) keepService(c call) {
 	}
 }
 
-// isAddedByAttempt reports whether no revision has a live port of a Service.
-func (s *service) isAddedByAttempt(port corev1.ServicePort) bool {
+// isLeftByApply reports whether an apply has written a live port that the last revision lacks.
+// Only pods that end can use it.
+func (s *service) isLeftByApply(port corev1.ServicePort) bool {
 	recorded := buildForm(s.Recorded, object.Object{})
-	_, isRecorded := recorded.findPort(port)
-	return s.IsFromAttempt && recorded != nil && !isRecorded
+	if _, isRecorded := recorded.findPort(port); isRecorded || recorded == nil {
+		return false
+	}
+	if s.IsFromAttempt {
+		return true
+	}
+
+	applied, err := ownership.ExtractApplied(api.Service, s.Live, api.ManagerApply)
+	if err != nil {
+		return false
+	}
+	isPort := func(p reference.Node) bool { return p.Text("port") == fmt.Sprint(port.Port) }
+	return slices.ContainsFunc(reference.Node{Value: applied}.Find("spec.ports"), isPort)
 }
 
 func (g *graph) keepPort(s *service, port corev1.ServicePort) {
@@ -212,6 +225,7 @@ func (g *graph) keepPort(s *service, port corev1.ServicePort) {
 		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("its port %d cannot stay beside the new one, which takes its node port", port.Port), "give the new port another name and node port")
 	default:
 		g.result.KeptPorts[s.Key] = append(kept, port.Port)
+		s.widensPorts = s.widensPorts || (g.IsKubernetes && s.lacksPort(call{}))
 	}
 }
 

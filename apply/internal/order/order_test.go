@@ -207,6 +207,19 @@ func TestPortOfFailedAttemptHasNoCallers(t *testing.T) {
 	}
 }
 
+func TestRenamedPortInterruptsOnlyKubernetes(t *testing.T) {
+	live := []string{formatDeployment("api", "v1"), formatService("api", 80)}
+	desired := []string{live[0], strings.Replace(live[1], "name: http", "name: web", 1)}
+
+	for isKubernetes, count := range map[bool]int{true: 1, false: 0} {
+		in := buildInput(t, live, desired)
+		in.IsKubernetes = isKubernetes
+		if got := compute(t, in).Interruptions; len(got) != count {
+			t.Errorf("on Kubernetes: %t; got the interruptions %v", isKubernetes, got)
+		}
+	}
+}
+
 func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
 		buildVersion := func(image string) []string {

@@ -44,6 +44,11 @@ func (g *graph) awaitAnswer(n *node, c call, isVisited map[*node]bool) {
 		g.awaitCall(n, c)
 	}
 
+	// An ingress controller of Kubernetes must see the endpoints of a Service before the route.
+	if s := g.services[c.service]; g.IsKubernetes && c.caller == n && n.next == nil && s != nil && s.isNew() {
+		n.follow(s.node, edge{isStrict: true, isOptional: true})
+	}
+
 	for _, provider := range g.listProviders(g.findService(c).final) {
 		if isVisited[provider] || !provider.isNew() {
 			continue

@@ -141,6 +141,10 @@ func (c *cluster) stopPod(ctx context.Context, pod object.Object) {
 
 // startPod notes the pod's variables in its status, and ends its start after a random time.
 func (c *cluster) startPod(ctx context.Context, o object.Object) {
+	if !sleep.For(ctx, networkLag) {
+		return
+	}
+
 	variables := c.readVariables(decode[corev1.Pod](o))
 	c.mu.Lock()
 	c.started++

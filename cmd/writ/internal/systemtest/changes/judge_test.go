@@ -1,12 +1,14 @@
 package changes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -25,6 +27,8 @@ type judge struct {
 	working map[string]bool
 	// declared has the calls of all versions since the last success, as pairs of IDs.
 	declared map[[2]string]bool
+	// namedAt has the time since which each port has had its name.
+	namedAt map[portName]time.Time
 	// violation is the first one found.
 	violation string
 }
@@ -126,7 +130,28 @@ func indexObjects(objects []object.Object) map[object.Key]object.Object {
 	return index
 }
 
+// networkLag is how long Kubernetes takes to find the pods of a port with a new name.
+const networkLag = time.Second
+
+// notePortNames makes the ports with a new name fail for networkLag.
+func (j *judge) notePortNames(s *state) {
+	namedAt := map[portName]time.Time{}
+	for _, service := range s.services {
+		for _, port := range service.Spec.Ports {
+			name := portName{service.Name, port.Name}
+			namedAt[name] = cmp.Or(j.namedAt[name], time.Now())
+		}
+	}
+
+	j.namedAt = namedAt
+	s.isUnknown = func(name portName) bool { return time.Since(namedAt[name]) < networkLag }
+}
+
 func (j *judge) check(s *state) {
+	if j.writesOneByOne {
+		j.notePortNames(s)
+	}
+
 	j.checkAccess(s)
 	if j.isAnnounced {
 		return

@@ -29,7 +29,12 @@ type state struct {
 	policies     []*networkingv1.NetworkPolicy
 	// owners has the ReplicaSets and the Deployments by UID.
 	owners map[string]object.Object
+	// isUnknown, if set, reports whether the network has yet to learn a port's name.
+	isUnknown func(portName) bool
 }
+
+// portName identifies a port as an EndpointSlice does.
+type portName struct{ service, name string }
 
 // stateKinds are the kinds that a state is made of.
 var stateKinds = []api.Kind{api.Pod, api.ReplicaSet, api.Deployment, api.Service, api.OfferKind, api.Ingress, api.DependencyKind, api.NetworkPolicy}
@@ -144,6 +149,10 @@ func (s *state) explainFailure(from *corev1.Pod, to address, visited map[*corev1
 	}
 
 	port := service.Spec.Ports[i]
+	if s.isUnknown != nil && s.isUnknown(portName{service.Name, port.Name}) {
+		return fmt.Sprintf("no EndpointSlice of Service %s has the port %q yet", to.service, port.Name)
+	}
+
 	backends := s.listBackends(service)
 	if len(backends) == 0 {
 		return "Service " + to.service + " has no ready pod"
