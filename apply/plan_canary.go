@@ -100,7 +100,7 @@ func (p *planner) buildCanaryInput(ctx context.Context) (canaryplan.Input, error
 	for _, it := range p.items {
 		change := canaryplan.Change{
 			Change: p.buildChange(it), Action: canaryActions[it.Action], Document: it.doc, Result: it.result, Paths: it.listChangedPaths(),
-			IsExtensible: it.isExtensible(), IsLiveConfig: isLiveConfig(it.doc), Retires: it.retires,
+			IsExtensible: it.isExtensible(), IsLiveConfig: isLiveConfig(it.doc), Retires: it.retires, IsSuccessor: slices.Contains(p.order.Successors, it.Key),
 		}
 		in.Changes = append(in.Changes, change)
 
@@ -203,7 +203,7 @@ func (p *planner) dryRunCanary(ctx context.Context, items []*item) error {
 	if !p.backend.isTransactional() {
 		return nil
 	}
-	err := p.dryRunItems(ctx, items)
+	err := p.dryRunStage(ctx, items)
 	if err == nil || errors.Is(err, errMoved) {
 		return err
 	}

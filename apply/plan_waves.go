@@ -181,7 +181,7 @@ func (p *planner) dryRunWaves(ctx context.Context, positions map[object.Key]int,
 		return nil
 	}
 	planned := &Plan{Stages: p.stages}
-	err := p.dryRunItems(ctx, slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
+	err := p.dryRunStage(ctx, slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
 		return !it.Action.isWrite() || it.Deferred || positions[it.Key] > last && !planned.isPrepared(it.Key)
 	}))
 	if err == nil || errors.Is(err, errMoved) {
@@ -191,4 +191,24 @@ func (p *planner) dryRunWaves(ctx context.Context, positions map[object.Key]int,
 		Code: "WAVE", Message: fmt.Sprintf("wave %d is not valid without the later waves", p.order.Stages[last].Wave),
 		Hint: "move what it refers to into the same or an earlier wave, with " + annotation.Wave,
 	})
+}
+
+// dryRunStage validates some items together with the ports that the other Services gain first.
+func (p *planner) dryRunStage(ctx context.Context, items []*item) error {
+	all := indexItems(p.items)
+	for _, w := range p.order.Widenings {
+		service := all[w.Key]
+		if !w.AddsPorts || service.Action != Update || slices.Contains(items, service) {
+			continue
+		}
+
+		doc, err := Extension{AddsPorts: true}.buildDocument(service.live, service.Object, p.options.Target)
+		if err != nil {
+			return err
+		}
+		widened := *service
+		widened.Object = doc
+		items = append(items, &widened)
+	}
+	return p.dryRunItems(ctx, items)
 }

@@ -50,6 +50,8 @@ type Change struct {
 	IsLiveConfig bool
 	// Retires says that a pruned workload serves until the release is ready.
 	Retires bool
+	// IsSuccessor marks a new workload that takes over requests from serving pods.
+	IsSuccessor bool
 }
 
 // Deployment is the change of a Deployment that declares a canary.

@@ -96,14 +96,14 @@ func listEarlyCreations(in Input, due []Canary, commit Commit) (created []object
 }
 
 // mayPrecedeCanary reports whether c creates an object that new pods may need. Objects that
-// run once, route traffic or restrict others can wait.
+// run once, route or take over traffic, or restrict others can wait.
 func (c Change) mayPrecedeCanary() bool {
 	k := c.Key
 	isWorkflow := hasKind(k, api.WorkflowKind) || (hasKind(k, api.ConfigMap) && strings.HasPrefix(k.Name, api.WorkflowConfigMapPrefix))
 	groupWaits := slices.Contains([]string{api.Job.Group, api.Autoscaler.Group, "admissionregistration.k8s.io"}, k.Group)
 	kindWaits := slices.Contains([]string{"Pod", "Ingress", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Source"}, k.Kind)
 
-	return c.Action == Create && !isWorkflow && !groupWaits && !kindWaits
+	return c.Action == Create && !c.IsSuccessor && !isWorkflow && !groupWaits && !kindWaits
 }
 
 // listKeyExtensions returns the new keys of the ConfigMaps and Secrets that a workload reads.

@@ -61,7 +61,7 @@ func (g *graph) keepAccess(c call) {
 
 	switch isRevoked := c.isRevoked(); {
 	case !c.isEnding(), g.RevokesAtOnce && isRevoked:
-		if isRevoked && !g.movesExternally(c) {
+		if isRevoked && !g.movesExternally(c) && !g.isOnlyAttempted(c) {
 			g.interruptRevoked(c)
 		}
 	case c.rule.isDeleted():
@@ -74,6 +74,13 @@ func (g *graph) keepAccess(c call) {
 		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
 			"change the consumer in a maintenance window; a new name for the Dependency would mean a new instance")
 	}
+}
+
+// isOnlyAttempted reports whether a failed attempt has pointed a rule at the target of a live call.
+// The pods that stay are older than that.
+func (g *graph) isOnlyAttempted(c call) bool {
+	recorded, isRecorded := g.readRule(c.rule, c.rule.Recorded)
+	return c.rule.IsFromAttempt && isRecorded && recorded.service != c.service && !c.isEnding()
 }
 
 // movesExternally reports whether a rule for a target outside the cluster is only edited.

@@ -93,6 +93,9 @@ type Result struct {
 	// KeptPorts has the ports that each Service keeps until then.
 	KeptPorts map[object.Key][]int32
 
+	// Successors are the new workloads that take over requests which succeed now.
+	Successors []object.Key
+
 	Interruptions []Interruption
 	Warnings      []string
 	// Unreachable says, for a workload, why its new pods get no requests before their Service changes.

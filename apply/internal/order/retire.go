@@ -153,7 +153,7 @@ func (g *graph) forbidsOverlap(old, next *node) bool {
 	if old == next {
 		return isRecreated(next.Desired)
 	}
-	if !old.isDeleted() || !maySucceed(next, old) || lower.IsOfInstance(old.Live) != lower.IsOfInstance(next.Desired) {
+	if !old.isDeleted() || !maySucceed(next, old) || lower.IsOfInstance(old.Live) || lower.IsOfInstance(next.Desired) {
 		return false
 	}
 

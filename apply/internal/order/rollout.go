@@ -1,6 +1,7 @@
 package order
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
@@ -28,6 +29,9 @@ func (g *graph) orderRollouts() {
 			continue
 		}
 
+		if n.next != nil && n.isCreated() {
+			g.result.Successors = append(g.result.Successors, n.Key)
+		}
 		for _, c := range n.nextCalls {
 			g.awaitAnswer(n, c, map[*node]bool{n: true})
 		}
@@ -189,8 +193,8 @@ func (g *graph) lacksInstance(c call) bool {
 }
 
 // precedesConsumer reports whether the Dependency of a call is written first, so that its instance
-// is ready for the consumer's new pods. A Dependency with variables would restart the old pods.
-// It goes with its consumer instead, and the server holds the new pods back.
+// is ready for the consumer's new pods. A Dependency with variables would restart running pods.
+// It then goes with its consumer instead, and the server holds the new pods back.
 func (g *graph) precedesConsumer(c call) bool {
 	return g.lacksInstance(c) && !c.caller.isCreated() && !decode[api.Dependency](api.DependencyKind, c.rule.Desired).Spec.HasVariables()
 }
@@ -220,6 +224,23 @@ func (g *graph) awaitCall(n *node, c call) {
 		g.awaitService(n, s)
 	} else if n != c.caller || g.precedesConsumer(c) {
 		n.follow(c.rule, edge{isStrict: true, isOptional: true})
+	} else if n.isCreated() {
+		g.findEarlySuccessor(c)
+	}
+}
+
+// findEarlySuccessor reports a new workload that joins a serving Service before its new instance is
+// ready. Its Dependency cannot precede it.
+func (g *graph) findEarlySuccessor(c call) {
+	if decode[api.Dependency](api.DependencyKind, c.rule.Desired).Spec.Start == "ready" {
+		return
+	}
+
+	for _, s := range g.serviceList {
+		if s.widen().selects(c.caller.next) {
+			why := fmt.Sprintf("it leads to the pods of %s before the instance of %s is ready", c.caller.Key, c.rule.Key)
+			g.interruptService(s, ReasonUnordered, why, "give the Dependency start: ready")
+		}
 	}
 }
 

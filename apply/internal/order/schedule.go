@@ -112,7 +112,8 @@ func (g *graph) breakCycles(nodes []*node) {
 
 		for _, b := range broken {
 			b.from.edges = slices.DeleteFunc(b.from.edges, func(e edge) bool { return e == b.edge })
-			if b.isStrict && b.from.hasReadyPods() && !b.from.isPrepared {
+			isServing := b.from.hasReadyPods() || slices.Contains(g.result.Successors, b.from.Key)
+			if b.isStrict && isServing && !b.from.isPrepared {
 				g.interrupt(b.from, ReasonUnordered, fmt.Sprintf("it changes before %s is ready, because a wave or a cycle of dependencies forbids waiting", b.to.Key),
 					"apply the two changes one after the other")
 			}

@@ -94,6 +94,8 @@ type session struct {
 	goodRevision int64
 	// unavoidable has the reasons of the interruptions that a version so far allows.
 	unavoidable map[string]bool
+	// isEarlySuccessorAllowed says that a renamed workload may have a new instance.
+	isEarlySuccessorAllowed bool
 	// versions has the first parameter of each instance, by ID.
 	versions map[int]int
 	// rivals are the applies that a later commit overtakes.
@@ -248,7 +250,8 @@ func (s *session) noteInterruptions(plan *apply.Plan) {
 	s.withJudge(func(j *judge) {
 		for _, i := range plan.Interruptions {
 			j.isAnnounced = true
-			if !s.unavoidable[i.Reason] {
+			isEarlySuccessor := s.isEarlySuccessorAllowed && strings.Contains(i.Hint, "start: ready")
+			if !s.unavoidable[i.Reason] && !isEarlySuccessor {
 				j.report("the plan lists an avoidable interruption: %s", i)
 			}
 		}
@@ -263,6 +266,11 @@ func (s *session) noteSettings(p Project) {
 
 		isReplaced := app.Selector != app.Name && app.IsRecreated
 		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
+
+		// A Dependency cannot precede its consumer, which a rename makes new.
+		if app.Instance.ID != 0 && app.Selector != app.Name && s.target == apply.Writ {
+			s.isEarlySuccessorAllowed = true
+		}
 
 		if first, isKnown := s.versions[app.Instance.ID]; !isKnown {
 			s.versions[app.Instance.ID] = app.Instance.Version
