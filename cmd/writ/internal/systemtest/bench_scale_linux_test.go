@@ -32,8 +32,8 @@ func (first ratios) report(b *testing.B, value float64, unit string) {
 	}
 }
 
-// BenchmarkScaleApply applies the graph to a cluster without nodes, and plans it again.
-// With WRIT_BASELINE, it also compares the plan with that of another binary.
+// BenchmarkScaleApply applies the graph to a cluster without nodes, and plans it again, as it is
+// and with new images. With WRIT_BASELINE, it also compares those plans with another binary's.
 func BenchmarkScaleApply(b *testing.B) {
 	growth, plans := ratios{}, ratios{}
 	if baseline := os.Getenv("WRIT_BASELINE"); baseline != "" {
@@ -41,7 +41,7 @@ func BenchmarkScaleApply(b *testing.B) {
 			c := startScaleCluster(b, baseline)
 			c.applyGraph(1000, 2, "1")
 			c.waitIdle()
-			plans.report(b, c.measurePlan().wall, "plan-s")
+			plans.reportPlans(b, c, c.measurePlan("--exit-code"))
 		})
 	}
 	for _, services := range []int{100, 1000} {
@@ -49,14 +49,25 @@ func BenchmarkScaleApply(b *testing.B) {
 			c := startScaleCluster(b, "")
 			growth.report(b, c.measureCPU(func() { c.applyGraph(services, 2, "1") }), "cpu-s")
 			growth.report(b, c.readPeakMiB(), "MiB")
-			plan := c.measurePlan()
+			plan := c.measurePlan("--exit-code")
 			growth.report(b, plan.cpu, "plan-cpu-s")
 			growth.report(b, plan.peakMiB, "plan-MiB")
 			if services == 1000 {
-				plans.report(b, plan.wall, "plan-s")
+				plans.reportPlans(b, c, plan)
 			}
 		})
 	}
+}
+
+// reportPlans reports the plan of the unchanged 1,000 services, and measures the plan of new images.
+func (first ratios) reportPlans(b *testing.B, c *scaleCluster, unchanged planCost) {
+	first.report(b, unchanged.wall, "plan-s")
+	first.report(b, unchanged.cpu, "unchanged-cpu-s")
+
+	c.writeGraph(1000, 2, "2")
+	changed := c.measurePlan()
+	first.report(b, changed.wall, "changed-s")
+	first.report(b, changed.cpu, "changed-cpu-s")
 }
 
 // BenchmarkScalePods creates single pods on 250 nodes until all are bound.

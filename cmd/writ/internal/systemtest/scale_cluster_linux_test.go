@@ -106,10 +106,14 @@ func (c *scaleCluster) runWrit(args ...string) *syscall.Rusage {
 }
 
 func (c *scaleCluster) applyGraph(services, replicas int, tag string) {
+	c.writeGraph(services, replicas, tag)
+	c.runWrit("apply", c.project, "--yes", "--no-wait")
+}
+
+func (c *scaleCluster) writeGraph(services, replicas int, tag string) {
 	items, err := json.MarshalIndent(generateGraph(c.b, services, replicas, tag), "", " ")
 	c.check(err)
 	c.check(os.WriteFile(filepath.Join(c.project, "graph.json"), fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "List", "items": %s}`, items), 0o644))
-	c.runWrit("apply", c.project, "--yes", "--no-wait")
 }
 
 // rollOut applies the graph and waits until all its pods are new and available.
@@ -168,11 +172,11 @@ func (c *scaleCluster) createUntilBound(objects []object.Object, pods int) time.
 type planCost struct{ wall, cpu, peakMiB float64 }
 
 // measurePlan returns the median of three plans that must have no changes.
-func (c *scaleCluster) measurePlan() planCost {
+func (c *scaleCluster) measurePlan(flags ...string) planCost {
 	var runs []planCost
 	for range 3 {
 		begin, server := time.Now(), c.readCPU()
-		usage := c.runWrit("plan", c.project, "--exit-code")
+		usage := c.runWrit(append([]string{"plan", c.project}, flags...)...)
 		own := time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 		runs = append(runs, planCost{time.Since(begin).Seconds(), own.Seconds() + c.readCPU() - server, float64(usage.Maxrss) / 1024})
 	}
