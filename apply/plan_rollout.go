@@ -34,6 +34,8 @@ type Rollout struct {
 	Pos diag.Position `json:"pos,omitzero"`
 	// Provisioned is set for a workload of a provisioned instance.
 	Provisioned bool `json:"provisioned,omitempty"`
+	// Rebound is set if the server replaces the pods, because their Dependencies' variables change.
+	Rebound bool `json:"rebound,omitempty"`
 	// PerNode is set for a new DaemonSet, whose number of pods is not known yet.
 	PerNode bool `json:"perNode,omitempty"`
 }
@@ -69,7 +71,9 @@ func (p *planner) rollouts() (out []Rollout, capacity []Capacity) {
 		if r.Stops > 0 && hasRunToEnd(it.live) {
 			r.Stops = 0
 		}
-		if it.Action != Unchanged && r.changesPods() {
+		if had > 0 && slices.Contains(p.order.Restarted, it.Key) {
+			out = append(out, Rollout{Key: it.Key, Starts: cmp.Or(has, had), Stops: had, Rebound: true})
+		} else if it.Action != Unchanged && r.changesPods() {
 			out = append(out, r)
 		}
 	}

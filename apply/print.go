@@ -230,6 +230,8 @@ func (p *Plan) printRollouts(out *printer) {
 			text = "one starts on each eligible node"
 		case r.Starts > 0 && r.Stops > 0 && r.Provisioned:
 			text = "the provisioned instance restarts, for " + r.Path
+		case r.Rebound:
+			text = fmt.Sprintf("%d replaced by %d, for the new variables of its Dependencies", r.Stops, r.Starts)
 		case r.Starts > 0 && r.Stops > 0:
 			text = fmt.Sprintf("%d replaced by %d, for %s%s", r.Stops, r.Starts, r.Path, at(r.Pos))
 		case r.Starts > 0:

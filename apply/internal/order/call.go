@@ -46,6 +46,9 @@ func (g *graph) addCalls() {
 
 	for _, n := range g.nodes {
 		n.isRebound = len(n.running) > 0 && replacesPods(n) && g.changesVariables(n)
+		if n.isRebound && !n.ReplacesPods && !n.isDeleted() {
+			g.result.Restarted = append(g.result.Restarted, n.Key)
+		}
 		for _, c := range n.liveCalls {
 			g.callers[c.service] = append(g.callers[c.service], c)
 		}
@@ -183,9 +186,15 @@ func (g *graph) changesVariables(n *node) bool {
 		}
 	}
 	for _, c := range n.nextCalls {
-		if c.rule != nil {
-			maps.Copy(after, listVariables(c.rule.Desired, c, g.findService(c).final))
+		if c.rule == nil {
+			continue
 		}
+
+		variables := listVariables(c.rule.Desired, c, g.findService(c).final)
+		if s := g.services[c.service]; s != nil && s.isDeleted() && len(variables) > 0 {
+			return false // the server restarts nothing while a variable has no value
+		}
+		maps.Copy(after, variables)
 	}
 	return !reflect.DeepEqual(before, after)
 }

@@ -183,8 +183,6 @@ func (g *graph) keepService(c call) {
 	if s.isDeleted() {
 		if c.isEnding() {
 			s.deferDeletion()
-		} else if c.rule == nil || !c.rule.IsWritten {
-			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "remove its callers in the same apply")
 		}
 		return
 	}

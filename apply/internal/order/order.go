@@ -93,6 +93,8 @@ type Result struct {
 	// KeptPorts has the ports that each Service keeps until then.
 	KeptPorts map[object.Key][]int32
 
+	// Restarted are the workloads whose pods Writ's server replaces, because their variables change.
+	Restarted []object.Key
 	// Successors are the new workloads that take over requests which succeed now.
 	Successors []object.Key
 
@@ -114,6 +116,7 @@ func Compute(in Input) (Result, error) {
 	g.prepareHooks()
 	g.schedule()
 	g.findStops()
+	g.findRemovals()
 	g.collectWidenings()
 
 	err := g.widenPolicies()

@@ -220,6 +220,57 @@ func TestRenamedPortInterruptsOnlyKubernetes(t *testing.T) {
 	}
 }
 
+func formatBoundDependency(consumer, service string) string {
+	return strings.Replace(formatDependency("Deployment", consumer, service), "spec: {", "spec: {env: {URL: url}, ", 1)
+}
+
+func TestForgottenDependencyIsAnnounced(t *testing.T) {
+	for _, dependency := range []string{formatDependency("Deployment", "web", "api"), formatBoundDependency("web", "api")} {
+		for _, image := range []string{"v1", "v2"} {
+			live := []string{formatDeployment("web", "v1"), dependency, formatDeployment("api", "v1"), formatService("api", 80)}
+
+			got := compute(t, buildInput(t, live, []string{formatDeployment("web", image), dependency})).Interruptions
+			if len(got) != 1 || got[0].Reason != ReasonRemoved {
+				t.Errorf("with the image %s and %s: got the interruptions %v", image, dependency, got)
+			}
+		}
+	}
+}
+
+func TestMissingServiceComesWithReadyPods(t *testing.T) {
+	live := []string{formatDeployment("web", "v1"), formatBoundDependency("web", "api")}
+	desired := append([]string{formatDeployment("api", "v1"), formatService("api", 80)}, live...)
+
+	result := compute(t, buildInput(t, live, desired))
+	if diff := cmp.Diff([][]string{{}, {"api"}}, listStages(result, "Service")); diff != "" || len(result.Interruptions) > 0 {
+		t.Errorf("the stages differ (-want +got):\n%s\nthe interruptions are %v", diff, result.Interruptions)
+	}
+}
+
+func TestNewPortRestartsBoundConsumer(t *testing.T) {
+	buildVersion := func(port int) []string {
+		return []string{formatDeployment("web", "v1"), formatBoundDependency("web", "api"), formatDeployment("api", "v1"), formatService("api", port)}
+	}
+
+	if got := compute(t, buildInput(t, buildVersion(80), buildVersion(81))).Restarted; len(got) != 1 || got[0].Name != "web" {
+		t.Errorf("it restarts %v, want web", got)
+	}
+}
+
+func TestRemovedHostIsAnnounced(t *testing.T) {
+	buildVersion := func(hosts string) []string {
+		route := "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: entry}, spec: {hostnames: [" + hosts + "], rules: [{backendRefs: [{name: web, port: 80}]}]}}"
+		return []string{route, formatDeployment("web", "v1"), formatService("web", 80)}
+	}
+
+	for hosts, count := range map[string]int{"b.example.com": 1, "a.example.com, b.example.com": 0, `"*.example.com"`: 0, "": 0} {
+		got := compute(t, buildInput(t, buildVersion("a.example.com"), buildVersion(hosts))).Interruptions
+		if len(got) != count || (count > 0 && !slices.Equal(got[0].Hosts, []string{"a.example.com"})) {
+			t.Errorf("with the hosts [%s]: got the interruptions %v", hosts, got)
+		}
+	}
+}
+
 func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
 		buildVersion := func(image string) []string {

@@ -132,14 +132,13 @@ func (g *graph) hasReadyPods() bool { return slices.ContainsFunc(g.workloads, (*
 // replacesRoute reports whether a route serves now, or is new beside a pruned route that does.
 // The two then change together, because a controller may refuse two routes for one host.
 func (g *graph) replacesRoute(n *node) (isServing bool) {
-	serves := func(c call) bool { return len(g.listReady(g.findService(c).live)) > 0 }
 	if !n.isCreated() {
-		return slices.ContainsFunc(n.liveCalls, serves)
+		return slices.ContainsFunc(n.liveCalls, g.isAnswered)
 	}
 
 	for _, old := range g.nodes {
 		isPredecessor := old.isDeleted() && reference.IsRoute(old.Key) && reference.IsRoute(n.Key) && old.Key.Namespace == n.Key.Namespace
-		if isPredecessor && slices.ContainsFunc(old.liveCalls, serves) {
+		if isPredecessor && slices.ContainsFunc(old.liveCalls, g.isAnswered) {
 			n.goWith(old)
 			isServing = true
 		}
@@ -185,11 +184,11 @@ func (g *graph) lacksInstance(c call) bool {
 		return false
 	}
 
-	isAnswered := func(live call) bool {
+	isReady := func(live call) bool {
 		d := decode[api.Dependency](api.DependencyKind, live.rule.Live)
 		return !live.rule.isNew() || (d != nil && d.Status.Phase == access.Ready)
 	}
-	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isAnswered(live) })
+	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isReady(live) })
 }
 
 // precedesConsumer reports whether the Dependency of a call is written first, so that its instance

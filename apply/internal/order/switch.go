@@ -15,6 +15,10 @@ func (g *graph) orderSwitches() {
 			s.goWith(s.offer)
 		}
 
+		if s.isCreated() && slices.ContainsFunc(g.callers[s.Key], call.holdsBackPods) {
+			g.delayCreation(s)
+		}
+
 		served := g.listReady(s.live)
 		if len(served) == 0 || s.isDeleted() && !s.IsDeferred {
 			continue
@@ -25,6 +29,33 @@ func (g *graph) orderSwitches() {
 			g.keepBackend(s, workload, served)
 		}
 		g.findPortConflicts(s, served)
+	}
+}
+
+// holdsBackPods reports whether Writ's server replaces serving pods as soon as the missing target of
+// a live call exists, because their variables then have a value.
+func (c call) holdsBackPods() bool {
+	if c.rule == nil || !c.caller.hasReadyPods() {
+		return false
+	}
+
+	d := decode[api.Dependency](api.DependencyKind, c.rule.Live)
+	return d != nil && d.Spec.HasVariables()
+}
+
+// delayCreation lets a new Service wait for its backends.
+func (g *graph) delayCreation(s *service) {
+	starting := g.listStarting(s.final)
+	if slices.ContainsFunc(starting, s.final.isForDiscovery) {
+		return
+	}
+
+	for _, provider := range starting {
+		s.isDelayed = true
+		g.awaitProvider(s.node, provider)
+	}
+	if s.offer != nil {
+		s.goWith(s.offer)
 	}
 }
 
@@ -157,7 +188,7 @@ func (g *graph) findPortConflicts(s *service, served []*version) {
 			isUnserved := func(v *version) bool { return !s.isServedBy(v, final) }
 			if !stays || slices.ContainsFunc(served, isUnserved) || s.isDelayed {
 				g.interruptService(s, ReasonTargetPort, fmt.Sprintf("requests to the new pods of %s fail while it leads to port %s, which only the old pods have", next.workload.Key, from.String()),
-					"use a targetPort name that both versions have")
+					"give the container's port a name that stays, and use that as the targetPort")
 			}
 		}
 	}

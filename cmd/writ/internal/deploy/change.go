@@ -260,7 +260,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 		return ui.Encode(o.Output, committed{Plan: change.Plan, Revision: revision})
 	}
 	if !o.HidePlan {
-		fmt.Fprintf(ui.Out, "removed at revision %d%s\n", revision, describeCommit(change.Plan))
+		fmt.Fprintf(ui.Out, "removed the release%s\n", describeCommit(change.Plan))
 	}
 	return nil
 }

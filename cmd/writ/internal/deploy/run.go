@@ -197,7 +197,7 @@ func (c *Change) Finish(ctx context.Context) error {
 	if c.announces && isInterrupted {
 		return diag.List{{
 			Code: "INTERRUPTED", Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", c.Revision()),
-			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, c.Plan.Target.FormatFlag()),
+			Hint: fmt.Sprintf("see 'writ get all -n %[2]s'; apply again to finish it, or 'writ rollback %[1]s -n %s%s' reverts it", c.Plan.Release, c.Plan.Namespace, c.Plan.Target.FormatFlag()),
 		}}
 	}
 	return c.explainRunError(err)

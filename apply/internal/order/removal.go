@@ -1,0 +1,70 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+// findRemovals reports what the desired version removes although it is still asked for.
+func (g *graph) findRemovals() {
+	for _, n := range g.nodes {
+		for _, c := range n.nextCalls {
+			g.findRemovedService(c)
+		}
+		if n.IsWritten {
+			g.findRemovedHosts(n)
+		}
+	}
+
+	for _, doc := range g.Declarations { // a policy may have left them out
+		if c, isKnown := g.readRule(nil, doc); isKnown {
+			g.findRemovedService(c)
+		}
+	}
+}
+
+// findRemovedService reports a pruned Service that a desired call goes to.
+func (g *graph) findRemovedService(c call) {
+	if s := g.services[c.service]; s != nil && s.isDeleted() && !c.caller.isDeleted() {
+		g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "remove its callers in the same apply")
+	}
+}
+
+// findRemovedHosts reports the hosts that a route serves now, and that no desired route has.
+func (g *graph) findRemovedHosts(route *node) {
+	hosts := reference.ListRouteHosts(route.Live)
+	if len(hosts) == 0 || !slices.ContainsFunc(route.liveCalls, g.isAnswered) {
+		return
+	}
+
+	// A route without hosts, or one whose hosts Writ cannot read, may serve any.
+	for _, n := range g.nodes {
+		if n.Desired.IsZero() || !reference.IsRoute(n.Key) {
+			continue
+		}
+
+		remaining := reference.ListRouteHosts(n.Desired)
+		if len(remaining) == 0 && n.IsWritten {
+			return
+		}
+		hosts = slices.DeleteFunc(hosts, func(host string) bool { return coversHost(remaining, host) })
+	}
+
+	if len(hosts) > 0 {
+		i := Interruption{Key: route.Key, Reason: ReasonRemoved, Why: "no route of this release serves its hosts any more", Hosts: hosts}
+		i.Hint = "keep the old hosts beside the new until their clients have moved"
+		g.addInterruption(i, nil)
+	}
+}
+
+// coversHost reports whether any of patterns, which may begin with "*.", matches a host.
+func coversHost(patterns []string, host string) bool {
+	_, domain, _ := strings.Cut(host, ".")
+	return slices.Contains(patterns, host) || slices.Contains(patterns, "*."+domain) || slices.Contains(patterns, "*")
+}
+
+// isAnswered reports whether the Service of a live call has ready pods.
+func (g *graph) isAnswered(c call) bool { return len(g.listReady(g.findService(c).live)) > 0 }
