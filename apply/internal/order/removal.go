@@ -29,7 +29,7 @@ func (g *graph) findRemovals() {
 // findRemovedService reports a pruned Service that a desired call goes to.
 func (g *graph) findRemovedService(c call) {
 	if s := g.services[c.service]; s != nil && s.isDeleted() && !c.caller.isDeleted() {
-		g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "remove its callers in the same apply")
+		g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "also remove the Dependency or the route that names it")
 	}
 }
 
@@ -54,9 +54,11 @@ func (g *graph) findRemovedHosts(route *node) {
 	}
 
 	if len(hosts) > 0 {
-		i := Interruption{Key: route.Key, Reason: ReasonRemoved, Why: "no route of this release serves its hosts any more", Hosts: hosts}
-		i.Hint = "keep the old hosts beside the new until their clients have moved"
-		g.addInterruption(i, nil)
+		g.addInterruption(Interruption{
+			Key: route.Key, Reason: ReasonRemoved, Hosts: hosts,
+			Why:  "the release no longer serves " + strings.Join(hosts, ", "),
+			Hint: "keep each old host until its clients have moved",
+		}, nil)
 	}
 }
 

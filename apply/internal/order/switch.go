@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render/annotation"
 )
@@ -188,8 +190,16 @@ func (g *graph) findPortConflicts(s *service, served []*version) {
 			isUnserved := func(v *version) bool { return !s.isServedBy(v, final) }
 			if !stays || slices.ContainsFunc(served, isUnserved) || s.isDelayed {
 				g.interruptService(s, ReasonTargetPort, fmt.Sprintf("requests to the new pods of %s fail while it leads to port %s, which only the old pods have", next.workload.Key, from.String()),
-					"give the container's port a name that stays, and use that as the targetPort")
+					adviseTargetPort(from))
 			}
 		}
 	}
+}
+
+// adviseTargetPort says how a targetPort can fit both versions, given the one that does not.
+func adviseTargetPort(target intstr.IntOrString) string {
+	if target.Type == intstr.String {
+		return `while the name changes, use the port's number as the targetPort; the library's apps do that with compat: targetPort: "target"`
+	}
+	return "use a targetPort name that both versions have"
 }
