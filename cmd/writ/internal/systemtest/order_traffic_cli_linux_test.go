@@ -18,6 +18,8 @@ const (
 	workingTimeout = 3 * time.Minute
 	// brokenTimeout leaves a broken version the time to reach its pods.
 	brokenTimeout = 15 * time.Second
+	// lockTime is how long a killed apply may keep its release locked on Kubernetes, and a margin.
+	lockTime = 12 * time.Second
 )
 
 // deployByCLI plays a commit with 'writ apply' or 'writ rollback'.
@@ -32,7 +34,9 @@ func (r *trafficRun) deployByCLI(commit changes.Commit) error {
 		// The test cannot count the writes of another process, so it counts seconds.
 		ctx, cancel := context.WithTimeout(r.t.Context(), time.Duration(commit.KillAfter)*time.Second)
 		defer cancel()
-		_ = r.runApply(ctx, args) // it succeeds if it needs less time
+		if err := r.runApply(ctx, args); err != nil && r.cluster.target == apply.Kube { // it succeeds if it needs less time
+			time.Sleep(lockTime)
+		}
 		if commit.IsAbandoned {
 			return nil
 		}
