@@ -286,6 +286,18 @@ func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	}
 }
 
+func TestHookFollowsTheNewPortThatOnlyItCalls(t *testing.T) {
+	buildVersion := func(port int) []string {
+		return []string{formatDeployment("db", "v1"), formatService("db", port), formatDependency("Job", "migrate", "db")}
+	}
+	in := buildInput(t, buildVersion(80), buildVersion(81))
+	in.Hooks = []object.Object{parse(t, "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {restartPolicy: Never}}}}")}
+
+	if got := compute(t, in).Widenings; len(got) != 1 || !got[0].AddsPorts || !got[0].IsForHooks {
+		t.Errorf("got the widenings %+v", got)
+	}
+}
+
 func TestUnknownKindMakesTheAnswerUnknown(t *testing.T) {
 	buildVersion := func(name string) []string {
 		return []string{

@@ -14,17 +14,20 @@ import (
 
 // orderRollouts lets each node that takes over from a serving one wait until its needs are met.
 func (g *graph) orderRollouts() {
+	for _, n := range slices.Concat(g.nodes, g.hooks) {
+		for _, c := range n.nextCalls {
+			if s := g.services[c.service]; s != nil && s.live != nil && s.lacksPort(c) {
+				s.widensPorts = true
+			}
+		}
+	}
+
 	for _, n := range g.nodes {
 		g.attachToWorkload(n)
 		if s := g.services[n.CheckedBy]; s != nil {
 			g.awaitWebhook(n, s)
 		}
 
-		for _, c := range n.nextCalls {
-			if s := g.services[c.service]; s != nil && s.live != nil && s.lacksPort(c) {
-				s.widensPorts = true
-			}
-		}
 		if !g.takesOver(n) {
 			continue
 		}
