@@ -65,12 +65,24 @@ func (r *Run) prepare(ctx context.Context) error {
 		return err
 	}
 
+	return r.commitPreparation(ctx, current)
+}
+
+// commitPreparation commits what the hooks need. The extensions come first, because a new
+// Dependency may name a port that they add.
+func (r *Run) commitPreparation(ctx context.Context, current *record.Release) (err error) {
+	if first := r.Plan.Stages[0]; len(first.Extended) > 0 {
+		if err := r.commitExtensions(ctx, first); err != nil {
+			return err
+		}
+		if current, err = r.journal.read(ctx); err != nil {
+			return err
+		}
+	}
+
 	spec := r.journal.buildAhead(current, string(PhasePrepare), r.early)
 	r.registerHooks(&spec.Journal)
-	if err := r.commitAhead(ctx, current, spec, r.early); err != nil {
-		return err
-	}
-	return r.commitExtensions(ctx, p.Stages[0])
+	return r.commitAhead(ctx, current, spec, r.early)
 }
 
 // isOneCommit reports whether nothing is written before or after the revision.

@@ -9,10 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/binding"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Binding is what the pods of a Dependency's consumer are told.
@@ -192,7 +194,7 @@ func reportSetVariables(d *api.Dependency, setters map[string]string) (problems 
 func listSetVariables(s Getter, d *api.Dependency) map[string]string {
 	setters := map[string]string{}
 	consumer, ok := s.Get(ConsumerKey(d))
-	if !ok {
+	if !ok || isFinishedHook(consumer) {
 		return setters
 	}
 
@@ -204,4 +206,16 @@ func listSetVariables(s Getter, d *api.Dependency) map[string]string {
 		}
 	}
 	return setters
+}
+
+// isFinishedHook reports whether o is the Job of an earlier apply, which the next run of its hook replaces.
+func isFinishedHook(o object.Object) bool {
+	if !api.Job.Is(o) || o.Meta().Annotations[api.AnnotationHookRun] == "" {
+		return false
+	}
+
+	job, err := api.Decode[batchv1.Job](o)
+	return err == nil && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Status == corev1.ConditionTrue && (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed)
+	})
 }

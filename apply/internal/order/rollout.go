@@ -231,19 +231,25 @@ func (g *graph) awaitCall(n *node, c call) {
 	}
 }
 
-// findEarlySuccessor reports a new workload that joins a serving Service before its new instance is
-// ready. Its Dependency cannot precede it.
+// findEarlySuccessor reports a renamed workload that starts before its new instance is ready. Its
+// Dependency cannot precede it.
 func (g *graph) findEarlySuccessor(c call) {
 	if decode[api.Dependency](api.DependencyKind, c.rule.Desired).Spec.Start == "ready" {
 		return
 	}
 
+	var callers []call
 	for _, s := range g.serviceList {
 		if s.widen().selects(c.caller.next) {
-			why := fmt.Sprintf("it leads to the pods of %s before the instance of %s is ready", c.caller.Key, c.rule.Key)
-			g.interruptService(s, ReasonUnordered, why, "give the Dependency start: ready")
+			callers = append(callers, g.callers[s.Key]...)
 		}
 	}
+
+	g.addInterruption(Interruption{
+		Key: c.caller.Key, Reason: ReasonUnordered,
+		Why:  fmt.Sprintf("its pods start before the instance of %s is ready", c.rule.Key),
+		Hint: "give the Dependency start: ready",
+	}, callers)
 }
 
 func (g *graph) awaitService(n *node, s *service) {

@@ -64,8 +64,9 @@ func (e *editor) isLikely(oneIn int) bool { return e.random.IntN(oneIn) == 0 }
 // addApp invalidates the pointers to other apps.
 func (e *editor) addApp() *App {
 	name := e.name("app")
+	service := e.name("service")
 	e.Apps = append(e.Apps, App{
-		ID: e.serial, Name: name, Selector: name, Service: e.name("service"), Replicas: 1, Port: 80, ContainerPort: 8080, HasOffer: e.isLikely(3),
+		ID: e.serial, Name: name, Selector: name, Service: service, Replicas: 1, Port: 80, ContainerPort: 8080, HasOffer: e.isLikely(3),
 	})
 	return &e.Apps[len(e.Apps)-1]
 }

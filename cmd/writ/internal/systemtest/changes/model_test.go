@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -24,7 +25,7 @@ import (
 )
 
 var (
-	sequenceCount = flag.Int("sequences", 0, "how many sequences TestModel runs, in any suite")
+	sequenceCount = flag.Uint64("sequences", 0, "how many sequences TestModel runs, in any suite")
 	firstSeed     = flag.Uint64("seed", 1, "the seed of the first sequence")
 	shortens      = flag.Bool("shorten", true, "shorten each sequence that fails")
 )
@@ -35,6 +36,9 @@ const (
 	fullSequences      = 1000
 )
 
+// hardSeeds have found faults that the first seeds do not. A change of the generator gives them other sequences.
+var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946}
+
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
 // clock. Pods become ready in random order. It checks three invariants after every write:
 //
@@ -42,18 +46,10 @@ const (
 //  2. No connection is allowed that no version declares.
 //  3. After a success, exactly the desired objects and access remain.
 func TestModel(t *testing.T) {
-	count := *sequenceCount
-	if count == 0 {
-		testenv.RequireSuite(t, "slow")
-		count = usualSequences
-		if testenv.IsFull() {
-			count = fullSequences
-		}
-	}
-
+	seeds := listSeeds(t)
 	generator := Generator{HasInstances: true, HasRivals: true}
 	counts := map[string]int{}
-	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
+	for _, seed := range seeds {
 		sequence := generator.Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
 
@@ -78,10 +74,24 @@ func TestModel(t *testing.T) {
 	}
 
 	for _, kind := range generator.ListEditKinds() {
-		if counts[kind] == 0 && count >= fullSequences {
+		if counts[kind] == 0 && len(seeds) >= fullSequences {
 			t.Errorf("the edit %q never occurred", kind)
 		}
 	}
+}
+
+func listSeeds(t *testing.T) (seeds []uint64) {
+	count := *sequenceCount
+	if count == 0 {
+		testenv.RequireSuite(t, "slow")
+		count = testenv.ChooseRounds(usualSequences, fullSequences)
+		seeds = slices.DeleteFunc(slices.Clone(hardSeeds), func(seed uint64) bool { return seed <= count })
+	}
+
+	for i := range count {
+		seeds = append(seeds, *firstSeed+i)
+	}
+	return seeds
 }
 
 // session is one run of a sequence. The seed also chooses the target and the driver.
@@ -268,7 +278,7 @@ func (s *session) noteSettings(p Project) {
 		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
 
 		// A Dependency cannot precede its consumer, which a rename makes new.
-		if app.Instance.ID != 0 && app.Selector != app.Name && s.target == apply.Writ {
+		if app.Instance.ID != 0 && app.IsRenamed() && s.target == apply.Writ {
 			s.isEarlySuccessorAllowed = true
 		}
 

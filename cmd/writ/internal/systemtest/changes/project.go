@@ -130,6 +130,9 @@ func (p Project) Format(pods Pods) string {
 // Host returns the public host of the app's route.
 func (a App) Host() string { return fmt.Sprintf("app-%d.example.com", a.ID) }
 
+// IsRenamed reports whether the Deployment has lost its first name.
+func (a App) IsRenamed() bool { return a.Name != fmt.Sprint("app-", a.ID-1) }
+
 // FormatVersion returns the value of the pods' variable VERSION.
 func (a App) FormatVersion() string { return fmt.Sprint(a.Image, ".", a.Variable) }
 
