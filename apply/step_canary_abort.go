@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/protect"
@@ -12,6 +13,8 @@ import (
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/cluster/sleep"
 )
 
 // planRestores plans the end of the hold for the release's Deployments.
@@ -55,16 +58,83 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key
 		return nil, err
 	}
 
-	isDeleted := func(k object.Key) bool {
-		return slices.ContainsFunc(deletions, func(o ObjectPlan) bool { return o.Key == k })
+	// Pods that serve still finish their requests, so what they call goes after them.
+	var serving []object.Key
+	if len(deletions) > 0 {
+		serving = r.listServingCanaryPods(ctx, changes)
 	}
+	if len(serving) > 0 {
+		deletions = nil
+	}
+
 	spec := current.CopySpec()
-	record.UndoCanary(&spec, running.PendingHooks, isDeleted)
+	record.UndoCanary(&spec, running.PendingHooks, isAmong(deletions))
 	if failure := failed.result.Failure; failure != "" {
 		spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Deployment: &failed.Key, Failure: fmt.Sprintf("%s: %s", failed.Key, failure), FailedAt: timestamp()}
 	}
 
 	_, err = r.journal.amend(ctx, current, spec, append(changes, deletions...))
+	if err != nil || len(serving) == 0 {
+		return kept, err
+	}
+
+	r.awaitCanaryPods(ctx, serving)
+	err = retryStale(func() (err error) {
+		kept, err = r.deleteCanaryObjects(ctx, running.Created)
+		return err
+	})
+	return kept, err
+}
+
+func isAmong(objects []ObjectPlan) func(object.Key) bool {
+	return func(k object.Key) bool {
+		return slices.ContainsFunc(objects, func(o ObjectPlan) bool { return o.Key == k })
+	}
+}
+
+// listServingCanaryPods returns the ready new pods of the Deployments that restores change.
+func (r *Run) listServingCanaryPods(ctx context.Context, restores []ObjectPlan) (serving []object.Key) {
+	for _, o := range restores {
+		pods, _ := ListCanaryPods(ctx, r.client, o.Key) // unreadable pods must not prevent their removal
+		for _, pod := range pods {
+			if podstate.IsReady(pod) {
+				serving = append(serving, api.Pod.Key(pod.Namespace, pod.Name))
+			}
+		}
+	}
+	return serving
+}
+
+// maxCanaryDrain is how long the objects of a failed canary wait for its pods to end.
+const maxCanaryDrain = 30 * time.Second
+
+func (r *Run) awaitCanaryPods(ctx context.Context, pods []object.Key) {
+	ctx, cancel := context.WithTimeout(ctx, maxCanaryDrain)
+	defer cancel()
+
+	isGone := func(k object.Key) bool {
+		pod, err := request.Get(ctx, r.client, k)
+		return err == nil && pod.IsZero()
+	}
+	for pods = slices.DeleteFunc(pods, isGone); len(pods) > 0 && sleep.For(ctx, oldPodsInterval); {
+		pods = slices.DeleteFunc(pods, isGone)
+	}
+}
+
+// deleteCanaryObjects deletes what was created for a canary whose end is recorded already.
+func (r *Run) deleteCanaryObjects(ctx context.Context, created []object.Key) (kept []object.Key, _ error) {
+	current, err := r.journal.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	deletions, kept, err := r.planCleanup(ctx, current, created)
+	if err != nil {
+		return nil, err
+	}
+
+	spec := current.CopySpec()
+	record.ForgetObjects(&spec, isAmong(deletions))
+	_, err = r.journal.amend(ctx, current, spec, deletions)
 	return kept, err
 }
 

@@ -51,8 +51,7 @@ func EndHooks(spec *api.ReleaseSpec) {
 // UndoCanary returns the release's progress to its state before a canary, when pendingHooks
 // were pending. isDeleted reports which of the canary's objects are removed.
 func UndoCanary(spec *api.ReleaseSpec, pendingHooks string, isDeleted func(object.Key) bool) {
-	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(ItemKey(i)) })
-	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
+	ForgetObjects(spec, isDeleted)
 	spec.Canary = nil
 	spec.PendingHooks = pendingHooks
 
@@ -60,6 +59,12 @@ func UndoCanary(spec *api.ReleaseSpec, pendingHooks string, isDeleted func(objec
 		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}
 		spec.Installing = spec.Installing && pendingHooks != ""
 	}
+}
+
+// ForgetObjects removes deleted objects from the release's inventory and journal.
+func ForgetObjects(spec *api.ReleaseSpec, isDeleted func(object.Key) bool) {
+	spec.Inventory = slices.DeleteFunc(spec.Inventory, func(i api.InventoryItem) bool { return isDeleted(ItemKey(i)) })
+	spec.Journal.Written = slices.DeleteFunc(spec.Journal.Written, isDeleted)
 }
 
 // ForgetRunningCanary keeps a failure from deleting what was created for an earlier canary,

@@ -37,7 +37,7 @@ const (
 )
 
 // hardSeeds have found faults that the first seeds do not. A change of the generator gives them other sequences.
-var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946}
+var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946, 3409}
 
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
 // clock. Pods become ready in random order. It checks three invariants after every write:
