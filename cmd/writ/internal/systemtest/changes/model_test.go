@@ -216,7 +216,7 @@ func asksForNewPlan(err error) bool {
 	}
 
 	_, isStale := errors.AsType[*apply.StaleError](err)
-	return isStale || strings.Contains(err.Error(), "since the plan was made") || strings.HasSuffix(err.Error(), "is being deleted")
+	return isStale || strings.Contains(err.Error(), "since the plan was made") || strings.Contains(err.Error(), " being deleted")
 }
 
 func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {
