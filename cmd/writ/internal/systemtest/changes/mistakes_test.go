@@ -34,7 +34,7 @@ func TestModelFindsMistakes(t *testing.T) {
 
 	for _, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
-			arguments := []string{"test", "-vet=off", "-failfast", "-overlay", m.writeOverlay(t), "-run", "^TestModel$", ".", "-args", "-sequences", "200", "-shorten=false"}
+			arguments := []string{"test", "-vet=off", "-overlay", m.writeOverlay(t), "-run", "^TestModel$", ".", "-args", "-sequences", "200", "-first", "-shorten=false"}
 			output, err := exec.CommandContext(t.Context(), "go", arguments...).CombinedOutput()
 
 			violation := violationLine.Find(output)

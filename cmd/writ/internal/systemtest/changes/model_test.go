@@ -27,6 +27,7 @@ import (
 var (
 	sequenceCount = flag.Uint64("sequences", 0, "how many sequences TestModel runs, in any suite")
 	firstSeed     = flag.Uint64("seed", 1, "the seed of the first sequence")
+	stopsEarly    = flag.Bool("first", false, "skip the remaining sequences after a failure")
 	shortens      = flag.Bool("shorten", true, "shorten each sequence that fails")
 )
 
@@ -49,12 +50,17 @@ func TestModel(t *testing.T) {
 	seeds := listSeeds(t)
 	generator := Generator{HasInstances: true, HasRivals: true}
 	counts := map[string]int{}
+	hasFailed := t.Failed
 	for _, seed := range seeds {
 		sequence := generator.Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
+			if *stopsEarly && hasFailed() {
+				t.Skip("another sequence has failed")
+			}
+
 			violation, log := runSequence(t, seed, sequence)
 			if violation == "" {
 				return
