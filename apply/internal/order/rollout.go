@@ -238,18 +238,19 @@ func (g *graph) findEarlySuccessor(c call) {
 		return
 	}
 
-	var callers []call
-	for _, s := range g.serviceList {
-		if s.widen().selects(c.caller.next) {
-			callers = append(callers, g.callers[s.Key]...)
-		}
+	// Only a Service shows that it takes over from other pods.
+	i := slices.IndexFunc(g.serviceList, func(s *service) bool {
+		return (s.final.selects(c.caller.next) || s.widen().selects(c.caller.next)) && len(g.listReady(s.live)) > 0
+	})
+	if i < 0 {
+		return
 	}
 
 	g.addInterruption(Interruption{
 		Key: c.caller.Key, Reason: ReasonUnordered,
 		Why:  fmt.Sprintf("its pods start before the instance of %s is ready", c.rule.Key),
 		Hint: "give the Dependency start: ready",
-	}, callers)
+	}, g.callers[g.serviceList[i].Key])
 }
 
 func (g *graph) awaitService(n *node, s *service) {

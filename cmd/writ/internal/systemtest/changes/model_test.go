@@ -38,7 +38,7 @@ const (
 )
 
 // hardSeeds have found faults that the first seeds do not. A change of the generator gives them other sequences.
-var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946, 3409}
+var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946, 3409, 6248}
 
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
 // clock. Pods become ready in random order. It checks three invariants after every write:
@@ -222,7 +222,8 @@ func asksForNewPlan(err error) bool {
 	}
 
 	_, isStale := errors.AsType[*apply.StaleError](err)
-	return isStale || strings.Contains(err.Error(), "since the plan was made") || strings.Contains(err.Error(), " being deleted")
+	_, isSuperseded := errors.AsType[*apply.SupersededError](err)
+	return isStale || isSuperseded || strings.Contains(err.Error(), "since the plan was made") || strings.Contains(err.Error(), " being deleted")
 }
 
 func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {
