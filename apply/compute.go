@@ -262,7 +262,7 @@ func (p *planner) planRevision(ctx context.Context) error {
 		return err
 	}
 	p.warnOfRenamedInstances()
-	p.warnOfRemovedIssuers()
+	p.warnAboutRouting()
 	if err := p.warnOfTerminatingClaims(ctx); err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ func (p *planner) dryRun(ctx context.Context) error {
 		return err
 	}
 
+	p.planHeadlessReplacements()
 	p.revision = p.release.ClusterRevision
 	for {
 		t, err := p.buildTransaction()

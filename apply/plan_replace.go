@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/risk"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/volume"
@@ -39,19 +40,35 @@ func (p *planner) planReplacements(err error, items []*item) bool {
 		if it.Action != Update || !isReplaceable(it.kind) || !it.kind.Custom && (c.code != api.CodeImmutable || c.path == "") {
 			continue
 		}
-		it.Action = Replace
-		it.immutable = cmp.Or(c.path, "it")
-		it.Why = it.immutable + inPlace
-		if it.KeepsPods {
-			it.Why += "; its pods keep running"
-		} else {
-			it.Lost = lost(it)
-		}
-		it.Transfer = nil
-		it.ReplaceAllowed = matchSelectors(p.options.AllowReplace, it.Key)
+		p.markReplaced(it, cmp.Or(c.path, "it"))
 		replaced[it] = true
 	}
 	return len(replaced) > 0
+}
+
+// planHeadlessReplacements replaces the Services that stop being headless. A server accepts that
+// update, and leaves them headless.
+func (p *planner) planHeadlessReplacements() {
+	for _, it := range p.items {
+		if it.Action == Update && risk.StopsBeingHeadless(it.live, it.Object) {
+			p.markReplaced(it, ".spec.clusterIP")
+		}
+	}
+}
+
+// markReplaced turns an update into a replacement, because of an immutable field.
+func (p *planner) markReplaced(it *item, path string) {
+	it.Action = Replace
+	it.immutable = path
+	it.Why = path + inPlace
+	if it.KeepsPods {
+		it.Why += "; its pods keep running"
+	} else {
+		it.Lost = lost(it)
+	}
+
+	it.Transfer = nil
+	it.ReplaceAllowed = matchSelectors(p.options.AllowReplace, it.Key)
 }
 
 // isReplaceable excludes the kinds whose deletion takes unrelated objects along.

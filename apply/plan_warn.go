@@ -37,9 +37,10 @@ func (p *planner) warnAboutQuotas(ctx context.Context, rollouts []Rollout) error
 	return err
 }
 
-// warnOfRemovedIssuers warns of the Ingresses that lose their automatic certificates.
-func (p *planner) warnOfRemovedIssuers() {
-	for _, text := range warning.CheckIssuers(p.buildWarningInput().Changes, p.backend.servesWritKinds()) {
+// warnAboutRouting warns of the Ingresses and the Services that do less than their documents suggest.
+func (p *planner) warnAboutRouting() {
+	changes := p.buildWarningInput().Changes
+	for _, text := range append(warning.CheckIssuers(changes, p.backend.servesWritKinds()), warning.CheckHeadlessPorts(changes)...) {
 		p.warnOnce(text)
 	}
 }

@@ -108,7 +108,7 @@ func (p *planner) addWaves(ctx context.Context) error {
 	for i, s := range ordered[:len(ordered)-1] {
 		err := p.dryRunWaves(ctx, positions, i)
 		if err == nil {
-			stages = append(stages, Stage{Phase: PhaseWave, Weight: s.Wave, Members: s.Members, Awaited: s.Awaited})
+			stages = append(stages, Stage{Phase: PhaseWave, Weight: s.Wave, Members: s.Members, Awaited: s.Awaited, AwaitsOldPods: s.AwaitsOldPods})
 		} else if len(ordered[i+1].Members) == 0 && !errors.Is(err, errMoved) {
 			final = s // it is valid only together with the deletions
 		} else {

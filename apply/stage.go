@@ -61,6 +61,8 @@ type Stage struct {
 	// Awaited lists what must be ready before the stage after this wave. If it is empty, that
 	// is all Members.
 	Awaited []object.Key `json:"awaited,omitempty"`
+	// AwaitsOldPods says that the release's stopping pods must also have ended before that stage.
+	AwaitsOldPods bool `json:"awaitsOldPods,omitempty"`
 	// Providers lists the workloads that must be ready before the hooks start.
 	Providers []object.Key `json:"providers,omitempty"`
 	// Hooks lists the hooks, which run one at a time.
@@ -175,6 +177,9 @@ func (p *Plan) describeStage(s Stage) string {
 		return "prepare the logins, and wait until they can be used"
 	case s.Phase == PhasePrepare:
 		return "apply what the hooks need"
+	case s.AwaitsOldPods:
+		s.AwaitsOldPods = false
+		return p.describeStage(s) + ", and for the old pods to end"
 	case s.Phase == PhaseWave && len(s.Awaited) > 0 && len(s.Awaited) <= maxNamedAwaited:
 		return fmt.Sprintf("wave %d, then wait for %s", s.Weight, some(formatKeys(s.Awaited)))
 	case s.Phase == PhaseWave:

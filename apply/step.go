@@ -179,6 +179,9 @@ func (r *Run) listWaveSteps(limits timeouts) (steps []step) {
 				step{phase: PhaseWave, wave: s.Weight, action: r.awaitWave(s, limits.wave), timeout: limits.wave},
 				step{phase: PhaseWave, wave: s.Weight, action: r.recordJobs(s.listAwaited()), followsFailure: true},
 			)
+			if s.AwaitsOldPods {
+				steps = append(steps, step{phase: PhaseWave, wave: s.Weight, action: &drainStep{Run: r}, timeout: limits.wave})
+			}
 			if slices.ContainsFunc(s.Awaited, func(k object.Key) bool { return hasKind(k, api.Service) }) {
 				steps = append(steps, step{phase: PhaseWave, wave: s.Weight, action: once(r.awaitNetwork)})
 			}

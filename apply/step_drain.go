@@ -50,12 +50,35 @@ func (s *pruneStep) advance(ctx context.Context) (status, error) {
 		return passed, err
 	}
 
-	const message = "it is stopping, and keeps what it calls until it has ended"
-	pending := Progress{Key: s.draining, Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}}
-	if s.draining != reported {
-		s.options.Progress(pending)
+	return s.awaitOldPod(s.draining, reported), nil
+}
+
+// drainStep passes when no pod of the release is stopping.
+type drainStep struct {
+	*Run
+	stopping object.Key
+}
+
+func (s *drainStep) advance(ctx context.Context) (status, error) {
+	deletions := slices.DeleteFunc(slices.Clone(s.Plan.Objects), func(o ObjectPlan) bool { return o.Action != Delete })
+	old, err := s.findOldPods(ctx, deletions)
+	if err != nil || old.stopping.Name == "" {
+		return passed, err
 	}
-	return retryAfter(oldPodsInterval, &WaitError{Pending: []Progress{pending}, Cause: context.DeadlineExceeded}), nil
+
+	reported := s.stopping
+	s.stopping = old.stopping
+	return s.awaitOldPod(s.stopping, reported), nil
+}
+
+// awaitOldPod returns the status of a step that waits for a pod. It reports the pod unless it has done so last.
+func (r *Run) awaitOldPod(pod, reported object.Key) status {
+	const message = "it is stopping, and keeps what it calls until it has ended"
+	pending := Progress{Key: pod, Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}}
+	if pod != reported {
+		r.options.Progress(pending)
+	}
+	return retryAfter(oldPodsInterval, &WaitError{Pending: []Progress{pending}, Cause: context.DeadlineExceeded})
 }
 
 // keepForOldPods takes the changes that an old pod would notice out of those of PhasePrune.

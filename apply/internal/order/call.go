@@ -103,8 +103,8 @@ func (g *graph) addUnenforcedCalls() {
 
 		c.caller.nextCalls = append(c.caller.nextCalls, c)
 		if s := g.services[c.service]; s != nil && s.live != nil && !s.isNew() {
-			if len(s.live.selectPorts(c.ports)) == 0 {
-				c.ports = nil // the number has changed
+			if len(s.live.selectPorts(c.ports)) == 0 || (c.caller.ReplacesPods && s.losesPort()) {
+				c.ports = nil // the old pods may call another port
 			}
 			c.caller.liveCalls = append(c.caller.liveCalls, c)
 		}

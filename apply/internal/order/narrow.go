@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
@@ -253,49 +252,6 @@ func (g *graph) keepServicesOf(workload *node) {
 	for _, n := range workload.attached {
 		n.IsDeferred = n.IsDeferred || n.isDeleted() && n.MakesWayFor.Name == "" && !n.is(api.Secret)
 	}
-}
-
-// keepPolicies keeps the policies that are about a Service or about pods which stay for now.
-func (g *graph) keepPolicies() {
-	for _, n := range g.nodes {
-		policy := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, n.Live)
-		if policy == nil || !n.IsWritten || FindConsumer(n.Live).Name != "" || IsCopy(n.Live) {
-			continue
-		}
-
-		for _, workload := range g.workloads {
-			if workload.Key.Namespace == n.Key.Namespace && slices.ContainsFunc(workload.running, func(v *version) bool { return matches(&policy.Spec.PodSelector, v.labels) }) {
-				g.keepPolicy(n, workload)
-			}
-		}
-	}
-}
-
-func (g *graph) keepPolicy(policy, workload *node) {
-	isGenerated := lower.IsPolicy(policy.Live)
-	switch next := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, policy.Desired); {
-	case isGenerated && next == nil:
-		s := g.findPolicyService(policy.Live, func(s *service) *form { return s.live })
-		policy.IsDeferred = policy.IsDeferred || workload.retires() || s != nil && s.IsDeferred
-	case isGenerated:
-		if workload.changesRelease() && workload.mayHaveTraffic() {
-			g.keepRule(policy)
-		}
-	case next == nil:
-		// The generated policies that replace it admit only pods with Writ's labels.
-		gainsLabels := lower.FindRelease(workload.Live) == "" && lower.FindRelease(workload.Desired) != "" && workload.mayHaveTraffic()
-		policy.IsDeferred = policy.IsDeferred || workload.retires() || gainsLabels && g.isolates(policy.Key.Namespace)
-	case workload.retires() || workload.rolls():
-		isLeft := func(v *version) bool { return v.isReady && !matches(&next.Spec.PodSelector, v.labels) }
-		if slices.ContainsFunc(workload.running, isLeft) {
-			g.warn("%s stops applying to the old pods of %s while they still serve; to avoid this, give it a new name", policy.Key, workload.Key)
-		}
-	}
-}
-
-// isolates reports whether the release is to enforce its Dependencies in a namespace.
-func (g *graph) isolates(namespace string) bool {
-	return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.Key.Namespace == namespace && lower.IsDefaultPolicy(n.Desired) })
 }
 
 // keepClasses keeps the pruned classes and Blueprints while a Dependency on a class stays. One

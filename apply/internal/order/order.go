@@ -114,6 +114,7 @@ func Compute(in Input) (Result, error) {
 	g.orderSwitches()
 	g.orderRollouts()
 	g.prepareHooks()
+	g.orderTargets()
 	g.schedule()
 	g.findStops()
 	g.findRemovals()

@@ -271,6 +271,62 @@ func TestRemovedHostIsAnnounced(t *testing.T) {
 	}
 }
 
+func formatRoute(name, host, service string) string {
+	return fmt.Sprintf("{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: %s}, spec: {hostnames: [%s], rules: [{backendRefs: [{name: %s, port: 80}]}]}}", name, host, service)
+}
+
+func TestNewRouteWaitsOnlyOnAServedHost(t *testing.T) {
+	live := []string{formatRoute("web", "shop.example.com", "web"), formatDeployment("web", "v1"), formatService("web", 80)}
+
+	for host, stages := range map[string]int{"shop.example.com": 2, `"*.example.com"`: 2, "": 2, "admin.example.com": 0} {
+		desired := append([]string{formatRoute("admin", host, "admin"), formatDeployment("admin", "v1"), formatService("admin", 80)}, live...)
+		if got := compute(t, buildInput(t, live, desired)).Stages; len(got) != stages {
+			t.Errorf("with the host %s: got the stages %+v, want %d", host, got, stages)
+		}
+	}
+}
+
+func TestReversedDependencyChangesItsOldConsumerFirst(t *testing.T) {
+	buildVersion := func(image, consumer, provider string) []string {
+		return []string{
+			formatDeployment("api", image), formatService("api", 80), formatDeployment("store", image), formatService("store", 80),
+			formatDependency("Deployment", consumer, provider),
+		}
+	}
+
+	result := compute(t, buildInput(t, buildVersion("v1", "api", "store"), buildVersion("v2", "store", "api")))
+	if diff := cmp.Diff([][]string{{"api"}, {"store"}}, listStages(result, "Deployment")); diff != "" {
+		t.Errorf("the stages differ (-want +got):\n%s", diff)
+	}
+}
+
+func TestDroppedPortOutlastsItsCallers(t *testing.T) {
+	useRPC := strings.NewReplacer("http", "rpc", "8080", "9090", "port: 80", "port: 90").Replace
+	addRPC := strings.NewReplacer("containerPort: 8080}", "containerPort: 8080}, {name: rpc, containerPort: 9090}",
+		"targetPort: http}", "targetPort: http}, {name: rpc, port: 90, targetPort: rpc}").Replace
+
+	api := []string{formatDeployment("api", "v1"), formatService("api", 80)}
+	callers := []string{formatDeployment("web", "v1"), formatDependency("Deployment", "web", "api")}
+	desired := []string{useRPC(api[0]), useRPC(api[1]), formatDeployment("web", "v2"), useRPC(callers[1])}
+
+	t.Run("the old pods serve the remaining port", func(t *testing.T) {
+		result := compute(t, buildInput(t, append([]string{addRPC(api[0]), addRPC(api[1])}, callers...), desired))
+		if diff := cmp.Diff([][]string{{"web"}, {"api"}}, listStages(result, "Deployment")); diff != "" {
+			t.Fatalf("the stages differ (-want +got):\n%s", diff)
+		}
+		if !result.Stages[0].AwaitsOldPods || len(result.Interruptions) > 0 {
+			t.Errorf("got %+v", result)
+		}
+	})
+
+	t.Run("only the new pods serve it", func(t *testing.T) {
+		got := compute(t, buildInput(t, append(api, callers...), desired)).Interruptions
+		if len(got) != 1 || got[0].Reason != ReasonTargetPort || !strings.Contains(got[0].Hint, "remove it in a later apply") {
+			t.Errorf("got the interruptions %v", got)
+		}
+	})
+}
+
 func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
 		buildVersion := func(image string) []string {

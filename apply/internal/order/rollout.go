@@ -38,6 +38,7 @@ func (g *graph) orderRollouts() {
 		for _, c := range n.nextCalls {
 			g.awaitAnswer(n, c, map[*node]bool{n: true})
 		}
+		g.avoidLoops(n)
 	}
 }
 
@@ -131,23 +132,6 @@ func (g *graph) takesOver(n *node) bool {
 }
 
 func (g *graph) hasReadyPods() bool { return slices.ContainsFunc(g.workloads, (*node).hasReadyPods) }
-
-// replacesRoute reports whether a route serves now, or is new beside a pruned route that does.
-// The two then change together, because a controller may refuse two routes for one host.
-func (g *graph) replacesRoute(n *node) (isServing bool) {
-	if !n.isCreated() {
-		return slices.ContainsFunc(n.liveCalls, g.isAnswered)
-	}
-
-	for _, old := range g.nodes {
-		isPredecessor := old.isDeleted() && reference.IsRoute(old.Key) && reference.IsRoute(n.Key) && old.Key.Namespace == n.Key.Namespace
-		if isPredecessor && slices.ContainsFunc(old.liveCalls, g.isAnswered) {
-			n.goWith(old)
-			isServing = true
-		}
-	}
-	return isServing
-}
 
 // isMet reports whether a desired call gets an answer from the start of the apply. Only a
 // Service of the release can be known not to.

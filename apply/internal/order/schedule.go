@@ -21,6 +21,8 @@ type Stage struct {
 	Members []object.Key
 	// Awaited must be ready before the next stage. It is nil if that is all members.
 	Awaited []object.Key
+	// AwaitsOldPods says that the stopping pods must also have ended by then.
+	AwaitsOldPods bool
 }
 
 // edge says that a node is not written before another.
@@ -30,6 +32,8 @@ type edge struct {
 	isStrict bool
 	// isOptional lets a cycle or a declared wave overrule the edge.
 	isOptional bool
+	// awaitsOldPods makes it wait until the other's old pods have ended too.
+	awaitsOldPods bool
 }
 
 func (n *node) follow(other *node, e edge) {
@@ -37,6 +41,12 @@ func (n *node) follow(other *node, e edge) {
 	if other != n && !slices.Contains(n.edges, e) {
 		n.edges = append(n.edges, e)
 	}
+}
+
+// outlast lets the live form of a node stay until a caller's running version has ended.
+func (n *node) outlast(caller *node) {
+	hasPods := len(caller.running) > 0
+	n.follow(caller, edge{isStrict: hasPods, isOptional: true, awaitsOldPods: hasPods})
 }
 
 // goWith puts two nodes into one stage.
@@ -217,6 +227,9 @@ func (g *graph) fillStages(stages []Stage, nodes []*node, hasWaves bool) []Stage
 
 	for i := range last {
 		stages[i].Awaited = listAwaited(nodes, i, stages[i].Members)
+		stages[i].AwaitsOldPods = slices.ContainsFunc(nodes, func(n *node) bool {
+			return n.stage == i+1 && slices.ContainsFunc(n.edges, func(e edge) bool { return e.awaitsOldPods })
+		})
 	}
 	for _, later := range stages[last+1:] {
 		stages[last].Members = append(stages[last].Members, later.Members...)

@@ -139,6 +139,20 @@ func (f *form) findPort(like corev1.ServicePort) (corev1.ServicePort, bool) {
 	return f.Spec.Ports[i], true
 }
 
+// losesPort reports whether the final form of a live Service lacks one of its ports.
+func (s *service) losesPort() bool {
+	return slices.ContainsFunc(s.live.Spec.Ports, func(port corev1.ServicePort) bool {
+		_, stays := s.final.findPort(port)
+		return !stays
+	})
+}
+
+// dropsPort reports whether a Service stays, and has a live port under neither its number nor its name.
+func (s *service) dropsPort(port corev1.ServicePort) bool {
+	_, stays := s.final.findPort(port)
+	return !stays && s.final != nil && findNamesake(s.final.Spec.Ports, port) == nil
+}
+
 func isSamePort(a, b corev1.ServicePort) bool {
 	return a.Port == b.Port && cmp.Or(a.Protocol, corev1.ProtocolTCP) == cmp.Or(b.Protocol, corev1.ProtocolTCP)
 }

@@ -1,10 +1,7 @@
 package order
 
 import (
-	"fmt"
 	"slices"
-
-	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render/annotation"
@@ -30,7 +27,6 @@ func (g *graph) orderSwitches() {
 		for _, workload := range listWorkloads(served) {
 			g.keepBackend(s, workload, served)
 		}
-		g.findPortConflicts(s, served)
 	}
 }
 
@@ -150,7 +146,7 @@ func (g *graph) holdBackend(s *service, workload *node) {
 
 	for _, c := range g.callers[s.Key] {
 		if c.isRunning() && c.isEnding() && c.caller != workload && !c.caller.isDeleted() {
-			workload.follow(c.caller, edge{isStrict: len(c.caller.running) > 0, isOptional: true})
+			workload.outlast(c.caller)
 		}
 	}
 	g.findEmptied(s)
@@ -166,40 +162,4 @@ func (g *graph) findEmptied(s *service) {
 	if isMoved || staysCalled {
 		g.interruptService(s, ReasonRemoved, "it is left without pods, so all requests to it will fail", "give its workload replicas, or remove its callers first")
 	}
-}
-
-// findPortConflicts reports the ports whose target no Service can give to both versions.
-func (g *graph) findPortConflicts(s *service, served []*version) {
-	for _, next := range g.listSelected(s.widen()) {
-		if !next.isNext() || !next.workload.isStarting() || !s.isDeleted() && !s.final.selects(next) {
-			continue
-		}
-
-		for _, port := range s.live.Spec.Ports {
-			final, stays := s.final.findPort(port)
-			isKept := s.isDeleted() || slices.Contains(g.result.KeptPorts[s.Key], port.Port)
-			if s.isServedBy(next, port) || !stays && !isKept {
-				continue
-			}
-
-			from, to := findTarget(port), findTarget(final)
-			if stays {
-				g.result.Unreachable[next.workload.Key] = fmt.Sprintf("%s leads to their port %s only afterwards", s.Key, to.String())
-			}
-
-			isUnserved := func(v *version) bool { return !s.isServedBy(v, final) }
-			if !stays || slices.ContainsFunc(served, isUnserved) || s.isDelayed {
-				g.interruptService(s, ReasonTargetPort, fmt.Sprintf("requests to the new pods of %s fail while it leads to port %s, which only the old pods have", next.workload.Key, from.String()),
-					adviseTargetPort(from))
-			}
-		}
-	}
-}
-
-// adviseTargetPort says how a targetPort can fit both versions, given the one that does not.
-func adviseTargetPort(target intstr.IntOrString) string {
-	if target.Type == intstr.String {
-		return `while the name changes, use the port's number as the targetPort; the library's apps do that with compat: targetPort: "target"`
-	}
-	return "use a targetPort name that both versions have"
 }

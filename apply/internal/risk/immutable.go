@@ -42,6 +42,9 @@ func (f *ImmutableFields) FindChanged(old, new object.Object) ([]string, error) 
 	if api.Service.Is(new) && findSpec(was)["clusterIP"] == nil && findSpec(was)["type"] != "ExternalName" && findSpec(is)["clusterIP"] == "None" {
 		return []string{".spec.clusterIP"}, nil // the live Service has an allocated address
 	}
+	if StopsBeingHeadless(old, new) {
+		return []string{".spec.clusterIP"}, nil
+	}
 	old, err := object.FromTree(was)
 	if err != nil {
 		return nil, err
@@ -56,6 +59,17 @@ func (f *ImmutableFields) FindChanged(old, new object.Object) ([]string, error) 
 		}
 	}
 	return paths, nil
+}
+
+// StopsBeingHeadless reports whether the document of a headless Service leaves its address to the server.
+func StopsBeingHeadless(live, doc object.Object) bool {
+	if !api.Service.Is(live) || findSpec(live.Tree())["clusterIP"] != "None" {
+		return false
+	}
+
+	spec := findSpec(doc.Tree())
+	address, _ := spec["clusterIP"].(string)
+	return address == "" && spec["clusterIPs"] == nil && spec["type"] != "ExternalName"
 }
 
 func findSpec(tree map[string]any) map[string]any {

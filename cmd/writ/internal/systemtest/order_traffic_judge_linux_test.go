@@ -50,7 +50,7 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 		if app.IsRecreated {
 			j.unavoidable[apply.InterruptionNoOverlap] = true
 		}
-		if app.HasNumericTarget {
+		if app.HasNumericTarget || app.HasDroppedPort {
 			j.unavoidable[apply.InterruptionTargetPort] = true
 		}
 		if app.Selector != app.Name && app.IsRecreated {

@@ -23,6 +23,12 @@ type editKind struct {
 
 const maxApps = 5
 
+// The edits that the judges treat specially.
+const (
+	editDropPort = "drop port"
+	editReverse  = "reverse dependency"
+)
+
 var editKinds = []editKind{
 	{"image", always(func(e *editor, a *App) { a.Image = e.serial })},
 	{"variable", always(func(e *editor, a *App) { a.Variable = e.serial })},
@@ -32,6 +38,8 @@ var editKinds = []editKind{
 	{"selector", (*editor).changeSelector},
 	{"service port", always(func(e *editor, a *App) { a.Port = 1000 + e.serial })},
 	{"container port", always(func(e *editor, a *App) { a.ContainerPort = 8000 + e.serial })},
+	{"switch port", (*editor).switchPort},
+	{editDropPort, (*editor).dropPort},
 	{"rename workload", (*editor).renameWorkload},
 	{"rename service", always(func(e *editor, a *App) { a.Service = e.name("service") })},
 	{"rename route", (*editor).renameRoute},
@@ -39,7 +47,9 @@ var editKinds = []editKind{
 	{"add dependency", (*editor).addDependency},
 	{"remove dependency", (*editor).removeDependency},
 	{"repoint dependency", (*editor).repointDependency},
+	{editReverse, (*editor).reverseDependency},
 	{"split", (*editor).splitService},
+	{"split host", (*editor).splitHost},
 	{"merge", (*editor).mergeService},
 	{"hook", always((*editor).toggleHook)},
 	{"canary", (*editor).addCanary},
@@ -68,7 +78,12 @@ func (e *editor) addApp() *App {
 	e.Apps = append(e.Apps, App{
 		ID: e.serial, Name: name, Selector: name, Service: service, Replicas: 1, Port: 80, ContainerPort: 8080, HasOffer: e.isLikely(3),
 	})
-	return &e.Apps[len(e.Apps)-1]
+
+	app := &e.Apps[len(e.Apps)-1]
+	if e.isLikely(2) {
+		app.Spare = Port{Name: "rpc", Number: 9090, ContainerPort: 9090}
+	}
+	return app
 }
 
 func (e *editor) buildCall(target int) Call {
@@ -92,6 +107,31 @@ func (e *editor) changeSelector(a *App) bool {
 		return false
 	}
 	a.Selector = e.name("selector")
+	return true
+}
+
+// switchPort moves an app's callers to its spare port.
+func (e *editor) switchPort(a *App) bool {
+	if a.Spare.Name == "" {
+		return false
+	}
+
+	ports := a.listPorts()
+	a.Spare = ports[0]
+	a.PortName = ports[1].Name
+	a.Port = ports[1].Number
+	a.ContainerPort = ports[1].ContainerPort
+	return true
+}
+
+// dropPort also removes the port that they have called.
+func (e *editor) dropPort(a *App) bool {
+	if !e.switchPort(a) {
+		return false
+	}
+
+	a.Spare = Port{}
+	a.HasDroppedPort = true
 	return true
 }
 
@@ -156,6 +196,35 @@ func (e *editor) repointDependency(a *App) bool {
 	return true
 }
 
+// reverseDependency lets a provider call its consumer instead.
+func (e *editor) reverseDependency(a *App) bool {
+	if len(a.Calls) == 0 {
+		return false
+	}
+
+	provider := e.Find(a.Calls[0].Target)
+	if slices.ContainsFunc(provider.Calls, func(c Call) bool { return c.Target == a.ID }) {
+		return false
+	}
+
+	a.Calls = a.Calls[1:]
+	provider.Calls = append(provider.Calls, e.buildCall(a.ID))
+	return true
+}
+
+// splitHost gives a path of the first app's host to a new app that starts slowly.
+func (e *editor) splitHost(*App) bool {
+	if len(e.Apps) == maxApps {
+		return false
+	}
+
+	part := e.addApp()
+	part.IsSlow = true
+	part.Route = e.name("route")
+	part.HostID = e.Apps[0].ID
+	return true
+}
+
 // splitService gives an app a new provider that starts slowly, and may hand it a call.
 func (e *editor) splitService(a *App) bool {
 	if len(e.Apps) == maxApps {
@@ -178,9 +247,9 @@ func (e *editor) splitService(a *App) bool {
 	return true
 }
 
-// mergeService removes an app without a route, and all calls to it.
+// mergeService removes an app without a host of its own, and all calls to it.
 func (e *editor) mergeService(a *App) bool {
-	if a.Route != "" {
+	if a.Route != "" && a.HostID == 0 {
 		return false
 	}
 

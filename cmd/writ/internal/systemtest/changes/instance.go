@@ -45,7 +45,7 @@ func formatBlueprint(pods Pods) string {
 	objects := []string{
 		fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s}, spec: {replicas: 1, strategy: {type: Recreate}, "+
 			"selector: {matchLabels: %s}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
-			name, labels, labels, formatServer(pods, variables, 8080), pods.Spec),
+			name, labels, labels, formatServer(pods, variables, []Port{{Name: "http", ContainerPort: 8080}}), pods.Spec),
 		fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [{name: http, port: %d, targetPort: http}]}}", name, labels, instancePort),
 		fmt.Sprintf("{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: %s}, spec: {backend: {workload: {kind: Deployment, name: %s}}}}", name, name),
 	}

@@ -23,6 +23,8 @@ type judge struct {
 	writesOneByOne bool
 	// isAnnounced says that a plan has listed an interruption since the last success.
 	isAnnounced bool
+	// forbidsCycles says that neither the running nor the desired version has a cycle of calls.
+	forbidsCycles bool
 	// working has the apps and the hosts whose requests have all succeeded, by ID or by name.
 	working map[string]bool
 	// declared has the calls of all versions since the last success, as pairs of IDs.
@@ -162,6 +164,9 @@ func (j *judge) check(s *state) {
 		if !isWorking(pod) || !j.working[readVariable(pod, "ID")] {
 			continue
 		}
+		if j.forbidsCycles && s.leadsInCircle(pod, nil) {
+			j.report("the requests of %s go round in a circle", pod.Name)
+		}
 		for _, call := range listCalls(pod) {
 			if why := s.explainFailure(pod, call, map[*corev1.Pod]bool{}); why != "" {
 				j.report("a request of %s fails: %s", pod.Name, why)
@@ -243,7 +248,7 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	}
 	for name, service := range s.services {
 		isWanted := func(a App) bool {
-			hasForm := len(service.Spec.Ports) == 1 && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
+			hasForm := len(service.Spec.Ports) == len(a.listPorts()) && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
 			return a.Instance.Name() == name || (a.Service == name && hasForm)
 		}
 		if name != api.APIServiceName && !slices.ContainsFunc(p.Apps, isWanted) {

@@ -1,13 +1,15 @@
 package changes
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"net/url"
-	"slices"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -37,9 +39,6 @@ const (
 	fullSequences      = 1000
 )
 
-// hardSeeds have found faults that the first seeds do not. A change of the generator gives them other sequences.
-var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2894, 2932, 2946, 3409, 6248}
-
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
 // clock. Pods become ready in random order. It checks three invariants after every write:
 //
@@ -47,57 +46,88 @@ var hardSeeds = []uint64{146, 319, 547, 720, 757, 981, 1084, 1656, 1767, 1954, 2
 //  2. No connection is allowed that no version declares.
 //  3. After a success, exactly the desired objects and access remain.
 func TestModel(t *testing.T) {
-	seeds := listSeeds(t)
+	count := *sequenceCount
+	var cases []modelCase
+	if count == 0 {
+		testenv.RequireSuite(t, "slow")
+		count = testenv.ChooseRounds(usualSequences, fullSequences)
+		cases = readFaults(t)
+	}
+
 	generator := Generator{HasInstances: true, HasRivals: true}
 	counts := map[string]int{}
-	hasFailed := t.Failed
-	for _, seed := range seeds {
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		sequence := generator.Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
+		cases = append(cases, modelCase{Seed: seed, Sequence: sequence, source: fmt.Sprintf("-seed %d -sequences 1", seed)})
+	}
 
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+	hasFailed := t.Failed
+	for _, c := range cases {
+		t.Run(fmt.Sprint(c.Seed), func(t *testing.T) {
 			t.Parallel()
 			if *stopsEarly && hasFailed() {
 				t.Skip("another sequence has failed")
 			}
-
-			violation, log := runSequence(t, seed, sequence)
-			if violation == "" {
-				return
-			}
-
-			if *shortens {
-				sequence = sequence.Shorten(func(shorter Sequence) bool {
-					found, shorterLog := runSequence(t, seed, shorter)
-					if found != "" {
-						violation, log = found, shorterLog
-					}
-					return found != ""
-				})
-			}
-			t.Errorf("-seed %d -sequences 1: %s\n%s\n%s", seed, violation, sequence, log)
+			testCase(t, c)
 		})
 	}
 
 	for _, kind := range generator.ListEditKinds() {
-		if counts[kind] == 0 && len(seeds) >= fullSequences {
+		if counts[kind] == 0 && count >= fullSequences {
 			t.Errorf("the edit %q never occurred", kind)
 		}
 	}
 }
 
-func listSeeds(t *testing.T) (seeds []uint64) {
-	count := *sequenceCount
-	if count == 0 {
-		testenv.RequireSuite(t, "slow")
-		count = testenv.ChooseRounds(usualSequences, fullSequences)
-		seeds = slices.DeleteFunc(slices.Clone(hardSeeds), func(seed uint64) bool { return seed <= count })
+// modelCase is a sequence with the seed of its session.
+type modelCase struct {
+	Seed     uint64
+	Sequence Sequence
+	// source says how to find the case again.
+	source string
+}
+
+// faultsFile has one modelCase on each line. They have found faults that the first seeds do not.
+const faultsFile = "testdata/faults.jsonl"
+
+func readFaults(t *testing.T) (cases []modelCase) {
+	text, err := os.ReadFile(faultsFile)
+	if err != nil {
+		t.Fatal(err)
 	}
 
-	for i := range count {
-		seeds = append(seeds, *firstSeed+i)
+	for line := range bytes.Lines(text) {
+		c := modelCase{source: fmt.Sprint(faultsFile, ":", len(cases)+1)}
+		if err := json.Unmarshal(line, &c); err != nil {
+			t.Fatalf("%s: %v", c.source, err)
+		}
+		cases = append(cases, c)
 	}
-	return seeds
+	return cases
+}
+
+func testCase(t *testing.T, c modelCase) {
+	violation, log := runSequence(t, c.Seed, c.Sequence)
+	if violation == "" {
+		return
+	}
+
+	if *shortens {
+		c.Sequence = c.Sequence.Shorten(func(shorter Sequence) bool {
+			found, shorterLog := runSequence(t, c.Seed, shorter)
+			if found != "" {
+				violation, log = found, shorterLog
+			}
+			return found != ""
+		})
+	}
+
+	line, err := json.Marshal(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Errorf("%s: %s\n%s\n%s\nFor %s:\n%s", c.source, violation, c.Sequence, log, faultsFile, line)
 }
 
 // session is one run of a sequence. The seed also chooses the target and the driver.
@@ -106,6 +136,8 @@ type session struct {
 	target apply.Target
 	// polls makes it drive an apply as sync does: by planning again until nothing is pending.
 	polls bool
+	// last is the version of the latest commit.
+	last Project
 	// goodRevision is the last revision that succeeded.
 	goodRevision int64
 	// unavoidable has the reasons of the interruptions that a version so far allows.
@@ -149,8 +181,10 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 	s.withJudge(func(j *judge) {
 		j.declare(commit.Project)
 		j.expectRemovals(commit.Project)
-		s.noteSettings(commit.Project)
+		s.noteSettings(commit)
+		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
+	s.last = commit.Project
 
 	if commit.IsOvertaken {
 		s.startRival(ctx, commit)
@@ -276,8 +310,13 @@ func (s *session) noteInterruptions(plan *apply.Plan) {
 }
 
 // noteSettings adds the interruptions that a version allows.
-func (s *session) noteSettings(p Project) {
-	for _, app := range p.Apps {
+func (s *session) noteSettings(commit Commit) {
+	for _, app := range commit.Project.Apps {
+		// Another edit may make the callers of a dropped port wait for the pods that lack it.
+		if app.HasDroppedPort && !commit.hasOnly(editDropPort) {
+			s.unavoidable[apply.InterruptionTargetPort] = true
+		}
+
 		s.unavoidable[apply.InterruptionNoOverlap] = s.unavoidable[apply.InterruptionNoOverlap] || app.IsRecreated
 		s.unavoidable[apply.InterruptionTargetPort] = s.unavoidable[apply.InterruptionTargetPort] || app.HasNumericTarget
 

@@ -6,6 +6,7 @@
 package changes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ type App struct {
 	Track string
 	// Service and Route are the names of those objects. Route may be empty.
 	Service, Route string
+	// HostID, if set, is the app on whose host the route has a path.
+	HostID int
 
 	Image, Variable, Secret int
 	Replicas                int
@@ -35,11 +38,22 @@ type App struct {
 	Calls                   []Call
 	Instance                Instance
 
+	// PortName is the name of Port, or empty for http. Spare, unless it is zero, is a port that nobody calls.
+	PortName       string
+	Spare          Port
+	HasDroppedPort bool
+
 	// IsBroken pods never become ready, and IsSlow pods take long.
 	IsBroken, IsSlow    bool
 	HasCanary, HasOffer bool
 	// IsRecreated and HasNumericTarget make some changes interrupt the app.
 	IsRecreated, HasNumericTarget bool
+}
+
+// Port is one port of an app's Service and of its container.
+type Port struct {
+	Name                  string
+	Number, ContainerPort int
 }
 
 // Call is a Dependency on another app.
@@ -90,6 +104,15 @@ func (p Project) IsBroken() bool {
 	return slices.ContainsFunc(p.listCallers(), func(a *App) bool { return a.IsBroken })
 }
 
+// HasCycle reports whether the calls of an app lead back to it.
+func (p Project) HasCycle() bool {
+	var isTooDeep func(a *App, depth int) bool
+	isTooDeep = func(a *App, depth int) bool {
+		return depth > len(p.Apps) || slices.ContainsFunc(a.Calls, func(c Call) bool { return isTooDeep(p.Find(c.Target), depth+1) })
+	}
+	return slices.ContainsFunc(p.Apps, func(a App) bool { return isTooDeep(&a, 1) })
+}
+
 // Pods has the parts of a pod spec that depend on where the project runs, as YAML flow members.
 type Pods struct {
 	// Container has at least the image.
@@ -128,7 +151,16 @@ func (p Project) Format(pods Pods) string {
 }
 
 // Host returns the public host of the app's route.
-func (a App) Host() string { return fmt.Sprintf("app-%d.example.com", a.ID) }
+func (a App) Host() string { return fmt.Sprintf("app-%d.example.com", cmp.Or(a.HostID, a.ID)) }
+
+// listPorts returns the port that is called first.
+func (a App) listPorts() []Port {
+	ports := []Port{{cmp.Or(a.PortName, "http"), a.Port, a.ContainerPort}}
+	if a.Spare.Name != "" {
+		ports = append(ports, a.Spare)
+	}
+	return ports
+}
 
 // IsRenamed reports whether the Deployment has lost its first name.
 func (a App) IsRenamed() bool { return a.Name != fmt.Sprint("app-", a.ID-1) }
@@ -149,12 +181,16 @@ func (a App) formatSecret() string {
 }
 
 func (a App) formatService() string {
-	target := "http"
-	if a.HasNumericTarget {
-		target = fmt.Sprint(a.ContainerPort)
+	var ports []string
+	for _, p := range a.listPorts() {
+		target := p.Name
+		if a.HasNumericTarget {
+			target = fmt.Sprint(p.ContainerPort)
+		}
+		ports = append(ports, fmt.Sprintf("{name: %s, port: %d, targetPort: %s}", p.Name, p.Number, target))
 	}
-	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [{name: http, port: %d, targetPort: %s}]}}",
-		a.Service, a.formatLabels(), a.Port, target)
+
+	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [%s]}}", a.Service, a.formatLabels(), strings.Join(ports, ", "))
 }
 
 func (a App) formatOffer() string {
@@ -162,9 +198,14 @@ func (a App) formatOffer() string {
 }
 
 func (a App) formatRoute() string {
+	path := "/"
+	if a.HostID != 0 {
+		path = fmt.Sprint("/app-", a.ID)
+	}
+
 	backend := fmt.Sprintf("{service: {name: %s, port: {number: %d}}}", a.Service, a.Port)
-	return fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %s}, spec: {rules: [{host: %s, http: {paths: [{path: /, pathType: Prefix, backend: %s}]}}]}}",
-		a.Route, a.Host(), backend)
+	return fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %s}, spec: {rules: [{host: %s, http: {paths: [{path: %s, pathType: Prefix, backend: %s}]}}]}}",
+		a.Route, a.Host(), path, backend)
 }
 
 func (p Project) formatDeployment(a App, pods Pods) string {
@@ -179,7 +220,7 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 	}
 
 	variables := append(p.listVariables(a), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
-	container := formatServer(pods, strings.Join(variables, ", "), a.ContainerPort)
+	container := formatServer(pods, strings.Join(variables, ", "), a.listPorts())
 
 	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {replicas: %d, strategy: {type: %s}, "+
 		"selector: {matchLabels: {id: app-%d, app: %s}}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
@@ -187,10 +228,15 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 }
 
 // formatServer returns a container that has a readiness check and drains.
-func formatServer(pods Pods, variables string, port int) string {
-	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [{name: http, containerPort: %d}], "+
-		"readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: %d}}}}",
-		pods.Container, variables, port, pods.DrainSeconds)
+func formatServer(pods Pods, variables string, ports []Port) string {
+	var declared []string
+	for _, p := range ports {
+		declared = append(declared, fmt.Sprintf("{name: %s, containerPort: %d}", p.Name, p.ContainerPort))
+	}
+
+	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [%s], "+
+		"readinessProbe: {tcpSocket: {port: %s}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: %d}}}}",
+		pods.Container, variables, strings.Join(declared, ", "), ports[0].Name, pods.DrainSeconds)
 }
 
 func (p Project) formatHook(pods Pods) string {
@@ -210,6 +256,9 @@ func (p Project) listVariables(a App) []string {
 	add("PORT", fmt.Sprint(a.ContainerPort))
 	add("BROKEN", fmt.Sprint(a.IsBroken))
 	add("SLOW", fmt.Sprint(a.IsSlow))
+	if a.Spare.Name != "" {
+		add("SPARE_PORT", fmt.Sprint(a.Spare.ContainerPort))
+	}
 
 	for _, call := range a.Calls {
 		if target := p.Find(call.Target); !call.IsBound {
@@ -225,7 +274,7 @@ func (p Project) listVariables(a App) []string {
 func (p Project) formatDependencies(a App, kind string) (documents []string) {
 	for _, call := range a.Calls {
 		target := p.Find(call.Target)
-		port, variables := "http", ""
+		port, variables := target.listPorts()[0].Name, ""
 		if call.IsByNumber {
 			port = fmt.Sprint(target.Port)
 		}

@@ -23,6 +23,13 @@ type Commit struct {
 	IsOvertaken bool
 }
 
+// hasOnly reports whether a commit has one edit, of a kind. Its apply may be killed and resumed.
+func (c Commit) hasOnly(kind string) bool {
+	isKind := func(edit string) bool { return strings.HasPrefix(edit, kind+" of ") }
+	changes := slices.DeleteFunc(slices.Clone(c.Edits), func(edit string) bool { return edit == editKill })
+	return len(changes) == 1 && isKind(changes[0])
+}
+
 // The entries of Commit.Edits that are not changes of one app.
 const (
 	editFix      = "fix"

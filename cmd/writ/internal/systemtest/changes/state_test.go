@@ -153,15 +153,17 @@ func (s *state) explainFailure(from *corev1.Pod, to address, visited map[*corev1
 		return fmt.Sprintf("no EndpointSlice of Service %s has the port %q yet", to.service, port.Name)
 	}
 
-	backends := s.listBackends(service)
+	// A pod that lacks the name of a target is no endpoint of that port.
+	backends := slices.DeleteFunc(s.listBackends(service), func(pod *corev1.Pod) bool {
+		return port.TargetPort.Type == intstr.String && findListener(pod, port) == nil
+	})
 	if len(backends) == 0 {
-		return "Service " + to.service + " has no ready pod"
+		return fmt.Sprintf("Service %s has no ready pod for port %d", to.service, to.port)
 	}
 
 	for _, backend := range backends {
-		listening := backend.Spec.Containers[0].Ports[0].ContainerPort
 		switch {
-		case port.TargetPort.Type == intstr.Int && port.TargetPort.IntVal != listening:
+		case findListener(backend, port) == nil:
 			return fmt.Sprintf("%s does not listen on port %d", backend.Name, port.TargetPort.IntVal)
 		case !s.allows(from, backend, service, port):
 			return fmt.Sprintf("the connection to %s through Service %s is denied", backend.Name, to.service)
@@ -179,6 +181,31 @@ func (s *state) explainFailure(from *corev1.Pod, to address, visited map[*corev1
 	return ""
 }
 
+// findListener returns the port of a pod that a port of a Service leads to, or nil.
+func findListener(pod *corev1.Pod, port corev1.ServicePort) *corev1.ContainerPort {
+	for _, own := range pod.Spec.Containers[0].Ports {
+		if port.TargetPort == intstr.FromString(own.Name) || port.TargetPort == intstr.FromInt32(own.ContainerPort) {
+			return &own
+		}
+	}
+	return nil
+}
+
+// leadsInCircle reports whether the calls of a pod lead back to it, or to a pod on the path to it.
+func (s *state) leadsInCircle(from *corev1.Pod, path []*corev1.Pod) bool {
+	if slices.Contains(path, from) {
+		return true
+	}
+
+	for _, call := range listCalls(from) {
+		service := s.services[call.service]
+		if service != nil && slices.ContainsFunc(s.listBackends(service), func(to *corev1.Pod) bool { return s.leadsInCircle(to, append(path, from)) }) {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *state) listBackends(service *corev1.Service) (backends []*corev1.Pod) {
 	offer := s.offers[service.Name]
 	for _, pod := range s.pods {
@@ -194,7 +221,8 @@ func (s *state) listBackends(service *corev1.Service) (backends []*corev1.Pod) {
 // allows applies the NetworkPolicies if there are any, and otherwise the Dependencies.
 func (s *state) allows(from, to *corev1.Pod, service *corev1.Service, port corev1.ServicePort) bool {
 	if len(s.policies) > 0 {
-		return s.admits(from, to) && (from == nil || s.releases(from, to))
+		listener := findListener(to, port)
+		return listener != nil && s.admits(from, to, listener) && (from == nil || s.releases(from, to, listener))
 	}
 
 	return from == nil || slices.ContainsFunc(s.dependencies, func(d *api.Dependency) bool {
@@ -207,18 +235,18 @@ func declaresPort(d *api.Dependency, port corev1.ServicePort) bool {
 	return len(ports) == 0 || slices.Contains(ports, api.PortName(port.Name)) || slices.Contains(ports, api.PortName(fmt.Sprint(port.Port)))
 }
 
-func (s *state) admits(from, to *corev1.Pod) bool {
+func (s *state) admits(from, to *corev1.Pod, listener *corev1.ContainerPort) bool {
 	return slices.ContainsFunc(s.policies, func(p *networkingv1.NetworkPolicy) bool {
 		return selects(&p.Spec.PodSelector, to) && slices.ContainsFunc(p.Spec.Ingress, func(rule networkingv1.NetworkPolicyIngressRule) bool {
-			return hasPeer(rule.From, from) && hasPort(rule.Ports, to)
+			return hasPeer(rule.From, from) && hasPort(rule.Ports, listener)
 		})
 	})
 }
 
-func (s *state) releases(from, to *corev1.Pod) bool {
+func (s *state) releases(from, to *corev1.Pod, listener *corev1.ContainerPort) bool {
 	return slices.ContainsFunc(s.policies, func(p *networkingv1.NetworkPolicy) bool {
 		return selects(&p.Spec.PodSelector, from) && slices.ContainsFunc(p.Spec.Egress, func(rule networkingv1.NetworkPolicyEgressRule) bool {
-			return hasPeer(rule.To, to) && hasPort(rule.Ports, to)
+			return hasPeer(rule.To, to) && hasPort(rule.Ports, listener)
 		})
 	})
 }
@@ -238,8 +266,7 @@ func hasPeer(peers []networkingv1.NetworkPolicyPeer, pod *corev1.Pod) bool {
 	})
 }
 
-func hasPort(ports []networkingv1.NetworkPolicyPort, pod *corev1.Pod) bool {
-	own := pod.Spec.Containers[0].Ports[0]
+func hasPort(ports []networkingv1.NetworkPolicyPort, own *corev1.ContainerPort) bool {
 	return len(ports) == 0 || slices.ContainsFunc(ports, func(p networkingv1.NetworkPolicyPort) bool {
 		return p.Port.IntVal == own.ContainerPort || p.Port.StrVal == own.Name
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/http"
 	"net/url"
@@ -79,6 +80,14 @@ func (a *app) serve(ctx context.Context) error {
 			})
 		}
 	})
+
+	if port := os.Getenv("SPARE_PORT"); port != "" {
+		callers.Go(func() {
+			if err := serveUntilDone(ctx, &http.Server{Addr: ":" + port, Handler: a}); err != nil {
+				log.Fatal(err)
+			}
+		})
+	}
 
 	return serveUntilDone(ctx, &http.Server{
 		Addr:      ":" + os.Getenv("PORT"),
