@@ -46,6 +46,8 @@ func findFailures(pkg, name string, output []string) []failure {
 		switch {
 		case header != nil:
 			current = header[1]
+		case line == "FAIL": // the second process has ended
+			current = name
 		case result != nil && result[1] == "FAIL" && !slices.Contains(failedNames, result[2]):
 			failedNames = append(failedNames, result[2])
 		case result == nil && line != "":

@@ -93,9 +93,11 @@ func TestSummaryNamesFailures(t *testing.T) {
 		"test":           {`t.Fatal("wrong sum")`, `  TestA\n +a_test.go:\d+: wrong sum\n`},
 		"subtest":        {subtests, `  TestA/bad\n +a_test.go:\d+: started\n +a_test.go:\d+: wrong sum\n +got 3\n`},
 		"second process": {"if !rerun(t) { return }" + subtests, `  TestA/bad\n +a_test.go:\d+: started\n +a_test.go:\d+: wrong sum\n +got 3\n`},
-		"cleanup":        {`t.Cleanup(func() { t.Log("server") }); t.Fatal("wrong sum")`, `  TestA\n +a_test.go:\d+: wrong sum\n +a_test.go:\d+: server\n`},
-		"script":         {script, `  TestA\n +FAIL: a.txtar:7: unexpected command failure\n`},
-		"many":           {`for range 12 { t.Run("", (*testing.T).Fail) }`, `(  TestA/#\d+\n){10}  and 2 more\n`},
+		"last subtest": {"if !rerun(t) { return }" + `
+	t.Run("bad", func(t *testing.T) { t.Log("started"); t.Error("wrong sum") })`, `  TestA/bad\n +a_test.go:\d+: started\n +a_test.go:\d+: wrong sum\n`},
+		"cleanup": {`t.Cleanup(func() { t.Log("server") }); t.Fatal("wrong sum")`, `  TestA\n +a_test.go:\d+: wrong sum\n +a_test.go:\d+: server\n`},
+		"script":  {script, `  TestA\n +FAIL: a.txtar:7: unexpected command failure\n`},
+		"many":    {`for range 12 { t.Run("", (*testing.T).Fail) }`, `(  TestA/#\d+\n){10}  and 2 more\n`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := runOnModule(t, "func TestA(t *testing.T) {"+test.body+"}", options{suites: []string{"quick"}})
