@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // keepPolicies keeps the policies that are about a Service or about pods which stay for now.
@@ -66,10 +67,13 @@ func (g *graph) needsGeneratedPolicy(policy, workload *node) bool {
 	return slices.ContainsFunc(s.live.Spec.Ports, isKept) || slices.ContainsFunc(g.callers[s.Key], g.leavesTarget)
 }
 
-// leavesTarget reports whether a route that stays no longer leads to the target of a live call.
+// leavesTarget reports whether the requests of a route move away from the target of a live call.
 func (g *graph) leavesTarget(c call) bool {
-	if len(c.caller.running) > 0 || c.rule != nil || !c.isEnding() || c.caller.isDeleted() {
+	if !reference.IsRoute(c.caller.Key) || !c.isEnding() {
 		return false
+	}
+	if c.caller.isDeleted() {
+		return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.isCreated() && reference.IsRoute(n.Key) })
 	}
 
 	s := g.services[c.service]

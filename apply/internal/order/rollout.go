@@ -147,11 +147,19 @@ func (g *graph) isMet(c call) bool {
 	}
 	ready := g.listReady(during)
 
+	// An unfinished rollout may yet replace the ready pods.
+	serving := slices.Clone(ready)
+	for _, workload := range listWorkloads(ready) {
+		if v := buildVersion(workload, workload.Live); IsRolling(workload.Live) && during.selects(v) {
+			serving = append(serving, v)
+		}
+	}
+
 	for _, port := range s.final.selectPorts(c.ports) {
 		if s.isDelayed {
 			port, _ = s.live.findPort(port)
 		}
-		if slices.ContainsFunc(ready, func(v *version) bool { return !s.isServedBy(v, port) }) {
+		if slices.ContainsFunc(serving, func(v *version) bool { return !s.isServedBy(v, port) }) {
 			return false
 		}
 	}

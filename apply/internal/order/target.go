@@ -51,7 +51,7 @@ func (g *graph) holdKeptPort(s *service, port corev1.ServicePort) {
 // mayEndBefore reports whether the running version of a caller can end before a node changes.
 func (g *graph) mayEndBefore(caller, n *node) bool {
 	isUnmet := func(c call) bool { return !g.isMet(c) && g.findService(c).final.selects(n.next) }
-	isRetiring := caller.isDeleted() && len(caller.running) > 0
+	isRetiring := slices.ContainsFunc(caller.running, func(v *version) bool { return v.outlastsRollout || caller.isDeleted() })
 	return !n.isPrepared && !isRetiring && !caller.reaches(n, map[*node]bool{}) && !slices.ContainsFunc(caller.nextCalls, isUnmet)
 }
 
