@@ -25,8 +25,8 @@ const (
 
 // The first seeds are fixed, so that a run takes a known time.
 const (
-	shortTrafficSeed = 33
-	fullTrafficSeed  = 1
+	shortTrafficSeed = 28
+	fullTrafficSeed  = 7
 )
 
 // TestOrderUnderTraffic is the traffic test on Writ's own cluster. TestKubeNode runs it on Kubernetes.
