@@ -327,6 +327,16 @@ func TestDroppedPortOutlastsItsCallers(t *testing.T) {
 	})
 }
 
+func TestTargetThatTheNewPodsLackIsAnnounced(t *testing.T) {
+	live := []string{formatDeployment("api", "v1"), formatService("api", 80)}
+	desired := []string{strings.ReplaceAll(live[0], "http", "web"), live[1]}
+
+	got := compute(t, buildInput(t, live, desired)).Interruptions
+	if len(got) != 1 || got[0].Reason != ReasonRemoved {
+		t.Errorf("got the interruptions %v", got)
+	}
+}
+
 func TestHookFollowsOnlyTheRepairOfItsProvider(t *testing.T) {
 	for ready, isRepaired := range map[int]bool{0: true, 1: false} {
 		buildVersion := func(image string) []string {

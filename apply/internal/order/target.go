@@ -20,6 +20,7 @@ func (g *graph) orderTargets() {
 				g.holdKeptPort(s, port)
 			} else if _, stays := s.final.findPort(port); stays || s.isDeleted() {
 				g.findTargetConflicts(s, port)
+				g.findLostTarget(s, port)
 			}
 		}
 	}
@@ -73,6 +74,25 @@ func (g *graph) findTargetConflicts(s *service, port corev1.ServicePort) {
 		if !stays || s.isDelayed || slices.ContainsFunc(g.listReady(s.live), isUnserved) {
 			g.interruptPort(s, port, next.workload, g.listPortCalls(s, port))
 		}
+	}
+}
+
+// findLostTarget reports a port that answers now, and keeps a target name that no desired pod has.
+func (g *graph) findLostTarget(s *service, port corev1.ServicePort) {
+	final, stays := s.final.findPort(port)
+	target := findTarget(final)
+	providers := g.listProviders(s.final)
+	if !stays || target.Type != intstr.String || len(providers) == 0 {
+		return
+	}
+
+	answersNow := slices.ContainsFunc(g.listReady(s.live), func(v *version) bool { return s.isServedBy(v, port) })
+	if answersNow && !slices.ContainsFunc(providers, func(n *node) bool { return s.isServedBy(n.next, final) }) {
+		g.addInterruption(Interruption{
+			Key: s.Key, Reason: ReasonRemoved,
+			Why:  fmt.Sprintf("its port %d is left without pods, because %s has no port named %s", port.Port, providers[0].Key, target.String()),
+			Hint: "give the pods and the targetPort the same name",
+		}, g.listPortCalls(s, port))
 	}
 }
 

@@ -1,6 +1,7 @@
 package systemtest
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -211,6 +212,7 @@ func (r *trafficRun) readFixedDocuments(name string, p changes.Project) string {
 	return strings.NewReplacer(
 		"$NAMESPACE", r.namespace,
 		"$FIRST_APP", first.Name,
+		"$FIRST_PORT", cmp.Or(first.PortName, "http"),
 		"$FIRST_ID", strconv.Itoa(first.ID),
 	).Replace(string(text))
 }

@@ -3,7 +3,7 @@
 apiVersion: v1
 kind: Service
 metadata: {name: entry}
-spec: {selector: {id: app-$FIRST_ID}, ports: [{name: http, port: 80, targetPort: http}]}
+spec: {selector: {id: app-$FIRST_ID}, ports: [{name: http, port: 80, targetPort: $FIRST_PORT}]}
 ---
 apiVersion: writ.dev/v1alpha1
 kind: Dependency
