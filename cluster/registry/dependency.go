@@ -67,10 +67,28 @@ func (t *tx) dependency(o outcome) error {
 	if err := t.authorizeBinding(next); err != nil {
 		return err
 	}
-	if ps := access.Check(view{t}, next); len(ps) > 0 {
-		return invalid(api.DependencyKind, o.key.Name, ps)
+
+	problems := access.Check(view{t}, next)
+	if !o.created && onlyUnbinds(t.staged[o.key].live, next) {
+		problems = slices.DeleteFunc(problems, func(p api.Problem) bool { return p.Code == api.CodePort })
+	}
+	if len(problems) > 0 {
+		return invalid(api.DependencyKind, o.key.Name, problems)
 	}
 	return t.validateExternalRange(next)
+}
+
+// onlyUnbinds reports whether an update only takes env and start from a Dependency. An apply does
+// that before it deletes the Dependency, whose port may have gone by then.
+func onlyUnbinds(live, next object.Object) bool {
+	if live.IsZero() {
+		return false
+	}
+
+	spec := child(live.Tree(), "spec")
+	delete(spec, "env")
+	spec["start"] = "none"
+	return reflect.DeepEqual(spec, child(next.Tree(), "spec"))
 }
 
 // dropTargetDefaults removes the defaults of a Dependency's earlier type of target. No

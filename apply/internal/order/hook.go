@@ -235,7 +235,8 @@ func (p *preparer) addService(s *service, c call) {
 	}
 
 	for _, provider := range p.listProviders(s.final) {
-		if !isMet {
+		// An earlier attempt may have made a new provider ready before what it calls.
+		if !isMet || provider.isNew() {
 			p.addProvider(provider)
 		}
 	}

@@ -229,7 +229,7 @@ func (g *graph) keepPort(s *service, port corev1.ServicePort) {
 		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("its port %d cannot stay beside the new one, which takes its node port", port.Port), "give the new port another name and node port")
 	default:
 		g.result.KeptPorts[s.Key] = append(kept, port.Port)
-		s.widensPorts = s.widensPorts || (g.IsKubernetes && s.lacksPort(call{}))
+		s.widensPorts = s.widensPorts || (g.IsKubernetes && (s.lacksPort(call{}) || s.hasSparePort()))
 	}
 }
 

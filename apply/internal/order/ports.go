@@ -70,6 +70,14 @@ func addSparePorts(live, added []corev1.ServicePort) []corev1.ServicePort {
 	return ports
 }
 
+// hasSparePort reports whether a desired port is live under a spare name, which Kubernetes may not know yet.
+func (s *service) hasSparePort() bool {
+	return slices.ContainsFunc(s.live.Spec.Ports, func(port corev1.ServicePort) bool {
+		_, isDesired := s.final.findPort(port)
+		return isDesired && access.IsRetiringPort(port)
+	})
+}
+
 // findNamesake returns the entry of ports that has the name of port, or nil. An empty name matches none.
 func findNamesake(ports []corev1.ServicePort, port corev1.ServicePort) *corev1.ServicePort {
 	i := slices.IndexFunc(ports, func(p corev1.ServicePort) bool { return p.Name == port.Name })
