@@ -169,6 +169,11 @@ func (c call) isEnding() bool {
 	return n.retires() || n.rolls() || isScaledDown || isKeptForOldPods
 }
 
+// isOfEarlierRevision reports whether the last revision had already pruned the rule of a live call.
+func (c call) isOfEarlierRevision() bool {
+	return c.rule != nil && c.rule.Recorded.IsZero() && !c.rule.IsFromAttempt
+}
+
 // changesVariables reports whether the Dependencies of a workload give its pods other variables.
 func (g *graph) changesVariables(n *node) bool {
 	isAffected := func(c call) bool {

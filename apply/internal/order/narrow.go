@@ -195,6 +195,8 @@ func (g *graph) keepService(c call) {
 		case stays:
 		case access.IsRetiringPort(port), s.isLeftByApply(port), isNeeded && c.isEnding():
 			g.keepPort(s, port)
+		case isNeeded && c.isOfEarlierRevision() && s.hasSparePort(): // the caller uses the retired port that comes back
+			g.keepPort(s, port)
 		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
 			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
 				"keep the old port until its callers have changed, or give them the address through their Dependency's env")
