@@ -27,6 +27,7 @@ const maxApps = 5
 const (
 	editDropPort = "drop port"
 	editReverse  = "reverse dependency"
+	editRotate   = "rotate"
 )
 
 var editKinds = []editKind{

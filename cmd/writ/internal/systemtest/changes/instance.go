@@ -57,7 +57,7 @@ var instanceEditKinds = []editKind{
 	{"add instance", (*editor).addInstance},
 	{"remove instance", withInstance(func(_ *editor, i *Instance) { *i = Instance{} })},
 	{"parameter", withInstance(func(e *editor, i *Instance) { i.Version = e.serial })},
-	{"rotate", withInstance(func(e *editor, i *Instance) { i.Rotation = e.serial })},
+	{editRotate, withInstance(func(e *editor, i *Instance) { i.Rotation = e.serial })},
 }
 
 func (e *editor) addInstance(a *App) bool {

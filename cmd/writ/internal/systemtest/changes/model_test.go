@@ -144,6 +144,8 @@ type session struct {
 	unavoidable map[string]bool
 	// isEarlySuccessorAllowed says that a renamed workload may have a new instance.
 	isEarlySuccessorAllowed bool
+	// hasUnawaitedRotation says that the server may restart a workload during a later apply.
+	hasUnawaitedRotation bool
 	// versions has the first parameter of each instance, by ID.
 	versions map[int]int
 	// rivals are the applies that a later commit overtakes.
@@ -185,6 +187,7 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
 	s.last = commit.Project
+	s.hasUnawaitedRotation = s.hasUnawaitedRotation || (commit.IsAbandoned && commit.has(editRotate))
 
 	if commit.IsOvertaken {
 		s.startRival(ctx, commit)
@@ -242,7 +245,7 @@ func (s *session) deploy(ctx context.Context, c api.Client, commit Commit) error
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
 
 		isPending := polls && errors.Is(err, context.DeadlineExceeded)
-		if (!isPending && !asksForNewPlan(err)) || time.Now().After(deadline) {
+		if (!isPending && !asksForNewPlan(err) && !s.isStoppedByRotation(err)) || time.Now().After(deadline) {
 			return err
 		}
 		time.Sleep(pause)
@@ -258,6 +261,13 @@ func asksForNewPlan(err error) bool {
 	_, isStale := errors.AsType[*apply.StaleError](err)
 	_, isSuperseded := errors.AsType[*apply.SupersededError](err)
 	return isStale || isSuperseded || strings.Contains(err.Error(), "since the plan was made") || strings.Contains(err.Error(), " being deleted")
+}
+
+// isStoppedByRotation reports whether the restart for an earlier apply's rotation has stopped a canary,
+// whose error then tells the user to apply again.
+func (s *session) isStoppedByRotation(err error) bool {
+	canary, isCanary := errors.AsType[*apply.CanaryError](err)
+	return isCanary && s.hasUnawaitedRotation && strings.Contains(canary.Failure, "the pod template was changed")
 }
 
 func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {

@@ -23,11 +23,15 @@ type Commit struct {
 	IsOvertaken bool
 }
 
+// has reports whether a commit has an edit of a kind.
+func (c Commit) has(kind string) bool {
+	return slices.ContainsFunc(c.Edits, func(edit string) bool { return strings.HasPrefix(edit, kind+" of ") })
+}
+
 // hasOnly reports whether a commit has one edit, of a kind. Its apply may be killed and resumed.
 func (c Commit) hasOnly(kind string) bool {
-	isKind := func(edit string) bool { return strings.HasPrefix(edit, kind+" of ") }
 	changes := slices.DeleteFunc(slices.Clone(c.Edits), func(edit string) bool { return edit == editKill })
-	return len(changes) == 1 && isKind(changes[0])
+	return len(changes) == 1 && c.has(kind)
 }
 
 // The entries of Commit.Edits that are not changes of one app.
