@@ -148,8 +148,15 @@ func (g *graph) findPolicyService(policy object.Object, choose func(*service) *f
 	if consumer := g.byKey[FindConsumer(policy)]; consumer != nil {
 		for _, c := range slices.Concat(consumer.nextCalls, consumer.liveCalls) {
 			s := g.services[c.service]
-			isHalf := c.rule != nil && (lower.IsIngressFor(policy, c.rule.Desired) || lower.IsIngressFor(policy, c.rule.Live))
-			if isHalf && s != nil && choose(s) != nil {
+			if c.rule == nil || s == nil || choose(s) == nil {
+				continue
+			}
+
+			// The two forms of a repointed rule lead to different Services.
+			isOtherHalf := func(egress object.Object) bool {
+				return lower.IsIngressFor(policy, egress) && lower.FindTarget(egress) == s.Key
+			}
+			if isOtherHalf(c.rule.Desired) || isOtherHalf(c.rule.Live) {
 				return s
 			}
 		}
