@@ -64,6 +64,11 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key
 		serving = r.listServingCanaryPods(ctx, changes)
 	}
 	if len(serving) > 0 {
+		unbindings, err := planUnbindings(deletions)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, unbindings...)
 		deletions = nil
 	}
 
@@ -84,6 +89,23 @@ func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key
 		return err
 	})
 	return kept, err
+}
+
+// planUnbindings takes the variables from the Dependencies whose deletion waits. The server would
+// otherwise replace the old pods to give them these variables.
+func planUnbindings(deletions []ObjectPlan) (updates []ObjectPlan, _ error) {
+	for _, o := range deletions {
+		if d := findDependency(o.baseObject()); d == nil || !d.Spec.HasVariables() {
+			continue
+		}
+
+		update, err := planUnbinding(o, o.baseObject())
+		if err != nil {
+			return nil, err
+		}
+		updates = append(updates, update)
+	}
+	return updates, nil
 }
 
 func isAmong(objects []ObjectPlan) func(object.Key) bool {

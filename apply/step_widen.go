@@ -122,16 +122,21 @@ func (r *Run) widenObject(o ObjectPlan, live object.Object) (_ ObjectPlan, err e
 		o.Object, err = order.KeepPorts(o.Object, live, o.KeptPorts, !r.Plan.Target.ServesWritKinds())
 
 	case o.Unbinds && o.Action == Delete && api.DependencyKind.Is(live):
-		doc, err := ownership.ExtractApplied(api.DependencyKind, live, api.ManagerApply)
-		if err != nil {
-			return o, err
-		}
+		return planUnbinding(o, live)
+	}
+	return o, err
+}
 
-		order.Unbind(doc)
-		o.Action, o.Deferred = Update, false
-		o.Object, err = object.FromTree(doc)
+// planUnbinding turns the deletion of a Dependency into an update that only keeps new pods from acting on it.
+func planUnbinding(o ObjectPlan, live object.Object) (ObjectPlan, error) {
+	doc, err := ownership.ExtractApplied(api.DependencyKind, live, api.ManagerApply)
+	if err != nil {
 		return o, err
 	}
+
+	order.Unbind(doc)
+	o.Action, o.Deferred = Update, false
+	o.Object, err = object.FromTree(doc)
 	return o, err
 }
 
