@@ -236,7 +236,7 @@ func (p *preparer) addService(s *service, c call) {
 
 	for _, provider := range p.listProviders(s.final) {
 		// An earlier attempt may have made a new provider ready before what it calls.
-		if !isMet || provider.isNew() {
+		if !isMet || (provider.isNew() && !provider.isCreated()) {
 			p.addProvider(provider)
 		}
 	}

@@ -187,15 +187,14 @@ func (g *graph) keepService(c call) {
 	}
 
 	needed := s.live.selectPorts(c.ports)
+	getsFormerPortBack := c.isOfEarlierRevision() && s.hasSparePort()
 	for _, port := range s.live.Spec.Ports {
 		isNeeded := slices.Contains(needed, port) && !c.isByName()
 		_, stays := s.final.findPort(port)
 
 		switch {
 		case stays:
-		case access.IsRetiringPort(port), s.isLeftByApply(port), isNeeded && c.isEnding():
-			g.keepPort(s, port)
-		case isNeeded && c.isOfEarlierRevision() && s.hasSparePort(): // the caller uses the retired port that comes back
+		case access.IsRetiringPort(port), s.isLeftByApply(port), isNeeded && (c.isEnding() || getsFormerPortBack):
 			g.keepPort(s, port)
 		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
 			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),

@@ -146,14 +146,7 @@ func (g *graph) isMet(c call) bool {
 		during = s.live
 	}
 	ready := g.listReady(during)
-
-	// An unfinished rollout may yet replace the ready pods.
-	serving := slices.Clone(ready)
-	for _, workload := range listWorkloads(ready) {
-		if v := buildVersion(workload, workload.Live); IsRolling(workload.Live) && during.selects(v) {
-			serving = append(serving, v)
-		}
-	}
+	serving := during.addUpcoming(ready)
 
 	for _, port := range s.final.selectPorts(c.ports) {
 		if s.isDelayed {

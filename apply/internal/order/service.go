@@ -111,6 +111,17 @@ func (g *graph) listReady(f *form) []*version {
 	return slices.DeleteFunc(g.listSelected(f), func(v *version) bool { return !v.isReady })
 }
 
+// addUpcoming returns some ready versions of f, and the versions with which an unfinished rollout may yet replace them.
+func (f *form) addUpcoming(ready []*version) []*version {
+	versions := slices.Clone(ready)
+	for _, workload := range listWorkloads(ready) {
+		if v := buildVersion(workload, workload.Live); IsRolling(workload.Live) && f.selects(v) {
+			versions = append(versions, v)
+		}
+	}
+	return versions
+}
+
 // listProviders returns the workloads whose desired pods f leads to.
 func (g *graph) listProviders(f *form) (providers []*node) {
 	for _, v := range g.listSelected(f) {

@@ -68,7 +68,7 @@ func listWorkloads(versions []*version) (workloads []*node) {
 
 // delaySwitch lets a Service that leaves ready pods wait for its new backends.
 func (g *graph) delaySwitch(s *service, served []*version) {
-	if !s.isChanged() || s.isDeleted() || !slices.ContainsFunc(served, s.leaves) {
+	if !s.isChanged() || s.isDeleted() || !slices.ContainsFunc(s.live.addUpcoming(served), s.leaves) {
 		return
 	}
 
