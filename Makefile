@@ -64,10 +64,10 @@ slow: kubectl image-packages ## Run the scripts with servers, the larger propert
 	$(call runSuites,slow) -timeout 40m -p $(JOBS) -parallel $(JOBS)
 
 .PHONY: full
-full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does).
+full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does, and npm).
 	WRIT_FULL=1 .ci/run --no-limit
 	apt-get -qq install -y --no-install-recommends qemu-system-x86
-	CI=true WRIT_FULL=1 $(MAKE) classes s3 shop
+	CI=true WRIT_FULL=1 $(MAKE) builders tools templates classes s3 shop
 	CI=true $(MAKE) applications health faults race test-install fuzz conformance vm
 	env -u CI $(MAKE) restricted windows
 
@@ -335,10 +335,6 @@ $(TOOLS)/node_modules: | $(TOOLS)/helm
 
 $(TOOLS)/jb: | $(TOOLS)/helm
 	GOBIN=$(TOOLS) $(GO) install github.com/jsonnet-bundler/jsonnet-bundler/cmd/jb@v0.6.0
-
-# The programs of 'make tools' and 'make kube-node' that are built from source.
-.PHONY: test-programs
-test-programs: $(addprefix $(TOOLS)/,netpolicy fluxbuild jb) $(NODE)/bin/netpol
 
 .PHONY: tools
 tools: kubectl $(addprefix $(TOOLS)/,netpolicy fluxbuild jb nvim node_modules) control-plane ## Test with helm, kustomize, sops, cue, jb, actionlint, Flux's builder, a NetworkPolicy analyser, Prometheus, Neovim and a DAP client (needs micromamba, npm and Debian's prometheus).
