@@ -85,7 +85,8 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 		return err == nil, err
 	case h.isCurrent(live):
 		result, err := h.confirmResult(ctx, live)
-		if err != nil || !hook.MustRunAgain(hook.Phase(h.phase), live.Key(), result.State) {
+		keepsFailure := h.settings.NoRetry && result.State == converge.Failed
+		if err != nil || keepsFailure || !hook.MustRunAgain(hook.Phase(h.phase), live.Key(), result.State) {
 			return err == nil, err
 		}
 		return false, h.deleteObject(ctx, live)

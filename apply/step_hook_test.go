@@ -1,0 +1,68 @@
+package apply_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// readObserver calls afterRead each time that it has read an object.
+type readObserver struct {
+	api.Client
+	afterRead func(object.Key)
+}
+
+func (c readObserver) Get(ctx context.Context, k object.Key) (object.Object, error) {
+	defer c.afterRead(k)
+	return c.Client.Get(ctx, k)
+}
+
+func TestNoRetryKeepsHookThatFailsBetweenReads(t *testing.T) {
+	key := api.Job.Key("default", "migrate")
+
+	for _, event := range []string{"pre-install", "post-install"} {
+		for failingRead := 1; failingRead <= 3; failingRead++ {
+			t.Run(fmt.Sprintf("%s/%d", event, failingRead), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					w := newWorld(t)
+					documents := bundle(t, configMap("a", "v", "1"), buildHookJob(key.Name, event))
+					options := apply.RunOptions{Poll: true}
+					options.Hooks = &apply.HookOptions{Timeout: time.Second, NoRetry: true}
+
+					err := apply.NewRun(w.user, w.plan(documents), options).Execute(t.Context())
+					if !errors.Is(err, context.DeadlineExceeded) {
+						t.Fatalf("got %v, want a running hook", err)
+					}
+					uid := w.get(key).Meta().UID
+
+					reads := 0
+					client := readObserver{Client: w.user, afterRead: func(k object.Key) {
+						if k != key {
+							return
+						}
+
+						reads++
+						if reads == failingRead {
+							w.replaceStatus(key, `{"conditions":[{"type":"Failed","status":"True"}]}`)
+						}
+					}}
+
+					err = apply.NewRun(client, w.plan(documents), options).Execute(t.Context())
+					if !errors.As(err, new(*apply.HookError)) || errors.Is(err, context.DeadlineExceeded) {
+						t.Errorf("got %v, want a failed hook", err)
+					}
+					if w.get(key).Meta().UID != uid {
+						t.Error("the failed hook was run again")
+					}
+				})
+			})
+		}
+	}
+}
