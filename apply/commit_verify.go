@@ -64,6 +64,9 @@ func (cm *commit) verify(ctx context.Context) error {
 	if err := cm.checkUnlistedInterruptions(ctx, res.Provisioned); err != nil {
 		return err
 	}
+	if err := cm.checkUnlistedData(ctx); err != nil {
+		return err
+	}
 	return cm.verifyRecord()
 }
 
@@ -96,7 +99,7 @@ func (cm *commit) verifyAccess(ctx context.Context) error {
 		opened = slices.DeleteFunc(opened, isUnmanaged)
 		closed = slices.DeleteFunc(closed, isUnmanaged)
 	}
-	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsAddresses(opened, closed, p.listClosures()) {
+	if (!sameAccess(opened, cm.plan.Opened) || !sameAccess(closed, cm.plan.Closed)) && !cm.plan.listsAddresses(opened, closed, p.planClosures(nil)) {
 		return rejectPlan("", "", "the plan's access changes differ from those that it lists")
 	}
 
@@ -194,7 +197,7 @@ func (p *Plan) listsAddresses(opened, closed []Access, closures []Closure) bool 
 	}
 	provisioned := map[string]bool{}
 	for _, c := range closures {
-		namespace, _, _ := strings.Cut(c.Dependency, "/")
+		namespace := c.findHolder().Namespace
 		for _, o := range c.Added {
 			provisioned[namespace+"/"+o.Kind+"/"+o.Name] = true
 		}

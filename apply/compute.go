@@ -261,7 +261,6 @@ func (p *planner) planRevision(ctx context.Context) error {
 	if err := p.planRotations(); err != nil {
 		return err
 	}
-	p.warnOfRenamedInstances()
 	p.warnAboutRouting()
 	if err := p.warnOfTerminatingClaims(ctx); err != nil {
 		return err
@@ -419,7 +418,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
-		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins, ProviderChanges: p.listProviderChanges(),
+		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins,
 		ProtectsData:         p.given.ProtectData || p.release.Spec.ProtectData,
 		ProtectsAvailability: p.given.ProtectAvailability || p.release.Spec.ProtectAvailability,
 		RevokesNow:           p.options.RevokeNow,
@@ -457,7 +456,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err := p.planProvisioned(ctx, plan); err != nil {
 		return nil, err
 	}
-	if err := p.planReusedClaims(ctx, plan); err != nil {
+	if err := p.planInstances(ctx, plan); err != nil {
 		return nil, err
 	}
 	if err := p.planAccess(ctx, plan); err != nil {
@@ -475,7 +474,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		plan.Others = append(plan.Others, *rec)
 	}
 	slices.SortFunc(plan.Others, func(a, b Record) int { return compareKeys(a.Object.Key(), b.Object.Key()) })
-	plan.Warnings, plan.Closures = p.warnings, p.listClosures()
+	plan.Warnings = p.warnings
 	return plan, plan.checkSelectors(p.options.AllowReplace)
 }
 

@@ -31,7 +31,7 @@ type Consent struct {
 	// Replace lists the protected objects that may be replaced, as KIND/NAME or
 	// KIND/NAMESPACE/NAME. KIND is spelled as for kubectl. See [FormatSelector].
 	Replace []string
-	// DeleteData allows deleting claims and volumes in spite of [Plan.ProtectsData].
+	// DeleteData allows deleting claims and volumes, and [Plan.LeftData], in spite of [Plan.ProtectsData].
 	DeleteData bool
 	// CutOff allows cutting off the callers in [Plan.CutOffs].
 	CutOff bool

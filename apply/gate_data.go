@@ -1,10 +1,15 @@
 package apply
 
 import (
+	"context"
+
+	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
 // ListLostData names the claims, volumes and operators' instances that are deleted with one of
@@ -17,7 +22,7 @@ func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 
 	deleted := o.ListDeleted()
 	switch {
-	case p.ProtectsData && hasKind(o.Key, api.DependencyKind):
+	case p.ProtectsData && mayHoldInstance(o.Key):
 		deleted = p.listReleasedClaims(o.Key)
 	case p.ProtectsData && o.Action == Replace:
 		deleted = append(deleted, o.Key)
@@ -34,7 +39,7 @@ func (p *Plan) ListLostData(o ObjectPlan) (names []string) {
 	return names
 }
 
-// checkDataLoss reports the data that the plan may not delete.
+// checkDataLoss reports the data that the plan may not delete or leave behind.
 func (p *Plan) checkDataLoss(c Consent) (errs diag.List) {
 	if !p.ProtectsData || c.DeleteData {
 		return nil
@@ -49,7 +54,26 @@ func (p *Plan) checkDataLoss(c Consent) (errs diag.List) {
 			})
 		}
 	}
+	if len(errs) > 0 {
+		return errs
+	}
+
+	for _, d := range p.LeftData {
+		errs = append(errs, diag.Diagnostic{
+			Code: "DELETES", Message: "the plan " + d.Describe() + ", and the release has protectData set; nothing was applied",
+			Notes: []diag.Note{{Text: d.Why}, {Text: "to keep using the data: " + d.Hint}},
+			Hint:  "if that is intended, pass --delete-claims; it deletes only what the plan marks with DATA LOSS",
+		})
+	}
 	return errs
+}
+
+// describeOwnLoss is describeLoss without StatefulSets, whose data is lost only if their claims are.
+func describeOwnLoss(live, doc object.Object) string {
+	if !live.IsZero() && api.StatefulSet.Is(live) {
+		return ""
+	}
+	return describeLoss(live, doc)
 }
 
 // checkDataLoss goes by the release's record, because a plan file could omit the setting.
@@ -57,6 +81,31 @@ func (cm *commit) checkDataLoss() error {
 	plan := *cm.plan
 	plan.ProtectsData = cm.release.Spec.ProtectData
 	return plan.checkDataLoss(cm.options.mergeConsent()).Err()
+}
+
+// checkUnlistedData finds again what becomes of the instances' data. A plan file could omit that,
+// and the other consumers of an instance may have gone since it was saved.
+func (cm *commit) checkUnlistedData(ctx context.Context) error {
+	if !cm.release.Spec.ProtectData || cm.options.mergeConsent().DeleteData {
+		return nil
+	}
+	if err := cm.release.LoadPrevious(ctx, cm.client); err != nil {
+		return err
+	}
+
+	p := newPlanner(cm.client, cm.kinds, &render.Bundle{}, Options{Target: cm.plan.Target})
+	p.release = cm.release
+	p.items = cm.proof
+	others, err := p.listOtherHolders(ctx)
+	if err != nil {
+		return err
+	}
+
+	plan := *cm.plan
+	plan.ProtectsData = true
+	plan.Closures = p.planClosures(others)
+	plan.LeftData = describeDepartures(selectMoves(custody.Compare(p.listVersions(others))), p.bundle)
+	return plan.checkDataLoss(Consent{}).Err()
 }
 
 // recordsProtection returns the release's next ProtectData. Only a project changes it.

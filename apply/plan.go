@@ -120,11 +120,14 @@ type Plan struct {
 	RolloutPolicies []object.Object `json:"rolloutPolicies,omitempty"`
 	// ProviderChanges lists the Dependencies that another server will serve.
 	ProviderChanges []ProviderChange `json:"providerChanges,omitempty"`
+	// LeftData lists the data that the application no longer sees. With ProtectsData, applying
+	// the plan then needs [Consent.DeleteData].
+	LeftData []LeftData `json:"leftData,omitempty"`
 	// Logins lists the Secrets of existing services that the apply waits for.
 	Logins []Login `json:"logins,omitempty"`
 	// NewLogins lists what providers must learn before their consumers change.
 	NewLogins []NewLogins `json:"newLogins,omitempty"`
-	// Closures lists the changes to what Dependencies provision.
+	// Closures lists the objects that are created and removed with instances.
 	Closures []Closure `json:"closures,omitempty"`
 	// Provisioned lists the workloads of provisioned instances that must become ready:
 	// those of the release's Dependencies, and those that a changed class updates.

@@ -133,7 +133,7 @@ func (p *planner) findCascades(ctx context.Context) error {
 	for _, it := range p.items {
 		if it.Action == Delete || it.Action == Replace && !it.KeepsPods {
 			destroyed, causes[it.live.Meta().UID], namespaces[it.Key.Namespace] = append(destroyed, it), it, true
-			it.DataLoss = describeLoss(it.live, it.Object)
+			it.DataLoss = describeOwnLoss(it.live, it.Object)
 		}
 		if claims := it.listScaledAwayClaims(); len(claims) > 0 {
 			it.Cascade, it.DataLoss = append(it.Cascade, claims...), "the claims of the removed pods are deleted, and the data on their volumes is lost"

@@ -1,71 +1,121 @@
 package apply
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/custody"
+	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Closure lists the objects that a Dependency provisions or releases, transitively. A
-// shared instance is created for its first consumer and removed after its last.
+// Closure lists the objects that are created or removed with one instance, transitively.
 type Closure struct {
-	// Dependency identifies the Dependency as "namespace/name".
+	// Instance identifies the instance as "namespace/name".
+	Instance string `json:"instance,omitempty"`
+	// Dependency identifies, as "namespace/name", a Dependency with which the instance comes or
+	// goes. It is empty if a ServiceInstance decides that.
 	Dependency string `json:"dependency"`
-	// Added lists the objects that the Dependency starts to use.
+	// Added lists the objects that are provisioned.
 	Added []api.ProvisionedObject `json:"added,omitempty"`
-	// Released lists the objects that the Dependency no longer uses.
+	// Released lists the objects that nothing uses any longer.
 	Released []api.ProvisionedObject `json:"released,omitempty"`
 }
 
 // RetainData marks the released claims as retained, as they are when another provider
 // takes the place of their instance.
-func (c *Closure) RetainData() {
-	for i, o := range c.Released {
-		c.Released[i].Retained = o.Kind == api.PersistentVolumeClaim.Kind
+func (c *Closure) RetainData() { c.Released = access.RetainClaims(c.Released) }
+
+// findHolder returns the key of the closure's Dependency or ServiceInstance.
+func (c *Closure) findHolder() object.Key {
+	namespace, name, _ := strings.Cut(cmp.Or(c.Dependency, c.Instance), "/")
+	if c.Dependency == "" {
+		return api.ServiceInstanceKind.Key(namespace, name)
 	}
+	return api.DependencyKind.Key(namespace, name)
 }
 
-// listClosures compares what the server recorded with what its dry run did.
-func (p *planner) listClosures() (closures []Closure) {
+// planClosures compares what the server has recorded with what its dry run did. others are the
+// result of listOtherHolders.
+func (p *planner) planClosures(others []object.Object) (closures []Closure) {
+	var before, after []custody.Holder
 	for _, it := range p.items {
-		if it.kind.GVK() != api.DependencyKind.GVK() || !slices.Contains([]Action{Create, Update, Replace, Delete}, it.Action) {
+		if !mayHoldInstance(it.Key) {
 			continue
 		}
-		c := Closure{Dependency: it.Key.Namespace + "/" + it.Key.Name, Added: subtractClosure(it.result, it.live), Released: subtractClosure(it.live, it.result)}
-		if keepsOldData(it.live, it.result) {
-			c.RetainData()
+
+		before = appendHolders(before, it.live)
+		if it.Action != Delete {
+			after = appendHolders(after, cmp.Or(it.result, it.live))
 		}
-		if len(c.Added)+len(c.Released) > 0 {
-			closures = append(closures, c)
-		}
+	}
+
+	for _, c := range custody.CompareClosures(appendHolders(before, others...), appendHolders(after, others...)) {
+		closures = append(closures, Closure{Instance: custody.FormatName(c.Instance), Dependency: c.NameDependency(), Added: c.Added, Released: c.Released})
 	}
 	return closures
 }
 
-func subtractClosure(a, b object.Object) []api.ProvisionedObject {
-	return slices.DeleteFunc(readClosure(a), func(x api.ProvisionedObject) bool {
-		return slices.ContainsFunc(readClosure(b), func(y api.ProvisionedObject) bool { return x.Key("") == y.Key("") })
-	})
+func mayHoldInstance(k object.Key) bool {
+	return hasKind(k, api.DependencyKind) || hasKind(k, api.ServiceInstanceKind)
+}
+
+func appendHolders(holders []custody.Holder, objects ...object.Object) []custody.Holder {
+	for _, o := range objects {
+		if !o.IsZero() {
+			holders = append(holders, custody.Holder{Object: o, Provisioned: readClosure(o)})
+		}
+	}
+	return holders
+}
+
+// listOtherHolders returns the ServiceInstances and Dependencies outside the plan that hold
+// instances, in the namespaces where the plan changes one.
+func (p *planner) listOtherHolders(ctx context.Context) (others []object.Object, _ error) {
+	isPlanned, namespaces := map[object.Key]bool{}, map[string]bool{}
+	for _, it := range p.items {
+		if mayHoldInstance(it.Key) {
+			isPlanned[it.Key] = true
+		}
+		if it.Action.isWrite() && len(readClosure(it.live))+len(readClosure(it.result)) > 0 {
+			namespaces[it.Key.Namespace] = true
+		}
+	}
+
+	for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
+		for _, kind := range []api.Kind{api.ServiceInstanceKind, api.DependencyKind} {
+			objects, err := p.listVisible(ctx, kind, namespace)
+			if err != nil {
+				return nil, err
+			}
+			others = append(others, objects...)
+		}
+	}
+
+	return slices.DeleteFunc(others, func(o object.Object) bool {
+		isNested := o.Meta().Labels["app.kubernetes.io/managed-by"] == api.ManagerProvisioner
+		return isPlanned[o.Key()] || isNested || len(readClosure(o)) == 0
+	}), nil
 }
 
 func readClosure(o object.Object) []api.ProvisionedObject {
-	if d := findDependency(o); d != nil && d.Spec.Target.Provisions() {
-		return slices.Clone(d.Status.Provisioned)
-	}
-	return nil
+	return access.ReadInstanceStatus(o).Provisioned
 }
 
-// listReleasedClaims returns the claims that a Dependency provisioned and the plan deletes.
-func (p *Plan) listReleasedClaims(dependency object.Key) (claims []object.Key) {
+// listReleasedClaims returns the claims that the plan deletes with a Dependency or a ServiceInstance.
+func (p *Plan) listReleasedClaims(holder object.Key) (claims []object.Key) {
 	for _, c := range p.Closures {
-		if c.Dependency != dependency.Namespace+"/"+dependency.Name {
+		if c.findHolder() != holder {
 			continue
 		}
 		for _, o := range c.Released {
 			if o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained {
-				claims = append(claims, o.Key(dependency.Namespace))
+				claims = append(claims, o.Key(holder.Namespace))
 			}
 		}
 	}
@@ -74,8 +124,8 @@ func (p *Plan) listReleasedClaims(dependency object.Key) (claims []object.Key) {
 
 func (p *Plan) printClosures(out *printer) {
 	for _, c := range p.Closures {
-		out.line("", "provisioned for %s:", c.Dependency)
-		namespace, _, _ := strings.Cut(c.Dependency, "/")
+		out.line("", "provisioned for %s:", cmp.Or(c.Instance, c.Dependency))
+		namespace := c.findHolder().Namespace
 		for _, o := range c.Added {
 			if p.reusesClaim(o.Key(namespace)) {
 				out.line("", "    %s %s was retained from an earlier instance, and is used again", o.Kind, o.Name)
@@ -89,6 +139,7 @@ func (p *Plan) printClosures(out *printer) {
 				out.line("", "    %s %s is retained", o.Kind, o.Name)
 			case o.Kind == api.PersistentVolumeClaim.Kind:
 				out.line(red, "  - %s %s, with its data", o.Kind, o.Name)
+				out.line(red, "      DATA LOSS: %s", protect.DescribeDataLoss(o.Key(namespace)))
 			default:
 				out.line(red, "  - %s %s", o.Kind, o.Name)
 			}

@@ -69,7 +69,7 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 	return nil
 }
 
-// deferInstances defers the Dependencies with which Writ's server deletes claims, and the
+// deferInstances defers the declarations with which Writ's server deletes claims, and the
 // classes, which cannot go before them. It refuses a deletion that cannot wait.
 func (p *planner) deferInstances(doomed []*item) error {
 	var errs diag.List
@@ -96,21 +96,25 @@ func (p *planner) deferInstances(doomed []*item) error {
 	return errs.Err()
 }
 
-// deletesInstanceData reports whether a pruned object is a Dependency that takes claims with it.
+// deletesInstanceData reports whether a pruned object declares an instance that takes claims with it.
 func (p *planner) deletesInstanceData(live object.Object) bool {
-	d := findDependency(live)
-	isDeleted := func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained }
-	sharesInstance := func(it *item) bool {
-		next := findDependency(it.doc)
-		isCandidate := next != nil && it.Key.Namespace == d.Namespace && next.Spec.Target.Provisions()
-		return isCandidate && next.TargetService().Name == d.TargetService().Name
+	d := access.ReadDeclaration(live)
+	if d == nil {
+		return false
 	}
-	return slices.ContainsFunc(readClosure(live), isDeleted) && !slices.ContainsFunc(p.items, sharesInstance)
+
+	isDeleted := func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained }
+	keepsInstance := func(it *item) bool { return access.ReadInstanceKey(it.doc) == d.Key() }
+	return slices.ContainsFunc(readClosure(live), isDeleted) && !slices.ContainsFunc(p.items, keepsInstance)
 }
 
 // explainEarlyDeletion says why a pruned Dependency would hold back its consumer's new
 // pods if it stayed during the rollout, or returns "".
 func (p *planner) explainEarlyDeletion(d *api.Dependency, doomed []*item) string {
+	if d == nil {
+		return "" // a ServiceInstance holds back no pods
+	}
+
 	consumer := access.ConsumerKey(d)
 	isConsumerDeleted := slices.ContainsFunc(doomed, func(it *item) bool { return it.Key == consumer && it.Action == Delete })
 	if d.Spec.Start == "ready" && d.Status.Phase != access.Ready && !isConsumerDeleted {

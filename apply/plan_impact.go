@@ -17,7 +17,7 @@ import (
 )
 
 // accessKinds decide about connections, together with the workloads.
-var accessKinds = []api.Kind{api.DependencyKind, api.OfferKind, api.Service, api.NetworkPolicy, api.Namespace, api.ServiceClassKind, api.BlueprintKind}
+var accessKinds = []api.Kind{api.DependencyKind, api.OfferKind, api.Service, api.NetworkPolicy, api.Namespace, api.ServiceInstanceKind, api.ServiceClassKind, api.BlueprintKind}
 
 // mayChangeAccess reports whether an item can open or close a connection.
 func (it *item) mayChangeAccess() bool {
@@ -54,7 +54,7 @@ func (p *planner) compareDeclaredAccess(ctx context.Context) (opened, closed []A
 		return nil, nil, nil
 	}
 	r := &accessReader{client: p.client, listed: map[object.Key]bool{}}
-	if err := r.read(ctx, true, p.listNamespaces(), api.DependencyKind, api.Service, api.Namespace, api.ServiceClassKind, api.BlueprintKind); err != nil {
+	if err := r.read(ctx, true, p.listNamespaces(), api.DependencyKind, api.Service, api.Namespace, api.ServiceInstanceKind, api.ServiceClassKind, api.BlueprintKind); err != nil {
 		return nil, nil, err
 	}
 	ends := p.buildComparison(r.objects).listEnds(func(namespace string) bool { return changesClass || touched[namespace] })

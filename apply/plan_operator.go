@@ -67,8 +67,8 @@ func (p *planner) readStoredClasses(ctx context.Context) (stored []object.Object
 	})
 
 	for doc := range documentsOf(p.bundle) {
-		if d := findDependency(doc); d != nil {
-			access.FindOperator(get, d)
+		if d := access.ReadDeclaration(doc); d != nil {
+			access.FindClassOperator(get, d.Spec.Class)
 		}
 	}
 	return stored, err

@@ -1,11 +1,11 @@
 package apply
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/object"
@@ -35,7 +35,7 @@ func (c ProviderChange) Describe() string {
 // CompareProviders returns the change of provider between two versions of a Dependency,
 // or of the Secret that it is compiled to for Kubernetes. It is nil if there is none.
 func CompareProviders(before, after object.Object) *ProviderChange {
-	old, next := describeProvider(before), describeProvider(after)
+	old, next := custody.DescribeProvider(before), custody.DescribeProvider(after)
 	if old == "" || next == "" || old == next {
 		return nil
 	}
@@ -52,43 +52,7 @@ func keepsOldData(before, after object.Object) bool {
 	return access.KeepsOldData(findDependency(before), findDependency(after))
 }
 
-// describeProvider returns "" for an object without a provider.
-func describeProvider(o object.Object) string {
-	if o.IsZero() {
-		return ""
-	}
-	if entries := lower.ReadBindingEntries(o); entries != nil {
-		return formatAddress(entries["host"], entries["port"], entries)
-	}
-
-	d := findDependency(o)
-	if d == nil || d.Spec.NameClass() == "" {
-		return ""
-	}
-
-	target, service := d.Spec.Target, d.TargetService()
-	switch {
-	case target.External != nil:
-		host := cmp.Or(target.External.Host, strings.TrimSuffix(target.External.CIDR, "/32"))
-		return formatAddress(host, strings.Trim(fmt.Sprint(target.External.Ports), "[]"), d.Spec.Binding.Entries)
-	case target.Service != nil:
-		host := "Service " + cmp.Or(service.Namespace, d.Namespace) + "/" + service.Name
-		return formatAddress(host, strings.Trim(fmt.Sprint(service.Ports), "[]"), d.Spec.Binding.Entries)
-	case target.Provisions():
-		return "the provisioned " + target.Class + " instance " + service.Name
-	case target.Offer != nil:
-		return "Offer " + service.Namespace + "/" + service.Name
-	}
-	return "any Offer of class " + target.Class
-}
-
-// formatAddress names a server, and the part of it that a consumer uses.
-func formatAddress(host, port string, entries map[string]string) string {
-	address := strings.TrimSuffix(host+":"+port, ":")
-	return strings.TrimSuffix(address+"/"+cmp.Or(entries["database"], entries["bucket"]), "/")
-}
-
-func (p *planner) listProviderChanges() (changes []ProviderChange) {
+func (p *planner) listProviderChanges(plan *Plan) (changes []ProviderChange) {
 	for _, it := range p.items {
 		change := CompareProviders(it.live, it.doc)
 		if change == nil || !it.Action.isWrite() {
@@ -96,6 +60,9 @@ func (p *planner) listProviderChanges() (changes []ProviderChange) {
 		}
 
 		change.DeletesData = change.DeletesData || slices.ContainsFunc(p.items, func(data *item) bool {
+			if instance := access.ReadInstanceKey(it.live); instance.Name != "" {
+				return access.ReadInstanceKey(data.live) == instance && len(plan.listReleasedClaims(data.Key)) > 0
+			}
 			return data.Action == Delete && lower.HoldsDataOf(data.live, it.live)
 		})
 		changes = append(changes, *change)
@@ -103,24 +70,17 @@ func (p *planner) listProviderChanges() (changes []ProviderChange) {
 	return changes
 }
 
-// DescribeRenamedInstance covers the change of provider that a new name causes: one
-// Dependency on an instance is removed, and one on another instance of that class is added.
-// It returns a phrase that follows the name of the added one, or "" for any other object.
+// DescribeRenamedInstance returns a phrase that follows the name of an added Dependency, if
+// it takes the place of a removed Dependency on another instance. Otherwise it returns "".
+//
+// Deprecated: Use [CompareData], which finds all the data that a change leaves behind.
 func DescribeRenamedInstance(added object.Object, removed []object.Object) string {
-	class := nameInstanceClass(added)
-	if class == "" {
-		return ""
-	}
-
 	var names []string
-	for _, old := range removed {
-		if old.Namespace() != added.Namespace() || nameInstanceClass(old) != class {
-			continue
+	for _, d := range custody.Compare(removed, []object.Object{added}) {
+		i := slices.IndexFunc(removed, func(o object.Object) bool { return o.Key() == d.Store.Source })
+		if len(d.Successors) > 0 {
+			names = append(names, lower.TrimBindingPrefix(removed[i]))
 		}
-		if CompareProviders(old, added) == nil {
-			return "" // it takes over that instance
-		}
-		names = append(names, lower.TrimBindingPrefix(old))
 	}
 
 	if len(names) == 0 {
@@ -128,35 +88,6 @@ func DescribeRenamedInstance(added object.Object, removed []object.Object) strin
 	}
 	slices.Sort(names)
 	return "does not use the instance of " + strings.Join(names, " or ") + ", which is removed; if it is a new name for that, data does not move"
-}
-
-func (p *planner) warnOfRenamedInstances() {
-	var removed []object.Object
-	for _, it := range p.items {
-		if it.Action == Delete {
-			removed = append(removed, it.live)
-		}
-	}
-
-	for _, it := range p.items {
-		if it.Action != Create || it.doc.IsZero() {
-			continue
-		}
-		if text := DescribeRenamedInstance(it.doc, removed); text != "" {
-			p.warnOnce(it.Key.Namespace + "/" + lower.TrimBindingPrefix(it.doc) + " " + text)
-		}
-	}
-}
-
-// nameInstanceClass returns the class or type of a binding to an instance, or "".
-func nameInstanceClass(o object.Object) string {
-	if d := findDependency(o); d != nil {
-		return d.Spec.Target.Class
-	}
-	if lower.IsExistingBinding(o) {
-		return ""
-	}
-	return lower.ReadBindingEntries(o)["type"]
 }
 
 // findProviderChange returns a change of provider for a workload, or nil.

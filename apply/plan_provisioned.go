@@ -12,6 +12,8 @@ import (
 // planProvisioned adds the workloads of provisioned instances to a plan: those that
 // it restarts, and those that it waits for. On Kubernetes they are documents.
 func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
+	p.addServersToWaves(plan)
+
 	own := p.listOwnInstances()
 	// A retry and a rollback still answer for the instances that the last apply updated.
 	var pending []object.Key
@@ -77,20 +79,32 @@ func (p *planner) readListed(ctx context.Context, k object.Key) (object.Object, 
 	return object.Object{}, err
 }
 
-// listOwnInstances returns the workloads that the release's Dependencies provision.
+// listOwnInstances returns the workloads of the instances that the release declares or uses.
 func (p *planner) listOwnInstances() (keys []object.Key) {
 	for _, it := range p.items {
-		if hasKind(it.Key, api.DependencyKind) {
-			keys = append(keys, it.listInstances()...)
-		}
+		keys = append(keys, selectServers(readClosure(it.result), it.Key.Namespace)...)
 	}
 	return keys
 }
 
-// listInstances returns the workloads that a Dependency provisions.
-func (it *item) listInstances() (keys []object.Key) {
-	for _, o := range readClosure(it.result) {
-		if k := o.Key(it.Key.Namespace); hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) {
+// addServersToWaves lets a wave that waits for a ServiceInstance wait for its workloads.
+func (p *planner) addServersToWaves(plan *Plan) {
+	for _, it := range p.items {
+		if !hasKind(it.Key, api.ServiceInstanceKind) {
+			continue
+		}
+
+		for i, stage := range plan.Stages {
+			if stage.Phase == PhaseWave && slices.Contains(stage.listAwaited(), it.Key) {
+				plan.Stages[i].Servers = append(stage.Servers, selectServers(readClosure(it.result), it.Key.Namespace)...)
+			}
+		}
+	}
+}
+
+func selectServers(objects []api.ProvisionedObject, namespace string) (keys []object.Key) {
+	for _, o := range objects {
+		if k := o.Key(namespace); hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) {
 			keys = append(keys, k)
 		}
 	}

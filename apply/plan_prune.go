@@ -133,7 +133,7 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		it.Action, it.Why, it.NoWait = Keep, "is kept, because it may hold data or existed before", true
 	case lower.IsRetained(it.live):
 		it.Action = Orphan
-		it.Why = "orphaned because its Dependency does not have deletionPolicy: delete; it stays in the cluster"
+		it.Why = "orphaned because its instance does not have deletionPolicy: delete; it stays in the cluster"
 	case marker != "":
 		name, _, _ := strings.Cut(marker, ": ")
 		it.Action, it.Why = Orphan, "orphaned because of "+name+"; it stays in the cluster"

@@ -38,6 +38,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	}
 	p.printInterruptions(out)
 	p.printProviders(out)
+	p.printLeftData(out)
 	for _, h := range p.StoppedHooks {
 		out.line(red, "  - %s: this hook is still running; it is deleted first", h.Key)
 	}
@@ -297,7 +298,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 	}
 	// Derived again, because the plan may come from a file.
 	if o.Base != nil && (o.Action == Delete || o.Action == Replace && !o.onlyGrows() || o.DataLoss != "") {
-		if loss := cmp.Or(o.DataLoss, describeLoss(o.Base.Object, o.Object)); loss != "" {
+		if loss := cmp.Or(o.DataLoss, describeOwnLoss(o.Base.Object, o.Object)); loss != "" {
 			out.line(red, "      DATA LOSS: %s", loss)
 		}
 	}

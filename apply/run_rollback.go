@@ -90,8 +90,8 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 	protectsData := back.ProtectsData && !r.options.mergeConsent().DeleteData
 	for _, x := range back.Objects {
 		before := undone[x.Key]
-		holdsData := x.DataLoss != "" || hasKind(x.Key, api.DependencyKind) && len(back.listReleasedClaims(x.Key)) > 0
-		holdsEarlierData := hasKind(x.Key, api.DependencyKind) && slices.ContainsFunc(back.listReleasedClaims(x.Key), o.Undoes.reusesClaim)
+		holdsData := x.DataLoss != "" || hasKind(x.Key, api.StatefulSet) || len(back.listReleasedClaims(x.Key)) > 0
+		holdsEarlierData := slices.ContainsFunc(back.listReleasedClaims(x.Key), o.Undoes.reusesClaim)
 		keepsData := r.options.Rollback.KeepData && (before.Base != nil || holdsData)
 		switch {
 		case x.Action != Delete:

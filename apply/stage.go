@@ -61,6 +61,8 @@ type Stage struct {
 	// Awaited lists what must be ready before the stage after this wave. If it is empty, that
 	// is all Members.
 	Awaited []object.Key `json:"awaited,omitempty"`
+	// Servers lists the workloads of the ServiceInstances that a wave waits for.
+	Servers []object.Key `json:"servers,omitempty"`
 	// AwaitsOldPods says that the release's stopping pods must also have ended before that stage.
 	AwaitsOldPods bool `json:"awaitsOldPods,omitempty"`
 	// Providers lists the workloads that must be ready before the hooks start.

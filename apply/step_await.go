@@ -130,8 +130,8 @@ func (r *Run) awaitRelease(timeout time.Duration) *awaitStep {
 
 func (r *Run) awaitWave(wave Stage, timeout time.Duration) *awaitStep {
 	part := *r.Plan
-	part.Provisioned = nil      // a Dependency is ready only if its instance is
-	part.MissingApprovals = nil // they must not hold back the later waves
+	part.Provisioned = wave.Servers // a Dependency is ready only if its instance is
+	part.MissingApprovals = nil     // they must not hold back the later waves
 
 	isAwaitedInstance := func(o ObjectPlan) bool {
 		d := findDependency(cmp.Or(o.Object, o.baseObject()))

@@ -173,7 +173,8 @@ func (r *Run) planCleanup(ctx context.Context, current *record.Release, created 
 			continue
 		}
 		d := findDependency(live)
-		keeps = keeps || protect.DescribeDataLoss(k) != "" || protect.FindKeepMarker(live) != "" || d != nil && d.Spec.Target.Class != ""
+		hasInstance := hasKind(k, api.ServiceInstanceKind) || (d != nil && d.Spec.Target.Class != "")
+		keeps = keeps || protect.DescribeDataLoss(k) != "" || protect.FindKeepMarker(live) != "" || hasInstance
 		deletions, kept = append(deletions, ObjectPlan{Key: k, Action: Delete, Base: newBase(live)}), append(kept, k)
 	}
 	if keeps {

@@ -18,17 +18,19 @@ import (
 
 // Bind returns the bundle as an environment has it, or b if that is the same:
 //
+//   - Dependencies on a named instance have its class.
 //   - Dependencies on a class lead to the environment's providers.
 //   - Those on an operator's class lead to its Service, and its objects are documents.
 //   - A workload with variables or such a provider has a digest of them in its pod template.
 //
 // classes are the ServiceClasses and Blueprints that are not among the documents.
 func (b *Bundle) Bind(providers []Provider, classes ...object.Object) (*Bundle, error) {
-	if !slices.ContainsFunc(b.Documents, func(d Document) bool { return api.DependencyKind.Is(d.Object) }) {
+	if !slices.ContainsFunc(b.Documents, func(d Document) bool { return api.DependencyKind.Is(d.Object) || api.ServiceInstanceKind.Is(d.Object) }) {
 		return b, nil
 	}
 
 	x := &binder{documents: slices.Clone(b.Documents)}
+	x.completeClasses()
 	x.applyProviders(providers)
 	x.expandOperators(classes)
 	x.stampConsumers()
@@ -80,6 +82,16 @@ func (x *binder) edit(doc *Document, change func(tree map[string]any) error) {
 // retarget sets the target and the binding of a Dependency. locate returns the position
 // of a field of either.
 func (x *binder) retarget(doc *Document, spec api.DependencySpec, locate func(field string) diag.Position) {
+	dropped := ""
+	if !spec.Target.Provisions() {
+		dropped = "deletionPolicy"
+	}
+	rewriteSpec(x, doc, spec, dropped, locate)
+}
+
+// rewriteSpec sets the fields of a document's spec that spec has, except the consumer, and
+// removes the field dropped, unless that name is empty.
+func rewriteSpec[T api.DependencySpec | api.ServiceInstanceSpec](x *binder, doc *Document, spec T, dropped string, locate func(field string) diag.Position) {
 	x.edit(doc, func(tree map[string]any) error {
 		text, err := json.Marshal(spec)
 		if err != nil {
@@ -92,9 +104,9 @@ func (x *binder) retarget(doc *Document, spec api.DependencySpec, locate func(fi
 
 		source := doc.Origin.Value()
 		sourceSpec := source.Get("spec")
-		if !spec.Target.Provisions() {
-			unstructured.RemoveNestedField(tree, "spec", "deletionPolicy")
-			sourceSpec = sourceSpec.Without("deletionPolicy")
+		if dropped != "" {
+			unstructured.RemoveNestedField(tree, "spec", dropped)
+			sourceSpec = sourceSpec.Without(dropped)
 		}
 
 		for _, f := range written.Fields {
@@ -147,36 +159,61 @@ func DecodeDependency(o object.Object) *api.Dependency {
 	return d
 }
 
+// expandOperators replaces each instance of an operator's class by its objects, and points
+// its consumers at the operator's Service.
 func (x *binder) expandOperators(classes []object.Object) {
+	state := x.indexDeclarations(classes)
+	plans := map[object.Key]*access.OperatorPlan{}
+	for _, d := range access.ListDeclarations(state, "") {
+		if access.FindClassOperator(state, d.Spec.Class) != nil {
+			plans[d.Key()] = x.addOperated(state, d)
+		}
+	}
+	if len(plans) == 0 {
+		return
+	}
+
+	for i, doc := range x.documents {
+		d := DecodeDependency(doc.Object)
+		if plan := plans[access.InstanceKey(d)]; plan != nil && plan.Binding.Class == d.Spec.Target.Class {
+			pos := doc.Origin.Field(".spec.target.class")
+			x.retarget(&x.documents[i], api.DependencySpec{Target: plan.Target, Binding: &plan.Binding}, func(string) diag.Position { return pos })
+		}
+	}
+	x.remove(func(k object.Key) bool { return plans[k] != nil })
+}
+
+// addOperated adds the objects of an operator's instance. It returns nil after reporting an error.
+func (x *binder) addOperated(state access.State, d *access.Declaration) *access.OperatorPlan {
+	source := x.documents[slices.IndexFunc(x.documents, func(doc Document) bool { return doc.Object.Key() == d.Source() })]
+	plan, problems := access.ExpandOperated(state, d)
+	if len(problems) > 0 {
+		x.report(source, problems...)
+		return nil
+	}
+
+	origin := Origin{Pos: source.Origin.Field(d.Path() + ".class")}
+	for _, o := range plan.Objects {
+		x.documents = append(x.documents, Document{Object: o, Origin: origin, Unplaced: source.Unplaced})
+	}
+	return plan
+}
+
+// indexDeclarations returns the documents of Writ's kinds together with some classes.
+func (x *binder) indexDeclarations(classes []object.Object) access.State {
 	objects := slices.Clone(classes)
 	for _, d := range x.documents {
 		if d.Object.Group() == api.Group {
 			objects = append(objects, d.Object)
 		}
 	}
-	if !slices.ContainsFunc(objects, api.BlueprintKind.Is) {
-		return
-	}
+	return access.NewObjects(objects)
+}
 
-	state := access.NewObjects(objects)
-	for i, doc := range x.documents {
-		d := DecodeDependency(doc.Object)
-		if d == nil || access.FindOperator(state, d) == nil {
-			continue
-		}
-
-		plan, problems := access.ExpandOperator(state, d)
-		if len(problems) > 0 {
-			x.report(doc, problems...)
-			continue
-		}
-
-		pos := doc.Origin.Field(".spec.target.class")
-		for _, o := range plan.Objects {
-			x.documents = append(x.documents, Document{Object: o, Origin: Origin{Pos: pos}, Unplaced: doc.Unplaced})
-		}
-		x.retarget(&x.documents[i], api.DependencySpec{Target: plan.Target, Binding: &plan.Binding}, func(string) diag.Position { return pos })
-	}
+func (x *binder) remove(isRemoved func(object.Key) bool) {
+	count := len(x.documents)
+	x.documents = slices.DeleteFunc(x.documents, func(d Document) bool { return isRemoved(d.Object.Key()) })
+	x.isChanged = x.isChanged || len(x.documents) < count
 }
 
 // stampConsumers makes a change of a workload's variables or providers a change of its pods.
@@ -188,9 +225,7 @@ func (x *binder) stampConsumers() {
 			continue
 		}
 
-		target := d.Spec.Target
-		target.Params = nil // they change the instance, not its address
-		text, _ := json.Marshal(api.DependencySpec{Target: target, BindingName: d.Name, Env: d.Spec.Env, Binding: d.Spec.Binding})
+		text, _ := json.Marshal(api.DependencySpec{Target: identifyTarget(d), BindingName: d.Name, Env: d.Spec.Env, Binding: d.Spec.Binding})
 		declarations[access.ConsumerKey(d)] = append(declarations[access.ConsumerKey(d)], text...)
 	}
 

@@ -16,13 +16,13 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Provider is an entry of an environment's providers: an existing service, or another
-// class, that serves Dependencies on a class.
+// Provider is an entry of an environment's providers: an existing service or another class
+// that serves Dependencies on a class, or the parameters that their instances have there.
 type Provider struct {
 	// Name selects the Dependencies by their instance or by their class. It may begin
 	// with "NAMESPACE/".
 	Name string
-	// Target is a Service, an external host, or a class with parameters.
+	// Target is a Service, an external host, a class with parameters, or only parameters.
 	Target api.DependencyTarget
 	// Binding has the login and the entries. Its class is that of each Dependency.
 	Binding api.ExistingBinding
@@ -69,8 +69,10 @@ func (r *projectReader) readProvider(name string, n *yaml.Node, at string) Provi
 
 func (r *projectReader) validateProvider(p Provider, at string) {
 	_, hasService := p.FieldPos["service"]
-	if hasService == (p.Target.Class != "") || hasService && p.FieldPos["class"].IsValid() {
-		r.fail(p.Pos, at, "needs either a service or a class", "write service: db.example.com:5432, or class: cloudnative-pg")
+	_, hasClass := p.FieldPos["class"]
+	isEmpty := !hasService && p.Target.Class == "" && p.Target.Params == nil
+	if isEmpty || (hasService && hasClass) {
+		r.fail(p.Pos, at, "needs either a service or a class", "write service: db.example.com:5432, or class: cloudnative-pg, or only params")
 		return
 	}
 

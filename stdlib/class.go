@@ -33,6 +33,8 @@ type class struct {
 	Image string `json:"image"`
 	// FormerImages were the default in earlier releases. Instances keep them.
 	FormerImages []string `json:"formerImages"`
+	// Versions lets an instance choose another image.
+	Versions versions `json:"versions"`
 	// IDs are those of the image's user.
 	IDs userIDs `json:"ids"`
 	// AlpineIDs apply if the image's tag contains "alpine". They default to IDs.
@@ -51,6 +53,13 @@ type class struct {
 type userIDs struct {
 	UID int `json:"uid"`
 	GID int `json:"gid"`
+}
+
+// versions is a ServiceClass's spec.versions.
+type versions struct {
+	Image      string   `json:"image"`
+	Patterns   []string `json:"patterns,omitempty"`
+	OpensOlder bool     `json:"opensOlder,omitempty"`
 }
 
 // A binding is a ServiceClass's spec.binding.

@@ -120,6 +120,12 @@ func reasons(plan *apply.Plan, gates api.SourceGates) []string {
 			all = append(all, fmt.Sprintf("deletes and recreates %s: %s", o.Key, why))
 		}
 	}
+	if gates.DeleteData != "allow" {
+		for _, d := range plan.LeftData {
+			all = append(all, d.Describe())
+		}
+	}
+
 	var limit *int
 	if gates.MaxDeletes != nil {
 		limit = new(int(*gates.MaxDeletes))

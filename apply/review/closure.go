@@ -8,84 +8,72 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
 
-// Closure lists the objects that a Dependency provisions or releases in one
+// Closure lists the objects that are created or removed with an instance in one
 // environment.
 type Closure struct {
 	// Environment is the name of the environment.
 	Environment string `json:"environment,omitempty"`
-	// Closure names the Dependency and the objects.
+	// Closure names the instance and the objects.
 	apply.Closure
 	// Unknown, if set, explains why the objects cannot be listed.
 	Unknown string `json:"unknown,omitempty"`
 }
 
-// expansion is the closure of a Dependency in one rendering.
-type expansion struct {
-	objects []api.ProvisionedObject
-	problem string
-	// dependency is nil if the documents lack it.
-	dependency *api.Dependency
-}
-
-// expandClosures predicts, from the classes among the documents, what a plan
-// learns from its dry run.
-func expandClosures(b *render.Bundle) map[string]expansion {
+// expandHolders predicts, from the classes among the documents, what a plan learns from its
+// dry run. unknown has an entry for each instance that cannot be expanded.
+func expandHolders(b *render.Bundle) (holders []custody.Holder, unknown map[string]Closure) {
 	var objects []object.Object
 	for _, d := range documents(b) {
-		if d.Object.Group() == api.Group {
-			objects = append(objects, d.Object)
-		}
+		objects = append(objects, d.Object)
 	}
-	state, all := access.NewObjects(objects), map[string]expansion{}
-	for _, d := range access.ListDependencies(state, "") {
-		if !d.Spec.Target.Provisions() {
-			all[d.Namespace+"/"+d.Name] = expansion{dependency: d}
-			continue
-		}
-		e := expansion{dependency: d}
-		provisions, problems := access.ExpandClosure(state, d, func(_, label string) string { return label })
+
+	state := custody.IndexDeclarations(objects)
+	provisioned := map[object.Key][]api.ProvisionedObject{}
+	unknown = map[string]Closure{}
+	for _, d := range access.ListDeclarations(state, "") {
+		provisions, problems := access.ExpandDeclaration(state, d, nil)
+		provisioned[d.Source()] = access.ListProvisioned(provisions)
 		if len(problems) > 0 {
-			e.problem = problems[0].Message
+			c := convertClosure(custody.ClosureChange{Instance: d.Key(), Holder: d.Source()})
+			c.Unknown = problems[0].Message
+			unknown[c.Instance] = c
 		}
-		for _, p := range provisions {
-			for _, o := range p.Objects {
-				retained := api.PersistentVolumeClaim.Is(o) && p.Dependency.Spec.DeletionPolicy != "delete"
-				e.objects = append(e.objects, api.ProvisionedObject{Group: o.Group(), Kind: o.Kind(), Name: o.Name(), Retained: retained})
-			}
-		}
-		all[d.Namespace+"/"+d.Name] = e
 	}
-	return all
+
+	for _, o := range objects {
+		if api.DependencyKind.Is(o) || api.ServiceInstanceKind.Is(o) {
+			holders = append(holders, custody.Holder{Object: o, Provisioned: provisioned[o.Key()]})
+		}
+	}
+	return holders, unknown
 }
 
-func (e expansion) subtract(other expansion) []api.ProvisionedObject {
-	return slices.DeleteFunc(slices.Clone(e.objects), func(x api.ProvisionedObject) bool {
-		return slices.ContainsFunc(other.objects, func(y api.ProvisionedObject) bool { return x.Key("") == y.Key("") })
-	})
+func convertClosure(c custody.ClosureChange) Closure {
+	return Closure{Closure: apply.Closure{Instance: custody.FormatName(c.Instance), Dependency: c.NameDependency(), Added: c.Added, Released: c.Released}}
 }
 
 func compareClosures(p Pair) (closures []Closure) {
-	old, next := expandClosures(p.Old), expandClosures(p.New)
-	both := maps.Clone(old)
-	maps.Copy(both, next)
-	for _, name := range slices.Sorted(maps.Keys(both)) {
-		was, is := old[name], next[name]
-		c := Closure{Environment: p.Environment, Closure: apply.Closure{Dependency: name}}
-		if was.problem != is.problem {
-			c.Unknown = cmp.Or(is.problem, was.problem)
-		} else {
-			c.Added, c.Released = is.subtract(was), was.subtract(is)
-		}
-		if access.KeepsOldData(was.dependency, is.dependency) {
-			c.RetainData()
-		}
-		if len(c.Added)+len(c.Released) > 0 || c.Unknown != "" {
+	before, wasUnknown := expandHolders(p.Old)
+	after, isUnknown := expandHolders(p.New)
+
+	byInstance := map[string]Closure{}
+	for _, c := range custody.CompareClosures(before, after) {
+		byInstance[custody.FormatName(c.Instance)] = convertClosure(c)
+	}
+	maps.Copy(byInstance, wasUnknown)
+	maps.Copy(byInstance, isUnknown)
+
+	for _, name := range slices.Sorted(maps.Keys(byInstance)) {
+		c := byInstance[name]
+		c.Environment = p.Environment
+		if c.Unknown == "" || wasUnknown[name].Unknown != isUnknown[name].Unknown {
 			closures = append(closures, c)
 		}
 	}
@@ -94,7 +82,7 @@ func compareClosures(p Pair) (closures []Closure) {
 
 func (r *Review) formatClosures() (lines []string) {
 	for _, c := range r.Closures {
-		name := strings.TrimPrefix(c.Environment+": ", ": ") + c.Dependency
+		name := strings.TrimPrefix(c.Environment+": ", ": ") + cmp.Or(c.Instance, c.Dependency)
 		if c.Unknown != "" {
 			lines = append(lines, fmt.Sprintf("! %s cannot be expanded from these documents (%s); see writ plan", name, c.Unknown))
 		}

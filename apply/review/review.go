@@ -322,7 +322,7 @@ func (c *comparison) environment(p Pair) error {
 	if e.Added+e.Changed+e.Removed > 0 {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
 		c.recordBrokenReferences(p)
-		c.recordRenamedInstances(p)
+		c.recordLeftData(p)
 		c.predictInterruptions(p)
 	}
 	return nil

@@ -33,6 +33,8 @@ const (
 	Orphaned Category = "orphan"
 	// NewProvider marks a Dependency that another server will serve.
 	NewProvider Category = "provider"
+	// LeftData marks an instance or a provider whose data the application no longer sees.
+	LeftData Category = "data"
 	// BrokenReference marks an object whose reference has lost its target.
 	BrokenReference Category = "reference"
 )
@@ -57,8 +59,8 @@ type Risk struct {
 // hooks, closures, gates and broken references, and reports orphaned objects as deleted.
 func (r *Review) MarkObserved() {
 	r.Hooks = nil
-	r.Risks = slices.DeleteFunc(r.Risks, func(x Risk) bool { return x.Category == BrokenReference }) // unchanged objects are unknown
-	r.Closures = nil                                                                                 // provisioned objects are among the changes
+	r.Risks = slices.DeleteFunc(r.Risks, func(x Risk) bool { return x.Category == BrokenReference || x.Category == LeftData }) // unchanged objects are unknown
+	r.Closures = nil                                                                                                           // provisioned objects are among the changes
 	for i := range r.Risks {
 		x := &r.Risks[i]
 		if x.Gate = ""; x.Category == Orphaned {
@@ -131,26 +133,18 @@ func (c *comparison) recordBrokenReferences(p Pair) {
 	}
 }
 
-func (c *comparison) recordRenamedInstances(p Pair) {
-	var removed []object.Object
-	for _, d := range subtractDocuments(p.Old, p.New) {
-		removed = append(removed, d.Object)
-	}
-
-	for _, d := range subtractDocuments(p.New, p.Old) {
-		if text := apply.DescribeRenamedInstance(d.Object, removed); text != "" {
-			c.review.Risks = append(c.review.Risks, Risk{Category: NewProvider, Object: Object{p.Environment, d.Object.Key(), d.Origin.Pos}, Text: text})
+func (c *comparison) recordLeftData(p Pair) {
+	for _, d := range apply.CompareData(p.Old, p.New) {
+		source, _ := p.Old.Find(d.Source)
+		r := Risk{
+			Category: LeftData, Object: Object{p.Environment, d.Source, source.Origin.Pos},
+			Text: d.Describe() + ": " + d.Why + "; to keep using it, " + d.Hint,
 		}
+		if p.Old.ProtectData || (p.New != nil && p.New.ProtectData) {
+			r.Gate = "needs --delete-claims, or an approval in sync"
+		}
+		c.review.Risks = append(c.review.Risks, r)
 	}
-}
-
-// subtractDocuments returns the documents of a whose objects b lacks.
-func subtractDocuments(a, b *render.Bundle) []render.Document {
-	isInB := map[object.Key]bool{}
-	for _, d := range documents(b) {
-		isInB[d.Object.Key()] = true
-	}
-	return slices.DeleteFunc(slices.Clone(documents(a)), func(d render.Document) bool { return isInB[d.Object.Key()] })
 }
 
 func describeGate(old, new object.Object) string {
@@ -190,6 +184,7 @@ func (r *Review) listSections() []section {
 		{"The base does not render", failures},
 		{"Interruptions", r.formatInterruptions()},
 		{"Providers", r.formatRisks("! ", NewProvider)},
+		{"Data left behind", r.formatRisks("! ", LeftData)},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
 		{"Broken references", r.formatRisks("! ", BrokenReference)},

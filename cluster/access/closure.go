@@ -18,9 +18,31 @@ const hintClasses = "see 'writ get serviceclasses'; the standard library has pos
 
 // Provision is one instance of a closure.
 type Provision struct {
-	// Dependency asks for it. Except in the first, it is an object of an earlier one.
+	// Declaration asks for it. Except in the first, it is an object of an earlier one.
+	Declaration *Declaration
+	// Dependency is Declaration.Shorthand.
 	Dependency *api.Dependency
 	Objects    []object.Object
+}
+
+// ListProvisioned names the objects of a closure.
+func ListProvisioned(provisions []Provision) (objects []api.ProvisionedObject) {
+	for _, p := range provisions {
+		for _, o := range p.Objects {
+			isRetained := api.PersistentVolumeClaim.Is(o) && !p.Declaration.DeletesData()
+			objects = append(objects, api.ProvisionedObject{Group: o.Group(), Kind: o.Kind(), Name: o.Name(), Retained: isRetained})
+		}
+	}
+	return objects
+}
+
+// RetainClaims returns a copy of objects in which all claims are retained.
+func RetainClaims(objects []api.ProvisionedObject) []api.ProvisionedObject {
+	objects = slices.Clone(objects)
+	for i, o := range objects {
+		objects[i].Retained = o.Kind == api.PersistentVolumeClaim.Kind
+	}
+	return objects
 }
 
 // LiveReader is a State of documents that can also read the cluster they are for.
@@ -57,15 +79,25 @@ func ListDependencies(s State, namespace string) (list []*api.Dependency) {
 	return list
 }
 
-// ExpandClosure returns all that a Dependency provisions, transitively. generate
-// returns an instance's secrets. A ServiceClass or Blueprint that s lacks has the
-// code api.CodeNotFound.
+// ExpandClosure is [ExpandDeclaration] for the instance that a Dependency uses.
 func ExpandClosure(s State, d *api.Dependency, generate func(instance, label string) string) ([]Provision, []api.Problem) {
-	c := &closure{s: s, generate: generate}
-	if problems := c.expand(d, nil); len(problems) > 0 {
+	if !d.Spec.Target.Provisions() {
+		_, problems := findClass(s, []string{d.Spec.Target.Class})
 		return nil, problems
 	}
-	return c.provisions, c.checkSharing()
+
+	declared, problems := ResolveDeclaration(s, d)
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	return ExpandDeclaration(s, declared, generate)
+}
+
+// ExpandDeclaration returns an instance and all that it provisions, transitively. generate
+// returns an instance's secrets; if it is nil, they are samples. The problems belong to the
+// declaration's source. A ServiceClass or Blueprint that s lacks has the code api.CodeNotFound.
+func ExpandDeclaration(s State, d *Declaration, generate func(instance, label string) string) ([]Provision, []api.Problem) {
+	return (&closure{s: s, generate: generate}).run(d)
 }
 
 type closure struct {
@@ -73,7 +105,7 @@ type closure struct {
 	generate   func(instance, label string) string
 	provisions []Provision
 	size       int
-	// allowsOperator is set by ExpandOperator.
+	// allowsOperator is set by ExpandOperated.
 	allowsOperator bool
 }
 
@@ -81,47 +113,92 @@ func rejectClass(code, hint, format string, args ...any) []api.Problem {
 	return []api.Problem{{Code: code, Path: ".spec.target.class", Hint: hint, Message: fmt.Sprintf(format, args...)}}
 }
 
-// expand adds a Dependency's instance; path is the classes that led to it.
-func (c *closure) expand(d *api.Dependency, path []string) []api.Problem {
-	target := d.Spec.Target
-	class := Find[api.ServiceClass](c.s, api.ServiceClassKind.Key("", target.Class))
-	path = append(slices.Clone(path), target.Class)
-	switch tenancy := cmp.Or(target.Instance, api.InstanceDedicated); {
-	case class == nil:
-		return rejectClass(api.CodeNotFound, hintClasses, "ServiceClass %s does not exist", strings.Join(path, " → "))
-	case !target.Provisions():
-		return nil
-	case slices.Index(path, target.Class) < len(path)-1:
-		return rejectClass(api.CodeClosure, "remove one of these Dependencies from its Blueprint", "provisioning cycle: %s", strings.Join(path, " → "))
-	case class.Spec.Blueprint == "" || len(class.Spec.Tenancy) > 0 && !slices.Contains(class.Spec.Tenancy, tenancy):
-		return rejectClass(api.CodePort, "set instance to one of: "+strings.Join(append([]string{api.InstanceExact, api.InstanceAny}, class.Spec.Tenancy...), ", "), "ServiceClass %s has no %s instances", class.Name, tenancy)
+// findClass returns the last of some classes, each of which depends on the next.
+func findClass(s Getter, path []string) (*api.ServiceClass, []api.Problem) {
+	class := Find[api.ServiceClass](s, api.ServiceClassKind.Key("", path[len(path)-1]))
+	if class == nil {
+		return nil, rejectClass(api.CodeNotFound, hintClasses, "ServiceClass %s does not exist", strings.Join(path, " → "))
 	}
+	return class, nil
+}
+
+func (c *closure) run(d *Declaration) ([]Provision, []api.Problem) {
+	if c.generate == nil {
+		c.generate = func(_, label string) string { return label }
+	}
+
+	problems := c.expand(d, nil)
+	if len(problems) > 0 {
+		c.provisions = nil
+	} else {
+		problems = c.checkSharing()
+	}
+
+	for i, p := range problems {
+		problems[i].Path = strings.Replace(p.Path, ".spec.target", d.Path(), 1)
+	}
+	return c.provisions, problems
+}
+
+// expand adds an instance; path is the classes that led to it.
+func (c *closure) expand(d *Declaration, path []string) []api.Problem {
+	path = append(slices.Clone(path), d.Spec.Class)
+	class, problems := findClass(c.s, path)
+	switch {
+	case class == nil:
+		return problems
+	case slices.Index(path, class.Name) < len(path)-1:
+		return rejectClass(api.CodeClosure, "remove one of these Dependencies from its Blueprint", "provisioning cycle: %s", strings.Join(path, " → "))
+	case !canProvision(class, d):
+		return rejectClass(api.CodePort, "set instance to one of: "+strings.Join(append([]string{api.InstanceExact, api.InstanceAny}, class.Spec.Tenancy...), ", "), "ServiceClass %s has no %s instances", class.Name, d.Tenancy())
+	}
+
 	objects, problems := c.expandBlueprint(d, class)
 	if len(problems) > 0 {
 		return problems
 	}
-	if c.size += len(objects); c.size > maxClosure || len(path) > maxDepth {
+	c.size += len(objects)
+	if c.size > maxClosure || len(path) > maxDepth {
 		return rejectClass(api.CodeClosure, "provision some of it separately, and depend on its Offer", "a Dependency provisions at most %d objects, %d deep; exceeded at %s", maxClosure, maxDepth, strings.Join(path, " → "))
 	}
-	c.provisions = append(c.provisions, Provision{d, objects})
+
+	c.provisions = append(c.provisions, Provision{Declaration: d, Dependency: d.Shorthand, Objects: objects})
 	for _, nested := range ListDependencies(NewObjects(objects), "") {
-		if nested.Spec.Target.Class == "" {
-			continue
-		}
-		if problems := c.expand(nested, path); len(problems) > 0 {
+		if problems := c.expandNested(nested, path); len(problems) > 0 {
 			return problems
 		}
 	}
 	return nil
 }
 
-func (c *closure) expandBlueprint(d *api.Dependency, class *api.ServiceClass) ([]object.Object, []api.Problem) {
+// expandNested adds the instance that a Blueprint's Dependency declares. A named instance has
+// a closure of its own.
+func (c *closure) expandNested(d *api.Dependency, path []string) []api.Problem {
+	if d.Spec.Target.Class == "" {
+		return nil
+	}
+
+	_, isNamed := c.s.Get(InstanceKey(d))
+	if declared := readShorthand(d); declared != nil && !isNamed {
+		return c.expand(declared, path)
+	}
+
+	_, problems := findClass(c.s, append(slices.Clone(path), d.Spec.Target.Class))
+	return problems
+}
+
+func canProvision(class *api.ServiceClass, d *Declaration) bool {
+	isAllowed := d.Shorthand == nil || len(class.Spec.Tenancy) == 0 || slices.Contains(class.Spec.Tenancy, d.Tenancy())
+	return class.Spec.Blueprint != "" && isAllowed
+}
+
+func (c *closure) expandBlueprint(d *Declaration, class *api.ServiceClass) ([]object.Object, []api.Problem) {
 	b := Find[api.Blueprint](c.s, api.BlueprintKind.Key("", class.Spec.Blueprint))
 	if b == nil {
 		return nil, rejectClass(api.CodeNotFound, "create it", "Blueprint %s of ServiceClass %s does not exist", class.Spec.Blueprint, class.Name)
 	}
 	if b.Spec.Operator != nil && (!c.allowsOperator || len(c.provisions) > 0) {
-		return nil, rejectClass(api.CodePort, "declare the Dependency in a project, and use 'writ apply' with the right to read the class and its Blueprint",
+		return nil, rejectClass(api.CodePort, "declare the "+d.Source().Kind+" in a project, and use 'writ apply' with the right to read the class and its Blueprint",
 			"class %s is served by an operator, whose objects are created only with the consumer's release", class.Name)
 	}
 
@@ -134,21 +211,25 @@ func (c *closure) expandBlueprint(d *api.Dependency, class *api.ServiceClass) ([
 	if reader, ok := c.s.(LiveReader); ok {
 		live = reader.GetLive
 	}
-	name := d.TargetService().Name
+	image := &imageChoice{declared: d, versions: *cmp.Or(class.Spec.Versions, new(api.ClassVersions))}
 	objects, problem := blueprint.Expand(b, blueprint.Values{
-		Namespace: d.Namespace, Name: name, Live: live,
-		Param: func(name string) any { return params[name] }, Generate: func(label string) string { return c.generate(name, label) },
+		Namespace: d.Namespace, Name: d.Name, Live: live, Image: image.choose,
+		Param: func(name string) any { return params[name] }, Generate: func(label string) string { return c.generate(d.Name, label) },
 	})
 	if problem != nil {
 		return nil, rejectClass(problem.Code, "", "Blueprint %s: %s: %s", b.Name, problem.Path, problem.Message)
 	}
-	return objects, nil
+
+	if problems := image.validate(); len(problems) > 0 {
+		return nil, problems
+	}
+	return objects, image.guardData(objects, live)
 }
 
-// resolveParams validates a Dependency's parameters and adds the defaults.
-func resolveParams(class *api.ServiceClass, d *api.Dependency) (map[string]any, []api.Problem) {
+// resolveParams validates an instance's parameters and adds the defaults.
+func resolveParams(class *api.ServiceClass, d *Declaration) (map[string]any, []api.Problem) {
 	var params any = map[string]any{}
-	if raw := d.Spec.Target.Params; raw != nil {
+	if raw := d.Spec.Params; raw != nil {
 		params, _ = object.Unmarshal(raw.Raw) // it was decoded from JSON
 	}
 	schema, problems := blueprint.ParseParams(class)
@@ -164,28 +245,31 @@ func resolveParams(class *api.ServiceClass, d *api.Dependency) (map[string]any, 
 	return values, problems
 }
 
-// checkSharing rejects Dependencies that want different things under one name.
+// checkSharing rejects shorthands that want different things under one name.
 func (c *closure) checkSharing() []api.Problem {
-	if len(c.provisions) == 0 {
+	shorthands := slices.DeleteFunc(slices.Clone(c.provisions), func(p Provision) bool { return p.Dependency == nil })
+	if len(shorthands) == 0 {
 		return nil
 	}
-	others := ListDependencies(c.s, c.provisions[0].Dependency.Namespace)
-	for _, p := range c.provisions {
+
+	others := ListDependencies(c.s, shorthands[0].Dependency.Namespace)
+	for _, p := range shorthands {
 		others = append(slices.DeleteFunc(others, func(d *api.Dependency) bool { return d.Name == p.Dependency.Name }), p.Dependency)
 	}
-	for _, p := range c.provisions {
+
+	for _, p := range shorthands {
 		d := p.Dependency
 		class := Find[api.ServiceClass](c.s, api.ServiceClassKind.Key("", d.Spec.Target.Class))
-		ours, _ := resolveParams(class, d)
+		ours := describeRequest(class, p.Declaration)
 		for _, other := range others {
-			if other.Name == d.Name || !other.Spec.Target.Provisions() || other.TargetService().Name != d.TargetService().Name {
+			if other.Name == d.Name || other.Spec.Target.Use != "" || InstanceKey(other) != p.Declaration.Key() {
 				continue
 			}
-			if theirs, _ := resolveParams(class, other); describeRequest(d, ours) != describeRequest(other, theirs) {
+			if theirs := describeRequest(class, readShorthand(other)); ours != theirs {
 				return []api.Problem{{
-					Code: api.CodeSharedParams, Path: ".spec.target", Hint: "make them equal in one apply, or give one another key",
+					Code: api.CodeSharedParams, Path: ".spec.target", Hint: "make them equal in one apply, or declare the instance once, under that name",
 					Message: fmt.Sprintf("instance %s: Dependency %s of %s wants %s, but Dependency %s of %s wants %s",
-						d.TargetService().Name, d.Name, NameConsumer(d), describeRequest(d, ours), other.Name, NameConsumer(other), describeRequest(other, theirs)),
+						p.Declaration.Name, d.Name, NameConsumer(d), ours, other.Name, NameConsumer(other), theirs),
 				}}
 			}
 		}
@@ -193,14 +277,22 @@ func (c *closure) checkSharing() []api.Problem {
 	return nil
 }
 
-func describeRequest(d *api.Dependency, params map[string]any) string {
+func describeRequest(class *api.ServiceClass, d *Declaration) string {
+	params, _ := resolveParams(class, d) // its own expansion reports the problems
 	text, _ := object.Marshal(params)
-	return fmt.Sprintf("a %s %s %s with deletionPolicy %s", cmp.Or(d.Spec.Target.Instance, api.InstanceDedicated), d.Spec.Target.Class, text, cmp.Or(d.Spec.DeletionPolicy, "retain"))
+	return fmt.Sprintf("a %s %s %s with deletionPolicy %s", d.Tenancy(), d.Spec.Class, text, cmp.Or(d.Spec.DeletionPolicy, "retain"))
 }
 
-// checkClass applies the rules for a Dependency on a ServiceClass.
+// checkClass applies the rules for a Dependency on a ServiceClass. The problems of an instance
+// are reported once, where it is declared.
 func checkClass(s State, d *api.Dependency) []api.Problem {
-	_, problems := ExpandClosure(s, d, func(_, label string) string { return label })
+	if d.Spec.Target.Provisions() {
+		if declared, problems := ResolveDeclaration(s, d); declared == nil || declared.Shorthand != d {
+			return problems
+		}
+	}
+
+	_, problems := ExpandClosure(s, d, nil)
 	return problems
 }
 

@@ -92,7 +92,7 @@ func pinInstance(s State, d *api.Dependency) *Refusal {
 		r := &Refusal{
 			Service: api.Service.Key(target.Namespace, target.Name), Phase: Pending, Reason: ReasonNoInstance,
 			Message: fmt.Sprintf("there is no Offer %s/%s of class %s for this consumer", target.Namespace, target.Name, d.Spec.Target.Class),
-			Hint:    "create it; to use a provisioned instance from several workloads, ask for a shared one",
+			Hint:    "create it; for a provisioned instance, declare it by name, and write use instead of offer",
 		}
 		if d.Status.Offer != nil {
 			r.Phase, r.Reason = Degraded, ReasonTargetGone
@@ -132,40 +132,54 @@ func FindBinding(s State, d *api.Dependency) *api.Binding {
 	return b
 }
 
-// MarkInstance completes an instance's Offer as the server does, and returns other objects unchanged.
+// MarkInstance completes the Offer of a Dependency's instance.
+//
+// Deprecated: Use [Declaration.MarkOffer].
 func MarkInstance(o object.Object, d *api.Dependency) (object.Object, error) {
-	if o.Key() != api.OfferKind.Key(d.Namespace, d.TargetService().Name) {
+	declared := Declaration{Namespace: d.Namespace, Name: d.TargetService().Name, Spec: api.ServiceInstanceSpec{Class: d.Spec.Target.Class}}
+	return declared.MarkOffer(o, d.Status.Offer)
+}
+
+// MarkOffer completes the instance's Offer as the server does, and returns other objects
+// unchanged. pin, if it is set, has the Offer's UID.
+func (d *Declaration) MarkOffer(o object.Object, pin *api.PinnedOffer) (object.Object, error) {
+	if o.Key() != api.OfferKind.Key(d.Namespace, d.Name) {
 		return o, nil
 	}
 	shared, err := api.Decode[api.Offer](o)
 	if err != nil {
 		return o, err
 	}
+
 	offer := *shared
-	offer.Spec.Class, offer.Status.Instance = d.Spec.Target.Class, new(api.Instance)
-	if pin := d.Status.Offer; pin != nil { // a dry run has provisioned it
+	offer.Spec.Class = d.Spec.Class
+	offer.Status.Instance = new(api.Instance)
+	if pin != nil {
 		offer.UID = types.UID(pin.UID)
 	}
 	return api.Encode(api.OfferKind, &offer)
 }
 
-// ExpansionFailure is why the instance of a Dependency cannot be predicted.
+// ExpansionFailure is why an instance cannot be predicted.
 type ExpansionFailure struct {
+	// Dependency is the Dependency or the ServiceInstance that declares it.
 	Dependency object.Key
 	api.Problem
 }
 
-// ExpandInstances predicts the objects that the Dependencies of s provision from the
+// ExpandInstances predicts the objects of the instances that s declares, from the
 // classes in s. Generated secrets are placeholders.
 func ExpandInstances(s State) (objects []object.Object, failures []ExpansionFailure) {
+	pins := map[object.Key]*api.PinnedOffer{} // a dry run may have provisioned an instance
 	for _, d := range ListDependencies(s, "") {
-		if !d.Spec.Target.Provisions() {
-			continue
-		}
-		provisions, problems := ExpandClosure(s, d, func(_, label string) string { return label })
+		pins[InstanceKey(d)] = cmp.Or(d.Status.Offer, pins[InstanceKey(d)])
+	}
+
+	for _, d := range ListDeclarations(s, "") {
+		provisions, problems := ExpandDeclaration(s, d, nil)
 		for _, p := range provisions {
 			for _, o := range p.Objects {
-				if o, err := MarkInstance(o, p.Dependency); err != nil {
+				if o, err := p.Declaration.MarkOffer(o, pins[p.Declaration.Key()]); err != nil {
 					problems = append(problems, api.Problem{Message: err.Error()})
 				} else {
 					objects = append(objects, o)
@@ -173,7 +187,7 @@ func ExpandInstances(s State) (objects []object.Object, failures []ExpansionFail
 			}
 		}
 		for _, p := range problems {
-			failures = append(failures, ExpansionFailure{api.DependencyKind.Key(d.Namespace, d.Name), p})
+			failures = append(failures, ExpansionFailure{d.Source(), p})
 		}
 	}
 	return objects, failures

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"strconv"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/blueprint"
 	"github.com/writ-dev/writ/cluster/object"
@@ -28,7 +26,12 @@ func FindOperator(s Getter, d *api.Dependency) *api.BlueprintOperator {
 	if !d.Spec.Target.Provisions() {
 		return nil
 	}
-	class := Find[api.ServiceClass](s, api.ServiceClassKind.Key("", d.Spec.Target.Class))
+	return FindClassOperator(s, d.Spec.Target.Class)
+}
+
+// FindClassOperator returns the operator that serves a class, or nil.
+func FindClassOperator(s Getter, name string) *api.BlueprintOperator {
+	class := Find[api.ServiceClass](s, api.ServiceClassKind.Key("", name))
 	if class == nil {
 		return nil
 	}
@@ -40,17 +43,22 @@ func FindOperator(s Getter, d *api.Dependency) *api.BlueprintOperator {
 
 // ExpandOperator expands a Dependency for which FindOperator finds one.
 func ExpandOperator(s State, d *api.Dependency) (*OperatorPlan, []api.Problem) {
-	c := &closure{s: s, allowsOperator: true, generate: func(_, label string) string { return label }}
-	problems := c.expand(d, nil)
-	if len(problems) == 0 {
-		problems = c.checkSharing()
+	declared, problems := ResolveDeclaration(s, d)
+	if len(problems) > 0 {
+		return nil, problems
 	}
+	return ExpandOperated(s, declared)
+}
+
+// ExpandOperated expands an instance of a class for which FindClassOperator finds an operator.
+func ExpandOperated(s State, d *Declaration) (*OperatorPlan, []api.Problem) {
+	provisions, problems := (&closure{s: s, allowsOperator: true}).run(d)
 	if len(problems) > 0 {
 		return nil, problems
 	}
 
-	operator, name := FindOperator(s, d), d.TargetService().Name
-	fill := func(text string) string { return blueprint.FillName(text, name) }
+	operator := FindClassOperator(s, d.Spec.Class)
+	fill := func(text string) string { return blueprint.FillName(text, d.Name) }
 	instance := &api.OperatorInstance{Selector: map[string]string{}, TargetPort: cmp.Or(operator.TargetPort, operator.Port)}
 	for key, value := range operator.Selector {
 		instance.Selector[key] = fill(value)
@@ -59,10 +67,10 @@ func ExpandOperator(s State, d *api.Dependency) (*OperatorPlan, []api.Problem) {
 	port := api.PortName(strconv.Itoa(int(operator.Port)))
 	plan := &OperatorPlan{
 		Target:  api.DependencyTarget{Service: &api.ServiceTarget{Name: fill(operator.Service), Ports: []api.PortName{port}}},
-		Binding: api.ExistingBinding{Class: d.Spec.Target.Class, Secret: fill(operator.Secret), Keys: operator.Keys, Entries: operator.Entries, Operator: instance},
+		Binding: api.ExistingBinding{Class: d.Spec.Class, Secret: fill(operator.Secret), Keys: operator.Keys, Entries: operator.Entries, Operator: instance},
 	}
 
-	for _, o := range c.provisions[0].Objects {
+	for _, o := range provisions[0].Objects {
 		marked, err := markOperatorObject(o, d, operator)
 		if err != nil {
 			return nil, rejectClass(api.CodeClosure, "", "%s: %v", o.Key(), err)
@@ -76,22 +84,21 @@ func ExpandOperator(s State, d *api.Dependency) (*OperatorPlan, []api.Problem) {
 	return plan, nil
 }
 
-func markOperatorObject(o object.Object, d *api.Dependency, operator *api.BlueprintOperator) (object.Object, error) {
-	annotations := map[string]string{api.AnnotationInstance: d.Spec.Target.Class + "/" + d.TargetService().Name}
+func markOperatorObject(o object.Object, d *Declaration, operator *api.BlueprintOperator) (object.Object, error) {
+	annotations := d.ListMarks(o)
 	if blueprint.IsCustom(o) {
 		annotations[api.AnnotationReadyCondition] = cmp.Or(operator.ReadyCondition, "Ready")
 	}
-	if HoldsInstanceData(o) && d.Spec.DeletionPolicy != "delete" {
+	return addAnnotations(o, annotations)
+}
+
+// ListMarks returns the annotations that an object of the instance has as a document of a release.
+func (d *Declaration) ListMarks(o object.Object) map[string]string {
+	annotations := map[string]string{api.AnnotationInstance: d.Spec.Class + "/" + d.Name}
+	if HoldsInstanceData(o) && !d.DeletesData() {
 		AddKeepMarkers(annotations)
 	}
-
-	tree := o.Tree()
-	for name, value := range annotations {
-		if err := unstructured.SetNestedField(tree, value, "metadata", "annotations", name); err != nil {
-			return o, err
-		}
-	}
-	return object.FromTree(tree)
+	return annotations
 }
 
 // HoldsInstanceData reports whether an object of an instance is retained with its data.

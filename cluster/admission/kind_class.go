@@ -28,6 +28,7 @@ func (p *problems) validateServiceClass(c *api.ServiceClass) {
 		p.check(api.FieldPath(".spec.binding.entries", name), name, validation.IsConfigMapKey(name))
 	}
 	p.validateTemplates(c)
+	p.validateVersions(c.Spec.Versions)
 	if overlap := c.Spec.Binding.OverlapSeconds; overlap != nil && *overlap < 10 {
 		p.invalid(".spec.binding.overlapSeconds", "must be at least 10, because pods get a new password within about 5 seconds")
 	}
@@ -87,6 +88,7 @@ func (p *problems) validateOperator(o *api.BlueprintOperator) {
 // validateClassFields checks the fields of a Dependency that belong to target.class.
 func (p *problems) validateClassFields(d *api.Dependency) {
 	s, t := d.Spec, d.Spec.Target
+	p.validateUse(s)
 	p.oneOf(".spec.target.instance", t.Instance, api.InstanceDedicated, api.InstanceShared, api.InstanceExact, api.InstanceAny)
 	p.oneOf(".spec.deletionPolicy", s.DeletionPolicy, "retain", "delete")
 	for _, f := range []struct {

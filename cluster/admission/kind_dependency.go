@@ -22,7 +22,7 @@ func defaultDependency(t tree) {
 	spec.fill("mode", "enforce")
 	if target := spec.sub("target"); target["offer"] != nil {
 		target.fill("instance", api.InstanceExact)
-	} else if target["class"] != nil {
+	} else if target["class"] != nil && target["use"] == nil {
 		target.fill("instance", api.InstanceDedicated)
 	}
 	if s := spec.sub("target").sub("service"); s != nil && namespace != "" {

@@ -76,6 +76,7 @@ var clientKeys = []string{
 	api.AnnotationHookRun,
 	api.AnnotationIgnoreFields,
 	api.AnnotationInstance,
+	api.AnnotationDataVersion,
 	api.AnnotationOrigin,
 	api.AnnotationPrune,
 	api.AnnotationReadyCondition,

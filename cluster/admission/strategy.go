@@ -61,7 +61,7 @@ var strategies = []*strategy{
 	&claimStrategy, &persistentVolumeStrategy, &storageClassStrategy,
 	&roleStrategy, &clusterRoleStrategy, &roleBindingStrategy, &clusterRoleBindingStrategy,
 	&admissionPolicyStrategy, &policyBindingStrategy,
-	&serviceClassStrategy, &blueprintStrategy, &bindingStrategy, &offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy, &monitorStrategy, &workflowStrategy, &loginStrategy,
+	&serviceClassStrategy, &serviceInstanceStrategy, &blueprintStrategy, &bindingStrategy, &offerStrategy, &dependencyStrategy, &grantStrategy, &releaseStrategy, &releaseRevisionStrategy, &sourceStrategy, &monitorStrategy, &workflowStrategy, &loginStrategy,
 	// Not served by Writ; validated for Kubernetes only.
 	&validatingWebhookStrategy, &mutatingWebhookStrategy, &ipAddressStrategy,
 }

@@ -24,7 +24,7 @@ func (p *problems) dependency(d *api.Dependency) {
 	p.validateVariables(s.ListVariables())
 	p.validateExistingBinding(s.Binding)
 	switch t := s.Target; {
-	case t.Class != "":
+	case t.Class != "", t.Use != "":
 	case t.Service != nil && t.External != nil:
 		p.add(api.CodeInvalid, ".spec.target", "write one Dependency for each", "must not have both service and external")
 	case t.External != nil:

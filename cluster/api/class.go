@@ -46,16 +46,18 @@ type ServiceClass struct {
 
 // ServiceClassSpec is the contract between consumers and providers.
 type ServiceClassSpec struct {
-	// Blueprint is the name of the Blueprint from which dedicated and shared instances
+	// Blueprint is the name of the Blueprint from which instances
 	// are provisioned. If it is empty, consumers can use only existing Offers of the
 	// class.
 	Blueprint string `json:"blueprint,omitempty"`
 	// Tenancy lists the types of instance that may be provisioned: "dedicated",
-	// "shared" or both. The default is both.
+	// "shared" or both. The default is both. It does not restrict ServiceInstances.
 	Tenancy []string `json:"tenancy,omitempty"`
 	// Params is the OpenAPI v3 schema of an instance's parameters, including their
 	// defaults, as in a CRD.
 	Params *runtime.RawExtension `json:"params,omitempty"`
+	// Versions lets a ServiceInstance choose the version of its server.
+	Versions *ClassVersions `json:"versions,omitempty"`
 	// Binding describes the files that are mounted into a consumer's pods.
 	Binding BindingTemplate `json:"binding,omitempty,omitzero"`
 }
@@ -103,7 +105,9 @@ type BlueprintSpec struct {
 	// optional suffix, {"$param": NAME} is a parameter, and {"$generate": LABEL},
 	// allowed only in a Secret, is a generated value that is stable for the instance
 	// and label. {"$oneOf": [NEW, OLD...]} is NEW, unless the live object has one of the
-	// other strings there. Without operator, the list must include a Service and an
+	// other strings there. {"$text": NAME} is a parameter as a string, with commas between
+	// the items of a list. {"$image": DEFAULT} is the image that a ServiceInstance selects,
+	// or else DEFAULT; an empty result omits the field. Without operator, the list must include a Service and an
 	// Offer named {"$name": ""}.
 	// Every object is named with $name. The other allowed kinds are ServiceAccount,
 	// Secret, ConfigMap, PersistentVolumeClaim, NetworkPolicy, PodDisruptionBudget,
@@ -138,9 +142,9 @@ type PinnedOffer struct {
 // Instance records how an Offer was provisioned, so that it can be torn down without
 // its Blueprint.
 type Instance struct {
-	// Tenancy is the type of the instance: "dedicated" or "shared".
+	// Tenancy is the type of the instance: "named", "dedicated" or "shared".
 	Tenancy string `json:"tenancy"`
-	// DependencyUID is the UID of the Dependency that last provisioned the instance.
+	// DependencyUID is the UID of the Dependency or ServiceInstance that last provisioned the instance.
 	DependencyUID string `json:"dependencyUID"`
 	// Chain lists the workloads whose Dependencies led to the instance, each as
 	// "namespace/Kind/name", starting with the originating workload.
@@ -175,7 +179,7 @@ func (p ProvisionedObject) Key(namespace string) object.Key {
 	return object.Key{Group: p.Group, Kind: p.Kind, Namespace: namespace, Name: p.Name}
 }
 
-// Provisions reports whether the target is a dedicated or shared instance, which is
+// Provisions reports whether the target is a named, dedicated or shared instance, which is
 // provisioned from a Blueprint.
 func (t DependencyTarget) Provisions() bool {
 	return t.Class != "" && t.Instance != InstanceExact && t.Instance != InstanceAny && t.Offer == nil
@@ -192,6 +196,8 @@ func (d *Dependency) TargetService() *ServiceTarget {
 	switch t := d.Spec.Target; {
 	case t.Class == "":
 		return t.Service
+	case t.Use != "":
+		return &ServiceTarget{Namespace: d.Namespace, Name: t.Use}
 	case t.Instance == InstanceShared:
 		return &ServiceTarget{Namespace: d.Namespace, Name: t.Class + "-" + cmp.Or(t.Key, "shared")}
 	case t.Provisions():

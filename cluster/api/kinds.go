@@ -144,6 +144,7 @@ var (
 	MonitorKind           = Kind{Group: Group, Version: Version, Kind: "Monitor", Resource: "monitors", Singular: "monitor", Namespaced: true, New: func() runtime.Object { return new(Monitor) }}
 	WorkflowKind          = Kind{Group: Group, Version: Version, Kind: "Workflow", Resource: "workflows", Singular: "workflow", Namespaced: true, Status: true, New: func() runtime.Object { return new(Workflow) }}
 	ServiceClassKind      = Kind{Group: Group, Version: Version, Kind: "ServiceClass", Resource: "serviceclasses", Singular: "serviceclass", New: func() runtime.Object { return new(ServiceClass) }}
+	ServiceInstanceKind   = Kind{Group: Group, Version: Version, Kind: "ServiceInstance", Resource: "serviceinstances", Singular: "serviceinstance", ShortNames: []string{"instance", "instances"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(ServiceInstance) }}
 	BlueprintKind         = Kind{Group: Group, Version: Version, Kind: "Blueprint", Resource: "blueprints", Singular: "blueprint", New: func() runtime.Object { return new(Blueprint) }}
 	BindingKind           = Kind{Group: Group, Version: Version, Kind: "Binding", Resource: "bindings", Singular: "binding", Namespaced: true, System: true, New: func() runtime.Object { return new(Binding) }}
 	GrantKind             = Kind{Group: Group, Version: Version, Kind: "Grant", Resource: "grants", Singular: "grant", System: true, New: func() runtime.Object { return new(Grant) }}
@@ -158,7 +159,7 @@ var (
 var Kinds = []Kind{
 	Namespace, ResourceQuota, LimitRange, Node, Lease, ServiceAccount, ClusterRole, Role, ClusterRoleBinding, RoleBinding, Secret, ConfigMap, AdmissionPolicy, PolicyBinding, PriorityClass, DisruptionBudget, NetworkPolicy,
 	StorageClass, PersistentVolume, PersistentVolumeClaim, Service, Endpoints, EndpointSlice, IngressClass, Ingress,
-	BlueprintKind, ServiceClassKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, WorkflowKind, EventKind, ReleaseKind, RevisionKind, SourceKind, LoginKind,
+	BlueprintKind, ServiceClassKind, ServiceInstanceKind, OfferKind, DependencyKind, BindingKind, GrantKind, PodTemplateKind, Deployment, ReplicaSet, DaemonSet, StatefulSet, ControllerRevision, ReplicationController, Job, CronJob, Autoscaler, Pod, MonitorKind, WorkflowKind, EventKind, ReleaseKind, RevisionKind, SourceKind, LoginKind,
 }
 
 // Lookup returns the entry of [Kinds] with the given group and kind, and whether there

@@ -159,6 +159,10 @@ type DependencyTarget struct {
 	// Class is the name of a ServiceClass, an instance of which is the target. It is
 	// mutually exclusive with service and external.
 	Class string `json:"class,omitempty"`
+	// Use is the name of a ServiceInstance in the same namespace. It excludes instance, offer,
+	// params and deletionPolicy. It requires class, which rendering adds if the ServiceInstance
+	// is among the documents.
+	Use string `json:"use,omitempty"`
 	// Instance selects the instance of the class. "dedicated" provisions one for this
 	// Dependency, "shared" provisions one per namespace, class and key, "exact" uses
 	// the Offer named in offer, and "any" uses a visible Offer of the class. The

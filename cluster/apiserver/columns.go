@@ -91,14 +91,15 @@ var printers = map[string]printer{
 	"ClusterRoleBinding": {bindingColumns, typed(func(v *rbacv1.ClusterRoleBinding, o object.Object, now time.Time) []any {
 		return bindingCells(v.RoleRef, v.Subjects, o, now)
 	})},
-	"Binding":      {[]column{colName, text("Offer"), text("Generation"), text("Chain"), colAge}, typed(bindingOfferCells)},
-	"ServiceClass": {[]column{colName, text("Blueprint"), colAge}, typed(serviceClassCells)},
-	"Blueprint":    {[]column{colName, text("Objects"), colAge}, typed(blueprintCells)},
-	"Login":        {[]column{colName, text("Role"), text("Namespaces"), text("Expires"), text("Status"), colAge}, typed(loginCells)},
-	"Monitor":      {[]column{colName, text("Workload"), text("Metrics"), text("Alerts"), colAge}, typed(monitorCells)},
-	"Workflow":     {[]column{colName, text("Schedule"), text("Run"), text("Steps"), text("Status"), colAge}, typed(workflowCells)},
-	"Offer":        {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
-	"Dependency":   {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
+	"Binding":         {[]column{colName, text("Offer"), text("Generation"), text("Chain"), colAge}, typed(bindingOfferCells)},
+	"ServiceClass":    {[]column{colName, text("Blueprint"), colAge}, typed(serviceClassCells)},
+	"ServiceInstance": {[]column{colName, text("Class"), text("Version"), text("Data"), text("Outdated"), colAge}, typed(serviceInstanceCells)},
+	"Blueprint":       {[]column{colName, text("Objects"), colAge}, typed(blueprintCells)},
+	"Login":           {[]column{colName, text("Role"), text("Namespaces"), text("Expires"), text("Status"), colAge}, typed(loginCells)},
+	"Monitor":         {[]column{colName, text("Workload"), text("Metrics"), text("Alerts"), colAge}, typed(monitorCells)},
+	"Workflow":        {[]column{colName, text("Schedule"), text("Run"), text("Steps"), text("Status"), colAge}, typed(workflowCells)},
+	"Offer":           {[]column{colName, text("Visibility"), text("Approval"), text("Consumers"), colAge}, typed(offerCells)},
+	"Dependency":      {[]column{colName, text("Consumer"), text("Target"), text("Ports"), text("Status"), colAge}, typed(dependencyCells)},
 	"Grant": {[]column{colName, text("Consumer"), text("Service"), text("Cluster-IP"), count("From"), count("Endpoints"), colAge}, typed(func(v *api.Grant, o object.Object, now time.Time) []any {
 		ends := 0
 		for _, p := range v.Spec.Ports {

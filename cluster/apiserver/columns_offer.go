@@ -26,6 +26,16 @@ func serviceClassCells(v *api.ServiceClass, o object.Object, now time.Time) []an
 	return []any{v.Name, cmp.Or(v.Spec.Blueprint, "<none>"), age(o, now)}
 }
 
+func serviceInstanceCells(v *api.ServiceInstance, o object.Object, now time.Time) []any {
+	outdated := "<none>"
+	for _, c := range v.Status.Conditions {
+		if c.Type == api.ConditionOutdated {
+			outdated = c.Message
+		}
+	}
+	return []any{v.Name, v.Spec.Class, cmp.Or(v.Spec.Version, v.Spec.Image, "<default>"), cmp.Or(v.Spec.DeletionPolicy, "retain"), outdated, age(o, now)}
+}
+
 func blueprintCells(v *api.Blueprint, o object.Object, now time.Time) []any {
 	return []any{v.Name, fmt.Sprint(len(v.Spec.Objects)), age(o, now)}
 }

@@ -78,6 +78,7 @@ selfsubjectreviews.authentication.k8s.io
 selfsubjectrulesreviews.authorization.k8s.io
 serviceaccounts token
 serviceclasses.writ.dev
+serviceinstances.writ.dev status
 services proxy status
 sources.writ.dev status
 statefulsets.apps scale status

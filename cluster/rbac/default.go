@@ -41,8 +41,8 @@ var (
 	appsEdit  = []string{"daemonsets", "deployments", "deployments/scale", "replicasets", "replicasets/scale", "statefulsets", "statefulsets/scale"}
 	batchView = []string{"cronjobs", "cronjobs/status", "jobs", "jobs/status"}
 	batchEdit = []string{"cronjobs", "jobs"}
-	writView  = []string{"dependencies", "dependencies/status", "monitors", "offers", "offers/status", "bindings", "releases", "releaserevisions", "sources", "sources/status", "workflows", "workflows/status"}
-	writEdit  = []string{"dependencies", "monitors", "offers", "releases", "releaserevisions", "workflows"}
+	writView  = []string{"dependencies", "dependencies/status", "monitors", "offers", "offers/status", "serviceinstances", "serviceinstances/status", "bindings", "releases", "releaserevisions", "sources", "sources/status", "workflows", "workflows/status"}
+	writEdit  = []string{"dependencies", "monitors", "offers", "serviceinstances", "releases", "releaserevisions", "workflows"}
 )
 
 // aggregated are the roles that people give to others in namespaces. Each is

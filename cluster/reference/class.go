@@ -5,7 +5,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// ListClasses returns the ServiceClasses that a Dependency or a Blueprint names, or the
+// ListClasses returns the ServiceClasses that a Dependency, a ServiceInstance or a Blueprint names, or the
 // Blueprint of a ServiceClass.
 func ListClasses(k object.Key, root Node) (keys []object.Key) {
 	if k.Group != api.Group {
@@ -21,6 +21,8 @@ func ListClasses(k object.Key, root Node) (keys []object.Key) {
 	case api.DependencyKind.Kind:
 		add(api.ServiceClassKind, "spec.target.class")
 		add(api.ServiceClassKind, "spec.binding.class")
+	case api.ServiceInstanceKind.Kind:
+		add(api.ServiceClassKind, "spec.class")
 	case api.BlueprintKind.Kind:
 		add(api.ServiceClassKind, "spec.objects.spec.target.class")
 	case api.ServiceClassKind.Kind:

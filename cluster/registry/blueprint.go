@@ -50,19 +50,16 @@ func (t *tx) updateInstances(cause *outcome) error {
 	unrelated := len(t.order)
 	outdated := map[object.Key]bool{}
 	var failures []string
-	for _, d := range access.ListDependencies(view{t}, "") {
-		if !d.Spec.Target.Provisions() || len(access.BuildChain(view{t}, d)) > 1 || t.namespaceOpen(api.DependencyKind, d.Namespace, d.Name) != nil {
-			continue
-		}
-		before, _ := access.ExpandClosure(t.snap, d, generateSample)
-		if !t.isClassStaged(d.Spec.Target.Class) && !slices.ContainsFunc(before, func(p access.Provision) bool { return t.isClassStaged(p.Dependency.Spec.Target.Class) }) {
+	for _, d := range t.listOriginalDeclarations() {
+		before, _ := access.ExpandDeclaration(t.snap, d, nil)
+		if !t.isClassStaged(d.Spec.Class) && !slices.ContainsFunc(before, func(p access.Provision) bool { return t.isClassStaged(p.Declaration.Spec.Class) }) {
 			continue
 		}
 		failure, err := t.updateInstance(d)
 		if failure != "" {
-			err = cmp.Or(err, t.findClassFault(d.Spec.Target.Class, cause.key))
-			outdated[api.DependencyKind.Key(d.Namespace, d.Name)] = true
-			failures = append(failures, fmt.Sprintf("the instance of Dependency %s/%s is not updated: %s", d.Namespace, d.Name, failure))
+			err = cmp.Or(err, t.findClassFault(d.Spec.Class, cause.key))
+			outdated[d.Key()] = true
+			failures = append(failures, fmt.Sprintf("the instance of %s %s/%s is not updated: %s", d.Source().Kind, d.Namespace, d.Source().Name, failure))
 		}
 		if err != nil {
 			return err
@@ -70,7 +67,7 @@ func (t *tx) updateInstances(cause *outcome) error {
 	}
 	for _, key := range t.order[unrelated:] {
 		switch s := t.staged[key]; {
-		case key.Group == recordGroup || outdated[key]:
+		case key.Group == recordGroup || outdated[access.ReadInstanceKey(s.next)]:
 		case s.next.IsZero() || s.next.Meta().DeletionTimestamp != "":
 			cause.warnings = append(cause.warnings, "also deletes the provisioned "+key.String())
 		case s.live.IsZero() || !slices.Equal(bare(s.live), bare(s.next)):
@@ -81,7 +78,20 @@ func (t *tx) updateInstances(cause *outcome) error {
 	return nil
 }
 
-func generateSample(_, label string) string { return label }
+// listOriginalDeclarations returns the instances of all open namespaces, except the instances
+// that only Blueprints ask for.
+func (t *tx) listOriginalDeclarations() []*access.Declaration {
+	sources := slices.Collect(t.each(api.Group, api.ServiceInstanceKind.Kind, ""))
+	for o := range t.each(api.Group, api.DependencyKind.Kind, "") {
+		if d := access.ReadDeclaration(o); d != nil && len(t.buildChain(d)) == 1 {
+			sources = append(sources, o)
+		}
+	}
+
+	return slices.DeleteFunc(access.ListDeclarations(access.NewObjects(sources), ""), func(d *access.Declaration) bool {
+		return t.namespaceOpen(api.ServiceInstanceKind, d.Namespace, d.Name) != nil
+	})
+}
 
 func (t *tx) isClassStaged(name string) bool {
 	key := api.ServiceClassKind.Key("", name)
@@ -89,9 +99,9 @@ func (t *tx) isClassStaged(name string) bool {
 	return class != nil && (t.staged[key] != nil || t.staged[api.BlueprintKind.Key("", class.Spec.Blueprint)] != nil)
 }
 
-// updateInstance brings a Dependency's closure up to date. If it cannot, the closure
-// stays as it is, and failure is the message of the Dependency's new condition.
-func (t *tx) updateInstance(d *api.Dependency) (failure string, err error) {
+// updateInstance brings an instance's closure up to date. If it cannot, the closure
+// stays as it is, and failure is the message of its new condition.
+func (t *tx) updateInstance(d *access.Declaration) (failure string, err error) {
 	err = t.try(func() error {
 		if err := t.provisionClosure(d); err != nil {
 			return err
@@ -104,17 +114,16 @@ func (t *tx) updateInstance(d *api.Dependency) (failure string, err error) {
 	failure = err.Error()
 	if e, ok := err.(apierrors.APIStatus); ok && e.Status().Details != nil && len(e.Status().Details.Causes) > 0 {
 		cause := e.Status().Details.Causes[0]
-		if failure = cause.Message; strings.HasPrefix(cause.Field, "spec.target.params") {
+		if failure = cause.Message; strings.HasPrefix("."+cause.Field, d.Path()+".params") {
 			failure = cause.Field + ": " + failure
 		}
 	}
-	status := d.Status
-	status.Conditions = slices.Clone(status.Conditions)
-	meta.SetStatusCondition(&status.Conditions, metav1.Condition{
-		Type: api.ConditionOutdated, Status: metav1.ConditionTrue, Reason: "UpdateFailed", Message: failure, LastTransitionTime: metav1.NewTime(t.now),
+
+	return failure, t.publishInstanceStatus(d, func(s *api.ServiceInstanceStatus) {
+		meta.SetStatusCondition(&s.Conditions, metav1.Condition{
+			Type: api.ConditionOutdated, Status: metav1.ConditionTrue, Reason: "UpdateFailed", Message: failure, LastTransitionTime: metav1.NewTime(t.now),
+		})
 	})
-	stored, _ := t.get(api.DependencyKind.Key(d.Namespace, d.Name))
-	return failure, t.stageStatus(stored, status)
 }
 
 // findClassFault returns an error if the transaction breaks an instance with default
@@ -138,7 +147,7 @@ func (t *tx) validateDefaultInstance(s access.State, class string) []api.Problem
 	if c := access.Find[api.ServiceClass](s, api.ServiceClassKind.Key("", class)); c != nil && len(c.Spec.Tenancy) > 0 {
 		d.Spec.Target.Instance = c.Spec.Tenancy[0]
 	}
-	provisions, problems := access.ExpandClosure(access.NewObjects(classes), d, generateSample)
+	provisions, problems := access.ExpandClosure(access.NewObjects(classes), d, nil)
 	for _, p := range provisions {
 		for _, o := range p.Objects {
 			k, _ := api.Lookup(o.Group(), o.Kind())

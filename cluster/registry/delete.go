@@ -105,7 +105,7 @@ func (t *tx) mayDelete(k api.Kind, live object.Object) error {
 		return apierrors.NewForbidden(resourceOf(k), live.Name(), fmt.Errorf("only the control plane may write %s", k.Resource))
 	}
 	if api.OfferKind.Is(live) && !t.u.system() && child(live.Tree(), "status")["instance"] != nil {
-		return apierrors.NewForbidden(resourceOf(k), live.Name(), errors.New("it is provisioned, and is removed after the last Dependency that asks for it"))
+		return apierrors.NewForbidden(resourceOf(k), live.Name(), errors.New("it is provisioned, and is removed after the last Dependency or ServiceInstance that asks for it"))
 	}
 	if k.Kind == api.Namespace.Kind && k.Group == "" && slices.Contains(protected, live.Name()) {
 		return apierrors.NewForbidden(resourceOf(k), live.Name(), fmt.Errorf("this namespace may not be deleted"))

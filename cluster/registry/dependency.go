@@ -70,7 +70,7 @@ func (t *tx) dependency(o outcome) error {
 
 	problems := access.Check(view{t}, next)
 	if !o.created && onlyUnbinds(t.staged[o.key].live, next) {
-		problems = slices.DeleteFunc(problems, func(p api.Problem) bool { return p.Code == api.CodePort })
+		problems = slices.DeleteFunc(problems, func(p api.Problem) bool { return p.Code == api.CodePort || p.Code == api.CodeNotFound })
 	}
 	if len(problems) > 0 {
 		return invalid(api.DependencyKind, o.key.Name, problems)
@@ -79,7 +79,7 @@ func (t *tx) dependency(o outcome) error {
 }
 
 // onlyUnbinds reports whether an update only takes env and start from a Dependency. An apply does
-// that before it deletes the Dependency, whose port may have gone by then.
+// that before it deletes the Dependency, whose port or ServiceInstance may have gone by then.
 func onlyUnbinds(live, next object.Object) bool {
 	if live.IsZero() {
 		return false
@@ -97,9 +97,10 @@ func (t *tx) dropTargetDefaults(tree, was map[string]any) {
 	target, old := child(child(tree, "spec"), "target"), child(child(was, "spec"), "target")
 	losesClass := target["class"] == nil && old["class"] != nil
 	changesOffer := (target["offer"] == nil) != (old["offer"] == nil)
+	gainsName := target["use"] != nil && old["use"] == nil
 	instance, _ := target["instance"].(string)
 	isDefault := instance == old["instance"] && (instance == api.InstanceDedicated || instance == api.InstanceExact)
-	if isDefault && (losesClass || changesOffer) {
+	if isDefault && (losesClass || changesOffer || gainsName) {
 		delete(target, "instance")
 	}
 
@@ -119,6 +120,11 @@ func (t *tx) requireUnusedClass(class object.Key) error {
 	for _, d := range access.ListDependencies(view{t}, "") {
 		if d.Spec.NameClass() == class.Name && len(access.BuildChain(view{t}, d)) == 1 {
 			return apierrors.NewForbidden(resourceOf(api.ServiceClassKind), class.Name, fmt.Errorf("it is used by Dependency %s/%s; delete that first", d.Namespace, d.Name))
+		}
+	}
+	for o := range t.each(api.Group, api.ServiceInstanceKind.Kind, "") {
+		if d := access.ReadDeclaration(o); d != nil && d.Spec.Class == class.Name {
+			return apierrors.NewForbidden(resourceOf(api.ServiceClassKind), class.Name, fmt.Errorf("it is used by ServiceInstance %s/%s; delete that first", d.Namespace, d.Name))
 		}
 	}
 	return nil

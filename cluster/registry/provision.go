@@ -7,7 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -16,7 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/quota"
 )
 
-// A Dependency's whole closure is staged by the write that asks for it. So it is
+// An instance's whole closure is staged by the write that asks for it. So it is
 // created completely or not at all, and a dry run shows it. Teardown waits for pods
 // to end, and is the job of controllers/offer.
 
@@ -29,10 +29,11 @@ const labelInstance, labelClass = "app.kubernetes.io/instance", "app.kubernetes.
 
 const labelManagedBy = "app.kubernetes.io/managed-by"
 
-// provisionAll stages the closures of changed Dependencies, and those that use a
-// changed Blueprint or ServiceClass. Any write of an outdated Dependency retries its update.
+// provisionAll stages the closures of changed ServiceInstances and Dependencies, and the
+// closures that use a changed Blueprint or ServiceClass.
 func (t *tx) provisionAll(outs []outcome, errs []error) {
 	changedClass := -1
+	isProvisioned := map[object.Key]bool{}
 	for i, o := range outs {
 		t.warnOfInstanceEdit(&outs[i])
 		for _, k := range []*api.Kind{&api.BlueprintKind, &api.ServiceClassKind} {
@@ -40,30 +41,82 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 				changedClass, errs[i] = i, t.authorizeBlueprint(*k, written)
 			}
 		}
-		if o.key.Kind != api.DependencyKind.Kind || o.key.Group != api.Group {
-			continue
+
+		t.keptSizes = nil
+		switch o.key {
+		case api.ServiceInstanceKind.Key(o.key.Namespace, o.key.Name):
+			errs[i] = t.provisionNamed(o)
+			isProvisioned[o.key] = !t.asks(o, api.ServiceInstanceKind).IsZero()
+		case api.DependencyKind.Key(o.key.Namespace, o.key.Name):
+			errs[i] = t.provisionTarget(&outs[i], isProvisioned)
 		}
-		if err := t.keepReplacedData(o.key); err != nil {
-			errs[i] = err
-			continue
-		}
-		switch d := access.Find[api.Dependency](view{t}, o.key); {
-		case d == nil:
-		case !d.Spec.Target.Provisions() && d.IsOutdated():
-			stored, _ := t.get(o.key)
-			errs[i] = t.stageStatus(stored, clearOutdated(d.Status))
-		case !d.Spec.Target.Provisions():
-		case !t.asks(o, api.DependencyKind).IsZero():
-			t.keptSizes = nil
-			errs[i] = t.provisionClosure(d)
-			outs[i].warnings = append(outs[i].warnings, t.keptSizes...)
-		case d.IsOutdated():
-			_, errs[i] = t.updateInstance(d)
-		}
+		outs[i].warnings = append(outs[i].warnings, t.keptSizes...)
 	}
+
 	if changedClass >= 0 && cmp.Or(errs...) == nil {
 		errs[changedClass] = t.updateInstances(&outs[changedClass])
 	}
+}
+
+// provisionNamed follows the write of a ServiceInstance. Any write retries an update that has
+// failed. After a deletion, a shorthand may declare the instance again.
+func (t *tx) provisionNamed(o outcome) (err error) {
+	stored, exists := t.get(o.key)
+	isOutdated := meta.IsStatusConditionTrue(access.ReadInstanceStatus(stored).Conditions, api.ConditionOutdated)
+
+	switch declared := access.FindDeclaration(view{t}, o.key); {
+	case declared == nil:
+	case !t.asks(o, api.ServiceInstanceKind).IsZero():
+		err = t.provisionClosure(declared)
+	case isOutdated || !exists:
+		_, err = t.updateInstance(declared)
+	}
+	return err
+}
+
+// provisionTarget follows the write of a Dependency. isProvisioned has the ServiceInstances
+// that the transaction has provisioned for all their consumers.
+func (t *tx) provisionTarget(o *outcome, isProvisioned map[object.Key]bool) error {
+	if err := t.keepReplacedData(o.key); err != nil {
+		return err
+	}
+
+	d := access.Find[api.Dependency](view{t}, o.key)
+	isChanged := !t.asks(*o, api.DependencyKind).IsZero()
+	switch {
+	case d == nil:
+		return nil
+	case !d.Spec.Target.Provisions() && d.IsOutdated():
+		return t.editInstanceStatus(o.key, clearOutdated)
+	case !d.Spec.Target.Provisions(), !isChanged && !d.IsOutdated():
+		return nil
+	}
+
+	if p := access.CheckOverruled(view{t}, d); p != nil {
+		o.warnings = append(o.warnings, p.String())
+	}
+
+	declared, _ := access.ResolveDeclaration(view{t}, d) // tx.dependency reports the problems
+	switch {
+	case declared == nil || isProvisioned[declared.Key()]:
+		return nil
+	case isChanged && declared.Source() == o.key:
+		return t.provisionClosure(declared)
+	case isChanged:
+		return t.joinInstance(o.key, declared)
+	}
+	_, err := t.updateInstance(declared)
+	return err
+}
+
+// joinInstance gives a Dependency the status of an instance that another object declares. The
+// instance itself stays as it is.
+func (t *tx) joinInstance(dependency object.Key, d *access.Declaration) error {
+	source, _ := t.get(d.Source())
+	return t.editInstanceStatus(dependency, func(s *api.ServiceInstanceStatus) {
+		clearOutdated(s)
+		s.Provisioned = access.ReadInstanceStatus(source).Provisioned
+	})
 }
 
 // warnOfInstanceEdit tells a user who changes the spec or data of a provisioned object that
@@ -96,12 +149,17 @@ func (t *tx) keepReplacedData(dependency object.Key) error {
 	}
 
 	name := was.TargetService().Name
-	isUsed := slices.ContainsFunc(access.ListDependencies(view{t}, was.Namespace), func(d *api.Dependency) bool {
-		return d.Spec.Target.Provisions() && d.TargetService().Name == name
-	})
+	isUsed := len(access.ListConsumers(view{t}, access.InstanceKey(was))) > 0
 	offer := access.FindOffer(view{t}, was.Namespace, name)
 	if isUsed || offer == nil || offer.Status.Instance == nil {
 		return nil
+	}
+
+	if _, isNamed := t.get(access.InstanceKey(was)); isNamed {
+		retain := func(s *api.ServiceInstanceStatus) { s.Provisioned = access.RetainClaims(s.Provisioned) }
+		if err := t.editInstanceStatus(access.InstanceKey(was), retain); err != nil {
+			return err
+		}
 	}
 
 	status := offer.DeepCopy().Status
@@ -131,64 +189,74 @@ func (t *tx) listProvisionedWorkloads(outs []outcome) (workloads []object.Object
 	return workloads
 }
 
-func clearOutdated(status api.DependencyStatus) api.DependencyStatus {
-	status.Conditions = slices.DeleteFunc(slices.Clone(status.Conditions), func(c metav1.Condition) bool { return c.Type == api.ConditionOutdated })
-	return status
-}
+func (t *tx) provisionClosure(d *access.Declaration) error {
+	kind, _ := api.Lookup(api.Group, d.Source().Kind)
+	reject := func(problems []api.Problem) error { return invalid(kind, d.Source().Name, problems) }
 
-func (t *tx) provisionClosure(d *api.Dependency) error {
 	namespace, _ := t.get(api.Namespace.Key("", d.Namespace))
 	seed := t.ensureSeed()
-	provisions, problems := access.ExpandClosure(view{t}, d, func(instance, label string) string {
+	provisions, problems := access.ExpandDeclaration(view{t}, d, func(instance, label string) string {
 		return access.DeriveSecret(seed, "generate", cmp.Or(namespace.Meta().Annotations[api.AnnotationOrigin], namespace.Meta().UID), instance, label)
 	})
 	if len(problems) > 0 {
-		return invalid(api.DependencyKind, d.Name, problems)
+		return reject(problems)
 	}
+
 	defer func(writer User) { t.u = writer }(t.u)
 	t.u = provisioner
 	var made []outcome
-	status := clearOutdated(d.Status)
-	status.Provisioned = nil
 	for _, p := range provisions {
 		more, err := t.provisionInstance(p)
 		if err != nil {
-			return invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s/%s: %v", d.Namespace, p.Dependency.TargetService().Name, err))
+			return reject(problem(api.CodeClosure, d.Path(), "provision %s/%s: %v", d.Namespace, p.Declaration.Name, err))
 		}
 		made = append(made, more...)
-		for _, o := range p.Objects {
-			retained := api.PersistentVolumeClaim.Is(o) && p.Dependency.Spec.DeletionPolicy != "delete"
-			status.Provisioned = append(status.Provisioned, api.ProvisionedObject{Group: o.Group(), Kind: o.Kind(), Name: o.Name(), Retained: retained})
-		}
 	}
+
 	if err := t.recordConsent(made); err != nil {
 		return err
 	}
 	for _, o := range made {
 		if err := t.dependency(o); err != nil {
-			return invalid(api.DependencyKind, d.Name, problem(api.CodeClosure, ".spec.target", "provision %s: %v", o.key, err))
+			return reject(problem(api.CodeClosure, d.Path(), "provision %s: %v", o.key, err))
 		}
 	}
 	if err := t.checkClosureQuota(d.Namespace); err != nil {
-		return invalid(api.DependencyKind, d.Name, problem(api.CodeClosureQuota, ".spec.target", "%v", err))
+		return reject(problem(api.CodeClosureQuota, d.Path(), "%v", err))
 	}
-	stored, _ := t.get(api.DependencyKind.Key(d.Namespace, d.Name))
-	return t.stageStatus(stored, status)
+
+	return t.publishInstanceStatus(d, func(s *api.ServiceInstanceStatus) {
+		clearOutdated(s)
+		s.Provisioned = access.ListProvisioned(provisions)
+	})
+}
+
+// buildChain lists the workloads that led to an instance. A named instance starts a chain itself.
+func (t *tx) buildChain(d *access.Declaration) []string {
+	if d.Shorthand == nil {
+		return []string{d.Namespace + "/" + api.ServiceInstanceKind.Kind + "/" + d.Name}
+	}
+	return access.BuildChain(view{t}, access.Find[api.Dependency](view{t}, d.Source()))
 }
 
 func (t *tx) provisionInstance(p access.Provision) (made []outcome, err error) {
-	d := access.Find[api.Dependency](view{t}, api.DependencyKind.Key(p.Dependency.Namespace, p.Dependency.Name))
-	key := api.OfferKind.Key(d.Namespace, d.TargetService().Name)
-	instance := api.Instance{Tenancy: d.Spec.Target.Instance, DependencyUID: string(d.UID), Chain: access.BuildChain(view{t}, d), DeleteData: d.Spec.DeletionPolicy == "delete"}
+	d := p.Declaration
+	source, _ := t.get(d.Source())
+	key := api.OfferKind.Key(d.Namespace, d.Name)
+	instance := api.Instance{Tenancy: d.Tenancy(), DependencyUID: source.Meta().UID, Chain: t.buildChain(d), DeleteData: d.DeletesData()}
+
 	var status api.OfferStatus
 	var earlier []api.ProvisionedObject
 	if offer := access.FindOffer(view{t}, key.Namespace, key.Name); offer != nil && offer.Status.Instance != nil {
-		if status, earlier = offer.Status, offer.Status.Instance.Objects; instance.Tenancy == api.InstanceShared {
+		status = offer.Status
+		earlier = status.Instance.Objects
+		if instance.Tenancy != api.InstanceDedicated {
 			instance.Chain = status.Instance.Chain
 		}
 	}
+
 	for _, o := range p.Objects {
-		out, err := t.applyProvisioned(o, key, d.Spec.Target.Class)
+		out, err := t.applyProvisioned(o, key, d.Spec.Class)
 		if err != nil {
 			return nil, err
 		}

@@ -235,7 +235,7 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 		copyField(status, old, "podIP")
 		copyField(status, old, "podIPs")
 	}
-	if (api.DependencyKind.Is(live) || api.OfferKind.Is(live)) && !t.u.system() {
+	if (api.DependencyKind.Is(live) || api.OfferKind.Is(live) || api.ServiceInstanceKind.Is(live)) && !t.u.system() {
 		for _, name := range []string{"consent", "offer", "provisioned", "instance"} {
 			copyField(child(was, "status"), old, name)
 		}

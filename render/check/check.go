@@ -92,7 +92,7 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	}
 	ofPods := needsPods(b.Documents, o.Policies)
 	if ofPods || slices.ContainsFunc(b.Documents, func(d render.Document) bool {
-		return api.DependencyKind.Is(d.Object) || api.OfferKind.Is(d.Object) || api.MonitorKind.Is(d.Object) || api.WorkflowKind.Is(d.Object)
+		return d.Object.Group() == api.Group && slices.Contains(referringKinds, d.Object.Kind())
 	}) {
 		all := servedOf(b.Documents, judged)
 		var pods pods
@@ -116,6 +116,9 @@ func Bundle(ctx context.Context, b *render.Bundle, o Options) (*Verdict, error) 
 	}
 	return c.verdict, c.errs.Err()
 }
+
+// referringKinds have rules that see other documents.
+var referringKinds = []string{api.DependencyKind.Kind, api.ServiceInstanceKind.Kind, api.OfferKind.Kind, api.MonitorKind.Kind, api.WorkflowKind.Kind}
 
 // gate collects what is found.
 type gate struct {
@@ -231,6 +234,8 @@ func dependencies(documents []checked) []Finding {
 	each(len(documents), func(i int) {
 		if g := documents[i]; g.good && api.DependencyKind.Is(g.object) {
 			problems[i] = access.Check(state, g.object)
+		} else if g.good && api.ServiceInstanceKind.Is(g.object) {
+			_, problems[i] = access.ExpandDeclaration(state, access.ReadDeclaration(g.object), nil)
 		}
 	})
 	for i, g := range documents {
@@ -242,6 +247,7 @@ func dependencies(documents []checked) []Finding {
 			found = append(found, finding(Warning, g.object.Key(), g.origin, p))
 		}
 		found = append(found, checkBinding(state, g)...)
+		found = append(found, checkInstanceUse(state, g)...)
 		for _, p := range problems[i] {
 			if p.Code == api.CodeNotFound && !definesClasses {
 				continue // classes usually belong to another project

@@ -121,8 +121,8 @@ func (c *monitorChecker) checkWorkload(g checked, m *api.Monitor) {
 
 // isProvisioned reports whether a workload has the name of an instance of a class.
 func (c *monitorChecker) isProvisioned(k object.Key) bool {
-	return slices.ContainsFunc(access.ListDependencies(c.state, k.Namespace), func(d *api.Dependency) bool {
-		return d.Spec.Target.Provisions() && strings.HasPrefix(k.Name+"-", d.TargetService().Name+"-")
+	return slices.ContainsFunc(access.ListDeclarations(c.state, k.Namespace), func(d *access.Declaration) bool {
+		return strings.HasPrefix(k.Name+"-", d.Name+"-")
 	})
 }
 

@@ -134,16 +134,9 @@ func expandInstances(b *render.Bundle) (objects []object.Object) {
 	for _, d := range b.Documents {
 		objects = append(objects, d.Object)
 	}
-	state := access.NewObjects(objects)
-	for _, d := range access.ListDependencies(state, "") {
-		if d.Spec.Target.Provisions() {
-			provisions, _ := access.ExpandClosure(state, d, func(_, label string) string { return label }) // none for a class of another project
-			for _, p := range provisions {
-				objects = append(objects, p.Objects...)
-			}
-		}
-	}
-	return objects
+
+	instances, _ := access.ExpandInstances(access.NewObjects(objects)) // none for a class of another project
+	return append(objects, instances...)
 }
 
 // findSubject resolves "NAME", "Kind/NAME" or "NAMESPACE/Kind/NAME".

@@ -19,6 +19,7 @@
 local canary = import 'writ/canary.libsonnet';
 local c = import 'writ/check.libsonnet';
 local ingress = import 'writ/ingress.libsonnet';
+local instance = import 'writ/instance.libsonnet';
 local override = import 'writ/override.libsonnet';
 local probe = import 'writ/probe.libsonnet';
 local scaling = import 'writ/scaling.libsonnet';
@@ -32,6 +33,32 @@ local workload = import 'writ/workload.libsonnet';
 local checked(at, spec, documents) =
   local valid = std.manifestJsonMinified(spec) != '';
   { [f]: if valid then documents[f] for f in std.objectFields(documents) } + override.guard(at, documents);
+
+local taskDefaults = { retries: 3, restart: 'Never' };
+local taskFields(name, spec) = workload.fields(name, spec) {
+  retries: c.count,
+  timeout: c.seconds,
+  completions: c.count,
+  parallelism: c.count,
+  restart: c.oneOf(['Never', 'OnFailure']),
+  tier: c.oneOf(['batch']),
+};
+
+// task is the spec of a job.
+local task(s, template) = {
+  backoffLimit: s.retries,
+  [if std.objectHas(s, 'timeout') then 'activeDeadlineSeconds']: s.timeout,
+  [if std.objectHas(s, 'completions') then 'completions']: s.completions,
+  [if std.objectHas(s, 'parallelism') then 'parallelism']: s.parallelism,
+  template: if std.objectHas(s, 'tier') then template { metadata+: { annotations+: { 'writ.dev/tier': s.tier } } } else template,
+};
+
+// jobDocuments makes the documents of a job from a checked spec.
+local jobDocuments(at, name, given) =
+  local s = taskDefaults + given;
+  local named = c.workloadName(at + '.name', name);
+  local w = workload.of('Job', named, s);
+  w.documents { job: { apiVersion: 'batch/v1', kind: 'Job', metadata: w.meta(named), spec: task(s, w.template) } };
 
 // replicated makes a Deployment or StatefulSet of pods that listen on ports.
 local replicated(at, kind, name, given, ports) =
@@ -60,6 +87,9 @@ local replicated(at, kind, name, given, ports) =
       [if 'autoscale' in s then 'autoscaler']:
         if service.get(given, 'replicas', null) != null then c.fail(at, 'autoscale excludes replicas: set autoscale.min instead')
         else scaling.autoscaler($.meta(name), kind, s.autoscale),
+      [if 'migrate' in s then 'migrate']: jobDocuments(at + '.migrate', name + '-migrate', instance.migrationSpec(at, name, s)) {
+        job+: { metadata+: { annotations: { 'helm.sh/hook': 'pre-install,pre-upgrade' } } },
+      },
       [if 'disruptionBudget' in s then 'disruptionBudget']: scaling.disruptionBudget($.meta(name), $.selector, s.disruptionBudget),
     },
   };
@@ -69,6 +99,7 @@ local replicatedFields(name, spec, ports) = workload.fields(name, spec, ports) {
   autoscale: scaling.autoscale,
   disruptionBudget: scaling.budget,
   canary: canary.check,
+  migrate: instance.migration,
   probes: probe.check(std.objectFields(ports)),
 };
 
@@ -90,25 +121,6 @@ local server(at, kind, name, spec) =
     [if 'ingress' in s then 'ingress']: ingress.document(w.meta(name), s.ingress),
   });
 
-local taskDefaults = { retries: 3, restart: 'Never' };
-local taskFields(name, spec) = workload.fields(name, spec) {
-  retries: c.count,
-  timeout: c.seconds,
-  completions: c.count,
-  parallelism: c.count,
-  restart: c.oneOf(['Never', 'OnFailure']),
-  tier: c.oneOf(['batch']),
-};
-
-// task is the spec of a job.
-local task(s, template) = {
-  backoffLimit: s.retries,
-  [if std.objectHas(s, 'timeout') then 'activeDeadlineSeconds']: s.timeout,
-  [if std.objectHas(s, 'completions') then 'completions']: s.completions,
-  [if std.objectHas(s, 'parallelism') then 'parallelism']: s.parallelism,
-  template: if std.objectHas(s, 'tier') then template { metadata+: { annotations+: { 'writ.dev/tier': s.tier } } } else template,
-};
-
 {
   // app is a stateless service: a Deployment, a Service for its ports, and its
   // dependencies. All other connections are denied. The result's hidden field
@@ -129,12 +141,8 @@ local task(s, template) = {
   // job runs pods to completion.
   job(name, spec)::
     local at = 'job ' + std.toString(name);
-    local s = taskDefaults + c.record(taskFields(name, spec), ['image'])(at, spec);
-    local named = c.workloadName(at + '.name', name);
-    local w = workload.of('Job', named, s);
-    checked(at, s, w.documents {
-      job: { apiVersion: 'batch/v1', kind: 'Job', metadata: w.meta(named), spec: task(s, w.template) },
-    }),
+    local s = c.record(taskFields(name, spec), ['image'])(at, spec);
+    checked(at, s, jobDocuments(at, name, s)),
 
   // cronJob runs a Job on a schedule.
   cronJob(name, spec)::
@@ -195,6 +203,14 @@ local task(s, template) = {
         data: data,
       },
     }),
+
+  // instance declares a database, a queue or another instance of a class. Its name
+  // identifies its data. Put the result among the documents, and refer to it:
+  // dependencies: { db: { use: $.database, env: { DATABASE_URL: 'uri' } } }
+  instance(name, spec)::
+    local at = 'instance ' + std.toString(name);
+    local s = instance.check(at, spec);
+    checked(at, s, { instance: instance.document(c.name(at + '.name', name), s) }),
 
   // claim is a PersistentVolumeClaim. Mount it by name:
   // mounts: { files: { path: '/files', claim: 'uploads' } }

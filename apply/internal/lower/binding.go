@@ -58,12 +58,7 @@ func (c *compiler) bindConsumers() {
 // describeBinding returns false after reporting an error.
 func (c *compiler) describeBinding(d *api.Dependency) (access.Binding, bool) {
 	b, problems := access.DescribeBinding(c.state, d)
-	for _, p := range problems {
-		if p.Code == api.CodeNotFound {
-			p.Hint = hintAddClass
-		}
-		c.report(keyOf(d), p)
-	}
+	c.reportClassProblems(keyOf(d), problems)
 
 	if b.Unknown != "" && len(problems) == 0 && !c.predicts {
 		c.report(keyOf(d), api.Problem{Code: api.CodeBinding, Path: ".spec.target", Message: "its binding needs a port, but " + b.Unknown, Hint: "write the port as a number"})

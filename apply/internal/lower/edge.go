@@ -81,7 +81,7 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 	}
 	// The second lookup is for the Service that an ExternalName stands for.
 	for range 2 {
-		if d.TargetService() == nil {
+		if d.TargetService() == nil || d.Spec.Target.Provisions() {
 			break
 		}
 		service := access.FindDestination(c.state, d).Key
@@ -95,7 +95,7 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 		}
 	}
 	if problems := access.Check(c.state, o); len(problems) > 0 {
-		c.report(k, problems...)
+		c.reportClassProblems(k, problems)
 		return
 	}
 	// Nothing records the choice, so a second candidate could move the consumer to other data.

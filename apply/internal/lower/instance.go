@@ -39,45 +39,47 @@ func IsRetained(o object.Object) bool {
 // expandBlueprints adds the objects of every instance.
 func (c *compiler) expandBlueprints() {
 	c.indexState()
-	expanded := map[api.OfferReference]bool{}
-	for _, d := range access.ListDependencies(c.state, "") {
-		if d.Spec.Target.Class == "" {
-			continue
-		}
-		provisions, problems := access.ExpandClosure(liveState{c.state, c, keyOf(d)}, d, func(instance, label string) string {
+	isExpanded := map[object.Key]bool{}
+	for _, d := range access.ListDeclarations(c.state, "") {
+		provisions, problems := access.ExpandDeclaration(liveState{c.state, c, d.Source()}, d, func(instance, label string) string {
 			return makePlaceholder("generate", d.Namespace, instance, label)
 		})
-		for _, p := range problems {
-			if p.Code == api.CodeNotFound {
-				p.Hint = hintAddClass
-			}
-			c.report(keyOf(d), p)
-		}
+		c.reportClassProblems(d.Source(), problems)
+
 		for _, p := range provisions {
-			if instance := (api.OfferReference{Namespace: d.Namespace, Name: p.Dependency.TargetService().Name}); !expanded[instance] {
-				expanded[instance] = true
-				c.addInstance(keyOf(d), p)
+			if !isExpanded[p.Declaration.Key()] {
+				isExpanded[p.Declaration.Key()] = true
+				c.addInstance(d.Source(), p)
 			}
 		}
 	}
 	c.indexState()
 }
 
+// reportClassProblems is report, with the advice for what Kubernetes cannot look up.
+func (c *compiler) reportClassProblems(k object.Key, problems []api.Problem) {
+	for _, p := range problems {
+		switch {
+		case p.Code != api.CodeNotFound:
+		case p.Path == ".spec.target.use":
+			p.Message += " in this release, and on Kubernetes only its own release can use an instance"
+		default:
+			p.Hint = hintAddClass
+		}
+		c.report(k, p)
+	}
+}
+
 func (c *compiler) addInstance(cause object.Key, p access.Provision) {
-	d := p.Dependency
 	for _, o := range p.Objects {
-		o, err := access.MarkInstance(o, d)
+		o, err := p.Declaration.MarkOffer(o, nil)
 		if err != nil {
 			c.reject(cause, "", "%v", err)
 			continue
 		}
 		c.add(render.Document{Object: o, Origin: c.deriveOrigin(cause)})
 		c.edit(o.Key(), func(tree map[string]any) {
-			marks := map[string]string{api.AnnotationInstance: d.Spec.Target.Class + "/" + d.TargetService().Name}
-			if access.HoldsInstanceData(o) && d.Spec.DeletionPolicy != "delete" {
-				access.AddKeepMarkers(marks)
-			}
-			for name, value := range marks {
+			for name, value := range p.Declaration.ListMarks(o) {
 				descend(tree, "metadata.annotations")[name] = value
 			}
 
@@ -92,8 +94,8 @@ func (c *compiler) addInstance(cause object.Key, p access.Provision) {
 type liveState struct {
 	access.State
 	c *compiler
-	// dependency is blamed for a failure.
-	dependency object.Key
+	// source is blamed for a failure.
+	source object.Key
 }
 
 // GetLive implements access.LiveReader.
@@ -104,7 +106,7 @@ func (s liveState) GetLive(k object.Key) (object.Object, bool) {
 
 	o, err := s.c.GetLive(k)
 	if err != nil {
-		s.c.reject(s.dependency, "", "read %s: %v", k, err)
+		s.c.reject(s.source, "", "read %s: %v", k, err)
 	}
 	return o, !o.IsZero()
 }

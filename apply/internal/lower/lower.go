@@ -258,6 +258,9 @@ func (c *compiler) warnOfSkipped() {
 			c.warn("%s gets no %s unless kubernetes.dependencies is enforce or provision", keyOf(d), d.Spec.Target.Class)
 		}
 	}
+	for o := range c.state.List(api.Group, api.ServiceInstanceKind.Kind, "") {
+		c.warn("%s is not provisioned unless kubernetes.dependencies is enforce or provision", o.Key())
+	}
 	if skipped > 0 && c.Settings.Dependencies == "" {
 		c.warn("documents of %s are skipped (%d), so declared dependencies are not enforced; add 'kubernetes: {dependencies: enforce}' to %s", api.Group, skipped, render.ProjectFile)
 	}

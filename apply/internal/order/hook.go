@@ -1,12 +1,12 @@
 package order
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -130,29 +130,8 @@ func (p *preparer) addAttached(n *node) {
 		return
 	}
 
-	if !p.onlyChangesReadyInstance(n) {
-		p.add(n)
-		p.addBinding(n.Desired)
-	}
-}
-
-// onlyChangesReadyInstance reports whether the change of a Dependency on Writ's cluster is one of
-// its instance, which answers now.
-func (p *preparer) onlyChangesReadyInstance(n *node) bool {
-	live, next := decode[api.Dependency](api.DependencyKind, n.Live), decode[api.Dependency](api.DependencyKind, n.Desired)
-	if live == nil || next == nil || n.isNew() || !next.Spec.Target.Provisions() || FindTarget(n.Live) != FindTarget(n.Desired) {
-		return false
-	}
-
-	rest := next.Spec
-	rest.Target = live.Spec.Target
-	isSame := reflect.DeepEqual(rest, live.Spec) && maps.Equal(live.Annotations, next.Annotations)
-	return isSame && !p.hasUnreadyInstance(n.Desired)
-}
-
-// hasUnreadyInstance reports whether the apply writes a workload of a Dependency's instance that does not answer.
-func (p *preparer) hasUnreadyInstance(dependency object.Object) bool {
-	return slices.ContainsFunc(p.workloads, func(n *node) bool { return n.IsProvisioned && provisions(dependency, n.Key) && !n.hasReadyPods() })
+	p.add(n)
+	p.addBinding(n.Desired)
 }
 
 // addBinding adds the instance or the login that a Dependency or its binding's Secret leads to.
@@ -191,8 +170,8 @@ func (p *preparer) addClasses() {
 	}
 }
 
-// addInstance adds all that changes the instance of a Dependency on Writ's cluster: the
-// parameters of each of its consumers, and its class.
+// addInstance adds all that changes the instance of a Dependency on Writ's cluster: its
+// declarations and its class. A migration may need the new storage or extension.
 func (p *preparer) addInstance(dependency object.Object) {
 	d := decode[api.Dependency](api.DependencyKind, dependency)
 	for _, o := range d.Status.Provisioned {
@@ -201,6 +180,7 @@ func (p *preparer) addInstance(dependency object.Object) {
 		}
 	}
 
+	p.add(p.byKey[access.InstanceKey(d)])
 	for _, n := range p.nodes {
 		live, next := decode[api.Dependency](api.DependencyKind, n.Live), decode[api.Dependency](api.DependencyKind, n.Desired)
 		isShared := live != nil && next != nil && FindTarget(n.Live) == FindTarget(dependency) && FindTarget(n.Desired) == FindTarget(dependency)
@@ -210,7 +190,7 @@ func (p *preparer) addInstance(dependency object.Object) {
 	}
 
 	class := p.byKey[api.ServiceClassKind.Key("", d.Spec.Target.Class)]
-	if class == nil || !p.hasUnreadyInstance(dependency) {
+	if class == nil {
 		return
 	}
 
@@ -221,7 +201,7 @@ func (p *preparer) addInstance(dependency object.Object) {
 }
 
 // addService adds what lets a Service answer a call. Its providers change first only if the call
-// gets no answer now.
+// gets no answer now, or if they are an instance.
 func (p *preparer) addService(s *service, c call) {
 	if s.final == nil {
 		return
@@ -236,7 +216,7 @@ func (p *preparer) addService(s *service, c call) {
 
 	for _, provider := range p.listProviders(s.final) {
 		// An earlier attempt may have made a new provider ready before what it calls.
-		if !isMet || (provider.isNew() && !provider.isCreated()) {
+		if !isMet || lower.IsOfInstance(provider.Desired) || (provider.isNew() && !provider.isCreated()) {
 			p.addProvider(provider)
 		}
 	}

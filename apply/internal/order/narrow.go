@@ -71,7 +71,7 @@ func (g *graph) keepAccess(c call) {
 		}
 	case FindConsumer(c.rule.Desired) != c.caller.Key:
 		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
-			"change the consumer in a maintenance window; a new name for the Dependency would mean a new instance")
+			"declare the instance by name, and give the Dependency a new name too")
 	}
 }
 

@@ -24,6 +24,9 @@ func (g *graph) orderRollouts() {
 
 	for _, n := range g.nodes {
 		g.attachToWorkload(n)
+		if instance := g.findNamedInstance(n); instance != nil {
+			n.follow(instance, edge{})
+		}
 		if s := g.services[n.CheckedBy]; s != nil {
 			g.awaitWebhook(n, s)
 		}
@@ -165,7 +168,7 @@ func (g *graph) isMet(c call) bool {
 // lacksInstance reports whether Writ's server provisions the target of a call for this revision,
 // and has not found it ready yet.
 func (g *graph) lacksInstance(c call) bool {
-	if c.rule == nil || !c.rule.isNew() {
+	if c.rule == nil || (!c.rule.isNew() && g.findNamedInstance(c.rule) == nil) {
 		return false
 	}
 	if d := decode[api.Dependency](api.DependencyKind, c.rule.Desired); d == nil || !d.Spec.Target.Provisions() {
@@ -179,10 +182,24 @@ func (g *graph) lacksInstance(c call) bool {
 	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isReady(live) })
 }
 
+// findNamedInstance returns the ServiceInstance of the release that a Dependency is to use, or nil.
+func (g *graph) findNamedInstance(rule *node) *node {
+	if rule == nil {
+		return nil
+	}
+	if n := g.byKey[access.ReadInstanceKey(rule.Desired)]; n != nil && !n.Desired.IsZero() {
+		return n
+	}
+	return nil
+}
+
 // precedesConsumer reports whether the Dependency of a call is written first, so that its instance
 // is ready for the consumer's new pods. A Dependency with variables would restart running pods.
 // It then goes with its consumer instead, and the server holds the new pods back.
 func (g *graph) precedesConsumer(c call) bool {
+	if g.findNamedInstance(c.rule) != nil {
+		return false // the instance starts without it
+	}
 	return g.lacksInstance(c) && !c.caller.isCreated() && !decode[api.Dependency](api.DependencyKind, c.rule.Desired).Spec.HasVariables()
 }
 
@@ -209,6 +226,8 @@ func (s *service) lacksPort(c call) bool {
 func (g *graph) awaitCall(n *node, c call) {
 	if s := g.services[c.service]; s != nil {
 		g.awaitService(n, s)
+	} else if instance := g.findNamedInstance(c.rule); instance != nil {
+		n.follow(instance, edge{isStrict: true, isOptional: true})
 	} else if n != c.caller || g.precedesConsumer(c) {
 		n.follow(c.rule, edge{isStrict: true, isOptional: true})
 	} else if n.isCreated() {
@@ -234,7 +253,7 @@ func (g *graph) findEarlySuccessor(c call) {
 	g.addInterruption(Interruption{
 		Key: c.caller.Key, Reason: ReasonUnordered,
 		Why:  fmt.Sprintf("its pods start before the instance of %s is ready", c.rule.Key),
-		Hint: "give the Dependency start: ready",
+		Hint: "declare the instance by name, or give the Dependency start: ready",
 	}, g.callers[g.serviceList[i].Key])
 }
 

@@ -97,7 +97,7 @@ var stateless = map[string][]string{
 	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
 	"cilium.io":                    {"CiliumNetworkPolicy"},
 	"monitoring.coreos.com":        {"PodMonitor", "PrometheusRule"},
-	api.Group:                      {"Dependency", "Login", "Monitor", "Offer", "Blueprint", "ServiceClass", "Source", "Workflow"},
+	api.Group:                      {"Dependency", "Login", "Monitor", "Offer", "Blueprint", "ServiceClass", "ServiceInstance", "Source", "Workflow"},
 }
 
 // DescribeDataLoss says which data is lost if an object is deleted or replaced.

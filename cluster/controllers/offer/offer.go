@@ -6,10 +6,12 @@
 package offer
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -21,7 +23,7 @@ import (
 func New(env controller.Env) (*controller.Controller, error) {
 	return controller.New(controller.Options{
 		Name: "offer-controller", Env: env,
-		Watches: []controller.Watch{{Kind: api.OfferKind}, {Kind: api.DependencyKind, Map: findOffers}},
+		Watches: []controller.Watch{{Kind: api.OfferKind}, {Kind: api.DependencyKind, Map: findOffers}, {Kind: api.ServiceInstanceKind, Map: findInstanceOffer}},
 		Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
 			if err := updateConsumers(ctx, env.Client, k); err != nil {
 				return controller.Result{}, err
@@ -59,23 +61,42 @@ func findOffers(_ context.Context, c controller.Change) (keys []object.Key) {
 	return keys
 }
 
+func findInstanceOffer(_ context.Context, c controller.Change) []object.Key {
+	o := cmp.Or(c.New, c.Old)
+	return []object.Key{api.OfferKind.Key(o.Namespace(), o.Name())}
+}
+
+// listHolders returns the ServiceInstance and the Dependencies that keep the instance of an Offer.
+func listHolders(ctx context.Context, c api.Client, offer object.Key) (holders []object.Object, _ error) {
+	for _, kind := range []api.Kind{api.ServiceInstanceKind, api.DependencyKind} {
+		list, err := c.List(ctx, kind, api.ListOptions{Namespace: offer.Namespace})
+		if err != nil {
+			return nil, err
+		}
+
+		for _, o := range list.Items {
+			if access.ReadInstanceKey(o).Name == offer.Name {
+				holders = append(holders, o)
+			}
+		}
+	}
+	return holders, nil
+}
+
 // updateRetry is how often the update of an outdated instance is tried.
 const updateRetry = 10 * time.Second
 
-// retryUpdate writes an instance's outdated Dependencies back unchanged, which makes
-// the registry provision them again.
+// retryUpdate writes a holder of an outdated instance back unchanged, which makes the registry
+// provision the instance again.
 func retryUpdate(ctx context.Context, c api.Client, k object.Key) (outdated bool, err error) {
-	dependencies, err := c.List(ctx, api.DependencyKind, api.ListOptions{Namespace: k.Namespace})
-	if err != nil {
-		return false, err
-	}
-	for _, o := range dependencies.Items {
-		if d, _ := readConsents(o); d != nil && d.IsOutdated() && d.Spec.Target.Provisions() && d.TargetService().Name == k.Name {
-			_, failure := c.Update(ctx, o)
-			outdated, err = true, errors.Join(err, failure)
+	holders, err := listHolders(ctx, c, k)
+	for _, o := range holders {
+		if meta.IsStatusConditionTrue(access.ReadInstanceStatus(o).Conditions, api.ConditionOutdated) {
+			_, err := c.Update(ctx, o)
+			return true, err
 		}
 	}
-	return outdated, err
+	return false, err
 }
 
 func updateConsumers(ctx context.Context, c api.Client, k object.Key) error {

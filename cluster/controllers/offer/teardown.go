@@ -17,16 +17,15 @@ import (
 // teardownPoll is how often an object that is being deleted is looked at.
 const teardownPoll = 500 * time.Millisecond
 
-// tearDown takes one step in removing an instance that no Dependency asks for:
+// tearDown takes one step in removing an instance that nothing declares or uses:
 // the newest object first, and the Offer last. Each step requires the Offer to be
-// unchanged, so it fails if a Dependency has provisioned the instance again.
+// unchanged, so it fails if the instance has been provisioned again.
 func tearDown(ctx context.Context, c api.Client, k object.Key) (controller.Result, error) {
 	o, offer, err := controller.Live[api.Offer](ctx, c, k)
 	if offer == nil || offer.Status.Instance == nil {
 		return controller.Result{}, err
 	}
-	dependencies, err := controller.List[api.Dependency](ctx, c, api.DependencyKind, k.Namespace)
-	if err != nil || slices.ContainsFunc(dependencies, func(d *api.Dependency) bool { return d.Spec.Target.Provisions() && d.TargetService().Name == k.Name }) {
+	if holders, err := listHolders(ctx, c, k); err != nil || len(holders) > 0 {
 		return controller.Result{}, err
 	}
 	last, err := findLastObject(ctx, c, offer)

@@ -24,6 +24,19 @@ type Values struct {
 	Generate func(label string) string
 	// Live returns an object of the instance if it exists. It may be nil.
 	Live func(object.Key) (object.Object, bool)
+	// Image chooses the server's image. If it is nil, the default is used.
+	Image func(ImageField) string
+
+	// liveObject is the result of Live for the object that is being expanded.
+	liveObject object.Object
+}
+
+// ImageField describes a placeholder $image.
+type ImageField struct {
+	// Default is its argument, and Live is what the instance has in its place. Either may be empty.
+	Default, Live string
+	// LiveObject holds Live.
+	LiveObject object.Object
 }
 
 // Expand returns a Blueprint's objects in the order in which they are created.
@@ -80,7 +93,7 @@ func ExpandObject(raw []byte, v Values) (object.Object, error) {
 	if name, _ := metadata["name"].(map[string]any); name["$name"] == nil || metadata["namespace"] != nil {
 		return object.Object{}, errors.New(`metadata must have a name of the form {"$name": suffix}, and no namespace`)
 	}
-	if !bytes.Contains(raw, []byte(oneOf)) {
+	if !bytes.Contains(raw, []byte(oneOf)) && !bytes.Contains(raw, []byte(image)) {
 		v.Live = nil
 	}
 	if tree["kind"] != api.Secret.Kind {
@@ -92,23 +105,27 @@ func ExpandObject(raw []byte, v Values) (object.Object, error) {
 	metadata["namespace"] = v.Namespace
 
 	delete(tree, "metadata")
-	if _, err := replacePlaceholders(tree, readLive(tree, metadata, v), v); err != nil {
+	var live map[string]any
+	v.liveObject = readLive(tree, metadata, v)
+	if !v.liveObject.IsZero() {
+		live = v.liveObject.Tree()
+	}
+	if _, err := replacePlaceholders(tree, live, v); err != nil {
 		return object.Object{}, err
 	}
 	tree["metadata"] = metadata
 	return object.FromTree(tree)
 }
 
-// readLive returns the tree of the live object that a template stands for, or nil.
-func readLive(tree, metadata map[string]any, v Values) map[string]any {
+// readLive returns the live object that a template stands for, or the zero Object.
+func readLive(tree, metadata map[string]any, v Values) object.Object {
 	head, err := object.FromTree(map[string]any{"apiVersion": tree["apiVersion"], "kind": tree["kind"], "metadata": metadata})
 	if err != nil || v.Live == nil {
-		return nil
+		return object.Object{}
 	}
-	if live, ok := v.Live(head.Key()); ok {
-		return live.Tree()
-	}
-	return nil
+
+	live, _ := v.Live(head.Key())
+	return live
 }
 
 // FillName puts an instance's name into a field of a Blueprint's spec.operator.
@@ -152,6 +169,9 @@ func replacePlaceholders(value, live any, v Values) (_ any, err error) {
 		if choices, ok := value[oneOf]; ok && len(value) == 1 {
 			return chooseValue(choices, live)
 		}
+		if argument, ok := value[image]; ok && len(value) == 1 {
+			return chooseImage(argument, live, v)
+		}
 
 		fields, _ := live.(map[string]any)
 		for _, key := range slices.Sorted(maps.Keys(value)) {
@@ -161,15 +181,58 @@ func replacePlaceholders(value, live any, v Values) (_ any, err error) {
 				}
 				return resolvePlaceholder(key, argument, v)
 			}
+
+			wasSet := value[key] != nil
 			if value[key], err = replacePlaceholders(value[key], fields[key], v); err != nil {
 				return nil, err
+			}
+			if wasSet && value[key] == nil {
+				delete(value, key)
 			}
 		}
 	}
 	return value, nil
 }
 
-const oneOf = "$oneOf"
+const oneOf, image = "$oneOf", "$image"
+
+// chooseImage returns nil if neither the instance nor the Blueprint names an image.
+func chooseImage(argument, live any, v Values) (any, error) {
+	argument, err := replacePlaceholders(argument, live, v)
+	if err != nil {
+		return nil, err
+	}
+	chosen, isText := argument.(string)
+	if !isText {
+		return nil, errors.New("the placeholder " + image + " must have the default image")
+	}
+
+	if v.Image != nil {
+		current, _ := live.(string)
+		chosen = v.Image(ImageField{Default: chosen, Live: current, LiveObject: v.liveObject})
+	}
+	if chosen == "" {
+		return nil, nil
+	}
+	return chosen, nil
+}
+
+// formatText returns a parameter in the form that an environment variable can hold.
+func formatText(value any) string {
+	switch value := value.(type) {
+	case string:
+		return value
+	case []any:
+		items := make([]string, len(value))
+		for i, item := range value {
+			items[i] = formatText(item)
+		}
+		return strings.Join(items, ",")
+	}
+
+	text, _ := object.Marshal(value) // it was decoded from JSON
+	return string(text)
+}
 
 // chooseValue returns the live value if it is among the choices, and otherwise the first.
 func chooseValue(choices, live any) (any, error) {
@@ -197,13 +260,16 @@ func resolvePlaceholder(name, argument string, v Values) (any, error) {
 			return value, nil
 		}
 		return nil, fmt.Errorf("the parameter %q is not set and has no default", argument)
+	case "$text":
+		value, err := resolvePlaceholder("$param", argument, v)
+		return formatText(value), err
 	case "$generate":
 		if v.Generate == nil {
 			return nil, errors.New("$generate is allowed only in a Secret")
 		}
 		return v.Generate(argument), nil
 	}
-	return nil, fmt.Errorf("unknown placeholder %s; use $name, $param, $generate or $oneOf", name)
+	return nil, fmt.Errorf("unknown placeholder %s; use $name, $param, $text, $image, $generate or $oneOf", name)
 }
 
 // ParseParams returns the schema of a class's parameters. Without one it takes none.

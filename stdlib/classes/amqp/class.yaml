@@ -2,6 +2,10 @@
 # There is no dump, because RabbitMQ cannot export messages while it serves.
 title: AMQP
 image: rabbitmq:4.2.9
+versions:
+  image: rabbitmq:${version}
+  patterns: ['(?:^|/)rabbitmq:([0-9]+[.][0-9]+)[^/]*$']
+  opensOlder: true
 ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 100, gid: 101}
 port: 5672

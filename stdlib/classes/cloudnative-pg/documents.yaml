@@ -5,6 +5,7 @@ serviceClass:
   metadata: {name: cloudnative-pg}
   spec:
     blueprint: cloudnative-pg
+    versions: {image: "ghcr.io/cloudnative-pg/postgresql:${version}"}
     binding: {type: postgresql, passwords: true}
     params:
       type: object
@@ -21,11 +22,12 @@ blueprint:
   metadata: {name: cloudnative-pg}
   spec:
     objects:
-    # The operator writes its default image into a new Cluster, where it then stays.
+    # Without a version, the operator writes its default image into a new Cluster, where it then stays.
     - apiVersion: postgresql.cnpg.io/v1
       kind: Cluster
       metadata: {name: {$name: ""}}
       spec:
+        imageName: {$image: ""}
         instances: {$param: instances}
         storage: {size: {$param: storage}}
         resources: {$param: resources}

@@ -2,6 +2,10 @@
 title: Postgres
 image: postgres:17.11-trixie
 formerImages: ["postgres:17"]
+versions:
+  image: postgres:${version}-trixie
+  # Images with extensions have tags such as 0.8.0-pg17, or the official image's tags.
+  patterns: ['[-:]pg([0-9]{2})([-.@][^/]*)?$', '(?:^|/)(?:postgres|postgresql|postgis):([0-9]{2})([^0-9/][^/]*)?$']
 ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 70, gid: 70}
 port: 5432

@@ -2,6 +2,7 @@
 title: Redis
 image: redis:7.4.11-bookworm
 formerImages: ["redis:7"]
+versions: {image: "redis:${version}"}
 ids: {uid: 999, gid: 999}
 alpineIDs: {uid: 999, gid: 1000}
 port: 6379

@@ -2,6 +2,7 @@
 # SeaweedFS cannot export its metadata and volumes from the same moment.
 title: S3
 image: chrislusf/seaweedfs:4.18
+versions: {image: "chrislusf/seaweedfs:${version}"}
 ids: {uid: 1000, gid: 1000}
 port: 8333
 memory: 256Mi

@@ -114,7 +114,7 @@ package app
 }
 
 // #Replicated is what #App, #StatefulApp and #Worker have in common.
-#Replicated: {
+#Replicated: App={
 	#Workload
 	name: _
 
@@ -129,6 +129,9 @@ package app
 	// canary tests a few pods of each new version before the old ones are replaced.
 	// A #StatefulApp cannot have one.
 	canary?: #Canary
+
+	// migrate runs a command before each new version starts.
+	migrate?: #Migration
 
 	// probes is the readiness probe, with optional liveness (live) and startup
 	// (start) probes.
@@ -173,6 +176,9 @@ package app
 			let IsFixed = (replicas & (replicas + 1)) == _|_ && (replicas & (replicas - 1)) == _|_
 			if (replicas & null) == _|_ if IsFixed {error("autoscale excludes replicas: set autoscale.min instead")}
 			autoscaler: (_#Autoscaler & {#spec: autoscale, #kind: _kind, #meta: _meta & {"name": name}}).out
+		}
+		if migrate != _|_ {
+			"migrate": (_#MigrationDocuments & {#name: name, #spec: migrate, #labels: App.labels, #options: {for k, v in App if _isInherited[k] != _|_ {(k): v}}}).out
 		}
 		if disruptionBudget != _|_ {
 			"disruptionBudget": {

@@ -164,12 +164,16 @@ _#OfferDocument: {
 // #Dependency declares the use of a service, or of an instance of a class.
 #Dependency: {
 	service?: #ServicePort
+	// use is an #Instance, or its name. In db: {use: db} the dependency shadows the
+	// instance, so give the two fields different names.
+	use?: #Name | {name!: string, class!: string, ...} | error("use is an #Instance or its name; if the dependency has the same field name as the instance, rename one of the fields")
 	// env sets variables from the binding. A value is an entry, such as "uri", or
 	// text with entries, such as "${host}:${port}". A service has host, port and url.
 	env?: [string]: string
 	// rotate replaces the login of a class whenever its value changes.
 	rotate?: string
-	// class names a ServiceClass. The credentials appear in /bindings/NAME.
+	// class names a ServiceClass. Without use, it is a shorthand for an instance that is
+	// named after the app and the dependency. The credentials appear in /bindings/NAME.
 	class?: #Name
 	// instance is "dedicated" (the default), "shared", "exact" or "any".
 	instance?: "dedicated" | "shared" | "exact" | "any" | error("instance must be \"dedicated\", \"shared\", \"exact\" or \"any\"")
@@ -205,16 +209,18 @@ _#Edges: {
 				spec: {
 					...
 					"consumer": consumer
-					if len([for k, _ in d if k == "service" || k == "class" {k}]) != 1 if prefix != "" {error("dependencies.\(n) needs either a service or a class")}
+					let HasClass = len([for k, _ in d if k == "class" || k == "use" {k}]) > 0
+					if HasClass == (len([for k, _ in d if k == "service" {k}]) > 0) if prefix != "" {error("dependencies.\(n) needs either a service or a class, or an instance in use")}
 					for k, v in d if k == "service" {
 						if !strings.Contains(v, ".") {target: "service": (_#Target & {service: v}).out}
 						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
 					}
-					if d.class != _|_ {bindingName: n}
+					if HasClass {bindingName: n}
 					for k, v in d if k != "start" && k != "service" && k != "env" {
-						if k != "class" && d.class == _|_ if prefix != "" {error("dependencies.\(n).\(k) needs a class")}
+						if !HasClass if prefix != "" {error("dependencies.\(n).\(k) needs a class")}
 						if k == "deletionPolicy" {deletionPolicy: v}
-						if k != "deletionPolicy" && k != "rotate" {target: (k): v}
+						if k == "use" {target: (_#UseTarget & {#use: v, #meta: meta, #at: "dependencies.\(n)"}).out}
+						if k != "deletionPolicy" && k != "rotate" && k != "use" {target: (k): v}
 					}
 					if d.env != _|_ {env: d.env}
 					if d.start != _|_ {start: d.start}

@@ -151,7 +151,7 @@ import (
 			metadata: {
 				...
 				"labels": {labels, _selector}
-				for _, d in dependencies if d.class != _|_ {annotations: {"writ.dev/bindings": "true", ...}}
+				for _, d in dependencies if d.class != _|_ || d.use != _|_ {annotations: {"writ.dev/bindings": "true", ...}}
 				if len(config) > 0 if !_config.isLive {annotations: {"config-digest": _config.digest, ...}}
 			}
 		}

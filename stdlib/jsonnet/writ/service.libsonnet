@@ -1,6 +1,7 @@
 // Ports and dependencies.
 
 local c = import 'check.libsonnet';
+local instance = import 'instance.libsonnet';
 
 local get(v, field, default) = if std.objectHas(v, field) then v[field] else default;
 
@@ -30,6 +31,7 @@ local external(s) =
     local common = { start: c.oneOf(['none', 'ready']), env: c.stringMap };
     local ofService = common { service: c.servicePort };
     local ofClass = common {
+      use: instance.reference,
       class: c.name,
       rotate: c.string,
       instance: c.oneOf(['dedicated', 'shared', 'exact', 'any']),
@@ -39,7 +41,7 @@ local external(s) =
       params: c.object,
       deletionPolicy: c.oneOf(['retain', 'delete']),
     };
-    if std.objectHas(c.object(at, v), 'class') then c.record(ofClass)(at, v)
+    if std.objectHas(c.object(at, v), 'class') || std.objectHas(v, 'use') then c.record(ofClass)(at, v)
     else if std.objectHas(v, 'service') then c.record(ofService)(at, v)
     else c.record(ofService + ofClass, ['service'])(at, v),
 
@@ -89,7 +91,8 @@ local external(s) =
   // edges makes the Dependency documents of a consumer.
   edges(consumer, prefix, meta, uses):: {
     ['dependency-' + d]:
-      local isClass = std.objectHas(uses[d], 'class');
+      local isClass = std.objectHas(uses[d], 'class') || std.objectHas(uses[d], 'use');
+      local ofClass = { [f]: uses[d][f] for f in std.objectFields(uses[d]) if !std.member(['start', 'deletionPolicy', 'env', 'rotate'], f) };
       local parts = std.split(uses[d].service, '/');
       local last = std.split(parts[std.length(parts) - 1], ':');
       {
@@ -100,7 +103,7 @@ local external(s) =
           consumer: consumer,
           [if isClass then 'bindingName']: d,
           [if std.objectHas(uses[d], 'deletionPolicy') then 'deletionPolicy']: uses[d].deletionPolicy,
-          target: if isClass then { [f]: uses[d][f] for f in std.objectFields(uses[d]) if !std.member(['start', 'deletionPolicy', 'env', 'rotate'], f) }
+          target: if isClass then instance.target(prefix + '.dependencies.' + d, ofClass, meta(prefix))
           else if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],

@@ -50,7 +50,7 @@ local label = 'app.kubernetes.io/name';
     local digest = sha256(std.join('', std.sort(['%s=%s\n' % [f, config[f]] for f in std.objectFields(config)])));
     // In a canary, old and new pods need a ConfigMap each.
     local configName = name + '-config' + (if hasDigest && 'canary' in s then '-' + digest[:10] else '');
-    local hasBindings = std.length([d for d in std.objectValues(service.get(s, 'dependencies', {})) if 'class' in d]) > 0;
+    local hasBindings = std.length([d for d in std.objectValues(service.get(s, 'dependencies', {})) if 'class' in d || 'use' in d]) > 0;
     local claims = service.get(s, 'volumes', {});
     local context = if 'securityContext' in s then security.container(s.securityContext) else {};
     local dependencies = service.get(s, 'dependencies', {});

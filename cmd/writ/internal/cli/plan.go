@@ -130,4 +130,4 @@ func registerRevokeFlag(cmd *cobra.Command, o *apply.Options) {
 
 const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data or stops its pods (repeatable)"
 
-const deleteClaimsUsage = "allow deleting claims and volumes, and their data, in spite of protectData in writ.yaml"
+const deleteClaimsUsage = "allow deleting claims and volumes, or leaving the data of an instance behind, in spite of protectData in writ.yaml"

@@ -51,7 +51,7 @@ programs and environments. Each environment is a separate release. All fields ar
   registry: registry.example.com/team      # where apply pushes them; an environment can override it
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
   schemas: [crds]                          # CRDs for validating custom resources
-  protectData: true                        # deleting claims and volumes needs --delete-claims
+  protectData: true                        # deleting data or leaving it behind needs --delete-claims
   protectAvailability: true                # a plan with interruptions needs --allow-interruptions,
                                            # or approval in sync; an environment can override it
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR

@@ -149,7 +149,7 @@ func findSourceNamespace(ctx context.Context, f deploy.Connector, p *project.Pro
 func divideProviders(providers []render.Provider, settings render.Copies) (shared, replaced []render.Provider) {
 	for _, p := range providers {
 		switch {
-		case p.Target.Class != "": // the copy gets an instance of its own
+		case !p.IsExisting(): // the copy gets an instance of its own
 		case settings.Shares("provider/" + p.Name):
 			shared = append(shared, p)
 		default:

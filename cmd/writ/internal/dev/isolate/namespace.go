@@ -50,7 +50,7 @@ func buildInventory(documents []render.Document, o Options) *inventory {
 
 // listServices returns the Services that exist because of a document.
 func listServices(o object.Object) []string {
-	if api.Service.Is(o) {
+	if api.Service.Is(o) || api.ServiceInstanceKind.Is(o) {
 		return []string{o.Name()}
 	}
 

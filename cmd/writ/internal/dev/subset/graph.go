@@ -175,6 +175,9 @@ func findWorkloadKey(namespace string, n reference.Node) object.Key {
 func (g *graph) addDependency(d *api.Dependency) {
 	k := api.DependencyKind.Key(d.Namespace, d.Name)
 	g.parts.add(access.ConsumerKey(d), k)
+	if d.Spec.Target.Provisions() {
+		g.parts.add(k, access.InstanceKey(d))
+	}
 	if d.Spec.Binding != nil {
 		g.addBinding(d)
 	}

@@ -35,6 +35,7 @@ var libraryDocuments = []struct {
 	{"roleBinding", api.RoleBinding, []string{"#Workload"}},
 	{"clusterRole", api.ClusterRole, []string{"#Workload"}},
 	{"clusterRoleBinding", api.ClusterRoleBinding, []string{"#Workload"}},
+	{"instance", api.ServiceInstanceKind, []string{"#Instance"}},
 	{"claim", api.PersistentVolumeClaim, []string{"#Claim"}},
 	{"secret", api.Secret, []string{"#EncryptedSecret"}},
 }

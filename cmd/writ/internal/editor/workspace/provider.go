@@ -108,6 +108,8 @@ func findProviderKey(o object.Object) object.Key {
 	switch t := d.Spec.Target; {
 	case t.Service != nil:
 		return api.Service.Key(cmp.Or(t.Service.Namespace, o.Namespace()), t.Service.Name)
+	case t.Use != "":
+		return api.ServiceInstanceKind.Key(o.Namespace(), t.Use)
 	case t.Offer != nil:
 		return api.OfferKind.Key(cmp.Or(t.Offer.Namespace, o.Namespace()), t.Offer.Name)
 	}

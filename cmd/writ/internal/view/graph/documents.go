@@ -47,9 +47,9 @@ func (m *Model) addObjects(objects []object.Object) error {
 	for _, f := range failures {
 		d := f.Dependency
 		if f.Code != api.CodeNotFound {
-			return fmt.Errorf("expand Dependency %s/%s: %s", d.Namespace, d.Name, f.Problem)
+			return fmt.Errorf("expand %s %s/%s: %s", d.Kind, d.Namespace, d.Name, f.Problem)
 		}
-		m.notes = append(m.notes, fmt.Sprintf("Dependency %s/%s is not expanded: %s in these documents", d.Namespace, d.Name, f.Message))
+		m.notes = append(m.notes, fmt.Sprintf("%s %s/%s is not expanded: %s in these documents", d.Kind, d.Namespace, d.Name, f.Message))
 	}
 	m.build(append(objects, instances...))
 	return nil

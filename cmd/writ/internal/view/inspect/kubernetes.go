@@ -46,13 +46,14 @@ func ReadGraph(ctx context.Context, c *client.Client, home string) (*graph.Model
 
 // replacements says, for each of Writ's kinds that is only compiled, what to read on Kubernetes.
 var replacements = map[string]string{
-	api.OfferKind.Kind:        "an Offer compiles to the NetworkPolicy writ-offer-NAME; see 'writ get networkpolicies', or 'writ graph --live --to NAME' for its consumers",
-	api.MonitorKind.Kind:      "a Monitor compiles to objects of the Prometheus Operator; see 'kubectl get podmonitors,prometheusrules' and 'writ get alerts'",
-	api.BindingKind.Kind:      "a binding is the Secret writ-binding-DEPENDENCY; see 'writ get secrets'",
-	api.GrantKind.Kind:        "NetworkPolicies grant access; see 'writ get access' or 'writ get networkpolicies'",
-	api.LoginKind.Kind:        "your provider issues credentials; see 'writ get rolebindings' for their rights",
-	api.ServiceClassKind.Kind: "classes exist only in a project's documents; see 'writ render'",
-	api.BlueprintKind.Kind:    "Blueprints exist only in a project's documents; see 'writ render'",
+	api.OfferKind.Kind:           "an Offer compiles to the NetworkPolicy writ-offer-NAME; see 'writ get networkpolicies', or 'writ graph --live --to NAME' for its consumers",
+	api.MonitorKind.Kind:         "a Monitor compiles to objects of the Prometheus Operator; see 'kubectl get podmonitors,prometheusrules' and 'writ get alerts'",
+	api.BindingKind.Kind:         "a binding is the Secret writ-binding-DEPENDENCY; see 'writ get secrets'",
+	api.GrantKind.Kind:           "NetworkPolicies grant access; see 'writ get access' or 'writ get networkpolicies'",
+	api.LoginKind.Kind:           "your provider issues credentials; see 'writ get rolebindings' for their rights",
+	api.ServiceClassKind.Kind:    "classes exist only in a project's documents; see 'writ render'",
+	api.ServiceInstanceKind.Kind: "an instance compiles to objects with its name; see 'writ get statefulsets,persistentvolumeclaims'",
+	api.BlueprintKind.Kind:       "Blueprints exist only in a project's documents; see 'writ render'",
 }
 
 // storage says which objects hold each of Writ's kinds that is rebuilt on Kubernetes.

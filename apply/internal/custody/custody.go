@@ -1,0 +1,90 @@
+// Package custody compares two versions of a release, and says what becomes of the data behind
+// its Dependencies on classes. Plans, sync and reviews share these rules.
+//
+// A store is a place with data: a provisioned instance, an operator's instance or an existing
+// service. Its data is left behind if a consumer moves to another store, or if the release
+// removes the instance and retains its claims. The package reads no cluster, and understands
+// both declarations and the objects that they are compiled to for Kubernetes.
+package custody
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// Departure says that the application stops seeing the data of a store.
+type Departure struct {
+	Store *Store
+	// IsRemoved says that the next version no longer has the store.
+	IsRemoved bool
+	// Successors are the uses of other stores that take the place of its uses. There are none
+	// if the store is only removed.
+	Successors []Use
+}
+
+// Compare returns the departures between two versions, in the order of their stores' IDs.
+func Compare(before, after []object.Object) (departures []Departure) {
+	old := readVersion(before)
+	if len(old.stores) == 0 {
+		return nil
+	}
+
+	next := readVersion(after)
+	for _, id := range slices.Sorted(maps.Keys(old.stores)) {
+		store := old.stores[id]
+		d := Departure{Store: store, IsRemoved: next.stores[id] == nil, Successors: listSuccessors(store, old, next)}
+
+		isAbandoned := d.IsRemoved && store.isDeclared && !store.deletesData
+		if store.mayHaveData && (len(d.Successors) > 0 || isAbandoned) {
+			departures = append(departures, d)
+		}
+	}
+	return departures
+}
+
+// listSuccessors returns the uses that continue the uses of a store elsewhere.
+func listSuccessors(store *Store, old, next *version) (successors []Use) {
+	for _, use := range store.uses {
+		for _, s := range findContinuations(use, old, next) {
+			if s.Store.id != store.id && !slices.Contains(successors, s) {
+				successors = append(successors, s)
+			}
+		}
+	}
+	return successors
+}
+
+// findContinuations returns what a use may have become. Documents do not declare renames, so a
+// new use of the same type counts as one, and the closest matches win.
+func findContinuations(use Use, old, next *version) []Use {
+	if same, stays := next.byDependency[use.Dependency]; stays {
+		return []Use{same}
+	}
+
+	added := selectUses(next.uses, func(u Use) bool {
+		_, existed := old.byDependency[u.Dependency]
+		return !existed && u.kind == use.kind
+	})
+	if next.workloads[use.consumer] {
+		added = selectUses(added, func(u Use) bool { return u.consumer == use.consumer })
+	} else {
+		added = selectUses(added, func(u Use) bool { return !old.workloads[u.consumer] })
+	}
+
+	for _, isClose := range []func(Use) bool{
+		func(u Use) bool { return u.Store.id == use.Store.id },
+		func(u Use) bool { return u.Dependency.Name == use.Dependency.Name },
+		func(u Use) bool { return u.nameRole() == use.nameRole() },
+	} {
+		if closest := selectUses(added, isClose); len(closest) > 0 {
+			return closest
+		}
+	}
+	return added
+}
+
+func selectUses(uses []Use, matches func(Use) bool) []Use {
+	return slices.DeleteFunc(slices.Clone(uses), func(u Use) bool { return !matches(u) })
+}

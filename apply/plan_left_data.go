@@ -1,0 +1,90 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/custody"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// planLeftData sets plan.LeftData. others are the result of listOtherHolders. The deletion of a
+// release leaves no application that could miss its data, and an automatic rollback returns to the old data.
+func (p *planner) planLeftData(ctx context.Context, plan *Plan, others []object.Object) error {
+	if p.options.Forget || p.options.Undoes != nil || p.options.repairs > 0 || plan.Empty() {
+		return nil
+	}
+
+	before, after := p.listVersions(others)
+	departures := custody.Compare(before, after)
+	if p.options.Orphan {
+		departures = selectMoves(departures)
+	}
+
+	for _, h := range p.listFormerReleases() {
+		if err := h.LoadPrevious(ctx, p.client); err != nil {
+			return err
+		}
+
+		documents := slices.SortedFunc(maps.Values(h.Previous), func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
+		departures = append(departures, selectMoves(custody.Compare(documents, after))...)
+	}
+
+	for _, d := range describeDepartures(departures, p.given) {
+		if !slices.ContainsFunc(plan.LeftData, func(listed LeftData) bool { return listed.Store == d.Store }) {
+			plan.LeftData = append(plan.LeftData, d)
+		}
+	}
+	return nil
+}
+
+// listVersions returns the objects that the application has before and after the plan.
+func (p *planner) listVersions(others []object.Object) (before, after []object.Object) {
+	before = slices.Clone(others)
+	after = slices.Clone(others)
+	for _, it := range p.items {
+		isPruned := it.Action == Delete || it.Action == Orphan || it.Action == Keep
+		if isPruned && p.isLeftOver(it.Key) {
+			continue // the apply that took it from the documents had the consent
+		}
+
+		if old := cmp.Or(it.live, it.previous); !old.IsZero() {
+			before = append(before, old)
+		}
+		awaitsNewOwner := it.Action == Keep && it.NoWait
+		if next := cmp.Or(it.result, it.Object, it.live); !next.IsZero() && (!isPruned || awaitsNewOwner) {
+			after = append(after, next)
+		}
+	}
+	return before, after
+}
+
+func selectMoves(departures []custody.Departure) []custody.Departure {
+	return slices.DeleteFunc(departures, func(d custody.Departure) bool { return len(d.Successors) == 0 })
+}
+
+// listFormerReleases returns, for the first apply of a release, the releases that it may continue:
+// the releases that it adopts from, and its namesakes in other namespaces. Sync instead knows its
+// own releases by their applier.
+func (p *planner) listFormerReleases() []*record.Holder {
+	if !p.release.Object.IsZero() {
+		return nil
+	}
+
+	former := maps.Clone(p.others)
+	for _, holders := range p.release.Others {
+		for _, h := range holders {
+			isFormer := h.Object.Name() == p.options.Release
+			if p.options.Poll {
+				isFormer = h.Spec.AppliedBy == p.options.By
+			}
+			if isFormer {
+				former[h.Object.Key()] = h
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(former), func(a, b *record.Holder) int { return cmp.Compare(a.Name(), b.Name()) })
+}
