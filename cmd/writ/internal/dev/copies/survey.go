@@ -33,6 +33,10 @@ var recordKinds = []string{"Event", "Lease", "ControllerRevision", "PodTemplate"
 // injectors are the managers of objects that a cluster adds to namespaces, besides controllers.
 var injectors = []string{"pilot-discovery", "cert-manager", "trust-manager", "cilium", "kyverno", "openshift", "rancher", "k3s"}
 
+// scaffoldManager is the field manager of every operator that was made with Kubebuilder or the
+// Operator SDK and sets none, such as CloudNativePG. The API server takes it from the binary's name.
+const scaffoldManager = "manager"
+
 func surveyNamespace(ctx context.Context, c *deploy.Cluster, m *Mark) (s survey, _ error) {
 	namespace := m.Namespace
 	kinds, err := c.Direct.Kinds(ctx)
@@ -150,7 +154,7 @@ func isByCluster(o object.Object) bool {
 	return !slices.ContainsFunc(managers, func(manager string) bool {
 		isDeployer := slices.Contains([]string{"kustomize-controller", "helm-controller"}, manager) || strings.HasPrefix(manager, "argocd")
 		isInjector := slices.ContainsFunc(injectors, func(prefix string) bool { return strings.HasPrefix(manager, prefix) })
-		isController := manager == api.ManagerBindings || diff.IsControllerManager(manager)
+		isController := manager == api.ManagerBindings || manager == scaffoldManager || diff.IsControllerManager(manager)
 		return isDeployer || !isInjector && !isController
 	})
 }

@@ -18,3 +18,26 @@ func TestIssuedCertificateGoesWithItsCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestOperatorsObjectGoesWithItsCopy(t *testing.T) {
+	for managers, want := range map[string]bool{
+		`{"manager":"manager"}`:                            true,
+		`{"manager":"postgres-operator"}`:                  true,
+		`{"manager":"manager"},{"manager":"kubectl-edit"}`: false,
+		`{"manager":"kubectl-create"}`:                     false,
+		`{"manager":"release-manager"}`:                    false,
+		`{"manager":"kustomize-controller"}`:               false,
+	} {
+		for _, kind := range []string{"ConfigMap", "Secret"} {
+			metadata := `{"namespace":"a","name":"cnpg-default-monitoring","managedFields":[` + managers + `]}`
+			o, err := object.Parse([]byte(`{"apiVersion":"v1","kind":"` + kind + `","metadata":` + metadata + `}`))
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if got := isDerived(o, nil); got != want {
+				t.Errorf("a %s with the managers %s is derived: %v, want %v", kind, managers, got, want)
+			}
+		}
+	}
+}
