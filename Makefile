@@ -66,7 +66,7 @@ slow: kubectl image-packages ## Run the scripts with servers, the larger propert
 .PHONY: full
 full: ## Run CI with all repeats and long tests, then the suites that it leaves out (needs what .ci/run does, and npm).
 	WRIT_FULL=1 .ci/run --no-limit
-	apt-get -qq install -y --no-install-recommends qemu-system-x86
+	apt-get -qq install -y --no-install-recommends qemu-system-x86 btrfs-progs python3-django python3-mysqldb python3-psycopg2
 	CI=true WRIT_FULL=1 $(MAKE) builders tools templates classes s3 shop
 	CI=true $(MAKE) applications health faults race test-install fuzz conformance vm
 	env -u CI $(MAKE) restricted windows
@@ -149,8 +149,11 @@ shop: kubectl $(BIN)/shop/docker-registry released $(WEED) ## Test examples/shop
 $(CLASSES)/bin/weed:
 	micromamba create -y -q -p $(CLASSES) -c conda-forge 'rabbitmq-server=4.2' 'seaweedfs=4.18'
 
+$(BIN)/postgres-%/bin/postgres:
+	micromamba create -y -q -p $(BIN)/postgres-$* -c conda-forge 'postgresql=$*' pgvector
+
 .PHONY: classes
-classes: $(CLASSES)/bin/weed ## Restart, kill, rotate and restore the standard classes (needs Linux, micromamba, PostgreSQL, Redis, MariaDB with mariadb-backup, BusyBox, chattr, curl and Debian's python3-boto3).
+classes: $(CLASSES)/bin/weed $(BIN)/postgres-17/bin/postgres $(BIN)/postgres-18/bin/postgres ## Restart, kill, rotate and restore the standard classes (needs Linux, micromamba, PostgreSQL, Redis, MariaDB with mariadb-backup, BusyBox, e2fsprogs, btrfs-progs, curl and Debian's python3-boto3, python3-django, python3-psycopg2 and python3-mysqldb).
 	$(call runSuites,classes) -count=1 -timeout 15m -parallel 8
 
 # The logs of these suites hold their figures.

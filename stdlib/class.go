@@ -45,9 +45,25 @@ type class struct {
 	Binding binding `json:"binding"`
 	// DumpPath is where a restored volume has the output of DumpScript.
 	DumpPath string `json:"dumpPath"`
-	// NeedsSyncAttribute adds the parameter durability, which StartScript gets as
-	// WRIT_DURABILITY. It is for a server whose writes are durable only with chattr +S.
+	// Params are the parameters that StartScript reads.
+	Params []parameter `json:"params"`
+	// NeedsSyncAttribute adds the parameter durability, and puts classes/durability.sh before
+	// StartScript. It is for a server whose writes are durable only with chattr +S.
 	NeedsSyncAttribute bool `json:"needsSyncAttribute"`
+}
+
+// A parameter is a setting of an instance that its container gets as an environment variable.
+type parameter struct {
+	Name     string `json:"name"`
+	Variable string `json:"variable"`
+	// Schema is the OpenAPI schema, which must have a default.
+	Schema json.RawMessage `json:"schema"`
+}
+
+var durability = parameter{
+	Name:     "durability",
+	Variable: "WRIT_DURABILITY",
+	Schema:   json.RawMessage(`{"type": "string", "enum": ["required", "best-effort"], "default": "required"}`),
 }
 
 type userIDs struct {
@@ -180,6 +196,15 @@ func readClass(dir string) (class, error) {
 	}
 	if err := yaml.UnmarshalStrict(settings, &c); err != nil {
 		return class{}, err
+	}
+
+	if c.NeedsSyncAttribute {
+		functions, err := classFiles.ReadFile("classes/durability.sh")
+		if err != nil {
+			return class{}, err
+		}
+		c.StartScript = string(functions) + c.StartScript
+		c.Params = append(c.Params, durability)
 	}
 
 	if c.AlpineIDs == (userIDs{}) {

@@ -1,14 +1,15 @@
 package stdlib_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"testing"
 	"testing/fstest"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -23,6 +24,11 @@ func renderClass(t *testing.T, file, expression string) *render.Bundle {
 	must(t, err)
 	return bundle
 }
+
+// paramPrefix and a parameter's name stand for the parameter in the variables of renderClassPod.
+const paramPrefix = "param:"
+
+var textPlaceholder = regexp.MustCompile(`\{"\$text":"(\w+)"\}`)
 
 // renderClassPod renders a class from an expression and returns its server's pod.
 func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
@@ -47,7 +53,7 @@ func renderClassPod(t *testing.T, file, expression string) corev1.PodSpec {
 				}
 			}
 		}
-		text := bytes.ReplaceAll(d.Object.JSON(), []byte(`{"$param":"durability"}`), []byte(`"required"`))
+		text := textPlaceholder.ReplaceAll(d.Object.JSON(), []byte(`"`+paramPrefix+`$1"`))
 		must(t, json.Unmarshal(text, &blueprint))
 		for _, o := range blueprint.Spec.Objects {
 			if pod := o.Spec.Template.Spec; o.Kind == "StatefulSet" {
@@ -88,6 +94,37 @@ func TestClassUserIDs(t *testing.T) {
 			if got := fmt.Sprintf("%d:%d:%d", *s.RunAsUser, *s.RunAsGroup, *s.FSGroup); got != c.want {
 				t.Errorf("%s: user, group and fsGroup are %s, want %s", expression, got, c.want)
 			}
+		}
+	}
+}
+
+func TestClassPostgresValidatesParams(t *testing.T) {
+	var class struct {
+		Spec struct{ Params map[string]any }
+	}
+	for _, d := range renderClass(t, "main.cue", "#Postgres").Documents {
+		must(t, json.Unmarshal(d.Object.JSON(), &class))
+	}
+	schema, problems := structural.Parse(class.Spec.Params, "", nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+
+	for text, isValid := range map[string]bool{
+		`{}`: true,
+		`{"extensions": ["vector", "uuid-ossp"]}`: true,
+		`{"extensions": "vector"}`:                false,
+		`{"extensions": [""]}`:                    false,
+		`{"extensions": ["vector,cube"]}`:         false,
+		`{"extensions": ["$(HOME)"]}`:             false,
+		`{"createDatabases": true}`:               true,
+		`{"createDatabases": "yes"}`:              false,
+	} {
+		var params map[string]any
+		must(t, json.Unmarshal([]byte(text), &params))
+
+		if problems := schema.Validate("params", schema.WithDefaults(params)); (len(problems) == 0) != isValid {
+			t.Errorf("%s has the problems %v, want it to be valid: %v", text, problems, isValid)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/lib/pq"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // A session is one connection, which is never reopened.
@@ -20,7 +22,12 @@ type session struct {
 }
 
 func (s *server) dialPostgres(login, password string) (*session, error) {
-	connector, err := pq.NewConnector(fmt.Sprintf("host=%s port=%s user=%s password=%s dbname=app sslmode=disable connect_timeout=20", s.host, serverPort, login, password))
+	return s.dialDatabase("app", login, password)
+}
+
+func (s *server) dialDatabase(database, login, password string) (*session, error) {
+	const format = "host=%s port=%s user=%s password=%s dbname='%s' sslmode=disable connect_timeout=20"
+	connector, err := pq.NewConnector(fmt.Sprintf(format, s.host, serverPort, login, password, database))
 	must(s.t, err)
 	db := sql.OpenDB(connector)
 	c, err := db.Conn(context.Background())
@@ -30,6 +37,33 @@ func (s *server) dialPostgres(login, password string) (*session, error) {
 	result := &session{c, func() { c.Close(); db.Close() }}
 	s.t.Cleanup(result.close)
 	return result, nil
+}
+
+// openDatabase opens a session in a PostgreSQL database, at the first attempt.
+func (s *server) openDatabase(database, login string) *session {
+	s.t.Helper()
+	c, err := s.dialDatabase(database, login, derivePassword(login))
+	must(s.t, err)
+	return c
+}
+
+// usePostgres selects a major version of PostgreSQL with pgvector, as another image would.
+func (s *server) usePostgres(version string) {
+	s.path = testenv.RequireInstalled(s.t, "postgres-"+version) + "/bin:" + s.path
+	if !s.canReach("postgres") {
+		testenv.SkipOrFail(s.t, "PostgreSQL refuses root, and no other user can reach bin/postgres-"+version, "use a checkout that all users can read")
+	}
+}
+
+func forEachPostgres(t *testing.T, test func(*testing.T, *server)) {
+	t.Parallel()
+	for _, version := range []string{"17", "18"} {
+		t.Run(version, func(t *testing.T) {
+			s := newServer(t, "postgres")
+			s.usePostgres(version)
+			test(t, s)
+		})
+	}
 }
 
 func (c *session) run(statements string) error {
@@ -240,16 +274,22 @@ func TestClassPostgresRejectsUnknownUser(t *testing.T) {
 	s := newServer(t, "postgres")
 	// As for a user without an entry in /etc/passwd.
 	s.script = "id() { [ $1 = -u ] && echo 999; }\n" + s.script
-	s.launch()
-	s.await("the error", func() error {
-		if s.readFile("log") == "" {
-			return errors.New("the log is empty")
-		}
-		return nil
-	})
-	if log, want := s.readFile("log"), "the image has no user 999: set the class's uid"; !strings.Contains(log, want) {
-		t.Errorf("the log lacks %q", want)
-	}
+	s.checkRefusal("the image has no user 999: set the class's uid")
+}
+
+func TestClassPostgresRejectsOtherMajorVersion(t *testing.T) {
+	s := newServer(t, "postgres")
+	s.usePostgres("17")
+	s.start()
+	must(t, s.awaitPostgres("writ_a_1").run(writePostgresData))
+	s.stop(syscall.SIGKILL)
+
+	s.usePostgres("18")
+	s.checkRefusal("image has PostgreSQL 18,", "data of PostgreSQL 17:", `"Upgrade to a new major version" in docs/databases.md`)
+
+	s.usePostgres("17")
+	s.start()
+	s.awaitTrue("writ_a_1", hasOrder)
 }
 
 func TestClassPostgresRestoresLogins(t *testing.T) {

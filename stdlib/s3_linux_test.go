@@ -22,7 +22,7 @@ const s3GRPCPort = "25439"
 func newS3Server(t *testing.T) (*server, *s3Client) {
 	s := newServer(t, "s3")
 	s.keepUserIfUnreachable("weed")
-	s.useBusyBox("weed", "curl", "chattr")
+	s.useBusyBox("weed", "curl", "chattr", "lsattr")
 
 	for _, standard := range []string{"9333", "8080", "8888"} {
 		port := reservePort(t)

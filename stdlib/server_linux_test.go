@@ -43,8 +43,8 @@ type server struct {
 	extraEnv []string
 	// replacements has further pairs of old and new text for localize.
 	replacements []string
-	// durability is the parameter of that name.
-	durability string
+	// params has the text of the instance's parameters.
+	params map[string]string
 	// user is nil unless the test runs as root, which PostgreSQL refuses.
 	user *syscall.Credential
 	cmd  *exec.Cmd
@@ -79,7 +79,7 @@ func newServer(t *testing.T, class string) *server {
 		script: container.Command[2],
 		env:    container.Env,
 		// The tests run on any file system.
-		durability: "best-effort",
+		params: map[string]string{"durability": "best-effort", "createDatabases": "false"},
 	}
 	if os.Geteuid() == 0 {
 		s.user = &syscall.Credential{Uid: nobody, Gid: nobody}
@@ -140,11 +140,16 @@ func (s *server) findProgram(name string) string {
 // keepUserIfUnreachable runs the server as the test's user if no other can reach the
 // program, as when it is installed in a checkout in root's home directory.
 func (s *server) keepUserIfUnreachable(program string) {
-	cmd := exec.Command("test", "-x", s.findProgram(program))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.user}
-	if cmd.Run() != nil {
+	if !s.canReach(program) {
 		s.user = nil
 	}
+}
+
+// canReach reports whether the server's user can run a program.
+func (s *server) canReach(program string) bool {
+	cmd := exec.Command("test", "-x", s.findProgram(program))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.user}
+	return cmd.Run() == nil
 }
 
 func (s *server) locate(name string) string { return filepath.Join(s.dir, name) }
@@ -177,6 +182,7 @@ func (s *server) localize(script string) string {
 	script = strings.NewReplacer(s.replacements...).Replace(script)
 
 	return strings.NewReplacer(
+		"docs/databases.md", "docs/databases.md", "/dev/termination-log", s.locate("termination-log"),
 		"/tmp", s.locate("tmp"), "/data", s.locate("data"), "/var/run/secrets/writ.dev/consumers", s.locate("users"),
 		"listen_addresses='*'", "listen_addresses="+s.host,
 		"--protected-mode no", "--protected-mode no --bind "+s.host+" --port "+serverPort+" --maxclients 50",
@@ -191,7 +197,13 @@ func (s *server) localize(script string) string {
 func (s *server) buildCommand(script string) *exec.Cmd {
 	cmd := exec.Command(s.findProgram("sh"), "-ec", s.localize(script))
 	cmd.Dir = s.dir
-	cmd.Env = append([]string{"PATH=" + s.path, "PGPORT=" + serverPort, "WRIT_DURABILITY=" + s.durability}, s.extraEnv...)
+	cmd.Env = append([]string{"PATH=" + s.path, "PGPORT=" + serverPort}, s.extraEnv...)
+	for _, variable := range s.env {
+		if name, ok := strings.CutPrefix(variable.Value, paramPrefix); ok {
+			cmd.Env = append(cmd.Env, variable.Name+"="+s.params[name])
+		}
+	}
+
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: s.user}
 	return cmd
 }
@@ -253,6 +265,41 @@ func (s *server) start() {
 		_, err := os.Stat(s.locate("tmp/ready"))
 		return err
 	})
+}
+
+// restartWith changes a parameter. It kills the server, because open sessions delay a shutdown.
+func (s *server) restartWith(param, text string) {
+	s.t.Helper()
+	s.stop(syscall.SIGKILL)
+	s.params[param] = text
+	s.start()
+}
+
+// checkRefusal starts the script, which must fail with the texts in its last line. It returns that line.
+func (s *server) checkRefusal(texts ...string) string {
+	s.t.Helper()
+	s.writeFile("termination-log", "")
+	s.launch()
+	s.await("the refusal", func() error {
+		if _, err := os.Stat(s.locate("tmp/ready")); err == nil {
+			s.t.Fatal("the server is ready, want a refusal")
+		}
+		if len(s.listProcesses()) > 0 {
+			return errors.New("the script is running")
+		}
+		return nil
+	})
+	must(s.t, requireError(s.cmd.Wait(), "exit status 1"))
+	s.cmd = nil
+
+	log := strings.TrimSpace(s.readFile("log"))
+	line := log[strings.LastIndex(log, "\n")+1:]
+	for _, text := range texts {
+		if !strings.Contains(line, text) {
+			s.t.Errorf("the last line %q lacks %q", line, text)
+		}
+	}
+	return line
 }
 
 // startReleased is start with a script of testdata/released. The next start is an upgrade.
@@ -353,4 +400,14 @@ func requireError(err error, want string) error {
 		return fmt.Errorf("the result is %q, want an error with %q", fmt.Sprint(err), want)
 	}
 	return nil
+}
+
+// runProgram returns the output of a command, which must succeed.
+func runProgram(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd.Path, err, output)
+	}
+	return string(output)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // copyPaused backs up the volume as Writ does without a dump: it copies the files
@@ -64,7 +66,9 @@ func (s *server) restoreCopy(backup string) {
 // On a file system without it, the server must have logged a warning instead. A
 // killed process loses nothing that it wrote, so only this tells of a power cut.
 func (s *server) checkSynchronousWrites(suffix string) error {
-	if exec.Command("chattr", "+S", s.t.TempDir()).Run() != nil {
+	probe := exec.Command("sh", "-c", "chattr +S . && touch file && lsattr file | grep -q S")
+	probe.Dir = s.t.TempDir()
+	if probe.Run() != nil {
 		if !strings.Contains(s.readFile("log"), "does not support chattr +S") {
 			return fmt.Errorf("the log has no warning that %s files are not synced", suffix)
 		}
@@ -91,40 +95,65 @@ func (s *server) checkSynchronousWrites(suffix string) error {
 	return err
 }
 
-func TestClassNeedsConsentToUnsyncedWrites(t *testing.T) {
+// forEachUnsyncedClass runs a test with the classes whose servers do not sync their writes.
+func forEachUnsyncedClass(t *testing.T, test func(*testing.T, *server)) {
 	t.Parallel()
-	t.Run("amqp", func(t *testing.T) { testUnsyncedWrites(t, newAMQPServer(t)) })
+	t.Run("amqp", func(t *testing.T) { test(t, newAMQPServer(t)) })
 	t.Run("s3", func(t *testing.T) {
 		s, _ := newS3Server(t)
-		testUnsyncedWrites(t, s)
+		test(t, s)
 	})
 }
 
-func testUnsyncedWrites(t *testing.T, s *server) {
-	s.script = "chattr() { echo 'Operation not supported' >&2; }\n" + s.script
+// mountVolume puts the server's volume on a new file system.
+func (s *server) mountVolume(fileSystem string) {
+	testenv.RequireRoot(s.t)
+	mkfs := testenv.RequireProgram(s.t, "mkfs."+fileSystem)
 
-	// A restart must not take the refused volume for an existing instance.
-	s.durability = "required"
-	for range 2 {
-		s.writeFile("log", "")
-		s.launch()
-		s.await("the refusal", func() error {
-			if _, err := os.Stat(s.locate("tmp/ready")); err == nil {
-				t.Fatal("a new instance is ready without durable writes")
-			}
-			if !strings.Contains(s.readFile("log"), "best-effort") || len(s.listProcesses()) > 0 {
-				return os.ErrNotExist
-			}
-			return nil
-		})
+	disk := filepath.Join(s.t.TempDir(), "disk")
+	must(s.t, os.WriteFile(disk, nil, 0o600))
+	must(s.t, os.Truncate(disk, 300<<20))
+	runProgram(s.t, exec.Command(mkfs, "-q", disk))
+	runProgram(s.t, exec.Command("mount", "-o", "loop", disk, s.locate("data")))
+
+	s.t.Cleanup(func() {
 		s.stop(syscall.SIGKILL)
+		must(s.t, syscall.Unmount(s.locate("data"), syscall.MNT_DETACH))
+	})
+}
+
+func TestClassIsDurableOnExt4(t *testing.T) {
+	forEachUnsyncedClass(t, func(t *testing.T, s *server) {
+		s.mountVolume("ext4")
+		s.restartWith("durability", "required")
+		s.checkLogOmits("chattr")
+	})
+}
+
+func TestClassNeedsConsentOnBtrfs(t *testing.T) {
+	forEachUnsyncedClass(t, func(t *testing.T, s *server) {
+		s.mountVolume("btrfs")
+		testUnsyncedWrites(s)
+	})
+}
+
+func TestClassNeedsConsentToUnsyncedWrites(t *testing.T) {
+	forEachUnsyncedClass(t, func(t *testing.T, s *server) {
+		s.script = "chattr() { echo 'Operation not supported' >&2; }\n" + s.script
+		testUnsyncedWrites(s)
+	})
+}
+
+func testUnsyncedWrites(s *server) {
+	// A restart must not take the refused volume for an existing instance.
+	s.params["durability"] = "required"
+	for range 2 {
+		s.checkRefusal("best-effort")
 	}
 
-	s.durability = "best-effort"
-	s.start()
+	s.restartWith("durability", "best-effort")
 	s.stop(syscall.SIGTERM)
 
 	// Existing data always opens.
-	s.durability = "required"
-	s.start()
+	s.restartWith("durability", "required")
 }

@@ -1,4 +1,4 @@
-# The script uses only the shell, coreutils or BusyBox, chattr, and RabbitMQ 3.10 or later.
+# The script uses only the shell, coreutils or BusyBox, chattr, lsattr, and RabbitMQ 3.10 or later.
 # There is no dump, because RabbitMQ cannot export messages while it serves.
 title: AMQP
 image: rabbitmq:4.2.9

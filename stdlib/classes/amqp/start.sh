@@ -15,25 +15,8 @@ print_memory_setting() {
 trap 'exit 0' TERM INT
 rm -f /tmp/ready
 
-# The marker is removed before the first client can connect.
-if [ ! -d /data/rabbitmq ] || [ -e /data/initializing ]; then
-  touch /data/initializing
-  sync /data
-  rm -rf /data/rabbitmq
-  mkdir -m 700 /data/rabbitmq
-fi
-
-# Classic queues confirm a message without syncing it. This attribute makes every
-# write synchronous, and new files inherit it. BusyBox reports a failure only in text.
-if [ -n "$(chattr -R +S /data/rabbitmq 2>&1)" ]; then
-  echo 'the volume does not support chattr +S: a power cut can lose confirmed messages of classic queues' >&2
-
-  # Existing data must stay available.
-  if [ -e /data/initializing ] && [ "$WRIT_DURABILITY" != best-effort ]; then
-    echo 'chattr +S failed, so writes would not be durable: use a volume on ext4 or XFS, or set params: {durability: "best-effort"} on the dependency' >&2
-    exit 1
-  fi
-fi
+# Classic queues confirm a message without syncing it.
+prepare_durable_directory /data/rabbitmq
 
 # Celery needs both deprecated features.
 cat >/tmp/rabbitmq.config <<CONFIG

@@ -14,3 +14,7 @@ binding:
   entries: {database: app}
 # start.sh unpacks this file when the volume has no data directory.
 dumpPath: /data/backup.xb
+params:
+- name: createDatabases
+  variable: WRIT_CREATE_DATABASES
+  schema: {type: boolean, default: false}

@@ -169,6 +169,7 @@ rm -f /data/backup.xb
 # reaches the accounts at localhost.
 cat >/tmp/init.sql <<'SQL'
 DELETE FROM mysql.global_priv WHERE user = '' OR user = 'root' AND host <> 'localhost';
+DELETE FROM mysql.db WHERE user = '';
 DELETE FROM mysql.proxies_priv WHERE host <> 'localhost';
 UPDATE mysql.global_priv SET priv = JSON_SET(priv, '$.account_locked', TRUE) WHERE user RLIKE '^writ_';
 FLUSH PRIVILEGES;
@@ -176,6 +177,21 @@ CREATE DATABASE IF NOT EXISTS app;
 CREATE USER IF NOT EXISTS dump@localhost;
 GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, CONNECTION ADMIN ON *.* TO dump@localhost;
 SQL
+
+# A row without a user applies to every login, and only the most specific row for a
+# database counts. The rows without privileges therefore close the server's own databases.
+if [ "$WRIT_CREATE_DATABASES" = true ]; then
+  cat >>/tmp/init.sql <<'SQL'
+INSERT INTO mysql.db (host, user, db) VALUES
+  ('%', '', 'mysql'), ('%', '', 'sys'), ('%', '', 'performance_schema');
+INSERT INTO mysql.db SET host = '%', user = '', db = '%',
+  select_priv = 'Y', insert_priv = 'Y', update_priv = 'Y', delete_priv = 'Y', delete_history_priv = 'Y',
+  create_priv = 'Y', alter_priv = 'Y', drop_priv = 'Y', index_priv = 'Y', references_priv = 'Y',
+  create_tmp_table_priv = 'Y', lock_tables_priv = 'Y', create_view_priv = 'Y', show_view_priv = 'Y',
+  create_routine_priv = 'Y', alter_routine_priv = 'Y', execute_priv = 'Y', event_priv = 'Y', trigger_priv = 'Y';
+FLUSH PRIVILEGES;
+SQL
+fi
 
 manage_server &
 

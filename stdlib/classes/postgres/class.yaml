@@ -15,3 +15,13 @@ binding:
   uriSuffix: /app?sslmode=disable
   entries: {database: app}
 dumpPath: /data/postgres/
+params:
+- name: createDatabases
+  variable: WRIT_CREATE_DATABASES
+  schema: {type: boolean, default: false}
+- name: extensions
+  variable: WRIT_EXTENSIONS
+  schema:
+    type: array
+    items: {type: string, pattern: "^[A-Za-z0-9_][A-Za-z0-9_-]*$", maxLength: 63}
+    default: []

@@ -1,4 +1,4 @@
-# The script uses only BusyBox, chattr, curl and weed. There is no dump, because
+# The script uses only BusyBox, chattr, lsattr, curl and weed. There is no dump, because
 # SeaweedFS cannot export its metadata and volumes from the same moment.
 title: S3
 image: chrislusf/seaweedfs:4.18

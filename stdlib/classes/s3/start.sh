@@ -86,25 +86,8 @@ stop_server() {
 trap 'exit 0' TERM INT
 rm -f /tmp/ready
 
-# The marker is removed before the first consumer can log in.
-if [ ! -d /data/seaweedfs ] || [ -e /data/initializing ]; then
-  touch /data/initializing
-  sync /data
-  rm -rf /data/seaweedfs
-  mkdir -m 700 /data/seaweedfs
-fi
-
-# SeaweedFS syncs neither an upload nor its metadata. This attribute makes every
-# write synchronous, and new files inherit it. BusyBox reports a failure only in text.
-if [ -n "$(chattr -R +S /data/seaweedfs 2>&1)" ]; then
-  echo 'the volume does not support chattr +S: a power cut can lose acknowledged writes' >&2
-
-  # Existing data must stay available.
-  if [ -e /data/initializing ] && [ "$WRIT_DURABILITY" != best-effort ]; then
-    echo 'chattr +S failed, so writes would not be durable: use a volume on ext4 or XFS, or set params: {durability: "best-effort"} on the dependency' >&2
-    exit 1
-  fi
-fi
+# SeaweedFS syncs neither an upload nor its metadata.
+prepare_durable_directory /data/seaweedfs
 
 # Without an identity, the server would allow anonymous access. Those that it starts
 # with cannot change, so the logins come with the first reload.

@@ -14,6 +14,14 @@ package blueprint
 // which its consumers own together.
 // It allows 100 connections for each login and about 115 in total. A consumer can turn
 // off synchronous_commit. A volume keeps the uid that created it.
+//
+// The parameter extensions, such as ["vector", "pg_stat_statements"], lists extensions
+// that "app" and each new database have. The server does not start if the image lacks
+// one. Removing a name drops nothing.
+//
+// The parameter createDatabases (false) lets consumers create, use and drop databases,
+// including "app", as test runners do. Turning it off closes the further databases and
+// keeps their data. A change of either parameter restarts the server.
 #Postgres: {
 	// image has the official image's programs and user.
 	image: *_classes.postgres.defaultImage | string
@@ -42,6 +50,10 @@ package blueprint
 // It allows 100 connections for each login and 220 in total. A newer image upgrades the
 // data when it starts. A restore needs twice the space for a moment, and the same release
 // series.
+//
+// The parameter createDatabases (false) lets consumers create, use and drop further
+// databases, as test runners do. Turning it off closes these databases and keeps their
+// data. A change restarts the server.
 #MySQL: {
 	// image has the programs of the official MariaDB image, 10.11 or later.
 	image: *_classes.mysql.defaultImage | string
@@ -51,6 +63,8 @@ package blueprint
 
 // #AMQP is the class amqp: one RabbitMQ server with a virtual host "app", in which
 // each of its consumers may declare, publish and consume.
+// A new instance needs a volume whose files inherit chattr +S, as on ext4 or XFS but not
+// btrfs, unless the parameter durability is "best-effort".
 #AMQP: {
 	// image has the programs of the official RabbitMQ image, 3.10 or later.
 	// A tag that contains "alpine" selects Alpine's user and group IDs.
@@ -62,7 +76,7 @@ package blueprint
 // #S3 is the class s3: one SeaweedFS server with a bucket "app", whose objects each
 // of its consumers may read and write.
 // They may use CORS, but not policies, ACLs, versioning or other buckets. Uploads can
-// stall for 15 seconds after a start.
+// stall for 15 seconds after a start. It takes the parameter durability, as #AMQP does.
 #S3: {
 	// image has the programs and the user of the image chrislusf/seaweedfs.
 	image: *_classes.s3.defaultImage | string

@@ -201,7 +201,7 @@ func TestHoverDocumentation(t *testing.T) {
 
 	for _, c := range []struct{ name, text, want string }{
 		{teamCUE, `web: pod: host‸name: "a`, "`hostname: string`…hostname of the Pod"},
-		{teamCUE, `web: dependencies: db: class: "post‸gres"`, "PostgreSQL…Parameters: resources, storage…Entries: database, host"},
+		{teamCUE, `web: dependencies: db: class: "post‸gres"`, "PostgreSQL…Parameters: createDatabases, extensions, resources, storage…Entries: database, host"},
 		{teamCUE, `web: #Cached & {dependencies: store: params: mo‸de: `, "The order of delivery."},
 		{teamCUE, `web: #Cached & {dependencies: store: env: A: "${to‸pic}"`, `"jobs"`},
 		{teamJsonnet, `team.app('a', 'b', {}) { deployment+: { spec+: { pau‸sed: true } } }`, "is paused"},
