@@ -38,7 +38,7 @@ func (o option) String() string { return o.definition + "." + strings.Join(o.pat
 // samples have a value for an option's name or type, if its kind does not tell one.
 var samples = map[string]string{
 	"schedule": `"@daily"`, "timeZone": `"UTC"`, "path": `"/a"`, "medium": `"Memory"`, "duration": `"1m"`,
-	"file": `{}`, "requests": `{"cpu": 1}`, "limits": `{"cpu": 1}`, "#ServicePort": `"db:1"`, "#Quantity": `"1Gi"`,
+	"file": `{}`, "use": `"a"`, "requests": `{"cpu": 1}`, "limits": `{"cpu": 1}`, "#ServicePort": `"db:1"`, "#Quantity": `"1Gi"`,
 	"#MonitorPort": "2", "#ProbePort": "2", "false": "false", "{...}": "{}",
 }
 

@@ -45,6 +45,7 @@ func sampleBodies() map[string]string {
 		"Monitor":                          `spec: {workload: {kind: Deployment, name: a}}`,
 		"Workflow":                         `spec: {steps: {a: {cronJob: a}}}`,
 		"Offer":                            `spec: {backend: {workload: {kind: Deployment, name: a}}}`,
+		"ServiceInstance":                  `spec: {class: a}`,
 		"Blueprint":                        `spec: {objects: [{apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}, {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}]}`,
 		"Dependency":                       `spec: {consumer: {kind: Deployment, name: a}, target: {service: {name: a, ports: ["80"]}}}`,
 		"Release":                          `spec: {revision: 1, digest: "sha256:0"}`,

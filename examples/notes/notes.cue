@@ -7,10 +7,14 @@ import (
 
 _image: string @tag(image_notes)
 
-_db: {class: "postgres", instance: "shared", env: DATABASE_URL: "uri"}
-_queue: {class: "amqp", instance: "shared", env: CELERY_BROKER_URL: "uri"}
-_bucket: {class: "s3", instance: "shared"}
-_bucket: env: {
+database: app.#Instance & {name: "db", class: "postgres"}
+broker: app.#Instance & {name: "queue", class: "amqp"}
+files: app.#Instance & {name: "files", class: "s3"}
+
+_uses: db: {use: database, env: DATABASE_URL: "uri"}
+_uses: queue: {use: broker, env: CELERY_BROKER_URL: "uri"}
+_uses: bucket: use: files
+_uses: bucket: env: {
 	AWS_ENDPOINT_URL:        "endpoint"
 	AWS_ACCESS_KEY_ID:       "access-key-id"
 	AWS_SECRET_ACCESS_KEY:   "secret-access-key"
@@ -23,22 +27,15 @@ web: app.#App & {
 	ports: http: port:  8000
 	probes: http: path: "/healthz"
 	ingress: host: "notes.localhost"
-	dependencies: {db: _db, queue: _queue, bucket: _bucket}
+	dependencies: _uses
+	migrate: command: ["python3", "-m", "django", "migrate"]
 }
 
 worker: app.#Worker & {
 	name:  "worker"
 	image: _image
 	command: ["python3", "-m", "celery", "--app=notes.tasks", "worker"]
-	dependencies: {db: _db, queue: _queue, bucket: _bucket}
-}
-
-migrate: app.#Job & {
-	name:  "migrate"
-	image: _image
-	command: ["python3", "-m", "django", "migrate"]
-	dependencies: db: _db
-	documents: job: metadata: annotations: "helm.sh/hook": "pre-install,pre-upgrade"
+	dependencies: _uses
 }
 
 classes: [blueprint.#Postgres, blueprint.#AMQP, blueprint.#S3]

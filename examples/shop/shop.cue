@@ -60,9 +60,9 @@ api: app.#App & {
 	// Another team can use the API after `writ offer approve`.
 	offer: {visibility: ["//reports:*"], approval: "manual"}
 	dependencies: {
-		// Each line provisions a server. Its credentials appear in /bindings.
-		db: {class: "postgres", start: "ready"}
-		cache: {class: "redis", start: "ready"}
+		// The credentials of each instance appear in /bindings.
+		db: {use: orders, start: "ready"}
+		cache: {use: views, start: "ready"}
 		supplier: service: "example.com:80"
 	}
 	metrics: port: "http"
@@ -106,6 +106,10 @@ report: app.#Workflow & {
 		}
 	}
 }
+
+// Each instance is a server, whose name identifies its data.
+orders: app.#Instance & {name: "api-db", class: "postgres"}
+views: app.#Instance & {name: "api-cache", class: "redis"}
 
 // On a shared cluster an administrator applies these once, for all teams.
 classes: {postgres: blueprint.#Postgres, redis: blueprint.#Redis}

@@ -25,9 +25,10 @@ web: app.#App & {
 
 	env: PAYMENTS_TOKEN: payments.ref.token
 	dependencies: {
-		db: class:         "postgres" // the credentials appear in /bindings/db
+		db: use:           database // the credentials appear in /bindings/db
 		payments: service: "api.pay.example:443"
 	}
 }
 
+database: app.#Instance & {name: "web-db", class: "postgres"}
 postgres: blueprint.#Postgres

@@ -18,10 +18,11 @@ local writ = import 'writ.libsonnet';
 
     env: { PAYMENTS_TOKEN: $.payments.ref.token },
     dependencies: {
-      db: { class: 'postgres' },  // the credentials appear in /bindings/db
+      db: { use: $.database },  // the credentials appear in /bindings/db
       payments: { service: 'api.pay.example:443' },
     },
   }),
 
+  database: writ.instance('web-db', { class: 'postgres' }),
   postgres: writ.blueprint.postgres(),
 }

@@ -104,7 +104,8 @@ _#MigrationDocuments: {
 			}
 		}
 		(#Job & {
-			for part in [#options, #spec] for k, v in part {(k): v}
+			for k, v in #options {(k): v}
+			for k, v in #spec if k == "command" || k == "retries" || k == "timeout" {(k): v}
 			name: "\(#name)-migrate"
 			for k, v in #labels if k != "app.kubernetes.io/name" {labels: (k): v}
 			documents: job: metadata: annotations: {"helm.sh/hook": "pre-install,pre-upgrade", ...}

@@ -166,7 +166,7 @@ _#OfferDocument: {
 	service?: #ServicePort
 	// use is an #Instance, or its name. In db: {use: db} the dependency shadows the
 	// instance, so give the two fields different names.
-	use?: #Name | {name!: string, class!: string, ...} | error("use is an #Instance or its name; if the dependency has the same field name as the instance, rename one of the fields")
+	use?: #Name | {...} | error("use is an instance or its name")
 	// env sets variables from the binding. A value is an entry, such as "uri", or
 	// text with entries, such as "${host}:${port}". A service has host, port and url.
 	env?: [string]: string

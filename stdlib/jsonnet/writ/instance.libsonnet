@@ -34,7 +34,7 @@ local hasOwnInstance(d) = 'class' in d && !('use' in d || 'offer' in d) && pick(
   reference(at, v)::
     if std.isString(v) then c.name(at, v)
     else if std.isObject(v) && 'instance' in v then v
-    else c.fail(at, 'must be the result of writ.instance, or the name of an instance'),
+    else c.fail(at, 'must be the result of writ.instance, or the name of an instance, not ' + c.show(v)),
 
   // target adds a checked reference to the other fields of a Dependency's target.
   target(at, fields, meta)::

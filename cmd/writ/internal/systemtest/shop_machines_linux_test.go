@@ -214,6 +214,9 @@ func (m *machines) copyShopWithoutEdition() string {
 	m.runOnPath(harness.FindSource("go.sum"), "cp", "--target-directory=earlier")
 
 	m.run("sed -i /^edition:/d earlier/examples/shop/writ.yaml")
+
+	// The release has only dedicated instances, so the upgrade gives them their names.
+	m.run(`sed -i /#Instance/d;s/use:.orders/class:"postgres"/;s/use:.views/class:"redis"/ earlier/examples/shop/shop.cue`)
 	return project
 }
 
