@@ -90,6 +90,9 @@ type Options struct {
 	RevertAdditions bool
 	// Mover, if set, lets objects move between releases without Adopt.
 	Mover Mover
+	// FormerReleases lists the releases, as "namespace/name", that the caller has applied
+	// from the same source. Taking over objects of such a release is a [Rename] without Adopt.
+	FormerReleases []string
 	// Observe indicates that the cluster's namespaces default to observe mode, in which
 	// undeclared connections are allowed. It affects only warnings.
 	Observe bool
@@ -177,6 +180,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	p := newPlanner(c, kinds, b, o)
 	p.release, p.given, p.warnings = r, given, r.Warnings
 	if p.cluster, err = clusterID(ctx, c); err != nil {
+		return nil, err
+	}
+	if err := p.resolveIdentity(ctx); err != nil {
 		return nil, err
 	}
 	if err := p.backend.compileBundle(ctx, p); err != nil {
@@ -309,6 +315,8 @@ type planner struct {
 	cluster  string
 	// given is the bundle as Compute received it.
 	given *render.Bundle
+	// renamed is the release that the plan renames, or nil.
+	renamed *record.Holder
 	// others are the releases that objects are taken over from.
 	others    map[object.Key]*record.Holder
 	conflicts []Conflict
@@ -365,7 +373,7 @@ type item struct {
 	contents *contents
 	// retainedFor is that of a pruned object's inventory entry.
 	retainedFor int64
-	// moved says that Options.Mover lets the release adopt the object.
+	// moved says that Options.Mover or a rename lets the release adopt the object.
 	moved bool
 	// hold is what the plan does to the old pods of a held Deployment.
 	hold canaryplan.Hold
@@ -441,6 +449,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		if it.Action == Delete && p.needsMark(it.Key) {
 			plan.pruned[it.Key] = it.live
 		}
+	}
+	if err := p.planRename(ctx, plan); err != nil {
+		return nil, err
 	}
 	plan.Rollouts, plan.Capacity = p.rollouts()
 	p.readers()

@@ -82,6 +82,10 @@ func (j *journal) read(ctx context.Context) (*record.Release, error) {
 
 // amend commits objects and a new spec of the current revision.
 func (j *journal) amend(ctx context.Context, current *record.Release, spec api.ReleaseSpec, objects []ObjectPlan) (*Result, error) {
+	if j.plan.Record != nil {
+		record.CopyIdentity(&spec, j.next)
+	}
+
 	rec, err := buildUpdate(current, spec)
 	if err != nil {
 		return nil, err

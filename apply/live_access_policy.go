@@ -21,7 +21,7 @@ func (a *LiveAccess) FindUnenforcedRelease(policy object.Object) string {
 		return ""
 	}
 
-	// An object outside its release's namespace has a mark.
+	// An object outside its release's namespace has a mark, and so has this policy after a rename.
 	marked, _ := record.ReadMark(isolation)
 	return cmp.Or(marked, policy.Namespace()+"/"+lower.FindPolicyRelease(policy))
 }

@@ -13,7 +13,7 @@ import (
 // PredictEnforced returns a copy of a in which a release's documents are applied with
 // kubernetes.dependencies set to enforce. It has the limits of [Precompiled].
 func (a *LiveAccess) PredictEnforced(b *render.Bundle, release string) *LiveAccess {
-	options := addSettings(lower.Options{Release: release}, b)
+	options := addSettings(lower.Options{Release: a.findPodLabel(b, release)}, b)
 	options.Settings.Dependencies = render.DependenciesEnforce
 	documents, _ := lower.Predict(b.Documents, options) // what does not compile stays closed
 
@@ -39,6 +39,16 @@ func (a *LiveAccess) PredictEnforced(b *render.Bundle, release string) *LiveAcce
 	predicted.Outlook = s.outlook
 	predicted.Declared = s.Connections
 	return &predicted
+}
+
+// findPodLabel returns the label of a release's live pods, which a rename does not change.
+func (a *LiveAccess) findPodLabel(b *render.Bundle, release string) string {
+	for doc := range documentsOf(b) {
+		if label := a.FindPodRelease(doc.Key()); label != "" {
+			return label
+		}
+	}
+	return release
 }
 
 // FindPodRelease returns the release that a workload's pods are labeled with. It is empty

@@ -165,6 +165,8 @@ type Plan struct {
 	Record *Record `json:"record,omitempty"`
 	// Others holds the updated records of the releases that objects are adopted from.
 	Others []Record `json:"others,omitempty"`
+	// Rename is set if the release takes the place of a release with another name.
+	Rename *Rename `json:"rename,omitempty"`
 
 	// fromFile says that what the plan tells has to be proven.
 	fromFile bool
@@ -323,10 +325,10 @@ func (p *Plan) Empty() bool {
 	return p.Count(Unchanged)+p.Count(Keep) == len(p.Objects) && len(p.Stages) == 0 && len(p.StoppedHooks) == 0
 }
 
-// Asks reports whether p needs confirmation: it is not empty, changes delete hooks, or
-// adopts unchanged objects, which the release may later delete.
+// Asks reports whether p needs confirmation: it is not empty, renames a release, changes
+// delete hooks, or adopts unchanged objects, which the release may later delete.
 func (p *Plan) Asks() bool {
-	return !p.Empty() || len(p.DeleteHooks) > 0 || slices.ContainsFunc(p.Objects, ObjectPlan.onlyTaken)
+	return !p.Empty() || p.Rename != nil || len(p.DeleteHooks) > 0 || slices.ContainsFunc(p.Objects, ObjectPlan.onlyTaken)
 }
 
 // onlyTaken reports whether an object stays as it is, but becomes the release's.

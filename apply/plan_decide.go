@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -59,6 +58,9 @@ func (p *planner) planDocuments(ctx context.Context) error {
 // move that stopped halfway, both releases list the object.
 func (p *planner) mayTakeOver(ctx context.Context, it *item) (bool, error) {
 	holder := p.release.FindHolder(it.Key, it.live)
+	if holder != nil && holder == p.renamed {
+		return true, nil
+	}
 	if p.options.Mover == nil || p.options.Adopt || it.live.IsZero() || holder == nil && p.release.Holds(it.live) {
 		return false, nil
 	}
@@ -103,7 +105,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return "APPLY002", "belongs to release " + p.release.FindHiddenAdopter(it.live), "remove it from this release; --adopt takes it back"
 	case it.live.Meta().DeletionTimestamp != "":
 		return codeBeingDeleted, "is being deleted", "plan again when it is gone"
-	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !hook.BelongsTo(it.live, p.options.Namespace, p.options.Release):
+	case !p.release.Holds(it.live) && !p.options.Adopt && !it.moved && !p.buildHookRelease().HasRun(it.live):
 		message, hint = p.describeCollision(it.live)
 		return "APPLY004", message, hint
 	}

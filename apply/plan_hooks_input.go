@@ -40,7 +40,7 @@ func (r hookReader) ListRevisions(ctx context.Context) (revisions []hook.Revisio
 func (p *planner) buildHookRelease() hook.Release {
 	r := p.release
 	return hook.Release{
-		Namespace: p.options.Namespace, Name: p.options.Release,
+		Namespace: p.options.Namespace, Name: p.options.Release, FormerNames: r.ListFormerNames(),
 		Object: r.Object, Spec: r.Spec, Documents: r.Previous, IsIncomplete: r.IsIncomplete(),
 	}
 }
@@ -51,7 +51,8 @@ func (p *planner) buildHookInput() hook.Input {
 
 	return hook.Input{
 		Release: p.buildHookRelease(), Hooks: p.hooks, Rollback: p.options.Rollback, RepeatsRevision: p.repeatsRevision(),
-		HasChanges: slices.ContainsFunc(p.items, changesObject) || slices.ContainsFunc(p.hooks, changesHook),
+		HasChanges: slices.ContainsFunc(p.items, changesObject) || slices.ContainsFunc(p.hooks, changesHook) || p.renamesUnfinished(),
+		IsRenamed:  p.wasInstalledBeforeRename(),
 		IsFromHelm: slices.ContainsFunc(p.items, func(it *item) bool { return isFromHelm(it.live) }),
 	}
 }

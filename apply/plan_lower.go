@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -60,7 +61,7 @@ func addSettings(o lower.Options, b *render.Bundle) lower.Options {
 func (p *planner) lowerDocuments(ctx context.Context) error {
 	lists := map[object.Key]*api.List{}
 	documents, warnings, err := compileDocuments(p.bundle, lower.Options{
-		Release: p.options.Release,
+		Release: cmp.Or(p.release.Spec.PodLabel, p.options.Release),
 		Synced:  p.options.Poll,
 		GetLive: func(k object.Key) (object.Object, error) { return request.Get(ctx, p.client, k) },
 		GetService: func(k object.Key) (object.Object, error) {

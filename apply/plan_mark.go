@@ -6,7 +6,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -31,7 +30,7 @@ func (p *planner) buildMark(it *item) string {
 
 	// A record that the user may not read can still list an adopted object.
 	mayHaveRival := it.Adopted && p.release.MayMissOthers && (it.From == "" || owner != "")
-	if !p.needsMark(it.Key) && !mayHaveRival && owner != release {
+	if !p.needsMark(it.Key) && !mayHaveRival && owner != release && !p.needsMarkAfterRename(it) {
 		return ""
 	}
 
@@ -50,6 +49,9 @@ func (p *planner) buildMark(it *item) string {
 // That waits for new documents, so that an upgrade alone plans nothing. Secrets
 // wait for their own change, since a saved plan would need their values.
 func (p *planner) isMarkDue(it *item) bool {
+	if p.hasOldMark(it) {
+		return true
+	}
 	return it.mark != "" && it.mark != it.live.Meta().Annotations[api.AnnotationRelease] &&
 		p.bundle.Digest != p.release.Spec.Digest && !secret.Is(it.Key)
 }
@@ -100,5 +102,5 @@ func (p *planner) findRival(k object.Key, live object.Object) *record.Holder {
 // mayPrune reports whether more than the record says that an object is the release's.
 func (p *planner) mayPrune(live object.Object) bool {
 	return !p.needsMark(live.Key()) || record.IsMarkedBy(live, p.options.Namespace+"/"+p.options.Release) ||
-		hook.BelongsTo(live, p.options.Namespace, p.options.Release) || record.PredatesMarks(live)
+		p.buildHookRelease().HasRun(live) || record.PredatesMarks(live)
 }

@@ -45,6 +45,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		Revision: r.Spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
 	}, AlertOrigins: p.origins.Alerts, ProtectData: p.recordsProtection(), ProtectAvailability: p.protectsNextAvailability()}
+	record.CopyIdentity(&spec, r.Spec)
 	origins := p.origins.Objects
 	var kept []api.InventoryItem
 	for _, p := range plan.Objects {
@@ -78,7 +79,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		spec.Canary = last
 	}
 
-	isCorrection := !plan.Empty() || p.dropsLeftovers || r.IsIncomplete()
+	isCorrection := !plan.Empty() || p.dropsLeftovers || r.IsIncomplete() || p.renamed != nil
 	if isCorrection && p.repeatsRevision() {
 		spec.Application = r.Spec.Application
 		spec.Canary = r.Spec.Canary

@@ -36,6 +36,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	if p.ClusterName != "" {
 		out.line("", "cluster: %s", p.ClusterName)
 	}
+	p.printRename(out)
 	p.printInterruptions(out)
 	p.printProviders(out)
 	p.printLeftData(out)
@@ -164,7 +165,7 @@ func (p *Plan) printObjects(out *printer) {
 		}
 	}
 	for _, o := range p.Objects {
-		if !o.isPrintedLater() {
+		if !o.isPrintedLater() || p.onlyRenames(o) {
 			continue
 		}
 		if stem, ok := display.TrimHash(o.Key); ok && o.Action == Create && replaced[stem].Base != nil {

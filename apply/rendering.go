@@ -20,12 +20,23 @@ import (
 //
 // An install stays one until its documents or Secret values change, so repeating or resuming
 // it applies the same documents. Decrypt install first: encrypted values are not compared.
-// Of o, only Release, Namespace, Target and Adopt are used.
+// Of o, only Release, Namespace, Target, Adopt and FormerReleases are used.
 func SelectRendering(ctx context.Context, c api.Client, install *render.Bundle, renderUpgrade func() (*render.Bundle, error), o Options) (*render.Bundle, error) {
 	o.Namespace = cmp.Or(o.Namespace, "default")
 	current, err := readCurrentSpec(ctx, c, o.Namespace, o.Release)
 	if err != nil {
 		return nil, fmt.Errorf("read release %s/%s: %w", o.Namespace, o.Release, err)
+	}
+
+	if current.Revision == 0 {
+		old, err := readRenamed(ctx, c, install, o)
+		if err != nil {
+			return nil, err
+		}
+		if old != nil {
+			o.Release = old.Object.Name()
+			current = old.Spec
+		}
 	}
 
 	if current.Revision == 0 && o.Adopt {

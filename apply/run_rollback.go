@@ -70,6 +70,9 @@ func (p *Plan) findPreviousRevision() (revision int64, why string) {
 	if p.Record == nil || p.Record.Amends {
 		return 0, "this apply added no revision; " + p.formatCommand("rollback") + " restores the previous one"
 	}
+	if p.Rename != nil {
+		return 0, "a rename starts a new history; apply the earlier documents under the new name"
+	}
 	return p.findRevision() - 1, "the release has no earlier revision; " + p.formatCommand("delete") + " removes it"
 }
 

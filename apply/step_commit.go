@@ -214,7 +214,10 @@ func (r *Run) commitRevision(ctx context.Context) error {
 	if err := addWitness(context.WithoutCancel(ctx), r.client, r.Plan); err != nil {
 		return err
 	}
-	return r.endUnwrittenHolds(ctx)
+	if err := r.endUnwrittenHolds(ctx); err != nil {
+		return err
+	}
+	return r.forgetRenamed(ctx)
 }
 
 // listPending returns the objects that PhaseWave and PhaseApply commit.

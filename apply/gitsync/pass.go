@@ -263,6 +263,7 @@ func (p *pass) buildPlanOptions() apply.Options {
 	o := p.buildReleaseOptions(p.rendering.Namespace, p.rendering.Release)
 	o.Source = "git " + p.commit.ID[:min(len(p.commit.ID), 12)]
 	o.Adopt = p.source.Spec.Adopt
+	o.FormerReleases = listReleases(p.before)
 	o.SkipCanaries = p.source.SkipsCanaries(p.commit.ID)
 	return o
 }

@@ -444,8 +444,23 @@ type ReleaseSpec struct {
 	// ProtectAvailability is the environment's setting of that name: a plan that lists
 	// interruptions needs explicit consent.
 	ProtectAvailability bool `json:"protectAvailability,omitempty"`
+	// PodLabel, if set, replaces the release's name in the label writ.dev/release of its
+	// pods and policies on Kubernetes. A renamed release keeps its label, so no pod restarts.
+	PodLabel string `json:"podLabel,omitempty"`
+	// RenamedFrom lists the releases that this release continues, oldest first.
+	RenamedFrom []FormerRelease `json:"renamedFrom,omitempty"`
 	// Journal is set until every step of the last apply has passed.
 	Journal ReleaseJournal `json:"journal,omitempty,omitzero"`
+}
+
+// FormerRelease identifies a release at the time that it was renamed.
+type FormerRelease struct {
+	// Name is the old name.
+	Name string `json:"name"`
+	// UID is the UID of the old Release.
+	UID string `json:"uid"`
+	// Revision is the last revision under the old name.
+	Revision int64 `json:"revision,omitempty"`
 }
 
 // Application records one apply of a release.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply/git/gittest"
@@ -133,6 +134,9 @@ func (l *resumeLab) run(lastWrite int, args ...string) error {
 // expireLock saves the ten seconds for which a killed apply keeps its release locked.
 func (l *resumeLab) expireLock() {
 	stored, err := l.client.Get(l.t.Context(), api.ConfigMap.Key(l.namespace, "writ-release-app"))
+	if apierrors.IsNotFound(err) { // A rename has not written its record yet.
+		return
+	}
 	l.must(err)
 	record, err := api.Decode[corev1.ConfigMap](stored)
 	l.must(err)

@@ -40,6 +40,7 @@ func testResume(t *testing.T, target, kubeconfig string) {
 
 	for _, driver := range []string{"apply", "sync"} {
 		t.Run("succession-"+driver, func(t *testing.T) { testSuccession(t, target, kubeconfig, driver) })
+		t.Run("rename-"+driver, func(t *testing.T) { testRename(t, target, kubeconfig, driver) })
 		t.Run("repoint-"+driver, func(t *testing.T) { testRepoint(t, target, kubeconfig, driver) })
 		t.Run("retarget-"+driver, func(t *testing.T) { testRetarget(t, target, kubeconfig, driver) })
 		t.Run(driver, func(t *testing.T) {

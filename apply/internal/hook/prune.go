@@ -43,7 +43,7 @@ func ListRemoved(ctx context.Context, r Reader, in PruneInput) (removed []api.In
 			return nil, err
 		}
 
-		if in.Release.owns(live) {
+		if in.Release.HasRun(live) {
 			removed = append(removed, api.InventoryItem{Group: k.Group, Kind: k.Kind, Namespace: k.Namespace, Name: k.Name, UID: live.Meta().UID})
 		}
 	}

@@ -12,6 +12,8 @@ import (
 // Release is the recorded state of the release that is planned.
 type Release struct {
 	Namespace, Name string
+	// FormerNames are the names that the release had before it was renamed.
+	FormerNames []string
 	// Object is the stored Release, or zero if there is none. Spec is its content.
 	Object object.Object
 	Spec   api.ReleaseSpec
@@ -43,6 +45,11 @@ type Reader interface {
 // owns reports whether the release created a live object as a hook.
 func (r Release) owns(live object.Object) bool {
 	return BelongsTo(live, r.Namespace, r.Name)
+}
+
+// HasRun reports whether the release created a live object as a hook, under any of its names.
+func (r Release) HasRun(live object.Object) bool {
+	return r.owns(live) || slices.ContainsFunc(r.FormerNames, func(name string) bool { return BelongsTo(live, r.Namespace, name) })
 }
 
 // isPending reports whether the hooks of a phase have yet to succeed for the current revision.

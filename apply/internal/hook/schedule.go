@@ -22,6 +22,8 @@ type Input struct {
 	HasChanges bool
 	// IsFromHelm says that Helm has installed the objects, and so has run the install hooks.
 	IsFromHelm bool
+	// IsRenamed says that the release was installed under another name.
+	IsRenamed bool
 }
 
 // Schedule says which hooks run, and when.
@@ -113,7 +115,7 @@ func (in Input) findTrigger(ctx context.Context, r Reader) (trigger, error) {
 	}
 
 	isFirst, err := startsFromNothing(ctx, r, current, revision)
-	if isFirst && !in.IsFromHelm {
+	if isFirst && !in.IsFromHelm && !in.IsRenamed {
 		t.event = annotation.Install
 	}
 	return t, err

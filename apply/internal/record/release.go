@@ -68,6 +68,8 @@ type Release struct {
 	UIDs map[object.Key]string
 	// Others has, by object, the other releases that list it. See FindHolder.
 	Others map[object.Key][]*Holder
+	// Neighbors are the other readable releases of the namespace.
+	Neighbors []*Holder
 	// Warnings name the other releases that cannot be read.
 	Warnings []string
 	// ClusterRevision is the cluster's revision when this was read.
@@ -116,6 +118,9 @@ func Read(ctx context.Context, c api.Client, key object.Key, target Target, name
 			continue
 		}
 		h := &Holder{Object: item, Spec: decoded.Spec}
+		if item.Namespace() == key.Namespace && annotations[AnnotationDamaged] == "" {
+			r.Neighbors = append(r.Neighbors, h)
+		}
 		for _, i := range decoded.Spec.Inventory {
 			r.Others[ItemKey(i)] = append(r.Others[ItemKey(i)], h)
 		}

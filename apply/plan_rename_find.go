@@ -1,0 +1,126 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// findRenamed returns the release that r continues under a new name if b is applied, or nil.
+// isAllowed reports whether the plan may take over its objects.
+func findRenamed(ctx context.Context, c api.Client, r *record.Release, b *render.Bundle, o Options) (_ *record.Holder, isAllowed bool, _ error) {
+	if o.Forget || o.Rollback > 0 || o.repairs > 0 {
+		return nil, false, nil
+	}
+
+	listKeys := sync.OnceValue(func() map[object.Key]bool { return predictKeys(b, o) })
+	isTaken := func(entry api.InventoryItem) bool { return listKeys()[record.ItemKey(entry)] }
+
+	var found []*record.Holder
+	for _, h := range r.Neighbors {
+		isOwn := slices.Contains(o.FormerReleases, h.Name())
+		isReverted := h.IsRenamedFrom(&r.Holder)
+
+		switch {
+		case slices.Contains(r.Spec.RenamedFrom, h.Identify()): // An earlier apply began the rename.
+			if len(h.Spec.Inventory) == 0 || slices.ContainsFunc(h.Spec.Inventory, isTaken) {
+				return h, true, nil
+			}
+		case isReverted && h.Spec.Revision == 0 && (isOwn || o.Adopt): // An unfinished rename is given up.
+			return h, true, nil
+		case r.Spec.Revision > 0 && !isReverted, !slices.ContainsFunc(h.Spec.Inventory, isTaken):
+		case isOwn:
+			return h, true, nil
+		default:
+			if err := h.LoadPrevious(ctx, c); err != nil {
+				return nil, false, err
+			}
+			if takesOverRelease(h, listKeys()) {
+				found = append(found, h)
+			}
+		}
+	}
+
+	if len(found) != 1 { // A merger of several releases is an ordinary adoption.
+		return nil, false, nil
+	}
+	return found[0], o.Adopt, nil
+}
+
+// readRenamed is findRenamed for a caller without a planner.
+func readRenamed(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*record.Holder, error) {
+	r, err := readRelease(ctx, c, o)
+	if err != nil {
+		return nil, err
+	}
+
+	old, _, err := findRenamed(ctx, c, r, b, o)
+	return old, err
+}
+
+// predictKeys returns the objects and instances of a bundle, with the objects that the target generates.
+func predictKeys(b *render.Bundle, o Options) map[object.Key]bool {
+	documents := b.Documents
+	if !o.Target.ServesWritKinds() {
+		documents = slices.Concat(documents, Precompile(b, o.Release).Documents)
+	}
+
+	keys := map[object.Key]bool{}
+	for _, d := range documents {
+		keys[d.Object.Key()] = true
+		if instance, ok := identifyInstance(d.Object); ok {
+			keys[instance] = true
+		}
+	}
+	return keys
+}
+
+// takesOverRelease tells a rename from a move of some objects. A rename takes all workloads
+// or at least half of the instances. If the release has neither, it takes all objects.
+func takesOverRelease(h *record.Holder, taken map[object.Key]bool) bool {
+	var workloads []api.InventoryItem
+	instances := map[object.Key]bool{}
+	takenInstances := map[object.Key]bool{}
+
+	for _, entry := range h.Spec.Inventory {
+		k := record.ItemKey(entry)
+		if instance, ok := identifyInstance(h.Previous[k]); ok {
+			instances[instance] = true
+			if taken[instance] {
+				takenInstances[instance] = true
+			}
+		} else if hasKind(k, api.Deployment) || hasKind(k, api.StatefulSet) || hasKind(k, api.DaemonSet) || hasKind(k, api.CronJob) {
+			workloads = append(workloads, entry)
+		}
+	}
+
+	isLeft := func(entry api.InventoryItem) bool { return !taken[record.ItemKey(entry)] }
+	switch {
+	case len(instances) > 0 && 2*len(takenInstances) >= len(instances):
+		return true
+	case len(workloads) > 0:
+		return !slices.ContainsFunc(workloads, isLeft)
+	}
+	return !slices.ContainsFunc(h.Spec.Inventory, isLeft)
+}
+
+// identifyInstance returns a key for the instance that a document declares or is
+// part of. doc may be zero.
+func identifyInstance(doc object.Object) (_ object.Key, ok bool) {
+	if doc.IsZero() {
+		return object.Key{}, false
+	}
+	if lower.IsOfInstance(doc) {
+		return object.Key{Namespace: doc.Namespace(), Name: doc.Meta().Annotations[api.AnnotationInstance]}, true
+	}
+	if d := findDependency(doc); d != nil && d.Spec.Target.Class != "" {
+		return object.Key{Namespace: doc.Namespace(), Name: d.TargetService().Name}, true
+	}
+	return object.Key{}, false
+}
