@@ -27,14 +27,11 @@ type LeftData struct {
 // Describe returns a phrase that follows a subject such as "the plan".
 func (d LeftData) Describe() string { return "leaves the data of " + d.Store + " behind" }
 
-// CompareData returns the data that a change of documents leaves behind. Either bundle may be
-// nil. It does not contact a cluster.
+// CompareData returns the data that a change of documents leaves behind. There is none if either
+// bundle is nil. It does not contact a cluster.
 func CompareData(before, after *render.Bundle) []LeftData {
-	if before == nil {
+	if before == nil || after == nil {
 		return nil
-	}
-	if after == nil {
-		after = render.FromObjects(nil)
 	}
 	return describeDepartures(custody.Compare(slices.Collect(documentsOf(before)), slices.Collect(documentsOf(after))), after)
 }

@@ -66,22 +66,20 @@ func selectMoves(departures []custody.Departure) []custody.Departure {
 	return slices.DeleteFunc(departures, func(d custody.Departure) bool { return len(d.Successors) == 0 })
 }
 
-// listFormerReleases returns, for the first apply of a release, the releases that it may continue:
-// the releases that it adopts from, and its namesakes in other namespaces. Sync instead knows its
-// own releases by their applier.
+// listFormerReleases returns the other releases that the plan may continue. Sync knows them.
+// For any other first apply, they are the releases that it adopts from, and its namesakes in
+// other namespaces.
 func (p *planner) listFormerReleases() []*record.Holder {
-	if !p.release.Object.IsZero() {
-		return nil
+	isFirst := p.release.Object.IsZero()
+	former := map[object.Key]*record.Holder{}
+	if isFirst {
+		maps.Copy(former, p.others)
 	}
 
-	former := maps.Clone(p.others)
 	for _, holders := range p.release.Others {
 		for _, h := range holders {
-			isFormer := h.Object.Name() == p.options.Release
-			if p.options.Poll {
-				isFormer = h.Spec.AppliedBy == p.options.By
-			}
-			if isFormer {
+			isNamesake := isFirst && !p.options.Poll && h.Object.Name() == p.options.Release
+			if isNamesake || slices.Contains(p.options.FormerReleases, h.Name()) {
 				former[h.Object.Key()] = h
 			}
 		}

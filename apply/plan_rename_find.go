@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -119,8 +120,7 @@ func identifyInstance(doc object.Object) (_ object.Key, ok bool) {
 	if lower.IsOfInstance(doc) {
 		return object.Key{Namespace: doc.Namespace(), Name: doc.Meta().Annotations[api.AnnotationInstance]}, true
 	}
-	if d := findDependency(doc); d != nil && d.Spec.Target.Class != "" {
-		return object.Key{Namespace: doc.Namespace(), Name: d.TargetService().Name}, true
-	}
-	return object.Key{}, false
+
+	instance := access.ReadInstanceKey(doc)
+	return instance, instance.Name != ""
 }

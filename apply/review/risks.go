@@ -140,7 +140,7 @@ func (c *comparison) recordLeftData(p Pair) {
 			Category: LeftData, Object: Object{p.Environment, d.Source, source.Origin.Pos},
 			Text: d.Describe() + ": " + d.Why + "; to keep using it, " + d.Hint,
 		}
-		if p.Old.ProtectData || (p.New != nil && p.New.ProtectData) {
+		if p.Old.ProtectData || p.New.ProtectData {
 			r.Gate = "needs --delete-claims, or an approval in sync"
 		}
 		c.review.Risks = append(c.review.Risks, r)

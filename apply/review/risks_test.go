@@ -111,7 +111,7 @@ func TestRenamedInstanceIsRisk(t *testing.T) {
 	}
 
 	r := compare(t, review.Pair{Old: bundle(t, format("a"), format("b")), New: bundle(t, format("c"), format("d"))})
-	if out := formatAll(t, r)["text"]; strings.Count(out, "data does not move") != 2 {
-		t.Errorf("want one risk for each new Dependency:\n%s", out)
+	if out := formatAll(t, r)["text"]; strings.Count(out, "leaves the data of") != 2 {
+		t.Errorf("want one risk for each old instance:\n%s", out)
 	}
 }

@@ -492,6 +492,11 @@ spec:
   approved: [0b8f4c1e-52a7-4c0d-9d55-7e2f6a1b3c90]
 ---
 apiVersion: writ.dev/v1alpha1
+kind: ServiceInstance
+metadata: {name: jobs, namespace: default}
+spec: {class: queue, version: "4.2", params: {size: 2}, deletionPolicy: delete}
+---
+apiVersion: writ.dev/v1alpha1
 kind: ServiceClass
 metadata: {name: queue}
 spec: {blueprint: queue, params: {type: object, properties: {size: {type: integer, default: 1}}}}
