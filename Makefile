@@ -305,7 +305,7 @@ $(BIN)/applications/miniflux.tar: $(shell find $(APPLICATION_IMAGES) -type f) $(
 	$(APPLICATION_IMAGES)/build.sh $(BIN)/applications $(CLASSES)
 
 .PHONY: applications
-applications: kubectl $(BIN)/applications/miniflux.tar ## Run examples/notes, Miniflux and WordPress, and rotate their logins (needs what kube-node does, Buildah and PostgreSQL).
+applications: kubectl released $(BIN)/applications/miniflux.tar ## Run examples/notes, Miniflux and WordPress, and rotate their logins (needs what kube-node does, Buildah and PostgreSQL).
 	$(call runSuites,applications) $(KUBE_FLAGS)
 
 # Without optimization, upstream's packages compile in half the time.

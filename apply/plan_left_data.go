@@ -18,8 +18,7 @@ func (p *planner) planLeftData(ctx context.Context, plan *Plan, others []object.
 		return nil
 	}
 
-	before, after := p.listVersions(others)
-	departures := custody.Compare(before, after)
+	departures := custody.Compare(p.listVersions(others))
 	if p.options.Orphan {
 		departures = selectMoves(departures)
 	}
@@ -29,6 +28,7 @@ func (p *planner) planLeftData(ctx context.Context, plan *Plan, others []object.
 			return err
 		}
 
+		_, after := p.listVersions(nil) // others may include the former release
 		documents := slices.SortedFunc(maps.Values(h.Previous), func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
 		departures = append(departures, selectMoves(custody.Compare(documents, after))...)
 	}

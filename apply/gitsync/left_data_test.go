@@ -12,7 +12,7 @@ func formatConsumer(name string) string {
 	return fmt.Sprintf(`
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: %[1]s}
+metadata: {name: %[1]s, annotations: {writ.dev/wait: "false"}}
 spec:
   replicas: 0
   selector: {matchLabels: {app: %[1]s}}
@@ -52,13 +52,13 @@ func TestLeavingDataNeedsOneApproval(t *testing.T) {
 		claim := api.PersistentVolumeClaim.Key(next.namespace, next.app+"-db")
 
 		wantReady(t, w.sync("shop", unchanged), false, "ApprovalNeeded", "leaves the data of the store instance "+old+" behind")
-		if !w.get(claim).IsZero() {
+		if _, err := w.client.Get(t.Context(), claim); err == nil {
 			t.Fatalf("%s was created without an approval", claim)
 		}
 
 		w.sync("shop", approve)
 		w.awaitReason("Succeeded")
-		if w.get(claim).IsZero() {
+		if _, err := w.client.Get(t.Context(), claim); err != nil {
 			t.Fatalf("%s is missing after the approval", claim)
 		}
 		old = claim.Namespace + "/" + claim.Name

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -68,6 +69,7 @@ func TestApplicationsUp(t *testing.T) {
 		{"notes", notesImages},
 		{"miniflux", minifluxImages},
 		{"wordpress", wordPressImages},
+		{"released_instances", slices.Concat(notesImages, wordPressImages[:1])},
 	} {
 		t.Run(c.script, func(t *testing.T) {
 			pushStandIns(t, parts, c.images)
@@ -124,6 +126,7 @@ func prepareApplicationScript(t *testing.T, name string) testscript.Params {
 	env := configureBuildah(t)
 	env["WRIT_REGISTRY_MIRRORS"] = "*=" + mirror
 	env["DATABASE_ADDRESS"] = outsideHosts["db.example.com."]
+	env["RELEASED"] = testenv.RequireInstalled(t, "released/writ")
 
 	params := harness.ConfigureScripts(t, "", env)
 	params.Files = []string{"testdata/applications/" + name + ".txtar"}

@@ -15,7 +15,8 @@ uid=${pod#* }
 
 echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1"}, "spec": {"unschedulable": true}}' |
 	kubectl apply --server-side --validate=false -f - >&2
-printf '{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "%s"}, "target": {"kind": "Node", "name": "n1"}}' "$name" |
+[ -n "$(kubectl -n "$1" get pod "$name" -o 'jsonpath={.spec.nodeName}')" ] ||
+	printf '{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "%s"}, "target": {"kind": "Node", "name": "n1"}}' "$name" |
 	kubectl create --raw "/api/v1/namespaces/$1/pods/$name/binding" -f - >&2
 
 kubectl --as system:node:n1 --as-group system:nodes get --raw "/writ/v1/binding-files/$1/$name?uid=$uid&variables=true" |
