@@ -66,35 +66,19 @@ func (p *planner) checkRemovedInstances(others []object.Object) error {
 // checkClassImages refuses a class whose image cannot open the data of the release's own
 // instances. Writ's server would accept the class, and leave these instances outdated.
 func (p *planner) checkClassImages(ctx context.Context) (err error) {
-	state := liveDocuments{State: custody.IndexDeclarations(slices.Collect(documentsOf(p.bundle)))}
-	state.getLive = func(k object.Key) (object.Object, bool) {
+	wrong := custody.FindWrongImages(slices.Collect(documentsOf(p.bundle)), func(k object.Key) (object.Object, bool) {
 		o, readErr := p.readListed(ctx, k)
 		err = cmp.Or(err, readErr)
 		return o, !o.IsZero()
-	}
-
-	var errs diag.List
-	for _, d := range access.ListDeclarations(state, "") {
-		_, problems := access.ExpandDeclaration(state, d, nil)
-		for _, problem := range problems {
-			if problem.Code == api.CodeDataVersion {
-				source, _ := p.bundle.Find(d.Source())
-				errs = append(errs, diag.Diagnostic{Code: problem.Code, Pos: source.Origin.Field(problem.Path), Object: d.Source().String(), Message: problem.Message, Hint: problem.Hint})
-			}
-		}
-	}
-
+	})
 	if err != nil {
 		return err
 	}
+
+	var errs diag.List
+	for _, w := range wrong {
+		source, _ := p.bundle.Find(w.Source)
+		errs = append(errs, diag.Diagnostic{Code: w.Code, Pos: source.Origin.Field(w.Path), Object: w.Source.String(), Message: w.Message, Hint: w.Hint})
+	}
 	return errs.Err()
 }
-
-// liveDocuments lets a Blueprint among the documents read its instance in the cluster.
-type liveDocuments struct {
-	access.State
-	getLive access.GetterFunc
-}
-
-// GetLive implements access.LiveReader.
-func (s liveDocuments) GetLive(k object.Key) (object.Object, bool) { return s.getLive(k) }

@@ -97,6 +97,8 @@ func Of(o object.Object, v View) Status {
 		s, err = service(o)
 	case object.Key{Group: api.Group, Kind: "Dependency"}:
 		s, err = dependency(o, v)
+	case object.Key{Group: api.Group, Kind: api.ServiceInstanceKind.Kind}:
+		s, err = evaluateInstance(o)
 	case object.Key{Kind: "PersistentVolumeClaim"}:
 		s, err = evaluateClaim(o, v)
 	case object.Key{Group: api.Ingress.Group, Kind: api.Ingress.Kind}:
@@ -213,6 +215,19 @@ func dependency(o object.Object, v View) (Status, error) {
 		}
 	}
 	return Status{Moving, reason, message}, nil
+}
+
+// evaluateInstance does not look at the instance's workloads, for which a plan waits separately.
+func evaluateInstance(o object.Object) (Status, error) {
+	instance, err := api.Decode[api.ServiceInstance](o)
+	if err != nil {
+		return Status{}, err
+	}
+
+	if c := meta.FindStatusCondition(instance.Status.Conditions, api.ConditionOutdated); c != nil {
+		return Status{Done, api.ConditionOutdated, "cannot take the class's last change: " + c.Message}, nil
+	}
+	return Status{Done, "", "provisioned"}, nil
 }
 
 func isJobComplete(o object.Object) bool {

@@ -29,11 +29,7 @@ type Closure struct {
 // expandHolders predicts, from the classes among the documents, what a plan learns from its
 // dry run. unknown has an entry for each instance that cannot be expanded.
 func expandHolders(b *render.Bundle) (holders []custody.Holder, unknown map[string]Closure) {
-	var objects []object.Object
-	for _, d := range documents(b) {
-		objects = append(objects, d.Object)
-	}
-
+	objects := listObjects(b)
 	state := custody.IndexDeclarations(objects)
 	provisioned := map[object.Key][]api.ProvisionedObject{}
 	unknown = map[string]Closure{}
@@ -53,6 +49,13 @@ func expandHolders(b *render.Bundle) (holders []custody.Holder, unknown map[stri
 		}
 	}
 	return holders, unknown
+}
+
+func listObjects(b *render.Bundle) (objects []object.Object) {
+	for _, d := range documents(b) {
+		objects = append(objects, d.Object)
+	}
+	return objects
 }
 
 func convertClosure(c custody.ClosureChange) Closure {

@@ -323,6 +323,7 @@ func (c *comparison) environment(p Pair) error {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
 		c.recordBrokenReferences(p)
 		c.recordLeftData(p)
+		c.recordWrongImages(p)
 		c.predictInterruptions(p)
 	}
 	return nil

@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/risk"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/shellword"
@@ -35,6 +37,8 @@ const (
 	NewProvider Category = "provider"
 	// LeftData marks an instance or a provider whose data the application no longer sees.
 	LeftData Category = "data"
+	// WrongImage marks an instance whose new image cannot open its data.
+	WrongImage Category = "image"
 	// BrokenReference marks an object whose reference has lost its target.
 	BrokenReference Category = "reference"
 )
@@ -59,8 +63,10 @@ type Risk struct {
 // hooks, closures, gates and broken references, and reports orphaned objects as deleted.
 func (r *Review) MarkObserved() {
 	r.Hooks = nil
-	r.Risks = slices.DeleteFunc(r.Risks, func(x Risk) bool { return x.Category == BrokenReference || x.Category == LeftData }) // unchanged objects are unknown
-	r.Closures = nil                                                                                                           // provisioned objects are among the changes
+	r.Closures = nil // provisioned objects are among the changes
+
+	needAllObjects := []Category{BrokenReference, LeftData, WrongImage} // unchanged objects are unknown
+	r.Risks = slices.DeleteFunc(r.Risks, func(x Risk) bool { return slices.Contains(needAllObjects, x.Category) })
 	for i := range r.Risks {
 		x := &r.Risks[i]
 		if x.Gate = ""; x.Category == Orphaned {
@@ -147,6 +153,18 @@ func (c *comparison) recordLeftData(p Pair) {
 	}
 }
 
+// recordWrongImages assumes that the instances have the data of the old documents.
+func (c *comparison) recordWrongImages(p Pair) {
+	existing, _ := access.ExpandInstances(custody.IndexDeclarations(listObjects(p.Old))) // the closures name the failures
+	for _, w := range custody.FindWrongImages(listObjects(p.New), access.NewObjects(existing).Get) {
+		source, _ := p.New.Find(w.Source)
+		c.review.Risks = append(c.review.Risks, Risk{
+			Category: WrongImage, Object: Object{p.Environment, w.Source, source.Origin.Field(w.Path)},
+			Text: "is refused if the base was applied: " + w.Message + "; " + w.Hint,
+		})
+	}
+}
+
 func describeGate(old, new object.Object) string {
 	needs := "needs --allow-replace " + shellword.Quote(new.Kind()+"/"+new.Name())
 	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
@@ -182,6 +200,7 @@ func (r *Review) listSections() []section {
 		{titleNotReviewed, formatFiles(r.NotReviewed)},
 		{titleErrors, r.formatFailures(false)},
 		{"The base does not render", failures},
+		{"Incompatible versions", r.formatRisks("! ", WrongImage)},
 		{"Interruptions", r.formatInterruptions()},
 		{"Providers", r.formatRisks("! ", NewProvider)},
 		{"Data left behind", r.formatRisks("! ", LeftData)},

@@ -90,7 +90,13 @@ func (c *imageChoice) guardData(objects []object.Object, getLive GetterFunc) []a
 	}
 
 	wanted := cmp.Or(c.findFormat(c.chosen), c.findFormat(c.formatVersionImage()))
-	running := c.findFormat(c.field.Live)
+
+	// Only a server that has become ready shows that the data has its format.
+	running := ""
+	if c.field.Live != "" && isRolledOut(c.field.LiveObject) {
+		running = c.findFormat(c.field.Live)
+	}
+
 	for i, claim := range objects {
 		if !api.PersistentVolumeClaim.Is(claim) {
 			continue
@@ -100,13 +106,7 @@ func (c *imageChoice) guardData(objects []object.Object, getLive GetterFunc) []a
 		if live, exists := getLive(claim.Key()); exists {
 			first = cmp.Or(live.Meta().Annotations[api.AnnotationDataVersion], running)
 		}
-
-		// Only a server that has become ready shows that the data has its format by now.
-		stored := first
-		if running != "" && isRolledOut(c.field.LiveObject) {
-			stored = running
-		}
-		if !c.canOpen(wanted, stored) {
+		if stored := cmp.Or(running, first); !c.canOpen(wanted, stored) {
 			return c.rejectImage(wanted, stored)
 		}
 

@@ -44,6 +44,14 @@ func (t *tx) authorizeBlueprint(k api.Kind, written object.Object) error {
 	return nil
 }
 
+// authorizeImage requires that a user who chooses an instance's image could run it in a pod anyway.
+func (t *tx) authorizeImage(d *access.Declaration) error {
+	if d.Spec.Image == "" || !t.u.isRestricted() || t.may("create", api.Pod, d.Namespace, "") {
+		return nil
+	}
+	return apierrors.NewForbidden(resourceOf(api.ServiceInstanceKind), d.Name, fmt.Errorf("user %q cannot create pods, and so cannot choose an image", t.u.Name))
+}
+
 // updateInstances provisions again what depends on the staged classes, and says in
 // the warnings of the cause what that writes and which instances stay behind.
 func (t *tx) updateInstances(cause *outcome) error {

@@ -60,6 +60,9 @@ func (t *tx) dependency(o outcome) error {
 	if o.removed && o.key == api.ServiceClassKind.Key("", o.key.Name) {
 		return t.requireUnusedClass(o.key)
 	}
+	if d := access.ReadDeclaration(t.asks(o, api.ServiceInstanceKind)); d != nil {
+		return t.authorizeImage(d)
+	}
 	next := t.asks(o, api.DependencyKind)
 	if next.IsZero() {
 		return nil

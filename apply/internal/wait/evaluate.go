@@ -70,7 +70,7 @@ func (e *evaluator) evaluate(ctx context.Context, k object.Key, o object.Object,
 		return evaluateMissingStatus(kind), err
 	case api.Ingress.Is(o):
 		return e.evaluateIngress(ctx, o, s)
-	case e.goal.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && api.DependencyKind.Is(o):
+	case e.goal.NeedsCurrentInstances && s.Reason == api.ConditionOutdated && o.Group() == api.Group:
 		s.State = converge.Stuck
 		return s, nil
 	}

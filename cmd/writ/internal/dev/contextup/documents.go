@@ -124,7 +124,9 @@ func adaptImages(o object.Object, loaded []string, busyBox string) (object.Objec
 // completeSettings makes declared dependencies work as in a local cluster, unless the project
 // says otherwise.
 func completeSettings(b *render.Bundle) *render.Kubernetes {
-	if !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return api.DependencyKind.Is(d.Object) }) {
+	if !slices.ContainsFunc(b.Documents, func(d render.Document) bool {
+		return api.DependencyKind.Is(d.Object) || api.ServiceInstanceKind.Is(d.Object)
+	}) {
 		return b.Kubernetes
 	}
 

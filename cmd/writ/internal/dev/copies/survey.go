@@ -58,7 +58,7 @@ func surveyNamespace(ctx context.Context, c *deploy.Cluster, m *Mark) (s survey,
 
 	// What Writ generates has no label of the copy, and is the copy's unless others use Writ here.
 	hasNeighbor := len(releases.Items) > 0 || slices.ContainsFunc(objects, func(o object.Object) bool {
-		return api.DependencyKind.Is(o) && !isLabeled(o) && !isGenerated(o)
+		return (api.DependencyKind.Is(o) || api.ServiceInstanceKind.Is(o)) && !isLabeled(o) && !isGenerated(o)
 	})
 
 	s.unlisted = append(s.unlisted, unlisted...)
