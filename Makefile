@@ -68,7 +68,7 @@ full: ## Run CI with all repeats and long tests, then the suites that it leaves 
 	WRIT_FULL=1 .ci/run --no-limit
 	apt-get -qq install -y --no-install-recommends qemu-system-x86 btrfs-progs python3-django python3-mysqldb python3-psycopg2
 	CI=true WRIT_FULL=1 $(MAKE) builders tools templates classes s3 shop
-	CI=true $(MAKE) applications health faults race test-install fuzz conformance vm
+	CI=true $(MAKE) applications databases health faults race test-install fuzz conformance vm
 	env -u CI $(MAKE) restricted windows
 
 .PHONY: restricted
@@ -293,7 +293,7 @@ $(NODE)/cloudnative-pg/manager: | $(NODE)/bin/coredns
 shop-modules:
 	@$(GO) list -deps ./examples/shop/api >/dev/null
 
-kube-node applications: shop-modules control-plane $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
+kube-node applications databases: shop-modules control-plane $(BIN)/shop/docker-registry $(addprefix $(NODE)/,bin/netpol busybox.tar sync.tar)
 kube-node applications: $(if $(WRIT_FULL),$(NODE)/cloudnative-pg/manager)
 
 .PHONY: kube-node
@@ -307,6 +307,18 @@ $(BIN)/applications/miniflux.tar: $(shell find $(APPLICATION_IMAGES) -type f) $(
 .PHONY: applications
 applications: kubectl released $(BIN)/applications/miniflux.tar ## Run examples/notes, Miniflux and WordPress, and rotate their logins (needs what kube-node does, Buildah and PostgreSQL).
 	$(call runSuites,applications) $(KUBE_FLAGS)
+
+DATABASE_IMAGES := $(SYSTEMTEST)/testdata/databases/images.sh
+$(BIN)/databases/mariadb.tar: $(DATABASE_IMAGES) $(BIN)/postgres-17/bin/postgres $(BIN)/postgres-18/bin/postgres
+	$< $(@D) $(BIN)/postgres-17 $(BIN)/postgres-18
+
+.PHONY: databases
+databases: kubectl $(BIN)/databases/mariadb.tar ## Dump and load PostgreSQL and MySQL on both targets (needs what kube-node does).
+	$(call runSuites,databases) $(KUBE_FLAGS)
+
+.PHONY: bench-dump
+bench-dump: $(BIN)/databases/mariadb.tar ## Measure a dump of 1 GB beside pg_dump in the pod (needs root, Debian and micromamba).
+	$(GO) test -timeout 20m -run '^$$' -bench '^BenchmarkDump$$' -benchtime 1x $(SYSTEMTEST)
 
 # Without optimization, upstream's packages compile in half the time.
 CONFORMANCE := $(BIN)/conformance

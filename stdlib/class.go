@@ -26,6 +26,8 @@ type class struct {
 	// DumpScript is dump.sh, which prints a consistent backup. Without one, a backup
 	// copies the volume while the pod is paused.
 	DumpScript string `json:"-"`
+	// Tools come from the directory tools, if there is one.
+	Tools *tools `json:"-"`
 
 	// Title starts the names of the alerts.
 	Title string `json:"title"`
@@ -124,7 +126,7 @@ func ListClassDocuments() ([][]byte, error) {
 
 	plain, _ := fs.Glob(classFiles, "classes/*/documents.yaml") // the pattern is valid
 	for _, file := range plain {
-		text, err := classFiles.ReadFile(file)
+		text, err := readPlainDocuments(file)
 		if err != nil {
 			return nil, err
 		}
@@ -198,6 +200,11 @@ func readClass(dir string) (class, error) {
 		return class{}, err
 	}
 
+	c.Tools, err = readTools(dir, c.Binding.Type)
+	if err != nil {
+		return class{}, err
+	}
+
 	if c.NeedsSyncAttribute {
 		functions, err := classFiles.ReadFile("classes/durability.sh")
 		if err != nil {
@@ -223,7 +230,7 @@ func (c class) DefaultPodImage() (string, error) {
 
 // convertYAMLFile returns a file of classes/ as JSON.
 func convertYAMLFile(name string) (string, error) {
-	data, err := classFiles.ReadFile("classes/" + name)
+	data, err := readPlainDocuments("classes/" + name)
 	if err == nil {
 		data, err = yaml.YAMLToJSONStrict(data)
 	}

@@ -29,8 +29,22 @@ func (p *problems) validateServiceClass(c *api.ServiceClass) {
 	}
 	p.validateTemplates(c)
 	p.validateVersions(c.Spec.Versions)
+	p.validateTools(c.Spec.Tools)
 	if overlap := c.Spec.Binding.OverlapSeconds; overlap != nil && *overlap < 10 {
 		p.invalid(".spec.binding.overlapSeconds", "must be at least 10, because pods get a new password within about 5 seconds")
+	}
+}
+
+func (p *problems) validateTools(tools *api.ClassTools) {
+	if tools == nil {
+		return
+	}
+
+	if len(tools.Dump) == 0 || len(tools.Load) == 0 {
+		p.invalid(".spec.tools", "needs the commands dump and load")
+	}
+	if tools.Format != "" {
+		p.oneOf(".spec.tools.format", tools.Format, api.FormatPostgreSQL, api.FormatMySQL)
 	}
 }
 

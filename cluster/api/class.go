@@ -58,6 +58,8 @@ type ServiceClassSpec struct {
 	Params *runtime.RawExtension `json:"params,omitempty"`
 	// Versions lets a ServiceInstance choose the version of its server.
 	Versions *ClassVersions `json:"versions,omitempty"`
+	// Tools are the programs that 'writ dump' and 'writ load' run.
+	Tools *ClassTools `json:"tools,omitempty"`
 	// Binding describes the files that are mounted into a consumer's pods.
 	Binding BindingTemplate `json:"binding,omitempty,omitzero"`
 }

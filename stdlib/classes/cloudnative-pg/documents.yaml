@@ -6,6 +6,7 @@ serviceClass:
   spec:
     blueprint: cloudnative-pg
     versions: {image: "ghcr.io/cloudnative-pg/postgresql:${version}"}
+    tools: {{toolsOf "postgres"}}
     binding: {type: postgresql, passwords: true}
     params:
       type: object

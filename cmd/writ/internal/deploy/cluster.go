@@ -34,6 +34,7 @@ type Connector struct {
 	Environments []string
 
 	detectsTarget bool
+	skipsBuilds   bool
 }
 
 // Cluster is a cluster that releases are applied to. Callers close it.
@@ -225,6 +226,12 @@ func (c *Cluster) FindNamespace(ctx context.Context, kind api.Kind, name string)
 
 // Load builds the images of one environment, renders and validates it, and opens its cluster.
 func (f Connector) Load(ctx context.Context, p *project.Project) (*project.Environment, *Cluster, error) {
+	return f.loadProject(ctx, p, nil)
+}
+
+// LoadWithoutImages is Load for a command that runs none of the project's images.
+func (f Connector) LoadWithoutImages(ctx context.Context, p *project.Project) (*project.Environment, *Cluster, error) {
+	f.skipsBuilds = true
 	return f.loadProject(ctx, p, nil)
 }
 

@@ -71,7 +71,7 @@ type imagePlatform struct {
 // the one that all nodes have, or else for this machine's.
 func (f Connector) buildImages(ctx context.Context, p *project.Project, request destination.Request, saved *apply.Plan) (imagePlatform, error) {
 	e, err := p.Environment()
-	if err != nil {
+	if err != nil || f.skipsBuilds {
 		return imagePlatform{}, err
 	}
 	images, planned := separatePlannedImages(p, e, saved)

@@ -68,6 +68,8 @@ var kubernetesCommands = []commandCase{
 	{"delete commands -n commands --yes", true, `pass --target kube`},
 	{"offer approve web commands/Deployment/tool", true, `is Kubernetes.*writ.dev/approved`},
 	{"offer revoke web commands/Deployment/tool", true, `is Kubernetes.*writ.dev/approved`},
+	{"dump absent", true, `declares no instance absent`},
+	{"load absent -", true, `declares no instance absent`},
 	{"rotate tool-web", true, `is Kubernetes.*writ.dev/rotate`},
 	{"backup cluster.backup", true, `is Kubernetes.*etcd`},
 	{"restore cluster.backup --volumes", true, `is Kubernetes.*etcd`},

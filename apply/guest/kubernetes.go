@@ -1,0 +1,97 @@
+package guest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// lowerObjects compiles the release with the Guest in it, and keeps the Guest's objects.
+func (g *Guest) lowerObjects(ctx context.Context) error {
+	documents, err := g.compile(ctx, g.options.Release)
+	if err != nil {
+		return err
+	}
+	label, err := g.readReleaseLabel(ctx, documents)
+	if err == nil && label != g.options.Release {
+		documents, err = g.compile(ctx, label)
+	}
+	if err != nil {
+		return err
+	}
+
+	// A policy isolates the pods that it selects. Before the release enforces its
+	// Dependencies, the Guest's policy would therefore lock the other consumers out.
+	isEnforced := map[string]bool{}
+	for _, d := range documents {
+		if lower.IsDefaultPolicy(d.Object) {
+			live, err := request.Get(ctx, g.client, d.Object.Key())
+			if err != nil {
+				return err
+			}
+			isEnforced[d.Object.Namespace()] = !live.IsZero()
+		}
+	}
+
+	for _, d := range documents {
+		switch o := d.Object; {
+		case o.Key() == g.job.Key():
+			g.job = o
+		case o.Meta().Annotations[lower.AnnotationConsumer] != access.NameConsumer(g.options.Dependency):
+		case !lower.IsPolicy(o) || isEnforced[o.Namespace()]:
+			g.needs = append(g.needs, o)
+		}
+	}
+
+	i := slices.IndexFunc(g.needs, func(o object.Object) bool { return o.Key() == lower.FindBindingKey(g.options.Dependency) })
+	if i < 0 {
+		return errors.New("the instance gives no binding; 'writ plan' says why")
+	}
+	g.binding = g.needs[i]
+	return g.chooseLogin(ctx, documents)
+}
+
+func (g *Guest) compile(ctx context.Context, release string) ([]render.Document, error) {
+	get := func(k object.Key) (object.Object, error) { return request.Get(ctx, g.client, k) }
+	list := func(kind api.Kind, namespace string) ([]object.Object, error) {
+		found, err := g.client.List(ctx, kind, api.ListOptions{Namespace: namespace})
+		if err != nil {
+			return nil, err
+		}
+		return found.Items, nil
+	}
+
+	// Without GetLive, an instance can be dumped while the project has a version that a plan refuses.
+	documents := slices.Concat(g.options.Bundle.Documents, []render.Document{{Object: g.job}, {Object: g.binding}})
+	documents, _, err := lower.Compile(documents, lower.Options{
+		Release: release, Settings: *cmp.Or(g.options.Bundle.Kubernetes, new(render.Kubernetes)),
+		GetService: get, List: list, Serves: func(_, _ string) bool { return false },
+	})
+	if err != nil {
+		return nil, err
+	}
+	return lower.FillSecrets(documents, nil, "")
+}
+
+// readReleaseLabel returns the release that the live policies select, which a rename does not change.
+func (g *Guest) readReleaseLabel(ctx context.Context, documents []render.Document) (string, error) {
+	for _, d := range slices.Backward(documents) { // instances come last
+		if lower.FindRelease(d.Object) == "" || d.Object.Namespace() != g.job.Namespace() {
+			continue
+		}
+
+		live, err := request.Get(ctx, g.client, d.Object.Key())
+		if label := lower.FindRelease(live); err != nil || label != "" {
+			return label, err
+		}
+	}
+	return g.options.Release, nil
+}

@@ -1,0 +1,29 @@
+package api
+
+// The values of ClassTools.Format.
+const (
+	FormatPostgreSQL = "postgresql"
+	FormatMySQL      = "mysql"
+)
+
+// ClassTools are the commands that copy the data of an instance. They run as user 999 in a
+// temporary pod, which is a consumer of the instance. The binding's files are in
+// $SERVICE_BINDING_ROOT/instance, and its entry uri is in $WRIT_URI.
+type ClassTools struct {
+	// Image has the programs, a shell, and coreutils or BusyBox. The server's image is used
+	// by default, and for an instance that sets its version or image.
+	Image string `json:"image,omitempty"`
+	// Format is "postgresql" or "mysql" for SQL of that dialect. Writ then detects a file that
+	// is cut off, and removes owners, grants and definers. By default, the stream is not changed.
+	Format string `json:"format,omitempty"`
+	// Check is repeated until the login works, and prints one line that identifies the server.
+	Check []string `json:"check,omitempty"`
+	// Dump prints the data. Required.
+	Dump []string `json:"dump"`
+	// Load reads a dump from its input, and must refuse an instance that has data. At the end
+	// of the input it must run sh -c "$WRIT_CONFIRM", which fails unless the input was whole.
+	// After any failure, it must undo its changes. Required.
+	Load []string `json:"load"`
+	// Unpack reads one of pg_dump's archives, and prints it as SQL.
+	Unpack []string `json:"unpack,omitempty"`
+}

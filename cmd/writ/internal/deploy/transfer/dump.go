@@ -1,0 +1,117 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy/sqlstream"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// Dump writes the data of an instance. It replaces a file only with a whole dump.
+func Dump(ctx context.Context, f deploy.Connector, p *project.Project, o Options) (*Result, error) {
+	signal.Ignore(syscall.SIGPIPE) // a closed pipe must not prevent the cleanup
+
+	s, err := prepareSession(ctx, f, p, "dump", o)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close(ctx)
+
+	if s.otherProvider != "" {
+		return nil, fmt.Errorf("for instance %s, the cluster uses %s, but the project names %s; "+
+			"to dump the first, undo the change of provider in the project; to dump the second, apply it", o.Instance, s.otherProvider, s.result.Server)
+	}
+
+	err = writeOutput(o.File, s.ui.Out, func(w io.Writer) error {
+		if err := s.start(ctx, o.Timeout); err != nil {
+			return err
+		}
+		return s.copyDump(ctx, w)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("dump %s: %w", o.Instance, err)
+	}
+
+	s.ui.Step("dumped", "%s of instance %s", formatSize(s.result.Bytes), o.Instance)
+	return &s.result, nil
+}
+
+func writeOutput(path string, stdout io.Writer, fill func(io.Writer) error) error {
+	if path == "-" {
+		return fill(stdout)
+	}
+
+	var fillError error
+	err := atomicfile.Write(path, atomicfile.Options{Mode: 0o600, Secret: true}, func(file *os.File) error {
+		if strings.HasSuffix(path, ".gz") {
+			zipped := gzip.NewWriter(file)
+			fillError = cmp.Or(fill(zipped), zipped.Close())
+		} else {
+			fillError = fill(file)
+		}
+		return fillError
+	})
+
+	switch {
+	case atomicfile.IsDiskFull(err):
+		return fmt.Errorf("the disk of %s is full, so the file was not written; free some space, or choose another place", path)
+	case fillError != nil:
+		return fmt.Errorf("%w; %s was not written", fillError, path)
+	}
+	return err
+}
+
+func (s *session) copyDump(ctx context.Context, output io.Writer) (err error) {
+	var written meter
+	defer written.showProgress(ctx, s.ui, "dumping")()
+	output = io.MultiWriter(output, &written)
+
+	if s.tools.Format == api.FormatMySQL { // its tool has no option to omit definers
+		dump := startPipe(func(w io.Writer) error { return s.copyWholeOutput(ctx, s.tools.Dump, nil, w) })
+		defer dump.Close()
+		_, err = sqlstream.Rewrite(output, dump, s.tools.Format)
+	} else {
+		err = s.copyWholeOutput(ctx, s.tools.Dump, nil, output)
+	}
+
+	s.result.Bytes = written.Load()
+	return err
+}
+
+// copyWholeOutput runs a tool. A runtime can report success and lose the end of the output, so
+// a random mark follows it. The last lines are withheld until then, because they say that a dump is complete.
+func (s *session) copyWholeOutput(ctx context.Context, tool []string, input io.Reader, output io.Writer) error {
+	mark := rand.Text()
+	w := &withholder{output: output, size: 512}
+	log, err := s.runCommand(ctx, buildShellCommand(`"$@" && printf `+mark, tool...), input, w)
+	if err != nil && strings.Contains(log, "version") {
+		return fmt.Errorf("%w; --image selects the tools of another version", err)
+	}
+	if err != nil {
+		return err
+	}
+
+	rest, isWhole := bytes.CutSuffix(w.held, []byte(mark))
+	if !isWhole {
+		return errors.New("the end of the stream was lost on its way from the pod; try again")
+	}
+	if log != "" {
+		s.ui.Warnf("%s", log)
+	}
+	_, err = output.Write(rest)
+	return err
+}

@@ -1,0 +1,186 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// instance is an instance as an environment provides it.
+type instance struct {
+	// declared and consumers are as the programs have written them.
+	declared  *access.Declaration
+	consumers []*api.Dependency
+	// dependency leads the tools' Job to the provider.
+	dependency *api.Dependency
+	tools      *api.ClassTools
+	// image is empty if it is unknown.
+	image string
+}
+
+// resolveInstance finds [NAMESPACE/]NAME in an environment, and binds a Job to it.
+func resolveInstance(ctx context.Context, c *deploy.Cluster, e *project.Environment, name, job string) (*instance, error) {
+	objects := listUnboundDeclarations(e)
+	state := access.NewObjects(objects)
+	declared, err := findDeclaration(state, name)
+	if err != nil {
+		return nil, err
+	}
+
+	lookup := &lookup{ctx: ctx, cluster: c, documents: state}
+	access.FindClassOperator(lookup, declared.Spec.Class) // it reads the classes that only the cluster has
+	for _, p := range e.Spec.Providers {
+		access.FindClassOperator(lookup, p.Target.Class)
+	}
+	dependency, err := bindDependency(buildDependency(declared, job), objects, e.Spec.Providers, lookup.fetched)
+	if err := cmp.Or(lookup.err, err); err != nil {
+		return nil, err
+	}
+
+	provided := applyProvider(declared, dependency)
+	class := access.Find[api.ServiceClass](lookup, api.ServiceClassKind.Key("", provided.Spec.Class))
+	if class == nil {
+		return nil, fmt.Errorf("ServiceClass %s does not exist; add it to the project", provided.Spec.Class)
+	}
+	if class.Spec.Tools == nil {
+		return nil, fmt.Errorf("the class %s of instance %s has no tools to dump and load; set spec.tools in its ServiceClass, as postgres, mysql and cloudnative-pg do", class.Name, name)
+	}
+
+	found := &instance{declared: declared, dependency: dependency, tools: class.Spec.Tools, image: class.Spec.Tools.Image}
+	if found.image == "" || provided.Spec.Version != "" || provided.Spec.Image != "" {
+		found.image = cmp.Or(access.FindServerImage(lookup, provided), found.image)
+	}
+	for _, d := range access.ListDependencies(state, declared.Namespace) {
+		if d.Spec.Target.Use == declared.Name || access.InstanceKey(d) == declared.Key() {
+			found.consumers = append(found.consumers, d)
+		}
+	}
+	return found, lookup.err
+}
+
+// listUnboundDeclarations returns the documents of Writ's kinds before providers have replaced any.
+func listUnboundDeclarations(e *project.Environment) (objects []object.Object) {
+	isListed := map[object.Key]bool{}
+	for _, program := range e.Programs {
+		for _, d := range program.Bundle.Documents {
+			if k := d.Object.Key(); k.Group == api.Group && !isListed[k] {
+				isListed[k] = true
+				objects = append(objects, d.Object)
+			}
+		}
+	}
+	return objects
+}
+
+func findDeclaration(s access.State, name string) (*access.Declaration, error) {
+	var matches []*access.Declaration
+	var names []string
+	for _, d := range access.ListDeclarations(s, "") {
+		fullName := d.Namespace + "/" + d.Name
+		names = append(names, fullName)
+		if name == d.Name || name == fullName {
+			matches = append(matches, d)
+		}
+	}
+
+	slices.Sort(names)
+	choices := cmp.Or(strings.Join(names, ", "), "none")
+	switch len(matches) {
+	case 0:
+		return nil, fmt.Errorf("the project declares no instance %s; it has %s", name, choices)
+	case 1:
+		return matches[0], nil
+	}
+	return nil, fmt.Errorf("several namespaces have an instance %s; name one of %s", name, choices)
+}
+
+func buildDependency(declared *access.Declaration, job string) *api.Dependency {
+	target := api.DependencyTarget{Class: declared.Spec.Class, Use: declared.Name}
+	policy := ""
+	if declared.Tenancy() == api.InstanceShared { // a provider's class changes its name
+		target = declared.Shorthand.Spec.Target
+		policy = declared.Spec.DeletionPolicy
+	}
+
+	return &api.Dependency{
+		ObjectMeta: metav1.ObjectMeta{Namespace: declared.Namespace, Name: job},
+		Spec: api.DependencySpec{
+			Consumer: api.WorkloadReference{Kind: api.Job.Kind, Name: job}, Target: target, DeletionPolicy: policy,
+			BindingName: "instance", Env: &map[string]string{"WRIT_URI": "uri"},
+		},
+	}
+}
+
+// bindDependency leads a Dependency to its provider. The result never provisions an instance.
+func bindDependency(d *api.Dependency, others []object.Object, providers []render.Provider, classes []object.Object) (*api.Dependency, error) {
+	unbound, err := api.Encode(api.DependencyKind, d)
+	if err != nil {
+		return nil, err
+	}
+	bundle, err := render.FromObjects(append(slices.Clone(others), unbound)).Bind(providers, classes...)
+	if err != nil {
+		return nil, err
+	}
+
+	i := slices.IndexFunc(bundle.Documents, func(doc render.Document) bool { return doc.Object.Key() == unbound.Key() })
+	bound := *render.DecodeDependency(bundle.Documents[i].Object)
+	if bound.Spec.Target.Provisions() {
+		bound.Spec.Target = api.DependencyTarget{Class: bound.Spec.Target.Class, Use: bound.TargetService().Name}
+		bound.Spec.DeletionPolicy = ""
+	}
+	return &bound, nil
+}
+
+// applyProvider returns a declaration with the class and the name that its provider gives it.
+func applyProvider(declared *access.Declaration, bound *api.Dependency) *access.Declaration {
+	class := bound.Spec.NameClass()
+	if class == declared.Spec.Class {
+		return declared
+	}
+
+	provided := *declared
+	provided.Spec = api.ServiceInstanceSpec{Class: class, Version: declared.Spec.Version}
+	if declared.Shorthand != nil {
+		shorthand := *declared.Shorthand
+		shorthand.Spec.Target.Class = class
+		provided.Name = shorthand.TargetService().Name
+	}
+	return &provided
+}
+
+// lookup is an access.Getter that reads from the cluster what the documents lack.
+type lookup struct {
+	ctx       context.Context
+	cluster   *deploy.Cluster
+	documents access.State
+
+	fetched []object.Object
+	// err is the first failure.
+	err error
+}
+
+func (l *lookup) Get(k object.Key) (object.Object, bool) {
+	if o, ok := l.documents.Get(k); ok || k.Name == "" || k.Group == api.Group && l.cluster.IsKubernetes() {
+		return o, ok
+	}
+
+	o, err := l.cluster.Direct.Get(l.ctx, k)
+	if err == nil {
+		l.fetched = append(l.fetched, o)
+	} else if !apierrors.IsNotFound(err) && l.err == nil {
+		l.err = fmt.Errorf("read %s: %w", k, err)
+	}
+	return o, err == nil
+}

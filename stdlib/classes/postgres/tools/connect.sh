@@ -1,0 +1,2 @@
+export PGUSER="$username" PGPASSWORD="$password" PGCONNECT_TIMEOUT=5
+database=postgresql://$address

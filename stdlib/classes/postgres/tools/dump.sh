@@ -1,0 +1,1 @@
+exec pg_dump -w --no-owner --no-privileges --no-tablespaces -d "$database"

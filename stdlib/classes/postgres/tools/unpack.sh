@@ -1,0 +1,2 @@
+pg_restore --no-tablespaces -f -
+cat >/dev/null
