@@ -105,7 +105,7 @@ func forEachShell(t *testing.T, class string, test func(*testing.T, *server)) {
 	t.Run("host", func(t *testing.T) { test(t, newServer(t, class)) })
 	t.Run("busybox", func(t *testing.T) {
 		s := newServer(t, class)
-		s.useBusyBox("initdb", "postgres", "psql", "redis-server", "redis-cli")
+		s.useBusyBox("initdb", "pg_resetwal", "postgres", "psql", "redis-server", "redis-cli")
 		test(t, s)
 	})
 }

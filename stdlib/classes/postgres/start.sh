@@ -34,6 +34,8 @@ if [ ! -d $PGDATA ]; then
   fi
   rm -rf /data/new
   initdb -D /data/new -E UTF8 -U postgres
+  # Single-user mode would give extensions the low OIDs of built-in objects, which pg_dump omits.
+  pg_resetwal -o 16384 /data/new >/dev/null
   printf '%s\n' 'local all postgres trust' 'host app +app all scram-sha-256' >/data/new/pg_hba.conf
   printf '%s\n' 'CREATE ROLE app' 'CREATE DATABASE app OWNER app' | postgres --single -D /data/new -c exit_on_error=on postgres
   sync /data/new/pg_hba.conf
