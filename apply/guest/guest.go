@@ -29,9 +29,9 @@ import (
 )
 
 const (
-	// These labels name the Job of an object.
-	labelJob       = "writ.dev/guest"
-	labelNamespace = "writ.dev/guest-namespace"
+	// These labels name the Job of an object. Writ's cluster reserves the prefix writ.dev for itself.
+	labelJob       = "writ-guest-job"
+	labelNamespace = "writ-guest-namespace"
 
 	lease = 2 * time.Minute
 )

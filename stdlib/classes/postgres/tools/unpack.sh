@@ -1,2 +1,1 @@
 pg_restore --no-tablespaces -f -
-cat >/dev/null

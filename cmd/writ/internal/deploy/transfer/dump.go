@@ -96,8 +96,13 @@ func (s *session) copyDump(ctx context.Context, output io.Writer) (err error) {
 // a random mark follows it. The last lines are withheld until then, because they say that a dump is complete.
 func (s *session) copyWholeOutput(ctx context.Context, tool []string, input io.Reader, output io.Writer) error {
 	mark := rand.Text()
+	script := `"$@" && printf ` + mark
+	if input != nil {
+		script += drainScript
+	}
+
 	w := &withholder{output: output, size: 512}
-	log, err := s.runCommand(ctx, buildShellCommand(`"$@" && printf `+mark, tool...), input, w)
+	log, err := s.runCommand(ctx, buildShellCommand(script, tool...), input, w)
 	if err != nil && strings.Contains(log, "version") {
 		return fmt.Errorf("%w; --image selects the tools of another version", err)
 	}

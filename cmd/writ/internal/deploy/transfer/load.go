@@ -83,7 +83,7 @@ func (s *session) loadFile(ctx context.Context, file io.Reader) (sqlstream.Summa
 	})()
 
 	var received tail
-	_, err := s.runCommand(patient, buildShellCommand(receiveScript), input, &received)
+	_, err := s.runCommand(patient, buildShellCommand(receiveScript), input, io.MultiWriter(&received, closeOnWrite{input}))
 	switch {
 	case ctx.Err() != nil:
 		err = inputError{errInterrupted}

@@ -32,14 +32,19 @@ mkfifo /tmp/writ-input || exit
 sleep 2147483647 &
 wait`
 
-// receiveScript prints the number of bytes that it has passed to the load command.
+// receiveScript prints the number of bytes that it has passed to the load command, when the
+// input or the command has ended.
 const receiveScript = `until [ -p /tmp/writ-input ]; do sleep 0.1; done
 exec 3>/tmp/writ-input
 : >/tmp/writ-started
 mkfifo /tmp/writ-count
 wc -c </tmp/writ-count 3>&- &
-tee /tmp/writ-count >&3
+tee /tmp/writ-count >&3` + drainScript
+
+// drainScript ends a script. containerd does not end a command while its input is unread.
+const drainScript = `
 status=$?
+cat >/dev/null
 wait
 exit $status`
 

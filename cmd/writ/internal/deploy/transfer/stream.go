@@ -19,6 +19,11 @@ func startPipe(produce func(io.Writer) error) *io.PipeReader {
 	return r
 }
 
+// closeOnWrite closes a stream when something is written to it.
+type closeOnWrite struct{ stream io.Closer }
+
+func (c closeOnWrite) Write(p []byte) (int, error) { return len(p), c.stream.Close() }
+
 // meter counts the bytes that are written to it.
 type meter struct{ atomic.Int64 }
 
