@@ -313,7 +313,7 @@ $(BIN)/databases/mariadb.tar: $(DATABASE_IMAGES) $(BIN)/postgres-17/bin/postgres
 	$< $(@D) $(BIN)/postgres-17 $(BIN)/postgres-18
 
 .PHONY: databases
-databases: kubectl $(BIN)/databases/mariadb.tar ## Dump and load PostgreSQL and MySQL on both targets (needs what kube-node does).
+databases: kubectl $(BIN)/databases/mariadb.tar ## Dump and load PostgreSQL and MySQL on both targets (needs what kube-node does, and MariaDB).
 	$(call runSuites,databases) $(KUBE_FLAGS)
 
 .PHONY: bench-dump

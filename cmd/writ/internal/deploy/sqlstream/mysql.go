@@ -29,8 +29,6 @@ func (r *rewriter) rewriteMySQL(p piece) ([]byte, error) {
 	switch {
 	case p.kind == command && !delimiterCommand.Match(p.text):
 		return nil, fmt.Errorf("a load cannot run the client's command %.2s; put all statements in one file", p.text)
-	case p.kind == command:
-		r.rest = bytes.TrimLeft(r.rest, "\r") // the client would take it for a part of the delimiter
 	case useDatabase.Match(p.code):
 		if bytes.Contains(p.text, []byte("\n")) {
 			return nil, fmt.Errorf("end the line of USE with %q", r.delimiter)

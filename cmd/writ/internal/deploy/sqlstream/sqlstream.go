@@ -109,6 +109,9 @@ func (r *rewriter) copyPiece(w io.Writer) error {
 	switch {
 	case p.kind == filler:
 		err = r.readMarks(p)
+		if r.isMySQL { // its client would take a CR for a part of a statement or a delimiter
+			text = bytes.ReplaceAll(text, []byte("\r"), nil)
+		}
 	case r.isMySQL:
 		text, err = r.rewriteMySQL(p)
 	default:
