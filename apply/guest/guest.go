@@ -160,6 +160,9 @@ func (g *Guest) renewLease(ctx context.Context) {
 
 // Close removes what Start has created.
 func (g *Guest) Close(ctx context.Context) error {
+	if len(g.created) == 0 {
+		return nil
+	}
 	if g.stopRenewal != nil {
 		g.stopRenewal()
 		g.renewal.Wait()
@@ -169,7 +172,7 @@ func (g *Guest) Close(ctx context.Context) error {
 	for _, k := range g.created {
 		errs = append(errs, g.remove(ctx, k))
 	}
-	return errors.Join(append(errs, g.updateLogins(ctx, false))...)
+	return errors.Join(append(errs, g.updateLogins(ctx, false), g.refreshProvider(ctx, false))...)
 }
 
 func (g *Guest) remove(ctx context.Context, k object.Key) error {

@@ -11,6 +11,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -22,8 +23,8 @@ import (
 const (
 	// userPrefix starts the name of a temporary login. The name of its Job follows.
 	userPrefix = "writ_guest_"
-	// annotationRefresh makes a kubelet refresh the files of a provider's pod at once.
-	annotationRefresh = "writ.dev/guest-login"
+	// annotationRefresh makes a node refresh the files of a provider's pod at once.
+	annotationRefresh = "writ-guest-login"
 )
 
 // login is a Guest's entry in a provider's Secret on Kubernetes.
@@ -92,7 +93,7 @@ func (g *Guest) updateLogins(ctx context.Context, addsOwn bool) error {
 		return nil
 	}
 
-	isChanged, err := g.editObject(ctx, g.login.secret, func(tree map[string]any) error {
+	return g.editObject(ctx, g.login.secret, func(tree map[string]any) error {
 		logins, _, _ := unstructured.NestedStringMap(tree, "data")
 		for name := range logins {
 			job, isTemporary := strings.CutPrefix(name, userPrefix)
@@ -114,25 +115,30 @@ func (g *Guest) updateLogins(ctx context.Context, addsOwn bool) error {
 		}
 		return setSecretValue(tree, g.login.username, g.login.password)
 	})
-	if err != nil || !isChanged {
-		return err
-	}
-	return g.refreshProvider(ctx, addsOwn)
 }
 
 // refreshProvider sets or removes annotationRefresh on the provider's pods.
 func (g *Guest) refreshProvider(ctx context.Context, isMarked bool) error {
-	pods, err := g.client.List(ctx, api.Pod, api.ListOptions{Namespace: g.job.Namespace()})
+	if !g.options.Dependency.Spec.Target.Provisions() {
+		return nil
+	}
+
+	service, err := request.Get(ctx, g.client, api.Service.Key(g.job.Namespace(), g.options.Dependency.TargetService().Name))
+	if err != nil || service.IsZero() {
+		return err
+	}
+	selector, _, err := unstructured.NestedStringMap(service.Tree(), "spec", "selector")
+	if err != nil || len(selector) == 0 {
+		return err
+	}
+
+	pods, err := g.client.List(ctx, api.Pod, api.ListOptions{Namespace: g.job.Namespace(), LabelSelector: labels.Set(selector).String()})
 	if err != nil {
 		return err
 	}
 
 	for _, pod := range pods.Items {
-		if !lower.MountsLogins(pod, g.login.secret) {
-			continue
-		}
-
-		_, err := g.editObject(ctx, pod.Key(), func(tree map[string]any) error {
+		err := g.editObject(ctx, pod.Key(), func(tree map[string]any) error {
 			if isMarked {
 				return unstructured.SetNestedField(tree, g.job.Name(), "metadata", "annotations", annotationRefresh)
 			}
@@ -147,24 +153,24 @@ func (g *Guest) refreshProvider(ctx context.Context, isMarked bool) error {
 }
 
 // editObject changes a live object if it exists, and starts again after a conflict.
-func (g *Guest) editObject(ctx context.Context, k object.Key, change func(tree map[string]any) error) (isChanged bool, _ error) {
+func (g *Guest) editObject(ctx context.Context, k object.Key, change func(tree map[string]any) error) error {
 	for {
 		live, err := request.Get(ctx, g.client, k)
 		if err != nil || live.IsZero() {
-			return false, err
+			return err
 		}
 
 		tree := live.Tree()
 		if err := change(tree); err != nil || reflect.DeepEqual(tree, live.Tree()) {
-			return false, err
+			return err
 		}
 		edited, err := object.FromTree(tree)
 		if err != nil {
-			return false, err
+			return err
 		}
 
 		if _, err := g.client.Update(ctx, edited); !apierrors.IsConflict(err) {
-			return err == nil, err
+			return err
 		}
 	}
 }

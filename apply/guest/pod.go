@@ -26,6 +26,9 @@ func (g *Guest) AwaitPod(ctx context.Context, report func(obstacle string)) (str
 	shown := ""
 	for began := time.Now(); sleep.For(ctx, min(20*time.Millisecond+time.Since(began)/20, time.Second)); {
 		name, obstacle, err := g.inspectPod(ctx)
+		if name != "" && (!g.options.IsKubernetes || g.HasNewLogin()) {
+			return name, g.refreshProvider(ctx, true) // the login exists by now
+		}
 		if name != "" || err != nil && ctx.Err() == nil {
 			return name, err
 		}

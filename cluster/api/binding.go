@@ -28,6 +28,9 @@ const (
 	// RotateNow is a suffix for the value of AnnotationRotate that revokes the old
 	// passwords immediately.
 	RotateNow = "/now"
+	// RotateWithoutDelay is a value of AnnotationRotate for a consumer that retries its login.
+	// It gets the password at once, possibly before the provider does.
+	RotateWithoutDelay = "writ.dev/without-delay"
 	// PathBindingFiles, followed by "namespace/pod", serves a pod's BindingFiles to
 	// its node.
 	PathBindingFiles = "/writ/v1/binding-files/"

@@ -29,9 +29,19 @@ func (e incompleteError) Error() string { return string(e) }
 
 // bindingSet is what the worker last wrote.
 type bindingSet struct {
+	// stale asks for a refresh before the next is due.
+	stale chan struct{}
+
 	mu      sync.Mutex
 	files   map[string]string
 	renewAt time.Time
+}
+
+func (s *bindingSet) requestRefresh() {
+	select {
+	case s.stale <- struct{}{}:
+	default:
+	}
 }
 
 func (w *Worker) hasBindings() bool { return w.pod.Annotations[api.AnnotationBindings] != "" }
@@ -76,6 +86,7 @@ func (w *Worker) refreshBindings(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-w.bindings.stale:
 		case <-time.After(api.BindingRefresh):
 		}
 

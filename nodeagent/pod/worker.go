@@ -134,9 +134,10 @@ func New(o Options) *Worker {
 	w := &Worker{
 		o: o, pod: o.Pod, log: o.Logger.With("pod", o.Pod.Namespace+"/"+o.Pod.Name),
 		wake: make(chan struct{}, 1), freed: make(chan struct{}), probes: map[*container]context.CancelFunc{},
-		stopped: make(chan struct{}),
-		machine: newMachine(o.Pod, o.Now()),
-		volumes: volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
+		stopped:  make(chan struct{}),
+		machine:  newMachine(o.Pod, o.Now()),
+		volumes:  volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
+		bindings: bindingSet{stale: make(chan struct{}, 1)},
 	}
 	w.engine, _ = o.Runtime.(runtime.Engine)
 	w.durable, _ = o.Runtime.(runtime.Durable)
@@ -162,6 +163,7 @@ func (w *Worker) send(f func(*machine)) {
 // Update takes a newer version of the object.
 func (w *Worker) Update(p *corev1.Pod) {
 	if old := w.latest.Swap(p); !maps.Equal(old.Labels, p.Labels) || !maps.Equal(old.Annotations, p.Annotations) {
+		w.bindings.requestRefresh()
 		w.volumes.requestRefresh()
 	}
 	w.send(func(m *machine) { m.update(p, w.o.Now()) })

@@ -77,6 +77,10 @@ func newSchedule(v *view, d *api.Dependency, pin api.PinnedOffer) schedule {
 	if seconds := class.Spec.Binding.OverlapSeconds; seconds != nil {
 		s.overlap = time.Duration(*seconds) * time.Second
 	}
+	if d.Annotations[api.AnnotationRotate] == api.RotateWithoutDelay {
+		return s
+	}
+
 	// A provider that has yet to start reads the password then.
 	offer := access.FindOffer(v, pin.Namespace, pin.Name)
 	if !class.Spec.Binding.Passwords || offer == nil || offer.Spec.Backend.Workload == nil {

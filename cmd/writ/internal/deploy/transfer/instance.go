@@ -58,6 +58,10 @@ func resolveInstance(ctx context.Context, c *deploy.Cluster, e *project.Environm
 		return nil, fmt.Errorf("the class %s of instance %s has no tools to dump and load; set spec.tools in its ServiceClass, as postgres, mysql and cloudnative-pg do", class.Name, name)
 	}
 
+	if len(class.Spec.Tools.Check) > 0 && dependency.Spec.Target.Provisions() {
+		dependency.Annotations = map[string]string{api.AnnotationRotate: api.RotateWithoutDelay}
+	}
+
 	found := &instance{declared: declared, dependency: dependency, tools: class.Spec.Tools, image: class.Spec.Tools.Image}
 	if found.image == "" || provided.Spec.Version != "" || provided.Spec.Image != "" {
 		found.image = cmp.Or(access.FindServerImage(lookup, provided), found.image)

@@ -119,6 +119,8 @@ func (s *session) runCommand(ctx context.Context, command []string, stdin io.Rea
 	case err == nil:
 	case errors.Is(ctx.Err(), context.Canceled):
 		err = errInterrupted
+	case log.String() != "" && strings.Contains(err.Error(), "exit code"):
+		err = errors.New(log.String()) // containerd's message quotes the whole script
 	case log.String() != "":
 		err = fmt.Errorf("%s (%w)", log.String(), err)
 	}
