@@ -118,7 +118,7 @@ func TestClassMySQLCreatesDatabases(t *testing.T) {
 	s.checkStoredObjects(c)
 
 	for _, statement := range []string{
-		"USE mysql",
+		"DELETE FROM mysql.proc",
 		"SELECT * FROM mysql.global_priv",
 		"DELETE FROM mysql.db",
 		"CREATE VIEW accounts AS SELECT * FROM mysql.global_priv",
@@ -144,5 +144,5 @@ func TestClassMySQLCreatesDatabases(t *testing.T) {
 	s.restartWith("createDatabases", "true")
 	c = s.awaitMySQL("writ_a_2")
 	must(t, c.checkTrue("count(*) = 1 FROM `shadow-1`.notes"))
-	must(t, requireError(c.run("USE mysql"), "denied"))
+	must(t, requireError(c.run("SELECT * FROM mysql.global_priv"), "denied"))
 }

@@ -86,6 +86,8 @@ BEGIN NOT ATOMIC
       END IF;
       EXECUTE IMMEDIATE CONCAT('CREATE USER IF NOT EXISTS ', missing.login, ' ACCOUNT LOCK');
       EXECUTE IMMEDIATE CONCAT('GRANT ALL ON app.* TO ', missing.login);
+      -- Before MariaDB 11.3, a dump needs this to read the routines of other logins.
+      EXECUTE IMMEDIATE CONCAT('GRANT SELECT ON mysql.proc TO ', missing.login);
     END IF;
     IF EXISTS (SELECT 1 FROM db WHERE BINARY user = missing.login) AND NOT is_blocked THEN
       EXECUTE IMMEDIATE CONCAT('ALTER USER ', missing.login, ' IDENTIFIED BY PASSWORD ', QUOTE(missing.verifier),
