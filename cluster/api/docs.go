@@ -15,7 +15,7 @@ import (
 // The kinds are described where they are declared: kubectl explain shows these
 // comments.
 //
-//go:embed binding.go binding_existing.go canary.go journal.go class.go class_operator.go definition.go instance.go login.go monitor.go network.go observation.go offer.go approval.go source.go workflow.go writ.go
+//go:embed binding.go binding_existing.go canary.go journal.go class.go class_operator.go class_tools.go definition.go instance.go login.go monitor.go network.go observation.go offer.go approval.go source.go workflow.go writ.go
 var sources embed.FS
 
 // Docs returns the documentation of a struct type of one of Writ's kinds, as shown by
