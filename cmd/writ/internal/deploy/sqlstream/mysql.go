@@ -51,5 +51,5 @@ func (r *rewriter) rewriteMySQL(p piece) ([]byte, error) {
 
 // removeGroup returns text without the first group of a match.
 func removeGroup(text []byte, match []int) []byte {
-	return slices.Concat(text[:match[2]], text[match[3]:])
+	return slices.Concat(text[:match[2]], keepLineEnds(text[match[2]:match[3]]), text[match[3]:])
 }

@@ -58,7 +58,7 @@ func (r *rewriter) rewritePostgreSQL(p piece) ([]byte, error) {
 	case abortTransaction.Match(p.code):
 		return nil, errors.New("a load is one transaction, which the input cannot end; use a savepoint")
 	case disableTimeout.Match(p.code):
-		return []byte("SELECT pg_catalog.set_config(name, '0', false) FROM pg_catalog.pg_settings WHERE name = 'transaction_timeout';"), nil
+		return append(keepLineEnds(p.text), "SELECT pg_catalog.set_config(name, '0', false) FROM pg_catalog.pg_settings WHERE name = 'transaction_timeout';"...), nil
 	case setStringSyntax.Match(p.code):
 		r.hasEscapes = bytes.Contains(bytes.ToLower(p.text), []byte("off"))
 	case changeOwner.Match(p.code) && !otherChange.Match(p.code):

@@ -247,7 +247,7 @@ func (s *scanner) copyRows(w io.Writer) error {
 
 		isEnd := isLineStart && string(bytes.TrimRight(part, "\r\n")) == `\.`
 		if err == io.EOF && !isEnd {
-			return fmt.Errorf(`%w in the rows of the COPY on line %d, which must end with \.`, errCutOff, s.piece.line)
+			return fmt.Errorf(`%w in the rows of the COPY on line %d, which must end with the line "\."`, errCutOff, s.piece.line)
 		}
 		if err != nil && err != io.EOF && err != bufio.ErrBufferFull {
 			return err

@@ -89,3 +89,25 @@ func TestBadInput(t *testing.T) {
 		}
 	}
 }
+
+// FuzzRewrite requires that lines keep their numbers, and that any text passes unchanged as a string.
+func FuzzRewrite(f *testing.F) {
+	f.Add("BEGIN;\nCOPY t FROM stdin;\n1\n\\.\nALTER TABLE t\nOWNER TO a;\nSELECT $a$;$a$, E'\\''; /* /* */ */ COMMIT;\n")
+	f.Add("USE `a`;\nDELIMITER ;;\n/*!50003 CREATE*/ /*!50017 DEFINER=`a`@`%`*/ TRIGGER t;;\n# end\n")
+	f.Add("CREATE DEFINER\n=a VIEW v;\nSET\ntransaction_timeout = 0;")
+
+	f.Fuzz(func(t *testing.T, input string) {
+		quoted := "SELECT '" + strings.NewReplacer("'", "''", `\`, `\\`, "\x00", "").Replace(input) + "';"
+		for _, format := range []string{api.FormatPostgreSQL, api.FormatMySQL} {
+			var output strings.Builder
+			_, err := Rewrite(&output, strings.NewReader(input), format)
+			if err == nil && strings.Count(output.String(), "\n") != strings.Count(input, "\n") {
+				t.Errorf("%s: the lines have moved: %q", format, output.String())
+			}
+
+			if got, err := rewriteText(format, quoted); got != quoted {
+				t.Errorf("%s: the string became %q, %v", format, got, err)
+			}
+		}
+	})
+}
