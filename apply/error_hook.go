@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,8 @@ type HookError struct {
 	resumeHint string
 	// hasRolloutPolicies says that those were committed before the hook.
 	hasRolloutPolicies bool
+	// changed are the existing objects that were changed for the hooks.
+	changed []string
 	// isAbandoned says that a rollback has started, which stops the hook.
 	isAbandoned bool
 	// isReverted says that the rollback was committed.
@@ -50,8 +53,12 @@ func (e *HookError) buildDiagnostics() diag.List {
 	state, hint := "the release was not applied", cmp.Or(e.resumeHint, record.ResumeHint)
 	switch e.Phase {
 	case PhasePre:
+		if len(e.changed) > 0 {
+			state = "only what the hooks need was applied, including the changes to " + some(e.changed)
+			hint = "if one of these changes is the cause, correct or revert it; then " + hint
+		}
 		if e.hasRolloutPolicies {
-			state += ", but its rollout policies were, which keep connections open until an apply or a rollback completes"
+			state += "; its rollout policies were applied, which keep connections open until an apply or a rollback completes"
 		}
 	case PhasePost:
 		state = "the changes remain applied"
@@ -84,6 +91,17 @@ func (e *HookError) buildDiagnostics() diag.List {
 		Code: "HOOK", Pos: e.Pos, Object: e.Key.String(),
 		Message: fmt.Sprintf("%s hook: %s; %s", adjective, cause, state), Hint: hint,
 	}}
+}
+
+// listPreparedUpdates names the existing objects that the plan changes before its hooks.
+func (p *Plan) listPreparedUpdates() (names []string) {
+	for _, o := range p.Objects {
+		isPrepared := func(s Stage) bool { return s.Phase == PhasePrepare && slices.Contains(s.Objects, o.Key) }
+		if o.Action == Update && slices.ContainsFunc(p.Stages, isPrepared) {
+			names = append(names, o.Key.String())
+		}
+	}
+	return names
 }
 
 // hookTimeoutError is the cause of a HookError whose hook is still running.

@@ -61,8 +61,8 @@ func describeDepartures(departures []custody.Departure, next *render.Bundle) (le
 // adviseOnMove returns the line that keeps an instance, if only its name is to change.
 func adviseOnMove(d custody.Departure, next *render.Bundle) string {
 	old, successor := d.Store.Instance, d.Successors[0].Store.Instance
-	isRenamed := d.IsRemoved && old != nil && successor != nil
-	if !isRenamed || old.Namespace != successor.Namespace || old.Spec.Class != successor.Spec.Class {
+	dependency, isDeclared := next.Find(d.Successors[0].Dependency)
+	if !d.IsRenamed || !isDeclared {
 		return "copy the data first; for a database, use 'writ dump' and 'writ load' (docs/databases.md)"
 	}
 	if _, isNamed := next.Find(successor.Key()); isNamed {
@@ -70,7 +70,6 @@ func adviseOnMove(d custody.Departure, next *render.Bundle) string {
 	}
 
 	kept := *old
-	dependency, _ := next.Find(d.Successors[0].Dependency)
 	if declared := access.ReadDeclaration(dependency.Object); declared != nil {
 		kept.Spec.Params = declared.Spec.Params
 		kept.Spec.DeletionPolicy = declared.Spec.DeletionPolicy

@@ -66,6 +66,9 @@ func compareSettings(p Pair) (changes []Setting) {
 		return nil
 	}
 	old, next := listSettings(p.OldTarget, p.OldDestination, p.Old), listSettings(p.NewTarget, p.NewDestination, p.New)
+	old["environment"] = cmp.Or(p.oldEnvironment, p.Environment)
+	next["environment"] = p.Environment
+
 	both := maps.Clone(old)
 	maps.Copy(both, next)
 	for _, name := range slices.Sorted(maps.Keys(both)) {
@@ -79,6 +82,9 @@ func compareSettings(p Pair) (changes []Setting) {
 func (r *Review) formatSettings() (lines []string) {
 	for _, s := range r.Settings {
 		lines = append(lines, fmt.Sprintf("! %s%s: %s → %s", strings.TrimPrefix(s.Environment+": ", ": "), s.Name, cmp.Or(s.Old, "(none)"), cmp.Or(s.New, "(none)")))
+		if s.Name == "name" || s.Name == "environment" {
+			lines = append(lines, "! a release with a new name takes over its objects with --adopt, or by itself in sync")
+		}
 	}
 	return lines
 }

@@ -52,6 +52,9 @@ type Pair struct {
 	// PredictInterruptions requests [Review.Interruptions]. Set it if New is to be applied
 	// to a cluster that runs Old.
 	PredictInterruptions bool
+
+	// oldEnvironment is the name in the base, if the environment is renamed.
+	oldEnvironment string
 }
 
 // Destination holds the settings of writ.yaml that select an environment's release and
@@ -189,7 +192,7 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 		review: &Review{Base: base, Head: head},
 		groups: map[string]*Group{}, sealer: secret.NewSealer(),
 	}
-	for _, p := range pairs {
+	for _, p := range joinRenamed(pairs) {
 		if err := c.environment(p); err != nil {
 			return nil, err
 		}

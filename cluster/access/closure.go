@@ -14,7 +14,7 @@ import (
 // The limits of what one Dependency provisions.
 const maxDepth, maxClosure = 16, 256
 
-const hintClasses = "see 'writ get serviceclasses'; the standard library has postgres, mysql, redis, amqp, s3 and cloudnative-pg"
+const hintClasses = "see 'writ get serviceclasses'; the standard library has postgres, mysql, redis, amqp, s3 and cloudnative-pg, and docs/provisioning.md shows how to add one"
 
 // Provision is one instance of a closure.
 type Provision struct {

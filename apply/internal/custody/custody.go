@@ -11,14 +11,16 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Departure says that the application stops seeing the data of a store.
 type Departure struct {
 	Store *Store
-	// IsRemoved says that the next version no longer has the store.
-	IsRemoved bool
+	// IsRenamed says that the store is removed, and that its first successor uses a new
+	// instance of the same class and namespace.
+	IsRenamed bool
 	// Successors are the uses of other stores that take the place of its uses. There are none
 	// if the store is only removed.
 	Successors []Use
@@ -34,14 +36,23 @@ func Compare(before, after []object.Object) (departures []Departure) {
 	next := readVersion(after)
 	for _, id := range slices.Sorted(maps.Keys(old.stores)) {
 		store := old.stores[id]
-		d := Departure{Store: store, IsRemoved: next.stores[id] == nil, Successors: listSuccessors(store, old, next)}
+		isRemoved := next.stores[id] == nil
+		d := Departure{Store: store, Successors: listSuccessors(store, old, next)}
+		if isRemoved && len(d.Successors) > 0 {
+			successor := d.Successors[0].Store
+			d.IsRenamed = old.stores[successor.id] == nil && isAlike(store.Instance, successor.Instance)
+		}
 
-		isAbandoned := d.IsRemoved && store.isDeclared && !store.deletesData
+		isAbandoned := isRemoved && store.isDeclared && !store.deletesData
 		if store.mayHaveData && (len(d.Successors) > 0 || isAbandoned) {
 			departures = append(departures, d)
 		}
 	}
 	return departures
+}
+
+func isAlike(a, b *access.Declaration) bool {
+	return a != nil && b != nil && a.Namespace == b.Namespace && a.Spec.Class == b.Spec.Class
 }
 
 // listSuccessors returns the uses that continue the uses of a store elsewhere.

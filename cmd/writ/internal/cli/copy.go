@@ -34,8 +34,12 @@ func checkSelectionFlags(cmd *cobra.Command, o subset.Options) error {
 
 // registerCopyFlags adds the flags with which plan and apply act on a copy.
 func registerCopyFlags(cmd *cobra.Command, r *copies.Request) {
-	cmd.Flags().StringVar(&r.Name, "copy", "", "act on the temporary copy of the environment that has this `name`, such as a branch's")
+	registerCopyName(cmd, r)
 	registerSelectionFlags(cmd, &r.Select)
+}
+
+func registerCopyName(cmd *cobra.Command, r *copies.Request) {
+	cmd.Flags().StringVar(&r.Name, "copy", "", "act on the temporary copy of the environment that has this `name`, such as a branch's")
 }
 
 // checkCopyFlags reports whether a command acts on a copy.

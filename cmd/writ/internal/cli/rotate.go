@@ -33,6 +33,7 @@ ends in /now, a consumer with a canary needs --skip-canaries.`,
 			}
 
 			if now {
+				a.ui.Step("note", "the old login ends within 10 seconds, and new connections may fail until the pods have the new login")
 				if warning := rotation.DescribeStrandedPods(cmd.Context(), c, namespace, args[0]); warning != "" {
 					a.ui.Step("warning", "%s", warning)
 				}

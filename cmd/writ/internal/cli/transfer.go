@@ -7,9 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
-	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/transfer"
-	"github.com/writ-dev/writ/render/project"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/copies"
 )
 
 // transferFlags are the flags of dump and load.
@@ -17,6 +16,7 @@ type transferFlags struct {
 	transfer.Options
 	source sourceFlags
 	output string
+	copy   copies.Request
 }
 
 func (a *app) dumpCmd() *cobra.Command {
@@ -38,7 +38,7 @@ the cluster uses, dump refuses to choose between them.`,
 			}
 
 			flags.Instance = args[0]
-			return a.runTransfer(cmd.Context(), &flags, cmd.Flags().Arg(1), transfer.Dump)
+			return a.runTransfer(cmd, &flags, cmd.Flags().Arg(1), transfer.Dump)
 		},
 	}
 	cmd.Flags().StringVar(&flags.File, "out", "-", "write the dump to this file, with gzip if its name ends in .gz; - is standard output")
@@ -62,7 +62,7 @@ fails or the dump is cut off, the database stays empty.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			flags.Instance = args[0]
 			flags.File = args[1]
-			return a.runTransfer(cmd.Context(), &flags, cmd.Flags().Arg(2), transfer.Load)
+			return a.runTransfer(cmd, &flags, cmd.Flags().Arg(2), transfer.Load)
 		},
 	}
 	a.registerTransferFlags(cmd, &flags)
@@ -72,21 +72,45 @@ fails or the dump is cut off, the database stays empty.`,
 func (a *app) registerTransferFlags(cmd *cobra.Command, flags *transferFlags) {
 	flags.source.register(cmd)
 	flags.source.registerNamespace(cmd)
+	registerCopyName(cmd, &flags.copy)
 	a.targetFlag(cmd)
 	a.outputFlag(cmd, &flags.output)
 	cmd.Flags().StringVar(&flags.Image, "image", "", "image with the database's tools (default: the instance's image)")
 	cmd.Flags().DurationVar(&flags.Timeout, "timeout", 5*time.Minute, "how long to wait for the tools to start; the transfer has no limit")
 }
 
-type transferFunc func(context.Context, deploy.Connector, *project.Project, transfer.Options) (*transfer.Result, error)
-
-func (a *app) runTransfer(ctx context.Context, flags *transferFlags, dir string, run transferFunc) error {
+func (a *app) openTransferSite(cmd *cobra.Command, flags *transferFlags, dir string) (transfer.Site, error) {
+	isCopy, err := checkCopyFlags(cmd, flags.copy)
+	if err != nil {
+		return transfer.Site{}, err
+	}
 	p, err := a.openProject(&flags.source, dir)
+	if err != nil {
+		return transfer.Site{}, err
+	}
+
+	if !isCopy {
+		rendered, cluster, err := a.cluster.WithoutBuilds().Load(cmd.Context(), p)
+		return transfer.Site{Project: p, Rendered: rendered, Cluster: cluster}, err
+	}
+
+	c, err := copies.Load(cmd.Context(), a.cluster.WithoutBuilds(), p, flags.copy)
+	if err != nil {
+		return transfer.Site{}, err
+	}
+	return transfer.Site{Project: p, Rendered: &c.Rendered, Cluster: c.Cluster, CopyNamespace: c.Namespace}, nil
+}
+
+type transferFunc func(context.Context, *terminal.Printer, transfer.Site, transfer.Options) (*transfer.Result, error)
+
+func (a *app) runTransfer(cmd *cobra.Command, flags *transferFlags, dir string, run transferFunc) error {
+	site, err := a.openTransferSite(cmd, flags, dir)
 	if err != nil {
 		return err
 	}
+	defer site.Cluster.Close()
 
-	result, err := run(ctx, a.cluster, p, flags.Options)
+	result, err := run(cmd.Context(), a.ui, site, flags.Options)
 	if err != nil || flags.output == "" {
 		return err
 	}

@@ -229,10 +229,10 @@ func (f Connector) Load(ctx context.Context, p *project.Project) (*project.Envir
 	return f.loadProject(ctx, p, nil)
 }
 
-// LoadWithoutImages is Load for a command that runs none of the project's images.
-func (f Connector) LoadWithoutImages(ctx context.Context, p *project.Project) (*project.Environment, *Cluster, error) {
+// WithoutBuilds returns a Connector that builds no images, for a command that does not apply the documents.
+func (f Connector) WithoutBuilds() Connector {
 	f.skipsBuilds = true
-	return f.loadProject(ctx, p, nil)
+	return f
 }
 
 // loadProject renders and validates one environment, and opens its cluster. If saved

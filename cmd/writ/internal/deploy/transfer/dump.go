@@ -17,16 +17,15 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/sqlstream"
-	"github.com/writ-dev/writ/render/project"
 )
 
 // Dump writes the data of an instance. It replaces a file only with a whole dump.
-func Dump(ctx context.Context, f deploy.Connector, p *project.Project, o Options) (*Result, error) {
+func Dump(ctx context.Context, ui *terminal.Printer, site Site, o Options) (*Result, error) {
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe must not prevent the cleanup
 
-	s, err := prepareSession(ctx, f, p, "dump", o)
+	s, err := prepareSession(ctx, ui, site, "dump", o)
 	if err != nil {
 		return nil, err
 	}

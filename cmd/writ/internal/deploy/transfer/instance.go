@@ -9,13 +9,13 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/project"
 )
 
 // instance is an instance as an environment provides it.
@@ -31,15 +31,20 @@ type instance struct {
 }
 
 // resolveInstance finds [NAMESPACE/]NAME in an environment, and binds a Job to it.
-func resolveInstance(ctx context.Context, c *deploy.Cluster, e *project.Environment, name, job string) (*instance, error) {
-	objects := listUnboundDeclarations(e)
+func resolveInstance(ctx context.Context, site Site, name, job string) (*instance, error) {
+	e := site.Rendered
+	objects, err := listUnboundDeclarations(site)
+	if err != nil {
+		return nil, err
+	}
+
 	state := access.NewObjects(objects)
 	declared, err := findDeclaration(state, name)
 	if err != nil {
 		return nil, err
 	}
 
-	lookup := &lookup{ctx: ctx, cluster: c, documents: state}
+	lookup := &lookup{ctx: ctx, cluster: site.Cluster, documents: state}
 	access.FindClassOperator(lookup, declared.Spec.Class) // it reads the classes that only the cluster has
 	for _, p := range e.Spec.Providers {
 		access.FindClassOperator(lookup, p.Target.Class)
@@ -75,17 +80,35 @@ func resolveInstance(ctx context.Context, c *deploy.Cluster, e *project.Environm
 }
 
 // listUnboundDeclarations returns the documents of Writ's kinds before providers have replaced any.
-func listUnboundDeclarations(e *project.Environment) (objects []object.Object) {
+func listUnboundDeclarations(site Site) (objects []object.Object, _ error) {
 	isListed := map[object.Key]bool{}
-	for _, program := range e.Programs {
+	for _, program := range site.Rendered.Programs {
 		for _, d := range program.Bundle.Documents {
-			if k := d.Object.Key(); k.Group == api.Group && !isListed[k] {
-				isListed[k] = true
-				objects = append(objects, d.Object)
+			if d.Object.Group() != api.Group {
+				continue
+			}
+
+			o, err := site.place(d.Object)
+			if err != nil {
+				return nil, err
+			}
+			if !isListed[o.Key()] {
+				isListed[o.Key()] = true
+				objects = append(objects, o)
 			}
 		}
 	}
-	return objects
+	return objects, nil
+}
+
+func (s Site) place(o object.Object) (object.Object, error) {
+	if s.CopyNamespace == "" || o.Namespace() == "" {
+		return o, nil
+	}
+
+	moved := unstructured.Unstructured{Object: o.Tree()}
+	moved.SetNamespace(s.CopyNamespace)
+	return object.FromTree(moved.Object)
 }
 
 func findDeclaration(s access.State, name string) (*access.Declaration, error) {

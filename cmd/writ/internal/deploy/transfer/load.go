@@ -11,13 +11,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/sqlstream"
-	"github.com/writ-dev/writ/render/project"
 )
 
 // Load fills an empty instance from a dump or a file of SQL.
-func Load(ctx context.Context, f deploy.Connector, p *project.Project, o Options) (_ *Result, err error) {
+func Load(ctx context.Context, ui *terminal.Printer, site Site, o Options) (_ *Result, err error) {
 	file := os.Stdin
 	if o.File != "-" {
 		if file, err = os.Open(o.File); err != nil {
@@ -26,7 +25,7 @@ func Load(ctx context.Context, f deploy.Connector, p *project.Project, o Options
 		defer file.Close()
 	}
 
-	s, err := prepareSession(ctx, f, p, "load", o)
+	s, err := prepareSession(ctx, ui, site, "load", o)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +144,7 @@ func (s *session) finishLoad(ctx context.Context, sendError error) error {
 	case log == "":
 		return cmp.Or(sendError, fmt.Errorf("the load command ended with status %s", status.String()))
 	case errors.As(sendError, new(inputError)):
-		return fmt.Errorf("%w\n%s", sendError, log)
+		return fmt.Errorf("%w; the load was abandoned, for which the tools report:\n%s", sendError, log)
 	}
 	return errors.New(log)
 }

@@ -39,6 +39,15 @@ type Options struct {
 	Timeout time.Duration
 }
 
+// Site is the environment, or the copy of one, that has the instance.
+type Site struct {
+	Project  *project.Project
+	Rendered *project.Environment
+	Cluster  *deploy.Cluster
+	// CopyNamespace, if set, takes the place of all the namespaces that the programs name.
+	CopyNamespace string
+}
+
 // Result describes a complete dump or load.
 type Result struct {
 	Namespace string `json:"namespace"`
@@ -65,21 +74,13 @@ type session struct {
 }
 
 // prepareSession changes nothing in the cluster. verb is "dump" or "load".
-func prepareSession(ctx context.Context, f deploy.Connector, p *project.Project, verb string, o Options) (_ *session, err error) {
-	e, c, err := f.LoadWithoutImages(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			c.Close()
-		}
-	}()
+func prepareSession(ctx context.Context, ui *terminal.Printer, site Site, verb string, o Options) (*session, error) {
+	p, e, c := site.Project, site.Rendered, site.Cluster
 	if err := c.DetectTarget(ctx); err != nil {
 		return nil, err
 	}
 
-	found, err := resolveInstance(ctx, c, e, o.Instance, "writ-"+verb+"-"+strings.ToLower(rand.Text()[:8]))
+	found, err := resolveInstance(ctx, site, o.Instance, "writ-"+verb+"-"+strings.ToLower(rand.Text()[:8]))
 	if err != nil {
 		return nil, p.Locate(err)
 	}
@@ -96,7 +97,7 @@ func prepareSession(ctx context.Context, f deploy.Connector, p *project.Project,
 		return nil, p.Locate(err)
 	}
 
-	s := &session{instance: found, ui: f.UI, cluster: c, guest: g}
+	s := &session{instance: found, ui: ui, cluster: c, guest: g}
 	s.result = Result{Namespace: found.declared.Namespace, Instance: found.declared.Name, Server: g.DescribeProvider(), Image: image, File: o.File}
 	s.otherProvider, err = g.FindOtherProvider(ctx, found.declared.Name, found.consumers)
 	return s, err
@@ -125,8 +126,10 @@ func (s *session) start(ctx context.Context, timeout time.Duration) error {
 
 func (s *session) awaitLogin(ctx context.Context) error {
 	patience := loginPatience
+	if s.dependency.Spec.Target.Provisions() {
+		patience = newLoginPatience // the server may still be starting
+	}
 	if s.guest.HasNewLogin() {
-		patience = newLoginPatience
 		s.ui.Step("waiting", "for the server to accept a temporary login")
 	}
 
@@ -157,5 +160,4 @@ func (s *session) close(ctx context.Context) {
 	if err := s.guest.Close(ctx); err != nil {
 		s.ui.Warnf("the tools' objects stay for some minutes, or until the next dump or load: %v", err)
 	}
-	s.cluster.Close()
 }
