@@ -21,7 +21,7 @@ func (t *tx) statuses(outs []outcome, errs []error) {
 			if err := status(t, s.next); err != nil {
 				errs[i] = err
 			}
-		} else if !api.ResourceQuota.Is(s.next) && !api.DependencyKind.Is(s.next) && !api.Ingress.Is(s.next) {
+		} else if !api.ResourceQuota.Is(s.next) && !api.DependencyKind.Is(s.next) && !api.ServiceInstanceKind.Is(s.next) && !api.Ingress.Is(s.next) {
 			continue
 		}
 		o.object = s.next
