@@ -72,6 +72,9 @@ func (g *graph) keepAccess(c call) {
 	case FindConsumer(c.rule.Desired) != c.caller.Key:
 		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
 			"declare the instance by name, and give the Dependency a new name too")
+	case isRevoked:
+		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s moves to another provider", c.rule.Key),
+			"give the Dependency a new name too, or apply in a maintenance window")
 	}
 }
 
