@@ -65,9 +65,10 @@ func listLarger(a, b object.Object) []volumeSize {
 }
 
 // keepGrownSizes ignores the sizes that are below the live ones, unless the user has just
-// lowered them.
+// lowered them. An instance keeps its size even then, as on Writ's cluster.
 func (p *planner) keepGrownSizes(it *item) {
-	if p.options.Rollback == 0 && (it.previous.IsZero() || len(listLarger(it.previous, it.doc)) > 0) {
+	isLowered := it.previous.IsZero() || len(listLarger(it.previous, it.doc)) > 0
+	if isLowered && p.options.Rollback == 0 && !lower.IsOfInstance(it.doc) {
 		return
 	}
 
