@@ -25,7 +25,7 @@ const (
 const (
 	kubeNodeConfig = "testdata/kubenode/node"
 	// kubeNodeVolumes is the number of claims that one run can bind. Volumes are not reused.
-	kubeNodeVolumes = 64
+	kubeNodeVolumes = 96
 )
 
 // kubeNode is a Kubernetes cluster of one node, at labAddress. Start it only after
@@ -86,7 +86,7 @@ func (n *kubeNode) createStorage() {
 	var manifests strings.Builder
 	manifests.WriteString(`---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
-  metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}
+  allowVolumeExpansion: true, metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}
 `)
 	for i := range kubeNodeVolumes {
 		path := fmt.Sprint("/var/lib/volumes/", i)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,7 +56,7 @@ func (r *trafficRun) prepareApply(commit changes.Commit) ([]string, error) {
 	planArgs := []string{"plan", r.project}
 	args := []string{"apply", r.project}
 	if commit.IsRollback {
-		planArgs = []string{"rollback", trafficRelease, fmt.Sprint(r.goodRevision), "-n", r.namespace}
+		planArgs = []string{"rollback", commit.Project.FormatRelease(), fmt.Sprint(r.goodRevision), "-n", r.namespace}
 		args = planArgs
 	}
 
@@ -64,13 +65,45 @@ func (r *trafficRun) prepareApply(commit changes.Commit) ([]string, error) {
 		return nil, err
 	}
 
+	args = append(args, r.listPlanFlags()...)
 	args = append(args, "--yes", "--output=json", "--allow-deletes=1000", "--timeout="+chooseTimeout(commit.Project).String())
+
+	var replaced []string
 	for _, o := range plan.Objects {
 		if o.Action == apply.Replace {
+			replaced = append(replaced, apply.FormatSelector(o.Key))
 			args = append(args, "--allow-replace="+apply.FormatSelector(o.Key))
 		}
 	}
+
+	if plan.CheckConsent(apply.Consent{MaxDeletes: new(-1), Replace: replaced, CutOff: true}) != nil {
+		r.requireRefusal(args)
+		args = append(args, "--delete-claims")
+	}
 	return args, nil
+}
+
+// requireRefusal runs an apply that lacks the consent for its data.
+func (r *trafficRun) requireRefusal(args []string) {
+	start := r.transcript.Len()
+	output, err := r.runWrit(r.t.Context(), args...)
+
+	messages := r.transcript.String()[start:]
+	if err == nil || !strings.Contains(messages+string(output), "--delete-claims") {
+		r.judge.reportf("the apply does not ask for --delete-claims")
+	}
+	r.giveConsent(messages)
+}
+
+// listPlanFlags returns the flags that the manual prescribes for the newest version.
+func (r *trafficRun) listPlanFlags() (flags []string) {
+	if r.judge.history.RenamesRelease() {
+		flags = append(flags, "--adopt")
+	}
+	if r.judge.consent != changes.ConsentUnneeded {
+		flags = append(flags, "--skip-canaries")
+	}
+	return flags
 }
 
 func chooseTimeout(p changes.Project) time.Duration {
@@ -83,7 +116,7 @@ func chooseTimeout(p changes.Project) time.Duration {
 // computePlan runs a command that saves a plan, and shows that plan to the judge.
 func (r *trafficRun) computePlan(args ...string) (*apply.Plan, error) {
 	path := r.project + "-plan.json"
-	printed, err := r.runWrit(r.t.Context(), append(args, "--out="+path)...)
+	printed, err := r.runWrit(r.t.Context(), slices.Concat(args, r.listPlanFlags(), []string{"--out=" + path})...)
 	r.transcript.Write(printed)
 	if err != nil {
 		return nil, fmt.Errorf("the plan fails: %w", err)
@@ -115,8 +148,8 @@ func (r *trafficRun) judgePlan(text []byte) *apply.Plan {
 }
 
 // readRevision returns the number of the release's latest revision.
-func (r *trafficRun) readRevision() int64 {
-	output, err := r.runWrit(r.t.Context(), "history", trafficRelease, "-n", r.namespace, "--output=json")
+func (r *trafficRun) readRevision(release string) int64 {
+	output, err := r.runWrit(r.t.Context(), "history", release, "-n", r.namespace, "--output=json")
 	must(r.t, err)
 
 	var history []struct {

@@ -15,12 +15,14 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const (
@@ -119,16 +121,20 @@ func (c *trafficCluster) formatProject(p changes.Project, namespace string) stri
 		Container:    fmt.Sprintf("image: %q, args: [app, %s]", trafficPodImage, namespace),
 		Spec:         "terminationGracePeriodSeconds: 20",
 		DrainSeconds: 2,
+		ClassSuffix:  formatClassSuffix(namespace),
 	}
 	if c.target == apply.Writ {
 		return p.Format(pods)
 	}
 
-	pods.Container += ", volumeMounts: [{name: rules, mountPath: /policy-engine, readOnly: true}]"
-	pods.Spec += fmt.Sprintf(", volumes: [{name: rules, hostPath: {path: %q}}]", c.rulesDir)
+	pods.Mounts = "{name: rules, mountPath: /policy-engine, readOnly: true}"
+	pods.Volumes = fmt.Sprintf("{name: rules, hostPath: {path: %q}}", c.rulesDir)
 	pods.DrainSeconds = 5 // a busy kube-proxy needs that long to stop using a pod
 	return p.Format(pods)
 }
+
+// formatClassSuffix gives each run classes of its own.
+func formatClassSuffix(namespace string) string { return "-" + namespace }
 
 // removeTestSettings returns an environment in which writ waits as long as it does for users.
 func removeTestSettings(env []string) []string {
@@ -147,6 +153,7 @@ func buildTrafficPod(t *testing.T) (program string) {
 	return program
 }
 
+// pushTrafficPod adds BusyBox, because an apply runs ls in an instance to see its new logins.
 func pushTrafficPod(t *testing.T, program string) {
 	binary, err := os.ReadFile(program)
 	must(t, err)
@@ -158,6 +165,9 @@ func pushTrafficPod(t *testing.T, program string) {
 	must(t, err)
 	must(t, files.Close())
 
-	layer := static.NewLayer(archive.Bytes(), types.DockerUncompressedLayer)
-	pushImage(t, trafficPodImage, buildImageOfLayer(t, layer, v1.Config{Env: []string{"PATH=/bin"}, Entrypoint: []string{"trafficpod"}}))
+	config := v1.Config{Env: []string{"PATH=/bin"}, Entrypoint: []string{"trafficpod"}}
+	base := buildImage(t, filepath.Join(testenv.RequireInstalled(t, "kube-node"), "busybox.tar"), config)
+	image, err := mutate.AppendLayers(base, static.NewLayer(archive.Bytes(), types.DockerUncompressedLayer))
+	must(t, err)
+	pushImage(t, trafficPodImage, image)
 }

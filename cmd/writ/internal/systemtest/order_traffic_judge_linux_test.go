@@ -24,28 +24,49 @@ type trafficJudge struct {
 	isExcused bool
 	// excusedUntil is the end of the last announced interruption.
 	excusedUntil time.Time
-	// removed has the apps that a version has lacked since the last success. Their calls count
+	// transient has the apps that the last success or a later version lacks. Their calls count
 	// only as part of the requests of other apps.
-	removed map[string]bool
+	transient map[string]bool
 	// known has the apps of all versions so far.
 	known map[int]bool
-	// acknowledged lists the rows of the client's successful requests.
-	acknowledged []int64
+	// acknowledged lists the rows of the client's successful requests, by the ID of their instance.
+	acknowledged map[int][]int64
+
+	history changes.History
+	// consent is what the newest version needs, and hasConsented says that Writ has asked for it.
+	consent      changes.Consent
+	hasConsented bool
+	// left has the instances that the user has agreed to take from the first app.
+	left map[int]bool
 
 	violations []string
 }
 
 func newTrafficJudge() *trafficJudge {
-	return &trafficJudge{unavoidable: map[string]bool{}, removed: map[string]bool{}, known: map[int]bool{}}
+	return &trafficJudge{
+		unavoidable: map[string]bool{}, transient: map[string]bool{}, known: map[int]bool{},
+		acknowledged: map[int][]int64{}, left: map[int]bool{},
+	}
 }
 
 func (j *trafficJudge) reportf(format string, args ...any) {
 	j.violations = append(j.violations, fmt.Sprintf(format, args...))
 }
 
-// noteVersion records the interruptions that a version allows, and the apps that it removes.
+// noteVersion records the interruptions that a version allows, and the apps that it adds or removes.
 func (j *trafficJudge) noteVersion(p changes.Project) {
+	j.history = append(j.history, p)
+	j.consent = j.history.JudgeConsent(func(*changes.App) bool { return false }) // the rows show what a failed apply has reached
+	j.hasConsented = false
+	if j.history.HasRestart() {
+		j.unavoidable[apply.InterruptionRestart] = true
+	}
+
 	for _, app := range p.Apps {
+		if j.history[0].Find(app.ID) == nil {
+			j.transient[strconv.Itoa(app.ID)] = true
+		}
+
 		j.known[app.ID] = true
 		if app.IsRecreated {
 			j.unavoidable[apply.InterruptionNoOverlap] = true
@@ -60,15 +81,20 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 
 	for id := range j.known {
 		if p.Find(id) == nil {
-			j.removed[strconv.Itoa(id)] = true
+			j.transient[strconv.Itoa(id)] = true
 		}
 	}
 }
 
 func (j *trafficJudge) checkPlan(plan *apply.Plan) {
+	if plan.Target == apply.Writ && j.history.RedirectsDependency() {
+		j.unavoidable[apply.InterruptionRevoked] = true
+	}
+
 	for _, interruption := range plan.Interruptions {
 		j.isExcused = true
-		if !j.unavoidable[interruption.Reason] {
+		isEarlySuccessor := plan.Target == apply.Writ && j.history.HasEarlySuccessor() && strings.Contains(interruption.Hint, "start: ready")
+		if !j.unavoidable[interruption.Reason] && !isEarlySuccessor {
 			j.reportf("the plan lists an avoidable interruption: %s", interruption)
 		}
 	}
@@ -89,9 +115,11 @@ func (j *trafficJudge) noteSuccess(p changes.Project, now time.Time) {
 		j.excusedUntil = now
 	}
 	j.isExcused = false
+	j.history = changes.History{p}
+	delete(j.left, j.findWantedInstance())
 
 	for _, app := range p.Apps {
-		delete(j.removed, strconv.Itoa(app.ID))
+		delete(j.transient, strconv.Itoa(app.ID))
 	}
 }
 
@@ -101,17 +129,18 @@ func (j *trafficJudge) checkCalls(calls []trafficCall) (failures int) {
 	for _, call := range calls {
 		if call.Error == "" {
 			if call.Row != 0 {
-				j.acknowledged = append(j.acknowledged, call.Row)
+				j.acknowledged[call.Instance] = append(j.acknowledged[call.Instance], call.Row)
 			}
 			continue
 		}
 
 		failures++
-		if !j.isExcused && !j.removed[call.From] && call.Start.After(j.excusedUntil) {
+		if !j.isExcused && !j.transient[call.From] && call.Start.After(j.excusedUntil) {
 			unexcused = append(unexcused, call)
 		}
 	}
 
+	j.forgetDeletedRows()
 	if len(unexcused) > 0 {
 		j.reportf("%d of %d calls failed, and no plan listed an interruption:\n%s", len(unexcused), len(calls), formatCalls(unexcused))
 	}
@@ -135,7 +164,7 @@ func formatCalls(calls []trafficCall) string {
 func listSilentCallers(p changes.Project, calls []trafficCall, since time.Time) []string {
 	callers := []string{clientCaller}
 	for _, app := range p.Apps {
-		if len(app.Calls) > 0 {
+		if len(app.Calls) > 0 || app.Instance.ID != 0 {
 			callers = append(callers, strconv.Itoa(app.ID))
 		}
 	}
@@ -145,28 +174,21 @@ func listSilentCallers(p changes.Project, calls []trafficCall, since time.Time) 
 	})
 }
 
-// checkRows compares the store's file with the acknowledged rows.
-func (j *trafficJudge) checkRows(file string) {
-	stored := map[string]bool{}
-	for row := range strings.FieldsSeq(file) {
-		stored[row] = true
-	}
-
-	missing := slices.DeleteFunc(slices.Clone(j.acknowledged), func(row int64) bool { return stored[strconv.FormatInt(row, 10)] })
-	if len(missing) > 0 {
-		j.reportf("the store lacks %d of %d acknowledged rows, first %d", len(missing), len(j.acknowledged), missing[0])
-	}
-	if len(j.acknowledged) == 0 {
-		j.reportf("no row was acknowledged")
-	}
-}
-
 func TestTrafficJudge(t *testing.T) {
 	start := time.Now()
 	plain := changes.Project{Apps: []changes.App{{ID: 1}}}
 	recreated := changes.Project{Apps: []changes.App{{ID: 1, IsRecreated: true}}}
 	interrupting := &apply.Plan{Interruptions: []apply.Interruption{{Reason: apply.InterruptionNoOverlap}}}
 	failed := []trafficCall{{From: "1", Start: start, Error: "refused"}}
+
+	useInstance := func(j *trafficJudge, id int) {
+		j.noteVersion(changes.Project{Apps: []changes.App{{ID: 1, Instance: changes.Instance{Server: changes.Server{ID: id, Size: 1}}}}})
+	}
+	writeAndMove := func(j *trafficJudge, id int) {
+		useInstance(j, 7)
+		j.checkCalls([]trafficCall{{Row: 1, Instance: 7}, {Row: 2, Instance: 7}})
+		useInstance(j, id)
+	}
 
 	for _, c := range []struct {
 		name string
@@ -194,9 +216,28 @@ func TestTrafficJudge(t *testing.T) {
 			j.checkResult(changes.Project{Apps: []changes.App{{IsBroken: true}}}, nil)
 		}, "broken version succeeds"},
 		{"lost row", func(j *trafficJudge) {
-			j.checkCalls([]trafficCall{{Row: 1}, {Row: 2}})
-			j.checkRows("1\n")
+			writeAndMove(j, 7)
+			j.checkRows("7\n1\n")
 		}, "lacks 1 of 2"},
+		{"move without consent", func(j *trafficJudge) {
+			writeAndMove(j, 8)
+			j.checkRows("8\n")
+		}, "lacks 2 of 2"},
+		{"move with consent", func(j *trafficJudge) {
+			writeAndMove(j, 8)
+			j.noteConsent("")
+			j.checkRows("8\n")
+		}, ""},
+		{"return to an empty instance", func(j *trafficJudge) {
+			writeAndMove(j, 8)
+			j.noteConsent("")
+			useInstance(j, 7)
+			j.checkRows("7\n")
+		}, "lacks 2 of 2"},
+		{"needless consent", func(j *trafficJudge) {
+			writeAndMove(j, 7)
+			j.noteConsent("")
+		}, "keeps all data"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := newTrafficJudge()

@@ -25,9 +25,11 @@ const (
 
 // The first seeds are fixed, so that a run takes a known time.
 const (
-	shortTrafficSeed = 28
-	fullTrafficSeed  = 7
+	shortTrafficSeed = 18547
+	fullTrafficSeed  = 317
 )
+
+var trafficGenerator = changes.Generator{HasRows: true}
 
 // TestOrderUnderTraffic is the traffic test on Writ's own cluster. TestKubeNode runs it on Kubernetes.
 func TestOrderUnderTraffic(t *testing.T) {
@@ -39,7 +41,7 @@ func TestOrderUnderTraffic(t *testing.T) {
 }
 
 // testTraffic applies generated sequences while their pods call each other. A call may fail
-// only if a plan has listed an interruption.
+// only if a plan has listed an interruption, and the app may lose sight of a row only with consent.
 //
 // WRIT_SEED is the seed of the first sequence, and WRIT_EDITS the number of edits in all
 // sequences. If WRIT_SHORTEN is set, each failing sequence is shortened.
@@ -49,7 +51,7 @@ func testTraffic(t *testing.T, cluster *trafficCluster) {
 
 	sequences := map[uint64]changes.Sequence{}
 	for left := edits; left > 0; left -= editsPerSequence {
-		sequences[seed] = changes.Generator{}.Generate(seed, min(left, editsPerSequence))
+		sequences[seed] = trafficGenerator.Generate(seed, min(left, editsPerSequence))
 		seed++
 	}
 	if edits >= fullTrafficEdits {
@@ -80,7 +82,7 @@ func checkEditKinds(t *testing.T, sequences map[uint64]changes.Sequence) {
 		sequence.CountEdits(counts)
 	}
 
-	for _, kind := range (changes.Generator{}).ListEditKinds() {
+	for _, kind := range trafficGenerator.ListEditKinds() {
 		if counts[kind] == 0 {
 			t.Errorf("the edit %q never occurred", kind)
 		}

@@ -21,8 +21,10 @@ type trafficCall struct {
 	From  string    `json:"from"`
 	Start time.Time `json:"start"`
 	// Row is the number of the row that the client asked for.
-	Row   int64  `json:"row"`
-	Error string `json:"error"`
+	Row int64 `json:"row"`
+	// Instance is the ID of the instance that has stored the row.
+	Instance int    `json:"instance"`
+	Error    string `json:"error"`
 }
 
 const clientCaller = "client"

@@ -22,8 +22,6 @@ import (
 )
 
 const (
-	// trafficRelease is the name of the release in every namespace.
-	trafficRelease = "app"
 	// silenceLimit is how long the test waits for the next call of a running pod.
 	silenceLimit = 30 * time.Second
 	// recoveryTime is how long a Service may take to reach its ready pods after an interruption.
@@ -47,6 +45,10 @@ type trafficRun struct {
 	usesSync, hasSource bool
 	// goodRevision is the last revision that succeeded.
 	goodRevision int64
+	// goodPods has the UIDs of the pods at the last success, by name.
+	goodPods map[string]string
+	// settledObjects describes the objects before the current commit, if the commit before has succeeded.
+	settledObjects string
 	// transcript has the plans and the output of the current commit.
 	transcript strings.Builder
 }
@@ -70,9 +72,7 @@ func runTrafficSequence(t *testing.T, cluster *trafficCluster, seed uint64, sequ
 			return fmt.Sprintf("commit %d (%s): %s", i, strings.Join(commit.Edits, ", "), r.describeFailure())
 		}
 	}
-
-	r.judge.checkRows(r.run("kubectl exec store-0 -n " + r.namespace + " -- trafficpod rows"))
-	return strings.Join(r.judge.violations, "\n")
+	return ""
 }
 
 func (r *trafficRun) describeFailure() string {
@@ -98,10 +98,18 @@ func (r *trafficRun) removeWorkloads() {
 func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 	start := time.Now()
 	r.transcript.Reset()
+	r.settledObjects = ""
+	if r.judge.isSettled() {
+		r.settledObjects = r.describeObjects()
+	}
+
 	r.judge.noteVersion(commit.Project)
 	r.writeProject(commit.Project)
 
 	err := r.deploy(commit)
+	if r.judge.lacksConsent() {
+		r.judge.reportf("a change that leaves data behind has not asked for consent")
+	}
 	if !commit.IsAbandoned {
 		r.judge.checkResult(commit.Project, err)
 	}
@@ -121,8 +129,10 @@ func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 	} else {
 		calls, failures = r.observeCallers(changes.Project{})
 	}
-	r.t.Logf("commit %d (%s): %d calls, of which %d failed (excused: %t), in %s",
-		index, strings.Join(commit.Edits, ", "), calls, failures, isExcused, time.Since(start).Round(time.Second))
+	r.readRows(commit.Project)
+
+	r.t.Logf("commit %d (%s): %d calls, of which %d failed (excused: %t), consent: %t, in %s",
+		index, strings.Join(commit.Edits, ", "), calls, failures, isExcused, r.judge.hasConsented, time.Since(start).Round(time.Second))
 }
 
 func (r *trafficRun) deploy(commit changes.Commit) error {
@@ -135,7 +145,8 @@ func (r *trafficRun) deploy(commit changes.Commit) error {
 // observeSuccess waits for the end of the old pods. From then on, no call may fail.
 func (r *trafficRun) observeSuccess(p changes.Project) (calls, failures int) {
 	r.awaitOldPods()
-	r.goodRevision = r.readRevision()
+	r.checkServers()
+	r.goodRevision = r.readRevision(p.FormatRelease())
 	if r.judge.isExcused {
 		time.Sleep(recoveryTime)
 	}
@@ -187,15 +198,14 @@ func (r *trafficRun) observeCallers(p changes.Project) (count, failures int) {
 
 func (r *trafficRun) writeProject(p changes.Project) {
 	t := r.t.(*testing.T)
-	settings := fmt.Sprintf("{name: %s, namespace: %s, kubernetes: {dependencies: enforce}}\n", trafficRelease, r.namespace)
+	settings := fmt.Sprintf("{name: %s, namespace: %s, protectData: true, kubernetes: {dependencies: enforce}}\n", p.FormatRelease(), r.namespace)
 	harness.WriteFile(t, filepath.Join(r.project, "writ.yaml"), settings)
 
 	documents := r.cluster.formatProject(p, r.namespace)
 	harness.WriteFile(t, filepath.Join(r.project, "apps.yaml"), r.qualifyHosts(documents))
 
-	harness.WriteFile(t, filepath.Join(r.project, "store.yaml"), r.readFixedDocuments("store.yaml", p))
 	if r.cluster.ingress == "" {
-		harness.WriteFile(t, filepath.Join(r.project, "client.yaml"), r.readFixedDocuments("client.yaml", p))
+		harness.WriteFile(t, filepath.Join(r.project, "client.yaml"), r.formatClient(p))
 	}
 }
 
@@ -204,14 +214,13 @@ func (r *trafficRun) qualifyHosts(text string) string {
 	return strings.ReplaceAll(text, ".example.com", "."+r.namespace+".example.com")
 }
 
-func (r *trafficRun) readFixedDocuments(name string, p changes.Project) string {
-	text, err := os.ReadFile(filepath.Join("testdata", "changes", name))
+func (r *trafficRun) formatClient(p changes.Project) string {
+	text, err := os.ReadFile(filepath.Join("testdata", "changes", "client.yaml"))
 	must(r.t, err)
 
 	first := p.Apps[0]
 	return strings.NewReplacer(
 		"$NAMESPACE", r.namespace,
-		"$FIRST_APP", first.Name,
 		"$FIRST_PORT", cmp.Or(first.PortName, "http"),
 		"$FIRST_ID", strconv.Itoa(first.ID),
 	).Replace(string(text))

@@ -14,6 +14,9 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 )
 
+// trafficSource is the name of the Source in every namespace.
+const trafficSource = "app"
+
 // isSynced reports whether sync, and not the CLI, applies the sequence of a seed.
 func isSynced(seed uint64) bool { return seed%3 == 2 }
 
@@ -41,7 +44,7 @@ func (r *trafficRun) deployBySync(commit changes.Commit) error {
 	}
 
 	revision := r.commitProject()
-	if err := r.requestSync(); err != nil {
+	if err := r.requestSync(revision); err != nil {
 		r.judge.reportf("the request to sync fails: %v", err)
 		return err
 	}
@@ -62,11 +65,14 @@ func (r *trafficRun) commitProject() (revision string) {
 }
 
 // requestSync creates the Source at its first call.
-func (r *trafficRun) requestSync() error {
-	args := []string{"sync", "now", trafficRelease}
+func (r *trafficRun) requestSync(revision string) error {
+	args := []string{"sync", "now", trafficSource}
+	if r.judge.consent != changes.ConsentUnneeded {
+		args = append(args, "--skip-canaries-for="+revision)
+	}
 	if !r.hasSource {
 		r.hasSource = true
-		args = []string{"sync", "add", trafficRelease, "file://" + r.project}
+		args = []string{"sync", "add", trafficSource, "file://" + r.project}
 
 		if r.cluster.target == apply.Kube {
 			r.run("kubectl create serviceaccount deployer -n " + r.namespace)
@@ -79,10 +85,16 @@ func (r *trafficRun) requestSync() error {
 	return err
 }
 
-// awaitSync waits until a revision is ready, and approves its plans meanwhile.
+// awaitSync waits until a revision is ready, and approves its plans meanwhile. If the
+// revision requires consent, the timeout starts with the approval.
 func (r *trafficRun) awaitSync(revision string, timeout time.Duration) error {
 	var state string
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(time.Second) {
+	deadline := time.Now().Add(timeout)
+	if r.judge.lacksConsent() {
+		deadline = time.Now().Add(workingTimeout)
+	}
+
+	for ; time.Now().Before(deadline); time.Sleep(time.Second) {
 		source := r.readSource()
 		status := source.Status
 
@@ -100,16 +112,23 @@ func (r *trafficRun) awaitSync(revision string, timeout time.Duration) error {
 			return nil
 		}
 
-		if status.Pending != nil && !source.IsApproved() {
+		if status.Pending != nil && strings.HasSuffix(status.Pending.Revision, revision) && !source.IsApproved() {
+			if reasons := strings.Join(status.Pending.Reasons, "; "); strings.Contains(reasons, "the data of") {
+				if r.judge.lacksConsent() {
+					deadline = time.Now().Add(timeout)
+				}
+				r.giveConsent(reasons)
+			}
+
 			// If another plan is pending by now, the next round approves it.
-			_, _ = r.runWrit(r.t.Context(), "sync", "approve", trafficRelease, status.Pending.Approval, "--no-wait", "-n", r.namespace)
+			_, _ = r.runWrit(r.t.Context(), "sync", "approve", trafficSource, status.Pending.Approval, "--no-wait", "-n", r.namespace)
 		}
 	}
 	return fmt.Errorf("the Source is not ready after %s: %s", timeout, state)
 }
 
 func (r *trafficRun) readSource() *api.Source {
-	o, err := r.cluster.admin.Get(r.t.Context(), api.SourceKind.Key(r.namespace, trafficRelease))
+	o, err := r.cluster.admin.Get(r.t.Context(), api.SourceKind.Key(r.namespace, trafficSource))
 	must(r.t, err)
 
 	source, err := api.Decode[api.Source](o)

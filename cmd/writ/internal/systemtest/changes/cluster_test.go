@@ -21,6 +21,8 @@ import (
 	"github.com/writ-dev/writ/cluster/controllers/job"
 	"github.com/writ-dev/writ/cluster/controllers/offer"
 	"github.com/writ-dev/writ/cluster/controllers/replicaset"
+	"github.com/writ-dev/writ/cluster/controllers/statefulset"
+	"github.com/writ-dev/writ/cluster/controllers/storage"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/sleep"
@@ -57,7 +59,7 @@ func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) 
 	}
 
 	for _, text := range []string{
-		`{"apiVersion":"v1","kind":"Node","metadata":{"name":"node"},"status":{"conditions":[{"type":"Ready","status":"True"}]}}`,
+		`{"apiVersion":"v1","kind":"Node","metadata":{"name":"node","labels":{"kubernetes.io/hostname":"node"}},"status":{"conditions":[{"type":"Ready","status":"True"}]}}`,
 		`{"apiVersion":"v1","kind":"Service","metadata":{"name":"kube-dns","namespace":"kube-system"},"spec":{"selector":{"k8s-app":"kube-dns"},"ports":[{"port":53,"protocol":"UDP"}]}}`,
 	} {
 		o, err := object.Parse([]byte(text))
@@ -70,7 +72,7 @@ func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) 
 	}
 
 	for _, build := range []func(controller.Env) (*controller.Controller, error){
-		deployment.New, replicaset.New, job.New, endpoint.New, offer.New, gc.New, dependency.New,
+		deployment.New, replicaset.New, statefulset.New, storage.New, job.New, endpoint.New, offer.New, gc.New, dependency.New,
 	} {
 		loop, err := build(controller.Env{Client: c.client})
 		if err != nil {

@@ -13,15 +13,23 @@ type editor struct {
 	random *rand.Rand
 	// serial is the last number that a name or a version has taken.
 	serial int
+	// favorsInstances says that most edits change instances.
+	favorsInstances bool
 }
 
-// editKind is one kind of everyday change. Its function reports whether it was possible.
+// editKind is one kind of everyday change.
 type editKind struct {
 	name string
-	run  func(e *editor, a *App) bool
+	run  editFunc
 }
 
-const maxApps = 5
+// editFunc reports whether the edit was possible.
+type editFunc func(e *editor, a *App) bool
+
+const (
+	maxApps  = 5
+	hookName = "migrate"
+)
 
 // The edits that the judges treat specially.
 const (
@@ -58,7 +66,7 @@ var editKinds = []editKind{
 	{"break hook", (*editor).breakHook},
 }
 
-func always(change func(*editor, *App)) func(*editor, *App) bool {
+func always(change func(*editor, *App)) editFunc {
 	return func(e *editor, a *App) bool {
 		change(e, a)
 		return true
@@ -136,10 +144,10 @@ func (e *editor) dropPort(a *App) bool {
 	return true
 }
 
-// renameWorkload leaves out the apps with an instance, which cannot have two consumers.
+// renameWorkload also renames the Dependency on an instance, as the library does.
 func (e *editor) renameWorkload(a *App) bool {
 	if a.Instance.ID != 0 {
-		return false
+		e.renameUse(a)
 	}
 
 	a.Name = e.name("app")
@@ -268,7 +276,7 @@ func (e *editor) toggleHook(a *App) {
 		return
 	}
 
-	e.Hook = &App{Name: "migrate", Image: e.serial, Calls: []Call{e.buildCall(a.ID)}}
+	e.Hook = &App{Name: hookName, Image: e.serial, Calls: []Call{e.buildCall(a.ID)}}
 }
 
 func (e *editor) addCanary(a *App) bool {

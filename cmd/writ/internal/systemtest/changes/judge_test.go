@@ -31,6 +31,11 @@ type judge struct {
 	declared map[[2]string]bool
 	// namedAt has the time since which each port has had its name.
 	namedAt map[portName]time.Time
+	history History
+	// claims has the claims of all versions that have succeeded, by the ID of their instance.
+	claims map[int]object.Key
+	// losses names the claims that a plan has marked as lost since the last success.
+	losses []string
 	// violation is the first one found.
 	violation string
 }
@@ -65,6 +70,8 @@ func (j *judge) expectRemovals(p Project) {
 // reset forgets the earlier versions after an apply of p has succeeded, and its old pods have ended.
 func (j *judge) reset(p Project) {
 	j.isAnnounced = false
+	j.losses = nil
+	j.history = History{p}
 	j.working = map[string]bool{"0": true} // a hook must work from its start
 	j.declared = map[[2]string]bool{}
 	j.declare(p)
@@ -76,6 +83,8 @@ func (j *judge) reset(p Project) {
 }
 
 func (j *judge) observeWrite(before, after store.Snapshot, random *rand.Rand) {
+	j.checkData(before, after)
+
 	isChanged := func(kind api.Kind) bool {
 		return before.Mark(kind.Group, kind.Kind) != after.Mark(kind.Group, kind.Kind)
 	}
@@ -228,6 +237,7 @@ func (j *judge) checkSuccess(view store.Snapshot, p Project) {
 
 // checkResult requires that exactly the objects of p remain, and that all requests succeed.
 func (j *judge) checkResult(view store.Snapshot, p Project) {
+	j.checkInstances(view, p)
 	j.reset(p)
 	s := readState(view)
 	j.check(s)
@@ -240,18 +250,18 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	for _, pod := range s.pods {
 		isWanted := func(a *App) bool {
 			isOwn := a.Name == findWorkload(pod) && (a == p.Hook || a.Selector == pod.Labels["app"])
-			return isOwn || a.Instance.Name() == findWorkload(pod)
+			return isOwn || a.Instance.formatName("") == findWorkload(pod)
 		}
 		if pod.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(p.listCallers(), isWanted) {
 			j.report("pod %s is left over", pod.Name)
 		}
 	}
 	for name, service := range s.services {
-		isWanted := func(a App) bool {
+		isWanted := func(a *App) bool {
 			hasForm := len(service.Spec.Ports) == len(a.listPorts()) && service.Spec.Selector["app"] == a.Selector && service.Spec.Selector["track"] == a.Track
-			return a.Instance.Name() == name || (a.Service == name && hasForm)
+			return a.Instance.formatName("") == name || (a.Service == name && hasForm)
 		}
-		if name != api.APIServiceName && !slices.ContainsFunc(p.Apps, isWanted) {
+		if name != api.APIServiceName && !slices.ContainsFunc(p.listCallers(), isWanted) {
 			j.report("Service %s is left over, or has not reached its form: %v", name, service.Spec)
 		}
 	}

@@ -12,15 +12,17 @@ import (
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
-// mistake replaces a piece of a file of package order.
+// mistake replaces a piece of a file below apply/internal.
 type mistake struct{ name, file, right, wrong string }
 
 var mistakes = []mistake{
-	{"a consumer does not wait for its provider", "order.go", "g.orderRollouts()", "for _, n := range g.nodes { g.attachToWorkload(n) }"},
-	{"a Service switches before its new pods are ready", "switch.go", "g.delaySwitch(s, served)", ""},
-	{"old pods lose their access with the commit", "narrow.go", "g.keepAccess(c)", ""},
-	{"old pods lose the port that they call", "narrow.go", "g.keepPort(s, port)", ""},
-	{"a hook starts before its needs are met", "hook.go", "p.addNeeds(h)", "_ = h"},
+	{"a consumer does not wait for its provider", "order/order.go", "g.orderRollouts()", "for _, n := range g.nodes { g.attachToWorkload(n) }"},
+	{"a Service switches before its new pods are ready", "order/switch.go", "g.delaySwitch(s, served)", ""},
+	{"old pods lose their access with the commit", "order/narrow.go", "g.keepAccess(c)", ""},
+	{"old pods lose the port that they call", "order/narrow.go", "g.keepPort(s, port)", ""},
+	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
+	{"a consumer moves to other data without consent", "custody/custody.go", "len(d.Successors) > 0 || isAbandoned", "isAbandoned"},
+	{"a renamed consumer needs consent to keep its data", "custody/custody.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
 }
 
 var violationLine = regexp.MustCompile(`-seed \d+ -sequences 1: .*`)
@@ -49,7 +51,7 @@ func TestModelFindsMistakes(t *testing.T) {
 // writeOverlay returns a file for the flag -overlay of the go command.
 func (m mistake) writeOverlay(t *testing.T) string {
 	t.Helper()
-	original, err := filepath.Abs(filepath.Join("../../../../../apply/internal/order", m.file))
+	original, err := filepath.Abs(filepath.Join("../../../../../apply/internal", m.file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +64,7 @@ func (m mistake) writeOverlay(t *testing.T) string {
 	}
 
 	dir := t.TempDir()
-	changed := filepath.Join(dir, m.file)
+	changed := filepath.Join(dir, filepath.Base(m.file))
 	if err := os.WriteFile(changed, []byte(strings.Replace(string(source), m.right, m.wrong, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}

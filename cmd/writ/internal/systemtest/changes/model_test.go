@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,11 +41,13 @@ const (
 )
 
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
-// clock. Pods become ready in random order. It checks three invariants after every write:
+// clock. Pods become ready in random order. It checks five invariants after every write:
 //
 //  1. Requests that succeeded keep succeeding, unless the plan lists an interruption.
 //  2. No connection is allowed that no version declares.
 //  3. After a success, exactly the desired objects and access remain.
+//  4. An apply needs consent if it leaves data behind, and only then. A refused apply writes nothing.
+//  5. No server stops and no claim is deleted unless a version asks for that.
 func TestModel(t *testing.T) {
 	count := *sequenceCount
 	var cases []modelCase
@@ -54,7 +57,7 @@ func TestModel(t *testing.T) {
 		cases = readFaults(t)
 	}
 
-	generator := Generator{HasInstances: true, HasRivals: true}
+	generator := Generator{HasRivals: true}
 	counts := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		sequence := generator.Generate(seed, commitsPerSequence)
@@ -146,8 +149,6 @@ type session struct {
 	isEarlySuccessorAllowed bool
 	// hasUnawaitedRotation says that the server may restart a workload during a later apply.
 	hasUnawaitedRotation bool
-	// versions has the first parameter of each instance, by ID.
-	versions map[int]int
 	// rivals are the applies that a later commit overtakes.
 	rivals sync.WaitGroup
 	log    safeLog
@@ -155,8 +156,8 @@ type session struct {
 
 func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log string) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}, versions: map[int]int{}}
-		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}}
+		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
+		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 
@@ -179,11 +180,26 @@ func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log s
 	return violation, log
 }
 
-func (s *session) runCommit(ctx context.Context, commit Commit) {
+// attempt is a commit with what its user knows.
+type attempt struct {
+	Commit
+	goodRevision int64
+	consent      Consent
+	adopts       bool
+	// wasRefused says that an apply has asked for the required consent.
+	wasRefused bool
+}
+
+func (s *session) runCommit(ctx context.Context, next Commit) {
+	commit := &attempt{Commit: next, goodRevision: s.goodRevision}
 	s.withJudge(func(j *judge) {
+		j.history = append(j.history, commit.Project)
+		commit.consent = j.history.JudgeConsent(readState(s.store.View()).usesInstance)
+		commit.adopts = j.history.RenamesRelease()
+
 		j.declare(commit.Project)
 		j.expectRemovals(commit.Project)
-		s.noteSettings(commit)
+		s.noteSettings(next, j.history)
 		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
 	s.last = commit.Project
@@ -211,20 +227,21 @@ func (s *session) runCommit(ctx context.Context, commit Commit) {
 		switch isBroken := commit.Project.IsBroken(); {
 		case err != nil && !isBroken:
 			j.report("the apply fails: %v", err)
+		case err == nil && slices.ContainsFunc(commit.Project.listServers(), func(s Server) bool { return s.IsBroken }):
+			j.report("the apply of a broken instance succeeds")
 		case err == nil && !isBroken:
 			j.checkResult(s.store.View(), commit.Project)
 		}
 	})
-	if release, exists := s.store.View().Get(api.ReleaseKind.Key(namespace, "app")); exists && err == nil && !commit.Project.IsBroken() {
+	if release, exists := s.store.View().Get(api.ReleaseKind.Key(namespace, commit.Project.FormatRelease())); exists && err == nil && !commit.Project.IsBroken() {
 		s.goodRevision = decode[api.Release](release).Spec.Revision
 	}
 }
 
 // startRival returns some time after an apply has begun, and leaves it running.
-func (s *session) startRival(ctx context.Context, commit Commit) {
-	goodRevision := s.goodRevision
+func (s *session) startRival(ctx context.Context, commit *attempt) {
 	s.rivals.Go(func() {
-		err := s.applyOnce(ctx, s.client, commit, goodRevision, false)
+		err := s.applyOnce(ctx, s.client, commit, false)
 		fmt.Fprintf(&s.log, "--- result of the overtaken apply: %v\n", err)
 		if err != nil {
 			return
@@ -237,11 +254,11 @@ func (s *session) startRival(ctx context.Context, commit Commit) {
 
 const applyTimeout = 2 * time.Minute
 
-func (s *session) deploy(ctx context.Context, c api.Client, commit Commit) error {
+func (s *session) deploy(ctx context.Context, c api.Client, commit *attempt) error {
 	polls := s.polls && !commit.IsRollback
 	deadline := time.Now().Add(applyTimeout)
 	for pause := time.Second; ; pause += time.Second {
-		err := s.applyOnce(ctx, c, commit, s.goodRevision, polls)
+		err := s.applyOnce(ctx, c, commit, polls)
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
 
 		isPending := polls && errors.Is(err, context.DeadlineExceeded)
@@ -270,9 +287,11 @@ func (s *session) isStoppedByRotation(err error) bool {
 	return isCanary && s.hasUnawaitedRotation && strings.Contains(canary.Failure, "the pod template was changed")
 }
 
-func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, goodRevision int64, polls bool) error {
-	options := apply.Options{Release: "app", Target: s.target, Poll: polls, TrustHistory: true}
-	options.SkipCanaries = polls // sync has a driver of its own for them
+func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, polls bool) error {
+	options := apply.Options{Release: commit.Project.FormatRelease(), Adopt: commit.adopts, Target: s.target, Poll: polls, TrustHistory: true}
+
+	// Sync has a driver of its own for canaries, and a canary cannot move to other data.
+	options.SkipCanaries = polls || commit.consent != ConsentUnneeded
 
 	bundle, err := buildBundle(commit.Project)
 	if err != nil {
@@ -281,7 +300,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, go
 
 	var plan *apply.Plan
 	if commit.IsRollback {
-		plan, err = apply.ComputeRollback(ctx, c, goodRevision, options)
+		plan, err = apply.ComputeRollback(ctx, c, commit.goodRevision, options)
 	} else {
 		plan, err = apply.Compute(ctx, c, bundle, options)
 	}
@@ -292,6 +311,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, go
 		return err
 	}
 	s.noteInterruptions(plan)
+	s.withJudge(func(j *judge) { j.noteLosses(plan) })
 
 	consent := &apply.Consent{MaxDeletes: new(-1), CutOff: true}
 	for _, o := range plan.Objects {
@@ -300,10 +320,40 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit Commit, go
 		}
 	}
 
-	run := apply.NewRun(c, plan, apply.RunOptions{
+	runOptions := apply.RunOptions{
 		CommitOptions: apply.CommitOptions{Consent: consent}, Timeout: applyTimeout, Poll: polls, Canary: apply.CanaryOptions{Metrics: silentMetrics{}},
-	})
-	return run.Execute(ctx)
+	}
+	if commit.consent == ConsentRequired && !commit.wasRefused {
+		if err := s.requireRefusal(ctx, plan, runOptions); err != nil {
+			return err
+		}
+		commit.wasRefused = true
+	}
+
+	consent.DeleteData = commit.consent != ConsentUnneeded
+	err = apply.NewRun(c, plan, runOptions).Execute(ctx)
+	if asksForConsent(err) {
+		s.withJudge(func(j *judge) { j.report("an apply that keeps all data asks for consent: %v", err) })
+	}
+	return err
+}
+
+// requireRefusal runs a plan without consent. It returns the error of a plan that is out of date.
+func (s *session) requireRefusal(ctx context.Context, plan *apply.Plan, options apply.RunOptions) error {
+	c := &mortalClient{Client: s.client, writesLeft: 1}
+	err := apply.NewRun(c, plan, options).Execute(ctx)
+	if asksForNewPlan(err) {
+		return err
+	}
+
+	if c.writesLeft == 0 || !asksForConsent(err) {
+		s.withJudge(func(j *judge) { j.report("an apply that leaves data behind starts without consent") })
+	}
+	return nil
+}
+
+func asksForConsent(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "protectData")
 }
 
 // noteInterruptions accepts only those that the settings of an app make unavoidable.
@@ -320,7 +370,17 @@ func (s *session) noteInterruptions(plan *apply.Plan) {
 }
 
 // noteSettings adds the interruptions that a version allows.
-func (s *session) noteSettings(commit Commit) {
+func (s *session) noteSettings(commit Commit, history History) {
+	if history.HasRestart() {
+		s.unavoidable[apply.InterruptionRestart] = true
+	}
+	if history.RedirectsDependency() && s.target == apply.Writ {
+		s.unavoidable[apply.InterruptionRevoked] = true
+	}
+	if history.HasEarlySuccessor() && s.target == apply.Writ {
+		s.isEarlySuccessorAllowed = true
+	}
+
 	for _, app := range commit.Project.Apps {
 		// Another edit may make the callers of a dropped port wait for the pods that lack it.
 		if app.HasDroppedPort && !commit.hasOnly(editDropPort) {
@@ -332,17 +392,6 @@ func (s *session) noteSettings(commit Commit) {
 
 		isReplaced := app.Selector != app.Name && app.IsRecreated
 		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
-
-		// A Dependency cannot precede its consumer, which a rename makes new.
-		if app.Instance.ID != 0 && app.IsRenamed() && s.target == apply.Writ {
-			s.isEarlySuccessorAllowed = true
-		}
-
-		if first, isKnown := s.versions[app.Instance.ID]; !isKnown {
-			s.versions[app.Instance.ID] = app.Instance.Version
-		} else if first != app.Instance.Version {
-			s.unavoidable[apply.InterruptionRestart] = true
-		}
 	}
 }
 
@@ -379,6 +428,7 @@ func buildBundle(p Project) (*render.Bundle, error) {
 	}
 
 	bundle := render.FromObjects(objects)
+	bundle.ProtectData = true
 	bundle.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
 	return bundle.Bind(nil)
 }

@@ -2,7 +2,8 @@
 // the order of an apply. Its model test runs them without pods.
 //
 // The pods of an app call every address in their variables CALL_*, and answer a request only
-// if all those calls succeed. The variable's name ends with the ID of the app that it leads to.
+// if all those calls succeed. The variable's name ends with the ID of the app that it leads to,
+// or with DATA for an instance with data.
 package changes
 
 import (
@@ -14,6 +15,8 @@ import (
 
 // Project is one version of a generated project.
 type Project struct {
+	// Name is empty until the project is renamed.
+	Name string
 	Apps []App
 	// Hook, if set, runs before each apply.
 	Hook *App
@@ -68,7 +71,7 @@ type Call struct {
 
 // Clone returns a copy that shares nothing with p.
 func (p Project) Clone() Project {
-	clone := Project{Apps: slices.Clone(p.Apps)}
+	clone := Project{Name: p.Name, Apps: slices.Clone(p.Apps)}
 	if p.Hook != nil {
 		clone.Hook = new(*p.Hook)
 	}
@@ -78,6 +81,9 @@ func (p Project) Clone() Project {
 	}
 	return clone
 }
+
+// FormatRelease returns the name of the release.
+func (p Project) FormatRelease() string { return cmp.Or(p.Name, "app") }
 
 // Find returns the app with an ID, or nil.
 func (p Project) Find(id int) *App {
@@ -101,7 +107,7 @@ func (p Project) listCallers() (callers []*App) {
 
 // IsBroken reports whether an apply of p must fail.
 func (p Project) IsBroken() bool {
-	return slices.ContainsFunc(p.listCallers(), func(a *App) bool { return a.IsBroken })
+	return slices.ContainsFunc(p.listCallers(), func(a *App) bool { return a.IsBroken || a.Instance.IsBroken })
 }
 
 // HasCycle reports whether the calls of an app lead back to it.
@@ -120,6 +126,24 @@ type Pods struct {
 	Spec      string
 	// DrainSeconds is how long a stopping pod keeps serving.
 	DrainSeconds int
+	// Mounts and Volumes are the elements of these lists.
+	Mounts, Volumes string
+	// ClassSuffix ends the names of the classes, which all namespaces of a cluster share.
+	ClassSuffix string
+}
+
+func (p Pods) formatContainer() string {
+	if p.Mounts == "" {
+		return p.Container
+	}
+	return p.Container + ", volumeMounts: [" + p.Mounts + "]"
+}
+
+func (p Pods) formatSpec() string {
+	if p.Volumes == "" {
+		return p.Spec
+	}
+	return p.Spec + ", volumes: [" + p.Volumes + "]"
 }
 
 // Format returns the project's documents as YAML.
@@ -127,11 +151,8 @@ func (p Project) Format(pods Pods) string {
 	var documents []string
 	for _, app := range p.Apps {
 		documents = append(documents, app.formatSecret(), p.formatDeployment(app, pods), app.formatService())
-		documents = append(documents, p.formatDependencies(app, "Deployment")...)
+		documents = append(documents, p.formatDependencies(app, "Deployment", pods)...)
 
-		if app.Instance.ID != 0 {
-			documents = append(documents, app.Instance.formatDependency(app.Name))
-		}
 		if app.HasOffer {
 			documents = append(documents, app.formatOffer())
 		}
@@ -140,12 +161,10 @@ func (p Project) Format(pods Pods) string {
 		}
 	}
 
-	if slices.ContainsFunc(p.Apps, func(a App) bool { return a.Instance.ID != 0 }) {
-		documents = append(documents, classDocument, formatBlueprint(pods))
-	}
+	documents = append(documents, p.formatInstances(pods)...)
 	if p.Hook != nil {
 		documents = append(documents, p.formatHook(pods))
-		documents = append(documents, p.formatDependencies(*p.Hook, "Job")...)
+		documents = append(documents, p.formatDependencies(*p.Hook, "Job", pods)...)
 	}
 	return strings.Join(documents, "\n---\n") + "\n"
 }
@@ -161,9 +180,6 @@ func (a App) listPorts() []Port {
 	}
 	return ports
 }
-
-// IsRenamed reports whether the Deployment has lost its first name.
-func (a App) IsRenamed() bool { return a.Name != fmt.Sprint("app-", a.ID-1) }
 
 // FormatVersion returns the value of the pods' variable VERSION.
 func (a App) FormatVersion() string { return fmt.Sprint(a.Image, ".", a.Variable) }
@@ -219,12 +235,12 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 		strategy = "Recreate"
 	}
 
-	variables := append(p.listVariables(a), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
+	variables := append(p.listVariables(a, pods), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
 	container := formatServer(pods, strings.Join(variables, ", "), a.listPorts())
 
 	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {replicas: %d, strategy: {type: %s}, "+
 		"selector: {matchLabels: {id: app-%d, app: %s}}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
-		a.Name, annotations, a.Replicas, strategy, a.ID, a.Selector, a.formatLabels(), container, pods.Spec)
+		a.Name, annotations, a.Replicas, strategy, a.ID, a.Selector, a.formatLabels(), container, pods.formatSpec())
 }
 
 // formatServer returns a container that has a readiness check and drains.
@@ -236,16 +252,16 @@ func formatServer(pods Pods, variables string, ports []Port) string {
 
 	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [%s], "+
 		"readinessProbe: {tcpSocket: {port: %s}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: %d}}}}",
-		pods.Container, variables, strings.Join(declared, ", "), ports[0].Name, pods.DrainSeconds)
+		pods.formatContainer(), variables, strings.Join(declared, ", "), ports[0].Name, pods.DrainSeconds)
 }
 
 func (p Project) formatHook(pods Pods) string {
-	container := fmt.Sprintf("{name: main, %s, env: [%s, {name: ONCE, value: \"true\"}]}", pods.Container, strings.Join(p.listVariables(*p.Hook), ", "))
+	container := fmt.Sprintf("{name: main, %s, env: [%s, {name: ONCE, value: \"true\"}]}", pods.formatContainer(), strings.Join(p.listVariables(*p.Hook, pods), ", "))
 	return fmt.Sprintf(`{apiVersion: batch/v1, kind: Job, metadata: {name: %s, annotations: {helm.sh/hook: "pre-install,pre-upgrade"}}, `+
-		"spec: {backoffLimit: 0, template: {spec: {restartPolicy: Never, containers: [%s], %s}}}}", p.Hook.Name, container, pods.Spec)
+		"spec: {backoffLimit: 0, template: {spec: {restartPolicy: Never, containers: [%s], %s}}}}", p.Hook.Name, container, pods.formatSpec())
 }
 
-func (p Project) listVariables(a App) []string {
+func (p Project) listVariables(a App, pods Pods) []string {
 	var variables []string
 	add := func(name, value string) {
 		variables = append(variables, fmt.Sprintf("{name: %s, value: %q}", name, value))
@@ -266,12 +282,12 @@ func (p Project) listVariables(a App) []string {
 		}
 	}
 	if i := a.Instance; i.ID != 0 && !i.IsBound {
-		add(fmt.Sprint("CALL_", i.ID), fmt.Sprintf("http://%s:%d", i.Name(), instancePort))
+		add("CALL_"+i.formatRole(), fmt.Sprintf("http://%s:%d", i.formatName(pods.ClassSuffix), instancePort))
 	}
 	return variables
 }
 
-func (p Project) formatDependencies(a App, kind string) (documents []string) {
+func (p Project) formatDependencies(a App, kind string, pods Pods) (documents []string) {
 	for _, call := range a.Calls {
 		target := p.Find(call.Target)
 		port, variables := target.listPorts()[0].Name, ""
@@ -285,6 +301,10 @@ func (p Project) formatDependencies(a App, kind string) (documents []string) {
 		documents = append(documents, fmt.Sprintf(
 			"{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: %s}, spec: {consumer: {kind: %s, name: %s}, target: {service: {name: %s, ports: [%q]}}%s}}",
 			call.Name, kind, a.Name, target.Service, port, variables))
+	}
+
+	if a.Instance.ID != 0 {
+		documents = append(documents, a.Instance.formatDependency(kind, a.Name, pods.ClassSuffix))
 	}
 	return documents
 }

@@ -36,40 +36,36 @@ func (c Commit) hasOnly(kind string) bool {
 
 // The entries of Commit.Edits that are not changes of one app.
 const (
-	editFix      = "fix"
-	editRevert   = "revert"
-	editRollback = "rollback"
-	editKill     = "kill"
-	editOvertake = "overtake"
+	editFix           = "fix"
+	editRevert        = "revert"
+	editRollback      = "rollback"
+	editKill          = "kill"
+	editOvertake      = "overtake"
+	editRenameProject = "rename project"
 )
 
 // Generator makes sequences. The zero value leaves out the edits that not every test can run.
 type Generator struct {
-	// HasInstances adds a class, and the edits of its instances.
-	HasInstances bool
+	// HasRows gives the first app an instance with data in every version.
+	HasRows bool
 	// HasRivals adds the applies that another apply overtakes.
 	HasRivals bool
 }
 
 // ListEditKinds returns every name that Commit.Edits can have.
 func (g Generator) ListEditKinds() []string {
-	names := []string{editFix, editRevert, editRollback, editKill}
+	names := []string{editFix, editRevert, editRollback, editKill, editRenameProject}
 	if g.HasRivals {
 		names = append(names, editOvertake)
 	}
 
-	for _, kind := range g.listEdits() {
+	for _, kind := range allEditKinds {
 		names = append(names, kind.name)
 	}
 	return names
 }
 
-func (g Generator) listEdits() []editKind {
-	if g.HasInstances {
-		return slices.Concat(editKinds, instanceEditKinds)
-	}
-	return editKinds
-}
+var allEditKinds = slices.Concat(editKinds, instanceEditKinds)
 
 // Sequence is a first version of a project, and the commits that follow it.
 type Sequence []Commit
@@ -77,6 +73,7 @@ type Sequence []Commit
 // Generate returns the sequence of a seed, with a number of commits after the first.
 func (g Generator) Generate(seed uint64, commits int) Sequence {
 	e := &editor{Generator: g, Project: &Project{}, random: rand.New(rand.NewPCG(seed, 0))}
+	e.favorsInstances = e.isLikely(2)
 	e.buildFirstVersion()
 
 	good := e.Clone()
@@ -104,6 +101,9 @@ func (e *editor) buildFirstVersion() {
 		e.Apps[caller].Calls = append(e.Apps[caller].Calls, e.buildCall(provider.ID))
 	}
 
+	if e.HasRows || e.favorsInstances {
+		e.Apps[0].Instance = e.buildInstanceWithData()
+	}
 	for i := range e.Apps {
 		if e.isLikely(6) {
 			e.addInstance(&e.Apps[i])
@@ -116,11 +116,14 @@ func (e *editor) buildFirstVersion() {
 
 func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) {
 	switch choice := e.random.IntN(3); {
+	case !followsFailure && e.isLikely(20):
+		return e.renameProject()
 	case !followsFailure:
 		commit.Edits = e.makeEdits(1 + e.random.IntN(2))
 	case choice == 0:
 		for _, app := range e.listCallers() {
 			app.IsBroken = false
+			app.Instance.IsBroken = false
 		}
 		commit.Edits = append([]string{editFix}, e.makeEdits(e.random.IntN(2))...)
 	case choice == 1:
@@ -145,8 +148,24 @@ func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) 
 	return commit
 }
 
+// renameProject returns a commit without other edits, as the manual asks.
+func (e *editor) renameProject() Commit {
+	e.Name = e.name("project")
+	commit := Commit{Edits: []string{editRenameProject}, Project: e.Clone()}
+	if e.isLikely(3) {
+		commit.Edits = append(commit.Edits, editKill)
+		commit.KillAfter = 1 + e.random.IntN(2)
+	}
+	return commit
+}
+
 func (e *editor) makeEdits(count int) (names []string) {
-	for kinds := e.listEdits(); len(names) < count; {
+	for len(names) < count {
+		kinds := allEditKinds
+		if e.favorsInstances && !e.isLikely(5) {
+			kinds = instanceEditKinds
+		}
+
 		kind := kinds[e.random.IntN(len(kinds))]
 		app := &e.Apps[e.random.IntN(len(e.Apps))]
 		id := app.ID
@@ -182,6 +201,10 @@ func (s Sequence) Shorten(fails func(Sequence) bool) Sequence {
 		shorter := slices.Delete(slices.Clone(s), i, i+1)
 		if first := shorter[0]; first.IsRollback || first.IsAbandoned || first.Project.IsBroken() {
 			continue
+		}
+
+		if i > 0 && i < len(shorter) && shorter[i].Project.Name != shorter[i-1].Project.Name {
+			continue // the rename of the project would have other edits
 		}
 
 		shorter.updateRollbacks()

@@ -71,13 +71,13 @@ func buildState(objects []object.Object) *state {
 	return s
 }
 
-// findWorkload returns the name of a pod's Deployment or Job.
+// findWorkload returns the name of a pod's Deployment, StatefulSet or Job.
 func findWorkload(pod *corev1.Pod) string {
 	owner := metav1.GetControllerOf(pod)
 	switch {
 	case owner == nil:
 		return ""
-	case owner.Kind == api.Job.Kind:
+	case owner.Kind != api.ReplicaSet.Kind:
 		return owner.Name
 	}
 	return owner.Name[:strings.LastIndex(owner.Name, "-")]
@@ -86,7 +86,7 @@ func findWorkload(pod *corev1.Pod) string {
 // actsFor reports whether Writ's cluster gives a pod the access of a workload. That needs all its owners.
 func (s *state) actsFor(pod *corev1.Pod, workload string) bool {
 	owner := metav1.GetControllerOf(pod)
-	if owner == nil || owner.Kind == api.Job.Kind {
+	if owner == nil || owner.Kind != api.ReplicaSet.Kind {
 		return findWorkload(pod) == workload
 	}
 

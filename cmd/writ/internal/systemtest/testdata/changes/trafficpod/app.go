@@ -44,6 +44,8 @@ func runApp(ctx context.Context, namespace string) error {
 	case isBroken:
 		<-ctx.Done()
 		return nil
+	case os.Getenv("ROWS_FILE") != "":
+		return runStore(ctx, a.id, os.Getenv("ROWS_FILE"))
 	}
 	return a.serve(ctx)
 }
@@ -106,37 +108,37 @@ func (a *app) startChain(provider string) error {
 // callProvider also fails if another app answers at the provider's address.
 func (a *app) callProvider(id string, visited []string) error {
 	answer, err := post(a.providers[id], "", url.Values{"visited": visited})
-	if err == nil && answer != id {
+	if err == nil && id != dataProvider && answer != id {
 		return fmt.Errorf("%s: app %s answered instead of app %s", a.providers[id], answer, id)
 	}
 	return err
 }
 
-// ServeHTTP answers with the app's ID if all its calls succeed.
+// ServeHTTP answers with the app's ID if all its calls succeed. The client gets the answer of the app's instance.
 func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if err := a.handleRequest(r.URL.Query()); err != nil {
+	answer, err := a.handleRequest(r.URL.Query())
+	if err != nil {
 		http.Error(w, fmt.Sprintf("app %s, version %s: %v", a.id, os.Getenv("VERSION"), err), http.StatusInternalServerError)
 		return
 	}
-	fmt.Fprint(w, a.id)
+	fmt.Fprint(w, answer)
 }
 
-func (a *app) handleRequest(query url.Values) error {
+func (a *app) handleRequest(query url.Values) (answer string, err error) {
 	visited := query["visited"]
 	if slices.Contains(visited, a.id) {
-		return nil // the calls form a cycle
+		return a.id, nil // the calls form a cycle
 	}
 
 	visited = append(visited, a.id)
 	for id := range a.providers {
 		if err := a.callProvider(id, visited); err != nil {
-			return err
+			return "", err
 		}
 	}
 
-	if !query.Has("row") {
-		return nil
+	if query.Has("row") || query.Has("list") {
+		return post(a.providers[dataProvider], "", query)
 	}
-	_, err := post(storeAddress, "", url.Values{"row": query["row"]})
-	return err
+	return a.id, nil
 }

@@ -24,6 +24,7 @@ type report struct {
 	From      string    `json:"from"`
 	Start     time.Time `json:"start"`
 	Row       int64     `json:"row,omitempty"`
+	Instance  int       `json:"instance,omitempty"`
 	Error     string    `json:"error,omitempty"`
 }
 
@@ -42,9 +43,22 @@ func runClient(ctx context.Context, namespace, address, host string) {
 		start := time.Now()
 		r := report{Namespace: namespace, From: "client", Start: start, Row: start.UnixMilli()}
 
-		_, err := post(address, host, url.Values{"row": {strconv.FormatInt(r.Row, 10)}})
+		answer, err := post(address, host, url.Values{"row": {strconv.FormatInt(r.Row, 10)}})
+		if err == nil {
+			r.Instance, err = strconv.Atoi(answer)
+		}
 		r.print(err)
 	}
+}
+
+func printRows(address, host string) error {
+	answer, err := post(address, host, url.Values{"list": {"all"}})
+	if err != nil {
+		return err
+	}
+
+	_, err = fmt.Println(answer)
+	return err
 }
 
 var httpClient = &http.Client{

@@ -1,9 +1,8 @@
 // Command trafficpod is the program of every pod in the traffic test.
 //
-//	trafficpod app NAMESPACE              runs an app or a hook of package changes
+//	trafficpod app NAMESPACE              runs an app, a hook or an instance of package changes
 //	trafficpod client NAMESPACE URL HOST  sends numbered requests to the first app
-//	trafficpod store                      appends rows to a file
-//	trafficpod rows                       prints that file
+//	trafficpod rows URL HOST              prints the rows that the first app sees
 //
 // Each call uses a new connection and is never repeated. The process that starts a chain of
 // calls prints a report of it, which the test reads from the node's log files.
@@ -36,10 +35,8 @@ func runRole(ctx context.Context, role string, args []string) error {
 	case "client":
 		runClient(ctx, args[0], args[1], args[2])
 		return nil
-	case "store":
-		return runStore(ctx)
 	case "rows":
-		return printRows()
+		return printRows(args[0], args[1])
 	}
 	return fmt.Errorf("unknown role %q", role)
 }

@@ -7,33 +7,39 @@ import (
 	"os"
 )
 
-// The documents in store.yaml repeat these values.
-const (
-	storeAddress = "http://store:8080"
-	rowsFile     = "/data/rows"
-)
+// dataProvider ends the name of the variable with the address of an app's instance.
+const dataProvider = "DATA"
 
-func runStore(ctx context.Context) error {
-	rows, err := os.OpenFile(rowsFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+// store is the server of an instance with data.
+type store struct {
+	id   string
+	rows *os.File
+}
+
+func runStore(ctx context.Context, id, path string) error {
+	rows, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
 
-	appendRow := func(w http.ResponseWriter, r *http.Request) {
-		if _, err := fmt.Fprintln(rows, r.URL.Query().Get("row")); err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-		}
-	}
-	return serveUntilDone(ctx, &http.Server{Addr: ":8080", Handler: http.HandlerFunc(appendRow)})
+	return serveUntilDone(ctx, &http.Server{Addr: ":" + os.Getenv("PORT"), Handler: store{id, rows}})
 }
 
-func printRows() error {
-	rows, err := os.ReadFile(rowsFile)
-	if err != nil {
-		return err
+// ServeHTTP answers with the instance's ID. It appends the parameter "row", and lists all rows for "list".
+func (s store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var rows []byte
+	var err error
+	switch query := r.URL.Query(); {
+	case query.Has("row"):
+		_, err = fmt.Fprintln(s.rows, query.Get("row"))
+	case query.Has("list"):
+		rows, err = os.ReadFile(s.rows.Name())
 	}
 
-	_, err = os.Stdout.Write(rows)
-	return err
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	fmt.Fprintf(w, "%s\n%s", s.id, rows)
 }
