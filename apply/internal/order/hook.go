@@ -184,7 +184,7 @@ func (p *preparer) addInstance(dependency object.Object) {
 	for _, n := range p.nodes {
 		live, next := decode[api.Dependency](api.DependencyKind, n.Live), decode[api.Dependency](api.DependencyKind, n.Desired)
 		isShared := live != nil && next != nil && FindTarget(n.Live) == FindTarget(dependency) && FindTarget(n.Desired) == FindTarget(dependency)
-		if isShared && FindConsumer(n.Live) == FindConsumer(n.Desired) && !reflect.DeepEqual(live.Spec.Target, next.Spec.Target) {
+		if isShared && FindConsumer(n.Live) == FindConsumer(n.Desired) && !declaresSame(live, next) {
 			p.add(n)
 		}
 	}
@@ -198,6 +198,11 @@ func (p *preparer) addInstance(dependency object.Object) {
 	if typed := decode[api.ServiceClass](api.ServiceClassKind, class.Desired); typed != nil {
 		p.add(p.byKey[api.BlueprintKind.Key("", typed.Spec.Blueprint)])
 	}
+}
+
+// declaresSame reports whether two Dependencies say the same about their instance.
+func declaresSame(a, b *api.Dependency) bool {
+	return reflect.DeepEqual(a.Spec.Target, b.Spec.Target) && a.Spec.DeletionPolicy == b.Spec.DeletionPolicy
 }
 
 // addService adds what lets a Service answer a call. Its providers change first only if the call
