@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -51,7 +52,7 @@ func (p *planner) listVersions(others []object.Object) (before, after []object.O
 			continue // the apply that took it from the documents had the consent
 		}
 
-		if old := cmp.Or(it.live, it.previous); !old.IsZero() {
+		if old := cmp.Or(it.live, it.previous); !old.IsZero() && !p.isRevived(it) {
 			before = append(before, old)
 		}
 		awaitsNewOwner := it.Action == Keep && it.NoWait
@@ -60,6 +61,15 @@ func (p *planner) listVersions(others []object.Object) (before, after []object.O
 		}
 	}
 	return before, after
+}
+
+// isRevived reports whether the plan brings back a use or a workload that the last revision has
+// pruned, and that still awaits its deletion. The application has moved on from it.
+func (p *planner) isRevived(it *item) bool {
+	if !p.isLeftOver(it.Key) || (!replacesPods(it.kind) && custody.DescribeProvider(it.live) == "") {
+		return false
+	}
+	return slices.ContainsFunc(p.release.Spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == it.Key })
 }
 
 func selectMoves(departures []custody.Departure) []custody.Departure {

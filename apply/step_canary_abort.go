@@ -99,7 +99,8 @@ func planUnbindings(deletions []ObjectPlan) (updates []ObjectPlan, _ error) {
 			continue
 		}
 
-		update, err := planUnbinding(o, o.baseObject())
+		o.Unbinds = true
+		update, err := planRetirement(o, o.baseObject())
 		if err != nil {
 			return nil, err
 		}

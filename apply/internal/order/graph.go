@@ -47,6 +47,8 @@ type node struct {
 	// Result.Deferred with IsUnbound.
 	isCopied, isUnbound bool
 	isPrepared          bool
+	// stopsDeclaring says that a Dependency is in Result.Deferred with StopsDeclaring.
+	stopsDeclaring bool
 
 	edges []edge
 	stage int

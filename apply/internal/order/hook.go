@@ -1,7 +1,6 @@
 package order
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
@@ -187,6 +186,11 @@ func (p *preparer) addInstance(dependency object.Object) {
 		if isShared && FindConsumer(n.Live) == FindConsumer(n.Desired) && !declaresSame(live, next) {
 			p.add(n)
 		}
+
+		// An unbound Dependency must wait for its consumer, whose pods it would restart.
+		if n.stopsDeclaring && !n.isUnbound && FindTarget(n.Live) == FindTarget(dependency) {
+			n.isPrepared = true
+		}
 	}
 
 	class := p.byKey[api.ServiceClassKind.Key("", d.Spec.Target.Class)]
@@ -198,11 +202,6 @@ func (p *preparer) addInstance(dependency object.Object) {
 	if typed := decode[api.ServiceClass](api.ServiceClassKind, class.Desired); typed != nil {
 		p.add(p.byKey[api.BlueprintKind.Key("", typed.Spec.Blueprint)])
 	}
-}
-
-// declaresSame reports whether two Dependencies say the same about their instance.
-func declaresSame(a, b *api.Dependency) bool {
-	return reflect.DeepEqual(a.Spec.Target, b.Spec.Target) && a.Spec.DeletionPolicy == b.Spec.DeletionPolicy
 }
 
 // addService adds what lets a Service answer a call. Its providers change first only if the call

@@ -22,6 +22,8 @@ type Deferral struct {
 	// IsUnbound says that a Dependency loses its variables when its consumer changes, so that
 	// its deletion restarts nothing.
 	IsUnbound bool
+	// StopsDeclaring says that a shorthand becomes a use of its instance, whose settings change.
+	StopsDeclaring bool
 }
 
 // keepNeeds keeps what the callers that end still need, and finds the callers that stay and lose it.
@@ -49,6 +51,7 @@ func (g *graph) keepNeeds() {
 	}
 	g.keepPolicies()
 	g.keepClasses()
+	g.handOverDeclarations()
 	g.collectDeferrals()
 }
 
@@ -282,7 +285,7 @@ func (g *graph) collectDeferrals() {
 			continue
 		}
 
-		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound}
+		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound, StopsDeclaring: n.stopsDeclaring}
 		if IsLongRunning(n.Live) {
 			d.NeededBy = g.listLastCallers(g.findOwner(n))
 		}
