@@ -84,6 +84,11 @@ func findContinuations(use Use, old, next *version) []Use {
 		added = selectUses(added, func(u Use) bool { return !old.workloads[u.consumer] })
 	}
 
+	// A new Job that uses the old store must not hide the move of a renamed Deployment.
+	if alike := selectUses(added, func(u Use) bool { return u.consumer.Kind == use.consumer.Kind }); len(alike) > 0 {
+		added = alike
+	}
+
 	for _, isClose := range []func(Use) bool{
 		func(u Use) bool { return u.Store.id == use.Store.id },
 		func(u Use) bool { return u.Dependency.Name == use.Dependency.Name },
