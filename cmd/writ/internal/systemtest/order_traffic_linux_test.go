@@ -25,7 +25,7 @@ const (
 
 // The first seeds are fixed, so that a run takes a known time.
 const (
-	shortTrafficSeed = 18547
+	shortTrafficSeed = 5149
 	fullTrafficSeed  = 317
 )
 
