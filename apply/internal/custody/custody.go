@@ -34,10 +34,11 @@ func Compare(before, after []object.Object) (departures []Departure) {
 	}
 
 	next := readVersion(after)
+	m := matchUses(old, next)
 	for _, id := range slices.Sorted(maps.Keys(old.stores)) {
 		store := old.stores[id]
 		isRemoved := next.stores[id] == nil
-		d := Departure{Store: store, Successors: listSuccessors(store, old, next)}
+		d := Departure{Store: store, Successors: m.listSuccessors(store)}
 		if isRemoved && len(d.Successors) > 0 {
 			successor := d.Successors[0].Store
 			d.IsRenamed = old.stores[successor.id] == nil && isAlike(store.Instance, successor.Instance)
@@ -53,54 +54,4 @@ func Compare(before, after []object.Object) (departures []Departure) {
 
 func isAlike(a, b *access.Declaration) bool {
 	return a != nil && b != nil && a.Namespace == b.Namespace && a.Spec.Class == b.Spec.Class
-}
-
-// listSuccessors returns the uses that continue the uses of a store elsewhere.
-func listSuccessors(store *Store, old, next *version) (successors []Use) {
-	for _, use := range store.uses {
-		for _, s := range findContinuations(use, old, next) {
-			if s.Store.id != store.id && !slices.Contains(successors, s) {
-				successors = append(successors, s)
-			}
-		}
-	}
-	return successors
-}
-
-// findContinuations returns what a use may have become. Documents do not declare renames, so a
-// new use of the same type counts as one, and the closest matches win.
-func findContinuations(use Use, old, next *version) []Use {
-	if same, stays := next.byDependency[use.Dependency]; stays {
-		return []Use{same}
-	}
-
-	added := selectUses(next.uses, func(u Use) bool {
-		_, existed := old.byDependency[u.Dependency]
-		return !existed && u.kind == use.kind
-	})
-	if next.workloads[use.consumer] {
-		added = selectUses(added, func(u Use) bool { return u.consumer == use.consumer })
-	} else {
-		added = selectUses(added, func(u Use) bool { return !old.workloads[u.consumer] })
-	}
-
-	// A new Job that uses the old store must not hide the move of a renamed Deployment.
-	if alike := selectUses(added, func(u Use) bool { return u.consumer.Kind == use.consumer.Kind }); len(alike) > 0 {
-		added = alike
-	}
-
-	for _, isClose := range []func(Use) bool{
-		func(u Use) bool { return u.Store.id == use.Store.id },
-		func(u Use) bool { return u.Dependency.Name == use.Dependency.Name },
-		func(u Use) bool { return u.nameRole() == use.nameRole() },
-	} {
-		if closest := selectUses(added, isClose); len(closest) > 0 {
-			return closest
-		}
-	}
-	return added
-}
-
-func selectUses(uses []Use, matches func(Use) bool) []Use {
-	return slices.DeleteFunc(slices.Clone(uses), func(u Use) bool { return !matches(u) })
 }

@@ -94,6 +94,8 @@ func TestCompare(t *testing.T) {
 		{"instance renamed", "a web.db=a", "b web.db=b", "a>web-db"},
 		{"instances swapped", "a b web.db=a job.db=b", "a b web.db=b job.db=a", "a>web-db b>job-db"},
 		{"renamed and moved", "a b web.db=a job.db=a", "a b site.db=b job.db=a", "a>site-db"},
+		{"both renamed, one moved", "a b web.db=a job.db=a", "a b site.db=b task.db=a", "a>site-db"},
+		{"one removed, another renamed", "a b web.db=a job.db=b", "a b site.db=a", ""},
 		{"last consumer removed", "a web.db=a", "a", ""},
 		{"one consumer removed", "web.db=shared job.db=shared", "web.db=shared", ""},
 		{"another app gains an instance", "a web.db=a job.db=a", "a web.db=a web.more=own", ""},
