@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -12,11 +13,13 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/sqlstream"
 )
@@ -57,12 +60,16 @@ func writeOutput(path string, stdout io.Writer, fill func(io.Writer) error) erro
 
 	var fillError error
 	err := atomicfile.Write(path, atomicfile.Options{Mode: 0o600, Secret: true}, func(file *os.File) error {
+		stopSyncing := syncMeanwhile(file)
+		buffered := bufio.NewWriterSize(file, 1<<20)
 		if strings.HasSuffix(path, ".gz") {
-			zipped := gzip.NewWriter(file)
+			zipped := gzip.NewWriter(buffered)
 			fillError = cmp.Or(fill(zipped), zipped.Close())
 		} else {
-			fillError = fill(file)
+			fillError = fill(buffered)
 		}
+
+		fillError = cmp.Or(fillError, buffered.Flush(), stopSyncing())
 		return fillError
 	})
 
@@ -73,6 +80,29 @@ func writeOutput(path string, stdout io.Writer, fill func(io.Writer) error) erro
 		return fmt.Errorf("%w; %s was not written", fillError, path)
 	}
 	return err
+}
+
+// syncMeanwhile lets the disk work while a file is written, so that the last sync is short. stop
+// returns any failure, because a later sync would not report it again.
+func syncMeanwhile(file *os.File) (stop func() error) {
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+		return func() error { return err }
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	result := make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && sleep.For(ctx, 250*time.Millisecond) {
+			err = file.Sync()
+		}
+		result <- err
+	}()
+
+	return func() error {
+		cancel()
+		return <-result
+	}
 }
 
 func (s *session) copyDump(ctx context.Context, output io.Writer) (err error) {

@@ -22,7 +22,7 @@ var mistakes = []mistake{
 	{"old pods lose the port that they call", "order/narrow.go", "g.keepPort(s, port)", ""},
 	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
 	{"a consumer moves to other data without consent", "custody/custody.go", "len(d.Successors) > 0 || isAbandoned", "isAbandoned"},
-	{"a renamed consumer needs consent to keep its data", "custody/custody.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
+	{"a renamed consumer needs consent to keep its data", "custody/matching.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
 }
 
 var violationLine = regexp.MustCompile(`-seed \d+ -sequences 1: .*`)
