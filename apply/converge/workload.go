@@ -152,7 +152,7 @@ func statefulSet(o object.Object, v View) (Status, error) {
 	moving := ""
 	switch {
 	case s.ObservedGeneration < d.Generation:
-		moving = "waiting for the controller to observe generation " + fmt.Sprint(d.Generation)
+		return describeUnobserved(d.Generation), nil // the pods still have the old template
 	case s.UpdatedReplicas < updated:
 		moving = count(s.UpdatedReplicas, updated, "of the new version exist")
 	case s.Replicas > want:

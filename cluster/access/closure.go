@@ -149,6 +149,8 @@ func (c *closure) expand(d *Declaration, path []string) []api.Problem {
 		return problems
 	case slices.Index(path, class.Name) < len(path)-1:
 		return rejectClass(api.CodeClosure, "remove one of these Dependencies from its Blueprint", "provisioning cycle: %s", strings.Join(path, " → "))
+	case class.Spec.Blueprint == "" && d.Shorthand == nil:
+		return rejectClass(api.CodePort, "depend on an existing Offer, with instance: any or exact", "ServiceClass %s has no Blueprint, so it provisions no instances", class.Name)
 	case !canProvision(class, d):
 		return rejectClass(api.CodePort, "set instance to one of: "+strings.Join(append([]string{api.InstanceExact, api.InstanceAny}, class.Spec.Tenancy...), ", "), "ServiceClass %s has no %s instances", class.Name, d.Tenancy())
 	}

@@ -45,8 +45,9 @@ func sampleBodies() map[string]string {
 		"Monitor":                          `spec: {workload: {kind: Deployment, name: a}}`,
 		"Workflow":                         `spec: {steps: {a: {cronJob: a}}}`,
 		"Offer":                            `spec: {backend: {workload: {kind: Deployment, name: a}}}`,
+		"ServiceClass":                     `spec: {blueprint: a}`,
 		"ServiceInstance":                  `spec: {class: a}`,
-		"Blueprint":                        `spec: {objects: [{apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}, {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}]}`,
+		"Blueprint":                        `spec: {objects: [{apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}, spec: {ports: [{port: 80}]}}, {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}, spec: {backend: {workload: {kind: Pod, name: a}}}}]}`,
 		"Dependency":                       `spec: {consumer: {kind: Deployment, name: a}, target: {service: {name: a, ports: ["80"]}}}`,
 		"Release":                          `spec: {revision: 1, digest: "sha256:0"}`,
 		"Source":                           `{spec: {repo: "https://git.example.com/a.git", interval: 5m}}`,
@@ -75,8 +76,8 @@ func TestKubectlKinds(t *testing.T) {
 	k, bodies := start(t).kubectl(t), sampleBodies()
 	testedGroups := map[string]bool{}
 	for _, kind := range api.Kinds {
-		if kind.Kind == api.DependencyKind.Kind {
-			continue // last: it needs a consumer
+		if kind.Kind == api.DependencyKind.Kind || kind.Kind == api.ServiceInstanceKind.Kind {
+			continue // last: they need a consumer or a class
 		}
 		// The first kind of each group stands for the others, except in a full run.
 		if testenv.IsFull() || !testedGroups[kind.Group] {
@@ -86,6 +87,9 @@ func TestKubectlKinds(t *testing.T) {
 	}
 	k.run(t, manifest(api.Deployment, bodies), "apply", "-f", "-")
 	testKind(t, k, api.DependencyKind, bodies)
+
+	k.run(t, manifest(api.BlueprintKind, bodies)+"---\n"+manifest(api.ServiceClassKind, bodies), "apply", "-f", "-")
+	testKind(t, k, api.ServiceInstanceKind, bodies)
 }
 
 // changing look changed to kubectl when they are applied again: they have defaults
@@ -96,6 +100,9 @@ var changing = []string{"Endpoints", "EndpointSlice", "LimitRange", "ValidatingA
 func nameOf(kind api.Kind) string {
 	if kind.Kind == api.RevisionKind.Kind {
 		return "a.1" // the release and the revision
+	}
+	if kind.Kind == api.ServiceInstanceKind.Kind {
+		return "a-db" // its Service has the same name
 	}
 	return "a"
 }

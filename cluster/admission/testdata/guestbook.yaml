@@ -494,7 +494,7 @@ spec:
 apiVersion: writ.dev/v1alpha1
 kind: ServiceInstance
 metadata: {name: jobs, namespace: default}
-spec: {class: queue, version: "4.2", params: {size: 2}, deletionPolicy: delete}
+spec: {class: queue, params: {size: 2}, deletionPolicy: delete}
 ---
 apiVersion: writ.dev/v1alpha1
 kind: ServiceClass
@@ -506,8 +506,8 @@ kind: Blueprint
 metadata: {name: queue}
 spec:
   objects:
-  - {apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}}
-  - {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}}
+  - {apiVersion: v1, kind: Service, metadata: {name: {$name: ""}}, spec: {ports: [{port: 5672}]}}
+  - {apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {name: {$name: ""}}, spec: {backend: {workload: {kind: Pod, name: queue}}}}
 ---
 apiVersion: v1
 kind: PodTemplate

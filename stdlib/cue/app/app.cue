@@ -114,7 +114,7 @@ package app
 }
 
 // #Replicated is what #App, #StatefulApp and #Worker have in common.
-#Replicated: App={
+#Replicated: {
 	#Workload
 	name: _
 
@@ -143,6 +143,7 @@ package app
 	_selector: _
 	_template: _
 	_compat:   _
+	_migration: {if migrate != _|_ {spec: migrate}, ...}
 	_canary: {if canary != _|_ {enabled: true}, ...}
 	_container: {
 		...
@@ -176,9 +177,6 @@ package app
 			let IsFixed = (replicas & (replicas + 1)) == _|_ && (replicas & (replicas - 1)) == _|_
 			if (replicas & null) == _|_ if IsFixed {error("autoscale excludes replicas: set autoscale.min instead")}
 			autoscaler: (_#Autoscaler & {#spec: autoscale, #kind: _kind, #meta: _meta & {"name": name}}).out
-		}
-		if migrate != _|_ {
-			"migrate": (_#MigrationDocuments & {#name: name, #spec: migrate, #labels: App.labels, #options: {for k, v in App if _isInherited[k] != _|_ {(k): v}}}).out
 		}
 		if disruptionBudget != _|_ {
 			"disruptionBudget": {

@@ -25,6 +25,19 @@ package app
 	// _isNamed is true in a workload with a name, and undecided elsewhere.
 	_isNamed: bool
 
+	// _migration has the field spec if the app has a migration, which takes the options in _inherited.
+	_migration: {...}
+	_inherited: {
+		...
+		if _migration.spec != _|_ {
+			"image":   image
+			"env":     env
+			"envFrom": envFrom
+			if resources != _|_ {"resources": resources}
+			if container != _|_ {"container": container}
+		}
+	}
+
 	_container: {
 		...
 		"image": image

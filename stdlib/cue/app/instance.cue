@@ -61,8 +61,8 @@ _#UseTarget: {
 	#at:   string
 	out: {
 		...
-		if (#use & string) != _|_ {use: #use}
-		if (#use & string) == _|_ {
+		if (#use & {...}) == _|_ {use: #use}
+		if (#use & {...}) != _|_ {
 			use:   #use.name
 			class: #use.class
 			if #use.namespace != _|_ if [if #meta.namespace != _|_ {#meta.namespace}, ""][0] != #use.namespace {
@@ -83,15 +83,8 @@ _#UseTarget: {
 	timeout?: #Seconds
 }
 
-// _isInherited has the options that a migration takes from its app.
-_isInherited: {
-	for option in [
-		"namespace", "image", "env", "envFrom", "resources", "container", "config", "configDir", "mounts",
-		"dependencies", "sidecars", "initContainers", "securityContext", "rbac", "pod", "gracePeriod",
-	] {(option): true}
-}
-
-// _#MigrationDocuments makes the documents of an app's migration.
+// _#MigrationDocuments makes the documents of an app's migration. #options are the options
+// that it takes from the app.
 _#MigrationDocuments: {
 	#name:    _
 	#spec:    _

@@ -88,6 +88,8 @@ import (
 		}
 	}
 	_canary: {...}
+	_migration: {...}
+	_inherited: _
 
 	_isNamed: name != ""
 	let Named = {_isNamed: name != ""}
@@ -201,6 +203,27 @@ import (
 					if alerts != _|_ {"alerts": alerts}
 				}
 			}}][0]
+		}
+		if _migration.spec != _|_ {
+			[{migrate: (_#MigrationDocuments & {
+				#name:   name
+				#spec:   _migration.spec
+				#labels: labels
+				#options: {
+					_inherited
+					"config":       config
+					"configDir":    configDir
+					"mounts":       mounts
+					"dependencies": dependencies
+					if namespace != _|_ {"namespace": namespace}
+					if sidecars != _|_ {"sidecars": sidecars}
+					if initContainers != _|_ {"initContainers": initContainers}
+					if securityContext != _|_ {"securityContext": securityContext}
+					if rbac != _|_ {"rbac": rbac}
+					if pod != _|_ {"pod": pod}
+					if gracePeriod != _|_ {"gracePeriod": gracePeriod}
+				}
+			}).out}][0]
 		}
 		if rbac != _|_ {
 			if !_hasAccount {error("rbac needs a ServiceAccount: remove compat.serviceAccount")}
