@@ -80,20 +80,19 @@ func (a *app) registerTransferFlags(cmd *cobra.Command, flags *transferFlags) {
 }
 
 func (a *app) openTransferSite(cmd *cobra.Command, flags *transferFlags, dir string) (transfer.Site, error) {
-	isCopy, err := checkCopyFlags(cmd, flags.copy)
-	if err != nil {
-		return transfer.Site{}, err
-	}
 	p, err := a.openProject(&flags.source, dir)
 	if err != nil {
 		return transfer.Site{}, err
 	}
 
-	if !isCopy {
+	if !cmd.Flags().Changed("copy") {
 		rendered, cluster, err := a.cluster.WithoutBuilds().Load(cmd.Context(), p)
 		return transfer.Site{Project: p, Rendered: rendered, Cluster: cluster}, err
 	}
 
+	if err := copies.ValidateName(flags.copy.Name); err != nil {
+		return transfer.Site{}, err
+	}
 	c, err := copies.Load(cmd.Context(), a.cluster.WithoutBuilds(), p, flags.copy)
 	if err != nil {
 		return transfer.Site{}, err
