@@ -18,7 +18,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 51f09170df24ff60e2181185e43c25cd43ac2ed4
+  WRIT_VERSION: 24bcf7fdacefb7e3e04001ea2938604e795f8f0c
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

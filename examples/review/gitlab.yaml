@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.26
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: 51f09170df24ff60e2181185e43c25cd43ac2ed4 # a tag or commit
+    WRIT_VERSION: 24bcf7fdacefb7e3e04001ea2938604e795f8f0c # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project.
