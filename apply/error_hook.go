@@ -32,8 +32,8 @@ type HookError struct {
 	resumeHint string
 	// hasRolloutPolicies says that those were committed before the hook.
 	hasRolloutPolicies bool
-	// changed are the existing objects that were changed for the hooks.
-	changed []string
+	// changed names the existing objects that were changed for the hooks.
+	changed string
 	// isAbandoned says that a rollback has started, which stops the hook.
 	isAbandoned bool
 	// isReverted says that the rollback was committed.
@@ -53,8 +53,8 @@ func (e *HookError) buildDiagnostics() diag.List {
 	state, hint := "the release was not applied", cmp.Or(e.resumeHint, record.ResumeHint)
 	switch e.Phase {
 	case PhasePre:
-		if len(e.changed) > 0 {
-			state = "only what the hooks need was applied, including the changes to " + some(e.changed)
+		if e.changed != "" {
+			state = "only what the hooks need was applied, including the changes to " + e.changed
 			hint = "if one of these changes is the cause, correct or revert it; then " + hint
 		}
 		if e.hasRolloutPolicies {

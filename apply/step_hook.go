@@ -190,7 +190,7 @@ func (h *hookStep) buildError(cause error) error {
 		cause = fmt.Errorf("not started, because what it depends on is not ready: %w", cause)
 	}
 	return &HookError{
-		Phase: h.phase, Key: h.Key, Pos: h.Pos, Err: cause, changed: h.Plan.listPreparedUpdates(),
+		Phase: h.phase, Key: h.Key, Pos: h.Pos, Err: cause, changed: some(h.Plan.listPreparedUpdates()),
 		target: h.Plan.Target, resumeHint: h.Plan.formatResumeHint(), hasRolloutPolicies: h.addsRolloutPolicies(),
 	}
 }

@@ -205,7 +205,11 @@ func (s *scanner) takeToken() error {
 }
 
 func (s *scanner) isWordByte(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c >= 0x80 || c == '$' && !s.isMySQL
+	switch {
+	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c >= 0x80:
+		return true
+	}
+	return c == '$' && !s.isMySQL
 }
 
 // takeQuoted takes a string or a name whose opening quote has width bytes.
