@@ -209,6 +209,10 @@ func ReadDir(fsys fs.FS, name string) ([]fs.DirEntry, error) {
 
 // readDir lists n entries at most, unless that is negative.
 func readDir(fsys fs.FS, name string, n int) ([]fs.DirEntry, error) {
+	if still, ok := fsys.(*StillFS); ok {
+		return still.readDir(name, n)
+	}
+
 	f, err := fsys.Open(name)
 	if err != nil {
 		return nil, err

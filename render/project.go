@@ -85,6 +85,8 @@ type Project struct {
 	ProtectAvailability bool
 	// Copies are the settings for copies of all environments.
 	Copies Copies
+	// Repository is nil if the file has no such section.
+	Repository *Repository
 }
 
 // Unit is one program, or all that a pattern matches.
@@ -350,7 +352,7 @@ func (r *projectReader) read(n *yaml.Node) {
 	if n.Tag == "!!null" {
 		return
 	}
-	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "protectAvailability", "copies"}, func(key string, v *yaml.Node) {
+	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "protectAvailability", "copies", "repository"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			r.p.Name = r.name(v, ".name")
@@ -394,6 +396,8 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.ProtectAvailability = r.readBool(v, ".protectAvailability")
 		case "copies":
 			r.p.Copies = r.readCopies(v, ".copies")
+		case "repository":
+			r.p.Repository = r.readRepository(v)
 		case "lint":
 			r.lint(v)
 		}

@@ -31,6 +31,9 @@ type Options struct {
 	Shared  *lang.Shared
 	Stack   int
 	Trace   func(lang.Trace)
+	// OnRefusal, if set, is called if helm or kustomize rejects the program. It gets the reads
+	// that decide that outcome.
+	OnRefusal func([]lang.Read) `json:"-"`
 	// Optional says that having no document is no mistake.
 	Optional bool
 	// Probe marks an evaluation with made-up inputs, whose traces are dropped.
@@ -204,6 +207,12 @@ func evaluate(ctx context.Context, o Options, p lang.Program) (*lang.Result, Lan
 		p.Trace = nil
 	}
 	result, err := evaluator(language, o.Evaluators).Eval(ctx, p)
+	if isTool := language == Helm || language == Kustomize; isTool && err != nil {
+		if result != nil && o.OnRefusal != nil {
+			o.OnRefusal(union(result.Reads, reader.Reads()))
+		}
+		return nil, language, err
+	}
 	if err != nil {
 		return result, language, err
 	}

@@ -73,6 +73,9 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 		both, err = tool.RenderChart(ctx, reader, chart)
 		result.Value.Items, err = both[0], cmp.Or(err, both.Verify())
 	}
+	if problems := diag.From(err); len(problems) == 1 && problems[0].Cause == diag.Refused {
+		return &lang.Result{Reads: union(reader.Reads(), result.Reads)}, err
+	}
 	if err != nil {
 		return nil, err
 	}

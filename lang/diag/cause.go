@@ -13,6 +13,15 @@ const (
 	NoPrograms Cause = "NoPrograms"
 	// NoMetadata means that a document has a kind but no metadata.
 	NoMetadata Cause = "NoMetadata"
+	// Refused means that helm or kustomize has rejected its input, and will do so again.
+	Refused Cause = "Refused"
+	// UndefinedVariable means that a document has a placeholder for a Flux variable that nothing
+	// defines. The build continues, and its caller reports the error.
+	UndefinedVariable Cause = "UndefinedVariable"
+	// DeploysNothing means that a Flux or Argo CD object selects no manifest.
+	DeploysNothing Cause = "DeploysNothing"
+	// NotChecked means that a warning names a file that Writ cannot judge, and no mistake.
+	NotChecked Cause = "NotChecked"
 	// InvalidExpression means that a CUE expression has no result, as opposed to a value
 	// that violates a constraint.
 	InvalidExpression Cause = "InvalidExpression"

@@ -29,7 +29,7 @@ const (
 	ChartDir = Dir + "/charts"
 	// ModuleDir is the default cache of CUE modules.
 	ModuleDir = Dir + "/cue"
-	// Fallback pins what Name does not. Only a checkout of a Git revision has one.
+	// Fallback pins what Name does not. Checks and reviews write it, and it is not committed.
 	Fallback = Dir + "/fallback.lock"
 )
 
@@ -63,6 +63,8 @@ type Use struct {
 	Pos diag.Position
 	// IsUndeployed reports whether it is in a program that nothing deploys.
 	IsUndeployed bool
+	// IsForWrit reports whether it is in a program that Writ may apply, which needs a pin.
+	IsForWrit bool
 }
 
 // Chart is what a Request was resolved to.

@@ -50,8 +50,8 @@ func substituteVariables(r *lang.Reader, output []printed, o lang.Overrides) ([]
 			continue
 		}
 		for _, name := range undefined {
-			problems = append(problems, diag.Diagnostic{
-				Code: codeVariable, Pos: locateVariable(r, d.Value, name), Object: nameDocument(d.Value),
+			r.Warn(diag.Diagnostic{
+				Code: codeVariable, Cause: diag.UndefinedVariable, Pos: locateVariable(r, d.Value, name), Object: nameDocument(d.Value),
 				Message: "the variable " + name + " is not defined",
 				Notes:   []diag.Note{{Pos: o.Pos, Text: "this defines " + cmp.Or(lang.Instead(slices.Sorted(maps.Keys(o.Variables.Values)), name), "no variables")}},
 				Hint:    "define it under spec.postBuild, or give it a default, as in ${" + name + ":=value}; " + escapeHint,

@@ -103,6 +103,9 @@ func (w *workspace) writeFile(name string, data []byte) error {
 
 var outOfMemory = regexp.MustCompile(`fatal error: .*(out of memory|cannot allocate memory)|pthread_create failed`)
 
+// systemFailure matches the errors that the machine causes, and that may not happen again.
+var systemFailure = regexp.MustCompile(`no space left|quota exceeded|too many open files|permission denied|not permitted|cannot allocate|temporarily unavailable|input/output error|read-only file system`)
+
 // generatorInput matches the errors in which kustomize quotes the values of a Secret.
 var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
 
@@ -115,14 +118,20 @@ func (w *workspace) diagnoseFailure(file string, err error) diag.List {
 	case errors.Is(err, command.ErrMemory) || outOfMemory.MatchString(message):
 		return newError(lang.CodeMemory, file, w.name+" exceeded the memory limit", "raise the limit: --memory, or limits.memory in writ.yaml")
 	}
-	if _, after, ok := strings.Cut(message, "Error: "); ok {
+	_, after, isVerdict := strings.Cut(message, "Error: ")
+	if isVerdict {
 		message = after // warnings come first
 	}
 	message, _, _ = strings.Cut(message, "Use --debug flag")
 	message = generatorInput.ReplaceAllString(message, "loading KV pairs: a generator has an entry that is not KEY=VALUE in UTF-8")
 	root := filepath.Join(w.Dir, moduleDir)
 	message = strings.NewReplacer(root+string(filepath.Separator), "", root, ".").Replace(message[:min(len(message), maxMessage)])
-	return newError(codeFailed, file, w.name+": "+strings.Join(strings.Fields(message), " "), "")
+
+	failure := newError(codeFailed, file, w.name+": "+strings.Join(strings.Fields(message), " "), "")
+	if isVerdict && !systemFailure.MatchString(message) {
+		failure[0].Cause = diag.Refused
+	}
+	return failure
 }
 
 var separator = regexp.MustCompile(`(?m)^---[ \t\r]*(#.*)?$`)

@@ -2,6 +2,7 @@ package check
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -17,20 +18,35 @@ type BrokenReference struct {
 	Pos      diag.Position
 	// Message says what is missing. Hint may be empty. Neither has a value of a Secret.
 	Message, Hint string
+	// IsNew reports whether the field had no target before the change either, because the
+	// reference is new. Its target may exist outside of the documents.
+	IsNew bool
+	// LostTarget reports whether the change has removed or altered the target, and not the reference.
+	LostTarget bool
 }
 
 // FindBrokenReferences returns the references that resolved before a change and do not
 // after it, in the order of after. Each list should have all documents of one cluster.
-func FindBrokenReferences(before, after []render.Document) (broken []BrokenReference) {
+func FindBrokenReferences(before, after []render.Document) []BrokenReference {
+	return slices.DeleteFunc(FindUnresolvedReferences(before, after), func(b BrokenReference) bool { return b.IsNew })
+}
+
+// FindUnresolvedReferences is like [FindBrokenReferences], but also returns the new references
+// that have no target.
+func FindUnresolvedReferences(before, after []render.Document) (unresolved []BrokenReference) {
 	known := map[object.Key]indexed{}
 	old := indexReferences(before, known)
-	for i, problems := range resolve.Compare(old, indexReferences(after, known)) {
+
+	for i, changes := range resolve.Compare(old, indexReferences(after, known)) {
 		d := after[i]
-		for _, p := range problems {
-			broken = append(broken, BrokenReference{d.Object.Key(), p.Path, d.Origin.Field(p.Path), p.Message, p.Hint})
+		for _, c := range changes {
+			unresolved = append(unresolved, BrokenReference{
+				Referrer: d.Object.Key(), Path: c.Path, Pos: d.Origin.Field(c.Path), Message: c.Message, Hint: c.Hint,
+				IsNew: !c.IsBroken, LostTarget: c.LostTarget,
+			})
 		}
 	}
-	return broken
+	return unresolved
 }
 
 type indexed struct {

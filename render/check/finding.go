@@ -2,10 +2,12 @@ package check
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/why"
 )
@@ -17,6 +19,8 @@ type Severity string
 const (
 	Error   Severity = "error"
 	Warning Severity = "warning"
+	// Note is the severity of [Report.Unresolved]. A note fails no check.
+	Note Severity = "note"
 )
 
 // The codes of findings that no other package has. Those of policies are
@@ -47,12 +51,23 @@ type Document struct {
 	Environment string        `json:"environment,omitempty"`
 	// Checked is false when nothing is known about the document's kind.
 	Checked bool `json:"checked"`
+	// Owner is the Flux or Argo CD object that deploys the document, or else its unit.
+	Owner string `json:"owner,omitempty"`
+	// Inherited marks an unchecked document that the base has too; see [Report.Base].
+	Inherited bool `json:"inherited,omitempty"`
 }
 
 // Report is the outcome of the checks of one or several environments.
 type Report struct {
 	Findings  []Finding  `json:"findings"`
 	Documents []Document `json:"documents"`
+	// Unresolved has a note for each reference whose target is not among the documents,
+	// but may exist in the cluster.
+	Unresolved []Finding `json:"unresolved,omitempty"`
+	// Base is the revision that the report is compared with, if any. Findings and Unresolved
+	// then hold only what is new, and Inherited holds the findings that the base has too.
+	Base      string    `json:"base,omitempty"`
+	Inherited []Finding `json:"inherited,omitempty"`
 	// Of is what the documents are: "document" when empty, "file" in a report
 	// about sources, or "test". Strict says that warnings are failures, and
 	// unchecked documents.
@@ -106,9 +121,36 @@ func (r *Report) Count(s Severity) int {
 }
 
 // Failed reports whether the check did not pass: because of an error, or, when
-// strict, of a warning or an unchecked document.
+// strict, of a warning or an unchecked document. With a [Report.Base], a new warning
+// fails even if strict is false, unless [Finding.IsLimit] is true for it.
 func (r *Report) Failed(strict bool) bool {
-	return r.Count(Error) > 0 || strict && (r.Count(Warning) > 0 || r.Unchecked() > 0)
+	failsCheck := func(f Finding) bool { return r.fails(f, strict) }
+	return slices.ContainsFunc(r.Findings, failsCheck) || (strict && slices.ContainsFunc(r.Documents, Document.isNewlyUnchecked))
+}
+
+func (r *Report) fails(f Finding, strict bool) bool {
+	return f.Severity == Error || (f.Severity == Warning && (strict || (r.Base != "" && !f.IsLimit())))
+}
+
+// IsLimit reports whether a warning names something that Writ cannot check, and no mistake.
+func (f Finding) IsLimit() bool {
+	isNotFollowed := f.Code == lang.CodeNotFollowed && f.Cause != diag.DeploysNothing
+	return f.Severity == Warning && (isNotFollowed || f.Cause == diag.NotChecked)
+}
+
+func (d Document) isNewlyUnchecked() bool { return !d.Checked && !d.Inherited }
+
+// all yields the findings and the notes, which the caller may change.
+func (r *Report) all() iter.Seq[*Finding] {
+	return func(yield func(*Finding) bool) {
+		for _, list := range [][]Finding{r.Findings, r.Unresolved, r.Inherited} {
+			for i := range list {
+				if !yield(&list[i]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Add takes the findings and documents of another report. A finding that is in
@@ -116,6 +158,8 @@ func (r *Report) Failed(strict bool) bool {
 func (r *Report) Add(other *Report) {
 	r.Documents = append(r.Documents, other.Documents...)
 	r.Findings = append(r.Findings, other.Findings...)
+	r.Unresolved = append(r.Unresolved, other.Unresolved...)
+	r.Inherited = append(r.Inherited, other.Inherited...)
 	// Projects may share a policy, which has to match in only one of them.
 	r.MatchedPolicies = append(r.MatchedPolicies, other.MatchedPolicies...)
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
@@ -141,8 +185,7 @@ func (r *Report) Relocate(to func(diag.Position) diag.Position) {
 	for i, pos := range r.MatchedPolicies {
 		r.MatchedPolicies[i] = to(pos)
 	}
-	for i := range r.Findings {
-		f := &r.Findings[i]
+	for f := range r.all() {
 		f.Pos = to(f.Pos)
 		f.Notes = slices.Clone(f.Notes)
 		for j := range f.Notes {
@@ -175,15 +218,20 @@ func (f *Finding) relocate(to func(diag.Position) diag.Position) {
 
 // tidy sorts the findings by place and makes one of those that are equal.
 func (r *Report) tidy() {
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
+	r.Findings = tidyFindings(r.Findings)
+	r.Unresolved = tidyFindings(r.Unresolved)
+}
+
+func tidyFindings(findings []Finding) []Finding {
+	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(
 			strings.Compare(a.Pos.File, b.Pos.File), cmp.Compare(a.Pos.Line, b.Pos.Line), cmp.Compare(a.Pos.Column, b.Pos.Column),
 			strings.Compare(a.Object, b.Object), strings.Compare(string(a.Severity), string(b.Severity)),
 		)
 	})
 	at := map[string]int{}
-	out := r.Findings[:0]
-	for _, f := range r.Findings {
+	out := findings[:0]
+	for _, f := range findings {
 		key := strings.Join([]string{string(f.Severity), f.Code, f.Error(), f.Hint}, "\x00")
 		if i, ok := at[key]; ok {
 			for _, e := range f.Environments {
@@ -196,5 +244,5 @@ func (r *Report) tidy() {
 		at[key] = len(out)
 		out = append(out, f)
 	}
-	r.Findings = out
+	return out
 }

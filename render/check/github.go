@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -13,7 +14,7 @@ import (
 // Source: "Workflow commands for GitHub Actions" in GitHub's documentation.
 func (r *Report) WriteGitHub(w io.Writer) error {
 	var b bytes.Buffer
-	for _, f := range r.Findings {
+	for _, f := range r.listAnnotated() {
 		properties := []string{}
 		add := func(name, value string) { properties = append(properties, name+"="+escapeProperty(value)) }
 		if f.Pos.IsValid() {
@@ -28,20 +29,40 @@ func (r *Report) WriteGitHub(w io.Writer) error {
 		if f.Code != "" {
 			add("title", f.Code)
 		}
-		fmt.Fprintf(&b, "::%s %s::%s\n", f.Severity, strings.Join(properties, ","), escapeData(f.text()))
+		fmt.Fprintf(&b, "::%s %s::%s\n", r.selectCommand(f), strings.Join(properties, ","), escapeData(f.text()))
 	}
 	unchecked := "notice"
 	if r.Strict {
 		unchecked = "error"
 	}
 	for _, d := range r.Documents {
-		if !d.Checked {
+		if d.isNewlyUnchecked() {
 			fmt.Fprintf(&b, "::%s file=%s,line=%d,title=unchecked::%s\n", unchecked, escapeProperty(d.Pos.File), d.Pos.Line, escapeData(d.Object+": "+uncheckedText))
 		}
 	}
 	fmt.Fprintln(&b, r.Summary())
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// listAnnotated includes the unresolved references only if they are new. Otherwise each run
+// would annotate the same lines.
+func (r *Report) listAnnotated() []Finding {
+	if r.Base == "" {
+		return r.Findings
+	}
+	return slices.Concat(r.Findings, r.Unresolved)
+}
+
+// selectCommand returns "error" for a new warning that fails the check.
+func (r *Report) selectCommand(f Finding) string {
+	switch {
+	case f.Severity == Note:
+		return "notice"
+	case r.fails(f, false):
+		return string(Error)
+	}
+	return string(Warning)
 }
 
 // text is everything that a finding says but its place.

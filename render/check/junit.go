@@ -64,7 +64,7 @@ func (r *Report) suite(environment string, about map[string][]Finding) junit.Sui
 		c := junit.Case{Name: d.Object, Class: s.Name, File: d.Pos.File, Line: d.Pos.Line}
 		switch {
 		case d.Checked:
-		case r.Strict:
+		case r.Strict && !d.Inherited:
 			c.Failures = append(c.Failures, junit.Problem{Message: uncheckedText, Type: "unchecked", Text: d.Pos.String() + ": " + uncheckedText})
 		default:
 			c.Skipped = &junit.Problem{Message: uncheckedText}
@@ -73,7 +73,7 @@ func (r *Report) suite(environment string, about map[string][]Finding) junit.Sui
 			if f.Pos.File != d.Pos.File && definedIn[[2]string{d.Object, f.Pos.File}] {
 				continue
 			}
-			if f.Severity == Error || r.Strict {
+			if r.fails(f, r.Strict) {
 				c.Failures = append(c.Failures, junit.Problem{Message: f.Message, Type: f.Code, Text: f.Pos.String() + ": " + f.text()})
 			} else {
 				c.SystemOut += fmt.Sprintf("warning: %s: %s\n", f.Pos, f.text())
@@ -87,7 +87,7 @@ func (r *Report) suite(environment string, about map[string][]Finding) junit.Sui
 	for _, f := range in(environment, about[""]) {
 		name := strings.TrimSpace(f.Code + " " + f.Pos.String())
 		c := junit.Case{Name: name, Class: s.Name, File: f.Pos.File, Line: f.Pos.Line}
-		if f.Severity == Error || r.Strict {
+		if r.fails(f, r.Strict) {
 			c.Error = &junit.Problem{Message: f.Message, Type: f.Code, Text: f.Pos.String() + ": " + f.text()}
 		} else {
 			c.SystemOut = fmt.Sprintf("warning: %s\n", f.text())

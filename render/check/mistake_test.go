@@ -63,19 +63,33 @@ func expectFinding(t *testing.T, want string, docs ...string) {
 	}
 }
 
+// expectNote requires no finding, and one unresolved reference whose text contains want.
+func expectNote(t *testing.T, want string, docs ...string) {
+	t.Helper()
+	report, err := check.Run(t.Context(), bundle(t, flow(t, docs...)...), check.Subject{Target: check.Kubernetes, KubeVersion: "1.28"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := lines(&check.Report{Findings: report.Unresolved})
+	if len(report.Findings) > 0 || len(report.Unresolved) != 1 || !strings.Contains(got, want) {
+		t.Errorf("got the findings %q and the notes %q, want only the note %q", lines(report), got, want)
+	}
+}
+
 func TestMissingObjects(t *testing.T) {
 	expectFinding(t, `did you mean "database"?`, database, secretReader("databse", "url"))
-	expectFinding(t, `did you mean "database"?`, database, secretReader("database-credentials", "url"))
-	expectFinding(t, "", database, secretReader("payments", "token"))
+	expectNote(t, "use one of database", database, secretReader("database-credentials", "url"))
+	expectNote(t, "no document defines Secret shop/payments", database, secretReader("payments", "token"))
 	expectFinding(t, "", shop, database, secretReader("writ-unknown-name", "url"))
 	expectFinding(t, "", shop, secretReader("payments", "token"))
-	expectFinding(t, "in the namespace other", manifest("v1", "Secret", "other/database", ""), secretReader("database", "url"))
+	expectNote(t, "in the namespace other", manifest("v1", "Secret", "other/database", ""), secretReader("database", "url"))
 	expectFinding(t, "", strings.Replace(database, "shop", "other, annotations: {replicator.v1.mittwald.de/replicate-to: shop}", 1), secretReader("database", "url"))
 	expectFinding(t, `did you mean "shop"?`, shop, manifest("v1", "Secret", "shpo/database", ""))
 
 	expectFinding(t, "no document defines Service shop/grafana", shop, plainPod, frontend, ingressTo("a", "grafana", ""))
-	expectFinding(t, "", plainPod, ingressTo("a", "grafana", ""))
-	expectFinding(t, "", shop, plainPod, frontend, ingressTo("a", "grafana", ""), helmRelease("grafana", ""))
+	expectNote(t, "no document defines Service shop/grafana", plainPod, ingressTo("a", "grafana", ""))
+	expectNote(t, "shop/grafana may create it", shop, plainPod, frontend, ingressTo("a", "grafana", ""), helmRelease("grafana", ""))
 	expectFinding(t, `did you mean "database"?`, database, helmRelease("web", "auth: {existingSecret: databases}"))
 	expectFinding(t, `did you mean "database"?`, database, helmRelease("data", `auth: {existingSecret: "{{ .Release.Name }}-base"}`))
 
@@ -105,8 +119,8 @@ func TestMissingKeysAndPorts(t *testing.T) {
 	route := func(spec string) string {
 		return manifest("gateway.networking.k8s.io/v1", "HTTPRoute", "r", "spec: {"+spec+"}")
 	}
-	expectFinding(t, "use one of public", gateway, route("parentRefs: [{name: edge}]"))
-	expectFinding(t, "in the namespace shop", gateway, helmRelease("web", "route: {parentRefs: [{name: public, namespace: network}]}"))
+	expectNote(t, "use one of public", gateway, route("parentRefs: [{name: edge}]"))
+	expectNote(t, "in the namespace shop", gateway, helmRelease("web", "route: {parentRefs: [{name: public, namespace: network}]}"))
 	expectFinding(t, "no listener web", gateway, route("parentRefs: [{name: public, sectionName: web}]"))
 	expectFinding(t, "no port 81", frontend, route("rules: [{backendRefs: [{name: frontend, port: 81}]}]"))
 	expectFinding(t, "", frontend, manifest("route.openshift.io/v1", "Route", "r", "spec: {to: {name: frontend}, port: {targetPort: 8080}}"))
@@ -121,8 +135,18 @@ func TestTargetsThatMayExistElsewhere(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		docs = append(docs, manifest("external-secrets.io/v1", "ExternalSecret", name, "spec: {secretStoreRef: {name: vault}}"))
 	}
-	expectFinding(t, "use one of local", docs[:2]...)
+	expectNote(t, "use one of local", docs[:2]...)
 	expectFinding(t, "", docs...)
+}
+
+func TestSecretThatAHookCreates(t *testing.T) {
+	role := manifest("rbac.authorization.k8s.io/v1", "Role", "init", `rules: [{apiGroups: [""], resources: [secrets], verbs: [create]}]`)
+	docs := flow(t, role, manifest("v1", "Secret", "web-alerts", ""), secretReader("web-cache", "url"))
+
+	report, err := check.Run(t.Context(), bundle(t, docs...), check.Subject{Target: check.Kubernetes})
+	if err != nil || len(report.Findings)+len(report.Unresolved) > 0 {
+		t.Errorf("got %v and %+v, want neither findings nor notes", err, report)
+	}
 }
 
 func TestMissingNamespaces(t *testing.T) {
@@ -137,8 +161,8 @@ func TestMissingNamespaces(t *testing.T) {
 		return manifest("argoproj.io/v1alpha1", "Application", "a", "spec: {source: {chart: wiki}, destination: {name: in-cluster, namespace: wiki}, syncPolicy: {syncOptions: ["+options+"]}}")
 	}
 
-	expectFinding(t, "Namespace wiki", append(docs, manifest("v1", "Secret", "wiki/s", ""), release("wiki/a"), release("wiki/b"))...)
-	expectFinding(t, "CreateNamespace=true", append(docs, application(""))...)
+	expectNote(t, "Namespace wiki", append(docs, manifest("v1", "Secret", "wiki/s", ""), release("wiki/a"), release("wiki/b"))...)
+	expectNote(t, "CreateNamespace=true", append(docs, application(""))...)
 	expectFinding(t, "", append(docs, application("CreateNamespace=true"))...)
 	expectFinding(t, "", application(""))
 
@@ -195,7 +219,7 @@ func TestSelectors(t *testing.T) {
 func TestHostsAndRoutes(t *testing.T) {
 	expectFinding(t, "", frontend, hostReader("http://frontend.shop.svc:80/a"))
 	expectFinding(t, "use the Service frontend", frontend, hostReader("http://me:hunter2@frontnd/a"))
-	expectFinding(t, "use the namespace shop", frontend, hostReader("frontend.web.svc.cluster.local"))
+	expectNote(t, "use the namespace shop", frontend, hostReader("frontend.web.svc.cluster.local"))
 	expectFinding(t, "no port 81", frontend, hostReader("frontend.shop.svc:81"))
 	expectFinding(t, "cluster's domain", hostReader("db.shop.svc.cluster.locla"))
 

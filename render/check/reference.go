@@ -65,9 +65,16 @@ func (c *checker) references(documents []render.Document, facts []*resolve.Facts
 	widen := sync.OnceValue(func() *resolve.Index { return c.subject.Neighbors.buildIndex(documents, facts) })
 	r.scaled = index.ListScaled()
 	for i, d := range documents {
-		r.found = index.Check(i)
-		if len(r.found) > 0 && c.subject.Neighbors != nil {
-			r.found = dropResolved(r.found, widen().ListUnresolved(i))
+		var unresolved []api.Problem
+		r.found, unresolved = index.Check(i)
+		if len(r.found)+len(unresolved) > 0 && c.subject.Neighbors != nil {
+			paths := widen().ListUnresolved(i)
+			r.found = dropResolved(r.found, paths)
+			unresolved = dropResolved(unresolved, paths)
+		}
+
+		for _, p := range unresolved {
+			c.add(finding(Note, d.Object.Key(), d.Origin, p))
 		}
 		r.document(d.Object)
 		c.problems(d, Warning, r.found)

@@ -111,8 +111,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 func (c *checker) protectInputs(b *render.Bundle) {
 	var r render.Redactor
 	r.Add(b)
-	for i := range c.report.Findings {
-		f := &c.report.Findings[i]
+	for f := range c.report.all() {
 		before := f.Message + f.Hint
 		if r.Redact(&f.Diagnostic); f.Message+f.Hint != before {
 			f.Fix = nil // it would repeat the value
@@ -143,7 +142,12 @@ func (c *checker) add(f Finding) {
 	if c.subject.Environment != "" {
 		f.Environments = []string{c.subject.Environment}
 	}
-	c.report.Findings = append(c.report.Findings, f)
+
+	if f.Severity == Note {
+		c.report.Unresolved = append(c.report.Unresolved, f)
+	} else {
+		c.report.Findings = append(c.report.Findings, f)
+	}
 }
 
 func (c *checker) problems(d render.Document, s Severity, list []api.Problem) {

@@ -142,7 +142,7 @@ func (r *Report) WriteSARIF(w io.Writer, o SARIFOptions) error {
 func (r *Report) failing() []Finding {
 	var all []Finding
 	for _, d := range r.Documents {
-		if r.Strict && !d.Checked {
+		if r.Strict && d.isNewlyUnchecked() {
 			all = append(all, Finding{Severity: Error, Diagnostic: diag.Diagnostic{Code: "unchecked", Pos: d.Pos, Object: d.Object, Message: uncheckedText}})
 		}
 	}

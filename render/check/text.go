@@ -50,6 +50,7 @@ func (r *Report) WriteText(w io.Writer, paint func(s Severity, word string) stri
 		}
 		diag.Write(&b, paint(f.Severity, string(f.Severity)+":"), d)
 	}
+	r.writeUnresolved(&b)
 	for _, u := range r.uncheckedKinds() {
 		fmt.Fprintf(&b, "%s %s: no schema for %s (%s): pass its CRD or a directory of JSON Schemas with --crd, or run 'writ schema --from-cluster'\n",
 			paint(Warning, "unchecked:"), u.first.Pos, u.kind, lang.Count(u.n, "document"))
@@ -57,6 +58,26 @@ func (r *Report) WriteText(w io.Writer, paint func(s Severity, word string) stri
 	fmt.Fprintln(&b, r.Summary())
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// maxNotes is the number of unresolved references that the text lists.
+const maxNotes = 20
+
+// writeUnresolved writes one line for each place that has an unresolved reference.
+func (r *Report) writeUnresolved(b *bytes.Buffer) {
+	seen := map[place]bool{}
+	for _, f := range r.Unresolved {
+		if at := placeOf(f); !seen[at] {
+			seen[at] = true
+			if len(seen) <= maxNotes {
+				fmt.Fprintf(b, "%s: %s\n", Note, f.Error())
+			}
+		}
+	}
+
+	if more := len(seen) - maxNotes; more > 0 {
+		fmt.Fprintf(b, "%s: -o json lists %s\n", Note, lang.Count(more, "more unresolved reference"))
+	}
 }
 
 // place is what findings have in common that are the same but for the document and
@@ -139,7 +160,7 @@ func (r *Report) uncheckedKinds() []uncheckedKind {
 		removed[f.Object] = removed[f.Object] || f.Code == schema.CodeDeprecated && f.Path == ".apiVersion"
 	}
 	for _, d := range r.Documents {
-		if d.Checked || removed[d.Object] {
+		if !d.isNewlyUnchecked() || removed[d.Object] {
 			continue
 		}
 		kind, _, _ := strings.Cut(d.Object, " ")
@@ -159,10 +180,27 @@ func (r *Report) uncheckedKinds() []uncheckedKind {
 func (r *Report) Summary() string {
 	s := fmt.Sprintf("%s checked, %d unchecked: ", lang.Count(r.Checked(), r.noun()), r.Unchecked())
 	switch {
-	case len(r.Findings) == 0 && r.Strict && r.Unchecked() > 0:
+	case len(r.Findings) == 0 && r.Failed(r.Strict):
 		return s + "--strict does not allow unchecked documents"
+	case r.Base != "":
+		return s + r.summarizeChange()
 	case len(r.Findings) == 0:
 		return s + "no problems found"
 	}
 	return s + lang.Count(r.Count(Error), "error") + ", " + lang.Count(r.Count(Warning), "warning")
+}
+
+// summarizeChange says what is new, and whether that fails the check.
+func (r *Report) summarizeChange() string {
+	text := "no new problems"
+	if len(r.Findings) > 0 {
+		text = lang.Count(r.Count(Error), "new error") + ", " + lang.Count(r.Count(Warning), "new warning")
+	}
+	if len(r.Findings) > 0 && !r.Failed(r.Strict) {
+		text += " about what Writ cannot check, which only --strict fails"
+	}
+	if len(r.Inherited) > 0 {
+		text += "; " + lang.Count(len(r.Inherited), "older finding")
+	}
+	return text
 }

@@ -24,6 +24,19 @@ type Build struct {
 	Failed bool
 	// LacksValues reports whether a chart was rendered without values that only the cluster has.
 	LacksValues bool
+	// LacksPlugin reports whether it was built without an Argo CD plugin whose effect is unknown.
+	// Plugin is its name, if it has one.
+	LacksPlugin bool
+	Plugin      string
+	// Errors say why it has failed. A program that is only not followed has none. Their
+	// positions are relative to the working directory.
+	Errors diag.List
+	// Inputs is a digest of a failed entry point and of the objects that it refers to.
+	Inputs string
+	// IsSelected reports whether [Selection.Only] includes it.
+	IsSelected bool
+	// HasStatedValues reports whether writ.yaml says with which values its chart is installed.
+	HasStatedValues bool
 	// Language is that of the program, if it is known.
 	Language render.Language
 	// IsDeclared reports whether the user has named the program, in writ.yaml or as a path.
@@ -37,7 +50,7 @@ type Build struct {
 	Role Role
 	// EntryPoint is the Flux or Argo CD object that names the program, if any.
 	EntryPoint object.Object
-	// EntryFiles are the absolute paths of the sources of EntryPoint, if Failed is set.
+	// EntryFiles are the absolute paths of the sources of EntryPoint, if Failed or LacksPlugin is set.
 	EntryFiles []string
 	// Lineage is a unit's name, followed by the entry points that lead from it to the program.
 	Lineage []string
@@ -46,6 +59,7 @@ type Build struct {
 	Files []string
 
 	outline []string        // of a failed program, relative to the module root
+	errors  diag.List       // relative to the module root
 	attempt *follow.Attempt // nil for a unit
 }
 
@@ -68,6 +82,7 @@ func (r *Result) ListBuilds() []Build {
 			names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return path.Base(name) == "README.md" })
 		}
 		b.Files = p.resolveInModule(names)
+		b.Errors = diag.From(p.Locate(slices.Clone(b.errors).Err()))
 	}
 	return builds
 }
@@ -133,10 +148,12 @@ func listFiles(reads []lang.Read) (names []string) {
 func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*render.Bundle) {
 	for i, t := range targets {
 		r.builds = append(r.builds, Build{
-			Rendering:  why.Rendering{Target: t, Bundle: bundles[i]},
-			Failed:     bundles[i] == nil || l.failures[Part{t.Environment, t.Unit}] != nil,
-			IsDeclared: l.discovery == nil || l.discovery.declared[t.Unit],
-			Lineage:    []string{t.Unit},
+			Rendering:       why.Rendering{Target: t, Bundle: bundles[i]},
+			Failed:          bundles[i] == nil || l.failures[Part{t.Environment, t.Unit}] != nil,
+			IsDeclared:      l.discovery == nil || l.discovery.declared[t.Unit],
+			Lineage:         []string{t.Unit},
+			HasStatedValues: l.hasStatedValues(t),
+			errors:          l.failures[Part{t.Environment, t.Unit}],
 		})
 	}
 	r.builds = append(r.builds, r.followed.builds...)
@@ -169,6 +186,25 @@ func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*ren
 			b.outline = append(b.outline, entry)
 		}
 	}
+}
+
+// hasStatedValues reports whether writ.yaml names a target. A path on the command line says
+// nothing about the values with which a chart is installed.
+func (l *loader) hasStatedValues(t render.Target) bool {
+	if l.discovery != nil {
+		return l.discovery.declared[t.Unit] || l.discovery.releases[t.Unit]
+	}
+
+	_, err := l.root.Stat(path.Join(l.subdir, render.ProjectFile))
+	return err == nil
+}
+
+// NameOwner returns the entry point that deploys the build's objects, or else the name of its unit.
+func (b Build) NameOwner() string {
+	if b.EntryPoint.IsZero() {
+		return b.Target.Unit
+	}
+	return b.EntryPoint.Kind() + " " + path.Join(b.EntryPoint.Namespace(), b.EntryPoint.Name())
 }
 
 // reportFailures passes on the errors of targets, as their roles require.

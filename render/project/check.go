@@ -17,7 +17,6 @@ import (
 	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/editor"
 	"github.com/writ-dev/writ/render/locate"
-	"github.com/writ-dev/writ/render/why"
 )
 
 // Validate validates a result that was loaded with [SkipChecks], and enforces the
@@ -81,123 +80,6 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 		l.warn(w)
 	}
 	return nil
-}
-
-// Report runs the checks of writ check. Unlike [Project.Load], it continues after
-// errors in the project and returns them as findings. targetOf returns the type of
-// cluster to validate an environment for, and must not be nil. once is passed to
-// [check.Report.Explain].
-func (p *Project) Report(ctx context.Context, targetOf func(render.Environment) (check.Target, error), once bool) (*check.Report, error) {
-	return p.report(ctx, ReportOptions{TargetOf: targetOf, Once: once})
-}
-
-func (p *Project) report(ctx context.Context, o ReportOptions) (*check.Report, error) {
-	report, failures := &check.Report{}, &check.Report{}
-	defer func(saved Config) { p.Config = saved }(p.Config)
-	p.ClassifyInputs, p.Discover = true, true
-	p.OnError = func(environment string, errs diag.List) { failures.Fail(errs, strings.Fields(environment)...) }
-	l, err := p.newLoader()
-	if err != nil {
-		return nil, err
-	}
-	defer l.close()
-
-	l.isReporting = true
-	o.Cache = cmp.Or(o.Cache, l.newVerdictCache())
-
-	modules := policyModules{}
-	defer modules.close()
-	policies, err := p.loadPolicies(modules)
-	if err != nil {
-		return nil, p.Locate(err)
-	}
-	if err := l.loadCRDs(ctx); err != nil {
-		return nil, err
-	}
-	r, err := l.load(ctx, SkipChecks)
-	if errs, ok := errors.AsType[diag.List](err); ok {
-		addWarnings(report, diag.From(p.Locate(l.findUnreadSettings().Err())))
-		report.Fail(errs)
-		return report, nil
-	} else if err != nil {
-		return nil, err
-	}
-	if o.Inspect != nil {
-		o.Inspect(r)
-	}
-	salvages, err := l.salvageBuilds(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-
-	neighbors := groupNeighbors(salvages)
-	seen := map[check.Document]bool{}
-	definitions := r.listDefinitions()
-	compiler := p.newDependencyCompiler(ctx, o.Compile)
-	for _, e := range r.Environments {
-		if o.InferTarget && r.IsForController(e) {
-			e.Spec.Target = string(check.Kubernetes)
-		}
-		if target, err := o.TargetOf(e.Spec); err != nil {
-			p.OnError(e.Spec.Name, diag.From(p.locateInDir(err)))
-		} else if len(e.Programs) > 0 {
-			found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{Target: target, Environment: e.Spec.Name, Policies: policies, Definitions: definitions, Fallback: l.validateWithoutCRD, KubeVersion: cmp.Or(p.KubeVersion, e.Spec.KubeVersion), Cache: o.Cache, Neighbors: neighbors[e.Spec.Name]})
-			if err != nil {
-				return nil, p.Locate(err)
-			}
-			isUnknown := newUnknownFilter(e)
-			found.Findings = slices.DeleteFunc(found.Findings, func(f check.Finding) bool { return isUnknown(f.Diagnostic) })
-			l.explainDroppedQuotes(e, found)
-
-			mayCompile := o.Compile != nil && !o.Quick && target == check.Kubernetes && len(l.files) == 0
-			if mayCompile && len(failures.Findings) == 0 && !found.Failed(false) {
-				found.Fail(compiler.findErrors(e), strings.Fields(e.Spec.Name)...)
-			}
-
-			found.Fail(diag.From(e.CheckDecryptable(p.newDecryptOptions(l.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
-			dropSeen(found, seen)
-			r.softenFindings(e, found)
-			report.Add(found)
-		}
-	}
-	if len(failures.Findings) == 0 && policies != nil && l.isComplete(r) {
-		var documents []render.Document
-		for _, e := range r.Environments {
-			documents = append(documents, e.Documents...)
-		}
-		report.AuditPolicies(policies, documents, p.crds)
-	}
-	p.dropIgnoredFindings(report)
-	if len(report.Findings) > 0 && o.Inspect == nil {
-		if err := p.Explain(func(a why.Asker) error {
-			return report.Explain(ctx, a, slices.DeleteFunc(slices.Clone(r.Programs), isFollowed), o.Once)
-		}); err != nil {
-			return nil, err
-		}
-	}
-	addWarnings(report, r.followed.warnings)
-	addWarnings(report, l.dropIgnored(editor.CheckLibrary(l.root.FS())))
-	addWarnings(report, l.findUnreadSettings())
-	addWarnings(report, l.findPolicyGaps(r))
-	if len(failures.Findings) == 0 && !o.Quick { // what a failed program would read is unknown
-		addWarnings(report, l.findUnreadFiles(r))
-	} else if !o.Quick {
-		addWarnings(report, l.dropIgnored(l.findStrays(r)))
-	}
-	if l.discovery != nil && !o.Quick && len(l.Units)+len(l.files) == 0 {
-		addNewFindings(report, l.findUnlisted(r, salvages))
-	}
-	report.Relocate(locate.From(p.Root))
-	report.Add(failures)
-
-	salvaged, err := l.checkSalvages(ctx, r, salvages, check.Subject{Target: check.Kubernetes, Definitions: definitions, Fallback: l.validateWithoutCRD, Cache: o.Cache})
-	if err != nil {
-		return nil, err
-	}
-	salvaged.Relocate(locate.From(p.Root))
-	addNewFindings(report, salvaged)
-	dropRepeatedWarnings(report)
-	return report, nil
 }
 
 // isComplete reports whether a result has every unit and environment of the project.

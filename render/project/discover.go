@@ -25,6 +25,8 @@ type discovery struct {
 	added map[string]string
 	// declared has the names of the units that writ.yaml lists.
 	declared map[string]bool
+	// releases has the names of the units that are chart releases in writ.yaml.
+	releases map[string]bool
 	// ignored has a file of each program and manifest that lint.ignore leaves out.
 	ignored []string
 	// foreign has a warning for each file of another tool beside manifests.
@@ -61,7 +63,7 @@ func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
 // discoverUnits starts with the units that would be applied, and adds one for each
 // program and manifest that they leave out.
 func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
-	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}, declared: map[string]bool{}}
+	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}, declared: map[string]bool{}, releases: map[string]bool{}}
 	d.file.Environments = nil
 	if len(l.declared) > 0 {
 		d.file.Units = l.declared
@@ -74,17 +76,22 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 
 	s, isIgnored := l.newScope(), l.loadIgnores()
 	for _, t := range applied {
+		entry := path.Join(l.subdir, t.Entry)
 		if len(l.declared) > 0 {
 			d.names[t.Unit] = true
 			d.declared[t.Unit] = true
 			s.Programs = append(s.Programs, t.Options(s.FS, l.subdir, nil))
-		} else if l.isStandalone(path.Join(l.subdir, t.Entry)) {
+		} else if !l.isExcluded(entry) && l.isStandalone(entry) {
 			units, foreign := l.omitForeignFiles(t, isIgnored)
-			for _, u := range units {
-				d.units, d.names[u.Name] = append(d.units, u), true
-			}
-			s.Programs, d.foreign = append(s.Programs, t.Options(s.FS, l.subdir, nil)), append(d.foreign, foreign...)
+			d.units = append(d.units, units...)
+			d.foreign = append(d.foreign, foreign...)
+			s.Programs = append(s.Programs, t.Options(s.FS, l.subdir, nil))
 		}
+	}
+
+	d.units = l.omitListedFiles(d.units)
+	for _, u := range d.units {
+		d.names[u.Name] = true
 	}
 
 	recordIgnored := func(name string) bool {
@@ -108,6 +115,7 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 	}
 
 	l.configureCharts(d)
+	l.addReleases(d)
 	d.file.Environments = l.File.Environments
 	if len(d.units) > 0 {
 		d.file.SetPrograms(l.Entry, d.units)
@@ -257,6 +265,5 @@ func (l *loader) findStrays(r *Result) (warnings diag.List) {
 		}
 	}
 
-	isDeliberate := func(d diag.Diagnostic) bool { return unread.IsCommentedOut(l.root.FS(), d.Pos.File) }
-	return append(warnings, slices.DeleteFunc(r.findSparePatches(), isDeliberate)...)
+	return append(warnings, r.findSparePatches()...)
 }

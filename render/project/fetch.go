@@ -129,9 +129,11 @@ func (p *Project) FindPackages() (Packages, error) {
 	}
 	defer l.close()
 	entries := []string{p.subdir}
-	for _, t := range l.listAllTargets() {
-		entry, _ := lang.ResolveEntry(l.root.FS(), path.Join(p.subdir, t.Entry))
-		entries = append(entries, entry)
+	if !p.isTree() || len(p.findInTree(cueModule, bundler.FileName)) > 0 { // discovery is slow
+		for _, t := range l.listAllTargets() {
+			entry, _ := lang.ResolveEntry(l.root.FS(), path.Join(p.subdir, t.Entry))
+			entries = append(entries, entry)
+		}
 	}
 	find := func(name string, dirs ...string) []string {
 		for _, dir := range entries {
@@ -170,6 +172,7 @@ func (p *Project) ListCharts(ctx context.Context) (uses []lockfile.Use, problems
 	add := func(file string, found ...lockfile.Use) {
 		for _, use := range found {
 			isNeeded := slices.ContainsFunc(problems, func(d diag.Diagnostic) bool { return d.Pos == use.Pos })
+			use.IsForWrit = r == nil || r.isAppliedByWrit(file)
 			use.IsUndeployed = !isNeeded && r != nil && r.isUndeployed(file)
 			uses = append(uses, use)
 		}
@@ -224,4 +227,18 @@ func (r *Result) isUndeployed(file string) (isUnused bool) {
 		isUnused = true
 	}
 	return isUnused
+}
+
+// isAppliedByWrit reports whether a file of the module belongs to a program that Writ may apply,
+// and not only to entry points and discovered programs.
+func (r *Result) isAppliedByWrit(file string) bool {
+	p := r.Project
+	_, err := p.boundary.Stat(filepath.Join(p.Dir, render.ProjectFile))
+	coversFile := func(name string) bool { return lang.IsWithin(name, file) }
+
+	isChartFile := !slices.ContainsFunc(r.followed.charts, func(use lockfile.Use) bool { return use.Pos.File == file })
+	return isChartFile && slices.ContainsFunc(r.builds, func(b Build) bool {
+		isDefaultEntry := err == nil && b.Target.Entry == "." && p.File.Repository == nil
+		return b.EntryPoint.IsZero() && (b.IsDeclared || isDefaultEntry) && slices.ContainsFunc(b.listReads(), coversFile)
+	})
 }

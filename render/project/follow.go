@@ -72,7 +72,10 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 	}
 	if l.discovery != nil {
 		o.Declared = l.discovery.declared
+		o.Releases = l.discovery.releases
 	}
+	o.Roots = l.readRepository().Roots
+	o.Plugins = l.readRepository().Plugins
 	into.environments = map[string]bool{}
 	var problems diag.List
 	for _, units := range groupByEnvironment(targets) {
@@ -102,7 +105,7 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 		into.programs, into.accounted = append(into.programs, r.Builds...), append(into.accounted, r.Accounted...)
 		into.warnings, into.charts = append(into.warnings, l.dropIgnored(r.Warnings)...), append(into.charts, r.Charts...)
 		into.deployed, into.unreferenced = append(into.deployed, r.Deployed...), append(into.unreferenced, r.Unreferenced...)
-		into.environments[environment] = r.HasEntryPoints
+		into.environments[environment] = r.HasEntryPoints || l.File.Repository != nil
 		problems = append(problems, diag.From(l.handleError(environment, l.Locate(r.Errors.Err())))...)
 	}
 	return kept, problems.Err()
@@ -111,7 +114,11 @@ func (l *loader) followEntryPoints(ctx context.Context, targets []render.Target,
 func (l *loader) convertAttempt(a follow.Attempt) Build {
 	b := Build{Rendering: a.Rendering, Failed: a.Failed, LacksValues: a.LacksValues, EntryPoint: a.EntryPoint.Object, Lineage: a.Lineage, outline: a.Paths}
 	b.attempt = &a
-	if b.Failed && !b.EntryPoint.IsZero() {
+	b.LacksPlugin = a.LacksPlugin
+	b.Plugin = a.Plugin
+	b.Inputs = a.Inputs
+	b.errors = a.Errors
+	if (b.Failed || b.LacksPlugin) && !b.EntryPoint.IsZero() {
 		b.EntryFiles = l.resolveInModule(a.ListEntryFiles())
 	}
 	return b
@@ -156,7 +163,7 @@ func isFollowed(p why.Rendering) bool { return p.Target.Settings.Overrides != ni
 func (r *Result) ListDeployed() []string { return r.followed.deployed }
 
 // IsForController reports whether e appears to be deployed to Kubernetes by Flux or
-// Argo CD: it has their entry points, sets no target, and contains none of Writ's
+// Argo CD: it has their entry points or a repository section, sets no target, and contains none of Writ's
 // kinds.
 func (r *Result) IsForController(e Environment) bool {
 	return r.followed.environments[e.Spec.Name] && e.Spec.Target == "" &&

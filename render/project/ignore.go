@@ -24,14 +24,14 @@ func (p *Project) dropIgnored(warnings diag.List) diag.List {
 
 // dropIgnoredFindings is dropIgnored for a report. Errors cannot be ignored.
 func (p *Project) dropIgnoredFindings(report *check.Report) {
-	if report.Count(check.Warning) == 0 {
+	if report.Count(check.Warning)+len(report.Unresolved) == 0 {
 		return
 	}
 
 	isIgnored := p.loadIgnores()
-	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return f.Severity == check.Warning && isIgnored(f.Code, f.Pos.File)
-	})
+	isAccepted := func(f check.Finding) bool { return f.Severity != check.Error && isIgnored(f.Code, f.Pos.File) }
+	report.Findings = slices.DeleteFunc(report.Findings, isAccepted)
+	report.Unresolved = slices.DeleteFunc(report.Unresolved, isAccepted)
 }
 
 // loadIgnores returns a function that reports whether the nearest writ.yaml ignores
@@ -43,6 +43,9 @@ func (p *Project) loadIgnores() func(rule, name string) bool {
 		relative := render.ProjectFile
 		if name != "" {
 			relative = relativePath(home, filepath.Join(p.Root, filepath.FromSlash(name)))
+		}
+		if err == nil && (rule == unread.Code || rule == render.CodeNotReviewed) && file.Repository.Excludes(relative) {
+			return true
 		}
 		return err == nil && slices.ContainsFunc(file.Ignores, func(i render.Ignore) bool { return i.Rule == rule && i.Covers(relative) })
 	}

@@ -17,7 +17,7 @@ import (
 func (r Role) explainLeniency() string {
 	switch r {
 	case Base:
-		return "only a warning: other kustomizations include this one, and may complete it"
+		return "only a warning: other programs include this one, and may complete it"
 	case Unused:
 		return follow.UnusedNote
 	}
@@ -60,14 +60,18 @@ func (o lenientObject) excuses(d diag.Diagnostic) bool {
 	return !isBuiltIn || d.Code != api.CodeUnknownField
 }
 
-// softenFindings turns the errors of bases and unused programs into warnings, and drops
-// the missing fields, variables and objects that a user of them may supply.
+// softenFindings turns the errors of bases and unused programs into warnings. It drops the
+// missing fields, variables and objects that the users of a base may supply.
 func (r *Result) softenFindings(e Environment, report *check.Report) {
 	lenient := r.listLenientObjects(e)
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		isIncomplete := (f.Code == api.CodeRequired || hasVariable(f.Diagnostic)) && lenient[f.Object].excuses(f.Diagnostic)
-		return isIncomplete || !r.isDeployable(e) && f.Code == check.CodeReference
+		o := lenient[f.Object]
+		isIncomplete := (f.Code == api.CodeRequired && o.role == Base) || hasVariable(f.Diagnostic)
+		return (isIncomplete && o.excuses(f.Diagnostic)) || (!r.isDeployable(e) && f.Code == check.CodeReference)
 	})
+	if !r.isDeployable(e) {
+		report.Unresolved = nil
+	}
 
 	for i := range report.Findings {
 		f := &report.Findings[i]
@@ -76,12 +80,30 @@ func (r *Result) softenFindings(e Environment, report *check.Report) {
 			f.Diagnostic = o.role.soften(f.Diagnostic)
 		} else if f.Severity == check.Error && hasVariable(f.Diagnostic) && r.maySubstitute(f.Pos.File) {
 			f.Severity = check.Warning
+			f.Cause = diag.NotChecked
 			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: whatever deploys this may substitute the variable"})
+		} else if f.Severity == check.Error && r.mayBeRepairedByPlugin(f.Diagnostic) {
+			f.Severity = check.Warning
+			f.Cause = diag.NotChecked
+			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: the plugin that was not run may change this"})
 		} else if f.Severity == check.Error && f.Code == "HOOK" && r.isFromFollowedChart(f.Object) {
 			f.Severity = check.Warning
 			f.Notes = append(slices.Clip(f.Notes), diag.Note{Text: "only a warning: the controller that deploys this chart ignores an invalid setting"})
 		}
 	}
+}
+
+// mayBeRepairedByPlugin reports whether an error is about a value that an unknown plugin may
+// fill in or replace. A misspelt field is wrong in any case.
+func (r *Result) mayBeRepairedByPlugin(d diag.Diagnostic) bool {
+	if d.Code == api.CodeUnknownField || strings.HasPrefix(d.Code, check.PolicyPrefix) {
+		return false
+	}
+
+	hasKey := func(document render.Document) bool { return document.Object.Key().String() == d.Object }
+	return slices.ContainsFunc(r.builds, func(b Build) bool {
+		return b.LacksPlugin && b.Bundle != nil && slices.ContainsFunc(b.Bundle.Documents, hasKey)
+	})
 }
 
 // isFromFollowedChart reports whether Flux or Argo CD renders an object from a chart.
@@ -116,7 +138,9 @@ func (r *Result) softenErrors(e Environment, problems diag.List) (errs, warnings
 	lenient := r.listLenientObjects(e)
 	for _, d := range problems {
 		o := lenient[d.Object]
-		if o.excuses(d) && !strings.HasPrefix(strings.ToLower(d.Object), "secr") && o.object.Group() != api.Group {
+		if r.mayBeRepairedByPlugin(d) && !strings.HasPrefix(strings.ToLower(d.Object), "secr") {
+			warnings = append(warnings, d)
+		} else if o.excuses(d) && !strings.HasPrefix(strings.ToLower(d.Object), "secr") && o.object.Group() != api.Group {
 			if d.Code != api.CodeRequired {
 				warnings = append(warnings, o.role.soften(d))
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -43,6 +44,8 @@ type Result struct {
 	builds []Build
 	roles  map[Part]Role
 	reads  []lang.Read // those made outside of programs
+	// unread caches findUnreadFiles.
+	unread diag.List
 	// delegated is the result of ListDelegated.
 	delegated []string
 }
@@ -79,13 +82,18 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 	defer l.close()
 	l.warnOfSetup()
 	r, err := l.load(ctx, p.Mode)
+	l.warnOfResult(r, err)
+	return r, err
+}
+
+// warnOfResult passes on what was not followed and, unless loading has failed, what was not read.
+func (l *loader) warnOfResult(r *Result, err error) {
 	if r != nil {
 		l.warn(diag.From(l.Locate(r.followed.warnings.Err())))
 	}
 	if err == nil && (l.isTree() || l.WarnUnread) && l.Warn != nil {
 		l.warn(diag.From(l.Locate(l.findUnreadFiles(r).Err())))
 	}
-	return r, err
 }
 
 // loader holds the resources of one pass over a project.
@@ -125,6 +133,11 @@ func (p *Project) newLoader() (*loader, error) {
 		if c, err := p.OpenCache(); err == nil {
 			l.session = c.Session(p.Root, root.FS(), stdlib.FS())
 		}
+	}
+
+	// Discovery and following look at each file several times. The session needs fresh results.
+	if p.isDiscovering() && !p.Prove && lang.Edits(root.FS()) == nil {
+		root.edited = lang.NewStillFS(root.Root.FS().(fs.ReadLinkFS))
 	}
 	return l, nil
 }
@@ -169,6 +182,12 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if l.discovery != nil {
+		if err := l.checkRepository(targets).Err(); err != nil {
+			return nil, l.Locate(err)
+		}
+	}
+
 	r := &Result{Project: l.Project}
 	all := targets
 	targets = l.dropDelegated(r, all)
@@ -190,6 +209,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	if l.Discover {
 		l.recordBuilds(r, targets, bundles)
 		l.assignRoles(ctx, r)
+		l.markSelected(r)
 		l.shareResult(r)
 	}
 	l.reportFailures(r, targets)
@@ -304,7 +324,15 @@ func (l *loader) evaluateTargets(ctx context.Context, targets []render.Target) (
 
 func (l *loader) mergeEnvironment(r *Result, name string) error {
 	programs := slices.DeleteFunc(slices.Clone(r.Programs), func(p why.Rendering) bool { return p.Target.Environment != name })
-	for _, set := range l.groupPrograms(r, programs) {
+	sets, conflicting := l.groupPrograms(r, programs)
+	if len(conflicting) > 0 {
+		_, err := r.mergePrograms(name, conflicting)
+		if err := l.handleError(name, l.Locate(err)); err != nil {
+			return err
+		}
+	}
+
+	for _, set := range sets {
 		e, err := r.mergePrograms(name, set)
 		if err == nil {
 			err = l.checkNamespace(e)

@@ -45,12 +45,12 @@ func (p *Project) FindNested() (dirs []string) {
 	for _, dir := range p.findInTree(render.ProjectFile) {
 		name := path.Join(dir, render.ProjectFile)
 		data, _ := lang.ReadSource(module, name) // opening that project reports the error
-		if dir == p.subdir || unread.IsManifest(name, data) {
+		if dir == p.subdir || p.isExcluded(dir) || unread.IsManifest(name, data) {
 			continue
 		}
 
 		file, err := render.ParseProject(data)
-		hasOwnRules := err != nil || len(file.Units)+len(file.Environments)+len(file.Policies) > 0
+		hasOwnRules := err != nil || len(file.Units)+len(file.Environments)+len(file.Policies) > 0 || file.Repository != nil
 		if below := relativePath(p.subdir, dir); hasOwnRules || !p.deploysOutside(below) {
 			dirs = append(dirs, below)
 		}
@@ -84,7 +84,8 @@ func (p *Project) ListMembers(c Config, nested []string) []Member {
 			m.Config.Entry = ""
 		}
 
-		if info, err := p.boundary.Stat(filepath.Join(p.Dir, dir)); dir == "." || err == nil && info.IsDir() {
+		info, err := p.boundary.Stat(filepath.Join(p.Dir, dir))
+		if dir == "." || (err == nil && info.IsDir() && p.touchesScope(filepath.Join(p.Dir, dir))) {
 			members = append(members, m)
 		}
 	}

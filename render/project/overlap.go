@@ -31,23 +31,33 @@ func (o overlaps) add(a, b string) {
 	}
 }
 
-// findOverlaps relates the discovered units that build on the same kustomization, and
-// those that define an object differently if one of them may be an alternative.
-func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
+// findOverlaps relates the discovered units that build on the same kustomization, or that
+// define an object differently. If such units would be applied together, they are conflicting
+// too. They are still validated apart, so that the conflict hides no other mistake.
+func (l *loader) findOverlaps(r *Result, programs []why.Rendering) (found overlaps, conflicting map[string]bool) {
 	type definition struct {
 		unit          string
 		json          []byte
 		isAlternative bool
 	}
-	found, definitions, builders := overlaps{}, map[object.Key][]definition{}, map[string][]string{}
+	found = overlaps{}
+	conflicting = map[string]bool{}
+	definitions := map[object.Key][]definition{}
+	builders := map[string][]string{}
 	for _, p := range programs {
 		unit, language := p.Target.Unit, l.detectTarget(p.Target)
 		isAlternative := l.isAlternative(r, p, language)
 		for _, d := range p.Bundle.Documents {
 			key, this := d.Object.Key(), definition{unit, d.Object.JSON(), isAlternative}
 			for _, other := range definitions[key] {
-				if (isAlternative || other.isAlternative) && !bytes.Equal(this.json, other.json) {
+				switch {
+				case bytes.Equal(this.json, other.json):
+				case isAlternative || other.isAlternative:
 					found.add(unit, other.unit)
+				case l.discovery != nil && unit != other.unit && !l.discovery.declared[unit]:
+					found.add(unit, other.unit)
+					conflicting[unit] = true
+					conflicting[other.unit] = true
 				}
 			}
 			definitions[key] = append(definitions[key], this)
@@ -62,7 +72,7 @@ func (l *loader) findOverlaps(r *Result, programs []why.Rendering) overlaps {
 			builders[file] = append(builders[file], unit)
 		}
 	}
-	return found
+	return found, conflicting
 }
 
 // isAlternative reports whether a program may be deployed apart from the others.
@@ -76,6 +86,8 @@ func (l *loader) isAlternative(r *Result, p why.Rendering, language render.Langu
 		return true
 	case l.discovery.declared[p.Target.Unit]:
 		return false
+	case l.File.Repository != nil || !l.isInScope(path.Join(l.subdir, p.Target.Entry)):
+		return true
 	case language == render.YAML && len(r.followed.deployed) > 0:
 		return true // controllers deploy the repository, so nobody applies it as a whole
 	}
@@ -99,12 +111,13 @@ func (l *loader) listKustomizations(reads []lang.Read) (files []string) {
 }
 
 // groupPrograms returns sets of programs without overlaps that together cover all of
-// them. Each set is maximal, so that references and CRDs resolve across units.
-func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]why.Rendering) {
+// them. Each set is maximal, so that references and CRDs resolve across units. It also
+// returns the programs that would be applied together, but disagree about an object.
+func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]why.Rendering, conflicting []why.Rendering) {
 	if l.discovery == nil && !slices.ContainsFunc(programs, isFollowed) || len(programs) == 0 {
-		return [][]why.Rendering{programs}
+		return [][]why.Rendering{programs}, nil
 	}
-	overlapping := l.findOverlaps(r, programs)
+	overlapping, isConflicting := l.findOverlaps(r, programs)
 	for unit := range overlapping {
 		r.Overlapping = append(r.Overlapping, unit)
 	}
@@ -115,6 +128,9 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 	for _, p := range programs {
 		if role := r.findRole(p.Target); role == Deployable {
 			deployable = append(deployable, p)
+			if isConflicting[p.Target.Unit] {
+				conflicting = append(conflicting, p)
+			}
 		} else if !role.isPartial() {
 			others = append(others, p)
 		}
@@ -122,9 +138,9 @@ func (l *loader) groupPrograms(r *Result, programs []why.Rendering) (sets [][]wh
 
 	sets = slices.Concat(overlapping.divide(deployable), overlapping.divide(others))
 	if len(sets) == 0 {
-		return [][]why.Rendering{nil}
+		return [][]why.Rendering{nil}, nil
 	}
-	return sets
+	return sets, conflicting
 }
 
 // divide returns maximal sets without overlaps.

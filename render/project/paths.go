@@ -29,6 +29,11 @@ type ReportOptions struct {
 	// InferTarget sets the target to "kube" for environments that Flux or Argo CD
 	// deploys; see [Result.IsForController].
 	InferTarget bool
+	// DefaultToKubernetes extends InferTarget to all documents that belong to no Writ project
+	// and have none of Writ's kinds.
+	DefaultToKubernetes bool
+	// IsKnown, if set, selects the findings that need no provenance.
+	IsKnown func(check.Finding) bool
 	// Compile, if set, returns the errors of compiling a release for Kubernetes. It is
 	// called for each environment with that target that is checked as a whole and
 	// passes the other checks.
@@ -43,6 +48,8 @@ type ReportOptions struct {
 	Quick bool
 	// Cache, if set, reuses the results of earlier checks.
 	Cache *check.Cache
+
+	loadsToo bool // set by Member.Audit
 }
 
 // ReportPaths runs [Project.Report] for several paths and merges the reports. In
@@ -143,7 +150,8 @@ func reportSubject(ctx context.Context, c Config, s subject, o ReportOptions) (*
 			p.File.Environments[i].Units = nil
 		}
 	}
-	return p.report(ctx, o)
+	_, report, err := p.report(ctx, o)
+	return report, err
 }
 
 // resolveSubject leaves single manifests alone: no project reads them, or it would be the subject.
@@ -160,34 +168,75 @@ func resolveSubject(c Config, s subject) (Config, error) {
 func (p *Project) reportMembers(ctx context.Context, c Config, o ReportOptions) (*check.Report, error) {
 	nested := p.FindNested()
 	merged := &check.Report{}
+	uncovered := slices.Clone(c.Only[:min(len(c.Only), len(c.typed))]) // without the targets of links
+
 	for _, m := range p.ListMembers(c, nested) {
 		m.Config.member.mayBeEmpty = len(m.Config.member.nested) > 0
+		r, report, err := m.report(ctx, o)
+		uncovered = slices.DeleteFunc(uncovered, func(typed string) bool { return r != nil && r.coversPath(typed) })
 
-		var report *check.Report
-		member, err := Open(m.Config)
-		if err == nil {
-			report, err = member.report(ctx, o)
-		}
-		if err == nil {
-			err = member.checkDelegated(ctx, report)
-		}
-		if len(nested) == 0 {
-			return report, err
-		}
-
-		if errs, ok := errors.AsType[diag.List](err); ok {
+		errs, isFinding := errors.AsType[diag.List](err)
+		switch {
+		case isFinding && len(nested) > 0:
 			report = &check.Report{}
 			report.Fail(errs)
-		} else if err != nil {
+		case err != nil:
 			return nil, err
 		}
 
-		for i, f := range report.Findings { // each must name its project
-			if f.Pos.File == "" {
-				report.Findings[i].Pos = locate.From(p.Dir)(diag.Position{File: m.Dir})
-			}
+		if len(nested) > 0 {
+			m.placeFindings(report)
 		}
 		merged.Add(report)
 	}
+
+	if len(uncovered) > 0 && merged.Count(check.Error) == 0 {
+		return reportTypedPaths(ctx, c, o)
+	}
 	return merged, nil
+}
+
+// reportTypedPaths checks the paths of a widened Config by themselves. It is for a path of which
+// no program of the repository reads anything, and shows why that is so.
+func reportTypedPaths(ctx context.Context, c Config, o ReportOptions) (*check.Report, error) {
+	o.Paths = c.typed
+	c.Only = nil
+	return ReportPaths(ctx, c, o)
+}
+
+func (m Member) report(ctx context.Context, o ReportOptions) (*Result, *check.Report, error) {
+	p, err := Open(m.Config)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	r, report, err := p.report(ctx, o)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	if err := p.checkDelegated(ctx, report); err != nil {
+		return r, nil, err
+	}
+	if r != nil {
+		r.filterReport(report)
+	}
+	return r, report, nil
+}
+
+// placeFindings gives each finding without a position the member's directory.
+func (m Member) placeFindings(report *check.Report) {
+	for i, f := range report.Findings {
+		if f.Pos.File == "" {
+			report.Findings[i].Pos = locate.From(m.Config.member.top.Dir)(diag.Position{File: m.Dir})
+		}
+	}
+}
+
+// Audit renders the member once, and returns both the result of [Load] and the findings of
+// [Project.Report]. The result is nil if only a separate Load can tell why it fails. An error
+// of type [diag.List] says that the project's settings keep it from being checked.
+func (m Member) Audit(ctx context.Context, o ReportOptions) (*Result, *check.Report, error) {
+	o.loadsToo = true
+	return m.report(ctx, o)
 }

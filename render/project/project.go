@@ -96,6 +96,7 @@ type Config struct {
 	Derive func(*render.Bundle) (*render.Bundle, error)
 
 	member *membership // set by ListMembers
+	typed  []string    // the paths that Widen has replaced
 }
 
 // Selection chooses programs and their inputs.
@@ -113,6 +114,9 @@ type Selection struct {
 	// including alternatives such as a base and its overlays. The result is for checks
 	// and reviews, and must not be applied. [Project.Report] always sets it.
 	Discover bool
+	// Only lists the absolute paths that a report is about. Everything is still loaded, so
+	// that a path changes no finding; see [Widen].
+	Only []string
 	// Follow, if set, adds what Flux and Argo CD objects build.
 	Follow *Follow `json:"-"`
 	// Targets, if set, are rendered instead of the programs in writ.yaml.

@@ -14,7 +14,6 @@ import (
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // Purpose is what a path is loaded for. It decides how [Resolve] reads a path inside a project.
@@ -225,14 +224,11 @@ func (r *resolution) selectUnits(units []render.Target, isAll bool) (Config, err
 		return c, nil // the project's only program
 	}
 
-	// Discovery also finds the programs and projects that are no units.
+	// Widen maps such a path to the whole tree, which also has the programs that are no units.
 	discovers := r.program == "..." && r.purpose == ToCheck && !r.selectsEnvironment()
 	isLenient := r.purpose == ToInspect && !r.hasEdition() && !r.selectsEnvironment() && r.isStandalone()
 	switch {
 	case discovers:
-		if len(r.project.File.Policies)+len(r.project.File.Environments) > 0 {
-			r.warn("is checked without the environments and policies of", "leave out /... to check its units")
-		}
 		return c, nil
 	case isLenient:
 		r.warn("is loaded without the settings that its unit has in", "select an environment, or set edition: 2027")
@@ -282,18 +278,7 @@ func (r *resolution) resolveOutsideUnits() (Config, error) {
 	return c, nil
 }
 
-// nameProjectDir returns the project's directory, relative to the working directory unless
-// that would lead elsewhere through a link.
-func (r *resolution) nameProjectDir() string {
-	name := filepath.FromSlash(locate.From(r.project.Dir)(diag.Position{File: "."}).File)
-
-	named, namedErr := os.Stat(name)
-	actual, actualErr := os.Stat(r.project.Dir)
-	if namedErr != nil || actualErr != nil || !os.SameFile(named, actual) {
-		return r.project.Dir
-	}
-	return name
-}
+func (r *resolution) nameProjectDir() string { return nameDir(r.project.Dir) }
 
 // describe completes a problem that ends with a preposition.
 func (r *resolution) describe(code, problem, hint string) diag.Diagnostic {

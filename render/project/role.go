@@ -4,7 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -26,23 +25,20 @@ const (
 	Deployable Role = iota
 	// Base is included by another program, and may be deployed by itself too.
 	Base
-	// Fragment is a base that exists only to be included, judging by its path.
+	// Fragment is a base that cannot be deployed by itself, that lies inside the program which
+	// includes it, or that writ.yaml does not name among its roots or units.
 	Fragment
-	// Unlisted manifests are left out by the kustomization in or above their directory. So is
-	// a kustomization that the one above comments out.
+	// Unlisted manifests are left out by the kustomization in or above their directory.
 	Unlisted
 	// SparePatch is an unlisted part of an object.
 	SparePatch
-	// Unused is not built by the entry points that deploy most of the repository, or is not
-	// among the units of writ.yaml.
+	// Unused is not among the roots or units of writ.yaml, or a deployed kustomization above it
+	// leaves it out.
 	Unused
 )
 
 // isPartial reports whether the documents mean nothing by themselves.
 func (r Role) isPartial() bool { return r == Fragment || r == SparePatch }
-
-// fragmentDir matches the conventional names of directories that are only included.
-var fragmentDir = regexp.MustCompile(`(^|[/_-])(bases?|common|shared|components?|templates?|libs?)($|[/_-])`)
 
 // assignRoles sets the roles of the discovered units among r.builds.
 func (l *loader) assignRoles(ctx context.Context, r *Result) {
@@ -68,7 +64,7 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 	r.roles = map[Part]Role{}
 	for i := range r.builds {
 		b := &r.builds[i]
-		if b.IsDeclared || !b.EntryPoint.IsZero() || slices.Contains(r.followed.deployed, b.Target.Unit) {
+		if b.IsDeclared || b.HasStatedValues || !b.EntryPoint.IsZero() || slices.Contains(r.followed.deployed, b.Target.Unit) {
 			continue
 		}
 
@@ -77,8 +73,14 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		} else {
 			b.Role = l.classifyProgram(b, includers)
 		}
-		isUnused := slices.Contains(r.followed.unused, b.Target.Unit) || len(r.followed.deployed) > 0 && l.lacksInputs(b.Target)
-		if (isUnused || b.IsUndeclared) && !b.Role.isPartial() {
+		// A script may fill in a template for which no entry point has the inputs.
+		isTemplate := len(r.followed.deployed) > 0 && l.failsOnlyWith(b.Target, codeMissingInput)
+		isUnused := isTemplate || slices.Contains(r.followed.unused, b.Target.Unit)
+		switch {
+		case b.Role.isPartial() || (!isUnused && !b.IsUndeclared):
+		case b.Role == Base:
+			b.Role = Fragment
+		default:
 			b.Role = Unused
 		}
 		r.roles[Part{b.Target.Environment, b.Target.Unit}] = b.Role
@@ -94,12 +96,16 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 	}
 }
 
-// lacksInputs reports whether a program fails only for inputs that nothing gives it, like
-// a template that a script fills in.
-func (l *loader) lacksInputs(t render.Target) bool {
-	const codeMissingInput = "LANG005"
+// The codes of the errors that say that a program lacks values.
+const (
+	codeMissingInput = "LANG005"
+	codeIncomplete   = "CUE003"
+)
+
+// failsOnlyWith reports whether a program fails, and all of its errors have one of some codes.
+func (l *loader) failsOnlyWith(t render.Target, codes ...string) bool {
 	errs := l.failures[Part{t.Environment, t.Unit}]
-	return len(errs) > 0 && !slices.ContainsFunc(errs, func(d diag.Diagnostic) bool { return d.Code != codeMissingInput })
+	return len(errs) > 0 && !slices.ContainsFunc(errs, func(d diag.Diagnostic) bool { return !slices.Contains(codes, d.Code) })
 }
 
 func (r *Result) findRole(t render.Target) Role { return r.roles[Part{t.Environment, t.Unit}] }
@@ -117,16 +123,10 @@ func (l *loader) classifyProgram(b *Build, includers map[string][]*Build) Role {
 			continue
 		}
 
-		if lang.IsWithin(otherEntry, entry) || fragmentDir.MatchString(relativePath(otherEntry, entry)) {
+		if lang.IsWithin(otherEntry, entry) || l.failsOnlyWith(b.Target, codeMissingInput, codeIncomplete) {
 			return Fragment
 		}
-		if b.Language == render.Kustomize {
-			role = Base
-		}
-	}
-
-	if role == Deployable && b.Language == render.Kustomize && unread.IsCommentedOut(l.root.FS(), entry) {
-		return Unlisted
+		role = Base
 	}
 	return role
 }
@@ -172,7 +172,7 @@ func (l *loader) classifyManifests(ctx context.Context, b *Build, patchable map[
 	}
 
 	// Elsewhere, a whole object of the same name may be that of another cluster.
-	isAmongPatches := unread.FindOwner(l.root.FS(), path.Dir(files[0])) == render.Kustomize || strings.Contains(files[0], "patch")
+	isAmongPatches := unread.FindOwner(l.root.FS(), path.Dir(files[0])) == render.Kustomize
 	for _, d := range b.Bundle.Documents {
 		hasTarget := patchable[object.Key{Kind: d.Object.Kind(), Name: d.Object.Name()}]
 		if hasTarget && role == Unlisted && isAmongPatches {

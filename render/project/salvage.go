@@ -33,7 +33,8 @@ type salvage struct {
 func (l *loader) salvageBuilds(ctx context.Context, r *Result) (all []*salvage, _ error) {
 	var charts []*salvage
 	for _, b := range r.builds {
-		if !b.Failed || b.Bundle != nil || b.Role.isPartial() {
+		needsPlugin := b.LacksPlugin && len(b.errors) == 0
+		if !b.Failed || b.Bundle != nil || b.Role.isPartial() || needsPlugin {
 			continue
 		}
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -16,13 +17,20 @@ import (
 	"github.com/writ-dev/writ/render/schema"
 )
 
+// CodeBrokenSchema marks a document whose JSON Schema cannot be read.
+const CodeBrokenSchema = "BrokenSchema"
+
 const schemasHint = "specify CRDs, or a directory of JSON Schemas named GROUP/KIND_VERSION.json"
 
 // validateWithoutCRD is the project's check.Fallback. Writ's own schemas of Flux and
 // Argo CD apply only to checks and reviews: they must not block a deployment.
 func (l *loader) validateWithoutCRD(o object.Object) (*schema.Result, error) {
 	for _, dir := range l.schemaDirs {
-		if found, err := dir.Check(o); found != nil || err != nil {
+		found, err := dir.Check(o)
+		if err != nil && (l.isReporting || l.OnError != nil) {
+			return describeBrokenSchema(l.Locate(err)), nil
+		}
+		if found != nil || err != nil {
 			return found, err
 		}
 	}
@@ -35,6 +43,16 @@ func (l *loader) validateWithoutCRD(o object.Object) (*schema.Result, error) {
 		return l.Check.Fallback(o)
 	}
 	return nil, nil
+}
+
+// describeBrokenSchema makes an error of the one document that needs a schema, so that the
+// other documents are still checked.
+func describeBrokenSchema(err error) *schema.Result {
+	cause := diag.From(err)[0]
+	return &schema.Result{Problems: []api.Problem{{
+		Code: CodeBrokenSchema, Path: ".kind", Hint: cause.Hint,
+		Message: "is not checked, because its schema cannot be used: " + cause.Error(),
+	}}}
 }
 
 // LoadCRDs returns the CRDs listed under schemas in writ.yaml, those in [Config.CRDs]
@@ -84,10 +102,14 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 			}
 		}
 		before := len(*into)
+		hasFailed := false
 		for _, entry := range entries {
 			documents, err := l.renderSchemaPath(ctx, entry, boundary)
 			if problems := diag.From(err); len(problems) == 1 && problems[0].Code == "RENDER003" {
 				return diag.List{{Pos: problems[0].Pos, Message: "holds no CustomResourceDefinition", Hint: schemasHint}}
+			} else if _, isFinding := errors.AsType[diag.List](err); isFinding && l.isReporting && exists(entry) {
+				hasFailed = true
+				_ = l.handleError("", err) // a report takes every finding
 			} else if err != nil {
 				return err
 			}
@@ -97,7 +119,7 @@ func (l *loader) loadCRDs(ctx context.Context) error {
 				}
 			}
 		}
-		if len(*into) == before && dir == nil && l.Render == nil {
+		if len(*into) == before && dir == nil && l.Render == nil && !hasFailed {
 			return diag.List{{Message: "no CustomResourceDefinition in " + path, Hint: schemasHint}}
 		}
 	}
@@ -162,4 +184,9 @@ func (l *loader) renderSchemaPath(ctx context.Context, path string, boundary ren
 		l.reads = append(l.reads, read)
 	}
 	return r.Environments[0].Documents, nil
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
 }

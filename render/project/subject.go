@@ -162,6 +162,12 @@ func isBrokenLink(file string) bool {
 	return err != nil
 }
 
+// IsManifest reports whether a file has API objects, or is a template of them, and is outside
+// of the directories that hold tests. name is relative to the top of the search.
+func IsManifest(name string, data []byte) bool {
+	return !isInAuxiliary(name) && (unread.IsManifest(name, data) || unread.IsMalformed(name, data))
+}
+
 // isInAuxiliary reports whether a path is in a hidden, vendor or test data directory.
 func isInAuxiliary(name string) bool {
 	if wd, err := os.Getwd(); err == nil && filepath.IsAbs(name) {

@@ -23,12 +23,15 @@ func (l *loader) findUnreadSettings() diag.List {
 // newScope returns a search of the project's DIR/... entries.
 func (l *loader) newScope() unread.Scope {
 	s := unread.Scope{FS: l.root.FS(), Settings: l.resolveSettings()}
-	s.Exclude = slices.Concat(l.listSupportPaths(), l.listNested(), s.Settings.Search, []string{s.Settings.Modules})
+	s.Exclude = slices.Concat(l.listSupportPaths(), l.listNested(), l.listExcluded(), s.Settings.Search, []string{s.Settings.Modules})
 	for _, u := range l.charts {
 		s.Exclude = append(s.Exclude, lang.Settings{Helm: *u.Helm}.Below(l.subdir).Helm.Values...)
 		for _, values := range u.HelmValues {
 			s.Exclude = append(s.Exclude, lang.Settings{Helm: lang.HelmSettings{Values: values}}.Below(l.subdir).Helm.Values...)
 		}
+	}
+	for _, release := range l.readRepository().Releases {
+		s.Exclude = append(s.Exclude, lang.Settings{Helm: lang.HelmSettings{Values: release.Values}}.Below(l.subdir).Helm.Values...)
 	}
 	for _, u := range l.File.Units {
 		if path.Base(u.Entry) == "..." && (l.Entry != "" || len(l.Units) == 0) {
@@ -43,6 +46,13 @@ func (l *loader) newScope() unread.Scope {
 
 // findUnreadFiles warns of the manifests and programs that the selected ones leave out.
 func (l *loader) findUnreadFiles(r *Result) diag.List {
+	if r.unread == nil {
+		r.unread = append(diag.List{}, l.searchUnreadFiles(r)...)
+	}
+	return slices.Clone(r.unread)
+}
+
+func (l *loader) searchUnreadFiles(r *Result) diag.List {
 	s := l.newScope()
 	s.Reads, s.Exclude = l.collectReads(r.Programs), append(s.Exclude, r.followed.accounted...)
 	if l.Entry == "" && len(l.Units) == 0 && len(l.files) == 0 {

@@ -43,7 +43,14 @@ func makeEntry(ctx context.Context, isUnjudged bool, o render.Options) (made []b
 			tell(t)
 		}
 	}
+	var refused *render.Bundle
+	o.OnRefusal = func(reads []lang.Read) { refused = &render.Bundle{Reads: reads} }
+
 	bundle, err := render.Render(ctx, o)
+	if bundle == nil && refused != nil && len(traces) == 0 {
+		made, err = encode(refused, nil, said{Problems: diag.From(err), IsRefused: true})
+		return made, refused.Reads, err
+	}
 	if bundle == nil {
 		return nil, nil, err
 	}
@@ -95,6 +102,8 @@ type said struct {
 	Judged map[int]check.Judgement
 	// IsUnjudged means that no document has been judged.
 	IsUnjudged bool `json:",omitempty"`
+	// IsRefused means that the program has only Problems, and no bundle.
+	IsRefused bool `json:",omitempty"`
 	// Split is that of the bundle.
 	Split *split.Summary `json:",omitempty"`
 	// Problems are of what is no document, though it was to be one.
@@ -167,6 +176,9 @@ func (r *Renderer) read(b []byte, reads []lang.Read, module fs.FS) (bundle *rend
 
 	bundle.Split = some.Split
 	some.Problems = slices.Clone(some.Problems)
+	if some.IsRefused {
+		return nil, some, nil
+	}
 	if some.IsUnjudged {
 		r.deferJudging(bundle, module)
 		return bundle, some, nil

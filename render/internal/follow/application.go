@@ -122,14 +122,13 @@ func (r *resolution) addApplicationPath(source lang.Value) {
 		return
 	}
 
+	r.addToolBuild(source, dir, tool)
+}
+
+func (r *resolution) addToolBuild(source lang.Value, dir, tool string) {
 	switch tool {
 	case toolPlugin:
-		message := "a plugin renders it"
-		if dir != "." {
-			message += ", so the files in " + dir + " are not checked"
-			r.skipped = append(r.skipped, dir)
-		}
-		r.skip(source.Get("plugin"), message, "")
+		r.addPluginPath(source, dir)
 	case toolHelm:
 		r.addApplicationChart(source, dir, lockfile.Request{})
 	case toolKustomize:

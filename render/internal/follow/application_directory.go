@@ -69,7 +69,7 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 	} else if len(manifests) > 0 {
 		r.addBuild(dir, render.YAML, lang.Overrides{Files: manifests})
 	} else if len(r.builds) == 0 {
-		r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, source.Get("path").Pos, "deploys nothing: no manifest in "+dir+" is selected", "for subdirectories, set directory.recurse"))
+		r.warnOfIdle(source.Get("path"), "no manifest in "+dir+" is selected", "for subdirectories, set directory.recurse")
 	}
 }
 

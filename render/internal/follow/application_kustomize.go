@@ -33,6 +33,11 @@ func (r *resolution) addApplicationKustomization(source lang.Value, dir string) 
 	charts := &b.target.Settings.Helm
 	charts.KubeVersion = cmp.Or(options.Get("kubeVersion").Text, charts.KubeVersion)
 	charts.APIVersions = listTexts(options.Get("apiVersions"))
+
+	if source.Get("plugin").Kind == lang.Object { // a plugin runs kustomize with options of its own
+		b.isUnrestricted = func() bool { return true }
+		return
+	}
 	r.applyBuildOptions(b, file)
 }
 

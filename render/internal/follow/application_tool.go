@@ -65,11 +65,17 @@ func (r *resolution) selectTool(source lang.Value, dir string) (string, bool) {
 		return toolDirectory, true
 	case tool != "":
 		return tool, true
-	case findKustomizationFile(r.tree.FS, dir) != "" && !r.isDisabled(toolKustomize):
-		return toolKustomize, true
-	case r.exists(path.Join(dir, "Chart.yaml")) && !r.isDisabled(toolHelm):
-		return toolHelm, true
-	default:
-		return toolDirectory, true
 	}
+	return r.detectTool(dir), true
+}
+
+// detectTool returns the tool for a source that has options for none.
+func (r *resolution) detectTool(dir string) string {
+	switch {
+	case findKustomizationFile(r.tree.FS, dir) != "" && !r.isDisabled(toolKustomize):
+		return toolKustomize
+	case r.exists(path.Join(dir, "Chart.yaml")) && !r.isDisabled(toolHelm):
+		return toolHelm
+	}
+	return toolDirectory
 }

@@ -43,7 +43,7 @@ func (r *resolution) resolveApplicationSet() {
 	} else if r.isPartial {
 		r.skipGeneratedCharts()
 	} else if isIdle {
-		r.warn(r.spec.Get("generators"), "deploys nothing: its git generator selects no path", "write the patterns relative to the top of the repository")
+		r.warnOfIdle(r.spec.Get("generators"), "its git generator selects no path", "write the patterns relative to the top of the repository")
 	}
 }
 

@@ -92,6 +92,8 @@ type resolution struct {
 	missed           []object.Key
 	// references are the objects that it needs.
 	references []reference
+	// unrendered are the objects with values for a chart that is not rendered.
+	unrendered []reference
 
 	builds []*build
 	// hasSkipped means that something was not followed.
@@ -142,6 +144,14 @@ func (r *resolution) skip(at lang.Value, message, hint string) {
 // warn names something in which a build may differ from the controller's.
 func (r *resolution) warn(at lang.Value, message, hint string) {
 	r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, at.Pos, message, hint))
+}
+
+// warnOfIdle reports an entry point that selects nothing. Unlike the other warnings about what is
+// not followed, that is likely a mistake.
+func (r *resolution) warnOfIdle(at lang.Value, reason, hint string) {
+	warning := r.describe(lang.CodeNotFollowed, at.Pos, "deploys nothing: "+reason, hint)
+	warning.Cause = diag.DeploysNothing
+	r.warnings = append(r.warnings, warning)
 }
 
 // lookUp returns an object of the tree, or records that it is missing.

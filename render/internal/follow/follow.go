@@ -30,6 +30,7 @@ const Code = "FOLLOW001"
 
 // Codes of package tool.
 const (
+	codeToolMissing   = "TOOL001"
 	codeToolFailed    = "TOOL002"
 	codeNeedsDownload = "TOOL003"
 	codeUnstable      = "TOOL004"
@@ -55,6 +56,11 @@ type Options struct {
 	Replace bool
 	// Declared names the units that writ.yaml lists, which Writ itself may deploy.
 	Declared map[string]bool
+	// Releases names the units that are the chart releases in writ.yaml. Another tool deploys them.
+	Releases map[string]bool
+	// Roots and Plugins are as in render.Repository.
+	Roots   []render.PathPattern
+	Plugins map[string]string
 }
 
 // Result is what the entry points of some units build.
@@ -79,7 +85,7 @@ type Result struct {
 	// Unreferenced names the units that nothing deploys, in a repository whose other
 	// units are deployed. Deployed names the latter, as they are in Builds.
 	Unreferenced, Deployed []string
-	// Unused names those of Unreferenced that nothing else is likely to deploy either.
+	// Unused names the units in Unreferenced that are known to reach no cluster.
 	Unused []string
 	// Ignored has the files of the units that Options.IsIgnored leaves out.
 	Ignored []string
@@ -100,6 +106,8 @@ type follower struct {
 	// what the trees so far have: Flux Kustomizations, and generators that were not followed.
 	isDeployed, usesFlux, hasGenerators bool
 
+	// mentionsFlux means that a likely root has Flux's objects. It is known before any tree.
+	mentionsFlux bool
 	// mayLiftRestrictions caches searchBuildOptions.
 	mayLiftRestrictions func() bool
 
@@ -163,10 +171,8 @@ func (f *follower) renderTarget(ctx context.Context, t render.Target) (*render.B
 
 func (f *follower) collectResult() *Result {
 	r := &Result{Replaced: map[string]bool{}, Relaxed: map[string]render.Target{}}
-	// Without a root, the units that are replaced are only the charts of HelmReleases.
-	deploysMost := f.deploysMostUnits() && slices.ContainsFunc(f.units, f.isRoot)
 	for _, u := range f.units {
-		f.collectUnit(r, u, deploysMost)
+		f.collectUnit(r, u)
 	}
 
 	plugins := f.findDiscoveringPlugins(r.Attempts)
@@ -180,9 +186,8 @@ func (f *follower) collectResult() *Result {
 	return r
 }
 
-func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
+func (f *follower) collectUnit(r *Result, u *unit) {
 	name := u.target.Unit
-	isOff := u.isFollowed && f.isSwitchedOff(u)
 	isRoot := f.isRoot(u)
 	isIgnored := !isRoot && f.isIgnoredUnit(u)
 	if isIgnored {
@@ -214,7 +219,7 @@ func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 		r.Deployed = append(r.Deployed, units...)
 		return
 	}
-	if !f.Replace || u.isReplaced || isIgnored {
+	if !f.Replace || u.isReplaced || isIgnored || f.Releases[name] {
 		return
 	}
 
@@ -222,7 +227,7 @@ func (f *follower) collectUnit(r *Result, u *unit, deploysMost bool) {
 	if !r.Replaced[name] {
 		r.Warnings = append(r.Warnings, f.findUnentered(u)...)
 	}
-	if !f.Declared[name] && (isOff || deploysMost && f.mayBeUnused(u)) {
+	if f.isSwitchedOff(u) {
 		r.Unused = append(r.Unused, units...)
 		r.softenFindings(earlierErrors, earlierWarnings)
 	}

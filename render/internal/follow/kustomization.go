@@ -73,7 +73,7 @@ func (r *resolution) addKustomization(s *source, dir string, o lang.Overrides) {
 
 	o.Files = slices.DeleteFunc(o.Files, lang.IsAppleDouble)
 	if o.Generate && len(o.Files) == 0 {
-		r.warnings = append(r.warnings, r.describe(lang.CodeNotFollowed, r.spec.Get("path").Pos, "deploys nothing: its source "+s.name+" has no manifest in "+dir, "check the path, and what the source ignores"))
+		r.warnOfIdle(r.spec.Get("path"), "its source "+s.name+" has no manifest in "+dir, "check the path, and what the source ignores")
 	}
 	if o.Generate {
 		r.warnOfUnavailable(s, dir, r.spec.Get("path"))

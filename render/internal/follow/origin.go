@@ -105,16 +105,10 @@ func (r *resolution) findPath(from revision, name string, at lang.Value) (string
 	inside, isInside := r.mapPath(name)
 	switch {
 	case lang.HasUnknown(from.url + name):
-		if prefix, _, _ := strings.Cut(inside, lang.Unknown); isInside {
-			r.tree.unfollowed = append(r.tree.unfollowed, strings.TrimPrefix(prefix, "."))
-		}
 		r.skip(at, "its source depends on an unknown variable", "")
 	case from.url != "" && !r.isOwn(from.url, name):
 		r.skip(at, "its source is another repository, "+from.url, "if that is this one, add it as a remote: git remote add NAME URL")
 	case from.pin != "":
-		if isInside {
-			r.tree.unfollowed = append(r.tree.unfollowed, strings.TrimPrefix(inside, "."))
-		}
 		r.skip(at, "its source is pinned to "+from.pin+", which need not be the working tree", "")
 	case !isInside:
 		r.skip(at, name+" is outside of the module root", "run Writ at the top of the repository")

@@ -98,11 +98,6 @@ func (r *resolution) explainReference(ref reference, undeployed []lang.Value) (d
 	return w, ok
 }
 
-// isRoot reports whether a unit's tree reaches a cluster.
-func (f *follower) isRoot(u *unit) bool {
-	return u.isFollowed && u.tree.namesPaths() && !f.isSwitchedOff(u)
-}
-
 // mayExist reports whether an object is deployed to the same cluster, or an operator may
 // create it.
 func (t *tree) mayExist(key object.Key) bool {
@@ -193,7 +188,6 @@ func (t *tree) listUndeployed() (documents []lang.Value) {
 
 	isRead := map[string]bool{}
 	var unused []lang.Value
-	deploysMost := t.deploysMostUnits()
 	for _, u := range t.units {
 		switch {
 		case !u.isFollowed || u.bundle == nil:
@@ -202,7 +196,7 @@ func (t *tree) listUndeployed() (documents []lang.Value) {
 			for _, r := range u.bundle.Reads {
 				isRead[r.File] = true
 			}
-		case deploysMost || t.isSwitchedOff(u):
+		default:
 			for _, d := range u.bundle.Documents {
 				if isFluxGroup(d.Object.Group()) {
 					unused = append(unused, d.Origin.Value())

@@ -18,7 +18,7 @@ import (
 // generator. It is written for the same controller as the rest of the repository.
 
 // needsValues matches helm's errors for a value that is missing.
-var needsValues = regexp.MustCompile(`execution error at|nil pointer evaluating|specifications of the schema`)
+var needsValues = regexp.MustCompile(`execution error at|nil pointer evaluating|specifications of the schema|YAML parse error on`)
 
 func (f *follower) recordFeatures(t *tree) {
 	for _, e := range t.entries {
@@ -49,6 +49,10 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		return err
 	}
 
+	if u.warning = f.explainMissingValues(u, problems); u.warning != nil {
+		return nil
+	}
+
 	isDiscovered := f.Replace && !f.Declared[u.target.Unit]
 	needsDownload := len(problems) > 0 && problems[0].Code == codeNeedsDownload
 	isForeign := len(problems) > 0 && mentions(f.FS, problems[0].Pos.File, toolGroups...)
@@ -56,17 +60,10 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		return nil
 	}
 
-	if f.hasGenerators && len(problems) == 1 && problems[0].Code == codeToolFailed && needsValues.MatchString(problems[0].Message) {
-		u.warning = &diag.Diagnostic{
-			Code: lang.CodeNotFollowed, Pos: problems[0].Pos, Message: "the chart is not checked: it needs values, which a generator may supply",
-			Notes: []diag.Note{{Text: problems[0].Message}},
-		}
-		return nil
-	}
 	isOther := func(d diag.Diagnostic) bool { return d.Cause != diag.NoMetadata }
 	if len(problems) > 0 && u.bundle != nil && len(u.bundle.Documents) == 0 && !slices.ContainsFunc(problems, isOther) {
 		u.warning = &diag.Diagnostic{
-			Code: unread.Code, Pos: problems[0].Pos, Message: "seems to configure another tool, so its directory is not checked: " + problems[0].Message,
+			Code: unread.Code, Cause: diag.NotChecked, Pos: problems[0].Pos, Message: "seems to configure another tool, so its directory is not checked: " + problems[0].Message,
 			Hint: "if that is so, ignore " + unread.Code + " under lint.ignore",
 		}
 		return nil
@@ -83,6 +80,28 @@ func (f *follower) renderUnit(ctx context.Context, u *unit) (err error) {
 		u.target, u.bundle = relaxed, b
 	}
 	return err
+}
+
+// explainMissingValues returns a warning in place of the error of a chart that needs values, if
+// it was rendered with only its defaults and the repository has a source of other values.
+func (f *follower) explainMissingValues(u *unit, problems diag.List) *diag.Diagnostic {
+	name := u.target.Unit
+	hasOnlyDefaults := f.Replace && !f.Declared[name] && !f.Releases[name] && len(u.target.Settings.Helm.Values) == 0
+	if !hasOnlyDefaults || len(problems) != 1 || problems[0].Code != codeToolFailed || !needsValues.MatchString(problems[0].Message) {
+		return nil
+	}
+
+	warning := &diag.Diagnostic{Code: lang.CodeNotFollowed, Pos: problems[0].Pos, Notes: []diag.Note{{Text: problems[0].Message}}}
+	switch {
+	case f.hasGenerators:
+		warning.Message = "the chart is not checked: it needs values, which a generator may supply"
+	case unread.HasValuesFiles(f.FS, u.entry) || unread.HasValuesFiles(f.FS, path.Dir(u.entry)):
+		warning.Message = "the chart is not checked: it needs values, and nothing says which values files it is installed with"
+		warning.Hint = "list them under repository.charts in " + render.ProjectFile + ", as 'writ init' proposes"
+	default:
+		return nil
+	}
+	return warning
 }
 
 // isVaryingChart reports whether a discovered chart fails only because it is not
@@ -104,12 +123,13 @@ func (f *follower) relaxTarget(u *unit, problems diag.List) (t render.Target, ok
 		slices.ContainsFunc(u.bundle.Documents, func(d render.Document) bool { return bytes.Contains(d.Object.JSON(), []byte("${")) })
 	needsDownload := len(problems) > 0 && problems[0].Code == codeNeedsDownload
 	isUnrestricted := (needsDownload || violatesRestrictions(problems)) && f.mayLiftRestrictions()
-	needsController := isKustomization && (needsDownload || isUnrestricted || f.usesFlux && len(problems) > 0)
+	isForFlux := f.usesFlux || (f.mentionsFlux && violatesRestrictions(problems)) // Flux lifts the restrictions
+	needsController := isKustomization && (needsDownload || isUnrestricted || (isForFlux && len(problems) > 0))
 	needsVariables := hasVariables && (isKustomization || isManifests)
 	if !needsController && !needsVariables {
 		return t, false
 	}
-	o := &lang.Overrides{Pos: diag.Position{File: files[0]}, IsFlux: f.usesFlux && !needsDownload, Decrypts: f.usesFlux, IsUnrestricted: isUnrestricted}
+	o := &lang.Overrides{Pos: diag.Position{File: files[0]}, IsFlux: isForFlux && !needsDownload, Decrypts: isForFlux, IsUnrestricted: isUnrestricted}
 	if hasVariables {
 		o.Variables = &lang.Variables{Missing: []string{"Kustomization that is known to build this"}}
 	}

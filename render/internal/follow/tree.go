@@ -43,12 +43,8 @@ type tree struct {
 	covered, skipped map[string]bool
 	// excluded has the entry point that leaves out each of some files.
 	excluded map[string]*entry
-	// unfollowed has the known beginnings of the paths that are deployed, but were not built.
-	unfollowed []string
 	// optedOut has the files that ask Argo CD to skip them.
 	optedOut map[string]bool
-	// commented caches listCommentedPaths, once the tree is built.
-	commented map[string]bool
 	// apis caches listAPIs for a number of objects.
 	apis   []string
 	apisOf int
@@ -79,10 +75,14 @@ type build struct {
 	sourceIndex int
 	// isUnrestricted, unless nil, reports whether Argo CD lifts kustomize's load restrictions.
 	isUnrestricted func() bool
+	// plugin is nil for most builds.
+	plugin *unknownPlugin
 	// lacks names the inputs that are not in the repository, and may make it fail.
 	lacks    []string
 	bundle   *render.Bundle
 	problems diag.List
+	// errors are the problems that were reported as errors.
+	errors diag.List
 }
 
 func (f *follower) newTree(u *unit) *tree {
@@ -193,7 +193,8 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 	}
 
 	for _, b := range builds {
-		t.reportProblems(b)
+		t.reportPlugin(b)
+		t.reportProblems(b, slices.Concat(b.problems, b.takeUndefinedVariables()))
 		if b.bundle == nil {
 			outline, _ := new(render.Outliner).Outline(b.target.Options(t.FS, t.Dir, nil)) // it lists what it can
 			for _, name := range append(outline.Files, path.Join(t.Dir, b.target.Entry)) {
@@ -221,8 +222,8 @@ func (r *resolution) isBuilt() bool {
 
 // reportProblems records the errors of a build, or a warning if their likely cause is
 // an input that is not in the repository.
-func (t *tree) reportProblems(b *build) {
-	for _, d := range b.problems {
+func (t *tree) reportProblems(b *build, problems diag.List) {
+	for _, d := range problems {
 		if d.Pos.File == "" || lang.IsWithin(lockfile.ChartDir, d.Pos.File) {
 			d.Pos = b.entry.doc.Origin.Pos
 		}
@@ -235,12 +236,13 @@ func (t *tree) reportProblems(b *build) {
 			t.warnings = append(t.warnings, w)
 		case d.Pos == b.entry.doc.Origin.Pos:
 			d.Object = cmp.Or(d.Object, b.entry.String())
-			t.errors = append(t.errors, d)
+			b.errors = append(b.errors, d)
 		default:
 			d.Notes = append(slices.Clip(d.Notes), diag.Note{Pos: b.entry.doc.Origin.Pos, Text: "built for " + b.entry.String()})
-			t.errors = append(t.errors, d)
+			b.errors = append(b.errors, d)
 		}
 	}
+	t.errors = append(t.errors, b.errors...)
 }
 
 // addDocuments indexes what parent builds, and returns the new entry points in it.

@@ -104,7 +104,7 @@ func TestEntryPointsAreNotSkippedSilently(t *testing.T) {
 
 	for name, c := range map[string]struct{ root, wantError, wantWarning string }{
 		"no source":        {root: formatApplication("root"), wantWarning: "neither source nor sources"},
-		"plugin":           {root: formatApplication("root", "path: web, plugin: {name: own}"), wantWarning: "a plugin renders it"},
+		"plugin":           {root: formatApplication("root", "path: web, plugin: {name: own}"), wantWarning: "its plugin is not run"},
 		"nothing selected": {root: formatApplication("root", "path: marked"), wantWarning: "deploys nothing"},
 		"missing path":     {root: formatApplication("root", "path: wbe"), wantError: "wbe"},
 		"escaping path":    {root: formatApplication("root", "path: ../web"), wantError: "leaves the repository"},

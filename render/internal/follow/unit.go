@@ -31,6 +31,9 @@ type unit struct {
 	// fallback has the objects that its last tree lacked, and that exist nearby.
 	fallback map[object.Key]render.Document
 
+	// above caches listKustomizationsAbove.
+	above []string
+
 	isListed               bool
 	files                  []string // see listFiles
 	isFollowed, isReplaced bool
@@ -81,6 +84,11 @@ func (f *follower) mayNamePaths(u *unit) bool {
 	return slices.ContainsFunc(outline.Files, func(name string) bool { return MayNamePaths(f.FS, name) })
 }
 
+func (f *follower) hasFluxObjects(u *unit) bool {
+	outline, _ := yaml.Outline(lang.Program{FS: f.FS, Entry: u.entry}) // rendering reports the error
+	return slices.ContainsFunc(outline.Files, func(name string) bool { return mentions(f.FS, name, kustomizeGroup+"/v", operatorGroup+"/v") })
+}
+
 // selectTrees decides which of the trees so far count, and which units they replace.
 // The entry points of a base count only through its overlays, which complete them.
 func (f *follower) selectTrees() {
@@ -98,7 +106,8 @@ func (f *follower) selectTrees() {
 	var builders []*unit
 	for _, u := range f.units {
 		u.isReplaced = false
-		u.isFollowed = u.tree != nil && (len(u.tree.entries) == 0 || !slices.ContainsFunc(f.listFiles(u), func(name string) bool { return bases[name] }))
+		isBase := func(name string) bool { return bases[name] && !f.isStatedRoot(u) }
+		u.isFollowed = u.tree != nil && (len(u.tree.entries) == 0 || !slices.ContainsFunc(f.listFiles(u), isBase))
 		if f.Replace && u.isFollowed && len(u.tree.entries) > 0 {
 			builders = append(builders, u)
 			f.recordFeatures(u.tree)
@@ -107,10 +116,16 @@ func (f *follower) selectTrees() {
 	// Of two trees that build each other, the second stays. Other units come after
 	// that, so that only the remaining trees replace them.
 	for _, u := range slices.Concat(builders, f.units) {
-		if slices.ContainsFunc(builders, func(b *unit) bool { return b != u && b.isFollowed && b.tree.covers(u) }) {
+		replaces := func(b *unit) bool { return b != u && b.isFollowed && b.tree.covers(u) && f.mayReplace(b, u) }
+		if slices.ContainsFunc(builders, replaces) {
 			u.isReplaced, u.isFollowed = true, false
 		}
 	}
+}
+
+// mayReplace keeps what writ.yaml states from being replaced by a unit that it does not state.
+func (f *follower) mayReplace(builder, u *unit) bool {
+	return !f.Releases[u.target.Unit] && (f.isInStatedRoot(builder) || !f.isInStatedRoot(u))
 }
 
 // pickRoots renders and returns the next units to follow. Likely roots come first, so
@@ -119,7 +134,9 @@ func (f *follower) pickRoots(ctx context.Context) ([]*unit, error) {
 	pending := slices.DeleteFunc(slices.Clone(f.units), func(u *unit) bool { return u.tree != nil || u.isReplaced })
 	if f.Replace {
 		if likely := slices.DeleteFunc(slices.Clone(pending), func(u *unit) bool { return !f.mayNamePaths(u) }); len(likely) > 0 {
-			pending, f.isDeployed = likely, true
+			pending = likely
+			f.isDeployed = true
+			f.mentionsFlux = f.mentionsFlux || slices.ContainsFunc(likely, f.hasFluxObjects)
 		}
 	}
 	err := forEach(ctx, pending, f.renderUnit)

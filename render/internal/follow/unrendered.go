@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/internal/content"
 )
@@ -19,6 +20,7 @@ func (r *resolution) checkSourceValues(source lang.Value) {
 	}
 
 	r.warnings = append(r.warnings, content.CheckValues(c.overrides.Values)...)
+	r.accounted = append(r.accounted, c.settings.Values...)
 	for _, name := range c.settings.Values {
 		errs, warnings := content.CheckValuesFile(r.tree.FS, name)
 		r.errors = append(r.errors, errs...)
@@ -31,6 +33,8 @@ func (r *resolution) checkReleaseValues() {
 	var c chart
 	trial := *r
 	for _, ref := range r.spec.Get("valuesFrom").Items {
+		key := object.Key{Kind: ref.Get("kind").Text, Namespace: r.namespace(), Name: ref.Get("name").Text}
+		r.unrendered = append(r.unrendered, reference{key, ref})
 		if !isSecret(ref) {
 			trial.readValuesReference(&c, ref)
 		}

@@ -104,6 +104,25 @@ func (t *tree) findFailedParent(u *unit) *entry {
 	return nil
 }
 
+// takeUndefinedVariables removes the warnings about undefined variables from a build, and returns
+// them. They are errors, but the rest of the build can still be checked and compared.
+func (b *build) takeUndefinedVariables() (errs diag.List) {
+	if b.bundle == nil {
+		return nil
+	}
+
+	var warnings diag.List
+	for _, d := range b.bundle.Warnings {
+		if d.Cause == diag.UndefinedVariable {
+			errs = append(errs, d)
+		} else {
+			warnings = append(warnings, d)
+		}
+	}
+	b.bundle.Warnings = warnings
+	return errs
+}
+
 func isVariableError(d diag.Diagnostic) bool { return d.Code == codeVariable }
 
 // maxUnsubstituted bounds the separate warnings. More have a common cause.

@@ -11,24 +11,43 @@ import (
 
 var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// Compare returns the references that resolved in before and do not in after, by the
-// index of the referrer in after. A changed name counts, and so does a changed target.
-func Compare(before, after *Index) [][]api.Problem {
+// Change is a reference that a change leaves unresolved.
+type Change struct {
+	api.Problem
+	// IsBroken means that the field had a target before. LostTarget means that the target has
+	// changed or is gone, while the reference is the same.
+	IsBroken, LostTarget bool
+}
+
+// Compare returns the references that are unresolved in after and were not in before, by the
+// index of the referrer in after.
+func Compare(before, after *Index) [][]Change {
 	previous := map[object.Key]*document{}
 	for _, d := range before.documents {
 		previous[d.key] = d
 	}
 
-	problems := make([][]api.Problem, len(after.documents))
+	changes := make([][]Change, len(after.documents))
 	for i, d := range after.documents {
-		if old := previous[d.key]; old != nil {
-			problems[i] = compareDocument(before, after, old, d)
+		changes[i] = compareDocument(before, after, previous[d.key], d)
+		for _, l := range after.followNamespaces(d) {
+			if !before.lacksNamespace(l.message) {
+				changes[i] = append(changes[i], Change{Problem: l.describe(l.judge())})
+			}
 		}
 	}
-	return problems
+	return changes
 }
 
-func compareDocument(before, after *Index, old, d *document) (problems []api.Problem) {
+// lacksNamespace reports whether the index has a missing namespace with that message.
+func (x *Index) lacksNamespace(message string) bool {
+	return slices.ContainsFunc(x.documents, func(d *document) bool {
+		return slices.ContainsFunc(x.followNamespaces(d), func(l link) bool { return l.message == message })
+	})
+}
+
+// compareDocument takes nil for old if the document is new.
+func compareDocument(before, after *Index, old, d *document) (changes []Change) {
 	links := after.listLinks(d)
 	if !slices.ContainsFunc(links, func(l link) bool { return !l.isResolved() }) {
 		return nil
@@ -36,12 +55,18 @@ func compareDocument(before, after *Index, old, d *document) (problems []api.Pro
 
 	// Items move in lists, so links are counted by field, not matched by position.
 	lost := map[string]int{}
-	wasBroken := map[string]bool{}
-	for _, l := range before.listLinks(old) {
-		if l.isResolved() {
-			lost[l.formatField()]++
-		} else {
-			wasBroken[l.message] = true
+	isListed := map[string]bool{}
+	hadTarget := map[string]bool{} // these would resolve if only the referrer had changed
+	if old != nil {
+		for _, l := range before.listLinks(old) {
+			if l.isResolved() {
+				lost[l.formatField()]++
+			} else {
+				isListed[l.message] = true
+			}
+		}
+		for _, l := range before.listLinks(d) {
+			hadTarget[cmp.Or(l.field, l.path)] = l.isResolved()
 		}
 	}
 	for _, l := range links {
@@ -50,22 +75,23 @@ func compareDocument(before, after *Index, old, d *document) (problems []api.Pro
 		}
 	}
 
-	// These would resolve if only the referrer had changed.
-	hadTarget := map[string]bool{}
-	for _, l := range before.listLinks(d) {
-		hadTarget[cmp.Or(l.field, l.path)] = l.isResolved()
-	}
-
 	for _, l := range links {
-		if l.isResolved() || wasBroken[l.message] {
+		if l.isResolved() || isListed[l.message] {
 			continue
 		}
-		hasNewCreator := after.mayBeCreated(d, l.missing) && !before.mayBeCreated(old, l.missing)
-		if !hasNewCreator && (hadTarget[cmp.Or(l.field, l.path)] || lost[l.formatField()] > 0) {
-			problems = append(problems, api.Problem{Code: CodeReference, Path: l.path, Message: l.message, Hint: l.suggest()})
+
+		v := l.judge()
+		hasNewCreator := old != nil && after.findCreator(d, l.missing) != nil && before.findCreator(old, l.missing) == nil
+		c := Change{Problem: l.describe(v), LostTarget: hadTarget[cmp.Or(l.field, l.path)] && !hasNewCreator}
+		c.IsBroken = c.LostTarget || (lost[l.formatField()] > 0 && !hasNewCreator)
+		if !c.IsBroken && l.isGuess {
+			continue
 		}
+
+		changes = append(changes, c)
+		isListed[l.message] = !c.IsBroken
 	}
-	return problems
+	return changes
 }
 
 func (l link) formatField() string { return listIndex.ReplaceAllString(cmp.Or(l.field, l.path), "") }

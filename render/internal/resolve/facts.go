@@ -1,9 +1,9 @@
 // Package resolve follows the references between documents: names, keys, ports,
 // selectors and host names.
 //
-// The documents are rarely all that a cluster has. So a reference to nothing is
-// reported only with evidence of a mistake, or when a change breaks it. Messages never
-// contain the values of Secrets.
+// The documents are rarely all that a cluster has. So a reference to nothing is a
+// warning only if the documents contradict it, and otherwise a note. Messages never contain
+// the values of Secrets.
 package resolve
 
 import (
@@ -37,8 +37,6 @@ type Facts struct {
 	isUnplaced bool
 	// isOperated says that an operator may create any objects from this one.
 	isOperated bool
-	// isDiscovered says that the object is used without being named.
-	isDiscovered bool
 	// strayName is the commonName of a Certificate, if its dnsNames lack it.
 	strayName string
 }
@@ -71,11 +69,6 @@ func Collect(k object.Key, root reference.Node, hosts []content.Host) *Facts {
 	switch reference.FormatKind(k) {
 	case "Service":
 		f.service = &endpoint{key: k, labels: readLabels(root.Get("metadata.labels")), ports: root.Texts("spec.ports.name")}
-		f.isDiscovered = root.Text("spec.type") == "LoadBalancer" || root.Text("spec.clusterIP") == "None"
-	case "ConfigMap", "Secret":
-		f.isDiscovered = slices.ContainsFunc(root.Get("metadata.labels").Keys(), func(label string) bool {
-			return containsAny(label, "grafana", "argocd.argoproj.io/secret-type", "gatus", "loki")
-		})
 	case "ReferenceGrant." + gatewayGroup:
 		f.grant = root.Get("spec")
 	case "Certificate.cert-manager.io":

@@ -25,11 +25,11 @@ func (x *Index) followGrant(d *document, r reference.Reference) []link {
 		return []link{{path: r.Path, field: field}}
 	}
 
-	hint := ""
+	v := verdict{hint: "add or correct one in the namespace " + k.Namespace}
 	if len(grants) > 0 || x.isClosed(k.Namespace) {
-		hint = "add or correct one in the namespace " + k.Namespace
+		v.standing = isMistake
 	}
-	l := newBrokenLink(r.Path, hint, "no ReferenceGrant allows the namespace %s to use %s", d.key.Namespace, k)
+	l := newUnresolvedLink(r.Path, v, "no ReferenceGrant allows the namespace %s to use %s", d.key.Namespace, k)
 	l.field = field
 	return []link{l}
 }

@@ -1,7 +1,6 @@
 package resolve
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -29,8 +28,6 @@ type Index struct {
 	byKey            map[object.Key][]definition
 	// patterns are the definitions whose names are partly unknown, by kind.
 	patterns map[string][]definition
-	// referenced has the targets of all references.
-	referenced map[object.Key]bool
 	// created has the namespaces that the controllers of charts create.
 	created map[string]bool
 	// opaque are the documents that may create unseen objects, by the namespace of those.
@@ -38,9 +35,7 @@ type Index struct {
 	pods, services endpoints
 	routes         map[string]claim
 
-	// These are filled on demand.
-	dangling map[string]int
-	unused   map[object.Key][]definition
+	// mentions is filled on demand.
 	mentions map[string]map[string][]*document
 }
 
@@ -64,15 +59,12 @@ func NewIndex(documents []render.Document, facts []*Facts) *Index {
 		siblings:    map[object.Key][]definition{},
 		byKey:       make(map[object.Key][]definition, len(documents)),
 		patterns:    map[string][]definition{},
-		referenced:  map[object.Key]bool{},
 		created:     map[string]bool{},
 		opaque:      map[string][]*document{},
 		pods:        endpoints{},
 		services:    endpoints{},
 		routes:      map[string]claim{},
 		mentions:    map[string]map[string][]*document{},
-		dangling:    map[string]int{},
-		unused:      map[object.Key][]definition{},
 	}
 	for i := range documents {
 		x.addDefinitions(&document{Document: documents[i], Facts: facts[i], all: facts[i].references})
@@ -112,16 +104,6 @@ func (x *Index) addReferences(d *document) {
 		d.all = slices.Concat(d.all, d.chart.references)
 	} else if d.isOperated {
 		x.opaque[d.key.Namespace] = append(x.opaque[d.key.Namespace], d)
-	}
-
-	for _, r := range d.all {
-		if r.Is(reference.Subject) {
-			continue // an account with rights is still unused if no pod runs as it
-		}
-		x.referenced[r.Target] = true
-	}
-	for _, h := range d.hosts {
-		x.referenced[api.Service.Key(cmp.Or(h.Namespace, d.key.Namespace), h.Service)] = true
 	}
 }
 
@@ -167,22 +149,28 @@ func (t *target) matchesPattern(name string) bool {
 	return strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
 }
 
-// Check returns the warnings about the document at an index.
-func (x *Index) Check(i int) []api.Problem {
+// Check returns the warnings about the document at an index, and its unresolved references
+// whose targets may exist elsewhere.
+func (x *Index) Check(i int) (warnings, unresolved []api.Problem) {
 	d := x.documents[i]
-	problems := slices.Concat(x.checkRoutes(d), x.checkNamespace(d), x.checkDestination(d), x.checkCertificate(d))
+	warnings = slices.Concat(x.checkRoutes(d), x.checkCertificate(d))
 
 	reported := map[string]bool{}
-	for _, l := range x.listLinks(d) {
+	for _, l := range append(x.followNamespaces(d), x.listLinks(d)...) {
 		if l.isResolved() || reported[l.message] {
 			continue
 		}
-		if hint := l.suggest(); hint != "" {
-			reported[l.message] = true
-			problems = append(problems, api.Problem{Code: CodeReference, Path: l.path, Message: l.message, Hint: hint})
+
+		v := l.judge()
+		switch v.standing {
+		case isMistake:
+			warnings = append(warnings, l.describe(v))
+		case mayExistElsewhere:
+			unresolved = append(unresolved, l.describe(v))
 		}
+		reported[l.message] = v.standing != needsNoTarget
 	}
-	return problems
+	return warnings, unresolved
 }
 
 // ListUnresolved returns the paths of a document's dangling references, whether or
@@ -190,7 +178,7 @@ func (x *Index) Check(i int) []api.Problem {
 func (x *Index) ListUnresolved(i int) (paths []string) {
 	d := x.documents[i]
 	if !x.hasNamespace(d.key.Namespace) {
-		paths = append(paths, ".metadata.namespace")
+		paths = append(paths, namespacePath)
 	}
 	if d.chart != nil && !x.hasNamespace(d.chart.namespace) {
 		paths = append(paths, destinationPath)

@@ -21,16 +21,27 @@ type link struct {
 	field string
 	// message is empty if the link resolves.
 	message string
-	// suggest returns the fix of an unresolved link, or "" without evidence of a mistake.
-	suggest func() string
+	// judge decides about an unresolved link.
+	judge func() verdict
+	// isGuess marks a word that may not be a reference at all.
+	isGuess bool
 	// missing is set if a whole object is missing.
 	missing object.Key
 }
 
 func (l link) isResolved() bool { return l.message == "" }
 
+func (l link) describe(v verdict) api.Problem {
+	return api.Problem{Code: CodeReference, Path: l.path, Message: l.message, Hint: v.hint}
+}
+
+func newUnresolvedLink(path string, v verdict, format string, args ...any) link {
+	return link{path: path, message: fmt.Sprintf(format, args...), judge: func() verdict { return v }}
+}
+
+// newBrokenLink returns a link that the documents contradict.
 func newBrokenLink(path, hint, format string, args ...any) link {
-	return link{path: path, message: fmt.Sprintf(format, args...), suggest: func() string { return hint }}
+	return newUnresolvedLink(path, newMistake(hint), format, args...)
 }
 
 func (x *Index) listLinks(d *document) []link {
@@ -44,7 +55,7 @@ func (x *Index) listLinks(d *document) []link {
 	}
 	for _, p := range d.probes {
 		l := followPortName(p.port, p.defined, "container %s has no port named %q", p.container)
-		l.suggest = func() string { return "" } // validating the pod reports it
+		l.judge = func() verdict { return verdict{standing: needsNoTarget} } // validating the pod reports it
 		links = append(links, l)
 	}
 	return links
@@ -65,7 +76,7 @@ func (x *Index) followReference(d *document, r reference.Reference) []link {
 		return content.IsVariable(def.key.Name) && !def.hasKeysOf(r)
 	})
 	if len(found) == 0 {
-		return []link{newMissingLink(r, func() string { return x.suggestTarget(d, r) })}
+		return []link{newMissingLink(r, func() verdict { return x.judgeTarget(d, r) })}
 	}
 
 	// An object without a namespace may be a namesake from another application.
@@ -80,12 +91,12 @@ func (x *Index) followReference(d *document, r reference.Reference) []link {
 	return links
 }
 
-func newMissingLink(r reference.Reference, suggest func() string) link {
+func newMissingLink(r reference.Reference, judge func() verdict) link {
 	message := fmt.Sprintf("no document defines %s %s", r.Target.Kind, path.Join(r.Target.Namespace, r.Target.Name))
 	if r.Optional {
 		message += ", which is optional"
 	}
-	return link{path: r.Path, message: message, suggest: suggest, missing: r.Target}
+	return link{path: r.Path, message: message, judge: judge, missing: r.Target}
 }
 
 func (def definition) hasKeysOf(r reference.Reference) bool {
@@ -178,7 +189,8 @@ func (x *Index) followHost(d *document, h content.Host) []link {
 	case isPreinstalled(k):
 		return nil
 	case len(found) == 0:
-		l := newMissingLink(r, func() string { return x.suggestHost(k, h) })
+		l := newMissingLink(r, func() verdict { return x.judgeHost(k, h) })
+		l.isGuess = !h.IsQualified
 		l.field = h.Path + " " + k.String() // one text may have many hosts
 		return []link{l}
 	}

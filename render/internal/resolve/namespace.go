@@ -1,60 +1,38 @@
 package resolve
 
 import (
-	"slices"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render/internal/content"
 	"github.com/writ-dev/writ/render/internal/typo"
 )
 
-const destinationPath = ".spec.destination.namespace"
+const (
+	namespacePath   = ".metadata.namespace"
+	destinationPath = ".spec.destination.namespace"
+)
 
-// checkNamespace warns, at its first document, of a namespace that nothing creates.
-func (x *Index) checkNamespace(d *document) []api.Problem {
-	name := d.key.Namespace
-	if x.byNamespace[name][0] != d || d.isFloating() || x.hasNamespace(name) {
-		return nil
+// followNamespaces returns a link for each namespace of a document that nothing creates: its
+// own if it is the first document there, and the destination of an Application's chart.
+func (x *Index) followNamespaces(d *document) (links []link) {
+	if len(x.siblings[api.Namespace.Key("", "")]) == 0 {
+		return nil // all namespaces come from elsewhere
 	}
 
-	hint := ""
-	if slices.ContainsFunc(x.byNamespace[name], func(other *document) bool { return other.key.Kind == "HelmRelease" }) {
-		hint = "define it like the other namespaces, or correct the name"
+	if name := d.key.Namespace; x.byNamespace[name][0] == d && !d.isFloating() && !x.hasNamespace(name) {
+		links = append(links, x.describeMissingNamespace(namespacePath, name, "define it, or correct the name"))
 	}
-	return x.describeMissingNamespace(".metadata.namespace", name, hint)
+	if c := d.chart; c != nil && c.isLocalDownload && c.namespace != d.key.Namespace && !x.hasNamespace(c.namespace) {
+		links = append(links, x.describeMissingNamespace(destinationPath, c.namespace, "define it, or add the sync option CreateNamespace=true"))
+	}
+	return links
 }
 
-// checkDestination warns of an Application that installs a chart in such a namespace.
-func (x *Index) checkDestination(d *document) []api.Problem {
-	c := d.chart
-	if c == nil || !c.isLocalDownload || c.namespace == d.key.Namespace || x.hasNamespace(c.namespace) {
-		return nil
+func (x *Index) describeMissingNamespace(path, name, hint string) link {
+	v := verdict{hint: hint}
+	if near := typo.Find(name, listNames(x.siblings[api.Namespace.Key("", "")])); near != "" {
+		v = newMistake(api.DidYouMean(near))
 	}
-
-	hint := ""
-	if x.countMissingDestinations() <= maxDangling {
-		hint = "define it, or add the sync option CreateNamespace=true"
-	}
-	return x.describeMissingNamespace(destinationPath, c.namespace, hint)
-}
-
-func (x *Index) countMissingDestinations() int {
-	return x.countReferrers(api.Namespace.Kind, func(d *document) bool {
-		return d.chart != nil && !x.hasNamespace(d.chart.namespace)
-	})
-}
-
-// describeMissingNamespace needs a similar name, or else a hint and documents that create
-// most of their namespaces.
-func (x *Index) describeMissingNamespace(path, name, hint string) []api.Problem {
-	defined := listNames(x.siblings[api.Namespace.Key("", "")])
-	createsMost := (len(defined)+len(x.created))*10 >= len(x.byNamespace)*7
-	if near := typo.Find(name, defined); near != "" {
-		hint = api.DidYouMean(near)
-	} else if hint == "" || !createsMost {
-		return nil
-	}
-	return []api.Problem{{Code: CodeReference, Path: path, Message: "no document defines Namespace " + name, Hint: hint}}
+	return newUnresolvedLink(path, v, "no document defines Namespace %s", name)
 }
 
 func (x *Index) hasNamespace(name string) bool {

@@ -158,9 +158,9 @@ func (x *Index) describeEmptySelector(d *document, all endpoints) link {
 		noun = "Service"
 	}
 
-	hint := ""
+	var v verdict
 	if len(s.namespaces) == 1 && x.isClosed(s.namespaces[0]) && !slices.ContainsFunc(s.keys, isRuntimeLabel) {
-		hint = "use the labels of a " + noun + " in the namespace " + s.namespaces[0]
+		v = newMistake("use the labels of a " + noun + " in the namespace " + s.namespaces[0])
 	}
 	for _, namespace := range s.namespaces {
 		for _, e := range all[label{namespace: namespace}] {
@@ -172,11 +172,11 @@ func (x *Index) describeEmptySelector(d *document, all endpoints) link {
 				return newBrokenLink(api.FieldPath(s.path, key), api.DidYouMean(have), "no %s among the documents has the label %s: %s", noun, key, s.labels[key])
 			}
 			if isNamesake && !slices.ContainsFunc(wrong, isRuntimeLabel) {
-				hint = fmt.Sprintf("make it agree with %s in the labels %s", e.key, formatNames(wrong))
+				v = newMistake(fmt.Sprintf("make it agree with %s in the labels %s", e.key, formatNames(wrong)))
 			}
 		}
 	}
-	return newBrokenLink(s.path, hint, "selects no %s among the documents", noun)
+	return newUnresolvedLink(s.path, v, "selects no %s among the documents", noun)
 }
 
 // isRuntimeLabel reports whether controllers or leader elections add such a label to pods.

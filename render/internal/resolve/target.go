@@ -19,8 +19,6 @@ type target struct {
 	ports []port
 	// isReplicated says that it may be copied to any namespace.
 	isReplicated bool
-	// isByproduct says that it is normal for nothing to refer to it.
-	isByproduct bool
 	// isSeries says that the name is a prefix, which an ordinal follows.
 	isSeries   bool
 	isHeadless bool
@@ -42,7 +40,6 @@ func listTargets(k object.Key, root reference.Node) []target {
 	add := func(kind string, template target, names ...string) {
 		for _, name := range names {
 			template.key = object.Key{Kind: kind, Namespace: k.Namespace, Name: name}
-			template.isByproduct = true
 			targets = append(targets, template)
 		}
 	}

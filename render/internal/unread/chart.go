@@ -6,8 +6,10 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
 )
@@ -44,4 +46,10 @@ func readPackagedChart(fsys fs.FS, name string) (Program, bool) {
 // that helm uses only on request.
 func isValuesName(name string) bool {
 	return name != "values.yaml" && strings.Contains(name, "values") && yaml.Holds(name) && path.Ext(name) != ".json"
+}
+
+// HasValuesFiles reports whether a directory has values files other than a chart's defaults.
+func HasValuesFiles(fsys fs.FS, dir string) bool {
+	entries, _ := lang.ReadDir(fsys, dir) // the search reports the error
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "values.yaml" && isValuesName(e.Name()) })
 }

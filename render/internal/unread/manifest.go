@@ -33,7 +33,9 @@ var typeKeys = sync.OnceValue(func() *regexp.Regexp {
 // syntax errors or a missing field. A template does not.
 func IsManifest(name string, data []byte) bool {
 	data = lang.DecodeText(data)
-	if !bytes.Contains(data, []byte("apiVersion")) && !bytes.Contains(data, []byte("metadata")) {
+	contains := func(text string) bool { return bytes.Contains(data, []byte(text)) }
+	mayHaveKind := slices.ContainsFunc([]string{"kind:", "kind ", `kind"`, "kind'"}, contains)
+	if !contains("apiVersion") && !(mayHaveKind && contains("metadata")) {
 		return false
 	}
 	documents, err := yaml.Parse(name, data)

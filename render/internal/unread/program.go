@@ -44,13 +44,14 @@ func listTools(fsys fs.FS, dir string, entries []fs.DirEntry) (tools []Program) 
 		case e.IsDir():
 			continue
 		case e.Name() == "Chart.yaml":
-			p.Language, p.Partial = render.Helm, readField(fsys, p.File, "type") == "library"
+			p.Language, p.Partial = render.Helm, readDocument(fsys, p.File).Get("type").Text == "library"
 		case IsKustomizationName(e.Name()):
 			// A Flux Kustomization, which is a manifest, may have this name too.
-			if group := path.Dir(readField(fsys, p.File, "apiVersion")); group != "." && group != "kustomize.config.k8s.io" {
+			document := readDocument(fsys, p.File)
+			if group := path.Dir(document.Get("apiVersion").Text); group != "." && group != "kustomize.config.k8s.io" {
 				continue
 			}
-			p.Language, p.Partial = render.Kustomize, readField(fsys, p.File, "kind") == "Component"
+			p.Language, p.Partial = render.Kustomize, document.Get("kind").Text == "Component"
 		default:
 			continue
 		}
@@ -71,10 +72,14 @@ func IsBelowKustomization(fsys fs.FS, name string) bool {
 	return hasLanguage(ListTools(fsys, dir), render.Kustomize) || dir != "." && IsBelowKustomization(fsys, dir)
 }
 
-// readField returns a string field of a file's first document, or "".
-func readField(fsys fs.FS, file, name string) string {
+// readDocument returns a file's first document, or null.
+func readDocument(fsys fs.FS, file string) lang.Value {
 	data, _ := lang.ReadSource(fsys, file) // rendering reports these errors
-	return parseField(file, data, name)
+	documents, _ := yaml.Parse(file, data)
+	if len(documents) == 0 {
+		return lang.Value{}
+	}
+	return documents[0]
 }
 
 func parseField(file string, data []byte, name string) string {

@@ -139,7 +139,7 @@ func (w *walker) walkDir(dir string, top bool) {
 		return
 	}
 	if len(entries) == 0 && w.isInTree(dir) && w.IsSubmodule != nil && w.IsSubmodule(dir) {
-		w.excluded = append(w.excluded, newWarning(dir, "is a Git submodule that is not checked out, so its files are not rendered", "run 'git submodule update --init --recursive'"))
+		w.excluded = append(w.excluded, newLimit(dir, "is a Git submodule that is not checked out, so its files are not rendered", "run 'git submodule update --init --recursive'"))
 	}
 	if !top && !w.mayEnter(dir, entries) {
 		return
@@ -163,7 +163,7 @@ func (w *walker) walkDir(dir string, top bool) {
 		case e.IsDir():
 			w.walkDir(name, false)
 		case hasLanguage(tools, render.Helm) && isValuesName(e.Name()):
-			w.extras = append(w.extras, newWarning(name, "looks like values for the chart in its directory, but no unit uses it", "list it under helm.values of a unit in "+render.ProjectFile))
+			w.extras = append(w.extras, newLimit(name, "looks like values for the chart in its directory, but no unit uses it", "list it under repository.charts in "+render.ProjectFile+", or under helm.values of a unit"))
 		case e.Type()&fs.ModeSymlink != 0:
 			w.followLink(name)
 		default:
@@ -183,7 +183,7 @@ func (w *walker) mayEnter(dir string, entries []fs.DirEntry) bool {
 	case isModule && !w.EnterModules && w.isCoveredByProjects(dir):
 		return false
 	case isModule && !w.EnterModules:
-		w.found.Skipped = append(w.found.Skipped, newWarning(dir, "is a separate module, so its programs are not rendered", "pass it as a path of its own, with /... appended"))
+		w.found.Skipped = append(w.found.Skipped, newLimit(dir, "is a separate module, so its programs are not rendered", "pass it as a path of its own, with /... appended"))
 		return false
 	}
 	return true
@@ -262,10 +262,10 @@ func (w *walker) addFile(name string) {
 		case w.digests[lang.Digest(data)]: // it was read under another name, through a symlink
 		case IsManifest(name, data):
 			w.found.Manifests = append(w.found.Manifests, name)
-		case isJSONPatch(name, data) && IsBelowKustomization(w.FS, name):
+		case IsBelowKustomization(w.FS, name) && isJSONPatch(name, data):
 			w.extras = append(w.extras, newWarning(name, "looks like a JSON patch, but no kustomization lists it", "add it to patches, with a target"))
 		case w.isInTree(name) && IsMalformed(name, data):
-			w.found.Skipped = append(w.found.Skipped, newWarning(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))
+			w.found.Skipped = append(w.found.Skipped, newLimit(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))
 		}
 	}
 }

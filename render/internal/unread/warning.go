@@ -35,6 +35,13 @@ func newWarning(name, message, hint string) diag.Diagnostic {
 	}
 }
 
+// newLimit is newWarning for a file that may well be correct.
+func newLimit(name, message, hint string) diag.Diagnostic {
+	d := newWarning(name, message, hint)
+	d.Cause = diag.NotChecked
+	return d
+}
+
 // DescribeUnreadable says why a file or directory could not be searched.
 func DescribeUnreadable(name string, err error) diag.Diagnostic {
 	if errors.Is(lang.WrapOutside(err), lang.ErrOutside) {
@@ -64,7 +71,7 @@ func DescribeSparePatch(name string) diag.Diagnostic {
 
 // FindStray returns a warning for an unread manifest if its directory has a program.
 func FindStray(fsys fs.FS, name string) diag.List {
-	if FindOwner(fsys, path.Dir(name)) == "" || IsCommentedOut(fsys, name) {
+	if FindOwner(fsys, path.Dir(name)) == "" {
 		return nil
 	}
 	return diag.List{describeManifest(fsys, name)}
