@@ -8,10 +8,15 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Titles of the first sections.
+// Titles of the sections that a comment may shorten.
 const (
 	titleNotReviewed = "Not reviewed"
 	titleErrors      = "Errors"
+	titleFindings    = "New findings"
+	titleLimits      = "Not checked"
+	titleImages      = "Images"
+	titleUnresolved  = "References that must exist in the cluster"
+	titleInherited   = "Errors that the base has too"
 )
 
 // File is a changed file whose effect a review does not show.
@@ -70,7 +75,7 @@ func formatFiles(files []File) (lines []string) {
 
 func (r *Review) formatFailures(inherited bool) (lines []string) {
 	for _, f := range r.Failures {
-		if f.Inherited != inherited {
+		if f.Inherited != inherited || r.hasFinding(f) {
 			continue
 		}
 
@@ -97,12 +102,20 @@ func (r *Review) formatChangedImages() (lines []string) {
 	return lines
 }
 
+func (r *Review) formatOtherFiles() []string {
+	if len(r.OtherFiles) == 0 {
+		return nil
+	}
+	return []string{"~ " + joinFirst(r.OtherFiles, 5)}
+}
+
 // listFootnotes returns the non-empty sections that follow the differences.
 func (r *Review) listFootnotes() []section {
 	return dropEmpty([]section{
 		{"Images with changed sources, which may replace their pods and run hooks", r.formatChangedImages()},
 		{"Not compared, because the chart renders them differently each time", r.formatVarying()},
 		{"Ignored by writ.yaml", formatFiles(r.Ignored)},
-		{"Errors that the base has too", r.formatFailures(true)},
+		{"Other changed files, which no program reads", r.formatOtherFiles()},
+		{titleInherited, r.formatFailures(true)},
 	})
 }

@@ -30,7 +30,7 @@ func listHooks(p Pair) []Hook {
 	var pre, post []Hook
 	for _, d := range documents(p.New) {
 		spec, _ := hook.Parse(d.Object) // a plan reports an invalid weight or policy
-		o := Object{p.Environment, d.Object.Key(), d.Origin.Pos}
+		o := Object{Environment: p.Environment, Key: d.Object.Key(), Pos: d.Origin.Pos}
 		if slices.Contains(spec.Before, event) {
 			pre = append(pre, Hook{o, apply.PhasePre, spec.Weight})
 		}

@@ -37,7 +37,7 @@ func (r *Review) HTML(w io.Writer) error {
 
 	environments, omitted := r.selectEnvironments()
 	return page.Execute(w, map[string]any{
-		"Review": r, "Sections": r.listSections(), "Groups": r.sortGroups(),
+		"Review": r, "Sections": r.listSections(), "Groups": r.arrangeGroups(),
 		"Environments": environments, "Omitted": omitted, "Footnotes": r.listFootnotes(),
 		"Named": slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name != "" }),
 	})

@@ -27,10 +27,12 @@ func (r *Review) Markdown(limit int) (text string, whole bool) {
 func (r *Review) formatMarkdown(limit int) string {
 	m := &markdown{limit: limit}
 	m.add(fmt.Sprintf("### writ: %s\n\n%s → %s\n\n", r.Summary(), code(r.Base), code(r.Head)))
-	groups, shown := r.sortGroups(), 0
+	groups, shown := r.arrangeGroups(), 0
 	sections := r.listSections()
+	footnotes := r.listFootnotes()
 	if limit > 0 {
 		shortenGaps(sections)
+		shortenGaps(footnotes)
 	}
 	if m.addSections(sections) {
 		m.add(r.drawAccess(m.left() / 4))
@@ -48,7 +50,7 @@ func (r *Review) formatMarkdown(limit int) string {
 	if shown < len(groups) {
 		m.force(fmt.Sprintf("\n%d of %d differences are not shown here; they are in the attachment.\n", len(groups)-shown, len(groups)))
 	}
-	if !m.addSections(r.listFootnotes()) {
+	if !m.addSections(footnotes) {
 		m.force("\nMore notes are in the attachment.\n")
 	}
 	return m.text.String()
@@ -57,8 +59,9 @@ func (r *Review) formatMarkdown(limit int) string {
 // shortenGaps keeps a long list of files or errors from pushing out the differences.
 func shortenGaps(sections []section) {
 	const most = 50
+	titles := []string{titleNotReviewed, titleErrors, titleFindings, titleLimits, titleImages, titleUnresolved, titleInherited}
 	for i, s := range sections {
-		if (s.Title == titleNotReviewed || s.Title == titleErrors) && len(s.Lines) > most {
+		if slices.Contains(titles, s.Title) && len(s.Lines) > most {
 			sections[i].Lines = append(s.Lines[:most], fmt.Sprintf("! and %d more in the attachment", len(s.Lines)-most))
 		}
 	}
@@ -143,7 +146,7 @@ func (m *markdown) force(s string) {
 }
 
 // group writes the first of the remaining groups; false when there is no room for any of it.
-func (m *markdown) group(g Group, remaining int) bool {
+func (m *markdown) group(g shownGroup, remaining int) bool {
 	open := ""
 	if len(g.Objects) == 1 || len(g.Changes) > 0 && len(g.Changes) <= 10 {
 		open = " open"
@@ -152,6 +155,9 @@ func (m *markdown) group(g Group, remaining int) bool {
 	foot := "\n</details>\n\n"
 	if g.Risky {
 		head, foot = "<p><b>"+html(g.title())+"</b></p>\n\n", "\n"
+	}
+	if g.Heading != "" {
+		head = "#### " + code(g.Heading) + "\n\n" + head
 	}
 	if len(g.Objects) > 1 {
 		head += code(g.names(20)) + "\n\n"

@@ -26,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -80,6 +81,9 @@ type Review struct {
 	NotReviewed []File `json:"notReviewed,omitempty"`
 	// Failures lists the errors of the head.
 	Failures []Failure `json:"failures,omitempty"`
+	// Findings lists what writ check reports for the head and not for the base. It is left to
+	// the caller.
+	Findings []Finding `json:"findings,omitempty"`
 	// Environments has one summary for each [Pair], in the same order.
 	Environments []Environment `json:"environments"`
 	// Interruptions lists what the documents show to be unavailable during the apply. A plan
@@ -88,6 +92,9 @@ type Review struct {
 	// Risks lists deletions, orphaned objects, replacements, broken references, new RBAC
 	// permissions and opened access.
 	Risks []Risk `json:"risks,omitempty"`
+	// Unresolved lists the new references whose targets are not among the documents. They may
+	// exist in the cluster. A reference that had a target is among Risks instead.
+	Unresolved []Risk `json:"unresolved,omitempty"`
 	// Opened lists the connections that only the head allows.
 	Opened []Access `json:"opened,omitempty"`
 	// Closed lists the connections that only the base allows.
@@ -109,6 +116,9 @@ type Review struct {
 	Pins []PinChange `json:"pins,omitempty"`
 	// Ignored lists the files that the project keeps out of NotReviewed.
 	Ignored []File `json:"ignored,omitempty"`
+	// OtherFiles names the changed files that no program reads and that are not configuration,
+	// such as an application's source. It is left to the caller.
+	OtherFiles []string `json:"otherFiles,omitempty"`
 }
 
 // Environment summarizes the differences in one environment.
@@ -184,6 +194,9 @@ type Object struct {
 	// Pos is the source position of the document or, if it changed, of its first
 	// change.
 	Pos diag.Position `json:"pos,omitzero"`
+	// Release names what deploys the object, such as a HelmRelease. It is left to the caller
+	// of [Compare].
+	Release string `json:"release,omitempty"`
 }
 
 // Compare returns the differences between the old and new bundles of each pair. base
@@ -206,10 +219,14 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 	return c.review, nil
 }
 
-// Empty reports whether no document or setting differs, the base rendered without
+// Empty reports whether no document, owner or setting differs, the base rendered without
 // errors, and every changed file was reviewed.
 func (r *Review) Empty() bool {
-	return len(r.Groups)+len(r.Settings) == 0 && !r.hasBaseError() && !r.hasGaps()
+	return len(r.Groups)+len(r.Settings) == 0 && !r.changesOwners() && !r.hasBaseError() && !r.hasGaps()
+}
+
+func (r *Review) changesOwners() bool {
+	return slices.ContainsFunc(r.Risks, func(x Risk) bool { return x.Category == NewOwner })
 }
 
 func (r *Review) hasBaseError() bool {
@@ -352,7 +369,7 @@ func (c *comparison) whole(a Action, environment string, d render.Document) {
 	text, _ := object.Marshal(tree) // came from JSON
 	g := c.group(a, d.Object.Key(), string(text))
 	g.Content = cmp.Or(g.Content, content)
-	g.Objects = append(g.Objects, Object{environment, d.Object.Key(), d.Origin.Pos})
+	g.Objects = append(g.Objects, Object{Environment: environment, Key: d.Object.Key(), Pos: d.Origin.Pos})
 	if a == Added {
 		c.recordRisks(g, object.Object{}, d.Object)
 	} else {
@@ -384,7 +401,7 @@ func (c *comparison) changed(environment string, old, new render.Document) bool 
 	}
 	g := c.group(Changed, k, string(text))
 	g.Changes, g.base = changes, old.Object
-	g.Objects = append(g.Objects, Object{environment, k, pos})
+	g.Objects = append(g.Objects, Object{Environment: environment, Key: k, Pos: pos})
 	if old.Object.Key() == k { // else they are two versions of a hashed ConfigMap
 		c.recordRisks(g, old.Object, new.Object)
 	}
@@ -409,6 +426,13 @@ func (c *comparison) group(a Action, k object.Key, content string) *Group {
 
 // Summary returns a one-line summary, such as "1 added, 2 changed, 0 removed".
 func (r *Review) Summary() string {
+	if n := len(r.formatFindings(false)); n > 0 {
+		return r.summarizeChanges() + "; " + lang.Count(n, "new finding")
+	}
+	return r.summarizeChanges()
+}
+
+func (r *Review) summarizeChanges() string {
 	added, changed, removed := 0, 0, 0
 	for _, e := range r.Environments {
 		added, changed, removed = added+e.Added, changed+e.Changed, removed+e.Removed
@@ -419,6 +443,9 @@ func (r *Review) Summary() string {
 	}
 	if r.hasGaps() {
 		return counts
+	}
+	if added+changed+removed == 0 && r.changesOwners() {
+		return "objects change their owner"
 	}
 	if added+changed+removed == 0 && len(r.Settings) > 0 {
 		return "only settings change"
@@ -454,14 +481,10 @@ func (o Object) name() string {
 // names lists the objects of a group, at most so many.
 func (g Group) names(most int) string {
 	var names []string
-	for i, o := range g.Objects {
-		if i == most {
-			names = append(names, fmt.Sprintf("and %d more", len(g.Objects)-most))
-			break
-		}
+	for _, o := range g.Objects {
 		names = append(names, o.name())
 	}
-	return strings.Join(names, ", ")
+	return joinFirst(names, most)
 }
 
 // lines are a group's difference as lines that begin with "-", "+", " " or "@@".

@@ -41,6 +41,8 @@ const (
 	WrongImage Category = "image"
 	// BrokenReference marks an object whose reference has lost its target.
 	BrokenReference Category = "reference"
+	// NewOwner marks an object that one controller may delete before another takes it over.
+	NewOwner Category = "owner"
 )
 
 // Risk is a consequence of a change that is shown before all differences.
@@ -63,6 +65,7 @@ type Risk struct {
 // hooks, closures, gates and broken references, and reports orphaned objects as deleted.
 func (r *Review) MarkObserved() {
 	r.Hooks = nil
+	r.Unresolved = nil
 	r.Closures = nil // provisioned objects are among the changes
 
 	needAllObjects := []Category{BrokenReference, LeftData, WrongImage} // unchanged objects are unknown
@@ -131,11 +134,17 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 }
 
 func (c *comparison) recordBrokenReferences(p Pair) {
-	for _, b := range check.FindBrokenReferences(documents(p.Old), documents(p.New)) {
-		c.review.Risks = append(c.review.Risks, Risk{
-			Category: BrokenReference, Object: Object{p.Environment, b.Referrer, b.Pos}, Field: b.Path,
+	for _, b := range check.FindUnresolvedReferences(documents(p.Old), documents(p.New)) {
+		x := Risk{
+			Category: BrokenReference, Object: Object{Environment: p.Environment, Key: b.Referrer, Pos: b.Pos}, Field: b.Path,
 			Text: strings.TrimSuffix(b.Path+": "+b.Message+"; "+b.Hint, "; "),
-		})
+		}
+		if b.IsNew {
+			x.Text = b.Path + ": " + b.Message
+			c.review.Unresolved = append(c.review.Unresolved, x)
+		} else {
+			c.review.Risks = append(c.review.Risks, x)
+		}
 	}
 }
 
@@ -143,7 +152,7 @@ func (c *comparison) recordLeftData(p Pair) {
 	for _, d := range apply.CompareData(p.Old, p.New) {
 		source, _ := p.Old.Find(d.Source)
 		r := Risk{
-			Category: LeftData, Object: Object{p.Environment, d.Source, source.Origin.Pos},
+			Category: LeftData, Object: Object{Environment: p.Environment, Key: d.Source, Pos: source.Origin.Pos},
 			Text: d.Describe() + ": " + d.Why + "; to keep using it, " + d.Hint,
 		}
 		if p.Old.ProtectData || p.New.ProtectData {
@@ -159,7 +168,7 @@ func (c *comparison) recordWrongImages(p Pair) {
 	for _, w := range custody.FindWrongImages(listObjects(p.New), access.NewObjects(existing).Get) {
 		source, _ := p.New.Find(w.Source)
 		c.review.Risks = append(c.review.Risks, Risk{
-			Category: WrongImage, Object: Object{p.Environment, w.Source, source.Origin.Field(w.Path)},
+			Category: WrongImage, Object: Object{Environment: p.Environment, Key: w.Source, Pos: source.Origin.Field(w.Path)},
 			Text: "is refused if the base was applied: " + w.Message + "; " + w.Hint,
 		})
 	}
@@ -197,16 +206,20 @@ func (r *Review) listSections() []section {
 		failures = slices.Insert(failures, 0, "! Objects of the failing parts may appear as added; their deletions and replacements may be missing.")
 	}
 	return dropEmpty([]section{
+		{titleFindings, r.formatFindings(false)},
 		{titleNotReviewed, formatFiles(r.NotReviewed)},
 		{titleErrors, r.formatFailures(false)},
 		{"The base does not render", failures},
+		{titleImages, r.formatImages()},
 		{"Incompatible versions", r.formatRisks("! ", WrongImage)},
 		{"Interruptions", r.formatInterruptions()},
 		{"Providers", r.formatRisks("! ", NewProvider)},
 		{"Data left behind", r.formatRisks("! ", LeftData)},
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
+		{"Changes of owner", r.formatOwnerChanges()},
 		{"Broken references", r.formatRisks("! ", BrokenReference)},
+		{titleUnresolved, r.formatUnresolved()},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
 		{"Settings", r.formatSettings()},
 		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},
@@ -214,6 +227,8 @@ func (r *Review) listSections() []section {
 		{"Provisioning", r.formatClosures()},
 		{"Hook stages", r.formatHooks()},
 		{"Kept", r.formatRisks("! ", Orphaned)},
+		{titleLimits, r.formatFindings(true)},
+		{"Labels", r.formatSharedLabels()},
 	})
 }
 
@@ -236,17 +251,4 @@ func (r *Review) formatRisks(mark string, category Category) []string {
 		}
 	}
 	return append(stateful, stateless...)
-}
-
-// sortGroups returns the groups in display order: risky ones first.
-func (r *Review) sortGroups() []Group {
-	var risky, others []Group
-	for _, g := range r.Groups {
-		if g.Risky {
-			risky = append(risky, g)
-		} else {
-			others = append(others, g)
-		}
-	}
-	return append(risky, others...)
 }

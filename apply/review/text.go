@@ -49,7 +49,10 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 	}
 	printSections(r.listSections())
 
-	for _, g := range r.sortGroups() {
+	for _, g := range r.arrangeGroups() {
+		if g.Heading != "" {
+			out.WriteString("\n== " + display.Escape(g.Heading) + "\n")
+		}
 		out.WriteString("\n" + display.Escape(g.title()))
 		if len(g.Objects) > 1 {
 			out.WriteString(": " + display.Escape(g.names(5)))
