@@ -372,9 +372,9 @@ bench-build: ## Measure a cold build and 'make test' of HEAD beside those of the
 	.ci/bench-build.sh $(RELEASE) HEAD
 
 .PHONY: bench-check
-bench-check: $(TOOLS)/helm ## Measure writ check beside kustomize and kubeconform (needs micromamba).
+bench-check: $(TOOLS)/helm ## Measure writ check beside kustomize and kubeconform, and the check of one change (needs micromamba).
 	GOBIN=$(TOOLS) $(GO) install github.com/yannh/kubeconform/cmd/kubeconform@v0.8.0
-	$(GO) test -timeout 30m -run '^$$' -bench CheckRepository -benchtime 3x $(SYSTEMTEST)
+	$(GO) test -timeout 30m -run '^$$' -bench 'CheckRepository|CheckChange' -benchtime 3x $(SYSTEMTEST)
 
 .PHONY: bench-jsonnet
 bench-jsonnet: ## Measure large Jsonnet programs beside go-jsonnet.

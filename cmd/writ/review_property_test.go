@@ -186,7 +186,7 @@ func listShownChanges(r review.Review, nameContains string, deployed []string) m
 	changes := map[string]string{}
 	for _, g := range r.Groups {
 		for _, o := range g.Objects {
-			if g.Kind != "ConfigMap" || !strings.Contains(o.Key.Name, nameContains) {
+			if g.Kind != "ConfigMap" || !strings.Contains(o.Key.Name, nameContains) || strings.HasSuffix(o.Environment, "(base)") {
 				continue
 			}
 

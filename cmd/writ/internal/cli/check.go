@@ -3,11 +3,11 @@ package cli
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy/compare"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/sourcetree"
 	"github.com/writ-dev/writ/lang/diag"
@@ -34,6 +35,7 @@ type checkFlags struct {
 	src             sourceFlags
 	fetch           fetchFlags
 	target, output  string
+	base            string
 	strict, changed bool
 }
 
@@ -53,7 +55,13 @@ stands for the project or program that reads it, which is checked once. All resu
 one report.
 
 What Flux Kustomizations, HelmReleases and Argo CD Applications name is built as their
-controllers would build it, and the target of such a repository defaults to kube.
+controllers would build it, and the target of such a repository defaults to kube. The whole
+repository is built whichever PATH is given, and PATH only filters the report.
+
+With --base, every rule also runs on the commit at which HEAD has branched off that revision,
+and only new findings are reported.
+New warnings then fail too, unless they only name what Writ cannot check. A program that the
+change touches and that cannot be built always fails.
 
 All environments are checked unless --env is set. Images are not built. Documents of
 unknown kinds are counted as unchecked, and manifests that nothing reads are warnings.
@@ -62,6 +70,7 @@ document.`,
 		Example: `  writ check .
   writ check . --env prod
   writ check ./...
+  writ check ./... --base origin/main --fetch
   writ check . --strict --crd crds -o sarif > check.sarif
   writ check manifests --target kube --policy ../policies/base.yaml
   writ check apps/web apps/api --kube-version 1.34
@@ -78,30 +87,10 @@ document.`,
 				return err
 			}
 
-			// Several paths are resolved one by one.
-			o.ResolveUnits = len(args) > 1 || f.changed
-			if !o.ResolveUnits {
-				f.src.purpose = project.ToCheck
-				f.src.Discover = true
-				c, err = a.buildConfig(&f.src, cmd.Flags().Arg(0))
-				if err != nil {
-					return err
-				}
-				args = nil
-			}
-
-			tuneGCForRendering()
-			err = a.fetchMissing(cmd.Context(), &f.fetch, c, args, f.changed)
-			unfetched, isFinding := errors.AsType[diag.List](err)
-			if err != nil && !isFinding {
-				return err
-			}
-			o.Paths, o.Changed, o.Once = args, f.changed, f.output == ""
-			report, err := project.ReportPaths(cmd.Context(), c, o)
+			report, err := a.runCheck(cmd.Context(), &f, c, o, args)
 			if err != nil {
 				return err
 			}
-			fetch.ReportFailures(report, unfetched)
 			report.Strict = f.strict
 			if err := a.showCheck(report, f.output, cmd.Flags().Arg(0)); err != nil || !report.Failed(f.strict) {
 				return err
@@ -115,6 +104,7 @@ document.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.target, "target", "", "cluster type to validate for: writ or kube (default: the environment's target, or writ)")
 	flags.StringVar(&f.src.KubeVersion, "kube-version", "", "Kubernetes version that must serve every API, such as 1.34; makes kube the default target")
+	flags.StringVar(&f.base, "base", "", "Git revision to compare with: fail only on the errors and warnings that it does not have")
 	flags.BoolVar(&f.changed, "changed", false, "treat the paths as changed files: check what reads them, and skip unrelated ones")
 	flags.StringArrayVar(&f.src.CRDs, "crd", nil, "file or directory containing CRDs, or a directory of JSON Schemas (repeatable)")
 	flags.StringArrayVar(&f.src.Policies, "policy", nil, "policy file, in addition to those in writ.yaml (repeatable)")
@@ -124,14 +114,74 @@ document.`,
 	return cmd
 }
 
+func (a *app) runCheck(ctx context.Context, f *checkFlags, c project.Config, o project.ReportOptions, paths []string) (_ *check.Report, err error) {
+	if f.base != "" && f.changed {
+		return nil, terminal.UsageError("--base finds the changed files itself; remove --changed")
+	}
+
+	// Several paths are resolved one by one.
+	o.ResolveUnits = len(paths) > 1 || f.changed
+	if !o.ResolveUnits {
+		f.src.purpose = project.ToCheck
+		f.src.Discover = true
+		if c, err = a.buildConfig(&f.src, cmp.Or(paths...)); err != nil {
+			return nil, err
+		}
+		paths = nil
+	}
+	if whole, isWidened := project.Widen(c, paths...); isWidened && !f.changed {
+		c = whole
+		paths = nil
+	}
+
+	tuneGCForRendering()
+	f.fetch.AcceptsBumps = true
+	o.Once = f.output == ""
+	if f.base != "" {
+		return a.checkChange(ctx, f, c, o, paths)
+	}
+
+	err = a.fetchMissing(ctx, &f.fetch, c, paths, f.changed)
+	unfetched, isFinding := errors.AsType[diag.List](err)
+	if err != nil && !isFinding {
+		return nil, err
+	}
+
+	o.Paths = paths
+	o.Changed = f.changed
+	report, err := project.ReportPaths(ctx, c, o)
+	if err != nil {
+		return nil, err
+	}
+	fetch.ReportFailures(report, unfetched, len(c.Only) > 0)
+	return report, nil
+}
+
+// checkChange implements --base.
+func (a *app) checkChange(ctx context.Context, f *checkFlags, c project.Config, o project.ReportOptions, paths []string) (*check.Report, error) {
+	if len(paths) > 0 || c.Path == "-" {
+		return nil, terminal.UsageError("--base needs one path in a Git repository; for several projects, pass ./...")
+	}
+
+	downloads, err := f.fetch.parse(a.ui)
+	if err != nil {
+		return nil, err
+	}
+	return compare.CheckSources(ctx, c, compare.Sources{Base: f.base, Target: f.target, Check: &o, Fetch: downloads})
+}
+
 // configureCheck returns what check and lsp have in common.
 func (a *app) configureCheck(f *checkFlags) (project.Config, project.ReportOptions, error) {
-	f.src.DefaultToAll, f.src.ImageSuffix = true, "@sha256:"+strings.Repeat("0", 64)
+	f.src.DefaultToAll, f.src.ImageSuffix = true, compare.CheckImageSuffix
 	c, err := a.parseConfig(&f.src, "")
-	return c, project.ReportOptions{
+	return c, f.newReportOptions(), err
+}
+
+func (f *checkFlags) newReportOptions() project.ReportOptions {
+	return project.ReportOptions{
 		TargetOf: f.chooseTarget, InferTarget: f.target == "",
 		Compile: func(b *render.Bundle, release string) diag.List { return apply.Precompile(b, release).Errors },
-	}, err
+	}
 }
 
 func (f *checkFlags) check() error {

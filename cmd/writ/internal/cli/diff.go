@@ -39,13 +39,14 @@ func (a *app) diffCmd() *cobra.Command {
 		Short: "Compare Git revisions, release revisions, or cluster state over time",
 		Long: `With --base, render all environments of DIR (default: the current directory) at two Git
 revisions and compare the documents. --head defaults to the working tree. No cluster is
-needed. Changes common to many objects are grouped. Deletions, replacements, new RBAC
-permissions and new network access are listed first. If part of the base fails to render,
+needed. The new findings of 'writ check --base' come first, then images, deletions,
+replacements, changes of owner, new RBAC permissions and new network access. The differences
+follow by release, and a change common to many objects is shown once. If part of the base fails to render,
 the review reports that and compares the rest. What Flux and Argo CD objects build is
 compared too.
 
-A changed file is listed as not reviewed unless a program that rendered reads it, or it is
-plainly not configuration. With DIR/..., each nested writ.yaml is a project of its own, and
+A changed manifest, values file or program is listed as not reviewed unless a program that
+rendered reads it. With DIR/..., each nested writ.yaml is a project of its own, and
 a part that does not build does not stop the review of the others. The exit code is then 1,
 unless the base has the same error.
 
@@ -140,13 +141,14 @@ func (a *app) review(ctx context.Context, o *diffOptions, args []string) (*revie
 	if err != nil {
 		return nil, err
 	}
+	config, _ = project.Widen(config)
+
 	tuneGCForRendering()
-	if downloads != nil {
-		if err := compare.FetchSources(ctx, config, o.base, o.head, *downloads); err != nil {
-			return nil, err
-		}
+	checks := (&checkFlags{target: a.cluster.Target}).newReportOptions()
+	sources := compare.Sources{
+		Base: o.base, Head: o.head, Target: a.cluster.Target, Outputs: []string{o.out, o.attachment},
+		Check: &checks, Fetch: downloads,
 	}
-	sources := compare.Sources{Base: o.base, Head: o.head, Target: a.cluster.Target, Outputs: []string{o.out, o.attachment}}
 	return compare.ReviewSources(ctx, a.ui, config, sources)
 }
 

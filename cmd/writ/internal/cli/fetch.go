@@ -19,7 +19,7 @@ type fetchFlags struct {
 
 func (f *fetchFlags) registerOptions(cmd *cobra.Command, prefix string) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.Locked, "locked", false, prefix+"fail instead of changing writ.lock")
+	flags.BoolVar(&f.Locked, "locked", false, prefix+"never change writ.lock, and fail if it lacks a pin that is needed")
 	flags.StringArrayVar(&f.Mirrors, "mirror", nil, prefix+"download charts from another URL, as PREFIX=REPLACEMENT (repeatable)")
 	flags.BoolVar(&f.PlainHTTP, "plain-http", false, prefix+"contact OCI registries without TLS")
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"embed"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/source/survey"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/editor"
 )
@@ -38,18 +40,28 @@ func (a *app) initCmd() *cobra.Command {
 	var language string
 	cmd := &cobra.Command{
 		Use:   "init [DIR]",
-		Short: "Create a new project",
+		Short: "Create a new project, or describe an existing repository",
 		Long: `Create a project with one application, two environments and tests in DIR (default: the
 current directory). It renders, passes its tests and runs without changes. Your own files
-are never overwritten. It also runs 'writ vendor', so that editors find the library.`,
+are never overwritten. It also runs 'writ vendor', so that editors find the library.
+
+If DIR is the top of a Git repository with Flux or Argo CD objects, kustomizations or charts,
+write only a writ.yaml that proposes the repository's roots, exclusions, values files and
+plugins. To create a project there instead, pass --language.`,
 		Example: `  writ init shop
   writ init shop --language jsonnet
   writ test shop && writ render shop --env dev`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := "."
 			if len(args) == 1 {
 				dir = args[0]
+			}
+
+			if !cmd.Flags().Changed("language") {
+				if isProposed, err := a.proposeRepository(cmd.Context(), dir); isProposed || err != nil {
+					return err
+				}
 			}
 			return a.scaffold(dir, language)
 		},
@@ -57,6 +69,30 @@ are never overwritten. It also runs 'writ vendor', so that editors find the libr
 	cmd.Flags().StringVarP(&language, "language", "l", "cue", "cue, jsonnet or yaml")
 	_ = cmd.RegisterFlagCompletionFunc("language", cobra.FixedCompletions([]string{"cue", "jsonnet", "yaml"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
+}
+
+// proposeRepository writes the project file of an existing repository, if dir is one.
+func (a *app) proposeRepository(ctx context.Context, dir string) (isProposed bool, _ error) {
+	file := filepath.Join(dir, render.ProjectFile)
+	if _, err := os.Lstat(file); err == nil {
+		return false, nil // scaffold reports it
+	}
+
+	c, err := a.parseConfig(&sourceFlags{follow: true}, dir)
+	if err != nil {
+		return false, err
+	}
+	proposal, err := survey.Propose(ctx, c, dir)
+	if proposal == nil || err != nil {
+		return false, err
+	}
+
+	if err := atomicfile.WriteFile(file, []byte(proposal.Format()), atomicfile.Options{Mode: 0o644, Exclusive: true}); err != nil {
+		return false, err
+	}
+	fmt.Fprintln(a.out, file)
+	a.ui.Step("note", "this is a proposal for the existing repository; read it, and then run 'writ check ./... --fetch'")
+	return true, nil
 }
 
 func (a *app) scaffold(dir, language string) error {

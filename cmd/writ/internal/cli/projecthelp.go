@@ -79,6 +79,11 @@ programs and environments. Each environment is a separate release. All fields ar
   copies:                                  # for apply --copy and up --context; an environment can add to it
     host: ${name}-${copy}.preview.example  # their Ingress hosts; default: ${copy}.${host}
     share: [provider/s3, Secret/login]     # what they may use of the environment
+  repository:                              # for check and diff; 'writ init' proposes it
+    roots: [clusters/*]                    # applied to clusters; errors elsewhere are warnings
+    exclude: [talos]                       # neither searched nor reviewed
+    charts: {web: {prod: [web/prod.yaml]}} # the values files of each release of a chart
+    plugins: {my-plugin: kustomize}        # what an Argo CD plugin runs: or helm, directory
   limits: {time: 30s, memory: 1GiB, stack: 1000}
   lint: {ignore: [{rule: UnreadFile, files: [docs], reason: documentation examples}]}
 

@@ -29,7 +29,7 @@ func BenchmarkCheckRepository(b *testing.B) {
 	for _, withFlux := range []bool{false, true} {
 		b.Run(fmt.Sprint("flux=", withFlux), func(b *testing.B) {
 			dir := b.TempDir()
-			writeKustomizations(b, dir, withFlux)
+			writeKustomizations(b, dir, withFlux, "dev", "prod")
 			measure := func(script string) float64 {
 				cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
 				cmd.Dir = dir
@@ -60,7 +60,40 @@ func BenchmarkCheckRepository(b *testing.B) {
 	}
 }
 
-func writeKustomizations(b *testing.B, dir string, withFlux bool) {
+// BenchmarkCheckChange measures the CPU time of a pull request's check and review with a warm
+// cache, relative to a cold check. The request changes one line among 300 Flux Kustomizations.
+func BenchmarkCheckChange(b *testing.B) {
+	tools := testenv.RequireInstalled(b, "tools/bin")
+	b.Setenv("PATH", harness.BinDir+":"+tools+":"+os.Getenv("PATH"))
+	dir := b.TempDir()
+	writeKustomizations(b, dir, true, "dev", "staging", "prod")
+
+	measure := func(script string) float64 {
+		cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			b.Fatalf("%s: %v: %s", script, err, out)
+		}
+		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	}
+	const commit = "git add -A; git -c user.name=test -c user.email=test@example.com commit -qm next"
+	measure("git init -q; " + commit)
+
+	var ratios []float64
+	for i := 0; b.Loop(); i++ {
+		b.Setenv("WRIT_CACHE", b.TempDir())
+		cold := measure("writ check ./... --strict")
+		measure(fmt.Sprintf("sed -i 's/replicas: [0-9]*/replicas: %d/' apps/app7/prod/patch.yaml; %s", i+3, commit))
+		warm := measure("writ check ./... --base HEAD^1 --fetch --locked; " +
+			"writ diff --base HEAD^1 --head HEAD ./... --fetch --locked -o markdown | grep '0 added, 1 changed'")
+		ratios = append(ratios, warm/cold)
+	}
+
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/2], "warm/cold")
+}
+
+func writeKustomizations(b *testing.B, dir string, withFlux bool, stages ...string) {
 	files := map[string]string{}
 	for i := range 100 {
 		name := fmt.Sprint("app", i)
@@ -84,7 +117,7 @@ spec:
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: NAME}, data: {level: info}}
 `, "NAME", name)
-		for _, stage := range []string{"dev", "prod"} {
+		for _, stage := range stages {
 			overlay := "apps/" + name + "/" + stage
 			files[overlay+"/kustomization.yaml"] = "resources: [../base]\nnamespace: " + stage + "\npatches: [{path: patch.yaml}]\n"
 			files[overlay+"/patch.yaml"] = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name + "}, spec: {replicas: 2}}\n"

@@ -13,10 +13,12 @@ import (
 // comparison is one project on both sides of a review.
 type comparison struct {
 	old, next *member
+	// changed has the files that differ between the sides.
+	changed []string
 
 	// Set by classifyErrors.
 	fatal, inherited    diag.List
-	invalid             map[placedObject]bool
+	invalid             map[placedObject][]string // with the files of their errors
 	wasBroken, isBroken bool
 
 	// Set by selectBuilds: the builds to compare, those of the base whose successors are
@@ -122,6 +124,8 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 		otherRole, isOnBothSides := roles[findRoot(b)]
 		switch {
 		case !b.EntryPoint.IsZero() || b.IsDeclared:
+		case hasOnlyDefaults(b) && other.hasRelease(b.Target.Entry):
+			dropped[findRoot(b)] = true
 		case slices.Contains(other.result.ListDelegated(), b.Target.Unit):
 			dropped[findRoot(b)] = true
 		case b.Role == project.SparePatch || otherRole == project.SparePatch:
@@ -140,6 +144,11 @@ func (c *comparison) dropUndeployed(m, other *member) []project.Build {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(m.builds), func(b project.Build) bool { return dropped[findRoot(b)] })
+}
+
+// hasRelease reports whether the repository section of writ.yaml states how a chart is installed.
+func (m *member) hasRelease(chart string) bool {
+	return slices.ContainsFunc(m.builds, func(b project.Build) bool { return b.HasStatedValues && !b.IsDeclared && b.Target.Entry == chart })
 }
 
 // indexFiles returns the files of the accepted builds.

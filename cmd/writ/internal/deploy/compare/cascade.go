@@ -5,7 +5,6 @@ import (
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -71,9 +70,21 @@ func isResourcesFinalizer(name string) bool {
 // keepsEntryPoint reports whether the head deploys the entry point of an old build anywhere
 // in its environment.
 func (c *comparison) keepsEntryPoint(old project.Build) bool {
-	isEntryPoint := func(d render.Document) bool { return d.Object.Key() == old.EntryPoint.Key() }
-	return slices.ContainsFunc(c.next.builds, func(b project.Build) bool {
-		isDeployed := b.Bundle != nil && b.Role == project.Deployable && b.Target.Environment == old.Target.Environment
-		return isDeployed && slices.ContainsFunc(b.Bundle.Documents, isEntryPoint)
-	})
+	_, isKept := c.findEntryPoint(old)
+	return isKept
+}
+
+// findEntryPoint returns the head's version of the entry point of an old build.
+func (c *comparison) findEntryPoint(old project.Build) (object.Object, bool) {
+	for _, b := range c.next.builds {
+		if b.Bundle == nil || b.Role != project.Deployable || b.Target.Environment != old.Target.Environment {
+			continue
+		}
+		for _, d := range b.Bundle.Documents {
+			if d.Object.Key() == old.EntryPoint.Key() {
+				return d.Object, true
+			}
+		}
+	}
+	return object.Object{}, false
 }

@@ -2,12 +2,15 @@ package compare
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -21,6 +24,16 @@ func (c *comparison) adjustReview(r *review.Review) {
 		isGrant := x.Category == review.NewRights || x.Category == review.OpenedAccess
 		return p != nil && !isGrant && (!p.mayBeDeployed() || p.isSecondCopy())
 	})
+
+	r.Unresolved = slices.DeleteFunc(r.Unresolved, func(x review.Risk) bool {
+		p := c.parts[x.Environment]
+		return p != nil && (!p.mayBeDeployed() || p.isSecondCopy() || c.ignoresReference(x.Pos))
+	})
+	for i, x := range r.Unresolved {
+		if c.parts[x.Environment] != nil {
+			c.relocate(&r.Unresolved[i].Object, false)
+		}
+	}
 
 	for i := range r.Risks {
 		x := &r.Risks[i]
@@ -43,7 +56,16 @@ func (c *comparison) adjustReview(r *review.Review) {
 	r.Hooks = slices.DeleteFunc(r.Hooks, func(h review.Hook) bool { return c.isIdle(h, changed) })
 }
 
+// ignoresReference reports whether writ.yaml accepts the unresolved references in a file of the module.
+func (c *comparison) ignoresReference(pos diag.Position) bool {
+	p := c.next.result.Project
+	name, _ := filepath.Rel(p.Dir, filepath.Join(p.Root, pos.File)) // both are absolute
+	return p.Ignores(check.CodeReference, filepath.ToSlash(name))
+}
+
+// relocate sets an object's release, and makes its position relative to the top module.
 func (c *comparison) relocate(o *review.Object, isInBase bool) {
+	o.Release = c.parts[o.Environment].nameRelease(o.Key)
 	if isInBase {
 		o.Pos = c.old.relocate(o.Pos)
 	} else {
@@ -104,7 +126,19 @@ type applyPolicy struct {
 	Force          bool
 	Prune          *bool
 	DeletionPolicy string
-	SyncPolicy     struct{ SyncOptions []string }
+	SyncPolicy     struct {
+		SyncOptions      []string
+		Automated        struct{ Prune bool }
+		ApplicationsSync string
+	}
+}
+
+// keepsOnDeletion reports whether the objects of a Kustomization stay if it is deleted.
+func (p applyPolicy) keepsOnDeletion() bool {
+	if p.DeletionPolicy != "" && p.DeletionPolicy != "MirrorPrune" {
+		return p.DeletionPolicy == "Orphan"
+	}
+	return p.Prune != nil && !*p.Prune
 }
 
 func readApplyPolicy(entryPoint object.Object) applyPolicy {
@@ -120,14 +154,13 @@ func (p *part) isKeptBy(entryPoint object.Object) bool {
 		return false
 	}
 
-	policy := readApplyPolicy(entryPoint)
 	at := slices.IndexFunc(p.after, func(b project.Build) bool { return !b.EntryPoint.IsZero() && b.EntryPoint.Key() == entryPoint.Key() })
-	if at >= 0 {
-		policy = readApplyPolicy(p.after[at].EntryPoint)
-	} else if policy.DeletionPolicy != "" && policy.DeletionPolicy != "MirrorPrune" {
-		return policy.DeletionPolicy == "Orphan"
+	if at < 0 {
+		return readApplyPolicy(entryPoint).keepsOnDeletion()
 	}
-	return policy.Prune != nil && !*policy.Prune
+
+	prune := readApplyPolicy(p.after[at].EntryPoint).Prune
+	return prune != nil && !*prune
 }
 
 // explainRefusal returns "" if an entry point's controller deletes and recreates an object

@@ -17,11 +17,12 @@ import (
 
 // Why a changed file is not reviewed.
 const (
-	reasonUnread   = "no program that was rendered reads it"
-	reasonUnbuilt  = "it belongs to a program that was not rendered on both sides"
-	reasonInvalid  = "its program has an invalid object, which is not shown"
-	reasonDefaults = "its chart was rendered only with the default values"
-	reasonVarying  = "it has no visible effect, but may change a field that varies between runs"
+	reasonUnread         = "no program that was rendered reads it"
+	reasonUnbuilt        = "it belongs to a program that was not rendered on both sides"
+	reasonInvalid        = "its program has an invalid object, which is not shown"
+	reasonDefaults       = "its chart was rendered only with the default values"
+	reasonParentDefaults = "it has no visible effect, but its entry point comes from a chart with only default values"
+	reasonVarying        = "it has no visible effect, but may change a field that varies between runs"
 )
 
 // evidence records, for the files and directories of a review, whether a change would show.
@@ -86,7 +87,7 @@ func (e *evidence) addMember(m *member, compared []project.Build, others map[bui
 	for _, b := range compared {
 		for _, file := range b.Files {
 			for _, name := range e.resolveLinks(m.side, []string{file}) {
-				e.addRead(m.side, b, others[identifyBuild(b)], file, name)
+				e.addRead(m, b, others[identifyBuild(b)], file, name)
 			}
 		}
 	}
@@ -94,17 +95,19 @@ func (e *evidence) addMember(m *member, compared []project.Build, others map[bui
 
 // addRead records that a build reads a file, which Git knows by name. other is the same
 // build on the other side, or zero.
-func (e *evidence) addRead(s *side, b, other project.Build, file, name string) {
+func (e *evidence) addRead(m *member, b, other project.Build, file, name string) {
+	s := m.side
 	if _, isChanged := slices.BinarySearch(e.changed, name); !isChanged {
 		e.read[name] = true
 		return
 	}
 
 	isIneffective := other.Bundle != nil && !showsEffect(other, b, file)
-	hasOnlyDefaults := b.Language == render.Helm && !b.IsDeclared && b.EntryPoint.IsZero()
 	switch {
-	case hasOnlyDefaults && (isIneffective || s.mayHaveOtherValues(name)):
+	case hasOnlyDefaults(b) && (isIneffective || s.hasOtherValues(name)):
 		e.doubts[name] = reasonDefaults
+	case isIneffective && b.Language == render.Helm && m.descendsFromDefaults(b):
+		e.doubts[name] = reasonParentDefaults
 	case isIneffective && len(findVarying(b)) > 0:
 		e.doubts[name] = reasonVarying
 	case isIneffective && (s.dependsOnCluster(b, name) || e.findOpposite(s).dependsOnCluster(other, name)):
@@ -138,7 +141,11 @@ func (e *evidence) addUnfollowed(m, other *member) {
 
 	for _, b := range m.builds {
 		if len(b.EntryFiles) > 0 && b.Role == project.Deployable && !isKnown[string(b.EntryPoint.JSON())] {
-			e.addReason(e.gaps, m.side, b.EntryFiles, "what "+b.EntryPoint.Key().String()+" deploys was not built")
+			reason := "what " + b.EntryPoint.Key().String() + " deploys was not built"
+			if !b.Failed {
+				reason += " with its plugin"
+			}
+			e.addReason(e.gaps, m.side, b.EntryFiles, reason)
 		}
 	}
 }
@@ -188,29 +195,42 @@ func (e *evidence) findRealPath(file string) string {
 	return e.realPaths[file]
 }
 
-// findUnreviewed returns the changed files without evidence, apart from those that the
-// head's writ.yaml accepts.
-func (e *evidence) findUnreviewed() (unreviewed, ignored []review.File) {
+// classifyFiles lists the changed files without evidence in a review: as not reviewed, as
+// accepted by the head's writ.yaml, or as no configuration.
+func (e *evidence) classifyFiles(r *review.Review) {
 	for _, name := range e.changed {
+		if !e.base.isInScope(name) && !e.head.isInScope(name) {
+			continue
+		}
+
 		f := review.File{Path: path.Join(e.userDir, name), Reason: e.findReason(name)}
 		switch {
 		case f.Reason == "":
+		case f.Reason == reasonUnread && !e.isConfiguration(name):
+			r.OtherFiles = append(r.OtherFiles, f.Path)
 		case e.head.ignores(render.CodeNotReviewed, name):
-			ignored = append(ignored, f)
+			r.Ignored = append(r.Ignored, f)
 		default:
-			if len(unreviewed) < maxExplained {
+			if len(r.NotReviewed) < maxExplained {
 				f.Reason += e.describeUser(name, f.Reason)
 			}
-			unreviewed = append(unreviewed, f)
+			r.NotReviewed = append(r.NotReviewed, f)
 		}
 	}
-	return unreviewed, ignored
 }
 
-// findReason returns "" if a change of the file shows in the review, or cannot matter to it.
+func (e *evidence) isConfiguration(name string) bool {
+	return e.base.isConfiguration(name) || e.head.isConfiguration(name) || e.isListedByUnread(name)
+}
+
+// findReason returns "" if a change of the file shows in the review, or is outside of it.
 func (e *evidence) findReason(name string) string {
 	isInPart := lang.IsWithin(cmp.Or(e.head.config.Part, "."), name)
 	isInScope := name == e.scope || (e.scope == "." && filepath.IsLocal(name) && isInPart)
+
+	// A failed program may read any file in its directory. At the top, that would be every file.
+	mayBeInput := !isDocumentation(name) && (e.isConfiguration(name) || !e.isOnlyBelowTop(name))
+
 	switch {
 	case e.gaps[name] != "":
 		return e.gaps[name]
@@ -218,21 +238,31 @@ func (e *evidence) findReason(name string) string {
 		return lookUpAbove(e.gaps, name)
 	case e.doubts[name] != "":
 		return e.doubts[name]
-	case e.base.isUnrelated(name) && e.head.isUnrelated(name) && !e.isListedByUnread(name):
-		return ""
-	case lookUpAbove(e.gaps, name) != "":
+	case mayBeInput && lookUpAbove(e.gaps, name) != "":
 		return reasonUnbuilt
 	case !isInScope || lookUpAbove(e.settings, name):
 		return ""
+	case mayBeInput && lookUpAbove(e.doubts, name) != "":
+		return lookUpAbove(e.doubts, name)
 	}
-	return cmp.Or(lookUpAbove(e.doubts, name), reasonUnread)
+	return reasonUnread
+}
+
+// isOnlyBelowTop reports whether no directory above a file has a reason, apart from the top.
+func (e *evidence) isOnlyBelowTop(name string) bool {
+	for dir := path.Dir(name); dir != "." && path.Base(dir) != ".."; dir = path.Dir(dir) {
+		if e.gaps[dir] != "" || e.doubts[dir] != "" {
+			return false
+		}
+	}
+	return true
 }
 
 // lookUpAbove returns the entry of a file, or of the nearest directory above it.
 func lookUpAbove[T string | bool](entries map[string]T, name string) T {
 	for {
 		entry, ok := entries[name]
-		if ok || name == "." || path.Base(name) == ".." {
+		if ok || name == "." || name == "/" || path.Base(name) == ".." {
 			return entry
 		}
 		name = path.Dir(name)
@@ -245,7 +275,7 @@ func DescribeUnreviewed(r *review.Review) error {
 	for _, f := range r.NotReviewed {
 		errs = append(errs, diag.Diagnostic{
 			Code: render.CodeNotReviewed, Pos: diag.Position{File: f.Path}, Message: "has changed, but is not reviewed: " + f.Reason,
-			Hint: "have a unit of " + render.ProjectFile + " render it, or ignore " + render.CodeNotReviewed + " under lint.ignore",
+			Hint: "say in " + render.ProjectFile + " how it is deployed, under units or repository, or ignore " + render.CodeNotReviewed + " under lint.ignore",
 		})
 	}
 	return errs.Err()

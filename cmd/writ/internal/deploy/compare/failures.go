@@ -11,16 +11,21 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
-// codeToolMissing is the code of package tool for a helm or kustomize that cannot be run.
-const codeToolMissing = "TOOL001"
+// The codes of package tool for a helm or kustomize that cannot be run, and that fails.
+const (
+	codeToolMissing = "TOOL001"
+	codeToolFailed  = "TOOL002"
+)
 
 // classifyErrors divides the head's errors into new and inherited ones. The base keeps only
-// those that the head does not have.
-func (c *comparison) classifyErrors() {
-	c.invalid = map[placedObject]bool{}
+// those that the head does not have. An error among the older findings is inherited even if its
+// object has moved or has another name.
+func (c *comparison) classifyErrors(older []check.Finding) {
+	c.invalid = map[placedObject][]string{}
 	c.isBroken = c.next.isBroken()
 	c.wasBroken = c.old.isBroken()
 
@@ -35,14 +40,19 @@ func (c *comparison) classifyErrors() {
 				c.old.missing = slices.DeleteFunc(c.old.missing, isSame)
 			}
 
-			if isInherited && !isSetupError(d) && !slices.ContainsFunc(c.next.missing, isSame) {
+			switch {
+			case isInherited && !isSetupError(d) && !slices.ContainsFunc(c.next.missing, isSame):
 				c.inherited = append(c.inherited, before[at])
-			} else {
+			case !isSetupError(d) && slices.ContainsFunc(older, func(f check.Finding) bool { return isSameFinding(f, d) }):
+				isInherited = true
+				c.inherited = append(c.inherited, d)
+			default:
 				c.fatal = append(c.fatal, d)
 			}
 
 			if isUnsafeToShow(d, isInherited) {
-				c.invalid[placedObject{environment, d.Object}] = true
+				at := placedObject{environment, d.Object}
+				c.invalid[at] = append(c.invalid[at], c.next.errorFiles[d.Pos])
 			}
 		}
 	}
@@ -53,6 +63,21 @@ func (c *comparison) classifyErrors() {
 			return slices.ContainsFunc(c.next.warnings, func(d diag.Diagnostic) bool { return isSameError(old, d) })
 		})
 	}
+}
+
+func isSameFinding(f check.Finding, d diag.Diagnostic) bool {
+	isSamePlace := f.Pos.Line == d.Pos.Line && f.Pos.Column == d.Pos.Column
+	return d.Object != "" && isSamePlace && f.Code == d.Code && f.Object == d.Object && f.Path == d.Path
+}
+
+// listRenderErrors returns the base's errors that may keep objects out of the comparison. An
+// invalid field does not, unless the object is unsafe to show.
+func (c *comparison) listRenderErrors(environment string) diag.List {
+	errs := slices.Concat(c.old.errors[""], c.old.errors[environment])
+	if !c.hasEntryPoints() {
+		return errs
+	}
+	return slices.DeleteFunc(errs, func(d diag.Diagnostic) bool { return d.Object != "" && d.Path != "" && !isUnsafeToShow(d, true) })
 }
 
 // listUndeployedErrors returns the base's warnings that may be errors in the head only
@@ -109,8 +134,9 @@ func (c *comparison) dropInvalid() {
 		return
 	}
 
-	old := c.extractInvalid(c.before)
-	next := c.extractInvalid(c.after)
+	valid := c.findValidCopies()
+	old := c.extractInvalid(c.before, valid)
+	next := c.extractInvalid(c.after, valid)
 	for _, b := range c.after {
 		if key := identifyBuild(b); !bytes.Equal(old[key], next[key]) {
 			c.partial = append(c.partial, b)
@@ -118,13 +144,41 @@ func (c *comparison) dropInvalid() {
 	}
 }
 
+// builtObject is an object's key as text, in one build.
+type builtObject struct {
+	build buildKey
+	key   string
+}
+
+// findValidCopies returns the invalid objects that some build has without the file of their
+// errors, such as another cluster's copy of an object with a faulty patch.
+func (c *comparison) findValidCopies() map[builtObject]bool {
+	valid := map[builtObject]bool{}
+	for _, b := range c.after {
+		for _, d := range b.Bundle.Documents {
+			at := placedObject{b.Target.Environment, d.Object.Key().String()}
+			if c.invalid[at] == nil || isUnsafeToShow(diag.Diagnostic{Object: at.key}, true) {
+				continue
+			}
+
+			isFaulty := func(file string) bool {
+				return slices.Contains(c.invalid[at], c.next.side.relativize(file))
+			}
+			hasFaultyReader := slices.ContainsFunc(c.after, func(other project.Build) bool { return slices.ContainsFunc(other.Files, isFaulty) })
+			valid[builtObject{identifyBuild(b), at.key}] = hasFaultyReader && !slices.ContainsFunc(b.Files, isFaulty)
+		}
+	}
+	return valid
+}
+
 // extractInvalid removes the invalid objects from builds, and returns those of each.
-func (c *comparison) extractInvalid(builds []project.Build) map[buildKey][]byte {
+func (c *comparison) extractInvalid(builds []project.Build, valid map[builtObject]bool) map[buildKey][]byte {
 	removed := map[buildKey][]byte{}
 	for i, b := range builds {
 		var kept []render.Document
 		for _, d := range b.Bundle.Documents {
-			if c.invalid[placedObject{b.Target.Environment, d.Object.Key().String()}] {
+			key := d.Object.Key().String()
+			if c.invalid[placedObject{b.Target.Environment, key}] != nil && !valid[builtObject{identifyBuild(b), key}] {
 				removed[identifyBuild(b)] = append(removed[identifyBuild(b)], d.Object.JSON()...)
 			} else {
 				kept = append(kept, d)

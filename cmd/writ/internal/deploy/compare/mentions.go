@@ -42,7 +42,7 @@ func (e *evidence) isListedByUnread(name string) bool {
 }
 
 func (e *evidence) isUnreadMention(user, name string) bool {
-	if e.read[user] || e.settings[user] || e.head.isUnrelated(user) {
+	if e.read[user] || e.settings[user] || isDocumentation(user) || path.Base(user)[0] == '.' {
 		return false
 	}
 

@@ -28,6 +28,8 @@ type part struct {
 	before, after []project.Build
 	// formerUnit is set if its unit was renamed.
 	formerUnit string
+	// oldOwners and newOwners are set by findOwner.
+	oldOwners, newOwners map[object.Key]*ownedObject
 }
 
 // listPairs returns a pair for each environment, and one for each unit that may go to
@@ -77,7 +79,7 @@ func (c *comparison) hasEntryPoints() bool {
 
 func (c *comparison) divideBuilds() map[project.Part]*part {
 	parts := map[project.Part]*part{}
-	before := isolateConflicts(c.before)
+	before := isolateConflicts(c.hideUnselected())
 	after := isolateConflicts(c.after)
 	separate := c.findSeparateUnits(before, after)
 	for _, m := range []*member{c.old, c.next} {
@@ -185,7 +187,7 @@ func (c *comparison) indexCopies(builds []project.Build, conflicting map[string]
 func (c *comparison) newPair(key project.Part, p *part, target string) review.Pair {
 	pair := review.Pair{Environment: c.namePart(key, p), Old: c.old.mergeBuilds(key, p.before), New: c.next.mergeBuilds(key, p.after)}
 	if key.Unit == "" || pair.Old == nil {
-		pair.BaseError = slices.Concat(c.old.errors[""], c.old.errors[key.Environment]).Err()
+		pair.BaseError = c.listRenderErrors(key.Environment).Err()
 	}
 
 	var oldRelease string
@@ -230,12 +232,12 @@ func (c *comparison) namePart(key project.Part, p *part) string {
 		return name
 	case p.formerUnit != "":
 		return name + " (was " + p.formerUnit + ")"
+	case p.hasOnly(func(b project.Build) bool { return b.Role == project.Base }):
+		return name + " " + labelBase
 	case c.hasEntryPoints() && p.hasOnly(func(b project.Build) bool { return b.IsUnreferenced }):
 		return name + " " + project.Unreferenced
 	case p.hasOnly(func(b project.Build) bool { return b.Role == project.Unlisted }):
 		return name + " " + labelUnlisted
-	case p.hasOnly(func(b project.Build) bool { return b.Role == project.Base }):
-		return name + " " + labelBase
 	}
 	return name
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,6 +85,12 @@ func checkOut(ctx context.Context, write revisionWriter, revision string, c proj
 			return nil, err
 		}
 	}
+	c.Only = slices.Clone(c.Only)
+	for i, name := range c.Only {
+		if c.Only[i], err = t.MapPath(name); err != nil {
+			return nil, err
+		}
+	}
 	t.config = c
 	if c.Part != "" {
 		t.resolvePart()
@@ -108,29 +115,6 @@ func (t *checkout) resolvePart() {
 
 	t.config.Units = resolved.Units
 	t.exists = t.exists && resolved.Path != given.Path
-}
-
-// FetchSources downloads what ReviewSources needs for two revisions.
-func FetchSources(ctx context.Context, c project.Config, base, head string, o fetch.Options) error {
-	revisions := []string{head, base}
-	if head == "" {
-		if err := fetch.Missing(ctx, c, []string{c.Path}, o); err != nil {
-			return err
-		}
-		revisions = []string{base}
-	}
-	for _, revision := range revisions {
-		t, err := checkOut(ctx, selectWriter(head), revision, c)
-		if err == nil && t.exists {
-			warnings, failure := fetch.Revision(ctx, t.config, t.findHome, o)
-			o.UI.Warn(diag.From(t.locatePositions(warnings.Err())))
-			err = t.locatePositions(failure)
-		}
-		if err != nil {
-			return fmt.Errorf("fetch for %s: %w", revision, err)
-		}
-	}
-	return nil
 }
 
 // findHome returns the working tree's directory for one of the checkout, or the nearest
@@ -366,7 +350,7 @@ func (t *checkout) rewriteHint(d diag.Diagnostic) string {
 		return "vendor lacks the packages of " + t.name + ", and they are not tracked by Git: " + fix
 	case d.Cause == diag.NotFetched:
 		return fix
-	case d.Code == lockfile.Code:
+	case d.Code == lockfile.Code && path.Base(filepath.ToSlash(d.Pos.File)) == lockfile.Name:
 		return "compare with a revision whose " + lockfile.Name + " this Writ can read"
 	}
 	return d.Hint

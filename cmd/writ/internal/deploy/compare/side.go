@@ -10,11 +10,17 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
+
+// CheckImageSuffix stands for the digest of each built image in a check, so that a policy which
+// requires digests passes.
+const CheckImageSuffix = "@sha256:0000000000000000000000000000000000000000000000000000000000000000"
 
 // side is the base or the head of a review.
 type side struct {
@@ -28,8 +34,9 @@ type side struct {
 	top      *project.Project
 	members  map[string]*member       // by directory
 	listings map[string][]fs.DirEntry // caches findAbove
-	// installers caches listInstallers.
-	installers [][]byte
+	names    map[string]string        // caches nameFile
+	// unfetched has the failures of downloads.
+	unfetched diag.List
 }
 
 // member is one project of a side.
@@ -44,11 +51,19 @@ type member struct {
 	missing diag.List
 	// warnings include the errors of what nothing deploys on this side.
 	warnings diag.List
+	// errorFiles maps the position of each error to a path of the review.
+	errorFiles map[diag.Position]string
+	// report has the findings of writ check, if they were requested. isUnchecked means that
+	// they only say why the project cannot be checked.
+	report      *check.Report
+	isUnchecked bool
+	// isInScope is nil unless a typed path filters the review. It takes an absolute path.
+	isInScope func(file string) bool
 }
 
 // openSide checks out a revision, unless it is empty.
 func openSide(ctx context.Context, write revisionWriter, revision string, c project.Config) (s *side, err error) {
-	s = &side{config: c, members: map[string]*member{}, listings: map[string][]fs.DirEntry{}}
+	s = &side{config: c, members: map[string]*member{}, listings: map[string][]fs.DirEntry{}, names: map[string]string{}}
 	if revision != "" {
 		if s.checkout, err = checkOut(ctx, write, revision, c); err != nil {
 			return nil, err
@@ -77,8 +92,9 @@ func (s *side) findNested() []string {
 	return s.top.FindNested()
 }
 
-// loadMembers renders the projects. With keepGoing, their errors are only recorded.
-func (s *side) loadMembers(ctx context.Context, nested []string, keepGoing bool) error {
+// loadMembers renders the projects and, if o is set, checks them. With keepGoing, their errors
+// are only recorded.
+func (s *side) loadMembers(ctx context.Context, nested []string, keepGoing bool, o *project.ReportOptions) error {
 	if !s.exists() {
 		return nil
 	}
@@ -89,24 +105,82 @@ func (s *side) loadMembers(ctx context.Context, nested []string, keepGoing bool)
 	}
 
 	for _, found := range members {
-		m := &member{side: s, dir: found.Dir, errors: map[string]diag.List{}}
+		m := &member{side: s, dir: found.Dir, errors: map[string]diag.List{}, errorFiles: map[diag.Position]string{}}
 		s.members[m.dir] = m
-		if keepGoing {
-			found.Config.OnError = m.recordErrors
-			found.Config.Warn = m.recordWarnings
-		}
 
-		result, err := loadProject(ctx, found.Config)
+		err := m.load(ctx, found, keepGoing, o)
 		_, isUsage := errors.AsType[project.ConfigError](err)
 		switch {
 		case err == nil:
-			m.result = result
-			m.builds = result.ListBuilds()
-		case !keepGoing || ctx.Err() != nil || isUsage && s.checkout == nil:
+		case !keepGoing || ctx.Err() != nil || (isUsage && s.checkout == nil):
 			return cmp.Or(ctx.Err(), s.locateError(err))
 		default:
 			m.recordErrors("", diag.From(err))
 		}
+	}
+	return nil
+}
+
+// load holds back errors and warnings until the result shows which of them are in scope.
+func (m *member) load(ctx context.Context, found project.Member, keepGoing bool, o *project.ReportOptions) (err error) {
+	errs := map[string]diag.List{}
+	var warnings diag.List
+
+	found.Config.DefaultToAll = true
+	if keepGoing {
+		found.Config.OnError = func(environment string, list diag.List) { errs[environment] = append(errs[environment], list...) }
+		found.Config.Warn = func(list diag.List) { warnings = append(warnings, list...) }
+	}
+
+	if o != nil {
+		if err := m.audit(ctx, found, *o); err != nil {
+			return err
+		}
+	}
+	if m.result == nil {
+		clear(errs)
+		warnings = nil
+		if m.result, err = loadProject(ctx, found.Config); err != nil {
+			m.result = nil
+		}
+	}
+
+	m.builds = m.result.ListBuilds()
+	if m.result != nil && len(found.Config.Only) > 0 {
+		m.isInScope = m.result.NewScopeFilter()
+	}
+	for environment, list := range errs {
+		m.recordErrors(environment, m.selectInScope(list))
+	}
+	m.recordWarnings(m.selectInScope(warnings))
+	return err
+}
+
+// audit sets the report, and the result if one pass gives both. A check has other placeholders
+// for built images than a review shows.
+func (m *member) audit(ctx context.Context, found project.Member, o project.ReportOptions) error {
+	p, err := project.Open(found.Config)
+	needsOwnPass := err == nil && len(p.File.Images) > 0 && found.Config.ImageSuffix != CheckImageSuffix
+	if needsOwnPass {
+		found.Config.ImageSuffix = CheckImageSuffix
+		found.Config.Mode = project.SkipChecks
+		found.Config.OnError = func(string, diag.List) {} // the report has them
+		found.Config.Warn = nil
+	}
+
+	result, report, err := found.Audit(ctx, o)
+	if errs, isFinding := errors.AsType[diag.List](err); isFinding {
+		result = nil
+		report = &check.Report{}
+		report.Fail(errs)
+	} else if err != nil {
+		return err
+	}
+
+	m.report = report
+	m.isUnchecked = result == nil && len(report.Documents) == 0
+	if !needsOwnPass {
+		m.result = result
 	}
 	return nil
 }
@@ -120,8 +194,10 @@ func (s *side) locateError(err error) error {
 
 func (m *member) recordErrors(environment string, errs diag.List) {
 	for _, d := range errs {
+		d = fetch.ExplainFailure(d, m.side.unfetched)
 		located := diag.From(m.side.locateError(diag.List{d}))
 		m.errors[environment] = append(m.errors[environment], located...)
+		m.errorFiles[located[0].Pos] = m.side.nameFile(d.Pos.File)
 		if located[0].Hint != d.Hint {
 			m.missing = append(m.missing, located...)
 		}
@@ -130,7 +206,7 @@ func (m *member) recordErrors(environment string, errs diag.List) {
 
 func (m *member) recordWarnings(warnings diag.List) {
 	m.warnings = append(m.warnings, diag.From(m.side.locateError(warnings.Err()))...)
-	if warn := m.side.config.Warn; warn != nil {
+	if warn := m.side.config.Warn; warn != nil && len(warnings) > 0 {
 		warn(warnings)
 	}
 }

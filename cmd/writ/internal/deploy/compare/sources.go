@@ -10,8 +10,10 @@ import (
 
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -23,92 +25,169 @@ type Sources struct {
 	Target string
 	// Outputs are the files that the review is written to. They are no changes.
 	Outputs []string
+	// Check, if set, has both sides checked, so that the new findings are known.
+	Check *project.ReportOptions
+	// Fetch, if set, downloads what the sides need. A failure affects only the programs that
+	// need that download.
+	Fetch *fetch.Options
+
+	// isCheck is set by CheckSources, which continues after any error in the sources.
+	isCheck bool
 }
+
+// change is the two sides of a review or a check.
+type change struct {
+	sources    Sources
+	base, head *side
+	projects   []*comparison
+	pairs      []review.Pair
+	// changed has the files that differ, sorted.
+	changed []string
+	// report has the new findings, if Sources.Check is set.
+	report *check.Report
+	// built caches isBuiltElsewhere.
+	built map[string]bool
+}
+
+// openChange loads both sides, and decides which builds to compare.
+func openChange(ctx context.Context, c project.Config, o Sources) (x *change, err error) {
+	c.Discover = true
+	x = &change{sources: o}
+	if x.base, x.head, err = loadSides(ctx, c, o); err != nil {
+		return nil, err
+	}
+	if len(x.base.members)+len(x.head.members) == 0 {
+		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, o.Base, o.nameHead())
+	}
+	if x.changed, err = listChangedFiles(ctx, x.base, x.head, o); err != nil {
+		return nil, err
+	}
+
+	x.projects = matchProjects(x.base, x.head)
+	for _, p := range x.projects {
+		p.old.adoptEnvironments(p.next)
+		p.next.adoptEnvironments(p.old)
+		p.alignUndeclared()
+		p.changed = x.changed
+	}
+
+	var inherited []check.Finding
+	if o.Check != nil {
+		x.report = x.subtractBase()
+		inherited = x.report.Inherited
+	}
+
+	for _, p := range x.projects {
+		p.classifyErrors(inherited)
+		p.selectBuilds()
+		x.pairs = append(x.pairs, p.listPairs(o.Target)...)
+	}
+
+	if o.Check != nil {
+		x.failUnfollowed(x.report)
+		x.failLostTargets(x.report)
+	}
+	return x, nil
+}
+
+func (o Sources) nameHead() string { return cmp.Or(o.Head, "working tree") }
 
 // ReviewSources compares two Git revisions of a project. If a part of a tree or of a Flux
 // or Argo CD repository has new errors, it returns both these and the review of the rest.
 func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, o Sources) (*review.Review, error) {
-	c.Discover = true
-	base, head, err := loadSides(ctx, c, o)
+	x, err := openChange(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
 
-	headName := cmp.Or(o.Head, "working tree")
-	if len(base.members)+len(head.members) == 0 {
-		return nil, fmt.Errorf("%s exists in neither %s nor %s", c.Path, o.Base, headName)
-	}
-
-	changed, err := listChangedFiles(ctx, base, head, o)
-	if err != nil {
-		return nil, err
-	}
-
-	projects := matchProjects(base, head)
-	var pairs []review.Pair
-	var fatal, warnings diag.List
-	for _, p := range projects {
-		p.old.adoptEnvironments(p.next)
-		p.next.adoptEnvironments(p.old)
-		p.alignUndeclared()
-		p.classifyErrors()
-		p.selectBuilds()
-		pairs = append(pairs, p.listPairs(o.Target)...)
+	fatal := x.head.listUnexplainedDownloads()
+	var warnings diag.List
+	for _, p := range x.projects {
 		fatal = append(fatal, p.fatal...)
 		warnings = slices.Concat(warnings, p.old.listErrors(), p.inherited)
 	}
+	ui.Warn(diag.Deduplicate(warnings))
+
+	pairs := x.pairs
 	if len(pairs) == 0 {
 		pairs = []review.Pair{{Old: &render.Bundle{}, New: &render.Bundle{}}}
 	}
-	ui.Warn(diag.Deduplicate(warnings))
-
-	r, err := review.Compare(o.Base, headName, pairs)
+	r, err := review.Compare(o.Base, o.nameHead(), pairs)
 	if err != nil {
 		return nil, cmp.Or(fatal.Err(), err)
 	}
 
-	files := newEvidence(base, head, c.Path, changed)
-	for _, p := range projects {
+	files := newEvidence(x.base, x.head, c.Path, x.changed)
+	for _, p := range x.projects {
 		p.adjustReview(r)
-		r.Settings = append(r.Settings, p.comparePolicies()...)
+		r.Risks = append(r.Risks, p.listOwnerChanges()...)
+		r.Settings = slices.Concat(r.Settings, p.comparePolicies(), p.compareRepository())
 		r.Failures = append(r.Failures, p.listFailures()...)
-		r.Varying = append(r.Varying, p.listVarying(changed)...)
-		r.ChangedImages = append(r.ChangedImages, p.listChangedImages(changed)...)
+		r.Varying = append(r.Varying, p.listVarying(x.changed)...)
+		r.ChangedImages = append(r.ChangedImages, p.listChangedImages(x.changed)...)
 		r.Pins = append(r.Pins, p.comparePins()...)
 		files.addProject(p)
 	}
-	r.NotReviewed, r.Ignored = files.findUnreviewed()
+	files.classifyFiles(r)
+
+	if o.Check != nil {
+		r.Findings = x.convertFindings(x.report, files.userDir)
+	}
 	return r, diag.Deduplicate(fatal).Err()
 }
 
 // loadSides renders both revisions. A directory that is a project in either is one in
 // both, so that a new writ.yaml deletes nothing from the project above it.
 func loadSides(ctx context.Context, c project.Config, o Sources) (base, head *side, err error) {
+	var unfetched diag.List
+	if o.Fetch != nil {
+		o.Fetch = new(o.Fetch.ForComparison())
+	}
+	if o.Fetch != nil && o.Head == "" {
+		if unfetched, err = divideFetchError(fetch.Missing(ctx, c, []string{c.Path}, *o.Fetch), ""); err != nil {
+			return nil, nil, err
+		}
+	}
+
 	if base, err = openSide(ctx, selectWriter(o.Head), o.Base, c); err != nil {
 		return nil, nil, nameRevision(o.Base, err)
 	}
 	if head, err = openSide(ctx, selectWriter(o.Head), o.Head, c); err != nil {
 		return nil, nil, nameRevision(o.Head, err)
 	}
+	head.unfetched = unfetched
 	nested := appendUnique(head.findNested(), base.findNested()...)
 
 	if c.Warn != nil {
 		base.config.Warn = func(warnings diag.List) { c.Warn(base.checkout.selectLineEndingWarnings(warnings)) }
 	}
-	if err := base.loadMembers(ctx, nested, true); err != nil {
+	loadBase := func() error { return base.loadMembers(ctx, nested, true, o.configureCheck(nil)) }
+	if err := base.loadFetching(ctx, c, o, loadBase); err != nil {
 		return nil, nil, nameRevision(o.Base, err)
 	}
 
 	top := base.findMember(".")
 	hasParts := path.Base(base.config.Entry) == "..." || top.result != nil && len(top.result.ListDeployed()) > 0
-	if len(top.missing) > 0 && (!hasParts || top.result == nil) {
+	if len(top.missing) > 0 && (!hasParts || top.result == nil) && !o.isCheck {
 		return nil, nil, nameRevision(o.Base, diag.Deduplicate(top.missing))
 	}
-	if err := checkSubmodules(ctx, c, o.Base, o.Head, len(base.listErrors()) > 0); err != nil {
+
+	reviewed := c
+	if len(c.Only) > 0 { // a submodule elsewhere is not under review
+		reviewed.Path = c.Only[0]
+	}
+	if err := checkSubmodules(ctx, reviewed, o.Base, o.Head, len(base.listErrors()) > 0); err != nil {
 		return nil, nil, err
 	}
 
-	err = head.loadMembers(ctx, nested, hasParts)
+	loadHead := func() error { return head.loadMembers(ctx, nested, hasParts || o.isCheck, o.configureCheck(base)) }
+	err = head.loadFetching(ctx, c, o, loadHead)
+	if o.isCheck {
+		return base, head, err
+	}
+	if !hasParts && len(head.unfetched) > 0 {
+		err = head.locateError(head.unfetched)
+	}
 	if err == nil && !slices.ContainsFunc(head.listMembers(), func(m *member) bool { return m.result != nil }) {
 		err = diag.Deduplicate(head.listErrors()).Err()
 	}
@@ -116,6 +195,22 @@ func loadSides(ctx context.Context, c project.Config, o Sources) (base, head *si
 		return nil, nil, diag.Deduplicate(slices.Concat(list, base.listErrors().Joined()))
 	}
 	return base, head, nameRevision(o.Head, err)
+}
+
+// configureCheck returns the options for the side after base, or for the first side if base is
+// nil. Only the new findings of a check need provenance.
+func (o Sources) configureCheck(base *side) *project.ReportOptions {
+	if o.Check == nil {
+		return nil
+	}
+
+	options := *o.Check
+	options.DefaultToKubernetes = true
+	options.IsKnown = func(check.Finding) bool { return true }
+	if base != nil && o.isCheck {
+		options.IsKnown = base.mergeReports().Resembles()
+	}
+	return &options
 }
 
 func nameRevision(revision string, err error) error {

@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,6 +21,8 @@ type download struct {
 	pinned, got lockfile.Chart
 	archive     []byte
 	err         error
+	// isLocal means that writ.lock does not get the pin.
+	isLocal bool
 }
 
 // downloadCharts gets the charts that are missing, and reports whether rendering may now
@@ -29,25 +32,35 @@ func (f *fetcher) downloadCharts(ctx context.Context, s *store, uses []lockfile.
 	var g errgroup.Group
 	g.SetLimit(parallelDownloads)
 	for _, use := range uses {
-		if !use.IsUndeployed {
-			f.needed[storedChart{s, use.Request}] = true
+		chart := storedChart{s, use.Request}
+		f.needed[chart] = f.needed[chart] || !use.IsUndeployed
+		if !slices.Contains(f.uses[chart], use.Pos) {
+			f.uses[chart] = append(f.uses[chart], use.Pos)
 		}
 		if s.tried[use.Request] {
 			continue
 		}
 		s.tried[use.Request] = true
 		pinned, isPinned := s.lock.GetChart(use.Request)
-		if !isPinned && f.Locked {
+		isLocal := !isPinned && f.Locked
+		if isLocal && !f.mayPinLocally(s, use) {
 			f.recordUnavailable(s, use.Request, newUnpinnedError(use.Pos, "the chart "+use.String()))
 			continue
+		}
+		if isLocal {
+			pinned, isPinned = s.findLocalPin(use.Request)
 		}
 
 		archive, isPresent := s.readArchive(pinned)
 		if isPresent && !f.Update && tool.VerifyVersion(pinned, archive) == nil {
+			if isLocal {
+				f.fail(s, s.pinLocally(pinned))
+				changed = true
+			}
 			continue
 		}
 
-		d := &download{Use: use, pinned: pinned}
+		d := &download{Use: use, pinned: pinned, isLocal: isLocal}
 		downloads = append(downloads, d)
 		g.Go(func() error {
 			request := d.Request
@@ -56,7 +69,7 @@ func (f *fetcher) downloadCharts(ctx context.Context, s *store, uses []lockfile.
 					request.Constraint = pinned.Manifest
 				}
 			}
-			d.got, d.archive, d.err = f.helm.pullChart(ctx, request)
+			d.got, d.archive, d.err = f.pullChart(ctx, request)
 			return nil
 		})
 	}
@@ -76,6 +89,34 @@ func (f *fetcher) downloadCharts(ctx context.Context, s *store, uses []lockfile.
 	return changed, ctx.Err()
 }
 
+// mayPinLocally reports whether Options.Locked accepts a chart that writ.lock lacks.
+func (f *fetcher) mayPinLocally(s *store, use lockfile.Use) bool {
+	if use.IsForWrit {
+		return false
+	}
+
+	isSameChart := func(c lockfile.Chart) bool { return c.Repository == use.Repository && c.Name == use.Name }
+	isExact := parseVersion(use.Constraint) != nil || lockfile.IsDigest(use.Constraint)
+	isBump := isExact && slices.ContainsFunc(s.lock.Charts, isSameChart)
+	return f.isComparison || (f.AcceptsBumps && isBump)
+}
+
+// pullChart repeats the error of an earlier attempt in the same comparison.
+func (f *fetcher) pullChart(ctx context.Context, request lockfile.Request) (lockfile.Chart, []byte, error) {
+	if !f.isComparison {
+		return f.helm.pullChart(ctx, request)
+	}
+	if earlier, hasFailed := f.failed.Load(request); hasFailed {
+		return lockfile.Chart{}, nil, earlier.(error)
+	}
+
+	chart, archive, err := f.helm.pullChart(ctx, request)
+	if err != nil {
+		f.failed.Store(request, err)
+	}
+	return chart, archive, err
+}
+
 // keepChart verifies, stores and pins a download.
 func (f *fetcher) keepChart(s *store, d *download) error {
 	if d.err != nil {
@@ -92,7 +133,12 @@ func (f *fetcher) keepChart(s *store, d *download) error {
 	if err := s.writeArchive(d.got, d.archive); err != nil {
 		return err
 	}
-	if d.got.Digest != d.pinned.Digest || f.Update && d.got.Version != d.pinned.Version {
+	if d.isLocal {
+		what += ", which " + lockfile.Name + " does not pin"
+		if err := s.pinLocally(d.got); err != nil {
+			return err
+		}
+	} else if d.got.Digest != d.pinned.Digest || f.Update && d.got.Version != d.pinned.Version {
 		if err := s.pin(func(lock *lockfile.File) { lock.SetChart(d.got) }); err != nil {
 			return err
 		}

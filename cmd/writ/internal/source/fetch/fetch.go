@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/lang"
@@ -31,10 +32,26 @@ type Options struct {
 	Update bool
 	// Locked fails instead of changing a lock file.
 	Locked bool
+	// AcceptsBumps makes Locked accept another exact version of a pinned chart, unless Writ
+	// applies the chart. The new version is pinned only in the module's directory of downloads.
+	AcceptsBumps bool
 	// Mirrors are PREFIX=REPLACEMENT pairs for the URLs of charts.
 	Mirrors []string
 	// PlainHTTP contacts OCI registries without TLS.
 	PlainHTTP bool
+
+	// These are set by ForComparison. failed has the error of each download that has failed.
+	isComparison bool
+	failed       *sync.Map
+}
+
+// ForComparison returns the options for the revisions of one comparison. A download that fails
+// for one revision is not tried again, so that it fails alike for all. Locked accepts every
+// chart that Writ does not apply, because both sides then use the same download.
+func (o Options) ForComparison() Options {
+	o.isComparison = true
+	o.failed = &sync.Map{}
+	return o
 }
 
 // Validate returns a usage error for options that are malformed or in conflict.
@@ -66,10 +83,12 @@ type fetcher struct {
 	// unavailable is not part of failures. needed has the charts that something deploys.
 	unavailable []unavailableChart
 	needed      map[storedChart]bool
+	// uses has the positions at which each chart is named.
+	uses map[storedChart][]diag.Position
 }
 
 func newFetcher(o Options) *fetcher {
-	return &fetcher{Options: o, helm: newHelm(o), stores: map[string]*store{}, installed: map[string]bool{}, needed: map[storedChart]bool{}}
+	return &fetcher{Options: o, helm: newHelm(o), stores: map[string]*store{}, installed: map[string]bool{}, needed: map[storedChart]bool{}, uses: map[storedChart][]diag.Position{}}
 }
 
 // All is writ fetch: it fetches for c and the projects and modules in it, removes unused
@@ -122,12 +141,33 @@ func Missing(ctx context.Context, c project.Config, paths []string, o Options) e
 	return err
 }
 
-// ReportFailures adds the errors of Missing to a report, in place of the advice to fetch.
-func ReportFailures(report *check.Report, failures diag.List) {
+// ReportFailures adds the errors of Missing to a report, in place of the advice to fetch. If
+// the report is filtered, it leaves out the errors that replace nothing.
+func ReportFailures(report *check.Report, failures diag.List, isFiltered bool) {
+	var explained diag.List
 	report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool {
-		return f.Cause == diag.NotFetched && slices.ContainsFunc(failures, func(d diag.Diagnostic) bool { return d.Pos == f.Pos })
+		d := ExplainFailure(f.Diagnostic, failures)
+		if d.Cause == f.Cause {
+			return false
+		}
+
+		explained = append(explained, d)
+		return true
 	})
-	report.Fail(failures)
+
+	if !isFiltered {
+		explained = failures
+	}
+	report.Fail(explained)
+}
+
+// ExplainFailure replaces the advice to fetch by the failure at the same position, if there is one.
+func ExplainFailure(d diag.Diagnostic, failures diag.List) diag.Diagnostic {
+	at := slices.IndexFunc(failures, func(failure diag.Diagnostic) bool { return failure.Pos == d.Pos })
+	if at < 0 || d.Cause != diag.NotFetched {
+		return d
+	}
+	return failures[at]
 }
 
 // Revision is Missing for a checkout of a Git revision. findHome maps a module root in it
@@ -149,6 +189,7 @@ func (f *fetcher) fetchMissing(ctx context.Context, c project.Config, paths []st
 		}
 	}
 
+	f.repeatForAllUses()
 	needed, undeployed := f.divideUnavailable()
 	return undeployed, append(f.failures, needed...).Err()
 }

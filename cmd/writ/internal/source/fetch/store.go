@@ -19,7 +19,7 @@ import (
 	"github.com/writ-dev/writ/render/locate"
 )
 
-// revisionsLock, in the working tree, pins what only other Git revisions need.
+// revisionsLock, in the working tree, pins what other Git revisions need and writ.lock lacks.
 const revisionsLock = lockfile.Dir + "/revisions.lock"
 
 // store is a module's lock file and downloads. No write leaves the module.
@@ -128,6 +128,24 @@ func (s *store) pin(change func(*lockfile.File)) error {
 		return s.home.locate(err)
 	}
 	return s.writeLock(lockfile.Fallback, s.lock)
+}
+
+// findLocalPin returns the pin that an earlier check or review has made outside of writ.lock.
+func (s *store) findLocalPin(request lockfile.Request) (lockfile.Chart, bool) {
+	lock, err := lockfile.ReadFiles(s.newReader(), revisionsLock)
+	if err != nil { // pinLocally reports it
+		return lockfile.Chart{}, false
+	}
+	return lock.GetChart(request)
+}
+
+// pinLocally pins a chart for the working tree and for other revisions, and leaves writ.lock as it is.
+func (s *store) pinLocally(c lockfile.Chart) error {
+	setChart := func(lock *lockfile.File) { lock.SetChart(c) }
+	if err := s.updateLock(revisionsLock, setChart); err != nil {
+		return err
+	}
+	return s.updateLock(lockfile.Fallback, setChart)
 }
 
 // updateLock changes the current content of a lock file, which another fetch may have written.

@@ -33,3 +33,21 @@ func (f *fetcher) divideUnavailable() (needed, undeployed diag.List) {
 	}
 	return needed, undeployed
 }
+
+// repeatForAllUses reports each unavailable chart wherever it is named, since each of these
+// programs fails.
+func (f *fetcher) repeatForAllUses() {
+	for i, c := range f.unavailable {
+		if len(c.errs) != 1 {
+			continue
+		}
+
+		var errs diag.List
+		for _, pos := range f.uses[c.storedChart] {
+			d := c.errs[0]
+			d.Pos = pos
+			errs = append(errs, d)
+		}
+		f.unavailable[i].errs = diag.From(c.store.locate(errs))
+	}
+}
