@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 015e9de42519fbe7f38b020dd3912c74a128159d
+  WRIT_VERSION: 1c19c74c0648bbe18c140b58b3a2413af6564435
 defaults:
   run: {shell: bash}
 jobs:

@@ -12,7 +12,7 @@
     CONFIG: config
     STAGING: staging
     PRODUCTION: prod
-    WRIT_VERSION: 015e9de42519fbe7f38b020dd3912c74a128159d # a tag or commit
+    WRIT_VERSION: 1c19c74c0648bbe18c140b58b3a2413af6564435 # a tag or commit
     # The login for the registry of writ.yaml. The job's own token may push to the project's registry.
     REGISTRY: $CI_REGISTRY
     REGISTRY_USER: $CI_REGISTRY_USER

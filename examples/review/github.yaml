@@ -1,4 +1,4 @@
-# A GitHub Actions workflow that posts the manifest diff as a pull request comment.
+# A GitHub Actions workflow that checks a pull request, and posts its review as a comment.
 # Copy it to .github/workflows/writ-review.yaml, and set CONFIG to your project, or to ./... for a
 # Flux or Argo CD repository. GitHub's runners have helm and kustomize; install them on your own.
 #
@@ -22,7 +22,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 015e9de42519fbe7f38b020dd3912c74a128159d
+  WRIT_VERSION: 1c19c74c0648bbe18c140b58b3a2413af6564435
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.
@@ -68,10 +68,11 @@ jobs:
     - run: |
         [ -x ~/go/bin/writ ] || go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
         touch -d @0 ~/go/bin/writ # the binary's modification time is part of every cache key
+    # HEAD merges the pull request into its base branch, which is the first parent.
+    # Only the findings that the request adds fail the check.
     - id: check
       if: ${{ github.event.action != 'closed' }}
-      run: writ check "$CONFIG" --fetch --locked -o github
-    # HEAD merges the pull request into its base branch, which is the first parent.
+      run: writ check "$CONFIG" --base HEAD^1 --fetch --locked -o github
     # What builds is reviewed even if something else has errors.
     - if: ${{ !cancelled() && github.event.action != 'closed' }}
       run: |

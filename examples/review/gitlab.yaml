@@ -1,4 +1,4 @@
-# A GitLab template that posts the manifest diff as a merge request comment. Copy it to
+# A GitLab template that checks a merge request, and posts its review as a comment. Copy it to
 # .gitlab/writ-review.yaml, and add this to .gitlab-ci.yml:
 #
 #   include: {local: .gitlab/writ-review.yaml}
@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.26
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: 015e9de42519fbe7f38b020dd3912c74a128159d # a tag or commit
+    WRIT_VERSION: 1c19c74c0648bbe18c140b58b3a2413af6564435 # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project. List .writ-ci in a .dockerignore at its top.
@@ -69,10 +69,11 @@ writ-review:
     command -v kustomize || go install sigs.k8s.io/kustomize/kustomize/v5@v5.8.1
   # What builds is reviewed even if something else has errors. The job fails at its end.
   - failed=0; rm -f comment.md
-  - writ check "$CONFIG" --fetch --locked -o junit > writ.xml || failed=1
   # In a merged results pipeline, HEAD merges the request into the target branch, its first parent.
   - &select-base |
     if [ "$CI_MERGE_REQUEST_EVENT_TYPE" = detached ]; then base=$CI_MERGE_REQUEST_DIFF_BASE_SHA; else base=HEAD^1; fi
+  # Only the findings that the request adds fail the check.
+  - writ check "$CONFIG" --base "$base" --fetch --locked -o junit > writ.xml || failed=1
   - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md || [ -s comment.md ]
   - writ diff --base "$base" --head HEAD "$CONFIG" --fetch --locked -o html --out review.html || failed=1
   # Post one comment and update it on later pushes.
@@ -196,7 +197,7 @@ writ-preview:
     if [ "$PREVIEW_CHANGED_ONLY" = true ]; then flags+=(--base "$base"); fi
 
     failed=0
-    if ! writ check "$CONFIG" --fetch --locked; then
+    if ! writ check "$CONFIG" --base "$base" --fetch --locked; then
       result='not deployed, because `writ check` did not pass.'
       failed=1
     elif ! use_kubeconfig; then
