@@ -163,8 +163,8 @@ func isFollowed(p why.Rendering) bool { return p.Target.Settings.Overrides != ni
 func (r *Result) ListDeployed() []string { return r.followed.deployed }
 
 // IsForController reports whether e appears to be deployed to Kubernetes by Flux or
-// Argo CD: it has their entry points or a repository section, sets no target, and contains none of Writ's
-// kinds.
+// Argo CD: it has their entry points or a repository section, sets no target, and contains none
+// of Writ's kinds.
 func (r *Result) IsForController(e Environment) bool {
 	return r.followed.environments[e.Spec.Name] && e.Spec.Target == "" &&
 		!slices.ContainsFunc(e.Documents, func(d render.Document) bool { return d.Object.Group() == api.Group })

@@ -59,9 +59,8 @@ controllers would build it, and the target of such a repository defaults to kube
 repository is built whichever PATH is given, and PATH only filters the report.
 
 With --base, every rule also runs on the commit at which HEAD has branched off that revision,
-and only new findings are reported.
-New warnings then fail too, unless they only name what Writ cannot check. A program that the
-change touches and that cannot be built always fails.
+and only new findings are reported. New warnings then fail too, unless they only name what
+Writ cannot check. A program that the change touches and that cannot be built always fails.
 
 All environments are checked unless --env is set. Images are not built. Documents of
 unknown kinds are counted as unchecked, and manifests that nothing reads are warnings.

@@ -41,9 +41,9 @@ func (a *app) diffCmd() *cobra.Command {
 revisions and compare the documents. --head defaults to the working tree. No cluster is
 needed. The new findings of 'writ check --base' come first, then images, deletions,
 replacements, changes of owner, new RBAC permissions and new network access. The differences
-follow by release, and a change common to many objects is shown once. If part of the base fails to render,
-the review reports that and compares the rest. What Flux and Argo CD objects build is
-compared too.
+follow by release, and a change common to many objects is shown once. If part of the base
+fails to render, the review reports that and compares the rest. What Flux and Argo CD
+objects build is compared too.
 
 A changed manifest, values file or program is listed as not reviewed unless a program that
 rendered reads it. With DIR/..., each nested writ.yaml is a project of its own, and
