@@ -27,7 +27,8 @@ type File struct {
 	Reason string `json:"reason"`
 }
 
-// Failure is an error in a part of the head. It has no message, which might quote a secret.
+// Failure is an error in a part of the head, or a download that the base lacks. It has no
+// message, which might quote a secret.
 type Failure struct {
 	// Pos is the position of the error, if it has one.
 	Pos diag.Position `json:"pos,omitzero"`
@@ -35,6 +36,8 @@ type Failure struct {
 	Code string `json:"code,omitempty"`
 	// Inherited reports whether the base has the same error.
 	Inherited bool `json:"inherited,omitempty"`
+	// InBase reports whether the error is about a download that only the base lacks.
+	InBase bool `json:"inBase,omitempty"`
 }
 
 // Field identifies a field of a document.
@@ -60,7 +63,10 @@ func (r *Review) summarizeGaps() (text string) {
 		text = fmt.Sprintf("; %d files not reviewed", n)
 	}
 
-	if r.hasNewFailures() {
+	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return f.InBase }) {
+		text += "; the base lacks downloads"
+	}
+	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return !f.Inherited && !f.InBase }) {
 		text += "; the head has errors"
 	}
 	return text

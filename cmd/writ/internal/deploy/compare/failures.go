@@ -56,7 +56,6 @@ func (c *comparison) classifyErrors(older []check.Finding) {
 			}
 		}
 	}
-	c.fatal = append(c.fatal, c.old.missing...)
 
 	for environment, errs := range c.old.errors {
 		c.old.errors[environment] = slices.DeleteFunc(errs, func(old diag.Diagnostic) bool {
@@ -191,12 +190,16 @@ func (c *comparison) extractInvalid(builds []project.Build, valid map[builtObjec
 
 // listFailures names only positions and codes, since a message may quote a secret.
 func (c *comparison) listFailures() (failures []review.Failure) {
-	add := func(errs diag.List, isInherited bool) {
+	add := func(errs diag.List, f review.Failure) {
 		for _, d := range errs {
-			failures = appendUnique(failures, review.Failure{Pos: d.Pos, Code: d.Code, Inherited: isInherited})
+			f.Pos = d.Pos
+			f.Code = d.Code
+			failures = appendUnique(failures, f)
 		}
 	}
-	add(c.fatal, false)
-	add(c.inherited, true)
+
+	add(c.fatal, review.Failure{})
+	add(c.old.missing, review.Failure{InBase: true})
+	add(c.inherited, review.Failure{Inherited: true})
 	return failures
 }

@@ -103,7 +103,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	fatal := x.head.listUnexplainedDownloads()
 	var warnings diag.List
 	for _, p := range x.projects {
-		fatal = append(fatal, p.fatal...)
+		fatal = slices.Concat(fatal, p.fatal, p.old.missing)
 		warnings = slices.Concat(warnings, p.old.listErrors(), p.inherited)
 	}
 	ui.Warn(diag.Deduplicate(warnings))
