@@ -49,10 +49,8 @@ type Field struct {
 }
 
 // hasGaps reports whether the head may differ in ways that the review does not show.
-func (r *Review) hasGaps() bool { return len(r.NotReviewed) > 0 || r.hasNewFailures() }
-
-func (r *Review) hasNewFailures() bool {
-	return slices.ContainsFunc(r.Failures, func(f Failure) bool { return !f.Inherited })
+func (r *Review) hasGaps() bool {
+	return len(r.NotReviewed) > 0 || slices.ContainsFunc(r.Failures, func(f Failure) bool { return !f.Inherited })
 }
 
 // summarizeGaps returns the end of the summary.
