@@ -32,6 +32,8 @@ type embedder struct {
 	dir string
 	// replaced are the values of fields before and after.
 	replaced map[ast.Node]ast.Node
+	// digest covers the names and contents of the files that the current attribute embeds.
+	digest   string
 	problems diag.List
 }
 
@@ -116,11 +118,16 @@ func (e *embedder) field(f *ast.Field, enabled bool) (found bool) {
 
 // attribute is what an attribute embeds; after a problem, anything.
 func (e *embedder) attribute(a *ast.Attribute, enabled bool) ast.Expr {
+	e.digest = "none"
 	expr, err := e.embedded(a, enabled)
 	if err != nil {
 		e.problems = append(e.problems, diag.From(err)...)
 		return ast.NewIdent("_")
 	}
+
+	file := a.Pos().Filename()
+	e.l.embedded[file] = lang.Digest([]byte(e.l.embedded[file] + e.digest))
+	e.l.embeddedValues[expr] = e.digest
 	return expr
 }
 
@@ -186,7 +193,7 @@ func (e *embedder) file(pos diag.Position, name, kind string) (ast.Expr, error) 
 		return nil, lang.Failure(pos, full, err)
 	}
 
-	e.l.embedded[pos.File] = lang.Digest([]byte(e.l.embedded[pos.File] + full + lang.Digest(data)))
+	e.digest = lang.Digest([]byte(e.digest + full + lang.Digest(data)))
 	if kind == "" {
 		kind = typeOf(name)
 	}

@@ -46,6 +46,8 @@ type loader struct {
 	embeds map[string]bool
 	// embedded has, for such a file, a digest of the names and contents of the others.
 	embedded map[string]string
+	// embeddedValues has such a digest for the value of each @embed attribute.
+	embeddedValues map[ast.Expr]string
 	// stack is the packages being loaded, to find import cycles.
 	stack []string
 	// failed is what went wrong while loading imports, in Writ's terms.
@@ -70,6 +72,7 @@ func newLoader(p lang.Program, k *kept) *loader {
 		embedded: map[string]string{},
 		kept:     k,
 
+		embeddedValues: map[ast.Expr]string{},
 		importedSyntax: map[string]*ast.File{},
 	}
 	if p.Cover {

@@ -1,6 +1,7 @@
 package cue
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -76,7 +77,7 @@ func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) 
 	}
 
 	if b.Goal == split.Values {
-		return s.current.evaluateValues(parts)
+		return s.current.evaluateBatch(parts)
 	}
 	return s.current.evaluateErrors(parts, b.Goal)
 }
@@ -137,17 +138,16 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 }
 
 func (d *dividedPackage) plan() *split.Plan {
-	plan := &split.Plan{Obstacle: describeObstacle(d.graph.Unsplit())}
-
 	pos := position(d.instance.Files[0].Pos())
 	if !pos.IsValid() || foreign(pos.File) {
 		return &split.Plan{Obstacle: diag.Note{Text: "its first file is empty or belongs to another module"}}
 	}
 
-	plan.Parts = d.describeParts()
-	if plan.Parts == nil {
+	parts, unkeyed := d.describeParts()
+	if parts == nil {
 		return &split.Plan{Obstacle: diag.Note{Text: "too many of its fields depend on each other"}}
 	}
+	plan := &split.Plan{Parts: parts, Obstacle: describeObstacle(cmp.Or(d.graph.Unsplit(), unkeyed))}
 
 	l := d.loader
 	if l.importsLibrary() {
@@ -175,9 +175,10 @@ func countFields(parts []*fieldgraph.Part) (n int) {
 	return n
 }
 
-// describeParts returns nil if they exceed maxSpans.
-func (d *dividedPackage) describeParts() []split.Part {
-	parts := make([]split.Part, len(d.graph.Parts()))
+// describeParts returns nil if they exceed maxSpans. unkeyed is a lookup for which an exported
+// field depends on a whole table, if there is one.
+func (d *dividedPackage) describeParts() (parts []split.Part, unkeyed *fieldgraph.Obstacle) {
+	parts = make([]split.Part, len(d.graph.Parts()))
 	groupSizes := make([]int, len(parts))
 	spans := 0
 
@@ -189,9 +190,13 @@ func (d *dividedPackage) describeParts() []split.Part {
 			parts[i].Container = container.Index
 		}
 
+		if p.IsExported() && !p.IsRest {
+			unkeyed = cmp.Or(unkeyed, footprint.Unkeyed)
+		}
+
 		spans += len(parts[i].Lines)
 		if spans > maxSpans {
-			return nil
+			return nil, nil
 		}
 
 		// Each part joins the largest evaluation that includes it.
@@ -203,5 +208,5 @@ func (d *dividedPackage) describeParts() []split.Part {
 			}
 		}
 	}
-	return parts
+	return parts, unkeyed
 }

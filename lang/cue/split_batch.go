@@ -1,6 +1,7 @@
 package cue
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 
@@ -17,7 +18,32 @@ import (
 // minNodes keeps a batch of tiny parts from reporting a huge overhead.
 const minNodes = 2000
 
-// evaluateValues returns the results of the parts that succeed.
+// evaluateBatch returns the results of the parts that succeed. The parts that need a whole
+// table are evaluated by themselves, so that its loops generate only the wanted members.
+func (d *dividedPackage) evaluateBatch(parts []*fieldgraph.Part) (*split.Outcome, error) {
+	groups := map[bool][]*fieldgraph.Part{}
+	for _, p := range parts {
+		needsTable := d.graph.RunsWholeLoop(p)
+		groups[needsTable] = append(groups[needsTable], p)
+	}
+	if len(groups) < 2 {
+		return d.evaluateValues(parts)
+	}
+
+	all := &split.Outcome{Results: map[int][]byte{}}
+	for _, group := range [][]*fieldgraph.Part{groups[true], groups[false]} {
+		outcome, err := d.evaluateValues(group)
+		if err != nil || outcome.Obstacle.Text != "" {
+			return outcome, err
+		}
+
+		maps.Copy(all.Results, outcome.Results)
+		all.Overhead += outcome.Overhead * float64(len(group)) / float64(len(parts))
+	}
+	return all, nil
+}
+
+// evaluateValues evaluates parts together, and returns the results of those that succeed.
 func (d *dividedPackage) evaluateValues(parts []*fieldgraph.Part) (*split.Outcome, error) {
 	s := d.evaluate(parts, fieldgraph.Referenced)
 	defer s.release()

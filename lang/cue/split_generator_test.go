@@ -59,7 +59,66 @@ var grammar = map[string][]string{
 		"resources: limits: _set.value.limits", "replicas: *<digit> | int", `configDir: "/c"`, "env: DIR: <app>.configDir",
 	},
 	"appDeclaration": {"<app>: <appOption>", "<app>: <appOption>", "n<new>: <app>.documents.deployment", "n<new>: <app>.team", "<declaration>"},
+
+	// The tables have an entry for each <name>.
+	"numbers": {"_v", "_v", "#V", "_y.numbers", "_byEnv[_env]", "_data.numbers"},
+	"records": {"_r", "_r", "_y.records", "rows"},
+	"items":   {"_l", "_y.items"},
+	"key":     {"N", "N", "N", `"\(N)"`, `N + ""`, "_key", "_alias[N]", "(N)"},
+	"lookup":  {"<numbers>[<key>]", "<numbers>[<key>]", "<records>[<key>].w", "*<numbers>[<key>] | 0", "len(<numbers>)", "<number>"},
+	"use": {
+		"u<digit>: <lookup>", "u<new>: <lookup>", "u<new>: <lookup>", "if <numbers>[<key>] != _|_ {u<new>: 1}", "id: N, u<new>: <numbers>[id]",
+		"let k<new> = N\n\tu<same>: <numbers>[k<same>]", "#K, id: N", "#K2, id: <key>", "#K", "id: N", "u<new>: <records>[<key>]",
+		"if <records>[<key>].on {u<new>: 1}", "_peer<new>: svc[<records>[N].peer].base", "u<new>: {[N=string]: <numbers>[N], <name>: _}",
+	},
+	"container": {"svc", "svc", "svc", "other", "groups: g", "_hidden"},
+	"label":     {"(N)", "(N)", `"\(N)"`, `"\(N)-x"`, `(N + "s")`, "(_alias[N])", "(_key)"},
+	"entryUse":  {"r<new>: v.w", "r<new>: v", "v", "r<new>: svc[v.peer].base", "if v.on {r<new>: v.id}", "r<new>: <numbers>[v.id]", "#K, id: v.id"},
+	"tableDeclaration": {
+		"svc: [N=string]: {<use>}", "svc: [N=string]: {<use>}", "<container>: [N=string]: #K & {id: N}", `svc: [N=~"^[a-<name>]"]: {<use>}`,
+		"for N, _ in <numbers> {<container>: <label>: {<use>}}", "<container>: {for N, v in <records> {<label>: {<entryUse>}}}",
+		"for N, v in <records> if v.on {<container>: <label>: {\n\t<use>\n\t<entryUse>\n}}", "for N, v in <numbers> {<label>: x: >=0}",
+		"for N, v in <records> {\n\tlet w<new> = <numbers>[N]\n\tif w<same> > 1 {<container>: <label>: l<same>: w<same>}\n}",
+		"for v in <items> {<container>: (v.id): {<entryUse>}}", "for i, v in <items> {<container>: (v.id): i<new>: i}",
+		"for v in <items> let N = v.id {<container>: <label>: {<use>}}", "for N, v in <records> {groups: (v.peer): (N): r<new>: v.w}",
+		"for N, v in <numbers> {svc: (N): r<new>: v, total<same>: (N): v, most<same>: >=v & 9}", "for N, v in svc {bases: (N): b: v.base}",
+		"for N, _ in <numbers> for M, v in <records> {pairs: (N + M): w<new>: v.w}", "for N, _ in <numbers> {for M, v in _r {svc: (M): (N): 1}}",
+		"svc: <name>: #K & {id: \"<name>\"}", "n<new>: #K2 & {id: \"<name>\"}", "svc: <name>: s<new>: <number>", "svc: <name>: {}",
+		"n<new>: svc.<name>.base", "n<new>: *other.<name> | 0", "n<new>: [for k, _ in svc {k}]", "n<new>: _hidden.<name> != _|_",
+		"n<new>: <numbers>.<name>", "n<new>: json.Marshal(<records>)", "n<new>: <records>.<name>.w", "n<new>: <items>[1].w", "n<new>: groups.g != _|_",
+		"_v: e: <digit>", "_v: {if <condition> {f: 1}}", "_r: e: {id: \"e\", w: <number>, on: true, peer: \"<name>\"}", "_r: [string]: w: <9",
+		"_r: <name>: extra: <number>", "_l: [...{w: int, ...}]", "svc: <name>: base: \"text\"", "<declaration>", "// comment\n",
+	},
 }
+
+var baseTables = []string{
+	"_v: a: 1", "_v: b: 2", "_v: {\n\tc: 3\n\td: 1\n}", "#V: {a: 1, b: 2, c: 3, d: 1}", "_y: _ @embed(file=table.yaml)",
+	"_byEnv: {dev: _v, prod: {a: 3, b: 2, c: 1, d: 1}}", `_alias: {a: "b", b: "a", c: "c", d: "d", [string]: string}`,
+	`_r: a: {id: "a", w: 1, on: true, peer: "b"}`, `_r: b: {id: "b", w: 2, on: false, peer: "b"}`,
+	`_r: c: {id: "c", w: 3, on: true, peer: "a"}`, `_r: d: id: "d"`, `_r: d: {w: 1, on: true, peer: "d"}`,
+	"rows: [N=string]: {id: N, w: *1 | int, on: *true | bool, peer: \"a\"}", "rows: {a: {}, b: w: 2, c: on: false, d: {}}",
+	"_l: [\n\t{id: \"a\", w: 1, on: true, peer: \"b\"},\n\t{id: \"b\", w: 2, on: false, peer: \"b\"},\n\t{id: \"c\", w: 3, on: true, peer: \"a\"},\n]",
+	"#K: {id: *\"a\" | string, kv: _v[id], ...}", "#K2: #K & {id: _, kr: _r[id].w}",
+	"svc: [string]: base: *1 | int", "svc: {a: {}, b: {}}", "other: {}", "groups: {}", "_hidden: {}",
+}
+
+// tableFormat takes a comment, and two numbers that edits change.
+const tableFormat = `%snumbers: {a: %d, b: 2, c: 3, d: 1}
+records:
+  a: &first
+    id: a
+    w: %d
+    "on": true
+    peer: b
+%[1]s  b: {id: b, w: 2, "on": false, peer: b}
+  c:
+    <<: *first
+    id: c
+  d: {id: d, w: %[2]d, "on": true, peer: d}
+items:
+- *first
+%[1]s- {id: b, w: %[2]d, "on": true, peer: a}
+`
 
 var baseDeclarations = []string{
 	"#T: {\n\tx: *1 | int\n\ty: *2 | int\n\tz: *x | int\n\tw?: int\n\tsum: y + z\n\ttags: [string]: int\n\ttext?: string\n\tlist?: [...]\n}",
@@ -90,8 +149,9 @@ type generator struct {
 type packageState struct {
 	declarations []placedDeclaration
 	environment  string
-	// size is an input, imported is in another package, and embedded is in a JSON file.
-	size, imported, embedded int
+	// size is an input, imported is in another package, and embedded is in a JSON file. The
+	// YAML file has both, and comments of the given number of lines.
+	size, imported, embedded, comments int
 }
 
 type placedDeclaration struct {
@@ -109,6 +169,10 @@ func newGenerator(seed uint64) *generator {
 	if seed%8 == 0 {
 		base = slices.Concat(base, baseApps)
 		g.start = "<appDeclaration>"
+	}
+	if seed%2 == 1 {
+		base = slices.Concat(base, baseTables)
+		g.start = "<tableDeclaration>"
 	}
 	for _, text := range base {
 		g.insert(placedDeclaration{text: text, isBase: true})
@@ -141,7 +205,7 @@ func (g *generator) edit() {
 	i := g.random.IntN(len(s.declarations))
 	chosen := s.declarations[i]
 
-	switch g.random.IntN(14) {
+	switch g.random.IntN(15) {
 	case 0, 1: // move or remove
 		s.declarations = slices.Delete(s.declarations, i, i+1)
 		if chosen.isBase || g.random.IntN(2) == 0 {
@@ -153,8 +217,8 @@ func (g *generator) edit() {
 		s.declarations[i].text = strings.Replace(chosen.text, "{", "{\n", 1)
 	case 5:
 		s.environment = []string{"dev", "prod"}[g.random.IntN(2)]
-	case 6:
-		*[]*int{&s.size, &s.imported, &s.embedded}[g.random.IntN(3)] = g.random.IntN(4)
+	case 6, 7:
+		*[]*int{&s.size, &s.imported, &s.embedded, &s.comments}[g.random.IntN(4)] = g.random.IntN(4)
 	default:
 		g.insert(placedDeclaration{text: g.expand(g.start)})
 	}
@@ -180,7 +244,8 @@ func (s packageState) formatFile(file int) string {
 func (s packageState) buildProgram() lang.Program {
 	files := fstest.MapFS{
 		"cue.mod/module.cue": {Data: []byte(`module: "example.test", language: version: "v0.17.0"`)},
-		"data.json":          {Data: fmt.Appendf(nil, `{"n": %d}`, s.embedded)},
+		"data.json":          {Data: fmt.Appendf(nil, `{"n": %d, "numbers": {"a": 1, "b": %[1]d, "c": 3, "d": 1}}`, s.embedded)},
+		"table.yaml":         {Data: fmt.Appendf(nil, tableFormat, strings.Repeat("# comment\n", s.comments), s.embedded, s.imported)},
 		"lib/lib.cue":        {Data: fmt.Appendf(nil, "package lib\nn: %d\n#Open: {...}\nvalue: {x: n, y: 1, z: 1, sum: 2, tags: {}}\n", s.imported)},
 	}
 	for i := range generatedFiles {
@@ -192,7 +257,7 @@ func (s packageState) buildProgram() lang.Program {
 }
 
 func (s packageState) String() string {
-	text := fmt.Sprintf("env=%s size=%d\n", s.environment, s.size)
+	text := fmt.Sprintf("env=%s size=%d imported=%d embedded=%d comments=%d\n", s.environment, s.size, s.imported, s.embedded, s.comments)
 	for i := range generatedFiles {
 		text += fmt.Sprintf("-- f%d.cue --\n%s", i, s.formatFile(i))
 	}

@@ -28,7 +28,7 @@ func (graphSource) ExposesStruct(member string) bool {
 	return slices.Contains([]string{"documents", "value", "all", "of"}, member)
 }
 
-func (s graphSource) DigestEmbedded(file string) string { return s.loader.embedded[file] }
+func (s graphSource) DigestEmbedded(e ast.Expr) string { return s.loader.embeddedValues[e] }
 
 func (s graphSource) DigestImport(inst *build.Instance) string {
 	if digest, ok := s.imports[inst]; ok {
@@ -37,7 +37,7 @@ func (s graphSource) DigestImport(inst *build.Instance) string {
 
 	identity := fmt.Appendf(nil, "%q", inst.ID())
 	for _, f := range inst.Files {
-		identity = fmt.Appendf(identity, "%q %s %s", f.Filename, lang.Digest(s.ReadText(f.Filename)), s.DigestEmbedded(f.Filename))
+		identity = fmt.Appendf(identity, "%q %s %s", f.Filename, lang.Digest(s.ReadText(f.Filename)), s.loader.embedded[f.Filename])
 	}
 	for _, imported := range inst.Imports {
 		identity = append(identity, s.DigestImport(imported)...)

@@ -77,7 +77,7 @@ func TestSplitObstacles(t *testing.T) {
 	for source, want := range map[string]string{
 		"a: 1\nb: 2\n*{c: 1} | {}":                         "evaluated whole: a.cue:4:1: this embedded",
 		"a: 1\nb: 2\n_m\n_m: {a: _, c: a}":                 "evaluated whole: a.cue:4:1: this embedded",
-		"a: 1\nb: 2\nfor k in [\"c\"] {(k): 1}":            "evaluated in 2 parts: a.cue:4:17: the fields with this dynamic label",
+		"a: 1\nb: 2\nfor k in [\"c\"] {(k): 1}":            "evaluated in 2 parts: a.cue:4:1: the fields that this loop generates are one part",
 		"a: 1\nall: {[string]: {}, b: {}}\nall: *{} | 1":   "evaluated in 2 parts: a.cue:4:6: all is one part, because",
 		"a: #T\nb: 1\n_c: _d.y\n_d: #T\n#T: x: 1":          "evaluated whole: a.cue:4:8: the order of evaluation",
 		"a: 1\nb: 2\n\"e\u0301\": 1\n\"\u00e9\": int":      "evaluated whole: a.cue:4:1: this kind of label",

@@ -3,22 +3,33 @@ package fieldgraph
 import (
 	"cmp"
 	"slices"
+
+	"cuelang.org/go/cue/ast"
 )
 
 // closure collects pieces with all that they can depend on. Only the newest closure of a
 // graph may be added to.
 type closure struct {
 	graph  *Graph
+	extent Extent
 	pieces []*piece
 	// covered are the parts that it has completely.
 	covered []*Part
 	// pending are the fields to add. A chain of references can be too long for recursion.
 	pending []*field
+
+	// members has, for each struct, the members of which the closure has anything.
+	members map[*field][]*field
+	// generated are the members among them that a loop declares.
+	generated []*field
+	runs      []*loopRun
+	// unkeyed is the first lookup that reads all of a large table.
+	unkeyed *Obstacle
 }
 
-func (g *Graph) newClosure() *closure {
+func (g *Graph) newClosure(extent Extent) *closure {
 	g.visit++
-	return &closure{graph: g}
+	return &closure{graph: g, extent: extent, members: map[*field][]*field{}}
 }
 
 // mark reports whether the closure reaches something for the first time.
@@ -38,20 +49,26 @@ func (c *closure) addPart(p *Part) {
 }
 
 func (c *closure) addPending() {
-	for len(c.pending) > 0 {
-		last := len(c.pending) - 1
-		f := c.pending[last]
-		c.pending = c.pending[:last]
-		c.addField(f)
+	for {
+		for len(c.pending) > 0 {
+			last := len(c.pending) - 1
+			f := c.pending[last]
+			c.pending = c.pending[:last]
+			c.addField(f)
+		}
+
+		if !c.addIterations() && len(c.pending) == 0 {
+			return
+		}
 	}
 }
 
-// addRest adds a container without its declared members.
+// addRest adds a container without its declared and generated members.
 func (c *closure) addRest(container *field) {
-	c.addHeaders(container.declarations)
-	c.addHeaders(container.guards)
-	c.addWhole(container.mixins)
-	c.addWhole(container.wildcards)
+	c.addCompleteHeaders(container.declarations)
+	c.addCompleteHeaders(container.guards)
+	c.addMixins(container)
+	c.addWildcards(container)
 	c.addContext(container)
 }
 
@@ -60,22 +77,34 @@ func (c *closure) addField(f *field) {
 		return
 	}
 
+	c.addDeclarations(f)
+	for _, d := range f.declarations {
+		c.bind(d.whole, binding{target: f, origin: d})
+	}
+	c.covered = appendParts(c.covered, f)
+}
+
+// addDeclarations adds a field without the entries that it looks up.
+func (c *closure) addDeclarations(f *field) {
+	if !c.mark(&f.visitedDeclarations) {
+		return
+	}
+
 	c.addWhole(f.declarations)
 	c.addContext(f)
-	c.covered = appendParts(c.covered, f)
 
 	// Every comprehension of a struct can change the order in which the others run, and
 	// with it the order of this field's conjuncts, or whether it is read before it has all.
 	if n := f.countDeferredConjuncts(); n > 1 || n > 0 && c.graph.hasChainedGuards {
 		c.addHeaders(c.graph.root.guards)
-		c.addWhole(c.graph.root.wildcards)
+		c.addWildcards(c.graph.root)
 	}
 }
 
 // findChainedGuards reports whether a comprehension at the top reads what one declares.
 func (g *Graph) findChainedGuards() bool {
-	c := g.newClosure()
-	c.addHeaders(g.root.guards)
+	c := g.newClosure(Referenced)
+	c.addCompleteHeaders(g.root.guards)
 	c.addPending()
 
 	return slices.ContainsFunc(c.pieces, func(p *piece) bool { return !p.isHeader && p.isGuarded() })
@@ -111,20 +140,23 @@ func (c *closure) addContext(f *field) {
 		return
 	}
 
-	c.addWhole(parent.mixins)
-	if f.label.isRegular {
-		c.addWhole(parent.wildcards)
-	}
+	c.graph.expand(parent)
+	c.members[parent] = append(c.members[parent], f)
+	c.addMixins(parent)
 
 	// An incomplete clause or label makes its struct incomplete, and so every selection
 	// from it. At the top, that is an error, which the part for the rest reports.
 	if parent != c.graph.root {
 		c.addHeaders(parent.guards)
-		c.addWhole(parent.wildcards)
+	}
+	if parent != c.graph.root || f.label.isRegular {
+		c.addWildcards(parent)
 	}
 
+	c.bindPatterns(f)
+	c.addGenerators(f)
 	if countGuarded(f.declarations) == len(f.declarations) {
-		c.addHeaders(parent.declarations) // or the parent might not exist
+		c.addParent(f)
 	}
 
 	for _, s := range parent.shapes {
@@ -137,6 +169,79 @@ func (c *closure) addContext(f *field) {
 		}
 	}
 	c.addContext(parent)
+}
+
+// addParent adds enough headers for the struct around a field to exist if it does in the
+// whole package. The iterations that declare the field add their own headers.
+func (c *closure) addParent(f *field) {
+	all := f.parent.declarations
+	i := slices.IndexFunc(all, func(d *declaration) bool { return !d.isGuarded() })
+
+	switch {
+	case c.extent == WholeParts && f.parent != c.graph.root:
+		c.pending = append(c.pending, f.parent) // the error for a missing field names a sibling
+	case i >= 0:
+		c.addHeaders(all[i : i+1])
+	case len(f.generators) > 0:
+		c.addHeaders(all)
+	default:
+		c.addCompleteHeaders(all)
+	}
+}
+
+func (c *closure) addMixins(f *field) {
+	for _, d := range f.mixins {
+		p := c.graph.ensureWhole(d)
+		if p.visited != c.graph.visit {
+			c.addPiece(p)
+			c.bind(p, binding{target: f, origin: d})
+		}
+	}
+}
+
+// addWildcards adds the patterns of a struct, and its dynamic fields with unknown labels.
+func (c *closure) addWildcards(f *field) {
+	c.graph.expand(f)
+
+	for _, d := range f.wildcards {
+		if d.generator != nil {
+			continue
+		}
+
+		p := c.graph.ensureWhole(d)
+		if !c.mark(&p.visitedWildcard) {
+			continue
+		}
+
+		c.addPiece(p)
+		if !f.hasKnownMembers {
+			c.bind(p, binding{})
+		}
+	}
+}
+
+// bindPatterns adds what the patterns of a struct look up for one member.
+func (c *closure) bindPatterns(f *field) {
+	if !f.parent.hasKnownMembers {
+		return
+	}
+
+	for _, d := range f.parent.wildcards {
+		if syntax := d.node.(*ast.Field); isPattern(syntax) && mayMatch(syntax, f.label) {
+			c.bind(c.graph.ensureWhole(d), binding{pattern: syntax, label: f.label.name, target: f, origin: d})
+		}
+	}
+}
+
+func (c *closure) addGenerators(f *field) {
+	if len(f.generators) > 0 {
+		c.generated = append(c.generated, f)
+	}
+
+	for _, it := range f.generators {
+		c.addPiece(c.graph.ensureWhole(it.declaration))
+		c.pending = append(c.pending, it.entry)
+	}
 }
 
 func (c *closure) addMembers(f *field, labels []label) {
@@ -157,6 +262,14 @@ func (c *closure) addHeaders(all []*declaration) {
 	}
 }
 
+// addCompleteHeaders adds headers with all iterations of the loops around them.
+func (c *closure) addCompleteHeaders(all []*declaration) {
+	c.addHeaders(all)
+	for _, d := range all {
+		c.addTables(d)
+	}
+}
+
 func (c *closure) addPiece(p *piece) {
 	if !c.mark(&p.visited) {
 		return
@@ -168,6 +281,20 @@ func (c *closure) addPiece(p *piece) {
 	if p.parent != nil {
 		c.addPiece(c.graph.ensureHeader(p.parent))
 	}
+	c.addToLoops(p)
+
+	// A member without a name stands for the struct itself.
+	for _, table := range p.tables {
+		c.addContext(table.ensureMember(label{}))
+	}
+
+	for _, base := range p.bases {
+		if c.graph.hasLookups(base) {
+			c.addDeclarations(base)
+		} else {
+			c.pending = append(c.pending, base)
+		}
+	}
 }
 
 // sortPieces sorts by position, and outer pieces before those in them.
@@ -176,7 +303,7 @@ func sortPieces(pieces []*piece) {
 		if order := cmp.Or(a.file.index-b.file.index, a.start-b.start); order != 0 {
 			return order
 		}
-		return a.measureDepth() - b.measureDepth()
+		return cmp.Or(slices.Compare(a.order, b.order), a.measureDepth()-b.measureDepth())
 	})
 }
 

@@ -3,6 +3,7 @@ package fieldgraph
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/token"
@@ -17,6 +18,8 @@ type field struct {
 	isExported   bool
 	hasAlias     bool
 	declarations []*declaration
+	// generators are the iterations that declare it, once its parent is expanded.
+	generators []iteration
 	// part is set if the field is a part, or a container with a part for its rest.
 	part *Part
 
@@ -35,7 +38,22 @@ type field struct {
 	// shapes are the struct literals that come from mixins and from the parent's wildcards.
 	shapes []*shape
 
-	visited, visitedContext int
+	// lists are the conjuncts that are lists. isOnlyList means that nothing else gives the
+	// field a structure, and list is set once its items are opened as the declared members.
+	lists      []listLiteral
+	isOnlyList bool
+	list       *ast.ListLit
+
+	// These fields are set by Graph.expand. generated are the members that only loops
+	// declare, and hasKnownMembers means that no other member can exist.
+	isExpanded      bool
+	generated       []*field
+	hasKnownMembers bool
+
+	// These fields cache Graph.hasLookups.
+	isSearched, hasLookups bool
+
+	visited, visitedDeclarations, visitedContext, visitedEntries int
 }
 
 // site is where a declaration stands.
@@ -47,19 +65,50 @@ type site struct {
 	scope ast.Node
 	// parent is the field, comprehension or embedding around it, or nil at the top of a file.
 	parent *declaration
+	// isData means that it is in a file that the package embeds.
+	isData bool
 }
 
-// declaration is an element of a file or struct literal, or an operand of &.
+// declaration is an element of a file, a struct literal or a list, or an operand of &.
 type declaration struct {
 	site
 	node       ast.Node
 	start, end int // offsets
+	// order has the indexes that lead to a declaration in embedded data.
+	order []int
 	// field is what it declares, if it has a static label.
 	field *field
 	// literals are the struct literals that it consists of, once they are opened.
 	literals []*ast.StructLit
+	// list is its list, once the items are opened.
+	list *ast.ListLit
+
+	// These fields are set by Graph.ensureLoop. unkeyed tells why a for clause is not a loop.
+	isAnalyzed bool
+	loop       *loop
+	unkeyed    string
+	// generator is set for a dynamic field if the entries of that loop decide its labels.
+	generator *loop
 
 	whole, header *piece
+}
+
+// findValue returns the value of a field, an item or an operand, and otherwise nil.
+func (d *declaration) findValue() ast.Expr {
+	switch n := d.node.(type) {
+	case *ast.Field:
+		return n.Value
+	case *ast.Comprehension, *ast.Ellipsis:
+		return nil
+	case ast.Expr:
+		return n
+	}
+	return nil
+}
+
+func (d *declaration) isDynamic() bool {
+	f, ok := d.node.(*ast.Field)
+	return ok && isDynamic(f)
 }
 
 func (d *declaration) isGuarded() bool {
@@ -85,6 +134,20 @@ func (f *field) ensureMember(l label) *field {
 	return member
 }
 
+// listMembers returns the members that a declaration or a loop names.
+func (f *field) listMembers() []*field { return slices.Concat(f.declared, f.generated) }
+
+func (f *field) formatPath() string { return strings.TrimPrefix(f.path, ".") }
+
+// hasOnlyPatternShapes reports whether no other value adds members to an opened struct.
+func (f *field) hasOnlyPatternShapes() bool {
+	return !slices.ContainsFunc(f.shapes, func(s *shape) bool { return !s.hasOnlyPatterns() })
+}
+
+func (f *field) addMixin(at site, e ast.Expr) {
+	f.mixins = append(f.mixins, &declaration{site: at, node: e, start: e.Pos().Offset(), end: e.End().Offset()})
+}
+
 func (f *field) obstruct(n ast.Node, reason string) {
 	if f.obstacle == nil {
 		f.obstacle = &Obstacle{n.Pos(), reason}
@@ -104,7 +167,7 @@ func (g *Graph) open(f *field) bool {
 		if syntax.Constraint != token.ILLEGAL || isAliased(syntax) {
 			f.obstruct(syntax, "the field is optional, required or aliased")
 		}
-		g.addConjunct(site{owner: f, file: d.file, parent: d}, syntax.Value)
+		g.addConjunct(site{owner: f, file: d.file, parent: d, isData: d.isData}, syntax.Value)
 	}
 
 	for _, d := range f.parent.wildcards {
@@ -117,6 +180,11 @@ func (g *Graph) open(f *field) bool {
 		for _, w := range s.wildcards {
 			g.inheritShapes(f, w)
 		}
+	}
+
+	if len(f.lists) > 0 {
+		f.isOnlyList = f.obstacle == nil && len(f.declared)+len(f.wildcards)+len(f.guards)+len(f.shapes) == 0
+		f.obstruct(f.lists[0].syntax, "it is a list")
 	}
 	return f.obstacle == nil
 }
@@ -142,12 +210,20 @@ func (g *Graph) addConjunct(at site, e ast.Expr) {
 		return
 	}
 
-	if !at.file.contains(e) {
+	if g.source.DigestEmbedded(e) != "" && isPlainData(e) {
+		at.isData = true
+	}
+	if !at.isData && !at.file.contains(e) {
 		at.owner.obstruct(at.parent.node, "an attribute adds to the struct")
 		return
 	}
-	if literal, ok := e.(*ast.StructLit); ok {
-		g.addLiteral(at, literal)
+
+	switch e := e.(type) {
+	case *ast.StructLit:
+		g.addLiteral(at, e)
+		return
+	case *ast.ListLit:
+		at.owner.lists = append(at.owner.lists, listLiteral{at, e})
 		return
 	}
 
@@ -158,7 +234,7 @@ func (g *Graph) addConjunct(at site, e ast.Expr) {
 	}
 
 	at.owner.shapes = append(at.owner.shapes, shapes...)
-	at.owner.mixins = append(at.owner.mixins, &declaration{site: at, node: e, start: e.Pos().Offset(), end: e.End().Offset()})
+	at.owner.addMixin(at, e)
 }
 
 // splitConjunction returns the operands of &, the inside of parentheses, or nil.
@@ -175,13 +251,20 @@ func splitConjunction(e ast.Expr) []ast.Expr {
 }
 
 func (g *Graph) addLiteral(at site, literal *ast.StructLit) {
+	at.scope = literal
+	at.parent.literals = append(at.parent.literals, literal)
+
+	if at.isData {
+		for i, n := range slices.DeleteFunc(slices.Clone(literal.Elts), isInert) {
+			g.addDeclaration(newDataDeclaration(at, n, i))
+		}
+		return
+	}
+
 	end := at.parent.end
 	if literal.Rbrace.HasAbsPos() {
 		end = literal.Rbrace.Offset()
 	}
-
-	at.scope = literal
-	at.parent.literals = append(at.parent.literals, literal)
 	g.addDeclarations(at, literal.Elts, end)
 }
 

@@ -16,13 +16,15 @@ type Footprint struct {
 	Key [sha256.Size]byte
 	// Covered are the parts that are evaluated completely along with this one.
 	Covered []*Part
+	// Unkeyed names a lookup that makes the part depend on all of a large table. It may be nil.
+	Unkeyed *Obstacle
 
 	pieces []*piece
 }
 
 // Trace returns the footprint of a part.
 func (g *Graph) Trace(p *Part) Footprint {
-	c := g.newClosure()
+	c := g.newClosure(Referenced)
 	c.addPart(p)
 
 	// The order counts: it decides that of the fields in json.Marshal and in a for clause.
@@ -35,12 +37,12 @@ func (g *Graph) Trace(p *Part) Footprint {
 	}
 
 	// A member that is declared is no longer in the rest.
-	if p.IsRest && slices.ContainsFunc(p.field.wildcards, func(d *declaration) bool { return isDynamic(d.node.(*ast.Field)) }) {
-		for _, member := range p.field.declared {
+	if p.IsRest && !p.field.hasKnownMembers {
+		for _, member := range p.field.listMembers() {
 			fmt.Fprintf(h, "%q", member.label)
 		}
 	}
-	return Footprint{Key: [sha256.Size]byte(h.Sum(nil)), Covered: c.covered, pieces: c.pieces}
+	return Footprint{Key: [sha256.Size]byte(h.Sum(nil)), Covered: c.covered, Unkeyed: c.unkeyed, pieces: c.pieces}
 }
 
 // ListLines returns the first line of each span.
@@ -55,7 +57,10 @@ func (f Footprint) ListLines() []int {
 // FindSpan returns the index of the innermost span that has a position, or -1.
 func (f Footprint) FindSpan(filename string, line, column int) int {
 	for i, p := range slices.Backward(f.pieces) {
-		if p.line <= line && p.file.syntax.Filename == filename && p.hasPosition(line, column) {
+		if p.places[place{filename, line, column}] {
+			return i
+		}
+		if !p.isData && p.line <= line && p.file.syntax.Filename == filename && p.hasPosition(line, column) {
 			return i
 		}
 	}
@@ -63,7 +68,7 @@ func (f Footprint) FindSpan(filename string, line, column int) int {
 }
 
 func (p *piece) hasPosition(line, column int) bool {
-	isAt := func(n ast.Node) bool { return n.Pos().Line() == line && n.Pos().Column() == column }
+	isAt := func(n ast.Node) bool { return newPlace(n.Pos()) == place{p.file.syntax.Filename, line, column} }
 	if isAt(p.node) {
 		return true
 	}
@@ -124,7 +129,7 @@ func (g *Graph) AddDependents(parts []*Part) []*Part {
 func (g *Graph) indexUsers() map[*field][]*Part {
 	users := map[*field][]*Part{}
 	for _, p := range g.parts {
-		c := g.newClosure()
+		c := g.newClosure(Referenced)
 		c.addPart(p)
 
 		isSeen := map[*field]bool{}
@@ -135,6 +140,9 @@ func (g *Graph) indexUsers() map[*field][]*Part {
 		used := c.covered
 		for _, piece := range c.pieces {
 			used = append(used, piece.findPart())
+		}
+		for _, member := range c.generated {
+			used = append(used, member.findPart())
 		}
 		for _, other := range used {
 			for f := other.field; !isSeen[f]; f = f.parent {

@@ -18,8 +18,9 @@ import (
 type Source interface {
 	// ReadText returns the text that the offsets of a file refer to.
 	ReadText(file string) []byte
-	// DigestEmbedded identifies the files that a file embeds.
-	DigestEmbedded(file string) string
+	// DigestEmbedded identifies the files that an @embed attribute has put in place of an
+	// expression. It returns "" for all other expressions.
+	DigestEmbedded(ast.Expr) string
 	// DigestImport identifies an imported package and all that it imports.
 	DigestImport(*build.Instance) string
 	// DigestInputs identifies the inputs that an attribute injects, if any.
@@ -46,6 +47,10 @@ type Graph struct {
 	parts            []*Part
 	unsplit          *Obstacle
 	hasChainedGuards bool
+	// allowsLoops lets a comprehension be a loop, and hasLoops means that one is.
+	allowsLoops, hasLoops bool
+	// tables are the fields over which loops generate members.
+	tables []*field
 
 	// visit numbers the traversals, which mark what they have reached with it.
 	visit int
@@ -59,11 +64,22 @@ type file struct {
 
 // New analyzes a complete instance. Pruning may hide its compile errors.
 func New(instance *build.Instance, source Source) (*Graph, *Obstacle) {
+	g, obstacle := analyze(instance, source, true)
+
+	// The order in which chained comprehensions run depends on all that they read.
+	if g != nil && g.hasChainedGuards && g.hasLoops {
+		return analyze(instance, source, false)
+	}
+	return g, obstacle
+}
+
+func analyze(instance *build.Instance, source Source, allowsLoops bool) (*Graph, *Obstacle) {
 	g := &Graph{
-		instance: instance,
-		source:   source,
-		root:     &field{isExported: true, isOpened: true},
-		shapes:   newShapeIndex(),
+		instance:    instance,
+		source:      source,
+		allowsLoops: allowsLoops,
+		root:        &field{isExported: true, isOpened: true},
+		shapes:      newShapeIndex(),
 	}
 
 	for i, syntax := range instance.Files {
@@ -80,6 +96,7 @@ func New(instance *build.Instance, source Source) (*Graph, *Obstacle) {
 		return nil, obstacle
 	}
 
+	g.expand(g.root)
 	g.addParts(g.root)
 	g.hasChainedGuards = g.findChainedGuards()
 	return g, nil

@@ -47,6 +47,27 @@ func unquote(e ast.Expr) (string, bool) {
 	return value, err == nil
 }
 
+// trimFragment returns the text of an interpolation between two of its expressions. It fails
+// for other quotes than a single ", and for escapes.
+func trimFragment(e ast.Expr, isFirst, isLast bool) (string, bool) {
+	fragment, ok := e.(*ast.BasicLit)
+	if !ok {
+		return "", false
+	}
+
+	prefix, suffix := ")", `\(`
+	if isFirst {
+		prefix = `"`
+	}
+	if isLast {
+		suffix = `"`
+	}
+
+	text, hasPrefix := strings.CutPrefix(fragment.Value, prefix)
+	text, hasSuffix := strings.CutSuffix(text, suffix)
+	return text, hasPrefix && hasSuffix && !strings.ContainsAny(text, "\"\\\n")
+}
+
 func (l label) isDefinition() bool {
 	return !l.isRegular && strings.HasPrefix(strings.TrimPrefix(l.name, "_"), "#")
 }
@@ -73,6 +94,28 @@ func unwrapAlias(n ast.Node) ast.Node {
 func isPattern(f *ast.Field) bool {
 	_, ok := unwrapAlias(f.Label).(*ast.ListLit)
 	return ok
+}
+
+// isLabelAlias reports whether a name in the scope of a pattern is the N of [N=string].
+func isLabelAlias(pattern *ast.Field, name *ast.Ident) bool {
+	list, ok := unwrapAlias(pattern.Label).(*ast.ListLit)
+	if !ok || len(list.Elts) != 1 {
+		return false
+	}
+
+	alias, ok := list.Elts[0].(*ast.Alias)
+	return ok && alias.Expr == name.Node
+}
+
+// matchesAll reports whether a field is the pattern [string] or [_].
+func matchesAll(f *ast.Field) bool {
+	list, ok := unwrapAlias(f.Label).(*ast.ListLit)
+	if !ok || len(list.Elts) != 1 {
+		return false
+	}
+
+	name, ok := unwrapAlias(list.Elts[0]).(*ast.Ident)
+	return ok && name.Node == nil && (name.Name == "string" || name.Name == "_")
 }
 
 func isDynamic(f *ast.Field) bool {

@@ -3,7 +3,6 @@ package fieldgraph
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"cuelang.org/go/cue/ast"
 )
@@ -20,8 +19,8 @@ const (
 type Part struct {
 	// Index is its place in Graph.Parts.
 	Index int
-	// IsRest means that the part is a container without its declared members: the fields
-	// with dynamic labels, and the errors of its comprehensions.
+	// IsRest means that the part is a container without its known members: the fields
+	// with other dynamic labels, and the errors of its comprehensions.
 	IsRest bool
 
 	field *field
@@ -37,7 +36,7 @@ func (g *Graph) Unsplit() *Obstacle { return g.unsplit }
 func (p *Part) IsExported() bool { return p.field.isExported }
 
 // String returns the path as CUE writes it.
-func (p *Part) String() string { return cmp.Or(strings.TrimPrefix(p.field.path, "."), "the package") }
+func (p *Part) String() string { return cmp.Or(p.field.formatPath(), "the package") }
 
 // Path returns the labels that lead to the part.
 func (p *Part) Path() (path []string) {
@@ -92,7 +91,7 @@ func appendParts(parts []*Part, f *field) []*Part {
 
 	parts = append(parts, f.part)
 	if f.part.IsRest {
-		for _, member := range f.declared {
+		for _, member := range f.listMembers() {
 			parts = appendParts(parts, member)
 		}
 	}
@@ -101,11 +100,10 @@ func appendParts(parts []*Part, f *field) []*Part {
 
 // findPart returns the part that a declaration is in.
 func (d *declaration) findPart() *Part {
-	f := d.field
-	if f == nil {
-		f = d.owner
-	}
+	return cmp.Or(d.field, d.owner).findPart()
+}
 
+func (f *field) findPart() *Part {
 	for f.part == nil {
 		f = f.parent
 	}
@@ -118,21 +116,21 @@ func (g *Graph) addParts(f *field) {
 
 	f.part.IsRest = f == g.root || g.isContainer(f)
 	if g.unsplit == nil && f.isExported {
-		g.unsplit = f.findGenerated()
+		g.unsplit = g.findUnknownMembers(f)
 	}
 
 	if f.part.IsRest {
-		for _, member := range f.declared {
+		for _, member := range f.listMembers() {
 			g.addParts(member)
 		}
 	}
 }
 
-// findGenerated reports the fields that a comprehension names, whose number is unknown.
-func (f *field) findGenerated() *Obstacle {
+// findUnknownMembers reports the fields that a comprehension names, whose number is unknown.
+func (g *Graph) findUnknownMembers(f *field) *Obstacle {
 	for _, d := range f.wildcards {
-		if d.isGuarded() && isDynamic(d.node.(*ast.Field)) {
-			return &Obstacle{d.node.Pos(), "the fields with this dynamic label are one part"}
+		if d.isGuarded() && d.isDynamic() && d.generator == nil {
+			return g.describeLoop(d)
 		}
 	}
 	return nil
@@ -144,6 +142,11 @@ func (g *Graph) isContainer(f *field) bool {
 	}
 
 	g.open(f)
+	g.expand(f)
+	if len(f.lists) > 0 || slices.ContainsFunc(f.declared, (*field).isInEmbeddedFile) {
+		return false
+	}
+
 	if obstacle := f.findEntryObstacle(); obstacle != nil {
 		// A struct with a definition is one application, unless it is large.
 		isRemarkable := f.countEntries() >= manyEntries || f.obstacle != nil && len(f.wildcards) > 0
@@ -176,10 +179,21 @@ func (f *field) findEntryObstacle() *Obstacle {
 
 // countEntries counts the members that are more than a scalar literal.
 func (f *field) countEntries() (n int) {
-	for _, member := range f.declared {
-		if _, isScalar := member.declarations[0].node.(*ast.Field).Value.(*ast.BasicLit); !isScalar {
+	for _, member := range f.listMembers() {
+		var first *declaration
+		if len(member.declarations) > 0 {
+			first = member.declarations[0]
+		} else {
+			first = member.generators[0].declaration
+		}
+
+		if _, isScalar := first.findValue().(*ast.BasicLit); !isScalar {
 			n++
 		}
 	}
 	return n
+}
+
+func (f *field) isInEmbeddedFile() bool {
+	return slices.ContainsFunc(f.declarations, func(d *declaration) bool { return d.isData })
 }

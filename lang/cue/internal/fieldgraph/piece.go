@@ -22,17 +22,36 @@ type piece struct {
 	lets    []*declaration
 	aliases []*ast.Field
 
-	visited int
+	// lookups are its references with a computed index, and bases are the fields that it is
+	// unified with. What they read depends on a binding.
+	lookups []lookup
+	bases   []*field
+	// tables are the fields that it indexes or ranges over, which must exist.
+	tables []*field
+	// conjuncts are the expressions that make up its value.
+	conjuncts []ast.Node
+
+	// places are the positions in a piece of embedded data.
+	places map[place]bool
+
+	visited, visitedWildcard int
 }
 
 func (g *Graph) ensureWhole(d *declaration) *piece {
-	if d.whole == nil {
-		s := g.newScanner(&piece{declaration: d})
-		s.addText("whole")
-		s.addText(string(d.file.text[d.start:d.end]))
-		ast.Walk(d.node, s.scan, nil)
-		d.whole = s.finish()
+	if d.whole != nil {
+		return d.whole
 	}
+
+	s := g.newScanner(&piece{declaration: d})
+	s.addText("whole")
+	if d.isData {
+		s.addData(d.node)
+	} else {
+		s.addText(string(d.file.text[d.start:d.end]))
+		s.scanWhole()
+	}
+
+	d.whole = s.finish()
 	return d.whole
 }
 
@@ -44,15 +63,16 @@ func (g *Graph) ensureHeader(d *declaration) *piece {
 	s := g.newScanner(&piece{declaration: d, isHeader: true})
 	s.addText("header")
 	for _, literal := range d.literals {
-		s.addNumber(literal.Pos().Line() - d.node.Pos().Line())
-		s.addNumber(literal.Pos().Column())
+		s.addLiteralPosition(literal)
 	}
 
-	s.addText(string(d.file.text[d.start:d.findValueOffset()]))
+	if d.isData {
+		s.addData(d.node.(*ast.Field).Label)
+	} else {
+		s.addText(string(d.file.text[d.start:d.findValueOffset()]))
+	}
 	if n, ok := d.node.(*ast.Comprehension); ok {
-		for _, clause := range n.Clauses {
-			ast.Walk(clause, s.scan, nil)
-		}
+		s.scanClauses(n)
 	}
 
 	d.header = s.finish()
@@ -64,12 +84,13 @@ type scanner struct {
 	graph    *Graph
 	piece    *piece
 	identity []byte
+	// isInPatternLabel is set for the part of a pattern that is evaluated without a member.
+	isInPatternLabel bool
 }
 
 func (g *Graph) newScanner(p *piece) *scanner {
 	s := &scanner{graph: g, piece: p, identity: make([]byte, 0, 512)}
 	s.addText(p.file.syntax.Filename)
-	s.addText(g.source.DigestEmbedded(p.file.syntax.Filename))
 	s.addText(p.owner.path)
 	s.addNumber(p.node.Pos().Column())
 
@@ -94,47 +115,85 @@ func (s *scanner) finish() *piece {
 	return s.piece
 }
 
+func (s *scanner) addLiteralPosition(literal *ast.StructLit) {
+	at := newPlace(literal.Pos())
+	switch {
+	case s.piece.isData:
+		s.addDataNode(literal)
+	case s.piece.file.contains(literal):
+		s.addNumber(at.line - s.piece.node.Pos().Line())
+		s.addNumber(at.column)
+	default:
+		// The top of an embedded file does not move with the attribute.
+		s.addText(at.filename)
+		s.addNumber(at.line)
+		s.addNumber(at.column)
+	}
+}
+
+func (s *scanner) scanWhole() {
+	p := s.piece
+	if value := p.findValue(); value != nil {
+		p.conjuncts = appendConjuncts(nil, value)
+	}
+
+	f, ok := p.node.(*ast.Field)
+	if !ok || !isPattern(f) {
+		ast.Walk(p.node, s.scan, nil)
+		return
+	}
+
+	s.isInPatternLabel = true
+	ast.Walk(f.Label, s.scan, nil)
+	s.isInPatternLabel = false
+	ast.Walk(f.Value, s.scan, nil)
+}
+
 func (s *scanner) scan(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.Attribute:
 		s.addText(s.graph.source.DigestInputs(n))
+
 	case ast.Expr:
-		if name, selectors := splitReference(n); name != nil {
-			s.addReference(name, selectors)
+		if digest := s.graph.source.DigestEmbedded(n); digest != "" {
+			s.addText(digest)
+			return false
+		}
+
+		if name, steps := splitReference(n); name != nil {
+			s.addReference(name, steps, slices.Contains(s.piece.conjuncts, ast.Node(n)))
+			s.scanKeys(steps)
 			return false
 		}
 	}
 	return true
 }
 
-// splitReference takes apart an expression such as a.b["c"]. It returns nil for others.
-func splitReference(e ast.Expr) (*ast.Ident, []label) {
-	var operand ast.Expr
-	var selector ast.Node
-
-	switch e := e.(type) {
-	case *ast.Ident:
-		return e, nil
-	case *ast.SelectorExpr:
-		operand = e.X
-		selector = e.Sel
-	case *ast.IndexExpr:
-		if text, ok := e.Index.(*ast.BasicLit); ok {
-			operand = e.X
-			selector = text
+func (s *scanner) scanKeys(steps []step) {
+	for _, step := range steps {
+		if step.key != nil {
+			ast.Walk(step.key, s.scan, nil)
 		}
 	}
-
-	l, ok := parseLabel(selector)
-	if !ok {
-		return nil, nil
-	}
-
-	name, selectors := splitReference(operand)
-	return name, append(selectors, l)
 }
 
-func (s *scanner) addReference(name *ast.Ident, selectors []label) {
+// scanClauses scans a comprehension. The closure decides which entries a loop depends on.
+func (s *scanner) scanClauses(n *ast.Comprehension) {
+	clauses := n.Clauses
+	if l := s.graph.ensureLoop(s.piece.declaration); l != nil {
+		_, steps := splitReference(l.clause.Source)
+		s.addText(l.table.path)
+		s.scanKeys(steps)
+		s.piece.tables = append(s.piece.tables, l.table)
+		clauses = clauses[1:]
+	}
+
+	for _, clause := range clauses {
+		ast.Walk(clause, s.scan, nil)
+	}
+}
+
+func (s *scanner) addReference(name *ast.Ident, steps []step, isConjunct bool) {
 	if spec, ok := name.Node.(*ast.ImportSpec); ok {
 		s.addText(name.Name + spec.Path.Value)
 		if imported := findImport(name, s.graph.instance); imported != nil {
@@ -143,7 +202,8 @@ func (s *scanner) addReference(name *ast.Ident, selectors []label) {
 		return
 	}
 
-	owner := s.findOwner(name)
+	p := s.piece
+	owner := s.graph.findOwner(p.declaration, name)
 	if owner == nil {
 		return
 	}
@@ -152,39 +212,21 @@ func (s *scanner) addReference(name *ast.Ident, selectors []label) {
 	l := newIdentLabel(name.Name)
 	switch target := name.Node.(type) {
 	case *ast.LetClause:
-		s.piece.lets = append(s.piece.lets, owner.lets[target])
+		p.lets = append(p.lets, owner.lets[target])
 		return
 	case *ast.Field:
-		s.piece.aliases = append(s.piece.aliases, target)
+		p.aliases = append(p.aliases, target)
 		l, _ = parseLabel(target.Label)
 	}
 
-	f := owner.ensureMember(l)
-	for _, selector := range selectors {
-		if !s.graph.open(f) {
-			break
-		}
-		f = f.ensureMember(selector)
+	f, remaining := s.graph.descend(owner.ensureMember(l), steps, binding{})
+	switch {
+	case len(remaining) > 0 && f.obstacle == nil && !s.isInPatternLabel:
+		p.lookups = append(p.lookups, lookup{f, remaining})
+		p.tables = append(p.tables, f)
+	case len(remaining) == 0 && isConjunct:
+		p.bases = append(p.bases, f)
+	default:
+		p.fields = append(p.fields, f)
 	}
-	s.piece.fields = append(s.piece.fields, f)
-}
-
-// findOwner returns the struct around the piece that declares a name. It returns nil for
-// labels, predeclared names, loop variables and names that the piece declares itself.
-func (s *scanner) findOwner(name *ast.Ident) *field {
-	if name.Scope == nil {
-		// Only the compiler resolves an aliased field of another file.
-		f := s.graph.root.members[newIdentLabel(name.Name)]
-		if f != nil && f.hasAlias {
-			return s.graph.root
-		}
-		return nil
-	}
-
-	for d := s.piece.declaration; d != nil; d = d.parent {
-		if d.scope == name.Scope {
-			return d.owner
-		}
-	}
-	return nil
 }

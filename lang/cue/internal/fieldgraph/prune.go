@@ -13,7 +13,7 @@ const (
 	// Referenced keeps only the members that they need. What remains of such a part may be
 	// incomplete, or even have an error that the whole part does not.
 	Referenced Extent = iota
-	// WholeParts keeps each part completely or not at all.
+	// WholeParts keeps each part, table and loop completely or not at all.
 	WholeParts
 )
 
@@ -30,14 +30,12 @@ type Pruned struct {
 // Prune removes from the syntax trees all that some parts cannot depend on. The graph must
 // not be used until Restore is called. Imports stay, even if nothing uses them any more.
 func (g *Graph) Prune(wanted []*Part, extent Extent) *Pruned {
-	c := g.newClosure()
+	c := g.newClosure(extent)
 	for _, p := range wanted {
 		c.addPart(p)
 	}
-	for i := 0; extent == WholeParts && i < len(c.pieces); i++ {
-		if p := c.pieces[i].findPart(); !p.IsRest {
-			c.addPart(p)
-		}
+	if extent == WholeParts {
+		c.completeParts()
 	}
 
 	isKept := map[ast.Node]bool{}
@@ -68,9 +66,30 @@ func (g *Graph) Prune(wanted []*Part, extent Extent) *Pruned {
 			for _, literal := range p.literals {
 				pruned.filter(&literal.Elts, isKept)
 			}
+			if p.list != nil {
+				pruned.filterItems(p.list, isKept)
+			}
 		}
 	}
 	return pruned
+}
+
+// completeParts adds each part of which the closure has anything.
+func (c *closure) completeParts() {
+	for pieces, members := 0, 0; pieces < len(c.pieces) || members < len(c.generated); {
+		var p *Part
+		if pieces < len(c.pieces) {
+			p = c.pieces[pieces].findPart()
+			pieces++
+		} else {
+			p = c.generated[members].findPart()
+			members++
+		}
+
+		if !p.IsRest {
+			c.addPart(p)
+		}
+	}
 }
 
 // hasWhole reports whether the closure has all of a declaration, or of one around it.
@@ -87,6 +106,12 @@ func (p *Pruned) filter(declarations *[]ast.Decl, isKept map[ast.Node]bool) {
 	all := *declarations
 	*declarations = slices.DeleteFunc(slices.Clone(all), func(d ast.Decl) bool { return !isKept[d] && !isInert(d) })
 	p.undo = append(p.undo, func() { *declarations = all })
+}
+
+func (p *Pruned) filterItems(list *ast.ListLit, isKept map[ast.Node]bool) {
+	all := list.Elts
+	list.Elts = slices.DeleteFunc(slices.Clone(all), func(item ast.Expr) bool { return !isKept[item] })
+	p.undo = append(p.undo, func() { list.Elts = all })
 }
 
 // removeUnusedAlias prevents the compiler's error about an alias whose users are pruned.
