@@ -34,8 +34,8 @@ type meter struct {
 
 	// Of values, by their pointers: those visited, those that references went
 	// through, and what they were unified from.
-	seen, passed map[any]bool
-	known        map[any]unified
+	seen, passed map[coreNode]bool
+	known        map[coreNode]unified
 	// defaults are those of the disjunctions of the field that is being matched.
 	defaults map[ast.Node]cue.Value
 	budget   int
@@ -87,7 +87,7 @@ type arm struct {
 func newMeter() *meter {
 	return &meter{
 		arms: map[ast.Node]*arm{}, structs: map[*ast.StructLit]*structure{}, tops: map[string]*structure{},
-		seen: map[any]bool{}, passed: map[any]bool{}, known: map[any]unified{}, budget: maxVisits,
+		seen: map[coreNode]bool{}, passed: map[coreNode]bool{}, known: map[coreNode]unified{}, budget: maxVisits,
 	}
 }
 

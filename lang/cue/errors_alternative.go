@@ -45,7 +45,7 @@ func (e located) findVertex(up int) (vertex, bool) {
 // locateErrors lists the errors in v, which may be the zero value.
 func (l *loader) locateErrors(err error, v cue.Value) (all []located) {
 	var root vertex
-	if v.Core().V != nil {
+	if findNode(v) != nil {
 		root = newVertex(v)
 	}
 
@@ -115,7 +115,7 @@ func listIntendedErrors(e located) (intended []located) {
 		selected = selected.Unify(best)
 	}
 
-	own := len(selected.Core().V.Path())
+	own := measureDepth(selected)
 	for _, inner := range cueerrors.Errors(selected.Validate()) {
 		if len(inner.Path()) < own {
 			return nil

@@ -100,7 +100,7 @@ func mentionsPosition(d diag.Diagnostic, pos diag.Position) bool {
 
 // findApp returns the outermost app on a path, or the one whose document is on it.
 func findApp(root cue.Value, path []string) (app vertex, isDerived bool) {
-	if root.Core().V == nil {
+	if findNode(root) == nil {
 		return app, false
 	}
 
@@ -130,7 +130,7 @@ func findApp(root cue.Value, path []string) (app vertex, isDerived bool) {
 // findIncompleteOwner returns the app of the first incomplete document, for an error whose
 // path is relative to a let clause of the library.
 func findIncompleteOwner(root cue.Value) (app vertex) {
-	if root.Core().V == nil {
+	if findNode(root) == nil {
 		return app
 	}
 
@@ -369,7 +369,7 @@ func findLiteralPosition(v cue.Value) diag.Position {
 	if v.Kind()&scalarKinds == 0 {
 		return diag.Position{}
 	}
-	if source := v.Core().V.DerefValue().Value().Source(); source != nil {
+	if source := findScalarSource(v); source != nil {
 		return position(source.Pos())
 	}
 	return diag.Position{}

@@ -104,7 +104,7 @@ type tracer struct {
 	// failed is whether the evaluator failed to take a value apart.
 	failed bool
 	// stack is the values being explained, which references may lead back to.
-	stack []any
+	stack []coreNode
 	// told is the references that bring something in, and the conditions, which
 	// are told once.
 	told map[ast.Node]bool
@@ -169,7 +169,7 @@ func exported(v cue.Value) (lang.Value, bool) {
 
 // trace explains a value: what it was unified from, those first that give it.
 func (t *tracer) trace(v cue.Value, depth int) {
-	key := any(v.Core().V)
+	key := findNode(v)
 	t.left--
 	if depth > maxTraceDepth || t.left < 0 {
 		t.gap = "the trace depth limit was reached"
@@ -180,7 +180,7 @@ func (t *tracer) trace(v cue.Value, depth int) {
 	}
 	t.stack = append(t.stack, key)
 	near := t.near
-	if t.root.LookupPath(v.Path()).Core().V == v.Core().V {
+	if findNode(t.root.LookupPath(v.Path())) == findNode(v) {
 		t.near = v
 	}
 	defer func() { t.stack, t.near = t.stack[:len(t.stack)-1], near }()

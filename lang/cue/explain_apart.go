@@ -81,7 +81,7 @@ func (t *tracer) conjuncts(v cue.Value) []conjunct {
 // a value, for all explanations of a program. It has panicked when what is around
 // a value was taken apart before; then the value is told as a whole.
 func (t *tracer) apart(v cue.Value) (op cue.Op, parts []cue.Value) {
-	key := valueKey{v.Core().V, v.Path().String()}
+	key := valueKey{findNode(v), v.Path().String()}
 	if known, ok := t.src.apart[key]; ok {
 		t.failed = t.failed || known.failed
 		return known.op, known.parts

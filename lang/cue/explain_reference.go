@@ -5,6 +5,7 @@ import (
 
 	"cuelang.org/go/cue"
 	"cuelang.org/go/cue/ast"
+	"cuelang.org/go/cue/cuecontext"
 
 	"github.com/writ-dev/writ/lang"
 )
@@ -34,7 +35,7 @@ func (t *tracer) reference(c conjunct, depth int) {
 		t.add(s, c.value)
 	}
 	t.picks(c.expr, depth+1)
-	if to := cue.Dereference(c.value); to.Exists() && to.Core().V != c.value.Core().V {
+	if to := cue.Dereference(c.value); to.Exists() && findNode(to) != findNode(c.value) {
 		t.trace(to, depth+1)
 		return
 	}
@@ -117,14 +118,15 @@ func (t *tracer) names(e ast.Expr, depth int) {
 		switch x := n.(type) {
 		case *ast.StructLit, *ast.Comprehension, *ast.Field:
 			return false
-		case *ast.SelectorExpr, *ast.Ident:
+		case *ast.SelectorExpr, *ast.IndexExpr, *ast.Ident:
 			first := len(t.steps)
-			if v := t.lookup(x.(ast.Expr)); v.Exists() && v.Core().V != t.near.Core().V {
+			if v := t.lookup(x.(ast.Expr)); v.Exists() && findNode(v) != findNode(t.near) {
 				t.trace(v, depth)
 			}
 			if len(t.steps) > first && t.steps[first].Effect == lang.Gives {
 				t.steps[first].Effect = lang.Uses
 			}
+			t.picks(x.(ast.Expr), depth)
 			return false
 		}
 		return true
@@ -145,6 +147,8 @@ func (t *tracer) lookup(e ast.Expr) cue.Value {
 			return cue.Value{}
 		}
 		return on.LookupPath(cue.MakePath(cue.Str(name)))
+	case *ast.IndexExpr:
+		return t.lookupEntry(x)
 	case *ast.Ident:
 		field := t.src.fieldOf(x)
 		if field == nil {
@@ -167,6 +171,30 @@ func (t *tracer) lookup(e ast.Expr) cue.Value {
 		return t.lookupAnonymous(field)
 	}
 	return cue.Value{}
+}
+
+// lookupEntry finds the one entry that an index reads. The other entries do not explain it,
+// and a pruned package lacks them.
+func (t *tracer) lookupEntry(e *ast.IndexExpr) cue.Value {
+	table := t.lookup(e.X)
+	if !table.Exists() {
+		return cue.Value{}
+	}
+
+	key := t.lookup(e.Index)
+	if literal, ok := e.Index.(*ast.BasicLit); ok {
+		key = cuecontext.New().BuildExpr(literal)
+	}
+	if !key.Exists() {
+		return cue.Value{}
+	}
+
+	key, _ = key.Default()
+	selector, ok := quoteIndex(key)
+	if !ok {
+		return cue.Value{}
+	}
+	return table.LookupPath(cue.MakePath(selector))
 }
 
 // lookupAnonymous finds a field of a struct that exists only in an expression
@@ -261,7 +289,7 @@ func (t *tracer) disjunction(c conjunct, arms []ast.Expr, depth int) {
 	chosen, _ := c.of.Default()
 	byDefault := false
 	for _, e := range arms {
-		if !t.src.marked[e] {
+		if !t.src.isMarked(e) {
 			continue
 		}
 		d := c
@@ -294,7 +322,7 @@ func (t *tracer) disjunction(c conjunct, arms []ast.Expr, depth int) {
 	text := c.expr
 	for _, e := range arms {
 		v, ok := values[unparenNode(e)]
-		if !t.src.marked[e] && ok && v.Err() == nil && v.Unify(chosen).Validate() == nil {
+		if !t.src.isMarked(e) && ok && v.Err() == nil && v.Unify(chosen).Validate() == nil {
 			text, s.Pos = e, position(unparen(e).Pos())
 			break
 		}
@@ -311,7 +339,7 @@ func (t *tracer) disjunction(c conjunct, arms []ast.Expr, depth int) {
 // origin explains what the expression e, which gave v, was made of.
 func (t *tracer) origin(v cue.Value, e ast.Expr, depth int) {
 	to := dereference(v)
-	if !to.Exists() || to.Core().V == v.Core().V {
+	if !to.Exists() || findNode(to) == findNode(v) {
 		t.operands(v, e, depth)
 		return
 	}

@@ -1,6 +1,8 @@
 package cue
 
 import (
+	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -16,9 +18,11 @@ import (
 // sources knows the syntax trees of a program: what each node is in, and where
 // names are declared.
 type sources struct {
-	loader  *loader
-	files   []*ast.File // sorted by name
-	parents map[ast.Node]ast.Node
+	loader *loader
+	files  []*ast.File // sorted by name
+	// unindexed are the files, by name, that parents and marked do not cover yet.
+	unindexed map[string]*ast.File
+	parents   map[ast.Node]ast.Node
 	// marked are the alternatives with a "*".
 	marked map[ast.Expr]bool
 	// apart is values with what they were unified from.
@@ -28,7 +32,7 @@ type sources struct {
 // valueKey is a value of a program: the evaluator's own pointer to it, which is
 // shared by places that have the same, and the path it was found by.
 type valueKey struct {
-	value any
+	value coreNode
 	path  string
 }
 
@@ -40,32 +44,76 @@ type taken struct {
 }
 
 func newSources(l *loader) *sources {
-	s := &sources{loader: l, parents: map[ast.Node]ast.Node{}, marked: map[ast.Expr]bool{}, apart: map[valueKey]taken{}}
-	s.files = l.listEvaluatedFiles()
+	s := &sources{
+		loader:    l,
+		files:     l.listEvaluatedFiles(),
+		unindexed: map[string]*ast.File{},
+		parents:   map[ast.Node]ast.Node{},
+		marked:    map[ast.Expr]bool{},
+		apart:     map[valueKey]taken{},
+	}
+
 	for _, f := range s.files {
-		var stack []ast.Node
-		ast.Walk(f, func(n ast.Node) bool {
-			if len(stack) > 0 {
-				s.parents[n] = stack[len(stack)-1]
-			}
-			if u, ok := n.(*ast.UnaryExpr); ok && u.Op == token.MUL {
-				s.marked[u.X] = true
-				// alternatives drops the mark, and what is in parentheses below it.
-				for _, e := range alternatives(u.X) {
-					s.marked[e] = true
-				}
-			}
-			stack = append(stack, n)
-			return true
-		}, func(ast.Node) { stack = stack[:len(stack)-1] })
+		// Inputs and embedded files add nodes whose position does not name their file.
+		if l.embeds[f.Filename] || l.inputs.hasTags(f) {
+			s.indexFile(f)
+		} else {
+			s.unindexed[f.Filename] = f
+		}
 	}
 	return s
+}
+
+// findParent returns the node that n is in, or nil.
+func (s *sources) findParent(n ast.Node) ast.Node {
+	if _, ok := s.parents[n]; !ok {
+		s.indexFileOf(n)
+	}
+	return s.parents[n]
+}
+
+func (s *sources) isMarked(e ast.Expr) bool {
+	s.indexFileOf(e)
+	return s.marked[e]
+}
+
+func (s *sources) indexFileOf(n ast.Node) {
+	if field, isField := n.(*ast.Field); n == nil || isField && field == nil {
+		return
+	}
+
+	name := n.Pos().Filename()
+	if f := s.unindexed[name]; f != nil {
+		delete(s.unindexed, name)
+		s.indexFile(f)
+	}
+}
+
+func (s *sources) indexFile(f *ast.File) {
+	var stack []ast.Node
+	enter := func(n ast.Node) bool {
+		if len(stack) > 0 {
+			s.parents[n] = stack[len(stack)-1]
+		}
+
+		if u, ok := n.(*ast.UnaryExpr); ok && u.Op == token.MUL {
+			s.marked[u.X] = true
+			// alternatives drops the mark, and what is in parentheses below it.
+			for _, e := range alternatives(u.X) {
+				s.marked[e] = true
+			}
+		}
+
+		stack = append(stack, n)
+		return true
+	}
+	ast.Walk(f, enter, func(ast.Node) { stack = stack[:len(stack)-1] })
 }
 
 // outer yields what a node is in, the nearest first.
 func (s *sources) outer(n ast.Node) func(func(ast.Node) bool) {
 	return func(yield func(ast.Node) bool) {
-		for p := s.parents[n]; p != nil; p = s.parents[p] {
+		for p := s.findParent(n); p != nil; p = s.findParent(p) {
 			if !yield(p) {
 				return
 			}
@@ -103,7 +151,7 @@ func (s *sources) fieldOf(ident *ast.Ident) *ast.Field {
 	case nil:
 		return s.topField(s.fileOf(ident), ident.Name)
 	default:
-		for p := s.parents[n]; p != nil; p = s.parents[p] {
+		for p := s.findParent(n); p != nil; p = s.findParent(p) {
 			switch x := p.(type) {
 			case *ast.Field:
 				if unparenNode(x.Value) == unparenNode(n) {
@@ -145,8 +193,19 @@ func (s *sources) topField(of *ast.File, name string) *ast.Field {
 }
 
 func (l *loader) listEvaluatedFiles() []*ast.File {
+	// l.files lacks the packages that are kept from earlier programs.
+	byName := maps.Clone(l.files)
+	for _, inst := range l.imported {
+		if inst == nil {
+			continue
+		}
+		for _, f := range inst.Files {
+			byName[f.Filename] = cmp.Or(byName[f.Filename], f)
+		}
+	}
+
 	var files []*ast.File
-	for _, f := range l.files {
+	for _, f := range byName {
 		if !l.isPruned[f] {
 			files = append(files, f)
 		}
@@ -170,7 +229,7 @@ func (s *sources) isLet(ident *ast.Ident) *ast.LetClause {
 		return let
 	}
 	if n, ok := ident.Node.(*ast.Ident); ok {
-		let, _ := s.parents[n].(*ast.LetClause)
+		let, _ := s.findParent(n).(*ast.LetClause)
 		return let
 	}
 	return nil
@@ -182,12 +241,12 @@ func (s *sources) isLabel(ident *ast.Ident) bool {
 		return false
 	}
 	for n := ident.Node; ; {
-		p := s.parents[n]
+		p := s.findParent(n)
 		switch x := p.(type) {
 		case *ast.Alias:
 			n = x
 		case *ast.ListLit:
-			f, ok := s.parents[x].(*ast.Field)
+			f, ok := s.findParent(x).(*ast.Field)
 			return ok && f.Label == ast.Label(x)
 		default:
 			return false
@@ -201,7 +260,7 @@ func (s *sources) clauseOf(ident *ast.Ident) *ast.ForClause {
 	if !ok {
 		return nil
 	}
-	clause, _ := s.parents[n].(*ast.ForClause)
+	clause, _ := s.findParent(n).(*ast.ForClause)
 	return clause
 }
 
@@ -209,7 +268,7 @@ func (s *sources) clauseOf(ident *ast.Ident) *ast.ForClause {
 // struct that declares a field. It is false when there is something between
 // whose place in a value is not known.
 func (s *sources) levels(ident *ast.Ident, f *ast.Field) (int, bool) {
-	scope := s.parents[f]
+	scope := s.findParent(f)
 	levels := 0
 	for p := range s.outer(ident) {
 		if p == scope {

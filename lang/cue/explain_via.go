@@ -27,12 +27,12 @@ func (t *tracer) via(c conjunct, depth int) {
 		if !around.Exists() {
 			return // the value is not in the program's tree
 		}
-		parts := t.conjuncts(around)
-		if slices.ContainsFunc(parts, func(p conjunct) bool { return t.src.contains(p.expr, c.field) }) {
+		parts := listOperands(around)
+		if slices.ContainsFunc(parts, func(e ast.Expr) bool { return t.src.contains(e, c.field) }) {
 			continue
 		}
-		for _, p := range parts {
-			chain := t.src.chain(p.expr, c.field, 0)
+		for _, e := range parts {
+			chain := t.src.chain(e, c.field, 0)
 			if chain != nil && t.told[chain[0]] {
 				return
 			}
@@ -47,9 +47,21 @@ func (t *tracer) via(c conjunct, depth int) {
 	}
 }
 
+// listOperands returns the expressions that v was unified from. Unlike tracer.conjuncts, it
+// evaluates none of them, which near the root would repeat most of the program.
+func listOperands(v cue.Value) []ast.Expr {
+	var all []ast.Expr
+	for n := range listExpressions(v) {
+		if e, ok := n.(ast.Expr); ok {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
 // contains reports whether a node is inside of another, or is it.
 func (s *sources) contains(outer, n ast.Node) bool {
-	for ; n != nil; n = s.parents[n] {
+	for ; n != nil; n = s.findParent(n) {
 		if n == outer {
 			return true
 		}

@@ -28,7 +28,7 @@ func (l *loader) expression(c *cue.Context, v cue.Value, p *build.Instance) (*la
 	}
 	if err != nil {
 		// Of a program that does not compile, no field is there.
-		if whole := v.Err(); whole != nil && len(v.Core().V.Arcs) == 0 {
+		if whole := v.Err(); whole != nil && countArcs(v) == 0 {
 			return nil, l.diagnoseIn(whole, v)
 		}
 		if l.program.Expression[0] == '.' {

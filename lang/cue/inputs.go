@@ -154,6 +154,13 @@ func (in *inputs) inject(files []*ast.File) error {
 	return problems.Err()
 }
 
+// hasTags reports whether a file of the program's own package has a tag.
+func (in *inputs) hasTags(f *ast.File) bool {
+	return slices.ContainsFunc(in.attributes, func(a fieldAttribute) bool {
+		return a.Name() == "tag" && a.Pos().Filename() == f.Filename
+	})
+}
+
 // listUnknown returns the inputs that the program must have, but does not declare.
 func (in *inputs) listUnknown() (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(in.must)) {

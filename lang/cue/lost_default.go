@@ -160,7 +160,7 @@ func (v vertex) includes(part vertex) bool {
 		got, _ := v.toValue().Default()
 		return got.Equals(want)
 	}
-	if unwrapNode(v.resolve().node).Kind()&want.IncompleteKind() == 0 {
+	if v.resolve().kind()&want.IncompleteKind() == 0 {
 		return false
 	}
 

@@ -125,7 +125,7 @@ func isDeclarationOf(app vertex, nodes []ast.Node) bool {
 		if outer.isDefinition() {
 			return false
 		}
-		if unwrapNode(outer.node).Label != 0 && !outer.isItem() {
+		if outer.hasLabel() && !outer.isItem() {
 			actual = append(actual, outer.name())
 		}
 	}

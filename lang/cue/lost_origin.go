@@ -132,7 +132,7 @@ func (x *referenceIndex) listHolders(o option, declared []diag.Position) (names 
 	}
 
 	for outer := range o.parent.ancestors() {
-		if unwrapNode(outer.node).Label != 0 {
+		if outer.hasLabel() {
 			names = append(names, outer.name())
 		}
 	}

@@ -58,8 +58,7 @@ func (x *referenceIndex) isRead(o option) bool {
 	}
 
 	name := o.name()
-	isTopLevel := unwrapNode(o.parent.node).Parent == nil
-	if isTopLevel && x.unresolved[name] {
+	if o.parent.isRoot() && x.unresolved[name] {
 		return true
 	}
 

@@ -24,24 +24,12 @@ func checkResolved(o option, steps []vertex) diag.List {
 		Message: formatOption(steps) + " has no concrete value, and reaches no document",
 		Hint:    "give the option a value, or remove it",
 	}
-	if failure := unwrapNode(o.node).DerefValue().Bottom(); failure != nil && failure.Err != nil {
-		if _, name, ok := strings.Cut(failure.Err.Error(), undefinedField); ok {
-			d.Notes = []diag.Note{{Pos: position(failure.Err.Position()), Text: undefinedField + name}}
+	if failure := o.findError(); failure != nil {
+		if _, name, ok := strings.Cut(failure.Error(), undefinedField); ok {
+			d.Notes = []diag.Note{{Pos: position(failure.Position()), Text: undefinedField + name}}
 		}
 	}
 	return diag.List{d}
-}
-
-// isUnresolved reports whether v itself, and not only a field of it, is incomplete.
-func (v vertex) isUnresolved() bool {
-	node := unwrapNode(v.node).DerefValue()
-	if node.BaseValue == nil {
-		return false
-	}
-	if failure := node.Bottom(); failure != nil {
-		return !failure.ChildError
-	}
-	return !node.Default().IsConcrete()
 }
 
 // mayBeOmitted reports whether the library renders without the option at a path.

@@ -55,7 +55,7 @@ func (m *meter) visit(v cue.Value, depth int) {
 	whole := v
 	v, _ = v.Default()
 	// Only a pointer tells values apart that have no path.
-	key := any(v.Core().V)
+	key := findNode(v)
 	if m.seen[key] || m.budget <= 0 || depth > lang.MaxDepth {
 		return
 	}
@@ -95,7 +95,7 @@ type unified struct {
 // marked is what a value was unified from. It is kept, since many references
 // may be to one value, and one value may have thousands of parts.
 func (m *meter) marked(v cue.Value) unified {
-	key := any(v.Core().V)
+	key := findNode(v)
 	if u, ok := m.known[key]; ok {
 		return u
 	}
@@ -312,7 +312,7 @@ func (m *meter) follow(v, of cue.Value, depth int) {
 	}
 	m.budget--
 	// Expr evaluates the operands again, so it is for those that have no name.
-	if to := cue.Dereference(v); to.Core().V != v.Core().V && !anonymous(expression(v)) && !indexed(expression(v)) {
+	if to := cue.Dereference(v); findNode(to) != findNode(v) && !anonymous(expression(v)) && !indexed(expression(v)) {
 		m.refer(v, to, of, depth)
 		return
 	}
@@ -367,10 +367,10 @@ func (m *meter) refer(v, to, of cue.Value, depth int) {
 	}
 	// Of a template, and of what is unified into a struct, the parts that count
 	// show up in the result.
-	if !(of.Exists() && composite(of)) && !m.seen[any(to.Core().V)] && valid(to) == nil {
+	if !(of.Exists() && composite(of)) && !m.seen[findNode(to)] && valid(to) == nil {
 		m.visit(to, depth)
 	}
-	if to.Core().V != v.Core().V {
+	if findNode(to) != findNode(v) {
 		m.follow(to, of, depth+1)
 	}
 }
@@ -380,7 +380,7 @@ func (m *meter) along(v cue.Value) {
 	root, steps := referencePath(v)
 	for n := 1; n < len(steps); n++ {
 		through := root.LookupPath(cue.MakePath(steps[:n]...))
-		if key := any(through.Core().V); !m.passed[key] {
+		if key := findNode(through); !m.passed[key] {
 			m.passed[key] = true
 			for _, f := range m.marked(through).fields {
 				f.touch()

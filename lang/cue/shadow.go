@@ -38,7 +38,7 @@ func (s *sources) hidden(f *ast.File, at diag.Position, itself bool) (name strin
 		if field, ok := n.(*ast.Field); ok && !within(at, field) {
 			return false
 		}
-		if ident, ok := n.(*ast.Ident); ok && meant == nil && !s.names(ident) && (!itself || s.parents[ident] == ast.Node(s.fieldOf(ident))) {
+		if ident, ok := n.(*ast.Ident); ok && meant == nil && !s.names(ident) && (!itself || s.findParent(ident) == ast.Node(s.fieldOf(ident))) {
 			name, meant = ident.Name, s.beyond(ident)
 		}
 		return meant == nil
@@ -55,7 +55,7 @@ func (s *sources) beyond(ident *ast.Ident) *ast.Field {
 	if field == nil || !around {
 		return nil
 	}
-	for p := range s.outer(s.parents[field]) {
+	for p := range s.outer(s.findParent(field)) {
 		switch x := p.(type) {
 		case *ast.StructLit:
 			if f := declared(x.Elts, ident.Name); f != nil {
@@ -70,7 +70,7 @@ func (s *sources) beyond(ident *ast.Ident) *ast.Field {
 
 // names reports whether an identifier is the name of a field, and no reference.
 func (s *sources) names(ident *ast.Ident) bool {
-	switch x := s.parents[ident].(type) {
+	switch x := s.findParent(ident).(type) {
 	case *ast.Field:
 		return x.Label == ast.Label(ident)
 	case *ast.SelectorExpr:

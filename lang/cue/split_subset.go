@@ -20,27 +20,6 @@ type dividedPackage struct {
 	references *referenceIndex
 }
 
-// compile reports the errors of a package that need no evaluation, such as an unknown name.
-// CUE's API has no other way to compile without evaluating.
-func compile(c *cue.Context, inst *build.Instance) error {
-	own := *inst
-	defer forgetInstance(c, &own)
-
-	if _, err := c.Encode(true).Core().R.Build(nil, &own); err != nil {
-		return err
-	}
-	return nil
-}
-
-// forgetInstance frees the syntax and value of an instance, which a context keeps forever.
-func forgetInstance(c *cue.Context, inst *build.Instance) {
-	small := c.Encode(true).Core()
-	if root := small.R.LoadInstance(inst); root != nil {
-		*root = *small.V
-	}
-	*inst = build.Instance{}
-}
-
 // divide analyzes a package. It returns nil and the reason if it has no parts.
 func (l *loader) divide(c *cue.Context, inst *build.Instance) (*dividedPackage, diag.Note) {
 	graph, obstacle := fieldgraph.New(inst, graphSource{l, map[*build.Instance]string{}})
@@ -106,66 +85,28 @@ func (s subset) omitParts(parts []*fieldgraph.Part) cue.Value {
 
 // filterContainer returns a shallow copy of an evaluated struct with fewer fields.
 func filterContainer(v cue.Value, rest *fieldgraph.Part, isSelected, isEntered map[*fieldgraph.Part]bool) cue.Value {
-	core := v.Core()
-	original := core.V.DerefValue()
-
-	filtered := *original
-	filtered.Label = core.V.Label
-	filtered.Arcs = nil
-
-	for _, arc := range original.Arcs {
-		if arc.Label.IsLet() {
-			continue
-		}
-
-		var part *fieldgraph.Part
-		if arc.Label.IsString() {
-			part = rest.FindMember(arc.Label.StringValue(core.R), true)
-		} else {
-			part = rest.FindMember(arc.Label.IdentString(core.R), false)
-		}
-
+	return filterFields(v, func(field vertex) coreNode {
+		part := rest.FindMember(field.name(), field.isRegular())
 		switch {
 		case part != rest && part.IsRest && isEntered[part]:
-			filtered.Arcs = append(filtered.Arcs, filterContainer(exposed(v, arc), part, isSelected, isEntered).Core().V)
+			return findNode(filterContainer(field.toValue(), part, isSelected, isEntered))
 		case isSelected[part]:
-			filtered.Arcs = append(filtered.Arcs, arc)
+			return field.node
 		}
-	}
-	return exposed(v, &filtered)
+		return nil
+	})
 }
 
 // findLateConflict finds a selection of a missing field from a closed struct outside of v.
 // For CUE that is a conflict if any field has had the struct evaluated before, and only
 // incomplete otherwise, which a hidden field may be.
 func findLateConflict(v cue.Value) (pos diag.Position, isFound bool) {
-	nodes := slices.Clone(v.Core().V.Arcs)
-	for i := 0; i < len(nodes); i++ {
-		nodes = append(nodes, nodes[i].Arcs...)
-	}
-
-	for _, node := range nodes {
-		failure := node.Bottom()
-		if failure == nil || failure.Node == nil || failure.Err == nil || node.IsConstraint() {
-			continue
-		}
-
-		format, _ := failure.Err.Msg()
-		pos := position(failure.Err.Position())
-		isSelection := strings.HasPrefix(format, "undefined field") && !foreign(pos.File)
-		if isSelection && !failure.Node.IsOpenStruct() && !slices.Contains(nodes, failure.Node) {
+	for failure := range listClosedFailures(v) {
+		format, _ := failure.Msg()
+		pos := position(failure.Position())
+		if strings.HasPrefix(format, "undefined field") && !foreign(pos.File) {
 			return pos, true
 		}
 	}
 	return diag.Position{}, false
-}
-
-// countNodes returns the number of fields and items in a value, without shared ones.
-func countNodes(v cue.Value) int {
-	count := 1
-	for pending := slices.Clone(v.Core().V.Arcs); len(pending) > 0; count++ {
-		last := len(pending) - 1
-		pending = append(pending[:last], pending[last].Arcs...)
-	}
-	return count
 }

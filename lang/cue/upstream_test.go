@@ -2,7 +2,11 @@ package cue
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"cuelang.org/go/cue"
@@ -33,7 +37,7 @@ func TestUpstreamArcs(t *testing.T) {
 		got[p.name] = string(text)
 	}
 	if want := map[string]string{"a": `{"x":1,"y":2}`, "b": `{"x":1,"y":2}`, "c": `"one"`}; !maps.Equal(got, want) {
-		t.Errorf("CUE's arcs give %v, want %v: adapt exporter.parts in value.go", got, want)
+		t.Errorf("CUE's arcs give %v, want %v: adapt exporter.parts in private.go", got, want)
 	}
 }
 
@@ -41,13 +45,36 @@ func TestUpstreamVertices(t *testing.T) {
 	root := cuecontext.New().CompileString(upstreamSource)
 	a, again, b := root.LookupPath(cue.ParsePath("a")), root.LookupPath(cue.ParsePath("a")), root.LookupPath(cue.ParsePath("b"))
 	if a.Core().V != again.Core().V || a.Core().V == b.Core().V || cue.Dereference(b).Core().V != a.Core().V {
-		t.Error("a CUE vertex no longer identifies one field: adapt observe.go and explain*.go")
+		t.Error("a CUE vertex no longer identifies one field: adapt findNode in private.go")
 	}
 	var lines []int
 	for c := range a.Core().V.LeafConjuncts() {
 		lines = append(lines, c.Elem().Source().Pos().Line())
 	}
 	if !slices.Equal(lines, []int{2, 3}) {
-		t.Errorf("CUE's conjuncts are on lines %v, want 2 and 3: adapt place in value.go", lines)
+		t.Errorf("CUE's conjuncts are on lines %v, want 2 and 3: adapt listExpressions in private.go", lines)
+	}
+}
+
+func TestPrivateAPIStaysInOneFile(t *testing.T) {
+	names, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	private := regexp.MustCompile(`\.Core\(\)|unwrapNode\(`)
+	var users []string
+	for _, name := range names {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasSuffix(name, "_test.go") && private.Match(text) {
+			users = append(users, name)
+		}
+	}
+
+	if !slices.Equal(users, []string{"private.go"}) {
+		t.Errorf("%v use CUE's private API, want only private.go", users)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
-	"iter"
 	"math/big"
 	"strings"
 
@@ -91,7 +90,7 @@ func number(v cue.Value) (string, error) {
 }
 
 func (e *exporter) items(v cue.Value, pos diag.Position, depth int) ([]lang.Value, error) {
-	items := make([]lang.Value, 0, len(v.Core().V.Arcs))
+	items := make([]lang.Value, 0, countArcs(v))
 	for part, item := range e.parts(v) {
 		if !part.item {
 			continue
@@ -106,7 +105,7 @@ func (e *exporter) items(v cue.Value, pos diag.Position, depth int) ([]lang.Valu
 }
 
 func (e *exporter) fields(v cue.Value, pos diag.Position, depth int) ([]lang.Field, error) {
-	fields := make([]lang.Field, 0, len(v.Core().V.Arcs))
+	fields := make([]lang.Field, 0, countArcs(v))
 	for part, field := range e.parts(v) {
 		if part.item {
 			continue
@@ -126,51 +125,6 @@ type part struct {
 	item bool
 	name string
 	key  diag.Position
-}
-
-// parts yields the elements or fields of a value, and the default of each.
-//
-// It goes around Value.Fields, which works out the order in which the fields were
-// written: that took a fifth of the time of a whole program, and they are sorted by
-// name here. Nor does it make a value of every vertex by Context.Encode, which
-// makes an evaluator for each: they were a third of all the memory that a program
-// took. Instead there is one value whose vertex is made to be another one after
-// the other. Core is not for others to use, says CUE, but there is no other way to
-// the fields; what it returns is checked by the compiler, and a test holds the
-// result to that of Value.Fields.
-func (e *exporter) parts(v cue.Value) iter.Seq2[part, cue.Value] {
-	return func(yield func(part, cue.Value) bool) {
-		inner := v.Core()
-		if !e.window.Exists() {
-			own := *inner.V
-			e.window = exposed(v, &own)
-		}
-		at := e.window.Core().V
-		for _, arc := range inner.V.Arcs {
-			p := part{item: arc.Label.IsInt()}
-			if !p.item && (!arc.Label.IsString() || arc.IsConstraint()) {
-				continue // a definition, hidden, a let clause, or an optional field
-			}
-			if arc.Status() != inner.V.Status() {
-				exposed(v, arc) // evaluates it
-			}
-			if !p.item {
-				*at = *arc
-				p.name, p.key = arc.Label.StringValue(inner.R), labelPlace(e.window)
-			}
-			at.BaseValue = arc // as where a value is that of another field
-			value, _ := e.window.Default()
-			if !yield(p, value) {
-				return
-			}
-		}
-	}
-}
-
-// exposed makes a value of what Core has in v.
-func exposed(v cue.Value, inner any) cue.Value {
-	//lint:ignore SA1019 all values of a program are of one context, so this is it
-	return v.Context().Encode(inner)
 }
 
 // inside puts the path of what a value is in before those of what is wrong with it.
@@ -195,8 +149,8 @@ func place(v cue.Value, around diag.Position) diag.Position {
 		return p.IsValid() && !foreign(p.File)
 	}
 	conjunct := func() diag.Position {
-		for c := range v.Core().V.LeafConjuncts() {
-			if n := c.Elem().Source(); n != nil && own(position(n.Pos())) {
+		for n := range listExpressions(v) {
+			if own(position(n.Pos())) {
 				return position(n.Pos())
 			}
 		}
@@ -224,7 +178,7 @@ func place(v cue.Value, around diag.Position) diag.Position {
 
 	// CUE shares or copies a scalar that the library refers to, depending on the order of
 	// evaluation. A copy still knows its literal.
-	if n := v.Core().V.Value().Source(); n != nil && own(position(n.Pos())) {
+	if n := findScalarSource(v); n != nil && own(position(n.Pos())) {
 		return position(n.Pos())
 	}
 
