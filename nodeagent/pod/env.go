@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/envvar"
 )
 
 // environment is a container's variables, in the order of definition.
@@ -63,6 +66,12 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 	}
 	for _, name := range sortedKeys(bound) {
 		e.set(name, bound[name])
+	}
+
+	// The default is set before env, so that its entries can refer to it.
+	hasOwnRoot := slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.Name == api.BindingRootVariable })
+	if w.hasBindings() && !hasOwnRoot && e.values[api.BindingRootVariable] == "" {
+		e.set(api.BindingRootVariable, api.DefaultBindingRoot)
 	}
 
 	for _, v := range spec.Env {
@@ -147,7 +156,7 @@ func hideExpansion(message string, written, expanded []string) string {
 
 // expandStrictly is expand, but an undefined or empty variable is an error.
 func (e *environment) expandStrictly(s string) (expanded string, err error) {
-	expanded = expandFunc(s, func(name string) (string, bool) {
+	expanded = envvar.Expand(s, func(name string) (string, bool) {
 		if e.values[name] == "" {
 			err = fmt.Errorf("variable %s has no value; set it in env", name)
 		}
@@ -159,43 +168,10 @@ func (e *environment) expandStrictly(s string) (expanded string, err error) {
 // expand replaces $(NAME) by the variable's value. What is not defined stays
 // as it is, and $$ is a dollar sign, as in Kubernetes.
 func expand(s string, values map[string]string) string {
-	return expandFunc(s, func(name string) (string, bool) {
+	return envvar.Expand(s, func(name string) (string, bool) {
 		value, defined := values[name]
 		return value, defined
 	})
-}
-
-func expandFunc(s string, lookup func(name string) (string, bool)) string {
-	var out strings.Builder
-	for {
-		before, after, found := strings.Cut(s, "$")
-		out.WriteString(before)
-		if !found {
-			return out.String()
-		}
-		switch {
-		case strings.HasPrefix(after, "$"):
-			out.WriteByte('$')
-			s = after[1:]
-		case strings.HasPrefix(after, "("):
-			name, rest, closed := strings.Cut(after[1:], ")")
-			value, defined := lookup(name)
-			switch {
-			case !closed:
-				out.WriteString("$(")
-				s = after[1:]
-			case defined:
-				out.WriteString(value)
-				s = rest
-			default:
-				out.WriteString("$(" + name + ")")
-				s = rest
-			}
-		default:
-			out.WriteByte('$')
-			s = after
-		}
-	}
 }
 
 func sortedKeys(m map[string]string) []string {

@@ -12,7 +12,9 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/binding"
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 const bindingPrefix, loginPrefix = "writ-binding-", "writ-login-"
@@ -227,7 +229,19 @@ func (c *compiler) ensureBindingRoot(dependency object.Key, container map[string
 		}
 		return root
 	}
-	appendItem(container, "env", map[string]any{"name": api.BindingRootVariable, "value": api.DefaultBindingRoot})
+
+	// The variable comes last, unless another variable refers to it.
+	env, _ := container["env"].([]any)
+	position := slices.IndexFunc(env, func(item any) bool {
+		value := reference.Node{Value: item}.Text("value")
+		return slices.Contains(envvar.ListReferences(value), api.BindingRootVariable)
+	})
+	if position < 0 {
+		position = len(env)
+	}
+
+	root := map[string]any{"name": api.BindingRootVariable, "value": api.DefaultBindingRoot}
+	container["env"] = slices.Insert(env, position, any(root))
 	return api.DefaultBindingRoot
 }
 

@@ -64,6 +64,30 @@ func declare(target string) string {
 	return `{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {namespace: d, name: x}, spec: {consumer: {kind: Deployment, name: web}, target: {` + target + `}}}`
 }
 
+func TestBindingRootPrecedesItsReaders(t *testing.T) {
+	for env, want := range map[string]string{
+		`{name: A, value: a}`: "A SERVICE_BINDING_ROOT",
+		`{name: A, value: a}, {name: B, value: "$(SERVICE_BINDING_ROOT)/x/uri"}`: "A SERVICE_BINDING_ROOT B",
+	} {
+		consumer := strings.Replace(web, "{name: c}", "{name: c, env: ["+env+"]}", 1)
+
+		var names []string
+		for _, d := range mustCompile(t, parseDocuments(t, class, blueprint, declare("class: db"), consumer), enforce("r")) {
+			if d.Object.Key() != api.Deployment.Key("d", "web") {
+				continue
+			}
+
+			template, _ := api.PodTemplate(d.Object)
+			for _, variable := range template.Spec.Containers[0].Env {
+				names = append(names, variable.Name)
+			}
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("%s: got %q, want %q", env, got, want)
+		}
+	}
+}
+
 func TestCompile(t *testing.T) {
 	host, kubernetes := declare(`external: {host: "*.cdn.example", ports: [443]}`), declare(`service: {namespace: default, name: kubernetes}`)
 	offer := `{apiVersion: writ.dev/v1alpha1, kind: Offer, metadata: {namespace: d, name: web, annotations: {writ.dev/approved: %q}},
