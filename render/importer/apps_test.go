@@ -127,3 +127,23 @@ func TestVariedWorkloadsRoundTrip(t *testing.T) {
 		}
 	}
 }
+
+// TestLaterVariableKeepsItsPlace imports variables that the library would reorder.
+func TestLaterVariableKeepsItsPlace(t *testing.T) {
+	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {spec: {restartPolicy: Never,
+  containers: [{name: a, image: a, env: [{name: A, value: $(B)}, {name: B, value: b}]}]}}}}`
+
+	dir := t.TempDir()
+	input := filepath.Join(dir, "in.yaml")
+	if err := os.WriteFile(input, []byte(job), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	r, err := importer.Import(t.Context(), importer.Options{Paths: []string{input}, Dir: filepath.Join(dir, "out")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.Notes) > 0 {
+		t.Errorf("the Job did not become an app: %s", strings.Join(r.Notes, "\n"))
+	}
+}

@@ -230,6 +230,8 @@ local server(at, kind, name, spec) =
   // no document: create the Secret separately.
   // The result's field ref has a reference to each key:
   // env: { PASSWORD: db.ref.password }
+  // A reference is not text. To use its value in a string, name its variable:
+  // env: { PASSWORD: db.ref.password, URL: 'postgres://app:$(PASSWORD)@db/app' }
   secret(name, keys)::
     local at = 'secret ' + std.toString(name);
     local named = c.objectName(at + '.name', name);

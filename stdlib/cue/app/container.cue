@@ -1,5 +1,7 @@
 package app
 
+import "strings"
+
 // #Container has the fields that all containers share.
 #Container: {
 	// image is the container image.
@@ -10,7 +12,9 @@ package app
 	// args replace the image's arguments.
 	args?: [...string]
 
-	// env has the environment variables: strings or references.
+	// env has the environment variables: strings or references. A string can
+	// use another variable of env, envFrom or a dependency as $(NAME). The variables
+	// are sorted by name, except that each follows the variables of env that it uses.
 	env: [#EnvName]: string | #EnvSource | error("a value of env is a string, or one of {secret: {name, key}}, {configMap: {name, key}} and {field: path}; put numbers in quotes")
 	// envFrom imports every key of a Secret or ConfigMap as a variable.
 	envFrom: [...#EnvFrom]
@@ -44,10 +48,17 @@ package app
 		if command != _|_ {"command": command}
 		if args != _|_ {"args": args}
 		if len(env) > 0 {
-			"env": [for n in (_#Keys & {#of: env, #compat: _compat}).out {
+			// Testing the type of a value is slow, so it is done once for each variable.
+			let Texts = {for n, v in env if (v & string) != _|_ {(n): true}}
+			let Referring = [for n, _ in Texts if strings.Contains(env[n], "$(") {n}]
+			let Names = [
+				if len(Referring) > 0 if _compat.sorted == _|_ {(_#EnvOrder & {#env: env, #referring: Referring}).out},
+				(_#Keys & {#of: env, #compat: _compat}).out,
+			][0]
+			"env": [for n in Names {
 				"name": n
-				if (env[n] & string) != _|_ {value: env[n]}
-				if (env[n] & string) == _|_ {valueFrom: (_#ValueFrom & {source: env[n], variable: n}).out}
+				if Texts[n] != _|_ {value: env[n]}
+				if Texts[n] == _|_ {valueFrom: (_#ValueFrom & {source: env[n], variable: n}).out}
 			}, ...]
 		}
 		if len(envFrom) > 0 {

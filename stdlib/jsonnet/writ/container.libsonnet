@@ -1,6 +1,7 @@
 // Main, sidecar and init containers.
 
 local c = import 'check.libsonnet';
+local envOrder = import 'env_order.libsonnet';
 local override = import 'override.libsonnet';
 local probe = import 'probe.libsonnet';
 local volume = import 'volume.libsonnet';
@@ -64,7 +65,7 @@ local written = {
       [has('command')]: s.command,
       [has('args')]: s.args,
       [has('resources')]: s.resources,
-      [some('env')]: [written.env(e, s.env[e]) for e in std.objectFields(s.env)],
+      [some('env')]: [written.env(e, s.env[e]) for e in envOrder.listNames(s.env)],
       [some('envFrom')]: std.map(written.envFrom, s.envFrom),
     } + fields + (if 'probes' in s then probe.container(s.probes) else {}), s, 'container'),
 
