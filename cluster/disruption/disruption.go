@@ -103,15 +103,10 @@ func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.Po
 	for _, n := range workloads {
 		expected += n
 	}
-	desired := 0
-	switch spec := b.Spec; {
-	case spec.MaxUnavailable != nil:
-		desired = max(0, expected-scaled(spec.MaxUnavailable, expected))
-	case spec.MinAvailable != nil && spec.MinAvailable.Type == intstr.Int:
-		expected, desired = pods, spec.MinAvailable.IntValue()
-	default:
-		desired = scaled(spec.MinAvailable, expected)
+	if b.Spec.MaxUnavailable == nil && b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.Int {
+		expected = pods
 	}
+	desired := CountDesired(b.Spec, expected)
 	out := policyv1.PodDisruptionBudgetStatus{
 		ObservedGeneration: b.Generation, ExpectedPods: int32(expected), DesiredHealthy: int32(desired), CurrentHealthy: int32(healthy),
 		DisruptionsAllowed: int32(max(0, healthy-desired)),
@@ -124,6 +119,14 @@ func Status(s State, b *policyv1.PodDisruptionBudget, now time.Time) policyv1.Po
 	}
 	out.Conditions = []metav1.Condition{condition(b, out.DisruptionsAllowed > 0, now)}
 	return out
+}
+
+// CountDesired returns how many of the expected pods a budget requires to stay healthy.
+func CountDesired(spec policyv1.PodDisruptionBudgetSpec, expected int) int {
+	if spec.MaxUnavailable != nil {
+		return max(0, expected-scaled(spec.MaxUnavailable, expected))
+	}
+	return scaled(spec.MinAvailable, expected)
 }
 
 func condition(b *policyv1.PodDisruptionBudget, allowed bool, now time.Time) metav1.Condition {

@@ -89,6 +89,8 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 		}
 	}
 
+	c.checkWorkloads(b.Documents)
+
 	indexing.Wait()
 	c.references(b.Documents, facts, index)
 

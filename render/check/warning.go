@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/content"
 	"github.com/writ-dev/writ/render/internal/resolve"
+	"github.com/writ-dev/writ/render/internal/workload"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -22,6 +23,8 @@ var namedWarnings = []string{
 	api.CodeUnknownField, api.CodeType, api.CodeRequired, api.CodeDuplicate, api.CodeInvalid, api.CodeNotFound, api.CodeImmutable, api.CodeUnsupported,
 	content.CodeSyntax, content.CodeSuspicious, resolve.CodeRoute,
 	schema.CodeDeprecated, schema.CodeRemoved, schema.CodeUnknownKind,
+	workload.CodeBlockedEviction, workload.CodeMissingRequest, workload.CodeObjectAsText,
+	workload.CodeUndeclaredPort, workload.CodeUnresolvedVariable, workload.CodeUnsplitCommand,
 	"Repeated", "Rule", "SecretInputExposed", "VENDOR",
 }
 

@@ -1,0 +1,45 @@
+package check
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/workload"
+)
+
+// checkWorkloads warns of workloads that cannot work. The neighbors can refute a warning, as
+// with a LimitRange, but they cause none.
+func (c *checker) checkWorkloads(documents []render.Document) {
+	index := indexWorkloads(documents)
+	widen := sync.OnceValue(func() *workload.Index {
+		return indexWorkloads(slices.Concat(documents, c.subject.Neighbors.Documents))
+	})
+
+	found := make([][]api.Problem, len(documents))
+	each(len(documents), func(i int) {
+		found[i] = index.Check(documents[i].Object)
+		if len(found[i]) == 0 || c.subject.Neighbors == nil {
+			return
+		}
+
+		confirmed := widen().Check(documents[i].Object)
+		found[i] = slices.DeleteFunc(found[i], func(p api.Problem) bool {
+			return !slices.ContainsFunc(confirmed, func(other api.Problem) bool { return other.Code == p.Code && other.Path == p.Path })
+		})
+	})
+
+	for i, d := range documents {
+		c.problems(d, Warning, found[i])
+	}
+}
+
+func indexWorkloads(documents []render.Document) *workload.Index {
+	objects := make([]object.Object, len(documents))
+	for i, d := range documents {
+		objects[i] = d.Object
+	}
+	return workload.NewIndex(objects)
+}
