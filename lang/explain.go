@@ -38,6 +38,7 @@ const (
 	StepAlias         StepKind = "alias"         // YAML: an alias
 	StepMerge         StepKind = "merge"         // YAML: a mapping that "<<" merges
 	StepGiven         StepKind = "given"         // a value from the project file or the command line
+	StepPatch         StepKind = "patch"         // a patch of the unit
 )
 
 // Effect is what a Step did to the value.

@@ -32,6 +32,10 @@ type Settings struct {
 	// Overrides are set for a program that Flux or Argo CD deploys. Below does not
 	// change their paths.
 	Overrides *Overrides `json:"overrides,omitempty"`
+	// Patches change the program's documents, in this order.
+	Patches []Patch `json:"patches,omitempty"`
+	// Omitted are the files of a YAML directory that hold no documents, such as patches.
+	Omitted []string `json:"omitted,omitempty"`
 }
 
 // Below is the settings seen from a directory that theirs are relative to.
@@ -46,6 +50,19 @@ func (s Settings) Below(dir string) Settings {
 	}
 	if s.Modules != "" {
 		s.Modules = path.Join(dir, s.Modules)
+	}
+	if s.Helm.IsRemote() {
+		s.Helm.Remote.Pos.File = path.Join(dir, s.Helm.Remote.Pos.File)
+	}
+
+	s.Patches = slices.Clone(s.Patches)
+	for i, p := range s.Patches {
+		s.Patches[i] = p.prefixPaths(dir)
+	}
+
+	s.Omitted = slices.Clone(s.Omitted)
+	for i, name := range s.Omitted {
+		s.Omitted[i] = path.Join(dir, name)
 	}
 	return s
 }

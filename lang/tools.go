@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )
 
@@ -38,6 +39,8 @@ func digestTool(file string) string {
 
 // HelmSettings say how a chart is rendered.
 type HelmSettings struct {
+	// Remote, unless it is zero, is rendered instead of the program's entry.
+	Remote RemoteChart `json:"remote,omitzero"`
 	// Release is .Release.Name; empty means the chart's name.
 	Release string `json:"release,omitempty"`
 	// Namespace is .Release.Namespace; empty means "default".
@@ -54,4 +57,17 @@ type HelmSettings struct {
 
 	SkipCRDs             bool `json:"skipCRDs,omitempty"`
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`
+}
+
+// IsRemote reports whether the chart is in a repository.
+func (h HelmSettings) IsRemote() bool { return h.Remote != RemoteChart{} }
+
+// RemoteChart is a chart in a repository, which the lock file maps to a download.
+type RemoteChart struct {
+	Repository string `json:"repository"`
+	Name       string `json:"name"`
+	// Version is a version, a range, a tag or a manifest's digest.
+	Version string `json:"version"`
+	// Pos is where the project file names the chart.
+	Pos diag.Position `json:"pos,omitzero"`
 }

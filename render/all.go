@@ -99,6 +99,7 @@ func All(ctx context.Context, targets []Target, o AllOptions) ([]*Bundle, error)
 	}
 	err := g.Wait()
 	wrong -= spare(targets, bundles, problems)
+	wrong += checkSharedPatches(targets, bundles, problems)
 	var tooMany diag.List
 	if wrong > 0 && o.Failed != nil && (err == nil || errors.As(err, &tooMany)) {
 		for i, l := range problems {

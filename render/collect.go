@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/internal/patch"
 )
 
 // defaultNamespace is where documents go that nobody says a namespace for.
@@ -32,6 +33,12 @@ type collector struct {
 	paths     []string // of the documents and lists of them, including duplicates
 	env       tankaState
 	cache     *DocumentCache // may be nil
+
+	patches *patch.Set // nil if the unit has none
+	// unpatched has the origins of the documents that patches have changed or deleted.
+	unpatched []Document
+	// history, if it is not nil, receives the patched documents instead of docs.
+	history map[string]history
 }
 
 // collect finds, identifies and orders the documents in v, the value of a program
@@ -47,7 +54,7 @@ func (c *collector) collect(v lang.Value, language Language, o Options) ([]Docum
 	} else {
 		c.walk(v, "", diag.Position{})
 	}
-	if len(c.docs) == 0 && len(c.errs) == 0 && !o.Optional {
+	if len(c.docs) == 0 && len(c.errs) == 0 && !o.Optional && len(c.unpatched) == 0 {
 		if v.Kind == lang.List && len(v.Items) == 1 { // the one thing in a file
 			v = v.Items[0]
 		}
@@ -68,8 +75,9 @@ func (c *collector) collect(v lang.Value, language Language, o Options) ([]Docum
 		}}
 	}
 	if (language == CUE || language == Jsonnet) && len(c.errs) == 0 {
-		c.warnings = append(c.warnings, findUnused(v, c.docs, c.paths)...)
+		c.warnings = append(c.warnings, findUnused(v, slices.Concat(c.docs, c.unpatched), c.paths)...)
 	}
+	c.reportPatches()
 	c.unplace(nil)
 	c.unite()
 	return c.docs, c.errs.Err()
@@ -200,7 +208,7 @@ func (c *collector) document(v lang.Value, path string, near diag.Position) bool
 		c.list(items, path+".items", apiVersion, kind, near)
 		return true
 	}
-	c.addCached(v, path, near, apiVersion, kind)
+	c.addPatched(v, path, near, apiVersion, kind)
 	return true
 }
 
@@ -230,16 +238,14 @@ func (c *collector) list(items lang.Value, path, apiVersion, kind string, near d
 // add makes a document of v.
 func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersion, kind string) {
 	origin := NewOrigin(near, path, v)
-	group, _, ok := strings.Cut(apiVersion, "/")
-	if !ok {
-		group = ""
-	}
+	group := splitGroup(apiVersion)
 	if isCustom(group) {
 		v = withItsNulls(v)
 	} else {
 		v = withoutNulls(v)
 	}
-	if v, ok = c.replaceCiphertext(v, origin, apiVersion, kind); !ok {
+	v, ok := c.replaceCiphertext(v, origin, apiVersion, kind)
+	if !ok {
 		return
 	}
 	meta, _ := v.Field("metadata")
@@ -291,6 +297,15 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 	}
 	c.docs = append(c.docs, Document{Object: o, Origin: origin, Unplaced: unplaced})
 	c.warnOfDropped(o, origin, isCustom(group))
+}
+
+// splitGroup returns the group of an apiVersion, which is empty for the core group.
+func splitGroup(apiVersion string) string {
+	group, _, ok := strings.Cut(apiVersion, "/")
+	if !ok {
+		return ""
+	}
+	return group
 }
 
 // warnOfDropped reports the values of a document that never reach the cluster.

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"slices"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/jsonnet"
@@ -18,6 +20,15 @@ type Outliner struct {
 
 // Outline outlines a program. A file of tests is one here.
 func (x *Outliner) Outline(o Options) (lang.Outline, error) {
+	outline, err := x.outlineProgram(o)
+	if files := o.Settings.ListPatchFiles(); len(files) > 0 {
+		outline.Files = slices.Concat(outline.Files, files)
+		slices.Sort(outline.Files)
+	}
+	return outline, err
+}
+
+func (x *Outliner) outlineProgram(o Options) (lang.Outline, error) {
 	language, err := o.selectLanguage(lang.NewReader(lang.Program{FS: o.FS}))
 	if err != nil {
 		return lang.Outline{}, err

@@ -61,6 +61,9 @@ type Project struct {
 	Platform string
 	// Units are the programs of a project that has several.
 	Units []Unit
+	// PatchFiles are the files that any unit names as patches. They are never rendered as
+	// manifests, even if another entry replaces the units.
+	PatchFiles []string
 	// Environments are the ways in which the project is rendered.
 	Environments []Environment
 	// Modules is a cache of CUE modules, relative to the directory; see
@@ -98,6 +101,7 @@ type Unit struct {
 	// CUE package and each main.jsonnet in or below the directory is a unit; where
 	// there are none, each other Jsonnet file, and each directory with YAML or JSON.
 	// Of a directory that has Jsonnet files and no main.jsonnet, each file is a unit.
+	// The entry of a remote chart is the project file, which names it.
 	Entry string
 	// Namespace is the default namespace; empty means the environment's or the
 	// project's.
@@ -112,6 +116,10 @@ type Unit struct {
 	Helm *lang.HelmSettings
 	// HelmValues are the values that come after Helm's, by environment.
 	HelmValues map[string][]string
+	// Patches change the unit's documents in every environment.
+	Patches []lang.Patch
+	// EnvironmentPatches are applied after Patches, by environment.
+	EnvironmentPatches map[string][]lang.Patch
 	// Language is as in lang.Settings. A project file cannot set it.
 	Language Language
 	// group is the name in the project file of what it was expanded from, if it was.
@@ -309,7 +317,7 @@ func ParseProject(data []byte) (*Project, error) {
 	} else if !errors.Is(err, io.EOF) {
 		return nil, syntaxError(data, err)
 	}
-	r := projectReader{p: p}
+	r := projectReader{p: p, data: data}
 	r.read(doc.Content[0])
 	r.whole()
 	if err := r.errs.Err(); err != nil {
@@ -346,6 +354,9 @@ func (p *Project) SetPrograms(entry string, programs []Unit) {
 type projectReader struct {
 	p    *Project
 	errs diag.List
+	// data is the text of the file. manifest is its value, once an inline patch needs it.
+	data     []byte
+	manifest *lang.Value
 }
 
 func (r *projectReader) read(n *yaml.Node) {

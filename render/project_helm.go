@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
 )
 
@@ -65,18 +63,6 @@ func (r *projectReader) readKubeVersion(n *yaml.Node, at string) string {
 	return text
 }
 
-// checkHelmEnvironments reports the values for environments that do not exist.
-func (r *projectReader) checkHelmEnvironments() {
-	for _, u := range r.p.Units {
-		for _, name := range slices.Sorted(maps.Keys(u.HelmValues)) {
-			if known := r.p.EnvironmentNames(); !slices.Contains(known, name) {
-				d := diag.From(unknown("environment", name, known))[0]
-				r.fail(u.Pos, ".units."+u.Name+".helm.environments."+name, d.Message, d.Hint)
-			}
-		}
-	}
-}
-
 func (r *projectReader) readBool(n *yaml.Node, at string) (b bool) {
 	if err := n.Decode(&b); err != nil || resolved(n).Tag == "!!null" {
 		r.fail(nodePos(n), at, "must be true or false", "")
@@ -97,7 +83,7 @@ func (u Unit) resolveHelm(dir fs.FS, e Environment) (h lang.HelmSettings) {
 	if u.Name == "" || u.group != "" {
 		return h
 	}
-	if _, err := fs.Stat(dir, path.Join(u.Entry, chartFile)); err == nil || path.Ext(u.Entry) == chartArchive {
+	if _, err := fs.Stat(dir, path.Join(u.Entry, chartFile)); err == nil || path.Ext(u.Entry) == chartArchive || h.IsRemote() {
 		h.Release = cmp.Or(h.Release, u.Name)
 	}
 	return h

@@ -2,7 +2,10 @@ package render
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,9 +23,27 @@ func (r *projectReader) whole() {
 			r.fail(image.Pos, ".images."+image.Name, "input "+image.Input()+" is given under inputs as well", "remove one of the two")
 		}
 	}
-	r.checkHelmEnvironments()
+	r.checkUnitEnvironments()
 	if len(r.p.Units) > 0 && r.p.Entry != "." {
 		r.fail(r.p.Units[0].Pos, ".units", "cannot be combined with a top-level entry", "move the entry to a unit of its own")
+	}
+}
+
+// checkUnitEnvironments reports the values and patches for environments that do not exist.
+func (r *projectReader) checkUnitEnvironments() {
+	known := r.p.EnvironmentNames()
+	check := func(u Unit, field string, names iter.Seq[string]) {
+		for _, name := range slices.Sorted(names) {
+			if !slices.Contains(known, name) {
+				d := diag.From(unknown("environment", name, known))[0]
+				r.fail(u.Pos, ".units."+u.Name+field+name, d.Message, d.Hint)
+			}
+		}
+	}
+
+	for _, u := range r.p.Units {
+		check(u, ".helm.environments.", maps.Keys(u.HelmValues))
+		check(u, ".environments.", maps.Keys(u.EnvironmentPatches))
 	}
 }
 
@@ -38,8 +59,16 @@ func (r *projectReader) unit(name string, n *yaml.Node) {
 		r.p.Units = append(r.p.Units, u)
 		return
 	}
-	r.fields(n, at, []string{"entry", "namespace", "inputs", "helm"}, func(key string, v *yaml.Node) {
+
+	var chart lang.RemoteChart
+	r.fields(n, at, []string{"entry", "chart", "namespace", "inputs", "helm", "patches", "environments"}, func(key string, v *yaml.Node) {
 		switch key {
+		case "chart":
+			chart = r.readRemoteChart(v, at+".chart")
+		case "patches":
+			u.Patches = r.readPatches(v, at+".patches", []string{"units", name, "patches"})
+		case "environments":
+			r.readUnitEnvironments(&u, v, at+".environments")
 		case "helm":
 			r.readHelm(&u, v, at+".helm")
 		case "entry":
@@ -50,8 +79,12 @@ func (r *projectReader) unit(name string, n *yaml.Node) {
 			u.Inputs, u.InputPos, u.Code = r.inputs(v, at+".inputs")
 		}
 	})
+
+	if chart != (lang.RemoteChart{}) {
+		r.useRemoteChart(&u, chart, at)
+	}
 	if u.Entry == "" && len(r.errs) == 0 {
-		r.fail(nodePos(n), at, "entry is required", "add entry: with a file or directory")
+		r.fail(nodePos(n), at, "entry is required", "add entry: with a file or directory, or chart: with a chart in a repository")
 	}
 	if _, err := path.Match(u.Entry, ""); err != nil {
 		r.fail(nodePos(n), at+".entry", fmt.Sprintf("invalid pattern %q", u.Entry), "patterns support *, ? and [a-z]")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/internal/patch"
 	"github.com/writ-dev/writ/stdlib"
 )
 
@@ -60,13 +61,9 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := collector{namespace: cmp.Or(o.Namespace, o.FallbackNamespace), cache: o.Documents}
-	reader := lang.NewReader(lang.Program{FS: o.FS, Still: o.Still, Shared: o.Shared})
-	c.env = tankaState{reader: reader, entry: o.Entry}
-	if language == Jsonnet {
-		spec := c.readTankaSpec(reader, o.Entry)
-		c.namespace = cmp.Or(o.Namespace, tankaNamespace(spec), o.FallbackNamespace)
-		c.readTankaDefaults(spec, true)
+	c, reader, err := newCollector(o, language)
+	if err != nil {
+		return nil, err
 	}
 	docs, err := c.collect(result.Value, language, o)
 	if err != nil {
@@ -96,6 +93,26 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	}
 	b.presumeSecretInputs()
 	return b, err
+}
+
+// newCollector returns the collector of a program's documents, and the reader that records
+// the files that it uses.
+func newCollector(o Options, language Language) (*collector, *lang.Reader, error) {
+	c := &collector{namespace: cmp.Or(o.Namespace, o.FallbackNamespace), cache: o.Documents}
+	reader := lang.NewReader(lang.Program{FS: o.FS, Still: o.Still, Shared: o.Shared})
+	c.env = tankaState{reader: reader, entry: o.Entry}
+	if language == Jsonnet {
+		spec := c.readTankaSpec(reader, o.Entry)
+		c.namespace = cmp.Or(o.Namespace, tankaNamespace(spec), o.FallbackNamespace)
+		c.readTankaDefaults(spec, true)
+	}
+	if len(o.Settings.Patches) == 0 {
+		return c, reader, nil
+	}
+
+	var err error
+	c.patches, err = patch.Load(reader, o.Settings.Patches)
+	return c, reader, err
 }
 
 // Evaluate is the value of a program, in which no documents are looked for.

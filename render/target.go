@@ -125,6 +125,8 @@ func (p *Project) Targets(dir fs.FS, s Select) ([]Target, error) {
 			t.give(s.Inputs)
 			t.Settings = p.Settings(e, u, s)
 			t.Settings.Helm = u.resolveHelm(dir, e)
+			t.Settings.Patches = u.resolvePatches(e, units)
+			t.Settings.Omitted = p.listPatchFilesIn(u.Entry)
 			targets = append(targets, t)
 		}
 	}
@@ -249,6 +251,14 @@ func (p *Project) units(dir fs.FS) ([]Unit, error) {
 		}
 		units = append(units, found...)
 	}
+	units = slices.DeleteFunc(units, func(u Unit) bool { return p.holdsOnlyPatches(dir, u) })
+	if len(units) == 0 {
+		return nil, diag.List{{
+			Code: "PROJECT", Pos: diag.Position{File: ProjectFile}, Cause: diag.NoPrograms,
+			Message: "nothing to render: the entries match only patch files", Hint: "name the units that the patches are for",
+		}}
+	}
+
 	slices.SortFunc(units, func(a, b Unit) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(units); i++ {
 		if a, b := units[i-1], units[i]; a.Name == b.Name {

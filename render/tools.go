@@ -66,7 +66,12 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 		result.Value.Items, err = tool.Kustomization{Dir: p.Entry, Overrides: p.Settings.Overrides, Charts: chart}.Build(ctx, reader)
 	} else {
 		var both tool.Renderings
-		chart.Path, chart.Sources, chart.Overrides, chart.SkipTests = p.Entry, values, p.Settings.Overrides, true
+		chart.Path, err = findChart(reader, p.Entry, p.Settings.Helm)
+		if err != nil {
+			return nil, err
+		}
+
+		chart.Sources, chart.Overrides, chart.SkipTests = values, p.Settings.Overrides, true
 		for _, v := range values {
 			chart.Values = append(chart.Values, encode(v))
 		}
@@ -158,8 +163,13 @@ func (e toolEvaluator) explainField(documents lang.Value, at string) lang.Explan
 
 // outlineChart lists a chart's files, and the files and inputs of its values.
 func (x *Outliner) outlineChart(o Options) (all lang.Outline, _ error) {
-	downloads, dirs, _ := tool.ListDependencies(lang.NewReader(lang.Program{FS: o.FS}), o.Entry) // rendering reports errors
-	if len(downloads) > 0 {
+	reader := lang.NewReader(lang.Program{FS: o.FS})
+	if archive, err := findChart(reader, o.Entry, o.Settings.Helm); err == nil { // rendering reports errors
+		o.Entry = archive
+	}
+
+	downloads, dirs, _ := tool.ListDependencies(reader, o.Entry)
+	if len(downloads) > 0 || o.Settings.Helm.IsRemote() {
 		all.Files = append(all.Files, lockfile.Name)
 	}
 	var err error
@@ -175,6 +185,7 @@ func (x *Outliner) outlineChart(o Options) (all lang.Outline, _ error) {
 	}
 	values := o.Settings.Helm.Values
 	o.Settings.Helm, o.Settings.Language, o.Settings.Overrides = lang.HelmSettings{}, "", nil
+	o.Settings.Patches = nil
 	for _, o.Entry = range values {
 		one, err := x.Outline(o)
 		if err != nil {

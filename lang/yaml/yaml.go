@@ -145,8 +145,9 @@ func entryFiles(reader *lang.Reader, p lang.Program) ([]string, error) {
 	}
 	var files []string
 	for _, e := range entries {
-		if !e.IsDir() && Holds(e.Name()) {
-			files = append(files, path.Join(entry, e.Name()))
+		name := path.Join(entry, e.Name())
+		if !e.IsDir() && Holds(e.Name()) && !slices.Contains(p.Settings.Omitted, name) {
+			files = append(files, name)
 		}
 	}
 	if len(files) == 0 {

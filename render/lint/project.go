@@ -170,7 +170,7 @@ type survey struct {
 
 // key tells apart what may have outlines of their own.
 func key(t render.Target) string {
-	k := t.Entry + "\x00" + strings.Join(t.Settings.Helm.Values, "\x00")
+	k := t.Entry + "\x00" + strings.Join(slices.Concat(t.Settings.Helm.Values, t.Settings.ListPatchFiles()), "\x00")
 	for _, name := range t.Settings.Code { // expressions may import files
 		k += "\x00" + name + "=" + t.Inputs[name] + t.Offers[name]
 	}

@@ -47,7 +47,7 @@ func (p *Project) DiscoverIfDeployed() {
 // resolveUnits returns the project file, with the discovered units if there are any.
 func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
 	if !l.isDiscovering() {
-		return l.File, nil
+		return l.copyProjectFile(), nil
 	}
 	if l.discovery == nil {
 		d, err := l.discoverUnits(dir)
@@ -63,7 +63,7 @@ func (l *loader) resolveUnits(dir fs.FS) (*render.Project, error) {
 // discoverUnits starts with the units that would be applied, and adds one for each
 // program and manifest that they leave out.
 func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
-	d := &discovery{file: new(*l.File), names: map[string]bool{}, added: map[string]string{}, declared: map[string]bool{}, releases: map[string]bool{}}
+	d := &discovery{file: l.copyProjectFile(), names: map[string]bool{}, added: map[string]string{}, declared: map[string]bool{}, releases: map[string]bool{}}
 	d.file.Environments = nil
 	if len(l.declared) > 0 {
 		d.file.Units = l.declared
@@ -90,6 +90,7 @@ func (l *loader) discoverUnits(dir fs.FS) (*discovery, error) {
 	}
 
 	d.units = l.omitListedFiles(d.units)
+	d.units = slices.DeleteFunc(d.units, func(u render.Unit) bool { return slices.Contains(d.file.PatchFiles, u.Entry) })
 	for _, u := range d.units {
 		d.names[u.Name] = true
 	}

@@ -178,6 +178,11 @@ func (p *Project) ListCharts(ctx context.Context) (uses []lockfile.Use, problems
 		}
 	}
 
+	for _, use := range p.remoteCharts {
+		use.Pos.File = path.Join(p.subdir, use.Pos.File)
+		uses = append(uses, use)
+	}
+
 	files := map[string]bool{}
 	if r != nil {
 		for _, use := range r.followed.charts {

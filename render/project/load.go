@@ -115,6 +115,8 @@ type loader struct {
 	traced   atomic.Bool
 	// pins holds the image pins by environment. It is set by listTargets.
 	pins map[string]render.ImagePins
+	// included caches readIncludedProjects.
+	included map[string]*render.Project
 	// discovery is set by resolveUnits.
 	discovery *discovery
 	// failures has the errors of the last evaluation, if OnError is set.

@@ -268,7 +268,46 @@ func (p *Project) listNested() (dirs []string) {
 	return dirs
 }
 
-func (p *Project) mayBeEmpty() bool { return p.member != nil && p.member.mayBeEmpty }
+// mayBeEmpty reports whether the project's tree need not have a program. Discovery cannot find
+// a remote chart, which may be the only unit in the tree.
+func (l *loader) mayBeEmpty() bool {
+	if l.member != nil {
+		return l.member.mayBeEmpty
+	}
+	if !l.isDiscovering() {
+		return false
+	}
+
+	for _, nested := range l.readIncludedProjects() {
+		if len(nested.ListRemoteCharts()) > 0 {
+			return true
+		}
+	}
+	return len(l.remoteCharts) > 0
+}
+
+// readIncludedProjects returns the project files that a DIR/... entry passes over, by their
+// directories in the module. A member has none, because nested projects are members too.
+func (l *loader) readIncludedProjects() map[string]*render.Project {
+	if l.included != nil || l.member != nil {
+		return l.included
+	}
+
+	l.included = map[string]*render.Project{}
+	for _, dir := range l.findInTree(render.ProjectFile) {
+		name := path.Join(dir, render.ProjectFile)
+		data, err := lang.ReadSource(l.root.FS(), name)
+		if err != nil || dir == l.subdir { // loading the nested project reports its errors
+			continue
+		}
+
+		l.reads = append(l.reads, lang.Read{File: name, SHA256: lang.Digest(data)})
+		if nested, err := render.ParseProject(data); err == nil {
+			l.included[dir] = nested
+		}
+	}
+	return l.included
+}
 
 // listDeclaredUnits returns the units that writ.yaml names, if the project is a member
 // that keeps them. Selected units are named after their paths instead.

@@ -27,6 +27,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/schemadir"
@@ -173,8 +174,10 @@ type Project struct {
 	optional bool          // programs need not have documents
 	charts   []render.Unit // the units with Helm settings that Entry has replaced
 	declared []render.Unit // those that it has not replaced
-	redactor render.Redactor
-	crds     []render.Document // nil until loaded
+	// remoteCharts are the charts that writ.yaml names in repositories, whatever is selected.
+	remoteCharts []lockfile.Use
+	redactor     render.Redactor
+	crds         []render.Document // nil until loaded
 
 	savedCRDs  int              // how many of crds, at the end, were saved from a cluster
 	schemaDirs []*schemadir.Dir // loaded with crds
@@ -207,6 +210,7 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 		p.File.Name = render.DefaultName(original)
 	}
 
+	p.remoteCharts = p.File.ListRemoteCharts()
 	if p.Entry != "" {
 		p.declared = p.listDeclaredUnits()
 		p.charts = slices.DeleteFunc(p.File.Units, func(u render.Unit) bool { return u.Helm == nil })

@@ -53,6 +53,9 @@ func Resolve(c Config, purpose Purpose) (Config, error) {
 	if units := filterTargets(targets, r.hasEntry); len(units) > 0 {
 		return r.selectUnits(units, len(units) == len(targets))
 	}
+	if units := filterTargets(targets, r.isPatchedBy); len(units) > 0 {
+		return r.selectReaders(units, len(units) == len(targets))
+	}
 	if r.isInProjectDir() {
 		if purpose == ToDeploy {
 			c.Part = r.name
@@ -159,6 +162,9 @@ func filterTargets(targets []render.Target, accept func(render.Target) bool) []r
 
 // hasEntry reports whether a target's entry is the path, or is below it.
 func (r *resolution) hasEntry(t render.Target) bool {
+	if t.Settings.Helm.IsRemote() { // its entry is the project file, which belongs to all units
+		return false
+	}
 	if strings.HasPrefix(r.program, ":") {
 		return t.Entry == r.name+r.program
 	}

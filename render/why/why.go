@@ -143,11 +143,11 @@ func (a Asker) AskAll(ctx context.Context, questions []Question) ([]*Answer, err
 // explain has one program evaluated for the questions about it.
 func (a Asker) explain(ctx context.Context, questions []Question, about []int, answers []*Answer, l *lines) error {
 	t := questions[about[0]].Target
-	paths := make([]string, len(about))
+	fields := make([]render.DocumentField, len(about))
 	for n, i := range about {
-		paths[n] = questions[i].Document.Origin.Path + answers[i].Path
+		fields[n] = render.DocumentField{Document: questions[i].Document.Origin.Path, Path: answers[i].Path}
 	}
-	explained, err := render.Explain(ctx, t.Options(a.FS, a.Dir, a.Evaluators), paths)
+	explained, err := render.ExplainFields(ctx, t.Options(a.FS, a.Dir, a.Evaluators), fields)
 	if l, ok := errors.AsType[diag.List](err); ok && a.Lenient {
 		for _, i := range about {
 			answers[i].Gap = l.Error()

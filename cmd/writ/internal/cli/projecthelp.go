@@ -37,6 +37,13 @@ programs and environments. Each environment is a separate release. All fields ar
         apiVersions: [monitoring.coreos.com/v1]
         skipCRDs: false
         skipSchemaValidation: false
+    queue:                                 # a chart that 'writ fetch' downloads; it takes helm too
+      chart: {repository: "oci://registry.example/charts", name: nats, version: 1.2.3}
+      patches:                             # for any unit; they change its documents, in order
+        - priority.yaml                    # strategic merge patches, which name their objects
+        - {path: ops.yaml, target: {kind: StatefulSet}}  # or a JSON patch, which needs a target
+        - {patch: {spec: {replicas: 2}}, target: {name: "nats-.*"}, optional: true}
+      environments: {prod: {patches: [nats-prod.yaml]}}  # these come last
   environments:
     dev:  {inputs: {env: dev}, namespace: shop-dev}
     prod: {inputs: {env: prod}, units: [apps, base], kubeVersion: "1.34",
@@ -115,6 +122,19 @@ if it has lib or vendor; else the Git repository. -J widens it.
 
 A chart's kubeVersion defaults to the environment's, then to --kube-version, then to
 Helm's. It needs skipSchemaValidation if its schema refers to another file or a URL.
+
+A patch is a file, or is written under patch as YAML or as text. As in kustomize, a target
+has regular expressions for group, version, kind, name and namespace, and a labelSelector
+and an annotationSelector. Without a target, a patch names one object by kind and name, and
+by apiVersion and namespace if it has them. Lists of Kubernetes' kinds are merged by their
+keys, and other lists are replaced. null removes a field; "$patch: delete" removes a field,
+a list item or the object; "$patch: replace" turns merging off.
+
+A patch must match an object in each environment that it applies to, unless it is optional.
+If an entry stands for several programs, one of them must have the object; that is checked
+when all of them are rendered. Patches see what the unit renders, including the objects of
+library apps, but not the edition's defaults or what a class provisions. A patch file is
+never rendered as a manifest. An object that SOPS has encrypted can only be deleted.
 
 An entry of copies.share may contain *, and lets a copy use:
 
