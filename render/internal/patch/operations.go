@@ -54,6 +54,10 @@ func applyOperations(document lang.Value, operations []lang.Value) (_ lang.Value
 		if err != nil {
 			return lang.Value{}, err
 		}
+
+		if operation.Get("op").Text == "copy" && len(document.AppendJSON(nil)) > maxDocumentSize {
+			return lang.Value{}, wrapFailure(operation.Pos, fmt.Errorf("the object grows beyond %d MiB", maxDocumentSize>>20))
+		}
 	}
 	return document, nil
 }
@@ -93,9 +97,6 @@ func applyOperation(document, operation lang.Value) (lang.Value, error) {
 	patched, err := callLibrary(documentText, operationText)
 	if err != nil {
 		return lang.Value{}, describeFailure(document, operation, operation.Get("path").Text)
-	}
-	if len(patched) > maxDocumentSize {
-		return lang.Value{}, wrapFailure(operation.Pos, fmt.Errorf("the object grows beyond %d MiB", maxDocumentSize>>20))
 	}
 
 	var tree any

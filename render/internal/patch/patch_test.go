@@ -72,7 +72,8 @@ func TestValuesKeepPositions(t *testing.T) {
 
 func TestMistakesAreReported(t *testing.T) {
 	const encrypted = "{apiVersion: v1, kind: Secret, metadata: {name: s}, sops: {mac: 'ENC[AES256_GCM,data:x]', version: 3.9.0, lastmodified: x}}"
-	doubling := strings.Repeat("- {op: copy, from: /spec, path: /spec/containers/-}\n", 30)
+	doubling := "- {op: add, path: /spec/hostname, value: " + strings.Repeat("x", 1<<16) + "}\n" +
+		strings.Repeat("- {op: copy, from: /spec, path: /spec/containers/-}\n", 30)
 
 	for _, c := range []struct{ name, document, patch, want string }{
 		{"no merge key", pod, `spec: {containers: [{image: c}]}`, "the list item has no name"},
