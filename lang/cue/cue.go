@@ -89,6 +89,8 @@ func (Evaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, error)
 type reuse struct {
 	kept   *kept
 	syntax *syntaxCache
+	// record receives the loader and the value.
+	record *evaluation
 }
 
 func eval(ctx context.Context, p lang.Program, k reuse) (*lang.Result, error) {
@@ -140,6 +142,10 @@ func evalOnce(ctx context.Context, p lang.Program, k reuse, share bool) (result 
 	if p.Expression != "" {
 		result, err = l.expression(context, v, inst)
 		return result, l, err
+	}
+	if k.record != nil {
+		k.record.loader = l
+		k.record.value = v
 	}
 	r, err := l.result(v, needed)
 	err = l.reader.NoteCRLFFiles(err)

@@ -30,6 +30,8 @@ type reusing struct {
 	kept *kept
 	// syntax serves tests and explanations, which need packages of their own.
 	syntax syntaxCache
+	// last is the last program, if it has succeeded and nothing has been evaluated since.
+	last *evaluation
 }
 
 // Eval satisfies lang.Evaluator.
@@ -40,19 +42,38 @@ func (e *reusing) Eval(ctx context.Context, p lang.Program) (*lang.Result, error
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	last := e.last
+	e.last = nil
+
+	if len(p.Explain) > 0 && !p.Tests && last != nil && last.isOf(p) {
+		e.kept = nil
+		return last.explain(ctx, p)
+	}
 	if p.Tests || len(p.Explain) > 0 {
 		return eval(ctx, p, reuse{syntax: &e.syntax})
 	}
-	if e.kept == nil || e.kept.programs >= maxPrograms {
-		e.kept = newKept()
-	}
-	e.kept.programs++
-	r, err := eval(ctx, p, reuse{kept: e.kept})
+
+	last = &evaluation{program: p}
+	r, err := eval(ctx, p, reuse{kept: e.ensureKept(), record: last})
 	if err != nil {
 		// What a failure left behind in a package is not known.
 		e.kept = nil
+		return r, err
 	}
-	return r, err
+
+	last.result = new(*r)
+	e.last = last
+	return r, nil
+}
+
+// ensureKept returns what the next program shares with the earlier programs.
+func (e *reusing) ensureKept() *kept {
+	if e.kept == nil || e.kept.programs >= maxPrograms {
+		e.kept = newKept()
+	}
+
+	e.kept.programs++
+	return e.kept
 }
 
 // kept is what programs of one process share.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"sync"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue/internal/fieldgraph"
@@ -21,8 +20,8 @@ const maxSpans = 10_000_000
 // Splitter evaluates the fields of CUE packages apart. The zero value is ready. It does one
 // thing at a time, and keeps the last package loaded for the next batch.
 type Splitter struct {
-	mu     sync.Mutex
-	kept   *kept
+	// whole has the lock, and the imported packages that both kinds of evaluation share.
+	whole  reusing
 	syntax syntaxCache
 	// current is the last package, if it has parts, and state is its Plan.State.
 	current *dividedPackage
@@ -31,10 +30,14 @@ type Splitter struct {
 
 var _ split.Backend = (*Splitter)(nil)
 
+// Whole returns an evaluator like that of [Reusing]. A program that turns out to have no parts
+// does not load its imports a second time there.
+func (s *Splitter) Whole() lang.Evaluator { return &s.whole }
+
 // Plan implements split.Backend.
 func (s *Splitter) Plan(_ context.Context, p lang.Program) (plan *split.Plan, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.whole.mu.Lock()
+	defer s.whole.mu.Unlock()
 	defer s.recoverPanic(func(obstacle diag.Note) { plan = &split.Plan{Obstacle: obstacle} })
 
 	obstacle, err := s.load(p)
@@ -52,8 +55,8 @@ func (s *Splitter) Plan(_ context.Context, p lang.Program) (plan *split.Plan, er
 
 // Evaluate implements split.Backend.
 func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) (outcome *split.Outcome, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.whole.mu.Lock()
+	defer s.whole.mu.Unlock()
 	defer s.recoverPanic(func(obstacle diag.Note) { outcome = &split.Outcome{Obstacle: obstacle} })
 
 	if err := ctx.Err(); err != nil {
@@ -62,7 +65,8 @@ func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) 
 
 	// To diagnose a single file is to read others, and the last program's FS may be closed.
 	needsFiles := b.Goal != split.Values && path.Ext(p.Entry) == ".cue"
-	if s.state != b.State || needsFiles {
+	hasLostImports := s.current != nil && s.current.loader.kept != s.whole.kept
+	if s.state != b.State || needsFiles || hasLostImports {
 		if _, err := s.load(p); err != nil {
 			return nil, err
 		}
@@ -85,7 +89,7 @@ func (s *Splitter) Evaluate(ctx context.Context, p lang.Program, b split.Batch) 
 // recoverPanic leaves a program on which CUE panics to a whole evaluation.
 func (s *Splitter) recoverPanic(report func(diag.Note)) {
 	if r := recover(); r != nil {
-		s.kept = nil
+		s.whole.kept = nil
 		s.syntax = syntaxCache{}
 		s.state = ""
 		report(diag.Note{Text: fmt.Sprintf("the evaluation in parts failed: %v", r)})
@@ -97,12 +101,9 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 	s.current = nil
 	s.state = ""
 
-	k := s.kept
-	if k == nil || k.programs >= maxPrograms {
-		k = newKept()
-	}
-	k.programs++
-	s.kept = nil // a failure may leave errors in the imported packages
+	k := s.whole.ensureKept()
+	s.whole.last = nil
+	s.whole.kept = nil // a failure may leave errors in the imported packages
 
 	l := newLoader(p, k)
 	l.syntax = &s.syntax
@@ -110,7 +111,7 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 	if err != nil {
 		return diag.Note{}, err
 	}
-	s.kept = k
+	s.whole.kept = k
 
 	d, obstacle := l.divide(k.context, inst)
 	if d == nil {
@@ -121,7 +122,7 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 	}
 
 	if compile(k.context, inst) != nil {
-		s.kept = nil
+		s.whole.kept = nil
 		v := k.context.BuildInstance(inst)
 		_, err := l.result(v, v)
 		return diag.Note{}, l.reader.NoteCRLFFiles(err)

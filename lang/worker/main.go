@@ -215,6 +215,14 @@ func spent(limit int64) bool {
 	if limit <= 0 || held() < uint64(limit)/4 {
 		return false
 	}
+
+	// Collecting that much costs more than a new process does.
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	if live[0].Value.Uint64() > uint64(limit)/8 {
+		return true
+	}
+
 	debug.FreeOSMemory()
 	return held() > uint64(limit)/4
 }

@@ -86,6 +86,8 @@ type Pool struct {
 
 	mu      sync.Mutex
 	running []*process
+	// retired are the spent processes that may still be asked for explanations.
+	retired []*process
 	closed  bool
 	// waiting says that a program waits for a process to be idle, which is told it.
 	waiting bool
@@ -142,14 +144,12 @@ func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
 	idle := slices.DeleteFunc(p.running, func(w *process) bool { return w.asked > 0 })
+	idle = append(idle, p.retired...)
 	p.running = nil
+	p.retired = nil
 	p.mu.Unlock()
-	for _, w := range idle {
-		_ = w.in.Close() // all end at the same time
-	}
-	for _, w := range idle {
-		w.end()
-	}
+
+	endAll(idle)
 }
 
 // Evaluator returns the evaluator of a language, which is a key of the map that
@@ -211,6 +211,18 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 	r.Entry, r.Inputs, r.Offers, r.Overlay, r.Settings = program.Entry, program.Inputs, program.Offers, program.Overlay, program.Settings
 	r.Tests, r.Cover, r.Explain, r.Expression = program.Tests, program.Cover, program.Explain, program.Expression
 	r.OnlyExplained = program.OnlyExplained
+
+	if len(r.Explain) == 0 {
+		p.endRetired()
+	} else if w := p.takeRetaining(r.identifyProgram()); w != nil {
+		a, err := p.askOne(ctx, w, r)
+
+		// A new process may succeed where one that is full of another value did not.
+		if err == nil || ctx.Err() != nil {
+			return p.passTraces(a, r), err
+		}
+	}
+
 	for {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -223,11 +235,17 @@ func (p *Pool) ask(ctx context.Context, program lang.Program, r request) (*respo
 		if errors.Is(err, errGone) {
 			continue
 		}
-		if err == nil && len(a.Traces) > 0 && p.o.Traced != nil {
-			p.o.Traced(a.Traces)
-		}
-		return a, err
+		return p.passTraces(a, r), err
 	}
+}
+
+// passTraces reports the traces of a response, which may be nil, and returns the response.
+// The traces of a program that is only explained were reported when it was rendered.
+func (p *Pool) passTraces(a *response, r request) *response {
+	if a != nil && len(a.Traces) > 0 && p.o.Traced != nil && !r.OnlyExplained {
+		p.o.Traced(a.Traces)
+	}
+	return a
 }
 
 // errGone says that a process ended with a program before the one asked for.
@@ -235,11 +253,15 @@ var errGone = errors.New("the worker process has exited")
 
 func (p *Pool) askOne(ctx context.Context, w *process, r request) (*response, error) {
 	next, sent := w.send(ctx, p.o.WallTimeout, r)
+
+	var retained string
 	defer func() {
-		p.give(w)
+		p.give(w, retained)
 		close(next)
 	}()
-	if w.gone {
+
+	if w.gone || (w.isSpent && len(r.Explain) == 0) {
+		w.gone = true
 		return nil, errGone
 	}
 	err := w.begin(ctx, max(p.o.WallTimeout, startTime))
@@ -254,8 +276,16 @@ func (p *Pool) askOne(ctx context.Context, w *process, r request) (*response, er
 		w.gone = true
 		return nil, p.explain(ctx, limited, w, r.Entry, r.Lint, time.Since(begin), err)
 	}
-	// One that holds much memory makes room for a new one.
-	w.gone = a.Spent || p.o.Fresh
+
+	isCostly := time.Since(begin) >= costlyEvaluation
+	if isCostly && len(r.Explain) == 0 && len(a.Diagnostics) == 0 {
+		retained = r.identifyProgram()
+	}
+
+	// A process that holds much memory makes room for a new one.
+	w.isSpent = w.isSpent || a.Spent
+	mayRetire := p.o.Still && retained != ""
+	w.gone = p.o.Fresh || (w.isSpent && !mayRetire)
 	return a, nil
 }
 
@@ -304,14 +334,19 @@ func (p *Pool) leastBusy() (w *process) {
 }
 
 // give takes a process back, and ends one that is not to go on.
-func (p *Pool) give(w *process) {
+func (p *Pool) give(w *process, retained string) {
 	p.mu.Lock()
 	w.asked--
-	if w.gone {
+	w.retained = retained
+	if w.gone || w.isSpent {
 		p.running = slices.DeleteFunc(p.running, func(x *process) bool { return x == w })
 	}
+
 	end := w.asked == 0 && (w.gone || p.closed)
-	if p.waiting && w.asked == 0 && !end {
+	if w.asked == 0 && w.isSpent && !end {
+		p.retired = append(p.retired, w)
+	}
+	if p.waiting && w.asked == 0 && !w.isSpent && !end {
 		select {
 		case p.idle <- struct{}{}:
 		default: // it is told already

@@ -158,6 +158,11 @@ type process struct {
 	// asked is how many programs it has been given and not answered; the pool
 	// guards it.
 	asked int
+	// retained identifies its last program, if that was costly; the pool guards it.
+	retained string
+	// isSpent says that it holds too much memory for another program. Like gone, it belongs
+	// to whose turn it is.
+	isSpent bool
 	// gone says that it is not to be used any more. It belongs to whose turn it is.
 	gone bool
 	// started says that it has told so; it belongs to whose turn it is too.

@@ -282,7 +282,7 @@ func (l *loader) openRenderer(programs int) error {
 }
 
 func (l *loader) closeRenderer() {
-	l.closePool()
+	l.releasePool()
 	l.renderer, l.renderProgram = nil, nil
 }
 

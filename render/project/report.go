@@ -15,7 +15,6 @@ import (
 	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/editor"
 	"github.com/writ-dev/writ/render/locate"
-	"github.com/writ-dev/writ/render/why"
 )
 
 // Report runs the checks of writ check. Unlike [Project.Load], it continues after
@@ -304,11 +303,14 @@ func (x *reporter) explainFindings(ctx context.Context, r *Result, report *check
 		return nil
 	}
 
-	err := x.Explain(func(a why.Asker) error {
-		return explained.Explain(ctx, a, slices.DeleteFunc(slices.Clone(r.Programs), isFollowed), x.options.Once)
-	})
+	asker, err := x.openAsker()
+	if err != nil {
+		return err
+	}
+
+	err = explained.Explain(ctx, asker, slices.DeleteFunc(slices.Clone(r.Programs), isFollowed), x.options.Once)
 	report.Findings = append(explained.Findings, known...)
-	return err
+	return x.Locate(err)
 }
 
 // addFileWarnings adds the warnings about what was not followed, read or listed.

@@ -56,9 +56,12 @@ type Runtime struct {
 // output. A program that sets [Runtime.Workers] must call it when its first argument is
 // [worker.Argument].
 func ServeWorker(ctx context.Context) error {
+	splitter := &cue.Splitter{}
 	front := render.Reusing()
+	front[render.CUE] = splitter.Whole()
+
 	s := worker.Service{Evaluators: map[string]lang.Evaluator{}, Library: stdlib.FS(), Tasks: map[string]worker.Task{units.Task: units.Serve(front)}}
-	s.Tasks[split.Task] = split.Serve(&cue.Splitter{})
+	s.Tasks[split.Task] = split.Serve(splitter)
 	for l, e := range front {
 		s.Evaluators[string(l)] = e
 	}
@@ -120,6 +123,18 @@ func (l *loader) prestartWorkers() {
 	}
 	if l.Workers && l.openPool(programs) == nil {
 		l.pool.Start()
+	}
+}
+
+// releasePool ends the workers. A report keeps a worker that can explain its findings.
+func (l *loader) releasePool() {
+	switch {
+	case l.pool == nil || !l.isReporting:
+		l.closePool()
+	case l.Background != nil:
+		l.Background.Go(l.pool.Shrink)
+	default:
+		l.pool.Shrink()
 	}
 }
 
@@ -185,7 +200,28 @@ func (p *Project) Explain(ask func(why.Asker) error) error {
 		return err
 	}
 	defer m.Close()
-	return p.Locate(ask(why.Asker{FS: ApplyUnsaved(m.FS, p.Root, p.Unsaved), Dir: p.subdir, Project: p.File, Select: render.Select{Inputs: p.Inputs, Code: p.Code}, Evaluators: m.Evaluators}))
+
+	return p.Locate(ask(p.newAsker(ApplyUnsaved(m.FS, p.Root, p.Unsaved), m.Evaluators)))
+}
+
+func (p *Project) newAsker(module fs.FS, evaluators map[render.Language]lang.Evaluator) why.Asker {
+	selected := render.Select{Inputs: p.Inputs, Code: p.Code}
+	return why.Asker{FS: module, Dir: p.subdir, Project: p.File, Select: selected, Evaluators: evaluators}
+}
+
+// openAsker returns an asker that uses the loader's cache, and the workers that have rendered
+// the programs.
+func (l *loader) openAsker() (why.Asker, error) {
+	evaluators := render.FrontEnds()
+	if l.Workers {
+		if err := l.openPool(0); err != nil {
+			return why.Asker{}, err
+		}
+		for language := range evaluators {
+			evaluators[language] = l.pool.Evaluator(string(language))
+		}
+	}
+	return l.newAsker(l.root.FS(), units.CacheExplanations(l.session, evaluators)), nil
 }
 
 // Value evaluates the selected program and returns the value at a field path. It
