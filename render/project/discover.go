@@ -216,11 +216,26 @@ func (l *loader) dropEmbedded(ctx context.Context, targets []render.Target) ([]r
 	if len(hosts) == 0 {
 		return targets, nil
 	}
-	p := *l.Project
-	p.Warn, p.Trace, p.Progress, p.Prove, p.ClassifyInputs = nil, nil, nil, false, false
-	p.OnError = func(string, diag.List) {} // the main pass reports them
-	probe := &loader{Project: &p, root: l.root, session: l.session}
-	bundles, _, _ := probe.evaluateTargets(ctx, hosts)
+
+	// The main pass reuses these results, and reports their errors.
+	if err := l.openRenderer(len(targets)); err != nil {
+		return nil, err
+	}
+	l.renderProgram = memoizeRender(l.renderProgram)
+
+	bundles, _ := render.All(ctx, hosts, render.AllOptions{
+		FS:       l.root.FS(),
+		Dir:      l.subdir,
+		Progress: l.Progress,
+		Failed:   func(render.Target, diag.List) {},
+		Render: func(_ context.Context, o render.Options) (*render.Bundle, error) {
+			return l.renderProgram(ctx, o) // a result that this pass has canceled must not be reused
+		},
+	})
+	if l.Progress != nil {
+		l.Progress(0, 0)
+	}
+
 	embedded := map[string]bool{}
 	for i, b := range bundles {
 		if b == nil {

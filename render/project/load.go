@@ -177,6 +177,8 @@ func (p *Project) handleError(environment string, err error) error {
 }
 
 func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
+	defer l.closeRenderer()
+
 	targets, err := l.listTargets()
 	if err == nil {
 		targets, err = l.dropEmbedded(ctx, targets)
@@ -193,7 +195,6 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	r := &Result{Project: l.Project}
 	all := targets
 	targets = l.dropDelegated(r, all)
-	defer l.closeRenderer()
 	if l.Follow != nil {
 		if targets, err = l.followEntryPoints(ctx, targets, &r.followed); err != nil {
 			return nil, err
