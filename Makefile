@@ -382,10 +382,19 @@ bench-jsonnet: ## Measure large Jsonnet programs beside go-jsonnet.
 	mv $(TOOLS)/reference/jsonnet $(TOOLS)/go-jsonnet
 	$(GO) test -timeout 30m -run '^$$' -bench LargeJsonnet -benchtime 7x $(SYSTEMTEST)
 
+$(BIN)/public-cue/automata: SOURCE := https://github.com/uhthomas/automata a90ea18d616df57480191222d675127a3f6affc1
+$(BIN)/public-cue/homelab: SOURCE := https://github.com/addreas/homelab de7258f3f706c0e755d61134ebd8ffb95230cdf4
+$(BIN)/public-cue/%:
+	rm -rf $@.part
+	git init -q $@.part
+	git -C $@.part fetch -q --depth 1 $(SOURCE)
+	git -C $@.part checkout -q FETCH_HEAD
+	mv $@.part $@
+
 .PHONY: bench-cue
-bench-cue: ## Measure one large CUE package beside cue export, and a bundle of CRDs.
+bench-cue: $(BIN)/public-cue/automata $(BIN)/public-cue/homelab ## Measure large CUE packages and two public projects beside cue export, and a bundle of CRDs.
 	GOBIN=$(BIN)/cue $(GO) install cuelang.org/go/cmd/cue@$$($(GO) list -m -f '{{.Version}}' cuelang.org/go)
-	$(GO) test -timeout 30m -run '^$$' -bench 'CUEPackage|CRDBundle' -benchtime 5x $(SYSTEMTEST)
+	$(GO) test -timeout 30m -run '^$$' -bench 'CUEPackage|CUETable|CUEPublic|CRDBundle' -benchtime 5x $(SYSTEMTEST)
 	$(GO) test -timeout 30m -run '^$$' -bench BenchmarkPackage -benchtime 20x ./cmd/writ/internal/editor/lsp
 
 .PHONY: bench-apply

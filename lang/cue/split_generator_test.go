@@ -71,7 +71,7 @@ var grammar = map[string][]string{
 		"let k<new> = N\n\tu<same>: <numbers>[k<same>]", "#K, id: N", "#K2, id: <key>", "#K", "id: N", "u<new>: <records>[<key>]",
 		"if <records>[<key>].on {u<new>: 1}", "_peer<new>: svc[<records>[N].peer].base", "u<new>: {[N=string]: <numbers>[N], <name>: _}",
 	},
-	"container": {"svc", "svc", "svc", "other", "groups: g", "_hidden"},
+	"container": {"svc", "svc", "svc", "other", "groups: d", "_hidden"},
 	"label":     {"(N)", "(N)", `"\(N)"`, `"\(N)-x"`, `(N + "s")`, "(_alias[N])", "(_key)"},
 	"entryUse":  {"r<new>: v.w", "r<new>: v", "v", "r<new>: svc[v.peer].base", "if v.on {r<new>: v.id}", "r<new>: <numbers>[v.id]", "#K, id: v.id"},
 	"tableDeclaration": {
@@ -83,9 +83,11 @@ var grammar = map[string][]string{
 		"for v in <items> let N = v.id {<container>: <label>: {<use>}}", "for N, v in <records> {groups: (v.peer): (N): r<new>: v.w}",
 		"for N, v in <numbers> {svc: (N): r<new>: v, total<same>: (N): v, most<same>: >=v & 9}", "for N, v in svc {bases: (N): b: v.base}",
 		"for N, _ in <numbers> for M, v in <records> {pairs: (N + M): w<new>: v.w}", "for N, _ in <numbers> {for M, v in _r {svc: (M): (N): 1}}",
+		"groups: [G=string]: [N=string]: {<use>}", "groups: [N=string]: [M=string]: {gv: <numbers>[N], ...}", "groups: <name>: <name>: {}",
+		"groups: [string]: [N=string]: #K & {id: N}", "n<new>: *groups.<name>.<name>.kv | 0", "n<new>: groups.a & {<name>: {}}", "groups: a: (_key): {}",
 		"svc: <name>: #K & {id: \"<name>\"}", "n<new>: #K2 & {id: \"<name>\"}", "svc: <name>: s<new>: <number>", "svc: <name>: {}",
 		"n<new>: svc.<name>.base", "n<new>: *other.<name> | 0", "n<new>: [for k, _ in svc {k}]", "n<new>: _hidden.<name> != _|_",
-		"n<new>: <numbers>.<name>", "n<new>: json.Marshal(<records>)", "n<new>: <records>.<name>.w", "n<new>: <items>[1].w", "n<new>: groups.g != _|_",
+		"n<new>: <numbers>.<name>", "n<new>: json.Marshal(<records>)", "n<new>: <records>.<name>.w", "n<new>: <items>[1].w", "n<new>: groups.d != _|_",
 		"_v: e: <digit>", "_v: {if <condition> {f: 1}}", "_r: e: {id: \"e\", w: <number>, on: true, peer: \"<name>\"}", "_r: [string]: w: <9",
 		"_r: <name>: extra: <number>", "_l: [...{w: int, ...}]", "svc: <name>: base: \"text\"", "<declaration>", "// comment\n",
 	},
@@ -99,7 +101,7 @@ var baseTables = []string{
 	"rows: [N=string]: {id: N, w: *1 | int, on: *true | bool, peer: \"a\"}", "rows: {a: {}, b: w: 2, c: on: false, d: {}}",
 	"_l: [\n\t{id: \"a\", w: 1, on: true, peer: \"b\"},\n\t{id: \"b\", w: 2, on: false, peer: \"b\"},\n\t{id: \"c\", w: 3, on: true, peer: \"a\"},\n]",
 	"#K: {id: *\"a\" | string, kv: _v[id], ...}", "#K2: #K & {id: _, kr: _r[id].w}",
-	"svc: [string]: base: *1 | int", "svc: {a: {}, b: {}}", "other: {}", "groups: {}", "_hidden: {}",
+	"svc: [string]: base: *1 | int", "svc: {a: {}, b: {}}", "other: {}", "groups: a: b: {}", "_hidden: {}",
 }
 
 // tableFormat takes a comment, and two numbers that edits change.

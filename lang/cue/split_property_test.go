@@ -29,12 +29,21 @@ type countingBackend struct {
 	isAlone   bool
 	evaluated int
 	batches   int
+	// rescued counts the batches that failed only because of the pruning.
+	rescued int
 }
 
 func (c *countingBackend) Evaluate(ctx context.Context, p lang.Program, b split.Batch) (*split.Outcome, error) {
 	c.evaluated += len(b.Parts)
 	c.batches++
-	if b.Goal != split.Values || !c.isAlone {
+	if b.Goal != split.Values {
+		outcome, err := c.Splitter.Evaluate(ctx, p, b)
+		if err == nil && len(outcome.Results) > 0 {
+			c.rescued++
+		}
+		return outcome, err
+	}
+	if !c.isAlone {
 		return c.Splitter.Evaluate(ctx, p, b)
 	}
 
@@ -169,7 +178,7 @@ func TestSplitEqualsWhole(t *testing.T) {
 	rounds, _ := strconv.Atoi(os.Getenv("WRIT_ROUNDS"))
 	rounds = cmp.Or(rounds, 24)
 
-	var succeeded, failed, parts, evaluated int
+	var succeeded, failed, parts, evaluated, rescued int
 	obstacles := map[string]int{}
 
 	for seed := range uint64(rounds) {
@@ -203,6 +212,7 @@ func TestSplitEqualsWhole(t *testing.T) {
 			}
 		}
 
+		rescued += backend.rescued
 		if difference := compareQuestions(t.Context(), lastGood.buildProgram(), g.random); difference != "" {
 			t.Errorf("seed %d: %s\n%s", seed, difference, lastGood)
 		}
@@ -211,5 +221,10 @@ func TestSplitEqualsWhole(t *testing.T) {
 	t.Logf("%d values, %d failures; evaluated %d of %d parts; whole: %v", succeeded, failed, evaluated, parts, obstacles)
 	if succeeded < rounds*edits/2 || failed < rounds*edits/50 || evaluated > parts/2 {
 		t.Error("the packages exercise too few values, failures or cached parts")
+	}
+
+	// A dependency that the graph misses shows as a part that fails until its package is restored.
+	if rescued > succeeded/500 {
+		t.Errorf("%d batches failed only because of the pruning", rescued)
 	}
 }

@@ -73,6 +73,101 @@ apps: c: {image: "c:1", ports: http: port: 83, dependencies: d: service: apps.b.
 	}
 }
 
+// tableLayouts are ways to take versions from a table. app and entry are repeated for each app.
+var tableLayouts = []struct{ name, shared, app, entry string }{
+	{"a pattern", "apps: [N=string]: image: _t[N]", "apps: s%d: port: 1", `_t: s%d: "s%[1]d:1"`},
+	{"a sibling", "apps: [N=string]: {name: N, image: _t[name]}", "apps: s%d: port: 1", `_t: s%d: "s%[1]d:1"`},
+	{"a record", `apps: [N=string]: image: "r/\(_t[N].image)"`, "apps: s%d: port: 1", `_t: s%d: image: "s%[1]d:1"`},
+	{"two levels", "apps: [string]: [N=string]: image: _t[N]", "apps: team: s%d: port: 1", `_t: s%d: "s%[1]d:1"`},
+	{"a definition", "#S: {name: string, image: _t[name]}", `s%d: #S & {name: "s%[1]d"}`, `_t: s%d: "s%[1]d:1"`},
+	{"a definition in a pattern", "#S: {name: string, image: _t[name]}\napps: [N=string]: #S & {name: N}", "apps: s%d: {}", `_t: s%d: "s%[1]d:1"`},
+	{"an input", "_env: string @tag(env)\napps: [N=string]: image: _t[_env][N]", "apps: s%d: port: 1", `_t: dev: s%d: "s%[1]d:1"`},
+	{"a loop", "for n, i in _t {apps: (n): image: i}", "// %d", `_t: s%d: "s%[1]d:1"`},
+	{"a loop at the top", `for n, i in _t {"\(n)-app": image: i}`, "// %d", `_t: s%d: "s%[1]d:1"`},
+	{"a loop with a condition", "apps: {for n, s in _t if s.on {(n): image: s.image}}", "// %d", `_t: s%d: {on: true, image: "s%[1]d:1"}`},
+	{"a loop and a second table", "for n, _ in _names {apps: (n): image: _t[n]}", "_names: s%d: true", `_t: s%d: "s%[1]d:1"`},
+	{"a loop over a list", "for s in _t {apps: (s.name): image: s.image}\n_t: [", "// %d", `{name: "s%d", image: "s%[1]d:1"},`},
+	{"YAML", "_t: _ @embed(file=t.yaml)\napps: [N=string]: image: _t[N]", "apps: s%d: port: 1", `s%d: "s%[1]d:1"`},
+	{"a loop over YAML", "_t: _ @embed(file=t.yaml)\nfor s in _t {apps: (s.name): image: s.image}", "// %d", `- {name: s%d, image: "s%[1]d:1"}`},
+}
+
+func TestSplitReadsOneEntryOfATable(t *testing.T) {
+	const apps = 60
+
+	for _, layout := range tableLayouts {
+		t.Run(layout.name, func(t *testing.T) {
+			newProgram := func(table string) lang.Program {
+				source := "@extern(embed)\npackage p\n" + repeatField(layout.app, apps) + layout.shared + "\n"
+				switch {
+				case strings.HasSuffix(layout.shared, "["):
+					source += table + "]\n"
+				case !strings.Contains(layout.shared, "@embed"):
+					source += table
+				}
+
+				files := fstest.MapFS{
+					"cue.mod/module.cue": {Data: []byte(`module: "example.test", language: version: "v0.17.0"`)},
+					"a.cue":              {Data: []byte(source)},
+					"t.yaml":             {Data: []byte(table)},
+				}
+				return lang.Program{FS: files, Entry: ".", Offers: map[string]string{"env": "dev"}}
+			}
+
+			backend := &countingBackend{}
+			e := &split.Evaluator{Backend: backend, Cache: &split.Cache{}}
+			table := repeatField(layout.entry, apps)
+
+			// The second state edits an entry, and moves the entries after it.
+			edited := strings.Replace(strings.Replace(table, "s7:1", "s7:2", 1), "\n", "\n\n", 1)
+			for _, text := range []string{table, edited} {
+				backend.evaluated = 0
+				got := compareWithWhole(t.Context(), e, newProgram(text))
+				if got.difference != "" || got.Parts < apps || got.Obstacle.Text != "" {
+					t.Fatalf("%s\n%s", got.Summary, got.difference)
+				}
+			}
+
+			if backend.evaluated > 5 {
+				t.Errorf("evaluated %d parts after the edit, want at most 5", backend.evaluated)
+			}
+		})
+	}
+}
+
+// The container of the apps needs the whole table, but the same batch must not generate them.
+func TestSplitGeneratesOnlyWantedMembers(t *testing.T) {
+	const loop = "import \"list\"\nfor n, i in _t {apps: (n): {image: i, ballast: [for j in list.Range(0, 100, 1) {j}]}}\n"
+	p := newSingleFile(loop + repeatField(`_t: s%d: "x"`, 200))
+
+	var splitter cue.Splitter
+	plan, err := splitter.Plan(t.Context(), p)
+	if err != nil || len(plan.Parts) < 200 {
+		t.Fatalf("got %+v and %v, want a part for each app", plan, err)
+	}
+
+	outcome, err := splitter.Evaluate(t.Context(), p, split.Batch{State: plan.State, Parts: []int{0, 100}})
+	if err != nil || len(outcome.Results) != 2 || outcome.Overhead > 0.5 {
+		t.Errorf("got %d results, overhead %.1f and error %v; want 2 results and little overhead", len(outcome.Results), outcome.Overhead, err)
+	}
+}
+
+func TestSplitNamesWhatReadsAWholeTable(t *testing.T) {
+	table := repeatField(`_t: s%d: "x"`, 30)
+
+	for source, want := range map[string]string{
+		"_all: {for n, i in _t {(n): i}}\nfor n, i in _all {apps: (n): image: i}": "a.cue:3:1: the fields that this loop generates are one part, because the entries of its table are computed",
+		"_l: [\"a\"]\nfor i, n in _l {apps: (n): index: i}":                       "a.cue:3:1: the fields that this loop generates are one part, because it uses the index of a list",
+		"_p: *\"a\" | string\nfor n, i in _t {apps: (_p + n): image: i}":          "a.cue:3:1: the fields that this loop generates are one part, because their names are not written in its table",
+		"apps: [string]: {name: *\"s1\" | string, image: _t[name]}\napps: c: {}":  "a.cue:2:50: each use of this index reads all of _t",
+	} {
+		e := &split.Evaluator{Backend: &cue.Splitter{}, Cache: &split.Cache{}}
+		got := compareWithWhole(t.Context(), e, newSingleFile(source+"\na: 1\nb: 2\n"+table))
+		if got.difference != "" || !strings.Contains(got.Summary.String(), want) {
+			t.Errorf("%s\ngot %q, want %q\n%s", source, got.Summary, want, got.difference)
+		}
+	}
+}
+
 func TestSplitObstacles(t *testing.T) {
 	for source, want := range map[string]string{
 		"a: 1\nb: 2\n*{c: 1} | {}":                         "evaluated whole: a.cue:4:1: this embedded",

@@ -27,7 +27,11 @@ func newBenchProject(b *testing.B) *benchProject {
 }
 
 func (p *benchProject) write(name, text string) {
-	if err := os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600); err != nil {
+	file := filepath.Join(p.dir, name)
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		p.Fatal(err)
+	}
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		p.Fatal(err)
 	}
 }
@@ -95,6 +99,91 @@ func BenchmarkCUEPackage(b *testing.B) {
 
 				writeApp(7, version)
 				p.record("edit", "cpu-s", p.measure(writ, "check"), peer)
+			}
+			p.reportMedians()
+		})
+	}
+}
+
+// BenchmarkCUETable edits one version in a table of 1,000, in turn with cue export.
+func BenchmarkCUETable(b *testing.B) {
+	const (
+		apps    = 1000
+		options = `ports: http: port: 80, probes: http: path: "/", env: A: "b"`
+		pattern = "apps: [N=string]: app.#App & {name: N, image: _images[N], " + options + "}\n"
+		loop    = "for n, i in _images {apps: (n): app.#App & {name: n, image: i, " + options + "}}\n"
+		embed   = "_images: _ @embed(file=images.yaml)\n"
+	)
+	cue := testenv.RequireInstalled(b, "cue/cue")
+	writ := filepath.Join(harness.BinDir, "writ")
+
+	// The arguments of entry are the app's number and its version.
+	layouts := []struct{ name, shared, file, head, entry string }{
+		{"lookup", pattern, "images.cue", "package p\n", `_images: s%d: "s:%d"`},
+		{"embedded", pattern + embed, "images.yaml", "", `s%d: "s:%d"`},
+		{"loop", loop, "images.cue", "package p\n", `_images: s%d: "s:%d"`},
+	}
+
+	for _, layout := range layouts {
+		b.Run(layout.name, func(b *testing.B) {
+			p := newBenchProject(b)
+			writeTable := func(version int) {
+				text := []byte(layout.head)
+				for i := range apps {
+					own := 1
+					if i == 7 {
+						own = version
+					}
+					text = fmt.Appendf(text, layout.entry+"\n", i, own)
+				}
+				p.write(layout.file, string(text))
+			}
+
+			source := []byte("@extern(embed)\npackage p\nimport \"writ.dev/app\"\n" + layout.shared)
+			for i := 0; i < apps && layout.name != "loop"; i++ {
+				source = fmt.Appendf(source, "apps: s%d: replicas: 2\n", i)
+			}
+			p.write("apps.cue", string(source))
+			p.write("cue.mod/module.cue", "module: \"example.test/p\"\nlanguage: version: \"v0.17.0\"\n")
+			writeTable(1)
+			p.measure(writ, "vendor")
+
+			for version := 2; b.Loop(); version++ {
+				b.Setenv("WRIT_CACHE", b.TempDir())
+				peer := p.measure(cue, "export")
+				p.record("cold", "cpu-s", p.measure(writ, "check"), peer)
+
+				writeTable(version)
+				p.record("edit", "cpu-s", p.measure(writ, "check"), peer)
+			}
+			p.reportMedians()
+		})
+	}
+}
+
+// BenchmarkCUEPublic checks two public projects that have warnings, cold and again, in turn
+// with cue export. The Makefile pins their commits.
+func BenchmarkCUEPublic(b *testing.B) {
+	cue := testenv.RequireInstalled(b, "cue/cue")
+	writ := filepath.Join(harness.BinDir, "writ")
+
+	for _, project := range []struct{ name, entry string }{
+		{"automata", "./k8s/magiclove/list.cue"},
+		{"homelab", "./resources/..."},
+	} {
+		b.Run(project.name, func(b *testing.B) {
+			p := newBenchProject(b)
+			p.dir = testenv.RequireInstalled(b, "public-cue/"+project.name)
+
+			// Following Flux objects would need their charts, and cue export has no counterpart.
+			check := []string{"check", project.entry, "--target", "kube", "--follow=false"}
+
+			for b.Loop() {
+				b.Setenv("WRIT_CACHE", b.TempDir())
+				peer := p.measure(cue, "export", project.entry)
+
+				p.record("cold", "cpu-s", p.measure(writ, check...), peer)
+				p.record("unchanged", "cpu-s", p.measure(writ, check...), peer)
 			}
 			p.reportMedians()
 		})

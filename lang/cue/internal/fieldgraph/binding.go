@@ -15,9 +15,8 @@ const maxKeySteps = 2000
 // binding tells what the names in a piece stand for in one use of the piece. The zero value
 // knows only constants.
 type binding struct {
-	// pattern is being applied to the member with the given label.
-	pattern *ast.Field
-	label   string
+	// matches are the patterns that are being applied, from the outermost to the innermost.
+	matches []match
 
 	// loop is in its iteration for entry.
 	loop  *loop
@@ -28,6 +27,12 @@ type binding struct {
 	target    *field
 	origin    *declaration
 	conjuncts []ast.Node
+}
+
+// match is a pattern with the member that it is applied to.
+type match struct {
+	pattern *ast.Field
+	member  *field
 }
 
 // findLabel returns the label that a key denotes, if the syntax decides it.
@@ -141,7 +146,12 @@ func (s *keySearch) findInLiteral(b binding, e *ast.StructLit, path []label) (st
 func (s *keySearch) findInName(b binding, name *ast.Ident, path []label) (string, bool) {
 	switch scope := name.Scope.(type) {
 	case *ast.Field:
-		return b.label, scope == b.pattern && len(path) == 0 && isLabelAlias(scope, name)
+		i := slices.IndexFunc(b.matches, func(m match) bool { return m.pattern == scope })
+		if i < 0 || len(path) > 0 || !isLabelAlias(scope, name) {
+			return "", false
+		}
+		return b.matches[i].member.label.name, true
+
 	case *ast.ForClause:
 		return s.findInVariable(b, name, path)
 	case *ast.LetClause:
@@ -206,7 +216,7 @@ func (s *keySearch) findInTarget(b binding, path []label) (string, bool) {
 		if d.isGuarded() || !matchesAll(syntax) {
 			continue
 		}
-		if text, ok := s.findText(binding{pattern: syntax, label: f.label.name}, syntax.Value, path); ok {
+		if text, ok := s.findText(binding{matches: []match{{syntax, f}}}, syntax.Value, path); ok {
 			return text, true
 		}
 	}

@@ -3,8 +3,6 @@ package fieldgraph
 import (
 	"cmp"
 	"slices"
-
-	"cuelang.org/go/cue/ast"
 )
 
 // closure collects pieces with all that they can depend on. Only the newest closure of a
@@ -92,6 +90,7 @@ func (c *closure) addDeclarations(f *field) {
 
 	c.addWhole(f.declarations)
 	c.addContext(f)
+	c.bindAllMembers(f)
 
 	// Every comprehension of a struct can change the order in which the others run, and
 	// with it the order of this field's conjuncts, or whether it is read before it has all.
@@ -202,6 +201,9 @@ func (c *closure) addMixins(f *field) {
 // addWildcards adds the patterns of a struct, and its dynamic fields with unknown labels.
 func (c *closure) addWildcards(f *field) {
 	c.graph.expand(f)
+	if !f.hasKnownMembers {
+		c.bindAllMembers(f)
+	}
 
 	for _, d := range f.wildcards {
 		if d.generator != nil {
@@ -216,19 +218,7 @@ func (c *closure) addWildcards(f *field) {
 		c.addPiece(p)
 		if !f.hasKnownMembers {
 			c.bind(p, binding{})
-		}
-	}
-}
-
-// bindPatterns adds what the patterns of a struct look up for one member.
-func (c *closure) bindPatterns(f *field) {
-	if !f.parent.hasKnownMembers {
-		return
-	}
-
-	for _, d := range f.parent.wildcards {
-		if syntax := d.node.(*ast.Field); isPattern(syntax) && mayMatch(syntax, f.label) {
-			c.bind(c.graph.ensureWhole(d), binding{pattern: syntax, label: f.label.name, target: f, origin: d})
+			c.bindNested(p, nil)
 		}
 	}
 }
@@ -288,6 +278,14 @@ func (c *closure) addPiece(p *piece) {
 		c.addContext(table.ensureMember(label{}))
 	}
 
+	c.addBases(p)
+	for _, nested := range p.nested {
+		c.addBases(nested)
+	}
+}
+
+// addBases adds the fields that a piece is unified with. Each use of the piece binds them.
+func (c *closure) addBases(p *piece) {
 	for _, base := range p.bases {
 		if c.graph.hasLookups(base) {
 			c.addDeclarations(base)

@@ -1,6 +1,7 @@
 package fieldgraph
 
 import (
+	"iter"
 	"slices"
 
 	"cuelang.org/go/cue/ast"
@@ -42,6 +43,57 @@ func (c *closure) bindNew(p *piece, b binding, bound *[]*piece) {
 		for _, d := range base.declarations {
 			c.bindNew(c.graph.ensureWhole(d), b, bound)
 		}
+	}
+}
+
+// listMatches yields the patterns that may apply to a member of a struct with known members.
+func (c *closure) listMatches(f *field) iter.Seq2[*piece, match] {
+	return func(yield func(*piece, match) bool) {
+		if f.parent == nil {
+			return
+		}
+
+		c.graph.expand(f.parent)
+		if !f.parent.hasKnownMembers {
+			return
+		}
+
+		for _, d := range f.parent.wildcards {
+			syntax := d.node.(*ast.Field)
+			if isPattern(syntax) && mayMatch(syntax, f.label) && !yield(c.graph.ensureWhole(d), match{syntax, f}) {
+				return
+			}
+		}
+	}
+}
+
+// bindPatterns adds what the patterns of the two structs around a field look up for it.
+func (c *closure) bindPatterns(f *field) {
+	for p, m := range c.listMatches(f) {
+		c.bind(p, binding{matches: []match{m}, target: f, origin: p.declaration})
+	}
+
+	parent := f.parent
+	for p, outer := range c.listMatches(parent) {
+		for _, nested := range p.nested {
+			if syntax := nested.node.(*ast.Field); mayMatch(syntax, f.label) {
+				c.bind(nested, binding{matches: []match{outer, {syntax, f}}, target: f, origin: nested.declaration})
+			}
+		}
+	}
+}
+
+// bindAllMembers adds what the nested patterns around a struct may look up for any member.
+func (c *closure) bindAllMembers(f *field) {
+	for p, m := range c.listMatches(f) {
+		c.bindNested(p, []match{m})
+	}
+}
+
+// bindNested adds all that the nested patterns of a pattern may look up for any member.
+func (c *closure) bindNested(p *piece, matches []match) {
+	for _, nested := range p.nested {
+		c.bind(nested, binding{matches: matches})
 	}
 }
 

@@ -30,6 +30,9 @@ type piece struct {
 	tables []*field
 	// conjuncts are the expressions that make up its value.
 	conjuncts []ast.Node
+	// nested has the lookups and bases of each pattern directly inside of a pattern, as in
+	// [string]: [N=string]: {...}. They are bound for the members of its members.
+	nested []*piece
 
 	// places are the positions in a piece of embedded data.
 	places map[place]bool
@@ -86,10 +89,12 @@ type scanner struct {
 	identity []byte
 	// isInPatternLabel is set for the part of a pattern that is evaluated without a member.
 	isInPatternLabel bool
+	// use receives the lookups and bases. It is piece, or one of its nested patterns.
+	use *piece
 }
 
 func (g *Graph) newScanner(p *piece) *scanner {
-	s := &scanner{graph: g, piece: p, identity: make([]byte, 0, 512)}
+	s := &scanner{graph: g, piece: p, use: p, identity: make([]byte, 0, 512)}
 	s.addText(p.file.syntax.Filename)
 	s.addText(p.owner.path)
 	s.addNumber(p.node.Pos().Column())
@@ -138,11 +143,35 @@ func (s *scanner) scanWhole() {
 	}
 
 	f, ok := p.node.(*ast.Field)
-	if !ok || !isPattern(f) {
+	if ok && isPattern(f) {
+		s.scanPattern(f)
+	} else {
 		ast.Walk(p.node, s.scan, nil)
-		return
+	}
+}
+
+// isNestedPattern reports whether the piece is a pattern whose value has the pattern f.
+func (s *scanner) isNestedPattern(f *ast.Field) bool {
+	outer, ok := s.piece.node.(*ast.Field)
+	if !ok || !isPattern(outer) || !isPattern(f) || s.use != s.piece {
+		return false
 	}
 
+	return slices.ContainsFunc(s.piece.conjuncts, func(n ast.Node) bool {
+		literal, ok := n.(*ast.StructLit)
+		return ok && slices.Contains(literal.Elts, ast.Decl(f))
+	})
+}
+
+func (s *scanner) scanNestedPattern(f *ast.Field) {
+	s.use = &piece{declaration: &declaration{node: f}, conjuncts: appendConjuncts(nil, f.Value)}
+	s.piece.nested = append(s.piece.nested, s.use)
+
+	s.scanPattern(f)
+	s.use = s.piece
+}
+
+func (s *scanner) scanPattern(f *ast.Field) {
 	s.isInPatternLabel = true
 	ast.Walk(f.Label, s.scan, nil)
 	s.isInPatternLabel = false
@@ -154,6 +183,12 @@ func (s *scanner) scan(n ast.Node) bool {
 	case *ast.Attribute:
 		s.addText(s.graph.source.DigestInputs(n))
 
+	case *ast.Field:
+		if s.isNestedPattern(n) {
+			s.scanNestedPattern(n)
+			return false
+		}
+
 	case ast.Expr:
 		if digest := s.graph.source.DigestEmbedded(n); digest != "" {
 			s.addText(digest)
@@ -161,7 +196,7 @@ func (s *scanner) scan(n ast.Node) bool {
 		}
 
 		if name, steps := splitReference(n); name != nil {
-			s.addReference(name, steps, slices.Contains(s.piece.conjuncts, ast.Node(n)))
+			s.addReference(name, steps, slices.Contains(s.use.conjuncts, ast.Node(n)))
 			s.scanKeys(steps)
 			return false
 		}
@@ -222,10 +257,10 @@ func (s *scanner) addReference(name *ast.Ident, steps []step, isConjunct bool) {
 	f, remaining := s.graph.descend(owner.ensureMember(l), steps, binding{})
 	switch {
 	case len(remaining) > 0 && f.obstacle == nil && !s.isInPatternLabel:
-		p.lookups = append(p.lookups, lookup{f, remaining})
+		s.use.lookups = append(s.use.lookups, lookup{f, remaining})
 		p.tables = append(p.tables, f)
 	case len(remaining) == 0 && isConjunct:
-		p.bases = append(p.bases, f)
+		s.use.bases = append(s.use.bases, f)
 	default:
 		p.fields = append(p.fields, f)
 	}
