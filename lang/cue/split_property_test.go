@@ -148,6 +148,16 @@ func compareQuestions(ctx context.Context, p lang.Program, random *rand.Rand) st
 		if difference := gocmp.Diff(want.Explained, got.Explained); difference != "" {
 			return difference
 		}
+
+		// Right after an evaluation, the explanation comes from its value.
+		_, wantErr = worker.Eval(ctx, p)
+		got, gotErr = worker.Eval(ctx, question)
+		if err := cmp.Or(wantErr, gotErr); err != nil {
+			return err.Error()
+		}
+		if difference := gocmp.Diff(want.Explained, got.Explained); difference != "" {
+			return "from the last value: " + difference
+		}
 	}
 	return ""
 }

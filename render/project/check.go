@@ -5,18 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/editor"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // Validate validates a result that was loaded with [SkipChecks], and enforces the
@@ -112,61 +108,6 @@ func (p *Project) resolvePaths(names []string) (paths []string) {
 		paths = append(paths, filepath.Join(p.Dir, filepath.FromSlash(name)))
 	}
 	return paths
-}
-
-// policyModules holds the open modules that contain policies, by root.
-type policyModules map[string]*Module
-
-func (modules policyModules) close() {
-	for _, m := range modules {
-		m.Close()
-	}
-}
-
-// loadPolicies returns policies that are usable until modules is closed.
-func (p *Project) loadPolicies(modules policyModules) (*policy.Set, error) {
-	var sources []policy.Source
-	var loaded []os.FileInfo
-	for i, name := range append(p.resolvePaths(p.File.Policies), p.Policies...) {
-		file, err := filepath.Abs(name)
-		if err != nil {
-			return nil, err
-		}
-		stat := os.Stat // for a path that the user gave
-		if i < len(p.File.Policies) {
-			stat = p.boundary.Stat
-		}
-		info, err := stat(file)
-		if errors.Is(err, lang.ErrOutside) {
-			return nil, lang.Failure(diag.Position{}, relativePath(p.Root, file), err)
-		} else if err != nil {
-			return nil, diag.List{{Code: "POLICY", Message: "no such policy file: " + name}}
-		} else if info.IsDir() {
-			return nil, diag.List{{Code: "POLICY", Message: "is a directory: " + name, Hint: "specify the policy files in it"}}
-		}
-		if slices.ContainsFunc(loaded, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
-			continue
-		}
-		loaded = append(loaded, info)
-
-		root, prefix := p.Root, ""
-		if !locate.Within(root, file) {
-			root, _ = render.ModuleRoot(filepath.Dir(file))
-			prefix = relativePath(p.Root, root)
-		}
-		m := modules[root]
-		if m == nil {
-			if m, err = p.OpenModule(root, p.File.Limits); err != nil {
-				return nil, err
-			}
-			modules[root] = m
-		}
-		sources = append(sources, policy.Source{FS: ApplyUnsaved(m.FS, root, p.Unsaved), Name: relativePath(root, file), Prefix: prefix, CUE: m.Evaluators[render.CUE]})
-	}
-	if len(sources) == 0 {
-		return p.Check.Policies, nil
-	}
-	return policy.Load(sources)
 }
 
 // relativePath returns file with slashes, relative to base if possible.

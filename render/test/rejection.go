@@ -17,7 +17,8 @@ func (r *runner) checkRejections(ctx context.Context, c *testCase, b *render.Bun
 	}
 	p := c.suite.project
 	for _, name := range p.Policies {
-		r.note(p.module.dir, []lang.Read{{File: path.Join(p.below, name)}})
+		file, _ := p.opened.LocatePolicy(name) // FindViolations reports the error
+		r.note(p.module.dir, []lang.Read{{File: path.Join(p.below, file)}})
 	}
 	violations, err := p.opened.FindViolations(ctx, b)
 	if err != nil {

@@ -58,7 +58,8 @@ programs and environments. Each environment is a separate release. All fields ar
     api: {context: ./api, dockerfile: Dockerfile.prod, target: runtime, args: {A: b}}  # or a Dockerfile
   platform: linux/arm64                    # what they are built for; an environment can override it
   registry: registry.example.com/team      # where apply pushes them; an environment can override it
-  policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check
+  policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check; or
+                                           # example.com/lib/policies.yaml, of a CUE module
   schemas: [crds]                          # CRDs for validating custom resources
   protectData: true                        # deleting data or leaving it behind needs --delete-claims
   protectAvailability: true                # a plan with interruptions needs --allow-interruptions,

@@ -118,7 +118,7 @@ func testManual(t *testing.T, kubeconfig string) {
 	must(t, err)
 	for _, file := range pages {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
-		if tutorials[name] != "" || !markedBlock.MatchString(readPage(t, name)) {
+		if tutorials[name] != "" || name == platformGuide || !markedBlock.MatchString(readPage(t, name)) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

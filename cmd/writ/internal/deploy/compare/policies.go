@@ -33,7 +33,7 @@ func (c *comparison) comparePolicies() (changes []review.Setting) {
 
 	for _, name := range after {
 		if slices.Contains(before, name) {
-			add("policy file "+name, c.old.digestFile(name), c.next.digestFile(name))
+			add("policy file "+name, c.old.digestPolicy(name), c.next.digestPolicy(name))
 		}
 	}
 	return changes
@@ -79,10 +79,15 @@ func describeRepository(r *render.Repository) map[string][]string {
 	return fields
 }
 
-// digestFile returns a short digest of a project's file, or "" if it cannot be read. Line
-// endings do not count.
-func (m *member) digestFile(name string) string {
-	data, err := m.side.readFile(path.Join(m.dir, name))
+// digestPolicy returns a short digest of a project's policy file, or "" if it cannot be read.
+// Line endings do not count.
+func (m *member) digestPolicy(name string) string {
+	file, err := m.result.Project.LocatePolicy(name)
+	if err != nil {
+		return ""
+	}
+
+	data, err := m.side.readFile(path.Join(m.dir, file))
 	if err != nil {
 		return ""
 	}
